@@ -21,79 +21,82 @@ import (
 )
 
 const (
-	// beat is how often a Guard looks.
+	// checkInterval is how often a Guard checks for stalls and lost contact.
 	checkInterval = 250 * time.Millisecond
-	// soon is how often it looks while it does not hear them. Whoever asks it then has it look
-	// as well.
+	// noContactCheckInterval replaces checkInterval while there is no contact with a majority.
+	// Every call to Wait then triggers a check too.
 	noContactCheckInterval = 50 * time.Millisecond
-	// againAfter is the pause when a view cannot be loaded.
+	// reloadRetryDelay is the delay after a view fails to load.
 	reloadRetryDelay = 100 * time.Millisecond
 )
 
-// View is a part of what this server knows of who may see what.
+// View is a local cache of access data.
 type View interface {
-	// Doubt says that it may be old: Current waits until it is loaded anew.
+	// MarkStale marks the view as possibly outdated, so that Current blocks until it is
+	// reloaded.
 	MarkStale()
-	// Trust takes that back: there is nobody to load it from, nor to have changed anything.
+	// ClearStale undoes MarkStale. It is called when the node is isolated, and so can neither
+	// reload the view nor receive newer statuses.
 	ClearStale()
-	// Current returns when it is not older than a moment, or with an error after some time.
+	// Current blocks until the view is up to date, or returns an error after a timeout.
 	Current(ctx context.Context) error
 }
 
-// Deps are what a Guard works with.
+// Deps holds the dependencies of a Guard.
 type Deps struct {
 	Views []View
-	// Others says whether most of the other servers are heard, or connected anew, and whether
-	// what most agree on can come here at all. It must not wait.
+	// Contact reports whether a majority of the nodes is responding or has just reconnected,
+	// and whether data committed by a majority can reach this node at all. It must not block.
 	Contact func() (inContact, connected bool)
-	// LookAgain returns when nobody who is here is given more than the views allow. All was
-	// known until since.
+	// RecheckClients returns once no connected client has more access than the views allow.
+	// since is the last time at which the views were known to be current.
 	RecheckClients func(since time.Time)
-	// OnDoubt is called after a stall, and when contact with the majority is lost or restored. It
-	// must not block, and may be nil.
+	// OnFence is called after a stall, and when contact with the majority is lost or restored.
+	// It must not block, and may be nil.
 	OnFence func(inContact bool)
 	Logger  *slog.Logger
 }
 
-// Guard knows whether this server may have missed something. Safe for concurrent use.
+// Guard tracks whether this node may have missed changes to access data. It is safe for
+// concurrent use.
 type Guard struct {
 	deps      Deps
 	start     time.Time
 	stalls    *StallDetector
-	nextCheck atomic.Int64 // when to look, since born
-	fenced    atomic.Bool  // known is not nil
+	nextCheck atomic.Int64 // relative to start
+	fenced    atomic.Bool  // true while changed is not nil
 
-	mu          sync.Mutex // guards what follows
-	inContact   bool       // most of the others are
-	isolated    bool       // they are gone, and nothing of them is on its way
-	stalled     bool       // the process did, since all was known
+	mu          sync.Mutex // guards the fields below
+	inContact   bool       // with a majority of the nodes
+	isolated    bool       // disconnected, with no messages in transit
+	stalled     bool       // the process stalled after lastCurrent
 	reloading   bool
-	changed     chan struct{} // closed when there is news for who waits; nil when all is known
-	lastCurrent time.Time     // when all was known last, if it is not
-	generation  uint64        // so far
+	changed     chan struct{} // closed to wake waiters; nil unless fenced
+	lastCurrent time.Time     // when the views were last current; valid while fenced
+	generation  uint64        // number of fencing events so far
 
 	tasks lifecycle.Group
 }
 
-// Start returns a guard that looks until Stop. The views are loaded by now.
+// Start returns a Guard that runs until Stop is called. The views must already be loaded.
 func Start(deps Deps) *Guard {
 	g := &Guard{deps: deps, start: time.Now(), stalls: NewStallDetector(0), inContact: true}
 	g.tasks.Every(noContactCheckInterval, g.check)
 	return g
 }
 
-// Stop lets go who waits, and returns when nothing is under way.
+// Stop unblocks all waiters and waits for the background goroutines to exit.
 func (g *Guard) Stop(context.Context) error {
-	g.mu.Lock() // nobody is about to begin something
+	g.mu.Lock() // prevents a reload from starting concurrently
 	g.tasks.Cancel()
 	g.mu.Unlock()
 	g.tasks.Stop()
 	return nil
 }
 
-// Wait returns when this server knows who may have what is here to be handed on: at once, but
-// for the seconds after it stood still or was cut off. It is an error when ctx ends before, or
-// Stop is called.
+// Wait blocks until the access data is current enough to deliver the messages received so far.
+// It returns immediately, except for a few seconds after a stall or partition. It returns an
+// error if ctx is done or Stop is called first.
 func (g *Guard) Wait(ctx context.Context) error {
 	g.check()
 	if !g.fenced.Load() {
@@ -103,9 +106,9 @@ func (g *Guard) Wait(ctx context.Context) error {
 	return err
 }
 
-// Known is Wait, and counts how often something may have been missed until then. Who finds
-// that as it was before somebody was let in has read nothing that is newer than what was known
-// then.
+// WaitGeneration is like Wait, but also returns the number of fencing events so far. If the
+// number has not changed since a client was authorized, no data read in between is newer than
+// the access data behind that decision.
 func (g *Guard) WaitGeneration(ctx context.Context) (generation uint64, err error) {
 	for {
 		g.check()
@@ -125,8 +128,8 @@ func (g *Guard) WaitGeneration(ctx context.Context) (generation uint64, err erro
 	}
 }
 
-// look finds out whether something may have been missed. What comes after a standstill, or
-// from others who are back, may be here before the next beat, so whoever asks looks as well.
+// check detects stalls and changes in contact. After a stall or reconnect, messages can arrive
+// before the next periodic check, so waiters call it too.
 func (g *Guard) check() {
 	if int64(time.Since(g.start)) < g.nextCheck.Load() {
 		return
@@ -146,7 +149,7 @@ func (g *Guard) check() {
 	if inContact {
 		g.isolated = false
 		g.startReloadLocked()
-		g.nextCheck.Store(int64(now + checkInterval)) // last: who finds it new finds the doubt
+		g.nextCheck.Store(int64(now + checkInterval)) // stored last, so a caller that skips the check sees the fence
 		return
 	}
 	g.nextCheck.Store(0)
@@ -166,7 +169,6 @@ func (g *Guard) fenceLocked(since time.Time, stalled bool) {
 	}
 }
 
-// tellLocked has those look again who wait.
 func (g *Guard) wakeWaitersLocked() {
 	if g.changed != nil {
 		close(g.changed)
@@ -176,11 +178,11 @@ func (g *Guard) wakeWaitersLocked() {
 
 func (g *Guard) startReloadLocked() {
 	if g.changed != nil && !g.reloading {
-		g.reloading = g.tasks.Go(g.reload) // ends when all is known, the others are gone again, or with Stop
+		g.reloading = g.tasks.Go(g.reload) // exits on success, isolation or Stop
 	}
 }
 
-// clearUp has the views loaded anew, and everybody looked at.
+// reload reloads the views and rechecks all clients.
 func (g *Guard) reload() {
 	g.deps.Logger.Warn("node was stalled or partitioned; pausing delivery until access data is reloaded")
 	start := time.Now()
@@ -206,7 +208,8 @@ func (g *Guard) reload() {
 	}
 }
 
-// givesUp is true when the others are gone again. Until they are back, what is known will do.
+// abortIfIsolated ends the reload and returns true if the node is isolated again. The cached
+// data is then used until contact is restored.
 func (g *Guard) abortIfIsolated() bool {
 	g.check()
 	g.mu.Lock()
@@ -222,7 +225,8 @@ func (g *Guard) abortIfIsolated() bool {
 	return true
 }
 
-// clearedUp lets go who waits, unless there is a doubt that came later.
+// finishReload lifts the fence and releases the waiters, unless another fencing event occurred
+// during the reload.
 func (g *Guard) finishReload(generation uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

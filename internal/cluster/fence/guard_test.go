@@ -12,7 +12,8 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/fence"
 )
 
-// view is one that takes a second to load, and fails once, or for as long as nobody leads.
+// view is a fake View that takes a second to load. It fails once when stale, and always while
+// leaderless is set.
 type view struct {
 	stale, failed, loaded, leaderless atomic.Bool
 }
@@ -29,13 +30,13 @@ func (v *view) Current(context.Context) error {
 	return nil
 }
 
-// server is one whose process and routes stand still at will.
+// server is a Guard with simulated stalls and partitions.
 type server struct {
 	*fence.Guard
 	view                view
-	stallFor            atomic.Int64 // for so long, once
-	silent, partitioned atomic.Bool  // the others are not heard; not even connected
-	rechecked           atomic.Bool  // at who is here, when the view was loaded
+	stallFor            atomic.Int64 // duration of the next stall
+	silent, partitioned atomic.Bool  // peers do not respond; peers are disconnected
+	rechecked           atomic.Bool  // clients were rechecked after the view was loaded
 }
 
 func startServer(t *testing.T) *server {
@@ -52,7 +53,7 @@ func startServer(t *testing.T) *server {
 	return s
 }
 
-// wait is how long what comes now has to wait.
+// wait returns how long Wait blocks.
 func (s *server) wait(t *testing.T) time.Duration {
 	t.Helper()
 	start := time.Now()
@@ -76,26 +77,26 @@ func TestWaitBlocksAfterStallUntilClientsAreRechecked(t *testing.T) {
 		s := startServer(t)
 		time.Sleep(time.Minute)
 		if s.wait(t) != 0 || s.view.stale.Load() || s.generation(t) != 0 {
-			t.Fatal("it waits without a reason")
+			t.Fatal("the guard fenced without a stall")
 		}
 		s.stallFor.Store(int64(10 * time.Second))
 		time.Sleep(11 * time.Second)
 		if took := s.wait(t); took == 0 || !s.rechecked.Load() {
-			t.Errorf("after %v it goes on: everybody looked at: %v", took, s.rechecked.Load())
+			t.Errorf("Wait returned after %v, clients rechecked: %v", took, s.rechecked.Load())
 		}
 		if s.wait(t) != 0 {
-			t.Error("it waits again")
+			t.Error("the second Wait blocked")
 		}
 	})
 }
 
-// The first thing that comes after a cut may come with the route, and somebody may be about
-// to read what is new.
+// After a partition, the first message can arrive as soon as the route is back, and a client
+// may be about to read new data.
 func TestGuardReloadsAfterPartitionBeforeDelivering(t *testing.T) {
 	for name, afterReconnect := range map[string]func(*server){
 		"at once": func(*server) {},
 		"later":   func(*server) { time.Sleep(time.Minute) },
-		"and it is cut off once more": func(s *server) {
+		"after a second partition": func(s *server) {
 			time.Sleep(time.Second)
 			s.partitioned.Store(true)
 			time.Sleep(time.Second)
@@ -111,47 +112,48 @@ func TestGuardReloadsAfterPartitionBeforeDelivering(t *testing.T) {
 				s.partitioned.Store(false)
 				afterReconnect(s)
 				if s.generation(t) == before {
-					t.Error("who reads now does not learn that it may be new")
+					t.Error("the generation did not change")
 				}
 				if !s.rechecked.Load() {
-					t.Error("it goes on, and nobody was looked at")
+					t.Error("Wait returned before clients were rechecked")
 				}
 				if now := s.generation(t); s.wait(t) != 0 || s.generation(t) != now {
-					t.Error("it waits again, although nothing has happened")
+					t.Error("the guard fenced again without a new event")
 				}
 			})
 		})
 	}
 }
 
-// Two of three servers are gone: the one that is left hands on what it has, and lets people in.
+// With two of three nodes down, the remaining node still delivers its messages and accepts
+// logins.
 func TestIsolatedNodeKeepsDelivering(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(t)
 		s.partitioned.Store(true)
 		time.Sleep(time.Minute)
 		if took := s.wait(t); took != 0 || s.view.stale.Load() {
-			t.Errorf("it waits %v, and doubts what it knows: %v", took, s.view.stale.Load())
+			t.Errorf("Wait blocked for %v, view stale: %v", took, s.view.stale.Load())
 		}
-		s.view.leaderless.Store(true) // another one comes, and goes before they agree
+		s.view.leaderless.Store(true) // a peer reconnects, then leaves before a leader is elected
 		s.partitioned.Store(false)
 		time.Sleep(10 * time.Second)
 		if !s.view.stale.Load() {
-			t.Error("it does not doubt what it knows when another one is back")
+			t.Error("the view is not stale after a peer reconnected")
 		}
 		s.partitioned.Store(true)
 		time.Sleep(10 * time.Second)
 		if took := s.wait(t); took != 0 || s.view.stale.Load() {
-			t.Errorf("alone again it waits %v, and doubts what it knows: %v", took, s.view.stale.Load())
+			t.Errorf("isolated again: Wait blocked for %v, view stale: %v", took, s.view.stale.Load())
 		}
 	})
 }
 
-// What the others have sent may be on its way while the connection is there.
+// While the connection is open, messages from the other nodes may still be in transit.
 func TestWaitBlocksWhileConnectedPeersAreSilent(t *testing.T) {
 	for name, end := range map[string]func(*server){
-		"until they are heard":         func(s *server) { s.silent.Store(false) },
-		"until the connection is gone": func(s *server) { s.partitioned.Store(true) },
+		"until peers respond":         func(s *server) { s.silent.Store(false) },
+		"until the connection closes": func(s *server) { s.partitioned.Store(true) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -174,7 +176,7 @@ func TestStopUnblocksWait(t *testing.T) {
 		time.Sleep(time.Second)
 		time.AfterFunc(time.Millisecond, func() { _ = s.Stop(context.Background()) })
 		if s.Wait(t.Context()) == nil {
-			t.Error("it is said to be known")
+			t.Error("Wait returned nil after Stop")
 		}
 	})
 }

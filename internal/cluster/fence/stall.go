@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// StallThreshold is the gap between two checks from which the process counts as stalled.
+// StallThreshold is the minimum time between two checks that counts as a process stall.
 const StallThreshold = 3 * time.Second
 
 // StallDetector notices that the process did not run for a while. Call Check on a timer, and also
@@ -13,7 +13,7 @@ const StallThreshold = 3 * time.Second
 type StallDetector struct {
 	start      time.Time
 	resolution time.Duration
-	last       atomic.Int64 // the last recorded check, since start
+	last       atomic.Int64 // time of the last recorded check, relative to start
 }
 
 // NewStallDetector returns a detector that records at most one check per resolution, so that
@@ -22,7 +22,7 @@ func NewStallDetector(resolution time.Duration) *StallDetector {
 	return &StallDetector{start: time.Now(), resolution: resolution}
 }
 
-// Reset makes at the time of the last check.
+// Reset sets the time of the last check.
 func (d *StallDetector) Reset(at time.Time) { d.last.Store(int64(at.Sub(d.start))) }
 
 // Check returns the time of the previous recorded check, and whether the process has stalled

@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// again is the pause behind an answer that nobody leads just now.
+// retryDelay is the delay after a reply that there is no leader.
 const retryDelay = 50 * time.Millisecond
 
 // Policy says how Retry repeats a request.
@@ -40,13 +40,14 @@ func Retry[T any](ctx context.Context, p Policy, attempt func(context.Context) (
 	}
 }
 
-// Outlast is Retry for the errors that an election causes.
+// RetryDuringElection calls Retry with a policy that retries the errors caused by a leader
+// election.
 func RetryDuringElection[T any](ctx context.Context, attemptTimeout time.Duration, attempt func(context.Context) (T, error)) (T, error) {
 	return Retry(ctx, Policy{Timeout: attemptTimeout, Delay: retryDelay, Retryable: IsTransient}, attempt)
 }
 
-// Passing tells whether the same may work in a moment: nobody leads the stream, or who led
-// it has just gone.
+// IsTransient reports whether a retry may succeed, because the stream has no leader or has just
+// lost it.
 func IsTransient(err error) bool {
 	var api *jetstream.APIError
 	var statusErr *status.Error
@@ -55,7 +56,7 @@ func IsTransient(err error) bool {
 		errors.As(err, &statusErr) && statusErr.Code == http.StatusServiceUnavailable
 }
 
-// Silent tells whether there was no answer.
+// IsNoReply reports whether err means that a request got no reply.
 func IsNoReply(err error) bool {
 	return slices.ContainsFunc(noReplyErrors(), func(e error) bool { return errors.Is(err, e) })
 }

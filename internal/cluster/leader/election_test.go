@@ -36,7 +36,8 @@ func connect(t *testing.T) *nats.Conn {
 	return nc
 }
 
-// answers has each order answered by the next text, "" by none; the last one holds on.
+// startResponder replies to each request with the next text, and repeats the last one. An empty
+// text means no reply.
 func startResponder(t *testing.T, nc *nats.Conn, texts ...string) {
 	t.Helper()
 	sub, err := nc.Subscribe("order", func(m *nats.Msg) {
@@ -71,7 +72,7 @@ func TestRequestStopsOnPermanentErrorOrTimeout(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	if _, err := leader.Request(ctx, nc, "order", nil); !leader.IsTransient(err) {
-		t.Errorf("without anybody there: %v", err)
+		t.Errorf("without responders: %v", err)
 	}
 	startResponder(t, nc, `{"error":{"code":404,"err_code":10059,"description":"stream not found"}}`)
 	var statusErr *status.Error

@@ -10,12 +10,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// orderAgain is how long an order may have no answer before it is given once more.
+// resendTimeout is how long Request waits for a reply before it sends the request again.
 const resendTimeout = 2 * time.Second
 
-// Order has the leader of a stream do what is harmless to do twice, and returns its answer;
-// what it refuses is a *status.Error. One that takes its time may get the order more than
-// once: it is the first answer that counts, which tells of what was done.
+// Request sends an idempotent request to a stream's leader and returns the reply. An error
+// reply is returned as a *status.Error. A slow leader may receive the request more than once;
+// the first reply is returned, because it describes the work that was done.
 func Request(ctx context.Context, nc *nats.Conn, subject string, payload []byte) ([]byte, error) {
 	inbox := nc.NewInbox()
 	replies, err := nc.SubscribeSync(inbox)
@@ -37,7 +37,7 @@ func nextReply(ctx context.Context, replies *nats.Subscription) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	if m.Header.Get("Status") == "503" { // the server's own answer for those who are not there
+	if m.Header.Get("Status") == "503" { // the server's "no responders" reply
 		return nil, nats.ErrNoResponders
 	}
 	var reply struct {

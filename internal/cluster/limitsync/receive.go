@@ -7,33 +7,33 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Kinds of what nodes tell.
+// Message kinds.
 const (
 	kindUpdate = "tally"
 	kindResync = "tally-missed"
 )
 
-// told is one message.
+// update is the message in which a node publishes its counts.
 type update struct {
-	ProcessStart int64  `json:"began"`         // of its process; another one starts anew
-	Number       uint64 `json:"number"`        // 1, 2, …
-	All          bool   `json:"all,omitempty"` // what was told of connections before does not hold any more
+	ProcessStart int64  `json:"began"`         // a new value means that the node restarted
+	Number       uint64 `json:"number"`        // sequence number, from 1
+	All          bool   `json:"all,omitempty"` // replaces all earlier connection counts
 
-	Connections map[status.UserID]int `json:"connections,omitempty"` // that the user has there now
+	Connections map[status.UserID]int `json:"connections,omitempty"` // current totals on the sending node
 	Failures    map[netip.Prefix]int  `json:"failures,omitempty"`    // since the last message
-	Changes     map[status.UserID]int `json:"changes,omitempty"`     // likewise
+	Changes     map[status.UserID]int `json:"changes,omitempty"`     // since the last message
 }
 
-// other is another node, as far as it was heard.
+// remoteNode is the last known state of another node.
 type remoteNode struct {
 	processStart int64
 	number       uint64
-	complete     bool // connections are all that it has
+	complete     bool // no update to connections has been missed
 	lastSeen     time.Time
 	connections  map[status.UserID]int
 }
 
-// hear takes in what a node tells.
+// handleUpdate applies an update from another node.
 func (t *Syncer) handleUpdate(node string, m update) {
 	now := time.Now()
 	t.mu.Lock()
@@ -72,7 +72,8 @@ func (t *Syncer) handleUpdate(node string, m update) {
 	}
 }
 
-// sumLocked has the limits count the user's connections on all other nodes; mu is held.
+// updateRemoteCountLocked passes the user's total connections on all other nodes to the
+// limiter.
 func (t *Syncer) updateRemoteCountLocked(u status.UserID) {
 	n := 0
 	for _, o := range t.others {
@@ -81,7 +82,7 @@ func (t *Syncer) updateRemoteCountLocked(u status.UserID) {
 	t.limits.Connections.Elsewhere(u, n)
 }
 
-// leaveLocked forgets a node and its connections; mu is held.
+// removeNodeLocked drops a node and its connections.
 func (t *Syncer) removeNodeLocked(node string) {
 	o := t.others[node]
 	delete(t.others, node)
@@ -92,8 +93,7 @@ func (t *Syncer) removeNodeLocked(node string) {
 	}
 }
 
-// review forgets the nodes that are silent, and asks those again of whom something was
-// missed.
+// checkNodes drops silent nodes, and requests full counts from nodes whose updates had a gap.
 func (t *Syncer) checkNodes() {
 	t.mu.Lock()
 	var incomplete []string
@@ -111,7 +111,7 @@ func (t *Syncer) checkNodes() {
 	}
 }
 
-// again hears that somebody has missed something of a node.
+// handleResync handles a request for the full counts of the target node.
 func (t *Syncer) handleResync(_, target string) {
 	if target == t.peers.Self().Name {
 		t.mu.Lock()

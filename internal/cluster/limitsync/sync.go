@@ -13,50 +13,51 @@ import (
 )
 
 const (
-	// period is how often a node says how things stand, if only that nothing has changed.
+	// publishInterval is how often a node publishes an update, even if nothing has changed.
 	publishInterval = time.Second
-	// pause is between two messages at least.
+	// minPublishDelay is the minimum time between two updates.
 	minPublishDelay = time.Millisecond
-	// maxEntries bounds what one message tells: user ids have up to 256 bytes.
+	// maxEntries limits the entries of each map in one message. A user ID can be 256 bytes
+	// long.
 	maxEntries = 500
-	// maxPending bounds the addresses, and the users with changes, that wait to be told of.
-	// Those above it count here only.
+	// maxPending limits the addresses and users with unpublished failures or changes. Any
+	// beyond the limit count only on this node.
 	maxPending = 10_000
-	// maxUsers bounds the users who are known to be on one other node.
+	// maxUsers limits the users tracked for each remote node.
 	maxUsers = 1 << 18
 )
 
-// Limits are this node's, as they are when all is counted that there is elsewhere.
+// Limits holds this node's limiters, to which the counts of the other nodes are added.
 type Limits struct {
 	Connections *limit.Counters[status.UserID]
 	Failures    *limit.Windows[netip.Prefix]
-	// Changed counts subscription changes that a user has made elsewhere.
+	// AddChanges records subscription changes that a user made on another node.
 	AddChanges func(status.UserID, int)
 }
 
-// Tally tells the other nodes what counts on this one, and the other way round. A nil
-// Tally, and one of a node alone, does nothing. Safe for concurrent use.
+// Syncer exchanges limit counts with the other nodes. A nil Syncer, as on a standalone server,
+// does nothing. It is safe for concurrent use.
 type Syncer struct {
 	peers        *peers.Peers
 	limits       Limits
-	processStart int64 // tells a process from the one before it
+	processStart int64 // lets other nodes detect a restart
 
-	nodeTimeout time.Duration // after which the connections of a node do not count any more
+	nodeTimeout time.Duration // silence after which a node's connections are dropped
 
 	wake  chan struct{}
 	tasks lifecycle.Group
 
-	number uint64 // of the last message; the teller's own
+	number uint64 // of the last message; used only by run
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	dirtyUsers      map[status.UserID]struct{}
 	failures        map[netip.Prefix]int
 	changes         map[status.UserID]int
-	resyncRequested bool // somebody has missed something: tell all connections
+	resyncRequested bool // the next periodic update must carry all connections
 	others          map[string]*remoteNode
 }
 
-// New returns the Tally of the limits. It is nil without peers.
+// New returns a Syncer for the limits, or nil on a standalone server.
 func New(p *peers.Peers, limits Limits) *Syncer {
 	if p == nil || p.Alone() {
 		return nil
@@ -68,35 +69,35 @@ func New(p *peers.Peers, limits Limits) *Syncer {
 	}
 }
 
-// Start begins to tell and to hear.
+// Start starts publishing and receiving updates.
 func (t *Syncer) Start() {
 	if t == nil {
 		return
 	}
 	peers.Subscribe(t.peers, kindUpdate, t.handleUpdate)
 	peers.Subscribe(t.peers, kindResync, t.handleResync)
-	t.tasks.Go(t.run) // ends with Stop
+	t.tasks.Go(t.run) // canceled by Stop
 }
 
-// Stop ends it. Stopping twice, or without Start, is fine.
+// Stop stops publishing. It may be called twice, or without Start.
 func (t *Syncer) Stop() {
 	if t != nil {
 		t.tasks.Stop()
 	}
 }
 
-// Connections says that the user has more connections here, or fewer.
+// ConnectionsChanged reports that the user's number of connections on this node has changed.
 func (t *Syncer) ConnectionsChanged(u status.UserID) {
 	if t == nil {
 		return
 	}
 	t.mu.Lock()
-	t.dirtyUsers[u] = struct{}{} // one for each login at most, until it is told
+	t.dirtyUsers[u] = struct{}{} // at most one entry per login, until published
 	t.mu.Unlock()
 	t.wakePublisher()
 }
 
-// Failed says that a login from the address has failed.
+// LoginFailed reports a failed login from the address.
 func (t *Syncer) LoginFailed(from netip.Prefix) {
 	if t == nil {
 		return
@@ -107,7 +108,7 @@ func (t *Syncer) LoginFailed(from netip.Prefix) {
 	t.wakePublisher()
 }
 
-// Changed says that the user has made a subscription change.
+// SubscriptionChanged reports a subscription change by the user.
 func (t *Syncer) SubscriptionChanged(u status.UserID) {
 	if t == nil {
 		return
@@ -126,11 +127,11 @@ func increment[K comparable](counts map[K]int, key K) {
 func (t *Syncer) wakePublisher() {
 	select {
 	case t.wake <- struct{}{}:
-	default: // it is awake
+	default: // already signaled
 	}
 }
 
-// run tells until Stop.
+// run publishes updates until Stop is called.
 func (t *Syncer) run() {
 	ticker := time.NewTicker(publishInterval)
 	defer ticker.Stop()
@@ -155,7 +156,8 @@ func (t *Syncer) run() {
 	}
 }
 
-// tell tells what has changed, and in full what is told once a second.
+// publish sends the changed connection counts and the failed logins. A periodic update also
+// carries subscription changes and, if requested, all connection counts.
 func (t *Syncer) publish(periodic bool) {
 	t.mu.Lock()
 	dirtyUsers, failures := t.dirtyUsers, t.failures
@@ -168,8 +170,8 @@ func (t *Syncer) publish(periodic bool) {
 	}
 	t.mu.Unlock()
 
-	// What the counts are is read after what has moved: whatever moves from now on is told
-	// the next time.
+	// Read the counts after taking the dirty set, so that any later change goes into the next
+	// update.
 	connections := map[status.UserID]int{}
 	if all {
 		connections = t.limits.Connections.AllHere()
@@ -186,7 +188,7 @@ func (t *Syncer) publish(periodic bool) {
 	}
 }
 
-// some takes as much out of the counts as one message tells.
+// takeBatch removes up to maxEntries entries from counts and returns them.
 func takeBatch[K comparable](counts map[K]int) map[K]int {
 	if len(counts) <= maxEntries {
 		taken := maps.Clone(counts)

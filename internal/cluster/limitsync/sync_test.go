@@ -24,19 +24,19 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// node counts as a gateway does.
+// node keeps the same counts as a gateway.
 type node struct {
 	*limitsync.Syncer
 	users    *limit.Counters[status.UserID]
 	failures *limit.Windows[netip.Prefix]
-	changes  atomic.Int64 // that users made elsewhere
+	changes  atomic.Int64 // subscription changes reported by other nodes
 }
 
-// long is longer than any node is silent here.
+// longTimeout is a node timeout that never expires during a test.
 const longTimeout = time.Hour
 
-// join makes one more node of those that share the server, to which others are gone after
-// the silence. It ends with the test, or by the function before.
+// join starts a node on the shared server. The node stops when the test ends or the returned
+// function is called.
 func join(t *testing.T, e *engine.Engine, name string, nodeTimeout time.Duration) (*node, func()) {
 	t.Helper()
 	p, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho()), peers.Node{Name: name}, peers.Options{})
@@ -66,7 +66,7 @@ func join(t *testing.T, e *engine.Engine, name string, nodeTimeout time.Duration
 	return n, leave
 }
 
-// open opens connections of the user, and returns how many were let in.
+// open opens connections for the user and returns how many were accepted.
 func (n *node) open(u status.UserID, times int) (accepted int) {
 	for range times {
 		if !n.users.Take(u).Refused() {
@@ -82,7 +82,7 @@ func (n *node) close(u status.UserID) {
 	n.ConnectionsChanged(u)
 }
 
-// used waits until the node counts so many connections of the user, on all nodes.
+// waitForConnections waits until the node sees want connections of the user across the cluster.
 func (n *node) waitForConnections(t *testing.T, u status.UserID, want int) {
 	t.Helper()
 	testkit.Eventually(t, fmt.Sprintf("%s has %d connections", u, want), func() bool { return n.users.Usage(u).Used == want })
@@ -97,21 +97,21 @@ func TestUserConnectionsCountOnAllNodes(t *testing.T) {
 	n2.open("alice", 8)
 	n1.waitForConnections(t, "alice", 18)
 
-	n3, _ := join(t, e, "n3", longTimeout) // it has heard nothing of what was before
+	n3, _ := join(t, e, "n3", longTimeout) // missed all earlier updates
 	n3.waitForConnections(t, "alice", 18)
 	if accepted := n3.open("alice", 5); accepted != 2 {
-		t.Errorf("%d more were let in beside 18 of 20", accepted)
+		t.Errorf("accepted %d connections with 18 of 20 in use, want 2", accepted)
 	}
 	n1.waitForConnections(t, "alice", 20)
 	if accepted := n1.open("alice", 1); accepted != 0 {
-		t.Error("one more was let in beside 20 of 20")
+		t.Error("accepted a connection with 20 of 20 in use")
 	}
 	n1.close("alice")
 	n3.waitForConnections(t, "alice", 19)
 	n4, _ := join(t, e, "n4", 3*time.Second)
 	n4.waitForConnections(t, "alice", 19)
 	leave2()
-	n4.waitForConnections(t, "alice", 11) // without those of the node that is gone
+	n4.waitForConnections(t, "alice", 11) // excludes the stopped node's connections
 	if got := n3.users.Usage("bob").Used; got != 0 {
 		t.Errorf("bob has %d connections", got)
 	}
@@ -142,10 +142,10 @@ func TestFailedLoginsAndChangesCountOnAllNodes(t *testing.T) {
 		n1.LoginFailed(from)
 		n1.SubscriptionChanged("alice")
 	}
-	testkit.Eventually(t, "the address has to wait on the other node", func() bool { return n2.failures.Check(time.Now(), from).Refused() })
+	testkit.Eventually(t, "the other node rejects the address", func() bool { return n2.failures.Check(time.Now(), from).Refused() })
 	testkit.Eventually(t, "the changes count on the other node", func() bool { return n2.changes.Load() == 20 })
 	if n1.failures.Usage(time.Now(), from).Used != 20 || n1.changes.Load() != 0 {
-		t.Error("what a node tells comes back to it")
+		t.Error("the node counted its own updates")
 	}
 }
 
@@ -166,7 +166,7 @@ func TestNodeRequestsResyncAfterGap(t *testing.T) {
 	}
 	publish(`{"began":1,"number":1,"connections":{"alice":3,"bob":1}}`)
 	n1.waitForConnections(t, "alice", 3)
-	publish(`{"began":1,"number":3,"connections":{"alice":5}}`) // 2 is lost
+	publish(`{"began":1,"number":3,"connections":{"alice":5}}`) // update 2 is lost
 	m, err := missed.NextMsg(30 * time.Second)
 	var target string
 	if err != nil || json.Unmarshal(m.Data, &target) != nil || target != "n9" {
@@ -176,7 +176,7 @@ func TestNodeRequestsResyncAfterGap(t *testing.T) {
 	publish(`{"began":1,"number":4,"all":true,"connections":{"alice":2}}`)
 	n1.waitForConnections(t, "alice", 2)
 	n1.waitForConnections(t, "bob", 0)
-	publish(`{"began":2,"number":1,"connections":{"bob":1}}`) // its process has begun anew
+	publish(`{"began":2,"number":1,"connections":{"bob":1}}`) // the node restarted
 	n1.waitForConnections(t, "alice", 0)
 	n1.waitForConnections(t, "bob", 1)
 }

@@ -1,9 +1,10 @@
-// Package mesh restores the routes that nats-server learned by gossip, such as those between edge
-// nodes. nats-server dials them once after they fail. Its connect_retries setting would either give
-// up during a long partition, or dial every node that ever left for as long as the process runs.
+// Package mesh restores the routes that nats-server learned by gossip, such as those between
+// edge nodes. nats-server dials them once after they fail. Its connect_retries setting would
+// either give up during a long partition, or dial every node that ever left for as long as the
+// process runs.
 //
-// Here a node is dialed for exactly as long as a data node hears it. One that no data node hears
-// needs no help: when it reconnects to its configured routes, the gossip starts again.
+// This package dials a node for exactly as long as a data node is in contact with it. Any other
+// node restarts the gossip itself when it reconnects to its configured routes.
 package mesh
 
 import (
@@ -22,15 +23,15 @@ const (
 	kindAddresses = "route-addresses"
 	interval      = time.Second
 
-	// These count the consecutive rounds in which a route was missing.
-	dialAfterRounds      = 2 // before that, nats-server may be dialing
+	// Thresholds, in consecutive rounds during which a route was missing.
+	dialAfterRounds      = 2 // until then, nats-server may still be dialing
 	warnAfterRounds      = 5
-	addressRefreshRounds = 10 // the node's address
+	addressRefreshRounds = 10
 )
 
-// Link is the route to another node, which consists of several connections.
+// Route is the route to another node, which consists of several connections.
 type Route struct {
-	IP       string // of the other node
+	IP       string // the other node's IP address
 	Complete bool   // no connection is missing
 }
 
@@ -38,7 +39,8 @@ type Route struct {
 type Server interface {
 	// Links returns the routes by node name.
 	Links() map[string]Route
-	// AddRoute makes the server connect to the node, if that answers at the address.
+	// AddRoute makes the server connect to the node, provided that it is the node listening at
+	// address.
 	AddRoute(ctx context.Context, node, address string) error
 }
 
@@ -55,10 +57,10 @@ type Mesh struct {
 type outage struct {
 	rounds  int
 	address string
-	err     error // of the last attempt
+	err     error // result of the last dial
 }
 
-// Start returns a Mesh that works until Stop.
+// Start returns a Mesh that runs until Stop is called.
 func Start(p *peers.Peers, server Server, logger *slog.Logger) *Mesh {
 	m := &Mesh{peers: p, server: server, logger: logger}
 	peers.Handle(p, kindAddresses, m.addresses)
@@ -66,7 +68,7 @@ func Start(p *peers.Peers, server Server, logger *slog.Logger) *Mesh {
 	return m
 }
 
-// Stop returns when the work has ended.
+// Stop stops the Mesh and waits for its goroutine to exit.
 func (m *Mesh) Stop(context.Context) error {
 	m.tasks.Stop()
 	return nil

@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Barrier repeats a request until every other node has answered it, does not know its kind, or is
-// cut off. A node is cut off when it has been silent for so long that it has noticed that itself,
-// and its routes are closed with whatever was in transit on them. Barrier returns the nodes for
-// which none of this was true when ctx ended.
+// Barrier repeats a request until every other node has handled it, does not know its kind, or
+// is partitioned. A node counts as partitioned once it has been silent long enough to have
+// detected the partition itself, and its routes are closed, which drops any messages in
+// transit. Barrier returns the nodes that were still pending when ctx ended.
 func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending []string) {
 	done := map[string]bool{}
 	for {
@@ -30,7 +30,7 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 		}
 		failed := maps.Clone(waiting)
 		attempt, cancel := context.WithTimeout(ctx, p.opts.RequestTimeout)
-		_ = p.collect(attempt, kind, request, func(node string, m *nats.Msg) bool { // an error is like silence
+		_ = p.collect(attempt, kind, request, func(node string, m *nats.Msg) bool { // an error counts as no reply
 			if m.Header.Get(noResultHeader) != handlerFailed {
 				done[node] = true
 				delete(failed, node)

@@ -3,26 +3,26 @@ package peers
 import "time"
 
 const (
-	// clockEvery is how long another node's clock is looked at before it is judged.
+	// skewWindow is how long another node's clock is sampled before its skew is evaluated.
 	skewWindow = 10 * time.Second
-	// clocksDiffer is by how much two of one machine room never do that ask a time server.
+	// maxClockSkew is a skew that NTP-synchronized machines in one data center never reach.
 	maxClockSkew = 2 * time.Second
 )
 
-// clock is what the hellos of another node tell of its clock. Each is on its way for a while,
-// and behind a standstill for long, which makes that clock look late and never early: so of
-// those in a while the one counts that looks least late.
+// skewDetector estimates another node's clock offset from its hello messages. Transit delays,
+// which are long after a stall, only ever make the remote clock appear behind, so the largest
+// offset in each window is the best estimate.
 type skewDetector struct {
-	windowStart time.Time // when the while began, by this node
+	windowStart time.Time // by the local clock
 	ahead       time.Duration
-	reported    bool // that it differs
+	reported    bool // the current skew has been reported
 }
 
-// hears takes in what the other clock shows in a hello that comes now. news is true when it
-// differs and did not before.
+// observe records the remote time from a hello received at now. newlySkewed is true when the
+// offset first exceeds maxClockSkew.
 func (c *skewDetector) observe(now, remote time.Time) (ahead time.Duration, newlySkewed bool) {
 	if remote.IsZero() {
-		return 0, false // it does not say
+		return 0, false // the hello has no timestamp
 	}
 	offset := remote.Sub(now)
 	if c.windowStart.IsZero() {

@@ -14,7 +14,7 @@ func TestClockSkewIsReportedOnce(t *testing.T) {
 		for range 60 {
 			if by, newlySkewed := c.observe(time.Now(), time.Now().Add(ahead)); newlySkewed {
 				if reports++; by != ahead {
-					t.Errorf("it is %v ahead, want %v", by, ahead)
+					t.Errorf("got offset %v, want %v", by, ahead)
 				}
 			}
 			time.Sleep(time.Second)
@@ -22,7 +22,7 @@ func TestClockSkewIsReportedOnce(t *testing.T) {
 		if reports != 1 {
 			t.Errorf("told %d times", reports)
 		}
-		for range 20 { // it is set
+		for range 20 { // the clock is corrected
 			c.observe(time.Now(), time.Now())
 			time.Sleep(time.Second)
 		}
@@ -33,12 +33,12 @@ func TestClockSkewIsReportedOnce(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		if reports != 2 {
-			t.Errorf("it differs again, and told %d times", reports)
+			t.Errorf("got %d reports after the skew returned, want 2", reports)
 		}
 	})
 }
 
-// What comes behind a standstill has been under way for long.
+// Messages received after a stall have been in transit for a long time.
 func TestStallIsNotReportedAsClockSkew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c skewDetector

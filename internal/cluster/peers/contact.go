@@ -6,23 +6,23 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
-// Reach says whether this node hears most of those that store: without them they may agree on
-// something that it does not know. One that is back counts as heard: it is there before it is,
-// and so may be what was published meanwhile.
+// Reach reports whether this node is in contact with a majority of the data nodes. Without that
+// contact, they may commit changes that it does not see. A node counts as soon as it
+// reconnects, because messages published in the meantime can arrive before its first hello.
 //
-// linked is whether what they agree on can come here. A connection to one of them will do for
-// that, unless that one has said over it that it is apart as well.
+// connected reports whether data committed by a majority can reach this node. A route to one
+// data node is enough, unless that node has reported over the route that it is isolated too.
 func (p *Peers) Reach() (inContact, connected bool) {
 	c := p.countDataNodes()
 	return c.isMajority(c.inContact), c.isMajority(c.connected) || c.mayReachMajority > 0
 }
 
-// count is of the nodes that store, this one too if it does.
+// dataNodeCounts counts data nodes, including this node if it is one.
 type dataNodeCounts struct {
 	all              int
-	connected        int // that this node is connected to
-	inContact        int // of those, that it hears
-	mayReachMajority int // of the linked, others that may be connected to most
+	connected        int // nodes with a route to this one
+	inContact        int // connected nodes that are not silent
+	mayReachMajority int // other connected nodes not known to be isolated
 }
 
 func (c dataNodeCounts) isMajority(n int) bool { return c.all == 0 || n >= quorum.Majority(c.all) }
@@ -54,7 +54,7 @@ func (p *Peers) countDataNodes() (c dataNodeCounts) {
 	}
 	for name, since := range connected {
 		if p.others[name] == nil && now.Sub(since) < p.opts.silenceTimeout() {
-			c.mayReachMajority++ // it may have joined meanwhile, and has yet to say what it is
+			c.mayReachMajority++ // it may be a new data node that has not sent a hello yet
 		}
 	}
 	return c

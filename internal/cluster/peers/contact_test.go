@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// routes are those of one node.
+// routes fakes the routes of one node.
 type routes struct{ to atomic.Value }
 
 func (r *routes) set(since time.Time, nodes ...string) {
@@ -56,7 +56,7 @@ func TestMajorityContactCountsDataNodes(t *testing.T) {
 		return contactState(n1)
 	}
 	if got := reach(start); got != "heard" {
-		t.Errorf("a node that knows of no other: %v", got)
+		t.Errorf("with no other known nodes: %v", got)
 	}
 	hello("n2")
 	hello("n3")
@@ -66,9 +66,9 @@ func TestMajorityContactCountsDataNodes(t *testing.T) {
 	}
 	testkit.Eventually(t, "the others are silent", func() bool { return reach(start, "n2", "n3") == "linked" })
 	if got := reach(time.Now(), "n2"); got != "heard" {
-		t.Errorf("one of them is back, and not heard yet: %v", got)
+		t.Errorf("after a reconnect, before the first hello: %v", got)
 	}
-	testkit.Eventually(t, "one of them is heard", func() bool { hello("n2"); return reach(start, "n2") == "heard" })
+	testkit.Eventually(t, "one data node is in contact", func() bool { hello("n2"); return reach(start, "n2") == "heard" })
 }
 
 func TestEdgeIsIsolatedOnlyIfItsSoleDataNodeIs(t *testing.T) {
@@ -80,14 +80,14 @@ func TestEdgeIsIsolatedOnlyIfItsSoleDataNodeIs(t *testing.T) {
 	for name, r := range map[string]*routes{"n1": &n1Routes, "n2": {}, "n3": {}} {
 		startNode(t, e, peers.Node{Name: name, Stores: true}, r.options(), nil)
 	}
-	testkit.Eventually(t, "both are alone", func() bool { return len(edge.Others()) == 3 && contactState(edge) == "alone" })
+	testkit.Eventually(t, "both nodes are isolated", func() bool { return len(edge.Others()) == 3 && contactState(edge) == "alone" })
 	for _, node := range []string{"n1", "unknown"} {
 		edgeRoutes.set(time.Now().Add(time.Hour), node)
 		if got := contactState(edge); got != "linked" {
-			t.Errorf("by a route over which %s has said nothing yet: %v", node, got)
+			t.Errorf("with a new route to %s and no hello yet: %v", node, got)
 		}
 	}
 	edgeRoutes.set(start, "n1")
 	n1Routes.set(start, "n2")
-	testkit.Eventually(t, "the other one is not alone any more", func() bool { return contactState(edge) == "linked" })
+	testkit.Eventually(t, "the data node is no longer isolated", func() bool { return contactState(edge) == "linked" })
 }

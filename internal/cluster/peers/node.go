@@ -10,28 +10,29 @@ import (
 	"time"
 )
 
-// Node is what a node says of itself.
+// Node is the description that a node publishes about itself.
 type Node struct {
-	// Name is the server's as a subject token, engine.Engine's Node.
+	// Name is the server name as a subject token. See engine.Engine.Node.
 	Name string `json:"node"`
-	// Version of the program; "" for a build that has none.
+	// Version is the program version, or "" for an unversioned build.
 	Version string `json:"version,omitempty"`
-	// Address is that of its HTTP listener; "" until there is one.
+	// Address is the address of the HTTP listener, or "" until it is listening.
 	Address string `json:"address,omitempty"`
-	// Route is where it accepts routes, as host:port. The host is empty unless it advertises one.
+	// Route is the host:port of the node's route listener. The host is empty unless the node
+	// advertises one.
 	Route string `json:"route,omitempty"`
-	// Stores is true when it holds streams.
+	// Stores is true if the node stores streams.
 	Stores bool `json:"stores,omitempty"`
 	// Durable is true for versions that sync a stream on request and detect power cuts.
 	Durable bool `json:"durable,omitempty"`
-	// Since is when its process began, UTC.
+	// Since is the process start time, in UTC.
 	Since time.Time `json:"since"`
-	// Settings are digests of those that should be the same on all nodes, by the name
-	// that an operator knows them by.
+	// Settings holds digests of the settings that should match on all nodes, keyed by the name
+	// that operators know.
 	Settings map[string]string `json:"settings,omitempty"`
 }
 
-// Digests makes Settings of values, which nobody can tell from them again.
+// Digests hashes values for Node.Settings. The values cannot be recovered from the digests.
 func Digests(values map[string]any) map[string]string {
 	all := map[string]string{}
 	for name, value := range values {
@@ -41,27 +42,28 @@ func Digests(values map[string]any) map[string]string {
 	return all
 }
 
-// Known is a node and when it was heard last.
+// NodeState is a known node and the time of its last message.
 type NodeState struct {
 	Node
 	Heard time.Time
-	// Silent: it was not heard for so long that nobody waits for it.
+	// Silent is true if the node has sent nothing for so long that requests no longer wait for
+	// it.
 	Silent bool
 }
 
-// member is another node, as this one knows it.
+// member is the local state of another node.
 type member struct {
 	Node
 	lastSeen      time.Time
-	isolatedAt    time.Time // when its last hello came, if that said Apart
-	previousStart time.Time // Since of the process that it is taken for the next one of
-	duplicateName bool      // there are two of this name
+	isolatedAt    time.Time // time of its last hello, if that had Isolated set
+	previousStart time.Time // start time of the previous process with this name
+	duplicateName bool      // two running nodes have this name
 	clock         skewDetector
-	contacts      []string // from its last hello
+	contacts      []string // nodes listed in its last hello
 }
 
-// follows makes it the next sign of life of m, which may be nil. One process after another is
-// a restart; the earlier one again, and both live.
+// inheritFrom carries state over from the node's previous record, which may be nil. A new start
+// time means a restart. If the earlier start time then reappears, two nodes have the same name.
 func (m *member) inheritFrom(last *member) {
 	switch {
 	case last == nil:
@@ -72,8 +74,8 @@ func (m *member) inheritFrom(last *member) {
 	}
 }
 
-// differences says in what the other node is not as this one: its version, settings. They
-// work together all the same.
+// differences lists the version and settings that differ between the two nodes. Such nodes
+// still work together.
 func (n Node) differences(other Node) []string {
 	var all []string
 	if n.Version != other.Version {
@@ -87,14 +89,14 @@ func (n Node) differences(other Node) []string {
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		local, hasLocal := n.Settings[name]
 		remote, hasRemote := other.Settings[name]
-		if hasLocal && hasRemote && local != remote { // else a version of which the other knows nothing
+		if hasLocal && hasRemote && local != remote { // skip settings that only one version has
 			all = append(all, name)
 		}
 	}
 	return all
 }
 
-// Others are the nodes that are known beside this one, by name: the silent ones too.
+// Others returns the other known nodes, including silent ones, sorted by name.
 func (p *Peers) Others() []NodeState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -107,13 +109,13 @@ func (p *Peers) Others() []NodeState {
 	return list
 }
 
-// Stats says which nodes there are, for the metrics.
+// Stats describes the cluster membership for metrics.
 type Stats struct {
-	Self   string          // "" for a node alone
-	Others map[string]bool // whether each was heard lately, by name
+	Self   string          // "" on a standalone server
+	Others map[string]bool // by node name; false if the node is silent
 }
 
-// Stats returns who is there now.
+// Stats returns the current membership.
 func (p *Peers) Stats() Stats {
 	if p.Alone() {
 		return Stats{}
@@ -129,14 +131,14 @@ func (p *Peers) silentLocked(m *member, now time.Time) bool {
 	return now.Sub(m.lastSeen) > p.opts.silenceTimeout()
 }
 
-// Self is what this node says of itself.
+// Self returns this node's description.
 func (p *Peers) Self() Node {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.self
 }
 
-// ListensAt tells where this node's HTTP listener is.
+// ListensAt sets and announces the address of this node's HTTP listener.
 func (p *Peers) ListensAt(address string) {
 	p.mu.Lock()
 	p.self.Address = address
@@ -144,15 +146,15 @@ func (p *Peers) ListensAt(address string) {
 	p.sendHello()
 }
 
-// Met has f called for each node that is heard for the first time, or again after it was
-// silent or has begun anew. Call it before Start; f must not wait.
+// Met registers f to be called when a node is first seen, returns after being silent, or
+// restarts. Call it before Start. f must not block.
 func (p *Peers) Met(f func(node string)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.onDiscover = append(p.onDiscover, f)
 }
 
-// greeted takes in what another node says of itself.
+// handleHello records another node's description.
 func (p *Peers) handleHello(g helloMessage) {
 	n, now := g.Node, time.Now()
 	p.mu.Lock()
@@ -190,22 +192,22 @@ func (p *Peers) handleHello(g helloMessage) {
 		return
 	}
 	p.opts.Logger.Info("discovered a node", "node", n.Name, "address", n.Address)
-	p.sendHello() // it may not know this one
+	p.sendHello() // the new node may not know this one yet
 	for _, f := range callbacks {
 		f(n.Name)
 	}
 }
 
-// heard notes a sign of life.
+// markSeen records that a message arrived from the node.
 func (p *Peers) markSeen(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if m := p.others[node]; m != nil && !p.silentLocked(m, time.Now()) { // one that was silent is greeted first
+	if m := p.others[node]; m != nil && !p.silentLocked(m, time.Now()) { // only a hello revives a silent node
 		m.lastSeen = time.Now()
 	}
 }
 
-// left forgets a node that has said bye.
+// handleBye removes a node that has shut down.
 func (p *Peers) handleBye(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -213,8 +215,9 @@ func (p *Peers) handleBye(node string) {
 	p.departed[node] = time.Now()
 }
 
-// forget drops those that have been silent for long, unless they are known to be running. An
-// isolated node cannot tell, and keeps them all.
+// pruneSilent removes nodes that have been silent for longer than SilentRetention, unless a
+// data node reports them as running. An isolated node gets no such reports, so it keeps them
+// all.
 func (p *Peers) pruneSilent() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// Options are the settings of a Peers. Zero means the default.
+// Options configures a Peers. Zero values select the defaults.
 type Options struct {
-	// Hello is how often a node says that it is there. After three and a half that are
-	// missing nobody waits for it. All nodes should have the same. Default 1 s.
+	// HelloInterval is how often a node announces itself. Requests stop waiting for a node
+	// after 3.5 intervals of silence. It should be the same on all nodes. Default 1 s.
 	HelloInterval time.Duration
-	// Patience is how long Ask waits for an answer. Default 900 ms: who asks hears within a second.
+	// RequestTimeout is how long Request waits for replies. Default 900 ms, so that callers can
+	// respond within a second.
 	RequestTimeout time.Duration
-	// Remember is how long a silent node is named. Default 1 h.
+	// SilentRetention is how long a silent node stays listed. Default 1 h.
 	SilentRetention time.Duration
-	// MaxNodes bounds the other nodes that are known. Default 256.
+	// MaxNodes limits how many other nodes are tracked. Default 256.
 	MaxNodes int
-	// Linked returns the nodes that this one is connected to, with since when. It must not
-	// wait. Default: none.
+	// Connected returns the nodes that this one has a route to, with the time each connected.
+	// It must not block. Default: none.
 	Connected func() map[string]time.Time
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives messages for operators. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -33,7 +34,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate says what is wrong with the options.
+// Validate returns an error if the options are invalid.
 func (o Options) Validate() error {
 	if o.HelloInterval < 0 || o.RequestTimeout < 0 || o.SilentRetention < 0 || o.MaxNodes < 0 {
 		return errors.New("peers: durations and counts must not be negative")
@@ -41,5 +42,5 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// missed is the silence after which nobody waits for a node.
+// silenceTimeout returns the time without messages after which a node counts as silent.
 func (o Options) silenceTimeout() time.Duration { return 3*o.HelloInterval + o.HelloInterval/2 }

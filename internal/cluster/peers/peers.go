@@ -17,32 +17,32 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Subjects, each followed by the kind and the node that speaks. nats.conf allows them to
-// $PEERS_KEY.
+// Subject prefixes, each followed by the message kind and the sender's name. nats.conf grants
+// them to $PEERS_KEY.
 const (
 	broadcastPrefix = "peers.tell."
 	requestPrefix   = "peers.ask."
 	anyKind         = "*.*"
 )
 
-// Kinds that are told by the package itself.
+// Message kinds that this package sends itself.
 const (
 	kindHello = "hello"
 	kindBye   = "bye"
 )
 
-// startTimeout bounds the wait for the server in Start.
+// startTimeout limits how long Start waits for the server.
 const startTimeout = 5 * time.Second
 
-// Peers is one node's way to the others. New makes it, Start and Stop are its one life.
-// Safe for concurrent use.
+// Peers connects one node to the other nodes. It cannot be restarted after Stop. It is safe for
+// concurrent use.
 type Peers struct {
-	nc   *nats.Conn // nil: the node is alone
+	nc   *nats.Conn // nil on a standalone server
 	opts Options
 
-	tasks lifecycle.Group // hellos, and answers under way
+	tasks lifecycle.Group // the hello loop and running handlers
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	self        Node
 	others      map[string]*member
 	departed    map[string]time.Time // nodes that have just said bye, which others may still report
@@ -52,8 +52,8 @@ type Peers struct {
 	subs        []*nats.Subscription
 }
 
-// New returns the Peers of this node. nc is a connection of PartPeers that does not echo;
-// nil for a node alone.
+// New returns the Peers for this node. nc must be a connection of the peers component with echo
+// disabled, or nil on a standalone server.
 func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -69,11 +69,11 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	}, nil
 }
 
-// Alone is true for a node of no cluster: nobody hears it, nobody is heard.
+// Alone reports whether the node runs without a cluster.
 func (p *Peers) Alone() bool { return p.nc == nil }
 
-// Start begins to hear the others, and to say that this node is there. A Peers is started
-// once.
+// Start subscribes to the other nodes' messages and starts announcing this node. It may be
+// called only once.
 func (p *Peers) Start(ctx context.Context) error {
 	if p.nc == nil {
 		return nil
@@ -98,12 +98,12 @@ func (p *Peers) Start(ctx context.Context) error {
 	if err := p.nc.FlushWithContext(ctx); err != nil {
 		return fmt.Errorf("peers: %w", err)
 	}
-	p.tasks.Go(p.helloLoop) // ends with Stop
+	p.tasks.Go(p.helloLoop)
 	return nil
 }
 
-// Stop says bye, and returns when nothing is under way any more. Stopping twice, or without
-// Start, is fine.
+// Stop announces the shutdown and waits for all goroutines to exit. It may be called twice, or
+// without Start.
 func (p *Peers) Stop(ctx context.Context) error {
 	p.mu.Lock()
 	subs, first := p.subs, p.tasks.Cancel()
@@ -113,7 +113,7 @@ func (p *Peers) Stop(ctx context.Context) error {
 		return nil
 	}
 	for _, sub := range subs {
-		_ = sub.Unsubscribe() // the connection closes soon in any case
+		_ = sub.Unsubscribe() // the connection is about to close anyway
 	}
 	p.tasks.Stop()
 	p.Tell(kindBye, struct{}{})
@@ -125,7 +125,7 @@ func (p *Peers) Stop(ctx context.Context) error {
 	return nil
 }
 
-// greet says hello until Stop.
+// helloLoop sends a hello every HelloInterval until Stop is called.
 func (p *Peers) helloLoop() {
 	p.sendHello()
 	for range pause.Ticks(p.tasks.Done(), p.opts.HelloInterval) {
@@ -134,13 +134,13 @@ func (p *Peers) helloLoop() {
 	}
 }
 
-// greeting is a hello.
+// helloMessage is a node's periodic announcement.
 type helloMessage struct {
 	Node
-	Now time.Time `json:"now"` // by the clock of who says it
-	// Apart: it is not connected to most of those that store.
+	Now time.Time `json:"now"` // by the sender's clock
+	// Isolated is true if the sender is not connected to a majority of the data nodes.
 	Isolated bool `json:"apart,omitempty"`
-	// Hears are the nodes that a data node hears.
+	// Contacts lists the nodes that the sender is in contact with. Only data nodes set it.
 	Contacts []string `json:"hears,omitempty"`
 }
 
@@ -149,8 +149,8 @@ func (p *Peers) sendHello() {
 	p.Tell(kindHello, helloMessage{Node: p.Self(), Now: time.Now(), Isolated: !c.isMajority(c.connected), Contacts: p.contacts()})
 }
 
-// Tell says something to all other nodes. Who does not hear it just now never will. It does
-// not wait.
+// Tell broadcasts a message to all other nodes without blocking. Nodes that are unreachable at
+// that moment never receive it.
 func (p *Peers) Tell(kind string, payload any) {
 	if p.nc == nil {
 		return
@@ -164,8 +164,8 @@ func (p *Peers) Tell(kind string, payload any) {
 	}
 }
 
-// Hear has f called for what other nodes tell of the kind, one after the other. f must not
-// wait: it holds up all that is told.
+// Subscribe registers f for broadcasts of the given kind from other nodes. Calls are
+// sequential, so f must not block: it would delay all broadcasts.
 func Subscribe[T any](p *Peers, kind string, f func(node string, received T)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -179,7 +179,6 @@ func Subscribe[T any](p *Peers, kind string, f func(node string, received T)) {
 	})
 }
 
-// told takes in what a node tells.
 func (p *Peers) handleBroadcast(m *nats.Msg) {
 	kind, node, ok := p.parseSubject(m, broadcastPrefix)
 	if !ok {
@@ -205,7 +204,8 @@ func (p *Peers) handleBroadcast(m *nats.Msg) {
 	}
 }
 
-// from says of which kind a message is, and of which node; false for one of this node's name.
+// parseSubject returns the kind and sender of a message. ok is false if the sender has this
+// node's name.
 func (p *Peers) parseSubject(m *nats.Msg, root string) (kind, node string, ok bool) {
 	kind, node, ok = strings.Cut(strings.TrimPrefix(m.Subject, root), ".")
 	return kind, node, ok && node != p.self.Name

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// node starts one node's Peers. They share a server, which to them is as a cluster.
+// startNode starts one node's Peers. All nodes share one server, which stands in for a cluster.
 func startNode(t *testing.T, e *engine.Engine, self peers.Node, opts peers.Options, prepare func(*peers.Peers)) *peers.Peers {
 	t.Helper()
 	p, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho()), self, opts)
@@ -68,7 +68,7 @@ type number struct {
 	Value int `json:"value"`
 }
 
-// answerWith has a node answer how long a text is, times something.
+// lengthHandler registers a handler that replies with the length of a text multiplied by times.
 func lengthHandler(times int) func(*peers.Peers) {
 	return func(p *peers.Peers) {
 		peers.Handle(p, "length", func(_ context.Context, text string) (number, error) {
@@ -96,7 +96,7 @@ func TestNodesDiscoverEachOtherAndReply(t *testing.T) {
 	if want := []peers.Reply[number]{{"n2", number{6}}, {"n3", number{9}}}; !slices.Equal(replies, want) || len(silent) != 0 {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
-	// Who cannot answer, or does not know the question, does not keep anybody waiting.
+	// A node whose handler fails, or that does not know the kind, must not delay the requester.
 	start := time.Now()
 	if replies, silent := peers.Request[number](t.Context(), n1, "length", ""); len(replies) != 0 || !slices.Equal(silent, []string{"n2", "n3"}) {
 		t.Errorf("answers %v, silent %v", replies, silent)
@@ -105,7 +105,7 @@ func TestNodesDiscoverEachOtherAndReply(t *testing.T) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
 	if took := time.Since(start); took >= testkit.WaitLimit {
-		t.Errorf("it took %v to hear that there is no answer", took)
+		t.Errorf("requests without results took %v", took)
 	}
 
 	stop(t, n2)
@@ -115,7 +115,7 @@ func TestNodesDiscoverEachOtherAndReply(t *testing.T) {
 func TestRequestListsSilentNodeWithoutWaitingAgain(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	const askTimeout = 10 * time.Second // waited out once for n3; n2 must reply within it
+	const askTimeout = 10 * time.Second // expires once for n3; n2 must reply within it
 	opts := peers.Options{RequestTimeout: askTimeout}
 	n1 := startNode(t, e, peers.Node{Name: "n1"}, opts, nil)
 	startNode(t, e, peers.Node{Name: "n2"}, opts, lengthHandler(1))
@@ -136,7 +136,7 @@ func TestRequestListsSilentNodeWithoutWaitingAgain(t *testing.T) {
 		t.Errorf("answers %v, silent %v", replies, silent)
 	}
 	if took := time.Since(start); took >= askTimeout {
-		t.Errorf("it took %v to ask the others", took)
+		t.Errorf("the request took %v", took)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestSubscribeReceivesBroadcastsFromOtherNodes(t *testing.T) {
 	}
 	n1 := startNode(t, e, peers.Node{Name: "n1"}, peers.Options{}, subscribe)
 	startNode(t, e, peers.Node{Name: "n2"}, peers.Options{}, subscribe)
-	// Of a later version: with a field and a kind that this one does not know.
+	// A newer version may send an unknown kind and an unknown field.
 	n1.Tell("weather", number{9})
 	n1.Tell("news", map[string]any{"value": 2, "colour": "red"})
 	if got := <-received; got != "n1!!" {
@@ -156,7 +156,7 @@ func TestSubscribeReceivesBroadcastsFromOtherNodes(t *testing.T) {
 	}
 	n1.Tell("news", number{1})
 	if got := <-received; got != "n1!" {
-		t.Errorf("heard %s, perhaps from itself", got)
+		t.Errorf("got %s, possibly the node's own message", got)
 	}
 }
 
@@ -188,12 +188,12 @@ func TestSettingsMismatchIsLoggedOnce(t *testing.T) {
 	if got := <-discovered; got != "n2" {
 		t.Errorf("met %s", got)
 	}
-	testkit.Eventually(t, "it is warned of", func() bool { return log.Count(`differ="version, limits"`) > 0 })
-	for range 3 { // as it does once a second
+	testkit.Eventually(t, "the warning is logged", func() bool { return log.Count(`differ="version, limits"`) > 0 })
+	for range 3 { // simulate the periodic hellos
 		old.Tell("hello", second)
 	}
 	second.Since = time.Unix(2, 0)
-	old.Tell("hello", second) // it has begun anew
+	old.Tell("hello", second) // a restart
 	if got := <-discovered; got != "n2" {
 		t.Errorf("met %s", got)
 	}
@@ -203,7 +203,7 @@ func TestSettingsMismatchIsLoggedOnce(t *testing.T) {
 }
 
 func TestClockSkewIsLogged(t *testing.T) {
-	t.Parallel() // it takes ten seconds to tell it from one that is slow
+	t.Parallel() // detecting skew takes ten seconds
 	e := enginetest.Start(t, enginetest.Options(t))
 	log := &logtest.Log{}
 	startNode(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
@@ -211,7 +211,7 @@ func TestClockSkewIsLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it is warned of", func() bool {
+	testkit.Eventually(t, "the warning is logged", func() bool {
 		slow.Tell("hello", map[string]any{"node": "n2", "now": time.Now().Add(-time.Minute)})
 		return log.Count("msg=\"clock skew with another node") > 0
 	})
@@ -220,14 +220,14 @@ func TestClockSkewIsLogged(t *testing.T) {
 	}
 }
 
-// Two edges with the same server_name were ready, and each was taken for the other.
+// Two edges with the same server_name both become ready, and their data gets mixed up.
 func TestDuplicateNodeNameIsLoggedButRestartIsNot(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	log := &logtest.Log{}
 	n1 := startNode(t, e, peers.Node{Name: "n1"}, peers.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}, nil)
 	first := peers.Node{Name: "edge", Address: "a:1", Since: time.Unix(1, 0)}
 	second := peers.Node{Name: "edge", Address: "b:1", Since: time.Unix(2, 0)}
-	edge, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers), first, peers.Options{}) // not started: it would greet back
+	edge, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers), first, peers.Options{}) // not started, or it would send its own hellos
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,13 +239,13 @@ func TestDuplicateNodeNameIsLoggedButRestartIsNot(t *testing.T) {
 	sendHello(first)
 	sendHello(second)
 	if log.Count("the same name") != 0 {
-		t.Errorf("a restart is taken for two:\n%s", log)
+		t.Errorf("a restart was logged as a duplicate name:\n%s", log)
 	}
 	for range 3 {
 		sendHello(first)
 		sendHello(second)
 	}
 	if n := log.Count("the same name"); n != 1 {
-		t.Errorf("it is told %d times:\n%s", n, log)
+		t.Errorf("logged %d times, want 1:\n%s", n, log)
 	}
 }

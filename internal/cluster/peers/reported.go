@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// hears returns the names for greeting.Hears. Only data nodes report them: every node has a
-// configured route to those.
+// contacts returns the names for helloMessage.Contacts. Only data nodes report contacts,
+// because every node has a configured route to them.
 func (p *Peers) contacts() (names []string) {
 	if !p.Self().Stores {
 		return nil
@@ -21,8 +21,8 @@ func (p *Peers) contacts() (names []string) {
 	return names
 }
 
-// Reported returns the other nodes that a data node hears, by name. They are running, whether or
-// not this node can reach them or has ever heard them.
+// Reported returns the sorted names of the other nodes that some data node is in contact with.
+// They are running, even if this node cannot reach them or has never seen them.
 func (p *Peers) Reported() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,7 +44,8 @@ func (p *Peers) reportedLocked(now time.Time) map[string]bool {
 	return names
 }
 
-// PartlyCut reports whether a data node is silent here, although another one hears it.
+// PartlyCut reports whether a data node is silent here although another data node is in contact
+// with it.
 func (p *Peers) PartlyCut() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,7 +58,7 @@ func (p *Peers) PartlyCut() bool {
 	return false
 }
 
-// isolatedLocked reports whether this node knows of other data nodes and hears none of them.
+// isolatedLocked reports whether this node knows other data nodes and all of them are silent.
 func (p *Peers) isolatedLocked(now time.Time) (isolated bool) {
 	for _, m := range p.others {
 		if m.Stores && !p.silentLocked(m, now) {

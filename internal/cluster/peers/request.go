@@ -12,21 +12,22 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// noAnswer is the header of who cannot answer: the log there says why.
+// noResultHeader marks a reply that carries no result. The replying node logs the reason.
 const noResultHeader = "Peers-No-Answer"
 
-// answerFailed is the value of noAnswer from a node that knows the kind of request.
+// handlerFailed is the value of noResultHeader when the node knows the request kind but its
+// handler failed.
 const handlerFailed = "failed"
 
-// Reply is what one node answers.
+// Reply is one node's reply to a request.
 type Reply[A any] struct {
 	Node  string
 	Value A
 }
 
-// Ask asks all other nodes, and returns their answers, by node, when there are all, or those
-// that have come after Options.Patience. The others are silent, by name: who has an answer
-// that cannot be read, too, and who does not know the question.
+// Request sends a request to all other nodes and waits for their replies for up to
+// Options.RequestTimeout. silent lists the nodes that did not reply, sent an undecodable reply,
+// or do not know the kind. Both results are sorted by node name.
 func Request[A any](ctx context.Context, p *Peers, kind string, request any) (replies []Reply[A], silent []string) {
 	received, silent := p.request(ctx, kind, request)
 	for node, data := range received {
@@ -43,7 +44,7 @@ func Request[A any](ctx context.Context, p *Peers, kind string, request any) (re
 	return replies, silent
 }
 
-// ask returns the answers as they are.
+// request is like Request, but does not decode the replies.
 func (p *Peers) request(ctx context.Context, kind string, request any) (received map[string][]byte, silent []string) {
 	others := p.Others()
 	if p.nc == nil || len(others) == 0 {
@@ -77,7 +78,8 @@ func (p *Peers) request(ctx context.Context, kind string, request any) (received
 	return received, slices.DeleteFunc(silent, func(node string) bool { _, ok := received[node]; return ok })
 }
 
-// collect hands answers to take until that wants no more, or ctx ends.
+// collect sends a request and passes each reply to onReply, until onReply returns false or ctx
+// is done.
 func (p *Peers) collect(ctx context.Context, kind string, request any, onReply func(node string, m *nats.Msg) bool) error {
 	data, err := json.Marshal(request)
 	if err != nil {
@@ -88,7 +90,7 @@ func (p *Peers) collect(ctx context.Context, kind string, request any, onReply f
 	if err != nil {
 		return err
 	}
-	defer func() { _ = sub.Unsubscribe() }() // it ends with the connection in any case
+	defer func() { _ = sub.Unsubscribe() }() // closing the connection also ends it
 	if err := p.nc.PublishRequest(requestPrefix+kind+"."+p.self.Name, inbox, data); err != nil {
 		return err
 	}
@@ -106,8 +108,8 @@ func (p *Peers) collect(ctx context.Context, kind string, request any, onReply f
 	}
 }
 
-// Answer has f answer what other nodes ask of the kind, several at a time. Its context ends
-// when nobody waits any more.
+// Handle registers f as the handler for requests of the given kind. f may be called
+// concurrently. Its context is canceled when the requester stops waiting.
 func Handle[Q, A any](p *Peers, kind string, f func(context.Context, Q) (A, error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -120,7 +122,6 @@ func Handle[Q, A any](p *Peers, kind string, f func(context.Context, Q) (A, erro
 	}
 }
 
-// asked answers a node.
 func (p *Peers) handleRequest(m *nats.Msg) {
 	kind, node, ok := p.parseSubject(m, requestPrefix)
 	if !ok || m.Reply == "" {
@@ -130,7 +131,7 @@ func (p *Peers) handleRequest(m *nats.Msg) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.handlers[kind]
-	p.tasks.Go(func() { p.respond(m, kind, f) }) // ends with the answer, soon after Stop
+	p.tasks.Go(func() { p.respond(m, kind, f) }) // exits after replying; Stop cancels it
 }
 
 func (p *Peers) respond(m *nats.Msg, kind string, f func(context.Context, []byte) (any, error)) {
@@ -139,7 +140,7 @@ func (p *Peers) respond(m *nats.Msg, kind string, f func(context.Context, []byte
 	start := time.Now()
 	out := &nats.Msg{Subject: m.Reply + "." + p.self.Name, Header: nats.Header{}}
 	var err error
-	if f == nil { // a newer node's, or its part does not run yet
+	if f == nil { // sent by a newer version, or the component has not started yet
 		out.Header.Set(noResultHeader, "unknown")
 	} else {
 		var reply any

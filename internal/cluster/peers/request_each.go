@@ -7,8 +7,9 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// AskEach is Ask for a caller that may not need every answer. It passes each one to take as it
-// arrives, until take returns false, all nodes have replied, or Options.Patience has passed.
+// RequestEach is like Request, for callers that may not need every reply. It passes each reply
+// to onReply as it arrives, until onReply returns false, all nodes have replied, or
+// Options.RequestTimeout has passed.
 func RequestEach[A any](ctx context.Context, p *Peers, kind string, request any, onReply func(node string, reply A) (more bool)) {
 	if p.nc == nil {
 		return
@@ -21,7 +22,7 @@ func RequestEach[A any](ctx context.Context, p *Peers, kind string, request any,
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.opts.RequestTimeout)
 	defer cancel()
-	// A request that cannot be sent has no answers, which the caller has to expect anyway.
+	// A failed send looks like missing replies, which the caller must handle anyway.
 	_ = p.collect(ctx, kind, request, func(node string, m *nats.Msg) bool {
 		delete(waiting, node)
 		var reply A

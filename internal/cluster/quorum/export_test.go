@@ -1,4 +1,4 @@
 package quorum
 
-// Alone is for how long the leader that gives the answer has not heard from a majority.
+// ParseStreamInfo exports parseStreamInfo for tests.
 var ParseStreamInfo = parseStreamInfo

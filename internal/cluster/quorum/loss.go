@@ -8,23 +8,24 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// missingEvery is the pause behind each question for who is missing.
+// missingPollInterval is the delay between queries for unreachable nodes.
 const missingPollInterval = 2 * time.Second
 
-// loss is a time in which nothing is stored, and the error of who wants to store.
+// loss is a period in which the cluster accepts no writes. It is also the error returned to
+// writers.
 type loss struct {
 	since   time.Time
 	cancel  context.CancelFunc
-	missing atomic.Pointer[missingNodes] // nil: nobody has said yet
+	missing atomic.Pointer[missingNodes] // nil until the first query returns
 }
 
-// absent are the servers that are not there.
+// missingNodes describes the unreachable nodes.
 type missingNodes struct {
-	description string // "" for none
-	hasQuorum   bool   // are there all the same: they will agree on who leads
+	description string // "" if there are none
+	hasQuorum   bool   // enough nodes remain to elect a leader
 }
 
-// Error says what is missing, as far as it is known.
+// Error describes the loss, and names the unreachable nodes if they are known.
 func (l *loss) Error() string {
 	switch a := l.missing.Load(); {
 	case a == nil:
@@ -38,13 +39,13 @@ func (l *loss) Error() string {
 	}
 }
 
-// isElection is true until it is known that too few are there.
+// isElection returns true unless too few nodes are known to be reachable.
 func (l *loss) isElection() bool {
 	a := l.missing.Load()
 	return a == nil || a.hasQuorum
 }
 
-// ask keeps up with who is missing until the loss ends.
+// pollMissing tracks the unreachable nodes until the loss ends.
 func (l *loss) pollMissing(ctx context.Context, opts Options) {
 	for {
 		var a missingNodes

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// never is the silence of a follower that the leader has had no contact with.
+// neverContacted is the idle time assigned to a follower that the leader has never reached.
 const neverContacted = time.Duration(math.MaxInt64)
 
 // Majority returns how many of n servers form a quorum.

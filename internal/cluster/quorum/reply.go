@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// read returns SinceContact for the leader that sent this stream info reply.
+// parseStreamInfo returns SinceContact for the leader that sent this stream info reply.
 func parseStreamInfo(data []byte) (sinceContact time.Duration, err error) {
 	var a struct {
 		Error   *struct{ Description string } `json:"error"`

@@ -10,27 +10,27 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
-// A leader that still answers may have nobody left who stores with it.
+// A leader that still replies may have lost contact with its followers.
 func TestSinceContactRequiresMajority(t *testing.T) {
 	const never = time.Duration(math.MaxInt64)
 	for _, c := range []struct {
 		name   string
-		others []time.Duration // since when each was heard; never: not since the leader began
+		others []time.Duration // time since each follower's last contact; never: none since the election
 		want   time.Duration
 	}{
 		{"one server", nil, 0},
-		{"two, and the other one is silent", []time.Duration{time.Hour}, time.Hour},
-		{"three, and one is silent", []time.Duration{time.Hour, time.Second}, time.Second},
-		{"three, and one was heard this moment", []time.Duration{time.Hour, 0}, 0},
-		{"three, and both others are", []time.Duration{time.Hour, time.Minute}, time.Minute},
-		{"three, and one was never heard", []time.Duration{never, time.Second}, time.Second},
-		{"three, and neither was", []time.Duration{never, never}, never},
-		{"five, and two are silent", []time.Duration{time.Hour, time.Second, time.Hour, 2 * time.Second}, 2 * time.Second},
-		{"five, and three are", []time.Duration{time.Hour, time.Second, time.Hour, time.Minute}, time.Minute},
+		{"two servers, one silent", []time.Duration{time.Hour}, time.Hour},
+		{"three servers, one silent", []time.Duration{time.Hour, time.Second}, time.Second},
+		{"three servers, one just seen", []time.Duration{time.Hour, 0}, 0},
+		{"three servers, two silent", []time.Duration{time.Hour, time.Minute}, time.Minute},
+		{"three servers, one never seen", []time.Duration{never, time.Second}, time.Second},
+		{"three servers, two never seen", []time.Duration{never, never}, never},
+		{"five servers, two silent", []time.Duration{time.Hour, time.Second, time.Hour, 2 * time.Second}, 2 * time.Second},
+		{"five servers, three silent", []time.Duration{time.Hour, time.Second, time.Hour, time.Minute}, time.Minute},
 	} {
 		replicas := make([]string, len(c.others))
 		for i, active := range c.others {
-			replicas[i] = fmt.Sprintf(`{"current":%v,"active":%d}`, active == 0, active) // else it lags behind
+			replicas[i] = fmt.Sprintf(`{"current":%v,"active":%d}`, active == 0, active) // a follower that is not current is lagging
 			if active == never {
 				replicas[i] = `{"current":false,"active":0}`
 			}
@@ -42,7 +42,7 @@ func TestSinceContactRequiresMajority(t *testing.T) {
 	}
 	for _, none := range []string{"", `{}`, `{"error":{"description":"no"}}`, `{"cluster":{"replicas":[]}}`} {
 		if got, err := quorum.ParseStreamInfo([]byte(none)); err == nil {
-			t.Errorf("%q says that it is alone for %v", none, got)
+			t.Errorf("%q: got %v, want an error", none, got)
 		}
 	}
 }

@@ -19,25 +19,25 @@ import (
 // ErrStarted is returned by a second Start, also after Stop.
 var ErrStarted = errors.New("the quorum watch was already started; create a new one")
 
-// Options of a Watch. Zero means the default.
+// Options configures a Watcher. Zero values select the defaults.
 type Options struct {
-	// Every is how often the leader is asked. Default 500 ms.
+	// Interval is how often the leader is polled. Default 500 ms.
 	Interval time.Duration
-	// After is how long it may be silent, or alone, before it counts as lost. Default 4 s:
-	// less than JetStream's clients wait for an acknowledgement, and more than a busy
-	// machine needs for an answer.
+	// LossTimeout is how long the leader may be silent or without a majority before the quorum
+	// counts as lost. The default of 4 s is shorter than the acknowledgement timeout of
+	// JetStream clients, and longer than a busy machine takes to reply.
 	LossTimeout time.Duration
-	// OnLost hears that nothing is stored any more, and until when it was for certain.
-	// Whoever asks Fault is told by then. Default: nobody.
+	// OnLost is called when writes become unavailable, with the last time they were known to
+	// work. Err already returns the error by then. Optional.
 	OnLost func(until time.Time)
-	// OnElected hears that the stream has another leader. It may take a moment. Default:
-	// nobody.
+	// OnElected is called when the stream has a new leader. It may block briefly. Optional.
 	OnElected func()
-	// Missing says which servers are not there: "b (connection refused); 2 of 3, 2 are
-	// needed", or "" for none, and whether those that are there are enough. It is asked again
-	// and again while nothing is stored, and may take some seconds. Default: that is not told.
+	// Missing describes the unreachable nodes, as in "b (connection refused); 2 of 3 reachable,
+	// 2 needed", or returns "" if there are none. It also reports whether the remaining nodes
+	// form a quorum. It is called repeatedly while writes are unavailable, and may take several
+	// seconds. Optional.
 	Missing func(context.Context) (text string, hasQuorum bool)
-	// Logger says that it is lost, and that it is back. Default: discard.
+	// Logger records the loss and return of the quorum. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -52,31 +52,30 @@ func (o Options) withDefaults() Options {
 	})
 }
 
-// Watch watches one stream of a cluster for all of them: the same servers hold them. New
-// makes it, Start and Stop are its one life. Safe for concurrent use.
+// Watcher monitors the quorum of one stream, which stands for all streams because the same
+// servers hold them. It cannot be restarted after Stop. It is safe for concurrent use.
 type Watcher struct {
 	stream string
 	opts   Options
 
-	loss atomic.Pointer[loss] // nil: it stores
+	loss atomic.Pointer[loss] // nil while writes are available
 
 	tasks lifecycle.Group
 
 	nc      *nats.Conn
-	inbox   string // answers come to inbox.<when it was asked, in Unix nanoseconds>
+	inbox   string // replies go to inbox.<request time in Unix nanoseconds>
 	replies chan *nats.Msg
 	elected chan *nats.Msg
 	subs    []*nats.Subscription
 }
 
-// New makes a Watch and starts nothing. Who asks it before it is started hears that all
-// is stored.
+// New returns a Watcher, which reports no error until it is started.
 func New(stream string, opts Options) *Watcher {
 	return &Watcher{stream: stream, opts: opts.withDefaults(), replies: make(chan *nats.Msg, 16), elected: make(chan *nats.Msg, 16)}
 }
 
-// Start begins to watch, and asks on nc, which may ask for the stream's info, and hear of its
-// elections. The cluster stores by now.
+// Start starts polling. nc must be allowed to request the stream's info and to subscribe to its
+// election advisories. The cluster must already accept writes.
 func (w *Watcher) Start(nc *nats.Conn) error {
 	if !w.tasks.Start() {
 		return ErrStarted
@@ -92,18 +91,18 @@ func (w *Watcher) Start(nc *nats.Conn) error {
 		}
 		w.subs = append(w.subs, sub)
 	}
-	w.tasks.Go(w.run) // ends with Stop
+	w.tasks.Go(w.run)
 	return nil
 }
 
-// Stop ends the watch. It returns when its goroutines have ended, within a moment.
+// Stop stops the Watcher and waits for its goroutines, which exit promptly.
 func (w *Watcher) Stop(context.Context) error {
 	w.tasks.Stop()
 	return nil
 }
 
-// Fault is nil while statuses are stored, as far as is known; else why they are not. A nil
-// Watch has none.
+// Err returns the reason why statuses cannot be stored, or nil if no problem is known or w is
+// nil.
 func (w *Watcher) Err() error {
 	if w == nil {
 		return nil
@@ -114,9 +113,9 @@ func (w *Watcher) Err() error {
 	return nil
 }
 
-// FaultOf is what somebody is told who writes to a stream: Fault for the one that is
-// watched, whose publishers wait for some seconds only; for others that too few servers are
-// there. An election they wait for.
+// StreamErr returns the error to report to a writer of the stream. For the watched stream,
+// whose publishers wait only a few seconds, it equals Err. Writers to other streams wait for an
+// election, so they get an error only if too few nodes are reachable.
 func (w *Watcher) StreamErr(stream string) error {
 	if w == nil || stream == w.stream {
 		return w.Err()
@@ -127,7 +126,8 @@ func (w *Watcher) StreamErr(stream string) error {
 	return nil
 }
 
-// LostFor is how long nothing has been stored; 0 while it is. A nil Watch loses nothing.
+// LostFor returns how long writes have been unavailable. It returns 0 if they are available or
+// w is nil.
 func (w *Watcher) LostFor() time.Duration {
 	if w == nil {
 		return 0
@@ -138,8 +138,9 @@ func (w *Watcher) LostFor() time.Duration {
 	return 0
 }
 
-// run asks again and again, and takes each answer for the time of its question: one that
-// comes late tells as much, and the first after an election is not waited for.
+// run polls the leader without waiting for replies. Each reply is dated by the time of its
+// request, so late replies are still usable, and a request lost in an election does not delay
+// the next.
 func (w *Watcher) run() {
 	defer func() {
 		for _, sub := range w.subs {
@@ -152,7 +153,7 @@ func (w *Watcher) run() {
 	for {
 		select {
 		case <-tick.C:
-			// It fails while the connection is lost, and so does all else then.
+			// This fails only while disconnected, when all writes fail too.
 			_ = w.nc.PublishRequest("$JS.API.STREAM.INFO."+w.stream, w.inbox+"."+strconv.FormatInt(time.Now().UnixNano(), 10), nil)
 		case m := <-w.replies:
 			if last := lastQuorumTime(m); last.After(lastOK) {
@@ -167,8 +168,8 @@ func (w *Watcher) run() {
 	}
 }
 
-// lastGood is when the leader had a majority for the last time, as it says; zero when
-// there is none.
+// lastQuorumTime returns when the leader last had contact with a majority, according to its
+// reply. It returns the zero time if there is no leader.
 func lastQuorumTime(m *nats.Msg) time.Time {
 	sentAt, err := strconv.ParseInt(m.Subject[strings.LastIndexByte(m.Subject, '.')+1:], 10, 64)
 	if err != nil {
@@ -181,7 +182,7 @@ func lastQuorumTime(m *nats.Msg) time.Time {
 	return time.Unix(0, sentAt).Add(-sinceContact)
 }
 
-// tell makes it known when it changes.
+// updateState records and reports the start or end of a loss.
 func (w *Watcher) updateState(lastOK time.Time, lost bool) {
 	l := w.loss.Load()
 	switch {
@@ -191,7 +192,7 @@ func (w *Watcher) updateState(lastOK time.Time, lost bool) {
 		l.cancel = end
 		w.loss.Store(l)
 		w.opts.Logger.Warn("writes are unavailable: the cluster is electing a leader or has no quorum", "since", lastOK)
-		w.tasks.Go(func() { l.pollMissing(ctx, w.opts) }) // ends with the loss
+		w.tasks.Go(func() { l.pollMissing(ctx, w.opts) }) // exits when the loss ends
 		w.opts.OnLost(lastOK)
 	case !lost && l != nil:
 		w.loss.Store(nil)

@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// watched is a Watch, and what it tells.
+// testWatcher is a Watcher with channels that record its callbacks.
 type testWatcher struct {
 	*quorum.Watcher
 	lost    chan time.Time
@@ -37,7 +37,8 @@ func startWatcher(t *testing.T, e *engine.Engine) testWatcher {
 	return w
 }
 
-// wantFault waits until the fault holds the words; "" is for none.
+// waitForErr waits until the Watcher's error contains text, or until there is no error if text
+// is empty.
 func (w testWatcher) waitForErr(t *testing.T, label, text string) {
 	t.Helper()
 	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
@@ -72,17 +73,17 @@ func TestWatcherReportsQuorumLossAndRecovery(t *testing.T) {
 	engines := enginetest.StartAll(t, options)
 	first := leaderIndex(t, engines[3])
 	left, second := (first+1)%3, (first+2)%3
-	watches := map[string]testWatcher{"a server that stores": startWatcher(t, engines[left]), "an edge": startWatcher(t, engines[3])}
+	watches := map[string]testWatcher{"a data node": startWatcher(t, engines[left]), "an edge": startWatcher(t, engines[3])}
 
 	enginetest.Stop(t, engines[first])
 	for name, w := range watches {
 		select {
 		case <-w.elected:
 		case <-time.After(testkit.WaitLimit):
-			t.Fatalf("%s does not hear of the new leader", name)
+			t.Fatalf("%s: OnElected was not called", name)
 		}
 		if err := w.StreamErr("KV_directory"); err != nil {
-			t.Errorf("%s does not wait for an election: %v", name, err)
+			t.Errorf("%s: got %v during an election, want nil", name, err)
 		}
 	}
 
@@ -93,7 +94,7 @@ func TestWatcherReportsQuorumLossAndRecovery(t *testing.T) {
 			t.Errorf("%s: lost for %v", name, w.LostFor())
 		}
 		if w.StreamErr("KV_directory") == nil {
-			t.Errorf("%s has somebody wait who changes something", name)
+			t.Errorf("%s: StreamErr returned nil without a quorum", name)
 		}
 		select {
 		case until := <-w.lost:
@@ -101,7 +102,7 @@ func TestWatcherReportsQuorumLossAndRecovery(t *testing.T) {
 				t.Errorf("%s: stored until %v", name, until)
 			}
 		case <-time.After(testkit.WaitLimit):
-			t.Fatalf("%s: nobody was told", name)
+			t.Fatalf("%s: OnLost was not called", name)
 		}
 	}
 
@@ -114,6 +115,6 @@ func TestWatcherReportsQuorumLossAndRecovery(t *testing.T) {
 func TestNilWatcherReportsNoLoss(t *testing.T) {
 	var w *quorum.Watcher
 	if w.Err() != nil || w.LostFor() != 0 {
-		t.Errorf("fault %v, lost for %v", w.Err(), w.LostFor())
+		t.Errorf("got error %v, lost for %v", w.Err(), w.LostFor())
 	}
 }

@@ -33,8 +33,9 @@ type routeInfo struct {
 	GossipMode   int    `json:"gossip_mode"`
 }
 
-// NameAt returns the name of the server that accepts routes at the address. The answer is not
-// authenticated, and no password is sent: nats-server does both when it makes the route.
+// NameAt returns the name of the server that accepts routes at the address. It neither
+// authenticates that server nor sends a password; nats-server does both when it creates the
+// route.
 func (c Prober) NameAt(ctx context.Context, address string) (name string, err error) {
 	err = c.withConn(ctx, address, nil, func(_ net.Conn, _ *bufio.Reader, other serverInfo) error {
 		name = other.Name
@@ -43,10 +44,10 @@ func (c Prober) NameAt(ctx context.Context, address string) (name string, err er
 	return name, err
 }
 
-// Gossip makes the caller's own server, whose route listener and password are in own, connect to
-// the server at the address. nats-server has no call for that, so Gossip briefly joins it as a
-// peer and announces the address. pinned are the accounts that have a route of their own; there
-// are none only if routes are not pooled. The server drops connections that it has already.
+// Gossip makes the local server connect to the server at address. own holds the local route
+// listener's address and password. nats-server has no API for this, so Gossip briefly joins it
+// as a peer and announces the address. pinned lists the accounts with a dedicated route, and is
+// empty only if routes are not pooled. The server drops duplicate connections.
 func (c Prober) Gossip(ctx context.Context, own *url.URL, pinned []string, address string) error {
 	script, err := c.gossipScript(own.User, pinned, address)
 	if err != nil {
@@ -72,7 +73,8 @@ func (c Prober) Gossip(ctx context.Context, own *url.URL, pinned []string, addre
 }
 
 func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string) ([]byte, error) {
-	// With a new id, the server also dials a peer to which it has only some of its connections.
+	// A new server ID makes the server dial even a peer to which it already has some
+	// connections.
 	target := routeInfo{serverInfo: serverInfo{ID: nuid.Next()}, URL: "nats-route://" + address + "/", AuthRequired: true, GossipMode: gossipDisabled}
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -88,7 +90,7 @@ func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string
 	}
 	var script []byte
 	add := func(verb string, argument any) {
-		data, _ := json.Marshal(argument) // only strings, numbers and booleans
+		data, _ := json.Marshal(argument) // cannot fail: only strings, numbers and booleans
 		script = fmt.Appendf(script, "%s %s\r\n", verb, data)
 	}
 	password, _ := user.Password()
@@ -103,7 +105,7 @@ func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string
 // GossipName is the server name on the short-lived route that Gossip makes.
 const GossipName = "statuswire/gossip"
 
-// verifyOwn accepts only the caller's own certificate, which need not name the local address.
+// verifyOwn accepts only this node's own certificate, which need not name the local address.
 func (c Prober) verifyOwn(s tls.ConnectionState) error {
 	if !slices.ContainsFunc(c.TLS.Certificates, func(own tls.Certificate) bool { return bytes.Equal(own.Certificate[0], s.PeerCertificates[0].Raw) }) {
 		return errors.New("the certificate is not this node's")
@@ -111,8 +113,8 @@ func (c Prober) verifyOwn(s tls.ConnectionState) error {
 	return nil
 }
 
-// talk connects to a route listener and calls f after its INFO. verify replaces the usual check
-// of the certificate.
+// withConn connects to a route listener, reads its INFO and calls f. verify replaces the
+// standard certificate check.
 func (c Prober) withConn(ctx context.Context, address string, verify func(tls.ConnectionState) error, f func(net.Conn, *bufio.Reader, serverInfo) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 	defer cancel()

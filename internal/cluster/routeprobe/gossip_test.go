@@ -37,13 +37,13 @@ func TestGossipMakesServerDialPeer(t *testing.T) {
 				t.Fatalf("got the name %q, %v", name, err)
 			}
 			own := &url.URL{Host: a.ClusterAddr().String(), User: url.UserPassword("u", "right")}
-			for range 2 { // the second time changes nothing
+			for range 2 { // the second call must change nothing
 				testkit.Must(t, prober.Gossip(t.Context(), own, tc.pinned, address))
 				testkit.Eventually(t, "the route is complete", func() bool { return a.NumRoutes() == tc.connections && b.NumRoutes() == tc.connections })
 			}
 			own.Host = address
 			if prober.Gossip(t.Context(), own, tc.pinned, address) == nil {
-				t.Error("another server was taken for the caller's own")
+				t.Error("Gossip accepted another server as the local one")
 			}
 		})
 	}

@@ -17,37 +17,38 @@ import (
 	"time"
 )
 
-// answerTimeout bounds one call.
+// probeTimeout limits the probe of one server.
 const probeTimeout = time.Second
 
-// maxInfoBytes bounds the first line that is read.
+// maxInfoBytes limits the length of a server's INFO line.
 const maxInfoBytes = 64 << 10
 
-// Caller is who asks.
+// Prober holds the identity that this node presents to other servers.
 type Prober struct {
-	ID      string // server_id; "" before it has one
+	ID      string // server_id; "" before the server has started
 	Name    string // server_name
 	Cluster string
-	TLS     *tls.Config // nil: the routes have none
+	TLS     *tls.Config // nil if routes do not use TLS
 }
 
-// Answer is what one server says.
+// Result is the outcome of probing one server.
 type Result struct {
-	Host string // as the route names it; with the port where others are on the same host
-	Self bool   // it is who asks
-	// Namesake: it is another server of the cluster, and has the name of who asks.
+	Host string // as in the route; includes the port if several routes share the host
+	Self bool   // the route points to this node
+	// DuplicateName is true if another server in the cluster has this node's name.
 	DuplicateName bool
-	// Trouble is why it is not in the cluster with who asks; "" when it may be.
+	// Problem explains why this node cannot form a route to the server, or is "" if none was
+	// found.
 	Problem string
 }
 
-// Call asks all at a time and returns their answers in the order of the routes, within
-// some two seconds. The routes hold user and password.
+// Probe probes all routes concurrently and returns the results in the same order, within about
+// two seconds. The route URLs must include user and password.
 func (c Prober) Probe(ctx context.Context, routes []*url.URL) []Result {
 	results := make([]Result, len(routes))
 	var wg sync.WaitGroup
 	for i, r := range routes {
-		wg.Go(func() { // ends with the answer or its time-out
+		wg.Go(func() { // exits within probeTimeout
 			self, err := c.probeOne(ctx, r)
 			results[i] = Result{Host: displayHost(routes, r), Self: self, DuplicateName: err == c.duplicateNameError(), Problem: describeError(err)}
 		})
@@ -63,12 +64,12 @@ func displayHost(routes []*url.URL, r *url.URL) string {
 	return r.Hostname()
 }
 
-// refusal is what a server that answers has against this one.
+// rejection is the reason why a reachable server cannot form a route with this one.
 type rejection string
 
 func (r rejection) Error() string { return string(r) }
 
-// trouble is short, and tells an operator what to look at.
+// describeError returns a short description that tells an operator what to check.
 func describeError(err error) string {
 	var rejected rejection
 	var dns *net.DNSError
@@ -93,7 +94,7 @@ func (c Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err er
 		return false, err
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })() // whoever reads hears of it
+	defer context.AfterFunc(ctx, func() { conn.Close() })() // unblocks pending reads
 	if c.TLS != nil {
 		config := c.TLS.Clone()
 		if config.ServerName == "" {
@@ -108,14 +109,14 @@ func (c Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err er
 	return c.handshake(conn, route.User)
 }
 
-// info is what a server says of itself.
+// serverInfo holds the identifying fields of a server's INFO.
 type serverInfo struct {
 	ID      string `json:"server_id"`
 	Name    string `json:"server_name"`
 	Cluster string `json:"cluster"`
 }
 
-// namesake is what is wrong with another server of the caller's name.
+// duplicateNameError returns the error for another server that has this node's name.
 func (c Prober) duplicateNameError() error {
 	return rejection(fmt.Sprintf("it is also named %q: each node needs a unique server_name", c.Name))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
 )
 
-// start runs a server whose routes want a password, and returns the address of those.
+// start runs a server whose routes require a password, and returns its route address.
 func start(t *testing.T) (s *server.Server, routes string) {
 	t.Helper()
 	s = startWith(t, "b", server.ClusterOpts{})
@@ -29,14 +29,14 @@ func startWith(t *testing.T, name string, cluster server.ClusterOpts) *server.Se
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	if !s.ReadyForConnections(20 * time.Second) {
-		t.Fatal("the server does not start")
+		t.Fatal("the server did not start")
 	}
 	return s
 }
 
 func TestProbeReportsWhyRouteFails(t *testing.T) {
 	b, address := start(t)
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections and says nothing
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but sends nothing
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,11 +52,11 @@ func TestProbeReportsWhyRouteFails(t *testing.T) {
 		{"nothing", good, address, "right", ""},
 		{"other keys", good, address, "wrong", "rejects this node's keys"},
 		{"another cluster", routeprobe.Prober{ID: "A", Name: "a", Cluster: "d"}, address, "right", `belongs to cluster "c", not "d"`},
-		{"its own name", routeprobe.Prober{ID: "A", Name: "b", Cluster: "c"}, address, "right", `also named "b"`},
-		{"it is the caller", routeprobe.Prober{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
-		{"it is not there", good, "127.0.0.1:1", "right", "connection refused"},
-		{"it does not answer", good, silent.Addr().String(), "right", "no answer"},
-		{"it has no such name", good, "no-such-host.invalid:1", "right", "no "}, // host, or answer of the resolver
+		{"duplicate name", routeprobe.Prober{ID: "A", Name: "b", Cluster: "c"}, address, "right", `also named "b"`},
+		{"route to self", routeprobe.Prober{ID: b.ID(), Name: "b", Cluster: "c"}, address, "right", ""},
+		{"not listening", good, "127.0.0.1:1", "right", "connection refused"},
+		{"no reply", good, silent.Addr().String(), "right", "no answer"},
+		{"unknown host", good, "no-such-host.invalid:1", "right", "no "}, // "no such host", or "no answer" if the resolver fails
 	} {
 		got := c.caller.Probe(t.Context(), []*url.URL{{Host: c.route, User: url.UserPassword("u", c.password)}})
 		if len(got) != 1 || c.want == "" && got[0].Problem != "" || !strings.Contains(got[0].Problem, c.want) {

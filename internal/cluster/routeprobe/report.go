@@ -7,11 +7,10 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
-// Words says who is missing, and how many are there of how many that are needed: "b
-// (connection refused), c (no answer); 1 of 3 reachable, 2 needed". stores says whether who
-// asks is one of them; first, that the cluster was never there, which takes all of them
-// (nats-server 2.15.2). It is "" when nobody is missing. enough says whether those
-// that are there are a majority.
+// Summarize describes the unreachable nodes, as in "b (connection refused), c (no answer); 1 of
+// 3 reachable, 2 needed", or returns "" if there are none. isDataNode says whether this node is
+// a data node. firstStart says that the cluster has never formed, which requires all data nodes
+// (nats-server 2.15.2). hasQuorum reports whether the reachable nodes are a majority.
 func Summarize(results []Result, isDataNode, firstStart bool) (text string, hasQuorum bool) {
 	var missing []string
 	for _, a := range results {

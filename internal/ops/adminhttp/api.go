@@ -26,16 +26,16 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// Prefix begins the path of every route.
+// Prefix is the path prefix of every route.
 const Prefix = "/v1/admin"
 
 // maxPending limits the requests that wait for the admin service, which drops messages when
 // more than 256 are queued for one endpoint.
 const maxPending = 16
 
-// Deps are what the API needs. All are required.
+// Deps holds the API's dependencies. All are required.
 type Deps struct {
-	// Conn is a connection of natsconf.PartAdminHTTP. It stays the caller's.
+	// Conn is a connection of the admin HTTP component. The caller must close it.
 	Conn *nats.Conn
 	Auth *bearer.Authenticator
 	// Pattern returns the permissions that nats.conf gives to a role.
@@ -49,9 +49,9 @@ type Options struct {
 	// ClientTimeout is how long a client may take to send a body, or to send or read one
 	// piece of a backup. Default 20s.
 	ClientTimeout time.Duration
-	// Audit takes the events of reading history. Default: discard.
+	// Audit receives an event when history is read. Default: discard.
 	Audit func(audit.Event)
-	// Logger takes the causes that clients are not told. Default: discard.
+	// Logger records error causes that are hidden from clients. Default: discard.
 	Logger *slog.Logger
 }
 
@@ -62,7 +62,7 @@ type API struct {
 	router  httpapi.Router
 	history *history.Reader
 	reads   *audit.Reads
-	pending chan struct{} // holds a value for each request to the admin service
+	pending chan struct{} // semaphore for requests to the admin service
 }
 
 // New returns the handler.
@@ -119,9 +119,9 @@ func (c *call) serve() (err error) {
 	return c.route.handle(c)
 }
 
-// permit returns an audited 403 unless the key could make the same request over NATS. An
-// operation is an admin subject without its first and last token, or a subject of the
-// JetStream API. The empty one needs only an administrative role.
+// authorize returns an audited 403 unless the key could make the same request over NATS. An
+// operation is an admin subject without its first and last token, or a JetStream API subject.
+// An empty operation requires only an administrative role.
 func (c *call) authorize(operation string) error {
 	role := c.identity.Key.Role
 	if role != keyring.RoleOperator && role != keyring.RoleViewer && role != keyring.RoleManager {

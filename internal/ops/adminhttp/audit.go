@@ -19,8 +19,8 @@ type storedRecord struct {
 	audit.Record
 }
 
-// recordOf decodes a record. It is false, without that cost, if one of the needed texts cannot
-// be in it.
+// decodeRecord decodes an audit record. It returns false without decoding if the raw data lacks
+// one of the needed strings.
 func decodeRecord(m message, needed ...string) (storedRecord, bool) {
 	for _, text := range needed {
 		if escaped := strings.ContainsAny(text, "\"\\\u2028\u2029"); !escaped && !bytes.Contains(m.data, []byte(text)) {

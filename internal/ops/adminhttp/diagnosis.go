@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Bounds of a diagnosis.
+// Limits of a diagnosis.
 const (
 	diagnosisSessions     = 100
 	diagnosisRefusals     = 20
@@ -25,7 +25,8 @@ const (
 	diagnosisAuditTimeout = 10 * time.Second
 )
 
-// slowBacklogBytes separates a slow reader from a write that is in progress.
+// slowBacklogBytes is the queue size that indicates a slow reader rather than a write in
+// progress.
 const slowBacklogBytes = 16 << 10
 
 // diagnosis explains whether a user receives the statuses of a conversation.
@@ -135,8 +136,9 @@ func (c *call) findRefusals(d *diagnosis) {
 	d.Refusals = d.Refusals[:min(len(d.Refusals), diagnosisRefusals)]
 }
 
-// conclude names the first obstacle between the conversation and the user. A subscription that
-// exists counts before the access decision, which is about a further one.
+// conclude returns the first reason why statuses may not reach the user. An existing
+// subscription takes precedence over the access decision, which applies only to new
+// subscriptions.
 func (d *diagnosis) conclude() (finding, summary string) {
 	subscribed, backlog := 0, 0
 	for _, s := range d.Sessions {

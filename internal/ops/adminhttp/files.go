@@ -55,7 +55,7 @@ func takeBackup(c *call) error {
 	err := backup.NewClient(c.api.deps.Conn, c.key()).Take(ctx, out, noProgress)
 	if err != nil && out.started {
 		c.api.opts.Logger.Warn("admin API: backup was cut off", "key", c.key(), "error", err)
-		panic(http.ErrAbortHandler) // the status is sent: only a broken connection tells the client
+		panic(http.ErrAbortHandler) // the status line is already sent, so abort to signal the failure
 	}
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -63,7 +63,7 @@ func takeBackup(c *call) error {
 	return err
 }
 
-// download writes a response that may take any time while the client keeps reading.
+// download writes a response with no overall deadline, as long as the client keeps reading.
 type download struct {
 	call    *call
 	started bool
@@ -105,7 +105,7 @@ func restore(c *call) (err error) {
 // uploadStepBytes is how much of a backup must arrive within each Options.ClientTimeout.
 const uploadStepBytes = 128 << 10
 
-// upload reads a body that may take any time while the client keeps sending.
+// upload reads a body with no overall deadline, as long as the client keeps sending.
 type upload struct {
 	call      *call
 	ended     bool
@@ -127,7 +127,7 @@ func (u *upload) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	check := c.api.deps.Auth.Check
-	if u.ended { // the restore begins next
+	if u.ended { // last check before the restore starts
 		check = c.api.deps.Auth.Confirm
 	}
 	if revoked := check(c.r.Context(), c.identity); revoked != nil {

@@ -23,7 +23,7 @@ import (
 // serviceTimeout bounds the wait for the admin service or a stream.
 const serviceTimeout = 30 * time.Second
 
-// fields are those of a request to the admin service.
+// fields holds the JSON fields of a request to the admin service.
 type fields map[string]any
 
 // withKey returns the context for requests to the admin service.
@@ -108,7 +108,7 @@ func mergeBody(data []byte, path map[string]string) (fields, error) {
 	}
 	for name, value := range path {
 		for written, raw := range object {
-			if !strings.EqualFold(written, name) { // as encoding/json matches field names
+			if !strings.EqualFold(written, name) { // encoding/json ignores case in field names
 				continue
 			}
 			if same := ""; json.Unmarshal(raw, &same) != nil || same != value {
@@ -172,7 +172,7 @@ func changeMember(c *call) error {
 	return c.relay(http.StatusOK, fields{"id": c.r.PathValue("id"), "member": c.r.PathValue("user")})
 }
 
-// conversation returns the one that the path names.
+// conversation returns the conversation named in the path.
 func (c *call) conversation() (directory.Conversation, error) {
 	var reply struct{ Conversation directory.Conversation }
 	err := c.request("conversation.show", fields{"id": c.r.PathValue("id"), "brief": true}, &reply)
@@ -234,7 +234,7 @@ func rpc(c *call) error {
 	}
 	var reply json.RawMessage
 	switch err := c.send(c.operation, request, &reply); {
-	case errors.Is(err, nats.ErrMaxPayload): // with its header
+	case errors.Is(err, nats.ErrMaxPayload): // the limit includes the header
 		return httpapi.TooLarge(c.api.deps.Conn.MaxPayload())
 	case errors.Is(err, adminrpc.ErrNoService):
 		return unknown

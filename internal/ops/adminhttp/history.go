@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// maxPageBytes ends a page of history early.
+	// maxPageBytes is the size at which a page of history ends early.
 	maxPageBytes = 4 << 20
 	// maxScannedBytes is the counterpart of maxScanned for large statuses.
 	maxScannedBytes = 16 << 20
-	// maxLast limits the parameter last, as in the public history.
+	// maxLast limits the "last" parameter, as in the public history API.
 	maxLast = 10_000
 )
 
@@ -34,8 +34,8 @@ type storedStatus struct {
 type historyPage struct {
 	Statuses []storedStatus `json:"statuses"`
 	Epoch    string         `json:"epoch"`
-	// UpTo is the parameter after that continues with newer statuses. Later pages of a
-	// newest-first list have none.
+	// UpTo is the value of the "after" parameter that continues with newer statuses. It is
+	// omitted from later pages of a newest-first list.
 	UpTo       *uint64 `json:"up_to_seq,omitempty"`
 	Truncated  uint64  `json:"truncated,omitempty"`
 	NextCursor string  `json:"next_cursor,omitempty"`
@@ -50,7 +50,7 @@ type historyPosition struct {
 type historyRead struct {
 	window
 	query     history.Query
-	run, text string // text is in lower case
+	run, text string // filters; text is lowercased
 
 	page                    historyPage
 	pageBytes, scannedBytes int
@@ -114,8 +114,8 @@ func (c *call) historyRead() (*historyRead, error) {
 	return h, nil
 }
 
-// take adds a status to the page if the filters select it. It is false if the page is complete
-// without that status.
+// add appends a status to the page if it matches the filters. It returns false if the page is
+// complete without that status.
 func (h *historyRead) add(m message) bool {
 	if h.scannedBytes += len(m.data); h.scannedBytes > maxScannedBytes {
 		return false
@@ -147,11 +147,11 @@ func (h *historyRead) matches(category status.Category, m message) bool {
 	return (h.run == "" || object["run"] == h.run) && strings.Contains(strings.ToLower(text), h.text)
 }
 
-// oldestFirst fills the page and returns the sequence after which the next begins, or 0.
+// oldestFirst fills the page and returns the sequence after which the next page starts, or 0.
 func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosition) (next uint64, err error) {
 	q := h.query
 	if from.Seq > 0 {
-		q.Place.Epoch, q.Place.After, q.Last = from.Epoch, from.Seq, 0 // last has chosen the first page
+		q.Place.Epoch, q.Place.After, q.Last = from.Epoch, from.Seq, 0 // "last" applies only to the first page
 	}
 	upTo, scanned := q.Place.After, 0
 	h.page.UpTo = &upTo
@@ -177,7 +177,7 @@ func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosit
 	}
 }
 
-// newestFirst fills the page and returns the sequence below which the next begins, or 0.
+// newestFirst fills the page and returns the sequence below which the next page starts, or 0.
 func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosition) (next uint64, err error) {
 	if h.page.Epoch, err = a.history.Epoch(ctx); err != nil {
 		return 0, err

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// directGet begins the subject on which a stream answers reads.
+// directGet is the subject prefix of JetStream's direct get API.
 const directGet = "$JS.API.DIRECT.GET."
 
 // Route is one method and path of the API.
 type Route struct {
 	Method string
-	Path   string // complete, with {wildcards}
-	// Operation is what the key must be allowed: an operation of the admin service, or a
-	// subject of the JetStream API. It is empty if that depends on the request, or if every
+	Path   string // the full path, with {wildcards}
+	// Operation is the permission that the key needs: an operation of the admin service, or a
+	// JetStream API subject. It is empty if that depends on the request, or if every
 	// administrative role is allowed.
 	Operation string
 }

@@ -37,17 +37,18 @@ type scan struct {
 	conn            *nats.Conn
 	stream, subject string
 	period
-	maxMessages int // messages to examine
+	maxMessages int // to examine
 }
 
-// period selects by the time of storage. Both ends are included; zero means open.
+// period is an inclusive range of storage times. A zero bound is open.
 type period struct{ since, until time.Time }
 
 func (p period) startsAfter(t time.Time) bool { return t.Before(p.since) }
 func (p period) endsBefore(t time.Time) bool  { return !p.until.IsZero() && t.After(p.until) }
 
-// forward visits the messages above a sequence, oldest first. more is true if visit or
-// s.most ended the scan; last is the last message that visit accepted, or else after.
+// forward visits the messages after a sequence, oldest first. more is true if visit or
+// s.maxMessages ended the scan. last is the sequence of the last accepted message, or after if
+// there was none.
 func (s scan) forward(ctx context.Context, after uint64, visit func(message) bool) (last uint64, more bool, err error) {
 	for scanned, pending := 0, true; pending; {
 		q := s.batch(after + 1)
@@ -71,11 +72,11 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 	return after, false, nil
 }
 
-// backward visits the messages below a sequence, or all for 0, newest first. If visit or
-// s.most ends the scan, next is the sequence below which to continue; otherwise it is 0.
+// backward visits the messages before a sequence, or all if it is 0, newest first. If visit or
+// s.maxMessages ends the scan, next is the sequence to continue before; otherwise it is 0.
 //
 // Direct get reads only forward, so the scan reads windows of sequences. It halves a window
-// that does not fit into a batch, and doubles the next after one that was half empty.
+// that does not fit into a batch, and doubles the window after a half-empty batch.
 func (s scan) backward(ctx context.Context, before uint64, visit func(message) bool) (next uint64, err error) {
 	end := before - 1
 	if before == 0 {
@@ -111,7 +112,7 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 	return 0, nil
 }
 
-// newest returns a sequence that no message of the period exceeds, or 0 if there are none.
+// newest returns an upper bound for the sequences in the period, or 0 if there are no messages.
 func (s scan) newest(ctx context.Context) (uint64, error) {
 	if !s.until.IsZero() {
 		switch later, _, err := s.fetch(ctx, directget.Request{NextFor: s.subject, StartTime: s.until.Add(1)}); {

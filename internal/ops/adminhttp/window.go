@@ -13,7 +13,7 @@ type window struct {
 	period
 	limit  int
 	newest bool   // order=newest
-	after  uint64 // a sequence
+	after  uint64 // start after this sequence
 }
 
 func (c *call) window() (w window, err error) {
@@ -44,7 +44,7 @@ func (c *call) window() (w window, err error) {
 	return w, nil
 }
 
-// list names a list in its cursors, which are valid in one direction only.
+// list returns the list name to store in cursors, which are valid for one sort order only.
 func (w window) list(name string) string {
 	if w.newest {
 		return "newest." + name

@@ -21,8 +21,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// clientTimeout bounds a request whose context has no deadline. It is above the
-// longest time that the service allows itself.
+// clientTimeout applies to requests whose context has no deadline. It is longer than any of the
+// service's own timeouts.
 const clientTimeout = 90 * time.Second
 
 // Caller sends requests on one connection. Safe for concurrent use.
@@ -30,7 +30,7 @@ type Caller struct {
 	Conn *nats.Conn
 	// Name is the name of the connection's key, which is the last token of each subject.
 	Name string
-	// InboxPrefix begins the reply subjects. Default: the connection's prefix.
+	// InboxPrefix is the prefix of reply subjects. Default: the connection's prefix.
 	InboxPrefix string
 	// Remote, if set, carries the requests over HTTP instead, and the other fields are unused.
 	Remote *Remote
@@ -43,7 +43,7 @@ func (c Caller) maxPayload() int64 {
 	return c.Conn.MaxPayload()
 }
 
-// Call sends request as JSON to admin.<subject> and decodes the reply into answer. An error
+// Call sends request as JSON to admin.<subject> and decodes the reply into response. An error
 // reply is returned as a *status.Error.
 func (c Caller) Call(ctx context.Context, subject string, request, response any) error {
 	body, err := json.Marshal(request)
@@ -53,7 +53,7 @@ func (c Caller) Call(ctx context.Context, subject string, request, response any)
 	return c.send(ctx, subject, body, response)
 }
 
-// send asks admin.<subject>.<name>.
+// send sends an encoded request to admin.<subject>.<name>.
 func (c Caller) send(ctx context.Context, subject string, body []byte, response any) error {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
@@ -93,8 +93,8 @@ func (c Caller) exchange(ctx context.Context, subject string, body []byte) ([]by
 	return m.Data, nil
 }
 
-// headerOf identifies the bearer token that ctx carries, if any, so that the admin service notices
-// when it is revoked while the request waits.
+// tokenHeader identifies the bearer token that ctx carries, if any, so that the admin service
+// can detect a revocation while the request waits.
 func tokenHeader(ctx context.Context) nats.Header {
 	if key := credential.From[credential.Key](ctx); key != nil {
 		return nats.Header{credential.HeaderTokenHash: {key.TokenHash}}
@@ -117,8 +117,8 @@ func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats
 	return inbox.NextMsgWithContext(ctx)
 }
 
-// unanswered says what to do when the time for an answer is over. A verb that is not known
-// to read only counts as a change.
+// timeoutError returns a timeout error with advice on retrying. Any verb not known to be
+// read-only is treated as a change.
 func timeoutError(subject string, err error) error {
 	switch subject[strings.LastIndex(subject, ".")+1:] {
 	case "list", "show", "why", "overview", "presence":
@@ -127,10 +127,10 @@ func timeoutError(subject string, err error) error {
 	return fmt.Errorf("admin.%s: request timed out but may have been applied: check before you retry (%w)", subject, err)
 }
 
-// ErrNoService is what a Caller returns when nobody answers.
+// ErrNoService is returned when the admin service is not responding.
 var ErrNoService = errors.New("the admin service does not respond: check that the server is running and that this is its operator key")
 
-// refusal is the error of an answer; the headers must do when there is no body.
+// replyError decodes an error reply, falling back to its headers if it has no body.
 func replyError(code string, m *nats.Msg) *status.Error {
 	var body struct {
 		Error *status.Error `json:"error"`

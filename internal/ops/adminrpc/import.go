@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What one request of an import holds at most.
+// Limits of one import request.
 const (
 	chunkBytes = 256 << 10
 	chunkLines = 2000
@@ -53,16 +53,16 @@ func Import[R ~importResult[E], E ~lineError](ctx context.Context, c Caller, r i
 	return R(i.total), err
 }
 
-// importing is an import under way.
+// importer holds the state of an import in progress.
 type importer[R ~importResult[E], E ~lineError] struct {
 	caller   Caller
 	progress func(R)
 	total    importResult[E]
-	chunk    []byte // JSON lines that are still to be sent
-	lines    []int  // the line in the file of each
+	chunk    []byte // JSON lines not yet sent
+	lines    []int  // their line numbers in the file
 }
 
-// add takes the next conversation, and first sends those before it if it does not fit.
+// add appends a conversation to the chunk, flushing first if it does not fit.
 func (i *importer[R, E]) add(ctx context.Context, record importfile.Record) error {
 	maxBytes := min(int(i.caller.maxPayload()/2), chunkBytes)
 	if len(i.chunk)+len(record.JSON) > maxBytes || len(i.lines) == chunkLines {
@@ -77,9 +77,9 @@ func (i *importer[R, E]) add(ctx context.Context, record importfile.Record) erro
 	return nil
 }
 
-// fail counts a conversation that cannot be sent.
+// fail records a conversation that cannot be sent.
 func (i *importer[R, E]) fail(ctx context.Context, record importfile.Record) error {
-	if err := i.flush(ctx); err != nil { // so that the errors are in the order of the lines
+	if err := i.flush(ctx); err != nil { // keeps the errors in line order
 		return err
 	}
 	lineErr := status.ErrBadRequest.Withf("%v", record.Err)
@@ -92,7 +92,7 @@ func (i *importer[R, E]) fail(ctx context.Context, record importfile.Record) err
 	return nil
 }
 
-// flush sends the lines that are held, and adds up the results.
+// flush sends the buffered lines and adds the results to the total.
 func (i *importer[R, E]) flush(ctx context.Context) error {
 	if len(i.lines) == 0 {
 		return nil

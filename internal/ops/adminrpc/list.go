@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Conversations returns every page of the conversations of owner, or of everybody if owner
-// is empty, ordered by id.
+// Conversations returns all conversations of owner, or of all users if owner is empty, ordered
+// by ID. It follows pagination.
 func (c Caller) Conversations(ctx context.Context, owner status.UserID) ([]directory.Conversation, error) {
 	list := []directory.Conversation{}
 	r := struct {
@@ -35,8 +35,8 @@ func (c Caller) Conversations(ctx context.Context, owner status.UserID) ([]direc
 	}
 }
 
-// Sessions returns every page of the sessions of user, or of everybody if user is empty,
-// ordered by id, and the nodes that did not reply.
+// Sessions returns all sessions of user, or of all users if user is empty, ordered by ID, and
+// the nodes that did not reply. It follows pagination.
 func (c Caller) Sessions(ctx context.Context, user status.UserID) (list []session.Info, silent []string, err error) {
 	list = []session.Info{}
 	r := struct {

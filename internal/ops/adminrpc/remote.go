@@ -19,7 +19,7 @@ import (
 
 const (
 	apiPath = "/v1/admin"
-	// greetTimeout bounds the first request, which includes connecting.
+	// connectTimeout limits the first request, which includes connecting.
 	connectTimeout = 10 * time.Second
 	// maxReplyBytes is the highest max_payload that NATS recommends.
 	maxReplyBytes = 64 << 20
@@ -32,8 +32,8 @@ type Remote struct {
 	maxPayload  int64
 }
 
-// ParseServer reads the URL of an admin listener. It may have a path, for a reverse proxy, and
-// may end with /v1/admin. The error does not quote it.
+// ParseServer parses the URL of an admin listener. The URL may have a path, for a reverse
+// proxy, and may end with /v1/admin. Errors do not quote the URL.
 func ParseServer(address string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
@@ -46,8 +46,8 @@ func ParseServer(address string) (*url.URL, error) {
 	return u, nil
 }
 
-// Connect checks that the server, a result of ParseServer, accepts the token. Nil roots are
-// the system's. The caller closes the Remote.
+// Connect checks that the server, as returned by ParseServer, accepts the token. If roots is
+// nil, the system roots are used. The caller must close the Remote.
 func Connect(ctx context.Context, server *url.URL, token string, roots *x509.CertPool) (*Remote, error) {
 	r := &Remote{base: server.String() + apiPath, token: token, client: httpclient.NewClient(roots, 1)}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
@@ -67,7 +67,8 @@ func Connect(ctx context.Context, server *url.URL, token string, roots *x509.Cer
 	return r, nil
 }
 
-// ErrNotAdminAPI is a reply from something else, such as the public listener or a proxy.
+// ErrNotAdminAPI means that the reply came from something else, such as the public listener or
+// a proxy.
 var ErrNotAdminAPI = errors.New("the reply is not from the admin API")
 
 // Close closes the idle connection.

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-// messages are all that a stream of the installation stores.
+// messages returns all messages of a stream.
 func (i installation) messages(t *testing.T, stream string) []snapshot.Message {
 	t.Helper()
 	part := natsconf.ComponentStateBackup
@@ -50,7 +50,7 @@ func read(t *testing.T, r io.Reader) (all []snapshot.Message) {
 	}
 }
 
-// texts are the data of messages, in order.
+// texts returns the payloads of the messages, in order.
 func texts(all []snapshot.Message) (list []string) {
 	for _, m := range all {
 		list = append(list, string(m.Data))
@@ -63,7 +63,7 @@ func (i installation) addAuditRecord(t *testing.T, subject, text string) {
 	i.store(t, natsconf.ComponentAudit, &nats.Msg{Subject: subject, Data: []byte(text)})
 }
 
-// entry writes to a bucket; "" deletes.
+// putEntry writes a bucket entry, or deletes it if text is empty.
 func (i installation) putEntry(t *testing.T, part natsconf.Component, key, text string) {
 	t.Helper()
 	m := &nats.Msg{Subject: "$KV." + key, Header: nats.Header{}, Data: []byte(text)}
@@ -73,7 +73,7 @@ func (i installation) putEntry(t *testing.T, part natsconf.Component, key, text 
 	i.store(t, part, m)
 }
 
-// entries are the values of a bucket, by key.
+// entries returns the values of a bucket by key.
 func (i installation) entries(t *testing.T, bucket string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -107,15 +107,15 @@ func TestRestoreIntoNewInstallation(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := current.messages(t, engine.StreamStatus); !reflect.DeepEqual(got, statuses) {
-		t.Errorf("%d statuses came back, not as the %d were", len(got), len(statuses))
+		t.Errorf("the %d restored statuses differ from the %d saved", len(got), len(statuses))
 	}
 	state := current.state(t)
 	if state.Epoch != epoch || state.First != 1 || state.Last <= 5000 {
-		t.Errorf("the epoch was %s, and it goes on behind 5000: %+v", epoch, state)
+		t.Errorf("want epoch %s and a last sequence above 5000, got %+v", epoch, state)
 	}
 	current.publish(t, 1)
 	if all := current.messages(t, engine.StreamStatus); all[len(all)-1].Sequence != state.Last+1 {
-		t.Errorf("the next status is %d, the last was %d", all[len(all)-1].Sequence, state.Last)
+		t.Errorf("got next sequence %d after last sequence %d", all[len(all)-1].Sequence, state.Last)
 	}
 	for bucket, want := range map[string]map[string]string{
 		engine.BucketDirectory: {"c1": "alice's"}, engine.BucketKeys: {"ci": "service", "wall": "viewer"}, engine.BucketRevoked: {"u": "blocked"},
@@ -125,16 +125,16 @@ func TestRestoreIntoNewInstallation(t *testing.T) {
 		}
 	}
 	if got := texts(current.messages(t, engine.StreamAudit)); !reflect.DeepEqual(got, []string{"first", "second"}) {
-		t.Errorf("the audit has %q", got)
+		t.Errorf("got audit records %q", got)
 	}
 	if err := current.Health(); err != nil {
 		t.Error(err)
 	}
 	if e := old.audit.all(); len(e) != 1 || e[0].Kind != audit.KindBackupTaken || e[0].Actor != "operator" {
-		t.Errorf("of the backup the audit has %+v", e)
+		t.Errorf("got audit events %+v for the backup", e)
 	}
 	if e := current.audit.all(); len(e) != 1 || e[0].Kind != audit.KindRestored || e[0].Actor != "operator" {
-		t.Errorf("of the restore the audit has %+v", e)
+		t.Errorf("got audit events %+v for the restore", e)
 	}
 }
 
@@ -153,22 +153,22 @@ func TestRestoreOverwritesDataOnlyWithReplace(t *testing.T) {
 
 	err := i.restore(t, file, false)
 	if err == nil || !strings.Contains(err.Error(), "would replace 150 statuses and 2 conversations on this server") {
-		t.Fatalf("without a word: %v", err)
+		t.Fatalf("restore without replace: %v", err)
 	}
 	if current := i.state(t); current != before {
-		t.Errorf("refused, but the stream was %+v and is %+v", before, current)
+		t.Errorf("the rejected restore changed the stream from %+v to %+v", before, current)
 	}
 	if err := i.restore(t, file, true); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(i.messages(t, engine.StreamStatus)); n != 100 {
-		t.Errorf("%d statuses, want the 100 of the backup", n)
+		t.Errorf("got %d statuses, want the 100 in the backup", n)
 	}
 	if current := i.state(t); current.Epoch != before.Epoch || current.Last < before.Last {
-		t.Errorf("browsers have seen up to %+v, and it goes on behind %+v", before, current)
+		t.Errorf("stream state was %+v, and is %+v after the restore", before, current)
 	}
 	if got := i.entries(t, engine.BucketDirectory); !reflect.DeepEqual(got, map[string]string{"c1": "alice's", "c2": "bob's"}) {
-		t.Errorf("the directory has %v", got)
+		t.Errorf("got directory entries %v", got)
 	}
 }
 
@@ -191,7 +191,7 @@ func TestRestoredEpochSurvivesRestart(t *testing.T) {
 	}
 }
 
-// Who may restore must not be able to undo what others, or the audit, know of him.
+// An operator must not be able to use a restore to undo revocations or erase audit records.
 func TestRestoreKeepsRevocationsAndAuditRecords(t *testing.T) {
 	t.Parallel()
 	i := install(t, makeKeys(t))
@@ -210,22 +210,22 @@ func TestRestoreKeepsRevocationsAndAuditRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := texts(i.messages(t, engine.StreamAuditAdmin)); !reflect.DeepEqual(got, []string{"mallory's key", "by mallory"}) {
-			t.Errorf("the acts are %q", got)
+			t.Errorf("got admin audit records %q", got)
 		}
 		if got := texts(i.messages(t, engine.StreamAudit)); !reflect.DeepEqual(got, []string{"mallory"}) {
-			t.Errorf("the audit is %q", got)
+			t.Errorf("got audit records %q", got)
 		}
 		if got := i.entries(t, engine.BucketKeys); len(got) > 0 {
-			t.Errorf("the keys are %v", got)
+			t.Errorf("got keys %v", got)
 		}
 		if got := i.entries(t, engine.BucketRevoked); !reflect.DeepEqual(got, map[string]string{"mallory": "blocked"}) {
-			t.Errorf("the revocations are %v", got)
+			t.Errorf("got revocations %v", got)
 		}
 	}
 }
 
-// While a stream is replaced, who publishes has no acknowledgement, and so nothing that was
-// acknowledged is lost.
+// Publishers get no acknowledgement while a stream is being replaced, so no acknowledged
+// message is lost.
 func TestRestoreLosesNoAcknowledgedAuditRecord(t *testing.T) {
 	t.Parallel()
 	i := install(t, makeKeys(t))
@@ -236,7 +236,7 @@ func TestRestoreLosesNoAcknowledgedAuditRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop, acknowledged := make(chan struct{}), make(chan int)
-	go func() { // ends with stop
+	go func() { // exits when stop is closed
 		n := 0
 		for {
 			select {
@@ -257,6 +257,6 @@ func TestRestoreLosesNoAcknowledgedAuditRecord(t *testing.T) {
 	}
 	close(stop)
 	if n, got := <-acknowledged, len(i.messages(t, engine.StreamAudit)); got != n+1 {
-		t.Errorf("%d were acknowledged, %d are there", n+1, got)
+		t.Errorf("%d records were acknowledged, but %d are stored", n+1, got)
 	}
 }

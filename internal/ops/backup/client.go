@@ -12,30 +12,31 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// answerTimeout is how long an answer may take: while a cluster elects, nobody reads a
-// stream.
+// replyTimeout limits the wait for a reply. It allows for a leader election, during which
+// streams cannot be read.
 const replyTimeout = 30 * time.Second
 
-// leaveTimeout is how long who gives up waits for the server to have noticed.
+// abortTimeout is how long an aborting client waits for the server to confirm.
 const abortTimeout = 2 * time.Second
 
-// ErrNoService is what a Client returns when nobody answers.
+// ErrNoService is returned when the backup service does not respond.
 var ErrNoService = errors.New("no response: the server has stopped or has cancelled the operation")
 
-// What became of a restore whose caller has given up.
+// Errors that report the state of a restore after the caller's context has ended.
 var (
 	ErrRestoreNotStarted = errors.New("interrupted before the upload finished: nothing has changed on the server")
 	ErrRestoreContinues  = errors.New("interrupted, but the server continues the restore: an audit record of the kind restored marks its completion")
 )
 
-// Client asks a Service. What that refuses is a *status.Error. Safe for concurrent use.
+// Client sends requests to a Service. Error replies are returned as *status.Error. It is safe
+// for concurrent use.
 type Client struct {
 	nc      *nats.Conn
 	keyName string
 }
 
-// NewClient returns a client on a connection with the key of that name, as
-// admin.NewClient has it. The connection stays the caller's.
+// NewClient returns a client for a connection that is authenticated with the named key, like
+// admin.NewClient. The caller must close the connection.
 func NewClient(nc *nats.Conn, keyName string) *Client { return &Client{nc, keyName} }
 
 // Take writes a whole backup to w.
@@ -51,7 +52,7 @@ func (c *Client) Take(ctx context.Context, w io.Writer, report Progress) error {
 	return nil
 }
 
-// download fetches the file, piece by piece.
+// download fetches the file in chunks.
 func (c *Client) download(ctx context.Context, job string, w io.Writer, report Progress) error {
 	bytes := int64(0)
 	for number := 1; ; number++ {
@@ -67,8 +68,8 @@ func (c *Client) download(ctx context.Context, job string, w io.Writer, report P
 	}
 }
 
-// Restore has the server put back what the file of that many bytes holds.
-// When ctx ends the error is ErrNotBegun, or ErrGoesOn.
+// Restore uploads a backup of the given size and waits until the server has restored it. If ctx
+// ends first, it returns ErrRestoreNotStarted or ErrRestoreContinues.
 func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
 	job, err := c.begin(ctx, beginRequest{Restore: true, RestoreOptions: opts, Bytes: bytes})
 	if err != nil {
@@ -89,13 +90,13 @@ func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts Res
 	return err
 }
 
-// leave has the server end the job, so that the next one need not wait until it notices.
+// abort ends the job on the server, so that the next job need not wait for the idle timeout.
 func (c *Client) abort(job string) {
 	m := &nats.Msg{Subject: subjectRoot + job + "." + c.keyName, Header: nats.Header{chunkHeader: {invalidChunk}}, Data: []byte(invalidChunk)}
-	_, _ = c.nc.RequestMsg(m, abortTimeout) // if it has not heard, it ends the job when nobody asks any more
+	_, _ = c.nc.RequestMsg(m, abortTimeout) // on failure, the idle timeout ends the job
 }
 
-// upload sends the file, piece by piece.
+// upload sends the file in chunks.
 func (c *Client) upload(ctx context.Context, job string, r io.Reader, report Progress) error {
 	chunk := make([]byte, chunkBytes)
 	sent := int64(0)
@@ -117,7 +118,7 @@ func (c *Client) upload(ctx context.Context, job string, r io.Reader, report Pro
 	}
 }
 
-// awaitRestored returns when the server has put back what it was sent.
+// awaitRestored polls until the server has restored the uploaded file.
 func (c *Client) awaitRestored(ctx context.Context, job string, sent int64, report Progress) error {
 	for {
 		reply, err := c.request(ctx, job, 0, nil)
@@ -149,8 +150,8 @@ func (c *Client) begin(ctx context.Context, r beginRequest) (job string, err err
 	return b.Job, err
 }
 
-// ask sends one message; a number that is not 0 is a piece's. An answer that does not come
-// is asked for once more.
+// request sends one request. A nonzero number identifies a chunk, and such a request is retried
+// once after a timeout.
 func (c *Client) request(ctx context.Context, to string, number int, data []byte) (*nats.Msg, error) {
 	m := &nats.Msg{Subject: subjectRoot + to + "." + c.keyName, Header: nats.Header{}, Data: data}
 	if number > 0 {

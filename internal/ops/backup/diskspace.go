@@ -2,10 +2,10 @@ package backup
 
 import "fmt"
 
-// spare is what is to stay free on the disk: a full one stops everybody's statuses.
+// minFreeBytes is the disk space to leave free, because a full disk stops all publishing.
 const minFreeBytes = 256 << 20
 
-// roomFor is an error when the folder's disk has no room for so many bytes.
+// checkFreeSpace returns an error if the disk of dir lacks space for the given number of bytes.
 func checkFreeSpace(dir string, bytes int64) error {
 	free, known := freeBytes(dir)
 	if known && free < bytes+minFreeBytes {

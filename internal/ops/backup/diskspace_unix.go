@@ -4,7 +4,7 @@ package backup
 
 import "golang.org/x/sys/unix"
 
-// freeBytes is what may be written to the folder's disk; false when that is not known.
+// freeBytes returns the available space on the disk of dir, or false if it is unknown.
 func freeBytes(dir string) (int64, bool) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {

@@ -20,23 +20,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// download is the work of a backup. The file exists nowhere here: it is made as it is
-// fetched.
+// download is the transfer of a backup job. The file is generated as the client fetches it, and
+// is never stored on the server.
 type download struct {
 	job        *job
 	out        *io.PipeReader
-	stream     atomic.Pointer[string] // that is being read
-	writerDone chan struct{}          // closed when nothing is written any more
+	stream     atomic.Pointer[string] // the stream being read
+	writerDone chan struct{}          // closed when the writing goroutine exits
 
-	// Of the requests, which come one after the other:
-	lastChunk int       // of the last piece
-	lastReply *nats.Msg // it, should its answer have been lost
+	// Used only by handle, whose calls are sequential.
+	lastChunk int       // number of the last chunk sent
+	lastReply *nats.Msg // resent if the client missed it
 }
 
 func newDownload(j *job) *download {
 	out, in := io.Pipe()
 	d := &download{job: j, out: out, writerDone: make(chan struct{})}
-	go func() { // ends with the pipe, which end closes
+	go func() { // exits when cleanup closes the pipe
 		defer close(d.writerDone)
 		buffered := bufio.NewWriterSize(in, chunkBytes)
 		err := d.write(j.ctx, buffered)
@@ -85,8 +85,8 @@ func (d *download) write(ctx context.Context, to io.Writer) error {
 		return err
 	}
 	w := newWriter(to, Manifest{Version: s.opts.Version, Installation: installation, Node: s.opts.Node, Time: time.Now().UTC()})
-	// What is needed to read the others comes last: a status that is in the backup is of a
-	// conversation that is as well.
+	// Save the directory after the statuses, so that the conversation of every saved status is
+	// in the backup too.
 	for _, k := range slices.Backward(backupStreams()) {
 		d.stream.Store(&k.name)
 		if err := d.addStream(ctx, w, k.name); err != nil {
@@ -96,7 +96,7 @@ func (d *download) write(ctx context.Context, to io.Writer) error {
 	return w.close(s.deps.Issuer)
 }
 
-// add reads one stream.
+// addStream writes one stream to the file.
 func (d *download) addStream(ctx context.Context, w *writer, name string) error {
 	nc := d.job.service.conns().forStream(name)
 	if name == engine.StreamRuns {
@@ -115,7 +115,7 @@ func (d *download) addStream(ctx context.Context, w *writer, name string) error 
 	return w.addStream(entry, func(to io.Writer) (snapshot.State, error) { return d.takeSnapshot(ctx, nc, name, to) })
 }
 
-// take writes a snapshot that includes the records which change meanwhile.
+// takeSnapshot writes a snapshot that includes records replaced while it is being taken.
 func (d *download) takeSnapshot(ctx context.Context, nc *nats.Conn, name string, to io.Writer) (snapshot.State, error) {
 	switch openRuns := d.job.service.deps.OpenRuns; {
 	case strings.HasPrefix(name, engine.BucketStream("")):

@@ -15,32 +15,32 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// A bucket is not replaced: its entries are written, one by one, as everybody writes them.
-// So whoever watches it, on whichever node, sees each change and never an empty bucket, in
-// which nobody would see any conversation.
+// Buckets are restored with ordinary per-entry writes instead of being replaced. Watchers on
+// every node then see each change, and never an empty bucket, which would deny all access to
+// conversations.
 
 const (
-	// writing is how many writes are under way at once.
+	// maxPendingWrites limits the unacknowledged writes.
 	maxPendingWrites = 512
-	// writeTimeout is how long one may take.
+	// writeTimeout limits each write.
 	writeTimeout = 10 * time.Second
 
-	operationHeader = "KV-Operation" // of the key-value convention (NATS ADR-8)
+	operationHeader = "KV-Operation" // defined by the key-value specification (NATS ADR-8)
 	deleteOperation = "DEL"
 )
 
-// bucket writes entries into one.
+// bucket restores entries into a key-value bucket.
 type bucket struct {
 	nc      *nats.Conn
 	js      jetstream.JetStream
 	stream  string
-	current map[string]entry // what it has, by subject
+	current map[string]entry // existing entries, by subject
 	pending []jetstream.PubAckFuture
 	written int
 }
 
-// entry is the last message of a key: a value, or the mark of its deletion. It is as large
-// as what every node has in memory of the bucket anyway.
+// entry is the last message of a key: a value or a delete marker. Holding all entries takes no
+// more memory than each node's cache of the bucket.
 type entry struct {
 	at     time.Time
 	header []byte
@@ -53,14 +53,14 @@ func (e entry) equal(o entry) bool {
 	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value)
 }
 
-// openBucket reads what the bucket has.
+// openBucket reads the bucket's current entries.
 func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, error) {
 	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(2*maxPendingWrites), jetstream.WithPublishAsyncTimeout(writeTimeout))
 	if err != nil {
 		return nil, err
 	}
 	out, in := io.Pipe()
-	go func() { // ends with the pipe
+	go func() { // exits when the pipe closes
 		_, err := snapshot.TakeBucket(ctx, nc, stream, in)
 		in.CloseWithError(err)
 	}()
@@ -76,7 +76,7 @@ func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, err
 	return &bucket{nc: nc, js: js, stream: stream, current: current}, nil
 }
 
-// intoEntries returns what puts messages of a bucket into the map: the last one of each key.
+// collectEntries returns a callback that stores the last message of each key in the map.
 func collectEntries(all map[string]entry) func(snapshot.Message) error {
 	return func(m snapshot.Message) error {
 		all[m.Subject] = entry{m.Time, m.Header, m.Data}
@@ -84,7 +84,7 @@ func collectEntries(all map[string]entry) func(snapshot.Message) error {
 	}
 }
 
-// live is how many keys have a value.
+// countLive returns the number of keys that have a value.
 func (b *bucket) countLive() (n int) {
 	for _, e := range b.current {
 		if !e.deleted() {
@@ -94,8 +94,8 @@ func (b *bucket) countLive() (n int) {
 	return n
 }
 
-// add writes what the bucket does not have, or has from before. What was written or deleted
-// since stays as it is: a key that was ended must not open a door again.
+// merge writes the saved entries that are missing from the bucket or newer than its own. Later
+// writes and deletes are kept, so that a revoked key stays revoked.
 func (b *bucket) merge(ctx context.Context, saved map[string]entry) error {
 	for subject, e := range saved {
 		if current, ok := b.current[subject]; ok && !current.at.Before(e.at) {
@@ -108,7 +108,7 @@ func (b *bucket) merge(ctx context.Context, saved map[string]entry) error {
 	return b.waitPending(ctx, 0)
 }
 
-// become writes and deletes until the bucket has what was saved, and nothing else.
+// overwrite writes and deletes entries until the bucket holds exactly the saved ones.
 func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
 	for subject, e := range saved {
 		if current, ok := b.current[subject]; ok && current.equal(e) {
@@ -135,7 +135,7 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	}
 	m := nats.NewMsg(subject)
 	m.Data = e.value
-	// Other headers say on which revision it was decided, which counts no more.
+	// Drop the other headers, which name an expected revision that no longer applies.
 	if e.deleted() {
 		m.Header.Set(operationHeader, deleteOperation)
 	}
@@ -150,7 +150,7 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	return nil
 }
 
-// land waits until at most that many writes are under way.
+// waitPending waits until at most maxPending writes are unacknowledged.
 func (b *bucket) waitPending(ctx context.Context, maxPending int) error {
 	var errs []error
 	for len(b.pending) > maxPending {
@@ -158,7 +158,7 @@ func (b *bucket) waitPending(ctx context.Context, maxPending int) error {
 		case <-b.pending[0].Ok():
 		case err := <-b.pending[0].Err():
 			errs = append(errs, fmt.Errorf("write to the bucket %s: %w", b.stream, err))
-			maxPending = 0 // nothing is under way behind an error
+			maxPending = 0 // after an error, wait for all pending writes
 		case <-ctx.Done():
 			return ctx.Err()
 		}

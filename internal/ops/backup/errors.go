@@ -2,15 +2,15 @@ package backup
 
 import "errors"
 
-// Why a file cannot be restored. Nothing has been touched then.
+// Errors for a file that cannot be restored. They are returned before any data is changed.
 var (
-	// ErrDamaged: it is no backup, or a part of it is missing or has changed.
+	// ErrCorrupt means that the file is not a backup, or is truncated or modified.
 	ErrCorrupt = errors.New("the backup is truncated or corrupt")
-	// ErrNewer: it was written by a later version.
+	// ErrNewerVersion means that a later version wrote the file.
 	ErrNewerVersion = errors.New("this backup was written by a later version: restore it with that one")
-	// ErrForeign: it was not written by a server with these keys.
+	// ErrWrongIssuer means that a server with different keys wrote the file.
 	ErrWrongIssuer = errors.New("this backup was made by a server with different keys: copy that server's keys directory into the data directory and restart")
 )
 
-// What a Service returns when it is not in the right part of its life.
+// errStarted is returned by Start after an earlier Start or Stop.
 var errStarted = errors.New("backup: the service was already started or stopped: create a new one")

@@ -1,6 +1,6 @@
 package backup
 
-// GoOn is after which sequence a stream goes on.
+// LastSequenceAfterRestore exports lastSequenceAfterRestore for tests.
 var LastSequenceAfterRestore = lastSequenceAfterRestore
 
 // Swap and its functions, for tests that interrupt the replacement of a stream.

@@ -16,18 +16,17 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// Names in the file, which is a ZIP archive: `unzip -p FILE manifest.json` shows what is in
-// it.
+// Entry names in the ZIP archive. `unzip -p FILE manifest.json` shows a backup's contents.
 const (
 	manifestName  = "manifest.json"
 	signatureName = "manifest.sig"
 	streamsDir    = "streams/"
 )
 
-// maxManifestBytes is far above what a manifest has.
+// maxManifestBytes is far above the size of any real manifest.
 const maxManifestBytes = 1 << 20
 
-// writer writes a file from its begin to its end.
+// writer writes a backup file sequentially.
 type writer struct {
 	zip      *zip.Writer
 	manifest Manifest
@@ -38,9 +37,10 @@ func newWriter(w io.Writer, m Manifest) *writer {
 	return &writer{zip.NewWriter(w), m}
 }
 
-// stream adds one: write writes its snapshot, and s is what else is known of it.
+// addStream adds a stream to the file. write produces its snapshot, and s holds its name and
+// epoch.
 func (w *writer) addStream(s Stream, write func(io.Writer) (snapshot.State, error)) error {
-	// Snapshots are pressed already.
+	// Snapshots are already compressed.
 	to, err := w.zip.CreateHeader(&zip.FileHeader{Name: streamsDir + s.Name, Method: zip.Store, Modified: w.manifest.Time})
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (w *writer) addStream(s Stream, write func(io.Writer) (snapshot.State, erro
 	return nil
 }
 
-// close writes the manifest, signed, and the end of the file.
+// close writes the signed manifest and finishes the archive.
 func (w *writer) close(issuer nkeys.KeyPair) error {
 	text, signature, err := w.manifest.sign(issuer)
 	if err != nil {
@@ -78,7 +78,7 @@ func (w *writer) close(issuer nkeys.KeyPair) error {
 	return w.zip.Close()
 }
 
-// counter counts what passes.
+// countingWriter counts the bytes written through it.
 type countingWriter struct {
 	to    io.Writer
 	bytes int64
@@ -90,16 +90,16 @@ func (c *countingWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// File is a backup that is read. It may be read by several at once.
+// File is a backup opened for reading. It is safe for concurrent use.
 type File struct {
 	Manifest     Manifest
-	manifestJSON []byte // of the manifest
+	manifestJSON []byte // the signed bytes
 	signature    []byte
 	zip          *zip.Reader
 }
 
-// Open reads the manifest of a backup of that many bytes. A file that was cut has none.
-// Check looks at the rest.
+// Open reads the manifest of a backup of the given size, and fails if the file is truncated.
+// Use Check to validate the streams.
 func Open(r io.ReaderAt, size int64) (*File, error) {
 	z, err := zip.NewReader(r, size)
 	if err != nil {
@@ -116,7 +116,7 @@ func Open(r io.ReaderAt, size int64) (*File, error) {
 	return f, err
 }
 
-// small reads an entry that is no stream.
+// readEntry reads a small archive entry into memory.
 func (f *File) readEntry(name string) ([]byte, error) {
 	r, err := f.zip.Open(name)
 	if err != nil {
@@ -130,7 +130,7 @@ func (f *File) readEntry(name string) ([]byte, error) {
 	return text, nil
 }
 
-// Stream reads the snapshot of a stream that Manifest names.
+// Stream opens the snapshot of a stream listed in the manifest.
 func (f *File) Stream(name string) (io.ReadCloser, error) {
 	r, err := f.zip.Open(streamsDir + name)
 	if err != nil {
@@ -139,8 +139,8 @@ func (f *File) Stream(name string) (io.ReadCloser, error) {
 	return r, nil
 }
 
-// Verify is nil when the installation with that issuer has written the file, and all of it
-// is there. Without it whoever may restore could write the audit.
+// Verify checks that the file is intact and signed by issuer. Without the signature, anyone
+// allowed to restore could forge audit records.
 func (f *File) Verify(ctx context.Context, issuer nkeys.KeyPair) error {
 	if err := f.Manifest.verify(issuer, f.manifestJSON, f.signature); err != nil {
 		return err
@@ -148,8 +148,8 @@ func (f *File) Verify(ctx context.Context, issuer nkeys.KeyPair) error {
 	return f.Check(ctx)
 }
 
-// Check reads all of it, and is ErrDamaged when anything differs from the manifest. Who has
-// written it is not looked at.
+// Check reads the whole file and returns ErrCorrupt if it does not match the manifest. It does
+// not verify the signature.
 func (f *File) Check(ctx context.Context) error {
 	if err := f.checkStreams(); err != nil {
 		return err
@@ -184,7 +184,7 @@ func (f *File) check(ctx context.Context, s Stream) error {
 	return nil
 }
 
-// until reads as long as the context has not ended.
+// contextReader is a reader that fails once its context is done.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

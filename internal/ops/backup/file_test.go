@@ -23,7 +23,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// parts are the entries of a backup, by name.
+// unzip returns the archive entries of a backup by name.
 func unzip(t testing.TB, file []byte) map[string][]byte {
 	t.Helper()
 	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
@@ -62,7 +62,7 @@ func zipEntries(t testing.TB, all map[string][]byte) []byte {
 	return file.Bytes()
 }
 
-// forge changes the streams of a backup, and signs it as the installation with the keys would.
+// forge modifies a backup and signs it again with the given keys.
 func forge(t testing.TB, set *keys.Set, file []byte, change func(*backup.Manifest, map[string][]byte)) []byte {
 	t.Helper()
 	all := unzip(t, file)
@@ -100,27 +100,27 @@ func TestRestoreRejectsInvalidFileWithoutChanges(t *testing.T) {
 		file []byte
 		want error
 	}{
-		"no backup":          {[]byte("hello"), backup.ErrCorrupt},
-		"cut":                {file[:len(file)-10], backup.ErrCorrupt},
-		"half":               {file[:len(file)/2], backup.ErrCorrupt},
-		"a byte has changed": {changed, backup.ErrCorrupt},
-		"a stream is missing": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+		"no backup":   {[]byte("hello"), backup.ErrCorrupt},
+		"cut":         {file[:len(file)-10], backup.ErrCorrupt},
+		"half":        {file[:len(file)/2], backup.ErrCorrupt},
+		"flipped bit": {changed, backup.ErrCorrupt},
+		"missing stream": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Streams = m.Streams[1:]
 		}), backup.ErrCorrupt},
-		"a stream is there twice": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+		"duplicate stream": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Streams[1] = m.Streams[0]
 		}), backup.ErrCorrupt},
-		"of a later version": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+		"newer file format": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Format++
 		}), backup.ErrNewerVersion},
-		"of a later data format": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
+		"newer data format": {forge(t, set, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.DataFormat++
 		}), backup.ErrNewerVersion},
-		"of another installation": {forge(t, other, file, func(m *backup.Manifest, _ map[string][]byte) {
+		"other installation": {forge(t, other, file, func(m *backup.Manifest, _ map[string][]byte) {
 			m.Installation, _ = other.Issuer.PublicKey()
 		}), backup.ErrWrongIssuer},
-		"signed by another": {forge(t, other, file, func(*backup.Manifest, map[string][]byte) {}), backup.ErrCorrupt},
-		"a record is made up": {func() []byte {
+		"wrong signature": {forge(t, other, file, func(*backup.Manifest, map[string][]byte) {}), backup.ErrCorrupt},
+		"forged audit record": {func() []byte {
 			all := unzip(t, file)
 			all["streams/AUDIT"] = all["streams/AUDIT_ADMIN"]
 			return zipEntries(t, all)
@@ -132,14 +132,13 @@ func TestRestoreRejectsInvalidFileWithoutChanges(t *testing.T) {
 				t.Errorf("%v, want %v", err, c.want)
 			}
 			if current := i.state(t); current != before {
-				t.Errorf("the stream was %+v and is %+v", before, current)
+				t.Errorf("the stream changed from %+v to %+v", before, current)
 			}
 		})
 	}
 }
 
-// It can only fail by a disk or a server that gives up; a snapshot that ends in the middle
-// stands in for both.
+// A truncated snapshot simulates the real causes of failure, which are disk and server errors.
 func TestFailedRestoreRollsBackStream(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
@@ -156,7 +155,7 @@ func TestFailedRestoreRollsBackStream(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	if current := i.state(t); current != before {
-		t.Errorf("the stream was %+v and is %+v", before, current)
+		t.Errorf("the stream changed from %+v to %+v", before, current)
 	}
 	i.store(t, natsconf.ComponentBroadcaster, &nats.Msg{Subject: "ingest.c1.engine"})
 	if n := len(i.messages(t, engine.StreamStatus)); n != 20011 {
@@ -174,8 +173,8 @@ func TestSaveCreatesFileOnlyWhenComplete(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "today.backup")
 	broken := errors.New("broken off")
 	for name, write := range map[string]func(io.Writer) error{
-		"the server ends": func(w io.Writer) error { _, err := w.Write(whole[:100]); return errors.Join(err, broken) },
-		"a part is lost":  func(w io.Writer) error { _, err := w.Write(whole[100:]); return err },
+		"write error":  func(w io.Writer) error { _, err := w.Write(whole[:100]); return errors.Join(err, broken) },
+		"missing data": func(w io.Writer) error { _, err := w.Write(whole[100:]); return err },
 	} {
 		if _, err := backup.Save(t.Context(), path, write); !errors.Is(err, broken) && !errors.Is(err, backup.ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
@@ -187,14 +186,14 @@ func TestSaveCreatesFileOnlyWhenComplete(t *testing.T) {
 	for _, path := range []string{"-", t.TempDir(), os.DevNull} {
 		asked := false
 		if _, err := backup.Save(t.Context(), path, func(io.Writer) error { asked = true; return nil }); err == nil || asked || !strings.Contains(err.Error(), "name a file") {
-			t.Errorf("%s: %v, and the server was asked: %v", path, err, asked)
+			t.Errorf("%s: %v, write called: %v", path, err, asked)
 		}
 	}
 	if _, err := backup.Save(t.Context(), path, func(w io.Writer) error { _, err := w.Write(whole); return err }); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o077 != 0 {
-		t.Errorf("%v, %v: others may read it", info.Mode(), err)
+		t.Errorf("%v, %v: the file is readable by others", info.Mode(), err)
 	}
 	saved, err := backup.Load(t.Context(), path)
 	if err != nil {
@@ -206,8 +205,8 @@ func TestSaveCreatesFileOnlyWhenComplete(t *testing.T) {
 	}
 }
 
-// FuzzOpen: whatever a file holds, it is read or refused, and takes no more memory than it
-// has.
+// FuzzOpen checks that any input is either read or rejected, without allocating more memory
+// than its size.
 func FuzzOpen(f *testing.F) {
 	set, err := keys.Load(f.TempDir())
 	if err != nil {
@@ -225,7 +224,7 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		if file.Check(t.Context()) == nil && file.Verify(t.Context(), set.Issuer) == nil {
-			t.Error("it was believed")
+			t.Error("a forged file passed verification")
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 
 func noProgress(string, int64) {}
 
-// interrupted reads a file, and somebody presses Ctrl-C.
+// interruptingReader simulates Ctrl-C during a read.
 type interruptingReader struct {
 	io.Reader
 	cancel context.CancelFunc
@@ -27,7 +27,7 @@ func (i interruptingReader) Read(p []byte) (int, error) {
 	return i.Reader.Read(p)
 }
 
-// Who gives up is told what the server does, which "context canceled" does not say.
+// The error must say what the server does next, which "context canceled" does not.
 func TestInterruptedRestoreReportsWhetherItContinues(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
@@ -39,25 +39,25 @@ func TestInterruptedRestoreReportsWhetherItContinues(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err := to.client.Restore(ctx, interruptingReader{bytes.NewReader(file), cancel}, int64(len(file)), backup.RestoreOptions{}, noProgress)
 	if !errors.Is(err, backup.ErrRestoreNotStarted) {
-		t.Errorf("while the file was sent: %v", err)
+		t.Errorf("during the upload: %v", err)
 	}
 	if all := to.messages(t, engine.StreamStatus); len(all) != 0 {
-		t.Errorf("%d statuses were put back", len(all))
+		t.Errorf("%d statuses were restored, want 0", len(all))
 	}
 
 	ctx, cancel = context.WithCancel(t.Context())
-	go func() { // ends with the restore
+	go func() { // exits once the restore starts
 		<-to.replacing
 		cancel()
 	}()
 	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{}, noProgress); err != nil && !errors.Is(err, backup.ErrRestoreContinues) {
-		t.Errorf("while it was put back: %v", err)
+		t.Errorf("during the restore: %v", err)
 	}
 	if !testkit.Poll(func() bool { return len(to.audit.all()) != 0 }) {
-		t.Fatal("the server did not go on")
+		t.Fatal("the server did not finish the restore")
 	}
 	if all := to.messages(t, engine.StreamStatus); len(all) != 100 {
-		t.Errorf("%d of 100 statuses were put back", len(all))
+		t.Errorf("%d of 100 statuses were restored", len(all))
 	}
 }
 
@@ -73,6 +73,6 @@ func TestInterruptedBackupLeavesNoFile(t *testing.T) {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(filepath.Dir(path)); err != nil || len(left) != 0 {
-		t.Errorf("%v is left, %v", left, err)
+		t.Errorf("leftover files: %v, %v", left, err)
 	}
 }

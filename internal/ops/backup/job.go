@@ -7,17 +7,17 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// work is what a job does.
+// transfer is the part of a job that differs between backup and restore.
 type transfer interface {
-	// answer answers one request. final: there will be no other.
+	// handle returns the reply to one request. final is true if the job ends with this reply.
 	handle(*nats.Msg) (reply *nats.Msg, final bool)
-	// end is called once, when the job's context has ended. It returns when nothing of it
-	// is left.
+	// cleanup is called once, after the job's context has ended. It returns when all resources
+	// are released.
 	cleanup()
 }
 
-// job is one transfer, on a subject of its own: requests come one after the other. It ends
-// when the other side has had the last answer, is silent for too long, or the service stops.
+// job is one backup or restore, served on its own subject, one request at a time. It ends after
+// the final reply, after the idle timeout, or when the service stops.
 type job struct {
 	service     *Service
 	id, keyName string
@@ -25,10 +25,10 @@ type job struct {
 	ctx         context.Context
 	cancel      context.CancelFunc
 	idle        *time.Timer
-	final       chan [2]*nats.Msg // the last request and its answer, which is sent when all has ended
+	final       chan [2]*nats.Msg // the last request and its reply, sent after cleanup
 }
 
-// listen has the job answer. The service's mu is held.
+// listen subscribes to the job's subject. The caller must hold the service's mu.
 func (j *job) listen() error {
 	nc := j.service.deps.Status
 	sub, err := nc.Subscribe(subjectRoot+j.id+"."+j.keyName, j.handleRequest)
@@ -36,13 +36,13 @@ func (j *job) listen() error {
 		return err
 	}
 	j.idle = time.AfterFunc(j.service.opts.IdleTimeout, j.cancel)
-	j.service.tasks.Go(func() { // ends with the job
+	j.service.tasks.Go(func() {
 		<-j.ctx.Done()
 		_ = sub.Unsubscribe() // fails when the connection is closed
 		j.transfer.cleanup()
 		j.service.removeJob(j)
 		select {
-		case last := <-j.final: // whoever hears it may come with the next
+		case last := <-j.final: // sent last, so the client can start a new job at once
 			j.service.respond(last[0], last[1])
 		default:
 		}
@@ -54,7 +54,7 @@ func (j *job) handleRequest(m *nats.Msg) {
 	if j.ctx.Err() != nil {
 		return
 	}
-	j.idle.Stop() // it works for the other side, which waits
+	j.idle.Stop() // the client is waiting, not idle
 	reply, final := j.transfer.handle(m)
 	if final {
 		j.final <- [2]*nats.Msg{m, reply}

@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// acts are what the audit has heard.
+// auditRecorder collects audit events.
 type auditRecorder struct {
 	mu     sync.Mutex
 	events []audit.Event
@@ -44,16 +44,16 @@ func (a *auditRecorder) all() []audit.Event {
 	return append([]audit.Event(nil), a.events...)
 }
 
-// installation is a server with the service, and its operator.
+// installation is a server with the backup service and an operator's client.
 type installation struct {
 	*engine.Engine
 	client *backup.Client
 	audit  *auditRecorder
-	// replacing holds the name of a stream that has been replaced, or is being.
+	// replacing receives the name of a stream when its replacement starts.
 	replacing chan string
 }
 
-// install starts one with the keys, in a folder of its own.
+// install starts an installation with the given keys in a new data directory.
 func install(t *testing.T, set *keys.Set) installation {
 	t.Helper()
 	opts := enginetest.Options(t)
@@ -101,7 +101,7 @@ func makeKeys(t *testing.T) *keys.Set {
 	return set
 }
 
-// store has the part publish, and returns when it is stored.
+// store publishes m as the given component and waits for the acknowledgement.
 func (i installation) store(t *testing.T, part natsconf.Component, m *nats.Msg) {
 	t.Helper()
 	js, err := jetstream.New(enginetest.Connect(t, i.Engine, part), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -113,7 +113,7 @@ func (i installation) store(t *testing.T, part natsconf.Component, m *nats.Msg) 
 	}
 }
 
-// publish stores statuses, so many.
+// publish stores n statuses.
 func (i installation) publish(t *testing.T, n int) {
 	t.Helper()
 	js, err := jetstream.New(enginetest.Connect(t, i.Engine, natsconf.ComponentBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -131,7 +131,6 @@ func (i installation) publish(t *testing.T, n int) {
 	<-js.PublishAsyncComplete()
 }
 
-// take returns a backup.
 func (i installation) takeBackup(t *testing.T) []byte {
 	t.Helper()
 	var file bytes.Buffer
@@ -146,7 +145,7 @@ func (i installation) restore(t *testing.T, file []byte, replace bool) error {
 	return i.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{Replace: replace}, func(string, int64) {})
 }
 
-// reader reads the statuses.
+// state returns the state of the STATUS stream.
 func (i installation) state(t *testing.T) history.State {
 	t.Helper()
 	s, err := history.NewReader(enginetest.Connect(t, i.Engine, natsconf.ComponentEdge)).State(t.Context())

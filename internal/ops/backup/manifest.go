@@ -12,43 +12,44 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
-// format is the version of the file: a later one that this code cannot read has a higher
-// number. It must go up with datadir.Format, because the first release with backups reads
-// only this one.
+// format is the version of the backup file format. Files with a higher number cannot be read.
+// Increase it together with datadir.Format, because the first release with backups checks only
+// this number.
 const format = 1
 
-// unmarkedDataFormat is the data format of a backup that names none. Format 1 had no backups.
+// defaultDataFormat is the data format of a backup whose manifest names none. Data format 1 had
+// no backups.
 const defaultDataFormat = 2
 
-// signed stands before what is signed, so that it can never pass for anything else that
-// the issuer signs.
+// signaturePrefix is prepended to the manifest before signing, so that the signature is not
+// valid for anything else the issuer signs.
 const signaturePrefix = "statuswire backup\n"
 
-// Manifest says what a backup holds.
+// Manifest describes the contents of a backup.
 type Manifest struct {
 	Format       int       `json:"format"`
-	DataFormat   int       `json:"data_format"`  // of the streams: see datadir.Format
-	Version      string    `json:"version"`      // of the Statuswire that wrote it
-	Installation string    `json:"installation"` // the public key of its issuer
+	DataFormat   int       `json:"data_format"`  // see datadir.Format
+	Version      string    `json:"version"`      // the Statuswire version that wrote it
+	Installation string    `json:"installation"` // the issuer's public key
 	Node         string    `json:"node,omitempty"`
-	Time         time.Time `json:"time"` // when it was begun
+	Time         time.Time `json:"time"` // when the backup started
 	Streams      []Stream  `json:"streams"`
 }
 
-// Stream is what a backup says of one of its streams.
+// Stream is the manifest entry of one stream.
 type Stream struct {
 	Name     string    `json:"name"`
-	Epoch    string    `json:"epoch,omitempty"` // of STATUS, see internal/store/history
+	Epoch    string    `json:"epoch,omitempty"` // only for STATUS; see internal/store/history
 	Messages uint64    `json:"messages"`
 	First    uint64    `json:"first_seq"`
 	Last     uint64    `json:"last_seq"`
 	LastTime time.Time `json:"last_time,omitzero"`
 	Stored   uint64    `json:"stored_bytes"`
-	Bytes    int64     `json:"bytes"`  // in the file
-	SHA256   string    `json:"sha256"` // in hexadecimal digits
+	Bytes    int64     `json:"bytes"`  // size in the file
+	SHA256   string    `json:"sha256"` // hex-encoded
 }
 
-// String says what is in it, on one line.
+// String returns a one-line summary.
 func (m Manifest) String() string {
 	count := map[string]uint64{}
 	for _, s := range m.Streams {
@@ -58,7 +59,7 @@ func (m Manifest) String() string {
 		m.Time.Format(time.RFC3339), count[engine.StreamStatus], count[engine.BucketStream(engine.BucketDirectory)], count[engine.StreamAudit]+count[engine.StreamAuditAdmin])
 }
 
-// seal returns the manifest's text and its signature.
+// sign returns the encoded manifest and its signature.
 func (m Manifest) sign(issuer nkeys.KeyPair) (text, signature []byte, err error) {
 	if text, err = json.MarshalIndent(m, "", "  "); err != nil {
 		return nil, nil, err
@@ -67,8 +68,8 @@ func (m Manifest) sign(issuer nkeys.KeyPair) (text, signature []byte, err error)
 	return text, signature, err
 }
 
-// readManifest reads the text, and refuses what a later version wrote. Who wrote it is
-// still to be verified.
+// readManifest decodes a manifest, and rejects one in a newer format. It does not verify the
+// signature.
 func readManifest(text []byte) (m Manifest, err error) {
 	var first struct {
 		Format     int    `json:"format"`
@@ -88,7 +89,7 @@ func readManifest(text []byte) (m Manifest, err error) {
 	return m, nil
 }
 
-// verify is ErrForeign unless the installation itself has written the manifest.
+// verify checks that this installation signed the manifest.
 func (m Manifest) verify(issuer nkeys.KeyPair, text, signature []byte) error {
 	public, err := issuer.PublicKey()
 	if err != nil {
@@ -103,7 +104,7 @@ func (m Manifest) verify(issuer nkeys.KeyPair, text, signature []byte) error {
 	return nil
 }
 
-// stored is how many bytes the streams take on a disk.
+// storedBytes returns the disk space that the streams need.
 func (m Manifest) storedBytes() (n int64) {
 	for _, s := range m.Streams {
 		n += int64(s.Stored)

@@ -14,53 +14,53 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// Deps are what a Service works with. All are required.
+// Deps holds the dependencies of a Service. They are required unless noted otherwise.
 type Deps struct {
-	// Permit is called with the name of the key that begins a restore. The check that it returns
-	// must pass before the first stream is replaced. It may be nil.
+	// Authorize is called with the name of the key that starts a restore. The check that it
+	// returns must pass before the first stream is replaced. It may be nil.
 	Authorize func(key string) func(context.Context) error
-	// Status and State are connections of the engine's PartBackup and PartStateBackup.
+	// Status and State are the backup component's connections to the accounts STATUS and STATE.
 	Status, State *nats.Conn
-	// Issuer signs what is written and tells whether this installation has written what is
-	// to be restored.
+	// Issuer signs backups, and verifies that a file to restore came from this installation.
 	Issuer nkeys.KeyPair
-	// Audit hears who has taken a backup, and who has restored one.
+	// Audit records who took or restored a backup.
 	Audit Recorder
-	// Replacing is told of a stream that nothing can be stored in until it is told "".
+	// OnReplacing is called with the name of a stream that is about to reject writes, and with
+	// "" when it accepts them again.
 	OnReplacing func(stream string)
 	// OpenRuns returns the messages of RUNS that may be replaced during a backup. It may be nil.
 	OpenRuns func(context.Context) ([]snapshot.Message, error)
-	// UnloadRuns makes the owner of the runs discard its memory. It may be nil.
+	// UnloadRuns makes the owner of the runs discard its in-memory state. It may be nil.
 	UnloadRuns func()
-	// Restored is called when streams were put back, whether all were or not: what is kept
-	// in memory of them may be of before.
+	// OnRestored is called after a complete or partial restore, because cached data may now be
+	// stale.
 	OnRestored func(context.Context)
 	// Sync returns when the acknowledged writes to a stream are on disk. It may be nil.
 	Sync func(ctx context.Context, stream string) error
 }
 
-// Recorder takes security events. It does not wait.
+// Recorder records audit events without blocking.
 type Recorder interface{ Record(audit.Event) }
 
-// Options of a Service. Zero means the default everywhere.
+// Options configures a Service. Zero values select the defaults.
 type Options struct {
-	// Dir is a folder for what is being restored, and for copies of what is replaced. Only
-	// this service writes there, and Resume removes what is left. Required.
+	// Dir is the working directory for uploads and for copies of replaced streams. Only this
+	// service may write to it, and Resume removes any leftovers. Required.
 	Dir string
 	// Version and Node are written into the backup.
 	Version, Node string
-	// Idle is how long the other side may be silent. Default 30 s.
+	// IdleTimeout is how long a job waits for the client's next request. Default 30 s.
 	IdleTimeout time.Duration
-	// Logger hears of failures. Default: discard.
+	// Logger records failures. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions are the options with every default filled in; Dir has none.
+// DefaultOptions returns the defaults. Dir has no default.
 func DefaultOptions() Options {
 	return Options{IdleTimeout: 30 * time.Second, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid option.
 func (o Options) Validate() error {
 	var errs []error
 	if o.Dir == "" {

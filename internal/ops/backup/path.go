@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 )
 
-// ErrNotWritten is what Save returns when its context has ended.
+// ErrNotWritten is returned by Save when its context has ended.
 var ErrNotWritten = errors.New("interrupted: no backup was written")
 
-// Save has write write a backup into the file of that path. It is there when it is whole and
-// was read again, and not before; one that was there is replaced then. Only its owner may
-// read it. A pipe is written as SaveStream does.
+// Save stores the backup that write produces at path, readable only by its owner. The file
+// appears, replacing any existing one, only after it is complete and has been checked. A pipe
+// is written as by SaveStream.
 func Save(ctx context.Context, path string, write func(io.Writer) error, fallbackDirs ...string) (m Manifest, err error) {
 	info, err := os.Stat(path)
 	if err == nil && info.Mode()&os.ModeNamedPipe != 0 {
@@ -23,7 +23,7 @@ func Save(ctx context.Context, path string, write func(io.Writer) error, fallbac
 	if path == "-" || err == nil && !info.Mode().IsRegular() {
 		return m, fmt.Errorf("%q is not a file: name a file or a pipe to write the backup to", path)
 	}
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // its mode is 0600
+	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // mode 0600
 	if err != nil {
 		return m, fmt.Errorf("cannot write the backup: %w", err)
 	}
@@ -60,7 +60,7 @@ func verifyFile(ctx context.Context, file *os.File) (m Manifest, err error) {
 	return f.Manifest, f.Check(ctx)
 }
 
-// Saved is a backup in a file.
+// LocalFile is an open backup file that has been checked.
 type LocalFile struct {
 	*os.File
 	Bytes    int64

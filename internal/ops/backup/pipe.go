@@ -8,8 +8,9 @@ import (
 	"os"
 )
 
-// SaveStream has write produce a backup, verifies it, and only then copies it to out. The temporary
-// file is in TMPDIR or, if that is not writable, in the first writable one of spare.
+// SaveStream verifies the backup that write produces, and only then copies it to out. The
+// temporary file is in TMPDIR or, if that is not writable, in the first writable directory of
+// fallbackDirs.
 func SaveStream(ctx context.Context, out io.Writer, write func(io.Writer) error, fallbackDirs ...string) (Manifest, error) {
 	s, err := spool(ctx, fallbackDirs, write)
 	if err == nil {
@@ -59,7 +60,8 @@ func spool(ctx context.Context, fallbackDirs []string, write func(io.Writer) err
 	if err != nil {
 		return nil, fmt.Errorf("a piped backup needs a temporary file; set TMPDIR to a writable directory: %w", err)
 	}
-	// Where an open file can be removed, not even a killed process leaves private data behind.
+	// Unlink the open file if the OS allows it, so that even a killed process leaves no private
+	// data behind.
 	s := &LocalFile{File: file, temporary: os.Remove(file.Name()) != nil}
 	if err = write(file); err == nil {
 		s.Manifest, err = verifyFile(ctx, file)

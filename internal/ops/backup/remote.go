@@ -14,7 +14,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// RemoteClient is Client over the admin HTTP API. Its progress has no stream names.
+// RemoteClient is like Client, but uses the admin HTTP API. It reports progress without stream
+// names.
 type RemoteClient struct{ Remote *adminrpc.Remote }
 
 // Take writes a whole backup to w.
@@ -30,7 +31,7 @@ func (c RemoteClient) Take(ctx context.Context, w io.Writer, report Progress) er
 	return nil
 }
 
-// Restore is Client.Restore.
+// Restore is like Client.Restore.
 func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
 	file := &progressReader{r: r, report: report}
 	path := "/restore?replace=" + strconv.FormatBool(opts.Replace)
@@ -50,10 +51,11 @@ func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opt
 	return ErrRestoreContinues
 }
 
-// How a caller of the CLI and one of the HTTP API ask to overwrite.
+// The option that allows overwriting, as spelled in the CLI and in the HTTP API.
 const replaceFlag, replaceParameter = " --replace", " ?replace=true"
 
-// ForHTTP makes an error of Client.Restore name the HTTP parameter instead of the CLI's flag.
+// ForHTTP rewrites an error from Client.Restore to name the HTTP parameter instead of the CLI
+// flag.
 func ForHTTP(err error) error { return reword(err, replaceFlag, replaceParameter) }
 
 func reword(err error, from, to string) error {
@@ -63,7 +65,7 @@ func reword(err error, from, to string) error {
 	return err
 }
 
-// counted reports how much has been read.
+// progressReader reports how many bytes have been read.
 type progressReader struct {
 	r      io.Reader
 	report Progress

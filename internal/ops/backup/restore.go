@@ -16,15 +16,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// kept is a stream that backups have. Only RUNS may be missing; its Stream is then zero.
+// streamSpec names a stream that backups contain, and the function that restores it. Only RUNS
+// may be missing from a file, in which case restore gets a zero Stream.
 type streamSpec struct {
 	name    string
 	restore func(*restorer, context.Context, Stream) error
 }
 
-// all are the streams in the order in which they are put back: who may do what before what
-// they do. MARKS is not among them: a mark counts for two minutes after its browser has
-// gone, which a backup is not in time for.
+// backupStreams returns the streams in restore order, with access data before content. MARKS is
+// omitted, because a checkpoint expires two minutes after its client disconnects.
 func backupStreams() []streamSpec {
 	return []streamSpec{
 		{engine.BucketStream(engine.BucketRevoked), (*restorer).mergeBucket},
@@ -33,18 +33,19 @@ func backupStreams() []streamSpec {
 		{engine.StreamAudit, (*restorer).restoreAudit},
 		{engine.StreamAuditAdmin, (*restorer).restoreAudit},
 		{engine.StreamStatus, (*restorer).restoreStatuses},
-		// After STATUS, from which open runs are completed: the present one has later deltas.
+		// RUNS follows STATUS because open runs are completed from it, and the old STATUS has
+		// later deltas.
 		{engine.StreamRuns, (*restorer).restoreRuns},
 	}
 }
 
-// restorer puts back what a file has.
+// restorer restores the streams of a backup file.
 type restorer struct {
 	conns  conns
-	dir    string // for copies of what is replaced
+	dir    string // for copies of replaced streams
 	file   *File
 	report func(stream string)
-	// replacing is Deps.Replacing.
+	// onReplacing is Deps.OnReplacing.
 	onReplacing func(stream string)
 
 	unloadRuns   func() // Deps.UnloadRuns
@@ -52,7 +53,7 @@ type restorer struct {
 	closedRuns   *swap // nil unless RUNS is to be replaced
 }
 
-// conns are the connections into the accounts that have the streams.
+// conns holds a connection to each account that has streams.
 type conns struct{ status, state *nats.Conn }
 
 func (c conns) forStream(stream string) *nats.Conn {
@@ -62,7 +63,7 @@ func (c conns) forStream(stream string) *nats.Conn {
 	return c.state
 }
 
-// known refuses a file that has what this version does not know, or not all that it needs.
+// checkStreams rejects a file that has unknown streams or lacks a required one.
 func (f *File) checkStreams() error {
 	maxStreams := len(backupStreams())
 	if f.entry(engine.StreamRuns).Name == "" {
@@ -87,8 +88,8 @@ func (f *File) entry(name string) Stream {
 	return Stream{}
 }
 
-// run puts back one stream after the other. Each is as in the file or as it was: the error
-// says which is which.
+// run restores the streams in order. After a failure, the error says which streams were
+// restored and which are unchanged.
 func (r *restorer) run(ctx context.Context) error {
 	var done []string
 	for _, k := range backupStreams() {
@@ -110,7 +111,8 @@ func (r *restorer) run(ctx context.Context) error {
 	return nil
 }
 
-// there says what would be overwritten; "" is nothing.
+// describeExisting describes the data that a restore would overwrite, or returns "" if there is
+// none.
 func (c conns) describeExisting(ctx context.Context) (string, error) {
 	info, err := snapshot.StreamInfo(ctx, c.status, engine.StreamStatus)
 	if err != nil {
@@ -121,7 +123,7 @@ func (c conns) describeExisting(ctx context.Context) (string, error) {
 		return "", err
 	}
 	statuses, conversations := info.State.Msgs, b.countLive()
-	if statuses == 0 && conversations == 0 { // with an external directory, runs may still be there
+	if statuses == 0 && conversations == 0 { // with an external directory, there may still be runs
 		if found, err := c.hasRuns(ctx); !found {
 			return "", err
 		}
@@ -130,7 +132,7 @@ func (c conns) describeExisting(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%d statuses and %d conversations", statuses, conversations), nil
 }
 
-// refuseOccupied is an error when something would be overwritten.
+// checkEmpty returns an error if a restore would overwrite data.
 func (c conns) checkEmpty(ctx context.Context) error {
 	existing, err := c.describeExisting(ctx)
 	if err == nil && existing != "" {
@@ -139,28 +141,28 @@ func (c conns) checkEmpty(ctx context.Context) error {
 	return err
 }
 
-// each calls f with every message that the file has of the stream.
+// each calls f for every message of the stream in the file.
 func (r *restorer) each(stream string, f func(snapshot.Message) error) error {
 	return r.read(stream, func(in *snapshot.Reader) error { return in.Each(f) })
 }
 
-// read calls f with the stream's snapshot in the file, from its beginning.
+// read calls f with a new reader for the stream's snapshot in the file.
 func (r *restorer) read(stream string, f func(*snapshot.Reader) error) error {
 	return snapshot.Read(func() (io.ReadCloser, error) { return r.file.Stream(stream) }, f)
 }
 
-// stateOf is the stream's state in the file.
+// stateOf returns the stream's state in the file.
 func (r *restorer) stateOf(stream string) (state snapshot.State, err error) {
 	err = r.read(stream, func(in *snapshot.Reader) error { state = in.State; return nil })
 	return state, err
 }
 
-// rewritten has the bucket become what it was.
+// overwriteBucket makes the bucket match the backup.
 func (r *restorer) overwriteBucket(ctx context.Context, s Stream) error {
 	return r.restoreBucket(ctx, s, (*bucket).overwrite)
 }
 
-// added has the bucket get what it does not have.
+// mergeBucket adds the entries that the bucket lacks.
 func (r *restorer) mergeBucket(ctx context.Context, s Stream) error {
 	return r.restoreBucket(ctx, s, (*bucket).merge)
 }
@@ -177,8 +179,8 @@ func (r *restorer) restoreBucket(ctx context.Context, s Stream, write func(*buck
 	return write(b, ctx, saved)
 }
 
-// swapped has put put another stream in the place of the one that there is; it is given
-// the state of the one in the file.
+// withSwap starts a swap of the named stream and calls put with it and the stream's state in
+// the file.
 func (r *restorer) withSwap(ctx context.Context, name string, put func(*swap, snapshot.State) error) error {
 	state, err := r.stateOf(name)
 	if err != nil {
@@ -193,7 +195,7 @@ func (r *restorer) withSwap(ctx context.Context, name string, put func(*swap, sn
 	return errors.Join(put(sw, state), sw.End())
 }
 
-// replaced puts the stream of statuses in the place of the one that there is.
+// replaceStatusStream replaces STATUS with the stream in the file.
 func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 	return r.withSwap(ctx, s.Name, func(sw *swap, state snapshot.State) error {
 		epoch, live := s.Epoch, uint64(0)
@@ -211,8 +213,8 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 	})
 }
 
-// continued puts the records of the file before those that were written since: nobody can
-// wash out the audit with a backup.
+// restoreAudit restores the file's records and keeps those written since, so that a restore
+// cannot erase the audit log.
 func (r *restorer) restoreAudit(ctx context.Context, s Stream) error {
 	return r.withSwap(ctx, s.Name, func(sw *swap, state snapshot.State) error {
 		return sw.PutBefore(ctx, state.LastTime, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })

@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// Resume has each stream be what it was that a restore was replacing when the process before
-// ended, and empties the folder of a Service. It is for the start, before anybody stores or
-// reads. A stream that cannot be put back keeps nobody from serving: its copy stays for the
-// next start. resumed is true when there was one.
+// Resume rolls back any stream that the previous process was replacing when it exited, and
+// cleans the Service's working directory. Call it at startup, before streams are read or
+// written. A failed rollback does not prevent startup; its copy is kept for the next start.
+// resumed is true if an interrupted restore was found.
 func Resume(ctx context.Context, dir string, connect func(natsconf.Component, ...nats.Option) (*nats.Conn, error), logger *slog.Logger) (resumed bool, err error) {
 	var c conns
 	if c.status, err = connect(natsconf.ComponentBackup); err != nil {

@@ -15,14 +15,15 @@ import (
 // releases without runs can restore it.
 func (c conns) hasRuns(ctx context.Context) (bool, error) {
 	info, err := snapshot.StreamInfo(ctx, c.state, engine.StreamRuns)
-	if errors.Is(err, jetstream.ErrStreamNotFound) { // the nodes that store data are older
+	if errors.Is(err, jetstream.ErrStreamNotFound) { // the data nodes run an older version
 		return false, nil
 	}
 	return err == nil && info.State.Msgs > 0, err
 }
 
-// statuses replaces STATUS while RUNS is closed, which it stays until runs has replaced it too.
-// Runs have no owner meanwhile, so nothing that an owner remembers gets into the restored streams.
+// restoreStatuses replaces STATUS while RUNS is closed. RUNS stays closed until restoreRuns has
+// replaced it too. Runs have no owner during that time, so no in-memory state can leak into the
+// restored streams.
 func (r *restorer) restoreStatuses(ctx context.Context, s Stream) error {
 	stale, err := r.conns.hasRuns(ctx)
 	if err != nil {
@@ -45,7 +46,7 @@ func (r *restorer) restoreStatuses(ctx context.Context, s Stream) error {
 	return nil
 }
 
-// runs replaces RUNS with the file's, or empties it if the file has none.
+// restoreRuns replaces RUNS with the stream in the file, or empties it if the file has none.
 func (r *restorer) restoreRuns(ctx context.Context, s Stream) error {
 	if r.closedRuns == nil {
 		return nil

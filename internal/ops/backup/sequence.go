@@ -7,30 +7,29 @@ import (
 )
 
 const (
-	// leastSkipped is how many sequences are left out at least when nobody can say what was
-	// given out after the backup.
+	// minSkippedSequences is the smallest gap to leave when it is unknown how many sequences
+	// were assigned after the backup.
 	minSkippedSequences = 100_000
-	// mostSkipped bounds them: nats-server lists each one that is missing when it is asked
-	// for the gaps of a stream (2.15.2).
+	// maxSkippedSequences limits the gap, because nats-server 2.15.2 lists every missing
+	// sequence when asked for a stream's gaps.
 	maxSkippedSequences = 1 << 24
-	// shortestSpan keeps a few statuses of one moment from looking like a stream of them.
+	// minRateWindow keeps a short burst of statuses from inflating the estimated rate.
 	minRateWindow = time.Minute
 )
 
-// goOn returns the sequence after which a stream goes on that is put back, and whether it
-// keeps its epoch.
+// lastSequenceAfterRestore returns the sequence after which a restored stream continues, and
+// whether it keeps its epoch.
 //
-// What was stored after the backup is gone, but browsers have it, with its sequences. Were
-// these given to other statuses, a browser that comes back would take them for what it
-// has: lost, without a word. So they are left out. How many there were is known when the
-// same stream is still there, which has gone up to live; else it is reckoned, twice over,
-// from how fast the sequences went up before. If that is too much to leave out, the epoch
-// is a new one, and browsers are told that the data was reset.
+// Statuses stored after the backup are lost, but clients still hold their sequences. If those
+// were reused, a reconnecting client would silently miss the new statuses, so they are skipped.
+// If the original stream still exists, live is its last sequence. Otherwise the gap is twice
+// the number estimated from the stream's earlier rate. If the gap would be too large, the
+// stream gets a new epoch, and clients are told that the data was reset.
 func lastSequenceAfterRestore(s snapshot.State, live uint64, age time.Duration) (last uint64, keepEpoch bool) {
 	if live > 0 {
 		return max(s.Last, live), max(s.Last, live)-s.Last <= maxSkippedSequences
 	}
-	var rate float64 // sequences a second
+	var rate float64 // sequences per second
 	if s.Messages > 0 {
 		rate = float64(s.Last-s.First+1) / max(s.LastTime.Sub(s.FirstTime), minRateWindow).Seconds()
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// A sequence that a browser has seen must never belong to another status.
+// A sequence that a client has seen must never be reused for another status.
 func TestRestoredStreamSkipsAssignedSequences(t *testing.T) {
 	t.Parallel()
 	start := time.Unix(1_000_000, 0)
@@ -22,20 +22,20 @@ func TestRestoredStreamSkipsAssignedSequences(t *testing.T) {
 		last  uint64
 		keeps bool
 	}{
-		{"the stream is still there, and has gone on", steady, 36_500, time.Hour, 36_500, true},
-		{"it is still there as it was", steady, 36_000, time.Hour, 36_000, true},
-		{"it was emptied by a backup before", steady, 35_000, time.Hour, 36_000, true},
-		{"it has gone on for longer than may be left out", steady, 36_000 + 1<<24 + 1, time.Hour, 36_000 + 1<<24 + 1, false},
-		{"it is gone, a moment ago", steady, 0, time.Second, 136_000, true},
-		{"it is gone for a day", steady, 0, 24 * time.Hour, 36_000 + 1_728_000, true},
-		{"it is gone for a month", steady, 0, 30 * 24 * time.Hour, 36_000, false},
-		{"the clock was put back", steady, 0, -time.Hour, 136_000, true},
-		{"it was empty", snapshot.State{First: 1}, 0, 24 * time.Hour, 100_000, true},
-		{"a few at once are no rate", snapshot.State{Messages: 100, First: 1, FirstTime: start, Last: 100, LastTime: start}, 0, time.Hour, 100_100, true},
+		{"live stream is ahead", steady, 36_500, time.Hour, 36_500, true},
+		{"live stream is unchanged", steady, 36_000, time.Hour, 36_000, true},
+		{"live stream is behind after an earlier restore", steady, 35_000, time.Hour, 36_000, true},
+		{"live stream is too far ahead", steady, 36_000 + 1<<24 + 1, time.Hour, 36_000 + 1<<24 + 1, false},
+		{"stream lost, recent backup", steady, 0, time.Second, 136_000, true},
+		{"stream lost, day-old backup", steady, 0, 24 * time.Hour, 36_000 + 1_728_000, true},
+		{"stream lost, month-old backup", steady, 0, 30 * 24 * time.Hour, 36_000, false},
+		{"clock moved backward", steady, 0, -time.Hour, 136_000, true},
+		{"empty stream", snapshot.State{First: 1}, 0, 24 * time.Hour, 100_000, true},
+		{"short burst", snapshot.State{Messages: 100, First: 1, FirstTime: start, Last: 100, LastTime: start}, 0, time.Hour, 100_100, true},
 	} {
 		last, keepEpoch := backup.LastSequenceAfterRestore(c.state, c.live, c.since)
 		if last != c.last || keepEpoch != c.keeps {
-			t.Errorf("%s: after %d, keeps its epoch: %v; want %d, %v", c.name, last, keepEpoch, c.last, c.keeps)
+			t.Errorf("%s: got last sequence %d, keep epoch %v; want %d, %v", c.name, last, keepEpoch, c.last, c.keeps)
 		}
 	}
 }

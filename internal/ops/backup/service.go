@@ -17,30 +17,31 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// queueGroup has one server of a cluster take a job; whichever, as each reaches the streams.
+// queueGroup assigns each job to one node. Any node will do, because all can reach the streams.
 const queueGroup = "backup"
 
 const (
-	// maxJobs is how many there may be at once.
+	// maxJobs limits concurrent jobs.
 	maxJobs = 4
-	// pendingRequests and pendingBytes may wait; more is dropped and who asks times out.
+	// pendingRequests and pendingBytes limit the request queue. Further requests are dropped
+	// and time out.
 	pendingRequests = 16
 	pendingBytes    = 4 << 20
 )
 
-// Service answers admin.backup.>. New makes it, Start and Stop are its one life. Safe for
+// Service handles requests on admin.backup.>. It cannot be restarted after Stop. It is safe for
 // concurrent use.
 type Service struct {
 	deps  Deps
 	opts  Options
 	tasks lifecycle.Group // the jobs; closed under mu
 
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards the fields below
 	sub  *nats.Subscription
-	jobs map[*job]bool // true: it restores
+	jobs map[*job]bool // true for a restore
 }
 
-// New returns a Service and starts nothing. The connections stay the caller's.
+// New returns a Service that is not yet started. The caller must close the connections.
 func New(deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -48,7 +49,7 @@ func New(deps Deps, opts Options) (*Service, error) {
 	return &Service{deps: deps, opts: options.Fill(opts, DefaultOptions()), jobs: map[*job]bool{}}, nil
 }
 
-// Start returns when requests are answered.
+// Start returns once the service is accepting requests.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,8 +72,8 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop breaks off what is under way: a stream that is being put back is as it was when it
-// returns. Stopping twice or without Start is fine.
+// Stop aborts running jobs, and waits until any stream that was being restored is rolled back.
+// It may be called twice, or without Start.
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.tasks.Cancel()
@@ -91,9 +92,9 @@ func (s *Service) Stop(ctx context.Context) error {
 	return err
 }
 
-// begin answers who wants a job.
+// handleBegin handles a request to start a job.
 func (s *Service) handleBegin(m *nats.Msg) {
-	// Who asks is in another account, so the server has made the reply subject.
+	// The requester is in another account, so the server must have generated the reply subject.
 	if !status.CanReply(m.Reply, status.ReplyImport) {
 		return
 	}
@@ -117,7 +118,8 @@ func (s *Service) respond(m, reply *nats.Msg) {
 	}
 }
 
-// told is what an operator hears: what is wrong, whatever it is. Nobody else is let in here.
+// toStatusError converts err for a reply. It includes the full cause, because only operators
+// can call this service.
 func (s *Service) toStatusError(err error) *status.Error {
 	var statusErr *status.Error
 	switch {
@@ -130,12 +132,12 @@ func (s *Service) toStatusError(err error) *status.Error {
 	return status.ErrUnavailable.Withf("%v", err)
 }
 
-// take makes the job that is asked for.
+// startJob creates and starts the requested job.
 func (s *Service) startJob(keyName string, r beginRequest) (id string, err error) {
 	if r.Restore && !r.Replace {
 		ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.IdleTimeout)
 		defer cancel()
-		if err := s.conns().checkEmpty(ctx); err != nil { // before anything is sent
+		if err := s.conns().checkEmpty(ctx); err != nil { // fail before the upload
 			return "", err
 		}
 	}

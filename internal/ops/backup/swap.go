@@ -18,32 +18,32 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// closedSubject is what a stream listens to in place of its subjects while another one is
-// made that takes its place. Only beginSwap publishes there.
+// closedSubject is the prefix of the subject that replaces a stream's subjects while the stream
+// is being swapped. Only beginSwap publishes to it.
 const closedSubject = "backup.closed."
 
 const (
 	putAttempts   = 20
-	sendAttempts  = 3 // of all that the stream is to have
+	sendAttempts  = 3 // each sends the whole snapshot
 	putRetryDelay = 250 * time.Millisecond
 	pollInterval  = 10 * time.Millisecond
 )
 
 // swap replaces a JetStream stream with another of the same name. beginSwap closes the old
-// stream to writes and copies it to a file, Put writes a note and replaces the stream, and End
-// removes both files. After a crash, resumeSwaps restores each copy that has a note.
+// stream to writes and copies it to a file, Put writes a journal and replaces the stream, and
+// End removes both files. After a crash, resumeSwaps restores each copy that has a journal.
 type swap struct {
-	State snapshot.State // of what was there
+	State snapshot.State // of the old stream
 
 	nc             *nats.Conn
 	js             jetstream.JetStream
-	config         jetstream.StreamConfig // as it was, and goes on to be
-	oldCopy        *os.File               // snapshot of what was there
-	rollbackFailed bool                   // it is neither there nor replaced
+	config         jetstream.StreamConfig // of the old stream, reused for the new one
+	oldCopy        *os.File               // snapshot of the old stream
+	rollbackFailed bool                   // the stream was neither replaced nor rolled back
 }
 
-// beginSwap takes the stream's copy, into the folder. From then on nothing is stored in it: who publishes gets
-// no acknowledgement, and tries again.
+// beginSwap closes the stream to writes and copies it into dir. Publishers then get no
+// acknowledgement, and retry.
 func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
@@ -60,8 +60,8 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	if _, err := js.UpdateStream(ctx, closed); err != nil {
 		return nil, fmt.Errorf("close the stream %s: %w", name, err)
 	}
-	// What had come before may still wait to be stored, and be acknowledged then. It has
-	// been when what comes behind it is.
+	// Earlier messages may still be queued. Once this one is acknowledged, they have all been
+	// stored.
 	_, err = js.Publish(ctx, closedSubject+name, nil)
 	if err == nil {
 		err = s.saveCopy(ctx, dir)
@@ -80,7 +80,7 @@ func (s *swap) saveCopy(ctx context.Context, dir string) (err error) {
 	return err
 }
 
-// old calls f with every message that was there.
+// eachOld calls f for every message of the old stream.
 func (s *swap) eachOld(f func(snapshot.Message) error) error {
 	r, err := snapshot.NewReader(io.NewSectionReader(s.oldCopy, 0, math.MaxInt64))
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *swap) eachOld(f func(snapshot.Message) error) error {
 	return r.Each(f)
 }
 
-// newer is old for what was stored after that time.
+// eachOldAfter is like eachOld, for the messages stored after the given time.
 func (s *swap) eachOldAfter(after time.Time, f func(snapshot.Message) error) error {
 	return s.eachOld(func(m snapshot.Message) error {
 		if !m.Time.After(after) || m.Subject == closedSubject+s.config.Name {
@@ -99,10 +99,10 @@ func (s *swap) eachOldAfter(after time.Time, f func(snapshot.Message) error) err
 	})
 }
 
-// Epoch is that of the stream that was there.
+// Epoch returns the epoch of the old stream.
 func (s *swap) Epoch() string { return s.config.Metadata[history.EpochKey] }
 
-// withEpoch is the metadata with the epoch, or without one for "".
+// withEpoch returns a copy of metadata with the given epoch, or with none if epoch is "".
 func withEpoch(metadata map[string]string, epoch string) map[string]string {
 	metadata = maps.Clone(metadata)
 	delete(metadata, history.EpochKey)
@@ -115,8 +115,8 @@ func withEpoch(metadata map[string]string, epoch string) map[string]string {
 	return metadata
 }
 
-// Put makes the new stream. When that fails the old one is there again, unless the error
-// is errRollbackFailed.
+// Put creates the new stream. On failure the old stream is restored, unless the error is
+// errRollbackFailed.
 func (s *swap) Put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
 	if err := s.writeJournal(); err != nil {
 		return errors.Join(err, s.reopen(ctx))
@@ -124,7 +124,7 @@ func (s *swap) Put(ctx context.Context, epoch string, state snapshot.State, writ
 	return s.put(ctx, epoch, state, write)
 }
 
-// PutBefore is Put with what was stored in the old stream after that time behind all else.
+// PutBefore is like Put, but appends the old stream's messages that were stored after since.
 func (s *swap) PutBefore(ctx context.Context, since time.Time, state snapshot.State, write func(*snapshot.Writer) error) error {
 	state, write, err := s.appendNewer(since, state, write)
 	if err != nil {
@@ -133,7 +133,8 @@ func (s *swap) PutBefore(ctx context.Context, since time.Time, state snapshot.St
 	return s.Put(ctx, "", state, write)
 }
 
-// continued adds what was stored in the old stream after that time.
+// appendNewer extends state and write with the old stream's messages that were stored after
+// since.
 func (s *swap) appendNewer(since time.Time, state snapshot.State, write func(*snapshot.Writer) error) (snapshot.State, func(*snapshot.Writer) error, error) {
 	next := state.Last
 	err := s.eachOldAfter(since, func(m snapshot.Message) error {
@@ -163,7 +164,7 @@ func (s *swap) put(ctx context.Context, epoch string, state snapshot.State, writ
 	if err == nil {
 		return nil
 	}
-	// Whoever has asked may have gone; what was there has to come back all the same.
+	// Roll back even if the caller's context is done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
 	undo := s.replace(ctx, s.config, s.State, func(w *snapshot.Writer) error { return s.eachOld(w.Write) })
@@ -174,16 +175,16 @@ func (s *swap) put(ctx context.Context, epoch string, state snapshot.State, writ
 	return err
 }
 
-// undoTimeout bounds how long what was there may take to come back.
+// rollbackTimeout limits how long a rollback may take.
 const rollbackTimeout = 10 * time.Minute
 
-// errRollbackFailed: the stream is neither what it was nor what it was to be. resumeSwaps puts back what
-// it was.
+// errRollbackFailed means that the stream has neither its old nor its new contents. resumeSwaps
+// restores the old contents.
 var errRollbackFailed = errors.New("rolling back to the previous contents also failed")
 
-// replace deletes the stream, whatever there is of it, and makes the one that write writes.
-// A cluster may not have heard yet that the old one is gone, or a server that starts has made
-// an empty one.
+// replace deletes the stream, if it exists, and creates it from the output of write. It
+// retries, because the deletion may not have reached the whole cluster yet, or a starting
+// server may have created an empty stream.
 func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
 	for attempt := 1; ; attempt++ {
 		if err := s.js.DeleteStream(ctx, config.Name); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -200,8 +201,8 @@ func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 	}
 }
 
-// settle updates the stream that was made. A cluster keeps of it that it is being restored
-// until it is updated, and a server that joins with an empty folder panics at that
+// finalize updates the new stream. A cluster marks a stream as being restored until its first
+// update, and that marker makes a server that joins with an empty data directory panic
 // (nats-server 2.15.2, monitorStream).
 func (s *swap) finalize(ctx context.Context, config jetstream.StreamConfig) error {
 	err := s.awaitGroup(ctx, config)
@@ -214,9 +215,9 @@ func (s *swap) finalize(ctx context.Context, config jetstream.StreamConfig) erro
 	return nil
 }
 
-// awaitGroup returns when a stream that has replicas names its RAFT group. A restore is
-// answered before that, while the server has yet to change the stream's assignment, without
-// the lock under which an update reads it (nats-server 2.15.2, monitorStream).
+// awaitGroup waits until a replicated stream reports its Raft group. nats-server replies to a
+// restore earlier, and then changes the stream's assignment without the lock under which an
+// update reads it (nats-server 2.15.2, monitorStream).
 func (s *swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) error {
 	if config.Replicas <= 1 {
 		return nil
@@ -232,16 +233,16 @@ func (s *swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) er
 	}
 }
 
-// stream has write write into the server.
+// sendSnapshot pipes the output of write to the server as a snapshot.
 func (s *swap) sendSnapshot(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
 	out, in := io.Pipe()
-	go func() { // ends with the pipe
+	go func() { // exits when the pipe closes
 		w, err := snapshot.NewWriter(in, state)
 		if err == nil {
 			err = write(w)
 		}
 		if err != nil {
-			in.CloseWithError(err) // first, so that a partial snapshot gets no valid end
+			in.CloseWithError(err) // close with the error first, so that a partial snapshot gets no end marker
 		}
 		if w != nil {
 			in.CloseWithError(w.Close()) // also stops the compressor's goroutine
@@ -252,7 +253,7 @@ func (s *swap) sendSnapshot(ctx context.Context, config jetstream.StreamConfig, 
 	return err
 }
 
-// reopen has the old stream store again.
+// reopen makes the old stream accept writes again.
 func (s *swap) reopen(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
@@ -260,7 +261,7 @@ func (s *swap) reopen(ctx context.Context) error {
 	return err
 }
 
-// End forgets what was there, unless it is missing.
+// End removes the copy of the old stream, unless a failed rollback still needs it.
 func (s *swap) End() error {
 	if s.oldCopy == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-// A server that replaced one of a cluster after a restore panicked at its first start.
+// A replacement node must not panic when it first joins a cluster that has restored a stream.
 func TestNodeWithEmptyDataDirJoinsAfterRestore(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)

@@ -17,17 +17,18 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// noteSuffix is that of the note beside a copy.
+// journalSuffix is appended to the file name of a copy to name its journal.
 const journalSuffix = ".note"
 
-// note says that a stream is being replaced, of which there is a copy.
+// journal records that a stream has been copied and is being replaced.
 type journal struct {
 	Stream string    `json:"stream"`
 	Epoch  string    `json:"epoch"`
-	Time   time.Time `json:"time"` // what is stored later is nobody's copy
+	Time   time.Time `json:"time"` // messages stored later are not in the copy
 }
 
-// note has copy and note on the disk before anything is deleted.
+// writeJournal writes the journal and syncs it and the copy to disk. It must be called before
+// the stream is deleted.
 func (s *swap) writeJournal() error {
 	text, err := json.Marshal(journal{s.config.Name, s.Epoch(), time.Now()})
 	if err != nil {
@@ -41,7 +42,7 @@ func (s *swap) writeJournal() error {
 	return errors.Join(err, s.oldCopy.Sync(), file.Sync(), file.Close())
 }
 
-// forget removes a copy, and before it its note.
+// removeCopy removes a copy's journal, and then the copy.
 func removeCopy(copyPath string) error {
 	err := os.Remove(copyPath + journalSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,10 +51,10 @@ func removeCopy(copyPath string) error {
 	return errors.Join(err, os.Remove(copyPath))
 }
 
-// resumeSwaps puts back every stream that was being replaced when the process ended, and calls
-// said for each. conn has the connection that may do it. What was stored since, as on other
-// servers of a cluster, comes behind. Then it empties the folder, but for the copies of
-// streams that could not be put back.
+// resumeSwaps rolls back every stream that was being replaced when the process exited, and
+// calls report for each. conn returns the connection to use for a stream. Messages stored
+// since, for example through other nodes, are appended. It then empties dir, except for the
+// copies of streams whose rollback failed.
 func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats.Conn, report func(stream string, err error)) error {
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -71,7 +72,7 @@ func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats
 			return err
 		}
 		if json.Unmarshal(text, &n) != nil {
-			continue // nothing had been deleted yet
+			continue // incomplete journal: the stream was not deleted yet
 		}
 		err = n.rollBack(ctx, conn(n.Stream), filepath.Join(dir, copyPath))
 		kept[copyPath], kept[file.Name()] = err != nil, err != nil
@@ -86,8 +87,7 @@ func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats
 	return errors.Join(errs...)
 }
 
-// undo puts the copy in the place of what there is of the stream. The note stays until that
-// is done.
+// rollBack replaces the stream with its copy. The journal is kept until that succeeds.
 func (n journal) rollBack(ctx context.Context, nc *nats.Conn, copyPath string) (err error) {
 	open := func() (io.ReadCloser, error) { return os.Open(copyPath) }
 	var original snapshot.State
@@ -100,14 +100,14 @@ func (n journal) rollBack(ctx context.Context, nc *nats.Conn, copyPath string) (
 	}
 	defer func() { err = errors.Join(err, s.End()) }()
 	state, write, err := s.appendNewer(n.Time, original, func(w *snapshot.Writer) error {
-		return snapshot.Read(open, func(in *snapshot.Reader) error { return in.Each(w.Write) }) // a second attempt begins anew
+		return snapshot.Read(open, func(in *snapshot.Reader) error { return in.Each(w.Write) }) // reopened for each attempt
 	})
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
 	epoch := n.Epoch
 	if state.Last > original.Last {
-		epoch = "" // its sequences were others
+		epoch = "" // the appended messages were renumbered
 	}
 	if err := s.put(ctx, epoch, state, write); err != nil {
 		return fmt.Errorf("roll back the stream %s: %w", n.Stream, err)

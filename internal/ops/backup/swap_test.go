@@ -36,11 +36,11 @@ func publish(t *testing.T, e *engine.Engine, texts ...string) {
 	}
 }
 
-// statuses are the texts of what the server stores.
+// statuses returns the payloads of the stored statuses.
 func statuses(t *testing.T, e *engine.Engine) (texts []string) {
 	t.Helper()
 	out, in := io.Pipe()
-	go func() { // ends with the pipe
+	go func() { // exits when the pipe closes
 		_, err := snapshot.Take(t.Context(), enginetest.Connect(t, e, natsconf.ComponentBackup), engine.StreamStatus, in)
 		in.CloseWithError(err)
 	}()
@@ -69,17 +69,17 @@ func epoch(t *testing.T, e *engine.Engine) string {
 	return s.Epoch
 }
 
-// putAndDie ends the server while it is given the new stream: the old one is deleted, the new
-// one not there yet. It has taken a part by then: a server that is ended in the moment in
-// which a restore begins never does (nats-server 2.15.2, processStreamRestore).
+// putAndCrash stops the server while it receives the new stream, after the old one was deleted.
+// It first sends some data, because a server that is stopped just as a restore begins never
+// finishes shutting down (nats-server 2.15.2, processStreamRestore).
 func putAndCrash(t *testing.T, s *backup.Swap, e *engine.Engine) error {
 	t.Helper()
 	const messageBytes = 64 << 10
-	n := uint64(runtime.GOMAXPROCS(0)+2) * (2 << 20) / messageBytes // more than is pressed at a time
+	n := uint64(runtime.GOMAXPROCS(0)+2) * (2 << 20) / messageBytes // more than the compressor buffers
 	return s.Put(t.Context(), "", snapshot.State{Messages: n, First: 1, Last: n}, func(w *snapshot.Writer) error {
 		data, old := make([]byte, messageBytes), time.Now().Add(-time.Hour)
 		for sequence := range n {
-			rand.Read(data) // which cannot be pressed
+			rand.Read(data) // incompressible
 			if err := w.Write(snapshot.Message{Subject: "status.c2.engine", Sequence: sequence + 1, Time: old, Data: data}); err != nil {
 				return err
 			}
@@ -89,14 +89,14 @@ func putAndCrash(t *testing.T, s *backup.Swap, e *engine.Engine) error {
 	})
 }
 
-// A server that was killed during a restore had neither what was there nor what was to be.
+// A server killed during a restore has neither the old nor the new stream.
 func TestResumeRollsBackAfterCrashDuringRestore(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		since, want []string
 	}{
 		{"alone", nil, []string{"a", "b", "c"}},
-		{"others have stored since", []string{"d"}, []string{"a", "b", "c", "d"}},
+		{"with newer messages", []string{"d"}, []string{"a", "b", "c", "d"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			opts, dir := enginetest.Options(t), t.TempDir()
@@ -133,13 +133,13 @@ func TestResumeRollsBackAfterCrashDuringRestore(t *testing.T) {
 			}
 			publish(t, e, "next")
 			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-				t.Errorf("left in the folder: %v %v", left, err)
+				t.Errorf("leftover files: %v %v", left, err)
 			}
 		})
 	}
 }
 
-// What cannot be put back now, as on a full disk, is not thrown away.
+// A copy that cannot be restored yet, for example on a full disk, must be kept.
 func TestResumeKeepsCopyWhenRollbackFails(t *testing.T) {
 	opts, dir := enginetest.Options(t), t.TempDir()
 	e := enginetest.Start(t, opts)
@@ -157,6 +157,6 @@ func TestResumeKeepsCopyWhenRollbackFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(dir); failed == nil || err != nil || len(left) != 2 {
-		t.Errorf("%v; left are %v %v, want the copy and its note", failed, left, err)
+		t.Errorf("%v; got files %v %v, want the copy and its journal", failed, left, err)
 	}
 }

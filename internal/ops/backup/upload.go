@@ -15,24 +15,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// progressEvery is how long a request waits for the end of the restore at most.
+// progressInterval is the longest that a poll waits for the restore to finish.
 const progressInterval = time.Second
 
-// upload is the work of a restore. The whole file has to be here before anything is
-// touched.
+// upload is the transfer of a restore job. Nothing is changed until the whole file has arrived.
 type upload struct {
 	job       *job
 	opts      RestoreOptions
-	bytes     int64 // of the file, as was said
+	bytes     int64 // announced file size
 	file      *os.File
-	authorize func(context.Context) error // from Deps.Permit; may be nil
+	authorize func(context.Context) error // from Deps.Authorize; may be nil
 
-	// Of the requests, which come one after the other:
-	lastChunk int // of the last piece
+	// Used only by handle, whose calls are sequential.
+	lastChunk int // number of the last chunk received
 	received  int64
 
-	stream atomic.Pointer[string] // that is being put back
-	done   chan struct{}          // closed when all is, or not; nil: it has not begun
+	stream atomic.Pointer[string] // the stream being restored
+	done   chan struct{}          // nil until the restore starts; closed when it ends
 	err    error                  // set before done is closed
 }
 
@@ -60,7 +59,7 @@ func (u *upload) handle(m *nats.Msg) (*nats.Msg, bool) {
 	}
 	number, err := strconv.Atoi(m.Header.Get(chunkHeader))
 	switch {
-	case err == nil && number == u.lastChunk && u.lastChunk > 0: // the answer was lost
+	case err == nil && number == u.lastChunk && u.lastChunk > 0: // a retry after a lost reply
 		return jsonReply(progress{}), false
 	case err != nil || number != u.lastChunk+1 || u.done != nil || u.received+int64(len(m.Data)) > u.bytes:
 		return errorReply(status.ErrBadRequest.Withf("chunk %s is out of order", status.Quote(m.Header.Get(chunkHeader)))), true
@@ -72,13 +71,13 @@ func (u *upload) handle(m *nats.Msg) (*nats.Msg, bool) {
 	return jsonReply(progress{}), false
 }
 
-// putBack begins, or says how far it is.
+// pollRestore starts the restore on the first call, and reports its progress.
 func (u *upload) pollRestore() (*nats.Msg, bool) {
 	if u.done == nil {
 		u.done = make(chan struct{})
-		go func() { // end waits for it
+		go func() { // cleanup waits for this goroutine
 			defer close(u.done)
-			u.err = u.run(u.job.service.tasks.Context()) // who has asked may go: it is finished all the same
+			u.err = u.run(u.job.service.tasks.Context()) // continues even if the client disconnects
 		}()
 	}
 	timer := time.NewTimer(progressInterval)
@@ -98,7 +97,7 @@ func (u *upload) pollRestore() (*nats.Msg, bool) {
 	return jsonReply(p), false
 }
 
-// run looks at the file, and puts back what it has.
+// run verifies the file and restores it.
 func (u *upload) run(ctx context.Context) error {
 	s := u.job.service
 	if u.received != u.bytes {
@@ -111,7 +110,7 @@ func (u *upload) run(ctx context.Context) error {
 	if err == nil {
 		err = checkFreeSpace(s.opts.Dir, f.Manifest.storedBytes())
 	}
-	if err == nil && !u.opts.Replace { // somebody may have been quicker
+	if err == nil && !u.opts.Replace { // data may have been written during the upload
 		err = s.conns().checkEmpty(ctx)
 	}
 	if err == nil && u.authorize != nil {

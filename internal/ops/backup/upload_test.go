@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What is put back is the file as it was, or nothing.
+// A restore must use exactly the original file, or change nothing.
 func TestOutOfOrderChunkAbortsRestore(t *testing.T) {
 	t.Parallel()
 	set := makeKeys(t)
@@ -32,11 +32,11 @@ func TestOutOfOrderChunkAbortsRestore(t *testing.T) {
 		return got.Data, got.Header.Get(micro.ErrorHeader) != ""
 	}
 	for name, chunks := range map[string][]string{
-		"one is left out":       {"1 abc", "1 abc", "3 def"}, // the answer to the first one was lost
-		"one without a number":  {"1 abc", "x def"},
-		"more than was said":    {"1 abc", "2 defghijk"},
-		"one of before":         {"1 abc", "2 def", "1 abc"},
-		"the first one is none": {"2 abc"},
+		"skipped chunk":       {"1 abc", "1 abc", "3 def"}, // chunk 1 is resent after a lost reply
+		"invalid number":      {"1 abc", "x def"},
+		"more than announced": {"1 abc", "2 defghijk"},
+		"earlier chunk":       {"1 abc", "2 def", "1 abc"},
+		"missing first chunk": {"2 abc"},
 	} {
 		reply, refused := request("begin", "", `{"restore":true,"bytes":10}`)
 		var job struct{ Job string }
@@ -46,11 +46,11 @@ func TestOutOfOrderChunkAbortsRestore(t *testing.T) {
 		for k, chunk := range chunks {
 			number, data, _ := strings.Cut(chunk, " ")
 			if reply, refused := request(job.Job, number, data); refused != (k == len(chunks)-1) {
-				t.Errorf("%s: piece %s is refused: %v, %s", name, number, refused, reply)
+				t.Errorf("%s: chunk %s rejected: %v, %s", name, number, refused, reply)
 			}
 		}
 	}
 	if reply, refused := request("begin", "", `{"restore":true}`); !refused {
-		t.Errorf("a file of no bytes: %s", reply)
+		t.Errorf("empty file: %s", reply)
 	}
 }

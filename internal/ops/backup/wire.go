@@ -9,15 +9,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Who asks publishes admin.backup.begin.<who>, and then goes on with the job that it was
-// given, on admin.backup.<job>.<who>: one message after the other, which is all the flow
-// control that there is. An answer that is lost can be asked for again.
+// A client requests a job on admin.backup.begin.<key name>, and continues on
+// admin.backup.<job>.<key name>. It sends one request at a time, which is the only flow
+// control. A request can be repeated if its reply is lost.
 const (
 	subjectRoot = "admin.backup."
 	beginVerb   = "begin"
 )
 
-// pieceBytes is how much one message brings, far below any max_payload.
+// chunkBytes is the size of a chunk, far below any max_payload.
 const chunkBytes = 128 << 10
 
 // RestoreOptions are an operator's choices for one restore.
@@ -29,38 +29,38 @@ type RestoreOptions struct {
 	KeepRunsOpen bool `json:"keep_runs_open,omitempty"`
 }
 
-// beginRequest asks for a job.
+// beginRequest starts a job.
 type beginRequest struct {
 	Restore bool `json:"restore,omitempty"`
 	RestoreOptions
-	Bytes int64 `json:"bytes,omitempty"` // of the file that is to come
+	Bytes int64 `json:"bytes,omitempty"` // size of the file to upload
 }
 
 type beginResponse struct {
 	Job string `json:"job"`
 }
 
-// Of a backup: pieceHeader is the number of the piece that is wanted, from 1. The answer is
-// the piece, with streamHeader; an empty one is the end.
+// In a backup, chunkHeader is the number of the requested chunk, starting at 1. The reply
+// carries the chunk and streamHeader. An empty chunk marks the end.
 //
-// Of a restore: pieceHeader is the number of the piece that the message brings. An empty one
-// is the end, and has what was sent put back. It is sent again and again until the answer, a
-// progress, says that all is done.
+// In a restore, chunkHeader is the number of the chunk in the request. An empty request marks
+// the end and starts the restore. The client repeats it until the reply, a progress, has Done
+// set.
 //
-// Of both: a piece that does not come next ends the job, and noPiece never does.
+// In both, an out-of-order chunk number ends the job. invalidChunk is always out of order.
 const (
 	chunkHeader  = "Backup-Piece"
 	streamHeader = "Backup-Stream"
 	invalidChunk = "0"
 )
 
-// progress is how far a restore is.
+// progress is the reply to a poll during a restore.
 type progress struct {
 	Stream string `json:"stream,omitempty"`
 	Done   bool   `json:"done,omitempty"`
 }
 
-// answerOf is a JSON answer.
+// jsonReply returns a reply with v encoded as JSON.
 func jsonReply(v any) *nats.Msg {
 	body, err := json.Marshal(v)
 	if err != nil { // strings and booleans always marshal
@@ -69,12 +69,12 @@ func jsonReply(v any) *nats.Msg {
 	return &nats.Msg{Data: body}
 }
 
-// refusalOf is what a NATS micro service answers.
+// errorReply returns an error reply in the format of a NATS micro service.
 func errorReply(err *status.Error) *nats.Msg {
 	return &nats.Msg{Header: nats.Header{micro.ErrorHeader: {"refused"}}, Data: err.Response()}
 }
 
-// refusedBy is the error that the answer is, if it is one.
+// replyError returns the error in a reply, or nil.
 func replyError(m *nats.Msg) error {
 	if m.Header.Get(micro.ErrorHeader) == "" {
 		return nil

@@ -20,22 +20,23 @@ const (
 	kindChangedMissed = "changed-missed"
 )
 
-// againAfter is the pause before those are told again that have not answered.
+// retryInterval is the delay before nodes that did not reply are notified again.
 const retryInterval = time.Second
 
-// Changes has all nodes hear a change of access that one was told of: a back end posts it
-// once, to whichever node it reaches. Safe for concurrent use.
+// ChangeNotifier forwards access changes to all nodes, because a back end posts each change to
+// only one of them. It is safe for concurrent use.
 type ChangeNotifier struct {
 	peers *peers.Peers
 
 	tasks lifecycle.Group
 
-	mu       sync.Mutex          // guards what follows
-	missed   map[string]struct{} // nodes that were silent when there was a change
-	retrying bool                // tellAgain runs
+	mu       sync.Mutex          // guards the fields below
+	missed   map[string]struct{} // nodes that did not confirm a change
+	retrying bool                // retryMissed is running
 }
 
-// NewChanges has take called for what other nodes are told. It must not wait.
+// NewChangeNotifier returns a notifier that calls onChange for changes posted to other nodes.
+// onChange must not block.
 func NewChangeNotifier(p *peers.Peers, onChange func(directory.Change)) *ChangeNotifier {
 	c := &ChangeNotifier{peers: p, missed: map[string]struct{}{}}
 	peers.Handle(p, kindChanged, func(_ context.Context, change directory.Change) (struct{}, error) {
@@ -44,15 +45,15 @@ func NewChangeNotifier(p *peers.Peers, onChange func(directory.Change)) *ChangeN
 	})
 	peers.Handle(p, kindChangedMissed, func(_ context.Context, nodes []string) (struct{}, error) {
 		if slices.Contains(nodes, p.Self().Name) {
-			onChange(directory.Change{}) // whatever it was
+			onChange(directory.Change{}) // an empty change rechecks everything
 		}
 		return struct{}{}, nil
 	})
 	return c
 }
 
-// Tell returns when all other nodes have heard the change, or after a second. One that is
-// silent looks at everything again when it is back.
+// Broadcast returns when all other nodes have received the change, or after a second. A node
+// that does not reply rechecks all access when it is reachable again.
 func (c *ChangeNotifier) Broadcast(change directory.Change) {
 	_, silent := peers.Request[struct{}](c.tasks.Context(), c.peers, kindChanged, change)
 	c.mu.Lock()
@@ -61,17 +62,18 @@ func (c *ChangeNotifier) Broadcast(change directory.Change) {
 		c.missed[node] = struct{}{}
 	}
 	if len(silent) > 0 && !c.retrying {
-		c.retrying = c.tasks.Go(c.retryMissed) // ends with Stop, or when nobody has missed anything
+		c.retrying = c.tasks.Go(c.retryMissed) // exits on Stop, or when all nodes have confirmed
 	}
 }
 
-// Posted takes in a change that was posted as hear does, and has all nodes hear it.
+// WrapWebhook returns a webhook handler that calls handle and, if it accepts the change,
+// broadcasts it to all nodes.
 func (c *ChangeNotifier) WrapWebhook(handle func(http.Header, []byte) error) func(http.Header, []byte) error {
 	return func(h http.Header, body []byte) error {
 		if err := handle(h, body); err != nil {
 			return err
 		}
-		change, err := wire.ParseChange(body) // as it was believed
+		change, err := wire.ParseChange(body) // already validated by handle
 		c.Broadcast(change)
 		return err
 	}
@@ -81,11 +83,11 @@ func (c *ChangeNotifier) retryMissed() {
 	for pause.For(c.tasks.Done(), retryInterval) {
 		c.mu.Lock()
 		targets := slices.Collect(maps.Keys(c.missed))
-		clear(c.missed) // who misses a change from now on is told of it once more
+		clear(c.missed) // a later missed change adds the node again
 		c.mu.Unlock()
 		_, silent := peers.Request[struct{}](c.tasks.Context(), c.peers, kindChangedMissed, targets)
 		c.mu.Lock()
-		for _, node := range silent { // those that are known still
+		for _, node := range silent { // only nodes that are still known
 			if slices.Contains(targets, node) {
 				c.missed[node] = struct{}{}
 			}
@@ -99,7 +101,7 @@ func (c *ChangeNotifier) retryMissed() {
 	}
 }
 
-// Stop ends it. Stopping twice is fine.
+// Stop stops retrying. It may be called twice.
 func (c *ChangeNotifier) Stop(context.Context) error {
 	c.tasks.Stop()
 	return nil

@@ -23,7 +23,7 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 	onChange := func(c directory.Change) { changes <- c }
 	_, p1 := join(t, e, &fakeNode{node: "n1"})
 	_, p2 := join(t, e, &fakeNode{node: "n2"})
-	sender := clusteradmin.NewChangeNotifier(p1, func(directory.Change) { t.Error("the change comes back") })
+	sender := clusteradmin.NewChangeNotifier(p1, func(directory.Change) { t.Error("the sender received its own change") })
 	receiver := clusteradmin.NewChangeNotifier(p2, onChange)
 	defer func() {
 		for _, c := range []*clusteradmin.ChangeNotifier{sender, receiver} {
@@ -40,7 +40,7 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 	}
 	refuse := sender.WrapWebhook(func(http.Header, []byte) error { return webhook.ErrForged })
 	if err := refuse(nil, []byte(`{"conversation":"c2"}`)); !errors.Is(err, webhook.ErrForged) {
-		t.Errorf("what is refused: %v", err)
+		t.Errorf("rejected change: %v", err)
 	}
 	select {
 	case got := <-changes:
@@ -51,7 +51,8 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 		t.Fatal("n2 hears nothing")
 	}
 
-	// One that stands still when there is a change looks at everything when it is back.
+	// A node that is stalled during a change must be told to recheck everything when it
+	// returns.
 	n3 := enginetest.Connect(t, e, natsconf.ComponentPeers)
 	requests, err := n3.SubscribeSync("peers.ask.*.n1")
 	if err != nil {
@@ -70,7 +71,7 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 	for {
 		m, err := requests.NextMsg(testkit.WaitLimit)
 		if err != nil {
-			t.Fatalf("n3 is not told that it missed something: %v", err)
+			t.Fatalf("n3 was not notified of the missed change: %v", err)
 		}
 		if strings.HasPrefix(m.Subject, "peers.ask.changed-missed.") {
 			if !strings.Contains(string(m.Data), `"n3"`) {

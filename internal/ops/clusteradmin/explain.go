@@ -9,9 +9,9 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 )
 
-// Explain says what would become of a SUB or a PUB of the user: on each node that has a
-// connection of the user, or else on this one for the next connection. The error is this
-// node's.
+// Explain explains the decision on a user's SUB or PUB, on each node where the user is
+// connected. If there is none, it explains the decision for a new connection to this node. Only
+// errors from this node are returned.
 func (f *Fleet) Explain(ctx context.Context, q session.Question) (session.Explanation, error) {
 	replies, silent := peers.Request[*session.Explanation](ctx, f.peers, kindWhy, q)
 	own, err := f.explainIfConnected(ctx, q)
@@ -38,8 +38,8 @@ func (f *Fleet) Explain(ctx context.Context, q session.Question) (session.Explan
 	return x, err
 }
 
-// whyIfConnected explains for the connections of the user on this node; nil when there is
-// none.
+// explainIfConnected explains the decision for the user's connections on this node, or returns
+// nil if there are none.
 func (f *Fleet) explainIfConnected(ctx context.Context, q session.Question) (*session.Explanation, error) {
 	if len(f.local.Sessions(session.Filter{User: q.User, Limit: 1})) == 0 {
 		return nil, nil
@@ -48,7 +48,8 @@ func (f *Fleet) explainIfConnected(ctx context.Context, q session.Question) (*se
 	return &x, err
 }
 
-// together has the steps of each node, and allows what all of them allow.
+// mergeExplanations concatenates the steps of all nodes. The result is allowed only if every
+// node allows it.
 func mergeExplanations(all []peers.Reply[*session.Explanation]) session.Explanation {
 	x := session.Explanation{Question: all[0].Value.Question, Allowed: true}
 	var refused []string

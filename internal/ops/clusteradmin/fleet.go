@@ -12,28 +12,28 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Node is what is asked of one node: the gateway's part, and how it is.
+// Node is the local node's side of each operation, mostly provided by the gateway.
 type Node interface {
-	// Sessions returns those connections that the filter lets through, by ID.
+	// Sessions returns the connections that match the filter, ordered by ID.
 	Sessions(session.Filter) []session.Info
-	// Kick closes the user's connections and has the next login decided anew. It
-	// returns how many it closed. by is who kicks, for the audit.
+	// Kick closes the user's connections, forces a new authorization at the next login, and
+	// returns the number closed. by is the actor for the audit record.
 	Kick(user status.UserID, reason, by string) int
-	// ConversationUse returns who listens in the conversation.
+	// ConversationUse returns the subscribers of the conversation.
 	ConversationUse(status.ConversationID) session.Use
-	// Explain says what would be decided, and from what.
+	// Explain returns the authorization decision for a hypothetical request, with its reasons.
 	Explain(context.Context, session.Question) (session.Explanation, error)
-	// State is how the node is.
+	// State returns the node's current state.
 	State() State
 }
 
-// Fleet asks this node and all others. Safe for concurrent use.
+// Fleet runs requests on this node and all others. It is safe for concurrent use.
 type Fleet struct {
 	peers *peers.Peers
 	local Node
 }
 
-// Kinds of questions.
+// Request kinds.
 const (
 	kindSessions = "sessions"
 	kindSearch   = "search" // sessions with filters, which older versions would ignore
@@ -43,7 +43,7 @@ const (
 	kindState    = "state"
 )
 
-// New has the node answer the others, and returns what asks all of them.
+// New registers handlers for the other nodes' requests and returns a Fleet.
 func New(p *peers.Peers, local Node) *Fleet {
 	f := &Fleet{p, local}
 	for _, kind := range []string{kindSessions, kindSearch} {
@@ -59,25 +59,27 @@ func New(p *peers.Peers, local Node) *Fleet {
 	return f
 }
 
-// Page says which sessions are asked for.
+// Page selects a page of sessions.
 type Page struct {
-	User status.UserID `json:"user,omitempty"` // "": everybody's
-	// Text and Conversation are those of session.Filter.
+	User status.UserID `json:"user,omitempty"` // "" for all users
+	// Text and Conversation are as in session.Filter.
 	Text         string                `json:"text,omitempty"`
 	Conversation status.ConversationID `json:"conversation,omitempty"`
-	// After has for each node the number of the last session that was told.
+	// After holds the number of the last session returned for each node.
 	After map[string]uint64 `json:"after,omitempty"`
 	Limit int               `json:"limit"` // at least 1
-	Bytes int               `json:"bytes"` // of the answer, unless one session has more
+	Bytes int               `json:"bytes"` // reply size limit; a single session may exceed it
 }
 
-// Sessions are session.Info in JSON, by node and number; More when there are others.
+// Sessions is a page of JSON-encoded session.Info, ordered by node and number. More is true if
+// further pages follow.
 type Sessions struct {
 	Sessions []json.RawMessage `json:"sessions"`
 	More     bool              `json:"more,omitempty"`
 }
 
-// Sessions returns one page. Each node offers a whole one, within its share of the bytes.
+// Sessions returns one page. Each node returns up to a full page, within an equal share of the
+// byte limit.
 func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []string, err error) {
 	share := q
 	share.Bytes /= len(f.peers.Others()) + 1
@@ -92,7 +94,7 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 	}
 	replies = append(replies, peers.Reply[Sessions]{Node: f.peers.Self().Name, Value: own})
 	slices.SortFunc(replies, func(a, b peers.Reply[Sessions]) int { return strings.Compare(a.Node, b.Node) })
-	page.Sessions = []json.RawMessage{} // none is a list as well
+	page.Sessions = []json.RawMessage{} // encode as [], not null
 	for _, r := range replies {
 		page.Sessions = append(page.Sessions, r.Value.Sessions...)
 		page.More = page.More || r.Value.More
@@ -103,7 +105,7 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 	return page, silent, nil
 }
 
-// sessions is this node's share.
+// sessions returns this node's contribution to a page.
 func (f *Fleet) sessions(q Page) (page Sessions, err error) {
 	page.Sessions = []json.RawMessage{}
 	for _, info := range f.local.Sessions(session.Filter{User: q.User, Text: q.Text, Conversation: q.Conversation, After: q.After[f.peers.Self().Name], Limit: q.Limit + 1}) {
@@ -121,14 +123,14 @@ func (f *Fleet) sessions(q Page) (page Sessions, err error) {
 	return page, nil
 }
 
-// kick ends a user's sessions.
+// kickRequest asks a node to close a user's sessions.
 type kickRequest struct {
 	User   status.UserID `json:"user"`
 	Reason string        `json:"reason,omitempty"`
 	By     string        `json:"by"`
 }
 
-// Kick closes the connections of the user on all nodes. One that is silent has them still.
+// Kick closes the user's connections on all nodes. Connections on silent nodes stay open.
 func (f *Fleet) Kick(ctx context.Context, user status.UserID, reason, by string) (closed int, silent []string) {
 	closed = f.local.Kick(user, reason, by)
 	replies, silent := peers.Request[int](ctx, f.peers, kindKick, kickRequest{user, reason, by})
@@ -138,13 +140,13 @@ func (f *Fleet) Kick(ctx context.Context, user status.UserID, reason, by string)
 	return closed, silent
 }
 
-// use is session.Use on its way.
+// usageReply is the wire form of session.Use.
 type usageReply struct {
 	session.Use
 	UserIDs []status.UserID `json:"who,omitempty"`
 }
 
-// maxNamed bounds the users who are named in a use. Beyond it one who is on two nodes
+// maxUserIDs limits the user IDs in a usageReply. Above it, a user connected to two nodes
 // counts twice.
 const maxUserIDs = 10_000
 
@@ -155,7 +157,7 @@ func newUsageReply(u session.Use) usageReply {
 	return usageReply{u, slices.Collect(maps.Keys(u.Who))}
 }
 
-// ConversationUse returns who listens in the conversation on all nodes.
+// ConversationUse returns the subscribers of the conversation on all nodes.
 func (f *Fleet) ConversationUse(ctx context.Context, id status.ConversationID) (sum session.Use, silent []string) {
 	replies, silent := peers.Request[usageReply](ctx, f.peers, kindUse, id)
 	sum.Categories = map[status.Category]int{}

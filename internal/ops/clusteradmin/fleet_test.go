@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// gateway stands for one node's: the users who are connected there, in order.
+// fakeNode is a Node with a fixed list of connected users.
 type fakeNode struct {
 	node     string
 	users    []status.UserID
@@ -67,7 +67,7 @@ func (g *fakeNode) State() clusteradmin.State {
 	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(g.users), NotReady: g.notReady}
 }
 
-// join makes the gateway's node one of those that share the server.
+// join starts a Fleet for g on the shared server.
 func join(t *testing.T, e *engine.Engine, g *fakeNode) (*clusteradmin.Fleet, *peers.Peers) {
 	t.Helper()
 	p, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho()), peers.Node{Name: g.node, Version: "1.0"}, peers.Options{RequestTimeout: testkit.WaitLimit})
@@ -88,7 +88,8 @@ func join(t *testing.T, e *engine.Engine, g *fakeNode) (*clusteradmin.Fleet, *pe
 	return f, p
 }
 
-// start is a fleet of three, asked on the first; a fourth node has said hello and is frozen.
+// start starts the given nodes and returns the Fleet of the first. It also adds n4, which sends
+// one hello and then goes silent.
 func start(t *testing.T, all ...*fakeNode) *clusteradmin.Fleet {
 	t.Helper()
 	e := enginetest.Start(t, enginetest.Options(t))
@@ -100,7 +101,7 @@ func start(t *testing.T, all ...*fakeNode) *clusteradmin.Fleet {
 	if err := frozen.Publish("peers.tell.hello.n4", []byte(`{"node":"n4","address":"d:8080","since":"2024-01-19T12:00:00Z"}`)); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it knows all, and waits for n4 no more", func() bool {
+	testkit.Eventually(t, "all nodes are known and n4 is silent", func() bool {
 		others := p.Others()
 		return len(others) == len(all) && others[len(others)-1].Silent
 	})
@@ -118,7 +119,7 @@ func TestFleetAggregatesResultsFromAllNodes(t *testing.T) {
 
 	use, unreachable := f.ConversationUse(ctx, "c1")
 	if use.Connections != 4 || use.Users != 3 || use.Categories["engine"] != 4 || !slices.Equal(unreachable, wantSilent) {
-		t.Errorf("in the conversation are %+v, without %v", use, unreachable)
+		t.Errorf("got usage %+v, silent nodes %v", use, unreachable)
 	}
 	x, err := f.Explain(ctx, session.Question{User: "alice"})
 	var found []string
@@ -129,10 +130,10 @@ func TestFleetAggregatesResultsFromAllNodes(t *testing.T) {
 		t.Errorf("alice: %+v, %v", x, err)
 	}
 	if x, err := f.Explain(ctx, session.Question{User: "carol"}); err != nil || !x.Allowed || len(x.Steps) != 1 || x.Steps[0].Found != "on n3" {
-		t.Errorf("carol, who is elsewhere: %+v, %v", x, err)
+		t.Errorf("carol, connected to another node: %+v, %v", x, err)
 	}
 	if x, err := f.Explain(ctx, session.Question{User: "dave"}); err != nil || len(x.Steps) != 1 || x.Steps[0].Found != "on n1" {
-		t.Errorf("dave, who is nowhere: %+v, %v", x, err)
+		t.Errorf("dave, not connected: %+v, %v", x, err)
 	}
 	closed, unreachable := f.Kick(ctx, "alice", "go home", "operator")
 	if closed != 2 || n1.kicked != 1 || n2.kicked != 1 || n3.kicked != 0 || !slices.Equal(unreachable, wantSilent) {
@@ -174,7 +175,7 @@ func TestSessionPagesListEachSessionOnce(t *testing.T) {
 			more = page.More
 		}
 		if len(seen) != 32 || seen["n1/25"] != 1 || seen["n2/7"] != 1 {
-			t.Errorf("in pages of %d there are %v", q.Limit, seen)
+			t.Errorf("with page size %d, got %v", q.Limit, seen)
 		}
 	}
 }

@@ -9,7 +9,7 @@ func (f *Fleet) Names() []string {
 	return names
 }
 
-// Silent returns the names of the nodes that have not been heard lately.
+// Silent returns the names of the nodes that have not sent a message recently.
 func (f *Fleet) Silent() (names []string) {
 	for _, other := range f.peers.Others() {
 		if other.Silent {

@@ -11,31 +11,32 @@ import (
 
 // Roles of a node.
 const (
-	RoleStream = "stream" // it holds streams, and serves browsers
-	RoleEdge   = "edge"   // it serves browsers only
+	RoleStream = "stream" // stores streams and serves clients
+	RoleEdge   = "edge"   // only serves clients
 )
 
-// State is how a node is now.
+// State is the current state of a node.
 type State struct {
 	Role string `json:"role,omitempty"` // RoleStream or RoleEdge
-	// NotReady is why it is not ready; "" when it is.
+	// NotReady is the reason why the node is not ready, or "" if it is.
 	NotReady string `json:"not_ready,omitempty"`
-	Browsers int    `json:"browsers"` // connections that are open
+	Browsers int    `json:"browsers"` // open client connections
 }
 
-// Member is a node as operators see it.
+// Member describes a node for operators.
 type Member struct {
 	Name    string    `json:"node"`
 	Version string    `json:"version,omitempty"`
-	Address string    `json:"address,omitempty"` // of its HTTP listener
-	Since   time.Time `json:"since"`             // when its process began, UTC
+	Address string    `json:"address,omitempty"` // address of the HTTP listener
+	Since   time.Time `json:"since"`             // process start time, UTC
 	State
-	// Heard is when a node that does not answer was heard last, UTC. What else is told of
-	// it is what it said then; its State is not known.
+	// Heard is the time of the last message, in UTC, from a node that did not reply, and
+	// otherwise zero. For such a node the other fields hold its last announcement, and State is
+	// zero.
 	Heard time.Time `json:"silent_since,omitzero"`
 }
 
-// Nodes returns this node and all that are known, by name: those that are silent too.
+// Nodes returns all known nodes, including this one and silent ones, sorted by name.
 func (f *Fleet) Nodes(ctx context.Context) []Member {
 	states := map[string]State{f.peers.Self().Name: f.local.State()}
 	replies, _ := peers.Request[State](ctx, f.peers, kindState, struct{}{})

@@ -34,7 +34,7 @@ type Reporter interface{ Report() Report }
 // Overview is the state of the cluster at one moment.
 type Overview struct {
 	Time          time.Time  `json:"time"`
-	Node          string     `json:"node"`  // the one that answers
+	Node          string     `json:"node"`  // the node that built the overview
 	Ready         bool       `json:"ready"` // every node has answered and is ready
 	LatencyBounds []float64  `json:"latency_bounds"`
 	Nodes         []NodeLoad `json:"nodes"`
@@ -58,7 +58,7 @@ func (f *Fleet) report() Report {
 // Overview asks all nodes for their state, counters and streams.
 func (f *Fleet) Overview(ctx context.Context) Overview {
 	o := Overview{Time: time.Now().UTC(), Node: f.peers.Self().Name, Ready: true, LatencyBounds: metrics.LatencyBounds()}
-	own := peers.Reply[Report]{Node: o.Node, Value: f.report()} // before waiting, so that it matches Time
+	own := peers.Reply[Report]{Node: o.Node, Value: f.report()} // before the requests, so that it matches Time
 	others, silent := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
 	states, counters := map[string]State{}, map[string]*Counters{}
@@ -83,7 +83,8 @@ func (f *Fleet) Overview(ctx context.Context) Overview {
 	return o
 }
 
-// mergeUsage prefers what a leader says about itself to what its followers say.
+// mergeUsage merges the nodes' reports, preferring a leader's own report to those of its
+// followers.
 func mergeUsage(reports []peers.Reply[Report]) (all engine.Usage) {
 	streams := map[string]engine.StreamUsage{}
 	for _, r := range reports {

@@ -5,15 +5,16 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
-const kindWritten = "written-" // and the bucket's name
+const kindWritten = "written-" // followed by the bucket name
 
-// written is what a node says that has written to a bucket.
+// writeNotice announces a write to a bucket.
 type writeNotice struct {
 	Key      string `json:"key"`
 	Revision uint64 `json:"revision"`
 }
 
-// Writers are the other nodes, for a bucket that all write to; nil for a node alone.
+// PeerWriters connects a bucket's cache to the other nodes that write to the bucket. It returns
+// nil on a standalone server.
 func PeerWriters(p *peers.Peers, name string) kvcache.PeerNotifier {
 	if p.Alone() {
 		return nil

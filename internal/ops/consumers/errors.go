@@ -2,5 +2,5 @@ package consumers
 
 import "errors"
 
-// ErrStarted is what a second Start returns, also after Stop.
+// ErrStarted is returned by Start after an earlier Start or Stop.
 var ErrStarted = errors.New("consumers: the service was already started or stopped: create a new one")

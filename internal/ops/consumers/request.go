@@ -23,7 +23,7 @@ const (
 	noName = "no/name"
 )
 
-// maxRequestBytes is far above what a client sends.
+// maxRequestBytes is far above the size of any real request.
 const maxRequestBytes = 64 << 10
 
 // request is a JetStream consumer_create_request (nats-server 2.15.2).
@@ -80,8 +80,8 @@ const pullOnly = "only pull consumers are supported, push consumers are refused 
 // validName matches the consumer names that JetStream accepts.
 var validName = regexp.MustCompile(`^[^\x00-\x20.*>/\\]{1,255}$`)
 
-// named returns the tail of the subject, <consumer>[.<filter>]. If the client's subject had no
-// name, the consumer gets the one in the request, or a random one.
+// resolveName returns the subject suffix <consumer>[.<filter>]. If the client's subject had no
+// name, the consumer gets the name in the request, or a random one.
 func (r *request) resolveName(tail string) (string, error) {
 	if tail != noName {
 		return tail, nil
@@ -93,7 +93,7 @@ func (r *request) resolveName(tail string) (string, error) {
 	return r.Config.Name, nil
 }
 
-// parse reads a request to create a consumer of the stream.
+// parse decodes and validates a request to create a consumer of the stream.
 func parse(stream string, data []byte) (request, error) {
 	var r request
 	if len(data) > maxRequestBytes {

@@ -19,7 +19,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// connectViewer logs in to the viewers' account, answering for the callout.
+// connectViewer logs in to the viewers' account, using a stub auth callout.
 func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Conn {
 	t.Helper()
 	callout := enginetest.Connect(t, e, natsconf.ComponentCallout)

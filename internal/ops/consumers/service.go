@@ -18,14 +18,14 @@ import (
 // queueGroup shares the requests among the servers of a cluster.
 const queueGroup = "consumers"
 
-// What may wait; more is dropped and who asks times out.
+// Limits of the request queue. Further requests are dropped and time out.
 const (
 	pendingRequests = 4096
 	pendingBytes    = 4 << 20
 )
 
-// Service answers consumer.*.<stream>.> for one stream, one request after the
-// other. New makes it, Start and Stop are its one life. Safe for concurrent use.
+// Service handles requests on consumer.*.<stream>.> for one stream, one at a time. It cannot be
+// restarted after Stop. It is safe for concurrent use.
 type Service struct {
 	nc     *nats.Conn
 	stream string
@@ -37,8 +37,8 @@ type Service struct {
 	sub *nats.Subscription
 }
 
-// New returns a Service on a connection of the engine's PartConsumers or
-// PartStateConsumers, whichever is in the stream's account. It starts nothing.
+// New returns a Service that is not yet started. nc must be the consumers component's
+// connection to the stream's account.
 func New(nc *nats.Conn, stream string, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func New(nc *nats.Conn, stream string, opts Options) (*Service, error) {
 	return &Service{nc: nc, stream: stream, opts: options.Fill(opts, DefaultOptions())}, nil
 }
 
-// Start returns when requests are answered.
+// Start returns once the service is accepting requests.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,8 +72,8 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop takes no more requests, and returns when the one under way is answered or
-// given up. Stopping twice or without Start is fine.
+// Stop stops accepting requests, and waits until the current one completes or ctx ends. It may
+// be called twice, or without Start.
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.tasks.Close()
@@ -94,8 +94,8 @@ func (s *Service) Stop(ctx context.Context) error {
 }
 
 func (s *Service) handleMessage(m *nats.Msg) {
-	// The requester is in another account, so the server has made the reply subject. Only
-	// an acknowledgement needs none.
+	// The requester is in another account, so the server must have generated the reply subject.
+	// Only an acknowledgement may have none.
 	isAck := strings.HasPrefix(m.Subject, viewerRoot+s.stream+".ack.")
 	if !status.CanReply(m.Reply, status.ReplyImport) && (m.Reply != "" || !isAck) {
 		return
@@ -125,7 +125,8 @@ func (s *Service) handle(ctx context.Context, m *nats.Msg) ([]byte, error) {
 	return s.create(ctx, tail, r, r.Action == "update")
 }
 
-// read parses a request to create a consumer, and returns the tail of the subject to send it to.
+// parseCreate parses a request to create a consumer, and returns the suffix of the subject to
+// forward it to.
 func (s *Service) parseCreate(tail string, data []byte) (request, string, error) {
 	r, err := parse(s.stream, data)
 	if err == nil {
@@ -137,7 +138,8 @@ func (s *Service) parseCreate(tail string, data []byte) (request, string, error)
 	return r, tail, nil
 }
 
-// refusal is what the other side is told; what it cannot mend goes into the log.
+// toStatusError converts err for the reply. Errors that the client cannot fix are logged and
+// reported as temporary.
 func (s *Service) toStatusError(err error) *status.Error {
 	var statusErr *status.Error
 	if errors.As(err, &statusErr) {
@@ -147,8 +149,8 @@ func (s *Service) toStatusError(err error) *status.Error {
 	return status.ErrUnavailable.Withf("cannot create a consumer of %s at the moment: try again", s.stream)
 }
 
-// create asks JetStream and returns its answer, whatever that is. The tail of the subject
-// is <consumer>[.<filter>].
+// create forwards the request to JetStream and returns its reply unchanged. tail is
+// <consumer>[.<filter>].
 func (s *Service) create(ctx context.Context, tail string, r request, exists bool) ([]byte, error) {
 	if !exists {
 		if err := s.checkLimit(ctx, tail); err != nil {
@@ -162,7 +164,7 @@ func (s *Service) create(ctx context.Context, tail string, r request, exists boo
 	return s.callAPI(ctx, apiRoot+"CREATE."+s.stream+"."+tail, body)
 }
 
-// checkRoom refuses a new consumer if the stream has MaxConsumers.
+// checkLimit rejects a new consumer if the stream already has MaxConsumers.
 func (s *Service) checkLimit(ctx context.Context, tail string) error {
 	n, err := s.count(ctx)
 	if err != nil || n < s.opts.MaxConsumers {
@@ -177,7 +179,8 @@ func (s *Service) checkLimit(ctx context.Context, tail string) error {
 // consumerNotFound is JetStream's error code.
 const consumerNotFound = 10014
 
-// lookUp returns the configuration of the consumer that the tail starts with; nil if there is none.
+// lookUp returns the configuration of the consumer named by the first token of tail, or nil if
+// it does not exist.
 func (s *Service) lookUp(ctx context.Context, tail string) (*config, error) {
 	name, _, _ := strings.Cut(tail, ".")
 	data, err := s.callAPI(ctx, apiRoot+"INFO."+s.stream+"."+name, nil)
@@ -207,7 +210,7 @@ func (s *Service) callAPI(ctx context.Context, subject string, body []byte) ([]b
 	return m.Data, nil
 }
 
-// count is how many consumers the stream has.
+// count returns the number of consumers on the stream.
 func (s *Service) count(ctx context.Context) (int, error) {
 	m, err := s.nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO."+s.stream, nil)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// serve starts a server and the service for AUDIT, and returns an operator.
+// serve starts a server and the service for AUDIT, and returns an operator's connection.
 func serve(t *testing.T, opts consumers.Options) *nats.Conn {
 	t.Helper()
 	server := enginetest.Options(t)
@@ -48,7 +48,7 @@ func stop(t *testing.T, f func(context.Context) error) {
 	}
 }
 
-// made is JetStream's answer.
+// createReply is JetStream's reply to a create request.
 type createReply struct {
 	Error  *status.Error
 	Name   string
@@ -79,17 +79,17 @@ func TestDurableConsumerKeepsRequestedConfig(t *testing.T) {
 	}
 }
 
-// A consumer that pushes sends a stream's messages to any subject of the account.
+// A push consumer could send a stream's messages to any subject of the account.
 func TestPushConsumerIsRejected(t *testing.T) {
 	t.Parallel()
 	operator := serve(t, consumers.Options{})
 	for name, config := range map[string]string{
-		"to a subject":      `"name":"x","deliver_subject":"audit.admin.kicked"`,
+		"deliver subject":   `"name":"x","deliver_subject":"audit.admin.kicked"`,
 		"in capitals":       `"name":"x","DELIVER_SUBJECT":"$KV.directory.c1"`,
 		"to nobody":         `"name":"x","deliver_subject":""`,
-		"in a group":        `"name":"x","deliver_group":"g"`,
+		"deliver group":     `"name":"x","deliver_group":"g"`,
 		"with flow control": `"name":"x","flow_control":true`,
-		"what is to come":   `"name":"x","anything_new":1`,
+		"unknown field":     `"name":"x","anything_new":1`,
 	} {
 		a := create(t, operator, "x", `{"stream_name":"AUDIT","config":{`+config+`,"deliver_policy":"all","ack_policy":"none","replay_policy":"instant"}}`)
 		if a.Error == nil || a.Error.ErrCode != status.ErrBadRequest.ErrCode {
@@ -109,7 +109,7 @@ func TestPushConsumerIsRejected(t *testing.T) {
 	}
 	m, err := operator.Request("$JS.API.CONSUMER.INFO.AUDIT.x", nil, testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), "consumer not found") {
-		t.Errorf("one was made all the same: %s, %v", m.Data, err)
+		t.Errorf("a consumer was created anyway: %s, %v", m.Data, err)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestServiceRejectsInvalidOptionsAndStartAfterStop(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string]consumers.Options{"consumers": {MaxConsumers: -1}, "timeout": {Timeout: -1}} {
 		if _, err := consumers.New(nil, "AUDIT", opts); err == nil {
-			t.Errorf("negative %s are taken", name)
+			t.Errorf("negative %s was accepted", name)
 		}
 	}
 	s, err := consumers.New(nil, "AUDIT", consumers.Options{})
@@ -140,7 +140,7 @@ func TestServiceRejectsInvalidOptionsAndStartAfterStop(t *testing.T) {
 	}
 	stop(t, s.Stop)
 	if err := s.Start(t.Context()); err == nil {
-		t.Error("it starts after Stop")
+		t.Error("Start succeeded after Stop")
 	}
 }
 

@@ -10,15 +10,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// viewerMark is the metadata key of the consumers that viewers created.
+// viewerMetadataKey is the metadata key that marks a consumer as created by a viewer.
 const viewerMetadataKey = "statuswire.viewer"
 
 // maxViewerIdle is how long a viewer's consumer may stay unused: the value that
 // `nats stream view` asks for.
 const maxViewerIdle = time.Hour
 
-// forViewer handles consumer.viewer.<stream>.<operation>.<consumer>[.…]. Viewers may change
-// only the consumers that viewers created. A nil answer means that none is due.
+// handleViewer handles consumer.viewer.<stream>.<operation>.<consumer>[.…]. Viewers may change
+// only the consumers that viewers created. The result is nil if no reply is expected.
 func (s *Service) handleViewer(ctx context.Context, request string, m *nats.Msg) ([]byte, error) {
 	operation, tail, _ := strings.Cut(request, ".")
 	if operation == "create" {
@@ -41,7 +41,7 @@ func (s *Service) handleViewer(ctx context.Context, request string, m *nats.Msg)
 	return []byte{}, err
 }
 
-// lookUpForViewer is lookUp, with an error for an operator's consumer.
+// lookUpForViewer is like lookUp, but returns an error for an operator's consumer.
 func (s *Service) lookUpForViewer(ctx context.Context, tail string) (*config, error) {
 	existing, err := s.lookUp(ctx, tail)
 	if existing != nil && existing.Metadata[viewerMetadataKey] == "" {
@@ -68,7 +68,7 @@ func (s *Service) createForViewer(ctx context.Context, tail string, data []byte)
 	}
 	r.Config.Metadata[viewerMetadataKey] = "true"
 	if !exists && r.Action != "update" {
-		r.Action = "create" // never an update of one that an operator creates meanwhile
+		r.Action = "create" // never update a consumer that an operator has just created
 	}
 	return s.create(ctx, tail, r, exists)
 }

@@ -10,14 +10,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// every is the time from the beginning of one run to that of the next; the longest takes
-// a little less.
+// runInterval is the time between the starts of two runs. The longest run is slightly shorter.
 const runInterval = 9 * time.Second
 
-// Run has an agent's work published again and again, until ctx ends. What is said when is
-// the clock's to say, and so is the id: in a cluster each node plays the same run, the
-// stream keeps each status once, and it goes on whichever node ends. What a run has said
-// before this one began is said at once, so that there is something to see.
+// Run publishes simulated agent runs until ctx ends. Timing and IDs derive from the clock, so
+// all nodes of a cluster publish the same run, the stream stores each status once, and the demo
+// survives the loss of any node. Statuses of the current run that are already due are published
+// immediately, so that the page is not empty.
 func Run(ctx context.Context, publish func(context.Context, status.Message)) {
 	for runNumber := time.Now().UnixNano() / int64(runInterval); ; runNumber++ {
 		at := time.Unix(0, runNumber*int64(runInterval))
@@ -32,14 +31,14 @@ func Run(ctx context.Context, publish func(context.Context, status.Message)) {
 	}
 }
 
-// beat is one status of a simulated run, and the pause before it.
+// step is one status of a simulated run and the delay before it.
 type step struct {
 	after   time.Duration
 	message status.Message
 }
 
-// agentRun is what an agent that answers a question might report: turn by turn
-// the same course, some four statuses a second at its busiest.
+// agentRun returns the statuses of an agent that answers a question. Every run follows the same
+// outline, with at most about four statuses per second.
 func agentRun(runNumber int) []step {
 	questions := [...]string{
 		"Which of our regions had the most failed payments last week?",
@@ -75,7 +74,7 @@ func newStep(after time.Duration, category status.Category, text string) step {
 	return step{after: after, message: status.Message{Category: category, Text: text}}
 }
 
-// ProgressOf is the metadata from which the page draws a progress bar.
+// ProgressOf returns the metadata from which the page draws a progress bar.
 func ProgressOf(current, total int) json.RawMessage {
 	b, err := json.Marshal(map[string]int{"step": current, "total_steps": total})
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// TestNodesThatPlayTheSameRunSayTheSame has a second node begin in the middle of a run.
+// The second node starts in the middle of a run.
 func TestNodesPublishIdenticalRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
@@ -22,7 +22,7 @@ func TestNodesPublishIdenticalRuns(t *testing.T) {
 		play := func(byID map[string]published) {
 			demo.Run(ctx, func(_ context.Context, m status.Message) {
 				if _, duplicate := byID[m.ID]; duplicate {
-					t.Errorf("%q is said twice", m.ID)
+					t.Errorf("%q was published twice", m.ID)
 				}
 				byID[m.ID] = published{time.Now(), m.Text}
 			})
@@ -38,7 +38,7 @@ func TestNodesPublishIdenticalRuns(t *testing.T) {
 		}
 		for id, s := range second {
 			if f := first[id]; f.text != s.text || f.at != s.at && s.at != start {
-				t.Errorf("%s: one says %v, the other %v", id, first[id], s)
+				t.Errorf("%s: first node published %v, second %v", id, first[id], s)
 			}
 		}
 	})

@@ -12,20 +12,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The conversation and its users. The stranger owns nothing: what the demo refuses to
-// that user, it refuses to everybody else.
+// The demo conversation and its users. NonMember has no access to anything, and shows how
+// unauthorized users are rejected.
 const (
 	Conversation status.ConversationID = "demo"
 	Owner        status.UserID         = "alice"
 	NonMember    status.UserID         = "mallory"
 )
 
-// tokenLifetime is how long a token of demo.json holds.
+// tokenLifetime is how long the tokens in demo.json are valid.
 const tokenLifetime = time.Hour
 
-// Tokens hands the users' tokens, signed with the secret, to the page, and says where the
-// server's data is, with the keys to publish. Whoever serves it keeps it to this machine;
-// a page of another origin cannot read the answer.
+// Tokens returns a handler that gives the page the demo users' tokens, signed with secret, and
+// the path of the data directory, which holds the keys for publishing. The caller must serve it
+// to local clients only. Pages from other origins cannot read the response.
 func Tokens(secret []byte, dataDir string) http.HandlerFunc {
 	type user struct {
 		User          status.UserID           `json:"user"`

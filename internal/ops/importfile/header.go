@@ -15,7 +15,7 @@ const (
 	columnID
 	columnOwner
 	columnMember  // one user id, taken literally
-	columnMembers // a list
+	columnMembers // a list of user IDs
 	columnCategories
 )
 
@@ -32,14 +32,14 @@ var withoutWordBreaks = strings.NewReplacer(" ", "", "_", "", "-", "")
 
 // header is a table's header row.
 type header struct {
-	line, offset int // where it starts: its line, from 1, and its first byte
+	line, offset int // 1-based line number and byte offset of its start
 	separator    rune
 	names        []string
 	columns      []column
 }
 
-// findHeader returns the first line that has the columns id and owner, with any of the
-// usual separators. What stands above it, such as a title, is not part of the table.
+// findHeader returns the first line that has the columns id and owner, with any of the usual
+// separators. Earlier lines, such as a title, are not part of the table.
 func findHeader(head []byte) (header, bool) {
 	h := header{line: 1}
 	for line := range bytes.Lines(head) {
@@ -66,9 +66,9 @@ func columnsOf(names []string) []column {
 func newCSVReader(data []byte, separator rune) *csv.Reader {
 	r := csv.NewReader(bytes.NewReader(data))
 	r.Comma, r.FieldsPerRecord = separator, -1
-	r.TrimLeadingSpace = separator != '\t' // it would swallow empty cells
-	// psql does not quote the cells of its tables, nor COPY those of its text format, so
-	// an array such as {"Ann Lee"} has bare quotes.
+	r.TrimLeadingSpace = separator != '\t' // trimming tabs would drop empty cells
+	// Neither psql's tables nor COPY's text format quote cells, so an array such as {"Ann Lee"}
+	// has bare quotes.
 	r.LazyQuotes = separator == '|' || separator == '\t'
 	return r
 }

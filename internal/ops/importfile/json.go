@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-// isJSONDocument reports whether a file that starts this way holds an array, or objects
-// that are spread over several lines, as jq prints them.
+// isJSONDocument reports whether start is the beginning of a JSON array, or of multi-line
+// objects as printed by jq.
 func isJSONDocument(start []byte) bool {
 	if rest, isArray := bytes.CutPrefix(start, []byte("[")); isArray {
 		rest = bytes.TrimSpace(rest)
@@ -22,7 +22,7 @@ func isJSONDocument(start []byte) bool {
 	if !bytes.HasPrefix(first, []byte("{")) || json.Valid(first) {
 		return false
 	}
-	// A broken first line of JSON lines does not continue on the next one.
+	// Distinguish a multi-line object from JSON lines with a malformed first line.
 	return string(bytes.TrimSpace(first)) == "{" || json.NewDecoder(bytes.NewReader(start)).Decode(new(json.RawMessage)) == nil
 }
 
@@ -59,8 +59,8 @@ func (r *reader) readLines(in *bufio.Reader) error {
 	}
 }
 
-// readLine returns the next line with its end, which the last may lack, or io.EOF. It
-// skips a line that is longer than limit and returns ErrTooLong.
+// readLine returns the next line, including its terminator if it has one, or io.EOF. It skips a
+// line that is longer than limit and returns ErrTooLong.
 func readLine(r *bufio.Reader, limit int) ([]byte, error) {
 	var line []byte
 	tooLong := false

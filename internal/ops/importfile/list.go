@@ -42,7 +42,8 @@ func splitJSONArray(cell string) ([]string, error) {
 }
 
 var (
-	// postgresItem matches one item of an array literal, quoted or bare, with what ends it.
+	// postgresItem matches one quoted or bare item of an array literal, and the delimiter after
+	// it.
 	postgresItem = regexp.MustCompile(`(?s)^\s*(?:"((?:[^"\\]|\\.)*)"|([^",{}\\]*?))\s*(?:,|\}$)`)
 	escapedByte  = regexp.MustCompile(`(?s)\\(.)`)
 )

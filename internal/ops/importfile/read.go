@@ -17,8 +17,8 @@ import (
 const (
 	// headBytes is how much of a file is examined to recognize its format.
 	headBytes = 64 << 10
-	// maxWholeBytes bounds the formats that are read into memory before the first
-	// conversation is known: tables and JSON arrays. JSON lines have no bound.
+	// maxBufferedBytes limits the formats that must be read into memory completely: tables and
+	// JSON arrays. JSON lines have no limit.
 	maxBufferedBytes = 256 << 20
 )
 
@@ -30,14 +30,14 @@ var ErrTooLong = errors.New("the conversation is too long")
 
 // Record is one conversation of a file.
 type Record struct {
-	Line int    // where it starts, or where Err is; from 1
-	JSON []byte // one line, without its end; nil with Err
+	Line int    // 1-based line of the record's start, or of Err
+	JSON []byte // one line without terminator; nil if Err is set
 	Err  error  // why it cannot be imported
 }
 
-// Summary is what is known of a file once it has been read.
+// Summary describes a file after it has been read.
 type Summary struct {
-	Lines    int // empty ones included
+	Lines    int // including empty lines
 	Warnings []string
 }
 
@@ -75,7 +75,7 @@ func (r *reader) read(in *bufio.Reader) error {
 	return unknownFormat(head)
 }
 
-// readWhole reads the rest of the file into memory and has parse take it from there.
+// readBuffered reads the rest of the file into memory and passes it to parse.
 func (r *reader) readBuffered(in io.Reader, parse func([]byte) error) error {
 	data, err := io.ReadAll(io.LimitReader(in, maxBufferedBytes+1))
 	if err != nil {
@@ -100,7 +100,7 @@ func withNewlines(data []byte) []byte {
 	return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 }
 
-// emit hands a record on, and warns when it repeats an id.
+// emit passes a record to the callback, and warns if it repeats an ID.
 func (r *reader) emit(record Record) error {
 	if len(record.JSON) > r.maxBytes {
 		record = Record{Line: record.Line, Err: ErrTooLong}
@@ -108,7 +108,7 @@ func (r *reader) emit(record Record) error {
 	var c struct{ ID json.RawMessage }
 	if json.Unmarshal(record.JSON, &c) == nil && c.ID != nil {
 		id := string(c.ID)
-		_ = json.Unmarshal(c.ID, &id) // a number stays as it is written
+		_ = json.Unmarshal(c.ID, &id) // a numeric ID keeps its literal text
 		if earlier, repeated := r.lineOf[id]; repeated {
 			r.warnings.addf("line %d and line %d have the same id %.80q: the later one replaces the earlier one", earlier, record.Line, id)
 		}

@@ -67,7 +67,7 @@ func TestAllFormatsYieldSameConversations(t *testing.T) {
 func TestRecordsAndWarningsHaveLineNumbers(t *testing.T) {
 	for name, tt := range map[string]struct {
 		file              string
-		records, warnings []string // prefixes
+		records, warnings []string // expected prefixes
 	}{
 		"empty": {file: "\r\n"},
 		"psql's table": {

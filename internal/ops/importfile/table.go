@@ -11,16 +11,16 @@ import (
 	"strings"
 )
 
-// conversation is the sum of the rows with one id.
+// conversation merges all rows with the same ID.
 type conversation struct {
 	ID         string   `json:"id"`
 	Owner      string   `json:"owner"`
 	Members    []string `json:"members,omitempty"`
 	Categories []string `json:"categories,omitempty"`
 
-	line      int // of the first row, or of err
+	line      int // line of the first row, or of err
 	ownerLine int
-	err       error // of the first bad row; the other rows alone would be incomplete
+	err       error // of the first bad row, which fails the whole conversation
 }
 
 // decoration matches the rows that psql puts around its data: a rule and a count.
@@ -40,7 +40,7 @@ func (r *reader) readTable(data []byte, h header) error {
 			break
 		}
 		var bad *csv.ParseError
-		if errors.As(err, &bad) { // after a stray quote it is not known where rows end
+		if errors.As(err, &bad) { // after a stray quote, row boundaries are unknown
 			return fmt.Errorf("%w: line %d: invalid CSV: %w", ErrFormat, h.line+bad.StartLine-1, bad.Err)
 		}
 		if err != nil {
@@ -104,8 +104,8 @@ func trimCells(cells []string) []string {
 	return cells
 }
 
-// isData is false for an empty row, a comment, psql's decoration and the header, which
-// concatenated files repeat.
+// isData returns false for an empty row, a comment, psql's decoration, and a repeated header in
+// concatenated files.
 func (h header) isData(cells []string) bool {
 	switch {
 	case len(cells) == 0:

@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// cliContext is a connection as the nats CLI keeps it (github.com/nats-io/jsm.go
-// v0.5.0, natscontext); what is left out has the CLI's default.
+// cliContext is a nats CLI context file (github.com/nats-io/jsm.go v0.5.0, natscontext).
+// Omitted fields get the CLI's defaults.
 type cliContext struct {
 	Description string `json:"description"`
 	URL         string `json:"url"`
@@ -20,14 +20,14 @@ type cliContext struct {
 	InboxPrefix string `json:"inbox_prefix,omitempty"`
 }
 
-// WriteContexts writes the connections service, operator and system for the nats
-// CLI below the data folder, and selects operator, so that
+// WriteContexts writes the nats CLI contexts service, operator and system into the data
+// directory, and selects operator. They are used like this:
 //
 //	XDG_CONFIG_HOME=DIR nats --context service pub -J status.demo.engine '{"text":"hi"}'
 //
-// works. url is the engine's ClientURL. The files hold paths of keys, not keys, and
-// are 0600. What is there is replaced. Contexts of other keys in DIR/keys get the
-// url; the rest of them stays as it is.
+// url is the engine's ClientURL. The files contain key paths rather than keys, have mode 0600,
+// and replace existing ones. In the contexts of other keys in DIR/keys, only the URL is
+// updated.
 func WriteContexts(dataDir, url string) error {
 	dir, err := filepath.Abs(dataDir)
 	if err != nil {
@@ -49,13 +49,13 @@ func WriteContexts(dataDir, url string) error {
 	return refreshContexts(dir, url, contexts)
 }
 
-// ContextFile is the path of a context of the nats CLI below the data folder.
+// ContextFile returns the path of a nats CLI context in the data directory.
 func ContextFile(dataDir, name string) string {
 	return filepath.Join(dataDir, "nats", "context", name+".json")
 }
 
-// WriteNamedContext writes the context of a named key below the data folder: its
-// seed is keys.NamedFile.
+// WriteNamedContext writes the context for a named key, whose seed is at keys.NamedFile, into
+// the data directory.
 func WriteNamedContext(dataDir, url, name, description, inboxPrefix string) error {
 	dir, err := filepath.Abs(dataDir)
 	if err != nil {
@@ -79,8 +79,8 @@ func writeContext(dir, name string, c any) error {
 	return nil
 }
 
-// refreshContexts gives the url to the other contexts whose key is in DIR/keys: the
-// server may listen elsewhere than when they were written.
+// refreshContexts updates the URL in the other contexts whose key is in DIR/keys, because the
+// server's address may have changed.
 func refreshContexts(dir, url string, skip map[string]cliContext) error {
 	files, err := filepath.Glob(ContextFile(dir, "*"))
 	if err != nil {
@@ -94,7 +94,7 @@ func refreshContexts(dir, url string, skip map[string]cliContext) error {
 		var c map[string]any
 		text, err := os.ReadFile(file)
 		if err != nil || json.Unmarshal(text, &c) != nil {
-			continue // somebody else's
+			continue // not written by Statuswire
 		}
 		if key, ok := c["nkey"].(string); !ok || filepath.Dir(key) != keys.Dir(dir) || c["url"] == url {
 			continue
@@ -107,13 +107,13 @@ func refreshContexts(dir, url string, skip map[string]cliContext) error {
 	return nil
 }
 
-// replaceFile writes the file in one step, 0600.
+// replaceFile writes a file atomically, with mode 0600.
 func replaceFile(path string, text []byte) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // CreateTemp makes it 0600
+	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // mode 0600
 	if err != nil {
 		return err
 	}
-	defer os.Remove(tmp.Name()) // fails once it is renamed, as it should
+	defer os.Remove(tmp.Name()) // a no-op after the rename
 	_, err = tmp.Write(text)
 	if closeErr := tmp.Close(); err == nil {
 		err = closeErr

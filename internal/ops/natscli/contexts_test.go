@@ -14,11 +14,11 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// The CLI itself runs in test/cli_test.go; this is what it would read.
+// This test reads the files as the CLI would. test/cli_test.go runs the CLI itself.
 func TestWrittenContextsCanConnect(t *testing.T) {
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	for range 2 { // again, as at the next start
+	for range 2 { // the second pass simulates a restart
 		if err := natscli.WriteContexts(opts.StoreDir, e.ClientURL()); err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestWrittenContextsCanConnect(t *testing.T) {
 	}
 }
 
-// A key's context is written once; the server may listen elsewhere at its next start.
+// A key's context is written only once, but the server's address may change between starts.
 func TestNamedKeyContextsGetNewServerURL(t *testing.T) {
 	dir := t.TempDir()
 	if err := natscli.WriteNamedContext(dir, "nats://127.0.0.1:1", "ci", "a service", "_INBOX_key.ci"); err != nil {
@@ -95,9 +95,9 @@ func TestNamedKeyContextsGetNewServerURL(t *testing.T) {
 		t.Fatal(err)
 	}
 	if c["url"] != "nats://127.0.0.1:2" || c["inbox_prefix"] != "_INBOX_key.ci" || c["color_scheme"] != "yellow" || filepath.Base(c["nkey"]) != "ci.nk" {
-		t.Errorf("the context is %v", c)
+		t.Errorf("got context %v", c)
 	}
 	if after, err := os.ReadFile(foreignFile); err != nil || string(after) != string(foreign) {
-		t.Errorf("somebody else's context is now %s, %v", after, err)
+		t.Errorf("the foreign context changed to %s, %v", after, err)
 	}
 }

@@ -13,45 +13,49 @@ import (
 	"time"
 )
 
-// ElectionTime is longer than a cluster needs to agree on who leads, which is 4 to 9 s
-// (nats-server 2.15.2).
+// ElectionGracePeriod is longer than a leader election, which takes 4 to 9 s (nats-server
+// 2.15.2).
 const ElectionGracePeriod = 15 * time.Second
 
-// Sources are asked at each look, from any goroutine, and answer from memory.
+// Sources provides the inputs of a readiness check. The functions may be called from any
+// goroutine, and must answer from memory.
 type Sources struct {
-	// Waits is for what the start waits; "" for nothing that has a name.
+	// WaitingFor describes what startup is waiting for, or returns "" if there is nothing
+	// specific.
 	WaitingFor func() string
-	// Storage is why this server cannot store; nil when it can, and where others do.
+	// Storage returns the reason why this node cannot store data. It returns nil if it can, or
+	// if it is not a data node.
 	Storage func() error
-	// Lost is since when the cluster has stored nothing, and why; nil while it stores.
+	// QuorumLoss returns how long and why the cluster has been unable to store data. The error
+	// is nil while it can.
 	QuorumLoss func() (time.Duration, error)
-	// Copies is why a copy of a stream that this node should hold is missing or behind.
+	// Replicas returns an error if one of this node's stream replicas is missing or behind.
 	Replicas func() error
-	// Views is what is not up to date in memory.
+	// Caches returns an error if an in-memory cache is out of date.
 	Caches func() error
-	// Clustered: there are others who may lead.
+	// Clustered is true if other nodes may be stream leaders.
 	Clustered bool
 }
 
-// Readiness is that of one server. The zero value is none: New makes it. Safe for concurrent
+// Readiness tracks whether one server is ready. Create it with New. It is safe for concurrent
 // use.
 type Readiness struct {
 	sources    Sources
 	serving    atomic.Bool
-	staleSince atomic.Pointer[time.Time] // when Views had an error first; nil: it has none
+	staleSince atomic.Pointer[time.Time] // when Caches first failed; nil while it succeeds
 }
 
-// New returns that of a server which is starting.
+// New returns a Readiness in the starting state.
 func New(s Sources) *Readiness { return &Readiness{sources: s} }
 
-// Serving says that the server has started, or with false that it stops.
+// SetServing records that the server has started (true) or is stopping (false).
 func (r *Readiness) SetServing(serving bool) { r.serving.Store(serving) }
 
-// IsServing is false while the server starts or stops.
+// IsServing returns false while the server is starting or stopping.
 func (r *Readiness) IsServing() bool { return r.serving.Load() }
 
-// Starting says what the server does in place of serving: "waiting for servers: b
-// (connection refused); 1 of 3, 2 are needed".
+// NotServingReason describes why the server is not serving, as in "waiting for servers: b
+// (connection refused); 1 of 3 reachable, 2 needed".
 func (r *Readiness) NotServingReason() string {
 	if what := r.sources.WaitingFor(); what != "" {
 		return "waiting for " + what
@@ -59,7 +63,8 @@ func (r *Readiness) NotServingReason() string {
 	return "starting or stopping"
 }
 
-// Err is nil when browsers and services can be served, else why not.
+// Err returns nil if the server can serve clients and services, and otherwise the reason why
+// not.
 func (r *Readiness) Err() error {
 	if !r.serving.Load() {
 		return errors.New(r.NotServingReason())
@@ -76,8 +81,8 @@ func (r *Readiness) Err() error {
 	return r.ignoreDuringElection(r.sources.Caches())
 }
 
-// outlasts leaves out what an election may have caused. It knows only of the moments at
-// which somebody asks.
+// ignoreDuringElection suppresses err in a cluster until it has persisted for
+// ElectionGracePeriod. It sees errors only at the times it is called.
 func (r *Readiness) ignoreDuringElection(err error) error {
 	if err == nil || !r.sources.Clustered {
 		r.staleSince.Store(nil)

@@ -27,7 +27,7 @@ func TestReadinessToleratesElectionButNotLongerOutage(t *testing.T) {
 			want := func(text string) {
 				t.Helper()
 				if got := fmt.Sprint(r.Err()); got != text {
-					t.Errorf("in a cluster %v: %q, want %q", clustered, got, text)
+					t.Errorf("clustered=%v: got %q, want %q", clustered, got, text)
 				}
 			}
 			want("starting or stopping")

@@ -71,7 +71,7 @@ func (r *Request) Fail(err error) {
 	}
 	h := r.Writer.Header()
 	if !r.Authenticated || e.Err.Code == http.StatusUnauthorized {
-		CloseConnection(h) // an unauthenticated client keeps no connection
+		CloseConnection(h) // do not keep unauthenticated connections open
 	}
 	_ = r.ReplyRaw(e.Err.Code, e.Encode(h))
 }

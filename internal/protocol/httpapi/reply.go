@@ -54,7 +54,7 @@ func (r *Request) ReplyRaw(code int, body []byte) error {
 func (r *Request) EndReads() (unread bool) {
 	if r.stopWatching(); r.interrupted || !r.bodyEnded {
 		CloseConnection(r.Writer.Header())
-		_ = r.control.EnableFullDuplex() // or net/http waits for the rest of the body first
+		_ = r.control.EnableFullDuplex() // otherwise net/http waits for the rest of the body first
 	}
 	return !r.bodyEnded
 }

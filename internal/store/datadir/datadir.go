@@ -40,11 +40,11 @@ const defaultStore = "streams"
 // ErrNewer is wrapped by the error for a marker whose format is above Format.
 var ErrNewer = errors.New("the data was written by a newer version of Statuswire")
 
-// Identity is what a cluster knows a node by. It is zero for a standalone server.
+// Identity identifies a node within its cluster. It is zero for a standalone server.
 type Identity struct {
 	ServerName string `json:"server_name,omitempty"`
 	Cluster    string `json:"cluster,omitempty"`
-	Domain     string `json:"domain,omitempty"` // of JetStream
+	Domain     string `json:"domain,omitempty"` // the JetStream domain
 }
 
 // Store is the marker of a store directory.
@@ -60,7 +60,7 @@ type dirMarker struct {
 	StoreDir string `json:"store_dir"`
 }
 
-// DefaultStore is the store directory of a data directory when store_dir is not set.
+// DefaultStore returns the store directory that is used when store_dir is not set.
 func DefaultStore(dir string) string { return filepath.Join(dir, defaultStore) }
 
 // Check returns an error if the data directory, or the store directory that it last used, has a
@@ -73,7 +73,8 @@ func Check(dir string) error {
 	return err
 }
 
-// LastStore is the store directory that the data directory last used; without a marker, the default.
+// LastStore returns the store directory that the data directory last used, or the default if
+// there is no marker.
 func LastStore(dir string) (string, error) {
 	var m dirMarker
 	if err := read(filepath.Join(dir, DirFile), &m); err != nil {
@@ -86,7 +87,7 @@ func LastStore(dir string) (string, error) {
 	return filepath.Join(dir, store), nil
 }
 
-// Mark records in the data directory that it has the current format and uses that store directory.
+// WriteMarker records the current format and the store directory in the data directory.
 func WriteMarker(dir, store string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -110,14 +111,14 @@ func ReadStore(store string) (m Store, err error) {
 // WriteStore replaces the marker of a store directory.
 func WriteStore(store string, m Store) error { return write(filepath.Join(store, StoreFile), m) }
 
-// read leaves marker as it is if there is no file. The format is decoded first, because a newer
-// version may give the other fields another type.
+// read decodes a marker file, and leaves marker unchanged if the file does not exist. The
+// format is decoded first, because a newer version may change the types of the other fields.
 func read(path string, marker any) error {
 	text, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: nothing was touched. Make the server's user the owner of everything in %s (chown -R)", err, filepath.Dir(path))
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR): // whoever creates the directory reports that
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR): // ENOTDIR is reported when the directory is created
 		return nil
 	case err != nil:
 		return err

@@ -25,7 +25,7 @@ const maxSubjects = 1024
 // Request is a direct get request. Without Batch and MultiLast, it asks for a single message.
 type Request struct {
 	Seq       uint64    `json:"seq,omitempty"`
-	StartTime time.Time `json:"start_time,omitzero"` // excludes Seq
+	StartTime time.Time `json:"start_time,omitzero"` // mutually exclusive with Seq
 	NextFor   string    `json:"next_by_subj,omitempty"`
 	LastFor   string    `json:"last_by_subj,omitempty"`
 	MultiLast []string  `json:"multi_last,omitempty"`

@@ -1,6 +1,7 @@
-// Package durable puts a stream's acknowledged writes on disk on demand. nats-server has only one
-// sync_interval for all streams and no call to sync one, so Files syncs the server's files through
-// descriptors of its own, and Streams has a majority of a cluster do that.
+// Package durable syncs a stream's acknowledged writes to disk on demand. nats-server has a
+// single sync_interval for all streams and no API to sync one. Files therefore syncs the
+// server's files through its own file descriptors, and Streams does so on a majority of a
+// cluster's nodes.
 package durable
 
 import (

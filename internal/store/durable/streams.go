@@ -26,7 +26,7 @@ type Replica struct {
 	Quorum    int    `json:"quorum,omitempty"`
 	Term      uint64 `json:"term,omitempty"`
 	Committed uint64 `json:"committed,omitempty"`
-	LastTerm  uint64 `json:"last_term,omitempty"` // of the last entry in its log
+	LastTerm  uint64 `json:"last_term,omitempty"` // term of the last entry in its log
 	LastIndex uint64 `json:"last_index,omitempty"`
 }
 
@@ -43,7 +43,8 @@ type Streams struct {
 	peers *peers.Peers
 }
 
-// NewStreams also answers the requests of other nodes. Call it before p starts.
+// NewStreams returns a Streams and registers its handler for the other nodes' requests. Call it
+// before p starts.
 func NewStreams(node Node, p *peers.Peers) *Streams {
 	peers.Handle(p, syncKind, func(_ context.Context, stream string) (Replica, error) { return node.SyncReplica(stream) })
 	return &Streams{node, p}
@@ -80,11 +81,11 @@ func (s *Streams) Sync(ctx context.Context, stream string) error {
 	}
 }
 
-// syncLocal does not wait beyond ctx for a disk that hangs.
+// syncLocal syncs this node's replica. It returns when ctx ends, even if the disk hangs.
 func (s *Streams) syncLocal(ctx context.Context, stream string) (Replica, error) {
 	var own Replica
 	result := make(chan error, 1)
-	go func() { // ends with the system call
+	go func() { // exits when the system call returns
 		var err error
 		own, err = s.node.SyncReplica(stream)
 		result <- err
@@ -97,7 +98,8 @@ func (s *Streams) syncLocal(ctx context.Context, stream string) (Replica, error)
 	}
 }
 
-// others lists the running nodes that store data and can sync it. mixed is true if another cannot.
+// others lists the running data nodes that can sync. mixed is true if any runs a version that
+// cannot.
 func (s *Streams) others() (capable []string, mixed bool) {
 	for _, other := range s.peers.Others() {
 		switch {

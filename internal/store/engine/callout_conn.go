@@ -9,18 +9,17 @@ import (
 	"time"
 )
 
-// linkTimeout bounds the server's part of DialLink: it writes INFO and reads the
-// header at once, so this is only for a server that is ending.
+// calloutDialTimeout limits the handshake of a callout connection. The server writes INFO and
+// reads the header immediately, so this matters only during shutdown.
 const calloutDialTimeout = 5 * time.Second
 
-// maxInfoBytes bounds the server's first INFO; it has some 500 bytes.
+// maxInfoBytes limits the server's first INFO, which is about 500 bytes long.
 const maxInfoBytes = 32 << 10
 
-// DialLink opens a pipe to the server for one browser's CONNECT. The server, its
-// events and the auth callout see the browser's address; the zero AddrPort gives
-// none. preamble is what the server has said so far, its INFO line with the CRLF;
-// go on with CONNECT. The pipe is synchronous: read while you write. The caller
-// closes it.
+// DialLink opens a pipe to the server for one client's CONNECT. The server, its events and the
+// auth callout see the client's address, or none for the zero AddrPort. preamble is the
+// server's INFO line, including CRLF; the caller continues with CONNECT. The pipe is
+// unbuffered, so read while writing. The caller must close it.
 func (e *Engine) DialLink(client netip.AddrPort) (conn net.Conn, preamble []byte, err error) {
 	srv, err := e.dialableServer()
 	if err != nil {
@@ -36,8 +35,8 @@ func (e *Engine) DialLink(client netip.AddrPort) (conn net.Conn, preamble []byte
 	return conn, preamble, nil
 }
 
-// greet reads the server's INFO, which comes before the server reads the header
-// (nats-server 2.15.2), and writes the header.
+// proxyHandshake reads the server's INFO and then writes the PROXY header. nats-server 2.15.2
+// sends INFO before it reads the header.
 func proxyHandshake(conn net.Conn, client netip.AddrPort) ([]byte, error) {
 	if err := conn.SetDeadline(time.Now().Add(calloutDialTimeout)); err != nil {
 		return nil, err
@@ -73,10 +72,9 @@ func readLine(conn net.Conn) ([]byte, error) {
 	return buf, nil
 }
 
-// proxyHeader is a PROXY protocol header, version 2 (haproxy's proxy-protocol.txt,
-// section 2.2): signature, command, family, length, then source and destination.
-// The destination is left zero: nobody reads it. Without an address the command is
-// LOCAL.
+// proxyHeader returns a PROXY protocol version 2 header (HAProxy's proxy-protocol.txt, section
+// 2.2): signature, command, family, length, source and destination. The destination is unused
+// and left zero. Without an address the command is LOCAL.
 func proxyHeader(from netip.AddrPort) []byte {
 	const (
 		signature = "\r\n\r\n\x00\r\nQUIT\n"

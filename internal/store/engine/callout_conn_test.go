@@ -32,8 +32,8 @@ func TestCalloutConnectionShowsClientAddress(t *testing.T) {
 	}{
 		{"of version 4", "203.0.113.9:51000", "203.0.113.9", 51000},
 		{"of version 6", "[2001:db8::7]:443", "2001:db8::7", 443},
-		{"of version 4 in a version 6 socket", "[::ffff:203.0.113.9]:80", "203.0.113.9", 80},
-		{"that nobody knows", "", "", 0},
+		{"IPv4-mapped IPv6", "[::ffff:203.0.113.9]:80", "203.0.113.9", 80},
+		{"unknown address", "", "", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := enginetest.Start(t, enginetest.Options(t))
@@ -53,8 +53,8 @@ func TestCalloutConnectionShowsClientAddress(t *testing.T) {
 	}
 }
 
-// logIn opens a link and logs in with the service key, in place of a grant. It
-// returns the client id that INFO gave; the link stays open until the test ends.
+// logIn opens a callout connection and logs in with the service key instead of a grant. It
+// returns the client ID from INFO. The connection stays open until the test ends.
 func logIn(t *testing.T, e *engine.Engine, from netip.AddrPort) uint64 {
 	t.Helper()
 	conn, preamble, err := e.DialLink(from)
@@ -86,7 +86,7 @@ func logIn(t *testing.T, e *engine.Engine, from netip.AddrPort) uint64 {
 		t.Fatal(err)
 	}
 	go fmt.Fprintf(conn, "CONNECT {\"nkey\":%q,\"sig\":%q,\"protocol\":1}\r\nPING\r\n",
-		public, base64.RawURLEncoding.EncodeToString(signature)) // ends with the write or the link
+		public, base64.RawURLEncoding.EncodeToString(signature)) // exits when the write finishes or conn closes
 	r := bufio.NewReader(conn)
 	for {
 		line, err := r.ReadString('\n')
@@ -100,7 +100,7 @@ func logIn(t *testing.T, e *engine.Engine, from netip.AddrPort) uint64 {
 			break
 		}
 	}
-	go io.Copy(io.Discard, r) // ends with the link
+	go io.Copy(io.Discard, r) // exits when conn closes
 	return info.ClientID
 }
 
@@ -124,7 +124,7 @@ func TestCalloutReceivesClientAddressAndReturnsReply(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	go io.WriteString(conn, "CONNECT {\"auth_token\":\"t\"}\r\n") // ends with the write or the link
+	go io.WriteString(conn, "CONNECT {\"auth_token\":\"t\"}\r\n") // exits when the write finishes or conn closes
 	answer, err := io.ReadAll(conn)
 	if err != nil || !strings.Contains(string(answer), "-ERR 'Authorization Violation'") {
 		t.Errorf("answer %q, %v", answer, err)
@@ -140,7 +140,7 @@ func TestCalloutReceivesClientAddressAndReturnsReply(t *testing.T) {
 		t.Fatal(err)
 	}
 	if want := fmt.Sprintf(`"id":%d,`, info.ClientID); !strings.Contains(claims, want) {
-		t.Errorf("the request has no %s of INFO: %s", want, claims)
+		t.Errorf("the request lacks the client ID %s from INFO: %s", want, claims)
 	}
 }
 
@@ -162,7 +162,7 @@ func TestConcurrentCalloutConnections(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	errs := make(chan error, 100)
 	for range cap(errs) {
-		go func() { // ends with its error
+		go func() {
 			conn, _, err := e.DialLink(clientAddr)
 			if err == nil {
 				err = conn.Close()
@@ -187,14 +187,14 @@ func TestStopClosesCalloutConnections(t *testing.T) {
 	defer conn.Close()
 	enginetest.Stop(t, e)
 	ended := make(chan struct{})
-	go func() { // ends with the link
+	go func() { // exits when conn closes
 		defer close(ended)
 		io.Copy(io.Discard, conn)
 	}()
 	select {
 	case <-ended:
 	case <-time.After(testkit.WaitLimit):
-		t.Error("the link is open after Stop")
+		t.Error("the callout connection is open after Stop")
 	}
 }
 

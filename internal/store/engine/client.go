@@ -1,17 +1,17 @@
 package engine
 
-// Alive is true while the client of that id is connected to the server of that id,
-// which must be the one that runs: the next one counts its clients anew.
+// Alive reports whether the client is still connected to the server with the given ID. That
+// must be the running server, because client IDs start again after a restart.
 func (e *Engine) Alive(serverID string, clientID uint64) bool {
 	srv := e.running()
 	return srv != nil && srv.ID() == serverID && srv.GetClient(clientID) != nil
 }
 
-// Disconnect closes the client's connection, whether it has logged in or not. It
-// does nothing when the client, or its server, has gone.
+// Disconnect closes a client's connection, whether or not it has logged in. It does nothing if
+// the client or its server is gone.
 func (e *Engine) Disconnect(serverID string, clientID uint64) {
 	if srv := e.running(); srv != nil && srv.ID() == serverID {
-		// The error says that there is no such client: it has gone by itself.
+		// An error means that the client has already disconnected.
 		_ = srv.DisconnectClientByID(clientID)
 	}
 }

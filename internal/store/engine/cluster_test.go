@@ -15,7 +15,7 @@ func TestClusterReplicatesStreamsAndEncryptsCallouts(t *testing.T) {
 	engines, options := enginetest.StartCluster(t)
 	for i, e := range engines {
 		if !e.SealsCallouts() {
-			t.Errorf("server %d sends callout requests in the open", i)
+			t.Errorf("server %d does not encrypt callout requests", i)
 		}
 	}
 	info, err := statusStream(t, engines[0]).Info(t.Context())
@@ -27,7 +27,7 @@ func TestClusterReplicatesStreamsAndEncryptsCallouts(t *testing.T) {
 	}
 	live := subscribe(t, enginetest.Connect(t, engines[2], natsconf.ComponentFanout), "status.*.*")
 	broadcaster := enginetest.Connect(t, engines[0], natsconf.ComponentBroadcaster)
-	for { // what is published before the interest is known everywhere is not live
+	for { // retry until the subscription has propagated to all nodes
 		sequence := publish(t, broadcaster, "ingest.c1.engine", "{}").Sequence
 		if m, err := live.NextMsg(500 * time.Millisecond); err == nil {
 			if m.Subject != "status.c1.engine" {
@@ -36,22 +36,22 @@ func TestClusterReplicatesStreamsAndEncryptsCallouts(t *testing.T) {
 			break
 		}
 		if sequence > 20 {
-			t.Fatal("nothing is live on another server")
+			t.Fatal("no live message arrived on the other server")
 		}
 	}
-	// Its statuses are safe from one server's lower limit too.
+	// A lower retention limit on one node must not drop stored statuses.
 	fill(t, engines[0], 5, "c2.engine")
 	enginetest.Stop(t, engines[2])
 	lower := options[2]
 	lower.Retention.MaxPerSubject = 4
-	enginetest.Stop(t, enginetest.Start(t, lower)) // with an old file, say
+	enginetest.Stop(t, enginetest.Start(t, lower)) // for example from an outdated config file
 	if n := statusState(t, engines[0]).Subjects["status.c2.engine"]; n != 5 {
-		t.Errorf("a lower limit of one server has left %d", n)
+		t.Errorf("got %d statuses after one node lowered its limit, want 5", n)
 	}
 	lower.AllowShrink = true
 	enginetest.Start(t, lower)
 	if n := statusState(t, engines[0]).Subjects["status.c2.engine"]; n != 4 {
-		t.Errorf("with the flag %d are left", n)
+		t.Errorf("got %d statuses with AllowShrink, want 4", n)
 	}
 }
 
@@ -73,14 +73,14 @@ func TestFanoutReceivesLeaderElectedAdvisory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if strings.Contains(string(m.Data), fmt.Sprintf(`"leader":"n%d"`, leader)) {
-		t.Errorf("the one that is gone was elected: %s", m.Data)
+		t.Errorf("the stopped node was elected: %s", m.Data)
 	}
-	// The epoch of every position is made of it, so all leaders must say the same.
+	// The epoch derives from the creation time, so all leaders must report the same one.
 	now, err := statusStream(t, engines[(leader+1)%3]).Info(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !now.Created.Equal(info.Created) || now.Cluster.Leader == info.Cluster.Leader {
-		t.Errorf("by %s the stream was made at %v, by %s at %v", now.Cluster.Leader, now.Created, info.Cluster.Leader, info.Created)
+		t.Errorf("leader %s reports creation time %v, leader %s reported %v", now.Cluster.Leader, now.Created, info.Cluster.Leader, info.Created)
 	}
 }

@@ -12,15 +12,14 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// HandshakeTimeout bounds the handshake of a connection to the process's own server. That is
-// late only for want of a processor, which after the 2 s of nats.go is no reason to give up
-// a start. The server itself waits 5 s for a CONNECT and 2 s for its login.
+// HandshakeTimeout limits the handshake of an in-process connection. It exceeds the 2 s default
+// of nats.go because only CPU starvation delays such a handshake, and that should not fail
+// startup. The server itself waits 5 s for CONNECT and 2 s for authentication.
 const HandshakeTimeout = 10 * time.Second
 
-// Connect opens a connection inside the process with the permissions of the part.
-// It reconnects for ever, after a kick too, and to the next server when there is
-// another; Stop closes it if the caller has not.
-// Later options win over ours. A part may hold several connections.
+// Connect opens an in-process connection with the component's permissions. It reconnects
+// indefinitely, including after a kick or a server restart. Stop closes it if the caller has
+// not. opts override the defaults. A component may hold several connections.
 func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*nats.Conn, error) {
 	if _, err := e.dialableServer(); err != nil {
 		return nil, fmt.Errorf("cannot connect component %s: %w", component, err)
@@ -37,7 +36,7 @@ func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*na
 	if component == natsconf.ComponentBroadcaster {
 		pipes = ingestPipes{currentServer{e}}
 	}
-	if component == natsconf.ComponentBroadcaster || component == natsconf.ComponentFanout { // every status passes these
+	if component == natsconf.ComponentBroadcaster || component == natsconf.ComponentFanout { // these carry every status
 		pipes = inproc.NewTap(pipes)
 	}
 	all := append([]nats.Option{
@@ -47,7 +46,7 @@ func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*na
 		nats.CustomInboxPrefix("_INBOX_" + string(component)),
 		nats.Timeout(HandshakeTimeout),
 		nats.MaxReconnects(-1),
-		nats.IgnoreAuthErrorAbort(), // the key is known to each server that there will be
+		nats.IgnoreAuthErrorAbort(), // the key stays valid across server restarts
 		nats.ReconnectWait(250 * time.Millisecond),
 		nats.ErrorHandler(func(_ *nats.Conn, sub *nats.Subscription, err error) {
 			subject := ""
@@ -68,7 +67,7 @@ func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*na
 	return nc, nil
 }
 
-// as has something done on a connection of the part that ends with it.
+// withConn calls do with a temporary connection for the component.
 func (e *Engine) withConn(component natsconf.Component, do func(*nats.Conn) error) error {
 	nc, err := e.Connect(component)
 	if err != nil {
@@ -78,13 +77,14 @@ func (e *Engine) withConn(component natsconf.Component, do func(*nats.Conn) erro
 	return do(nc)
 }
 
-// keep remembers the connection for Stop. It is false when Stop was faster.
+// trackConn records a connection for Stop to close. It returns false if Stop was already
+// called.
 func (e *Engine) trackConn(nc *nats.Conn) bool {
 	e.mu.Lock()
 	closed := slices.Clone(e.conns)
 	e.mu.Unlock()
-	// Not with mu held: a connection that comes back holds its own lock, and asks for the
-	// server.
+	// Call IsClosed without mu: a reconnecting connection holds its own lock while it takes mu
+	// to get the server.
 	closed = slices.DeleteFunc(closed, func(old *nats.Conn) bool { return !old.IsClosed() })
 
 	e.mu.Lock()
@@ -96,11 +96,11 @@ func (e *Engine) trackConn(nc *nats.Conn) bool {
 	return true
 }
 
-// current is the way of the parts' connections to the server that there is: they
-// come back to the next one by themselves.
+// currentServer dials whichever server is running, so that the components' connections survive
+// a restart.
 type currentServer struct{ engine *Engine }
 
-// InProcessConn fills nats.InProcessConnProvider.
+// InProcessConn implements nats.InProcessConnProvider.
 func (c currentServer) InProcessConn() (net.Conn, error) {
 	srv, err := c.engine.dialableServer()
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-// door is the way to the server. Who comes back by it waits in it until it opens.
+// blockingDialer blocks the second dial, which is the first reconnect, until release is closed.
 type blockingDialer struct {
 	engine  *engine.Engine
 	dials   atomic.Int32
-	blocked chan struct{} // closed by the one who waits
+	blocked chan struct{} // closed when the dial starts blocking
 	release chan struct{}
 }
 
@@ -30,8 +30,8 @@ func (d *blockingDialer) InProcessConn() (net.Conn, error) {
 	return d.engine.Server().InProcessConn()
 }
 
-// After a restart of the server all parts stood still for ever, now and then: one
-// connection was made while another one came back.
+// Connect must not deadlock with a connection that is reconnecting at the same time, as happens
+// after a server restart.
 func TestConnectDoesNotDeadlockDuringReconnect(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
@@ -54,7 +54,7 @@ func TestConnectDoesNotDeadlockDuringReconnect(t *testing.T) {
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
-		for range 100 { // meanwhile the engine remembers the new connection
+		for range 100 { // runs while Connect records the new connection
 			e.ClientURL()
 			time.Sleep(time.Millisecond)
 		}
@@ -62,7 +62,7 @@ func TestConnectDoesNotDeadlockDuringReconnect(t *testing.T) {
 	select {
 	case <-answered:
 	case <-time.After(20 * time.Second):
-		t.Error("the engine does not answer")
+		t.Error("ClientURL is blocked")
 	}
 	close(d.release)
 	if err := <-connectErr; err != nil {
@@ -70,7 +70,7 @@ func TestConnectDoesNotDeadlockDuringReconnect(t *testing.T) {
 	}
 }
 
-// lateDoor is the way to a server that gets no processor for a while.
+// slowDialer simulates a server that is starved of CPU for a while.
 type slowDialer struct {
 	engine *engine.Engine
 	delay  time.Duration
@@ -82,7 +82,7 @@ func (d slowDialer) InProcessConn() (net.Conn, error) {
 	return slowConn{conn, time.Now().Add(d.delay)}, err
 }
 
-// lateConn has nothing to read before a time.
+// slowConn blocks reads until readyAt.
 type slowConn struct {
 	net.Conn
 	readyAt time.Time
@@ -93,8 +93,8 @@ func (c slowConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// On a machine with no processor to spare, serve ended at its start: "cannot connect
-// streams: read pipe: i/o timeout".
+// On an overloaded machine, a slow handshake must not fail startup with "read pipe: i/o
+// timeout".
 func TestConnectToleratesSlowHandshake(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// conversations is how many there are in the bucket of a server with the options.
+// countConversations starts a server and returns the number of entries in its directory bucket.
 func countConversations(t *testing.T, opts engine.Options) uint64 {
 	t.Helper()
 	e := enginetest.Start(t, opts)
@@ -32,8 +32,8 @@ func countConversations(t *testing.T, opts engine.Options) uint64 {
 	return s.CachedInfo().State.Msgs
 }
 
-// The usual cause is a start with sudo, after which a file belongs to root. Tests may run as
-// root, who can open everything but a link to itself.
+// The usual cause is a file owned by root after a start with sudo. Tests may run as root, so
+// this one uses a symlink loop, which even root cannot open.
 func TestUnreadableBlockFailsStartWithoutDataLoss(t *testing.T) {
 	t.Parallel()
 	opts := populatedStore(t)
@@ -52,7 +52,7 @@ func TestUnreadableBlockFailsStartWithoutDataLoss(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := countConversations(t, opts); n != 1 {
-		t.Errorf("%d conversations are left of one", n)
+		t.Errorf("got %d conversations, want 1", n)
 	}
 }
 
@@ -70,17 +70,17 @@ func TestWrongEncryptionKeyFailsStartWithoutDataLoss(t *testing.T) {
 	enginetest.Stop(t, e)
 	for _, wrong := range []string{"", `key: "another key"`} {
 		if err := wantStartError(t, with(wrong)); !strings.Contains(err.Error(), "nothing was touched") {
-			t.Errorf("with %q it says %v", wrong, err)
+			t.Errorf("with %q: got %v", wrong, err)
 		}
 	}
 	for _, right := range []string{key, "key: \"the second key\"\nprev_encryption_key: \"the first key of the streams\""} {
 		if n := countConversations(t, with(right)); n != 1 {
-			t.Errorf("with %q %d conversations are left of one", right, n)
+			t.Errorf("with %q: got %d conversations, want 1", right, n)
 		}
 	}
 }
 
-// The server makes the stream anew on its files then, and takes them over.
+// The server re-creates the stream and adopts its existing files.
 func TestStreamWithCorruptMetadataIsRecovered(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{"", "\nkey: \"the key of the streams\""} {
@@ -93,7 +93,7 @@ func TestStreamWithCorruptMetadataIsRecovered(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n := countConversations(t, opts); n != 1 {
-			t.Errorf("with %q %d conversations are left of one", key, n)
+			t.Errorf("with %q: got %d conversations, want 1", key, n)
 		}
 	}
 }

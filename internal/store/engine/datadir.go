@@ -20,8 +20,8 @@ func (e *Engine) storeDir() storeDir {
 	return f
 }
 
-// readyFolder makes sure that a server may start on what is stored, and migrates it. first is
-// true when it does not come from a cluster.
+// prepareStoreDir checks that the server may start on the stored data, and migrates it.
+// firstStart is true if the data does not come from a cluster.
 func (e *Engine) prepareStoreDir(ctx context.Context) (firstStart bool, err error) {
 	store := e.storeDir()
 	if firstStart, err = store.Validate(); err != nil {
@@ -37,8 +37,8 @@ func (e *Engine) prepareStoreDir(ctx context.Context) (firstStart bool, err erro
 	return firstStart, store.RemoveStaleMarker()
 }
 
-// markFolder records the data format and the node's identity. A failure, as on a full disk, is no
-// reason not to serve: a directory without markers is recognised too.
+// writeMarkers records the data format and the node's identity. A failure, as on a full disk,
+// is only logged, because a directory without markers is recognized too.
 func (e *Engine) writeMarkers() {
 	if err := e.storeDir().WriteMarkers(); err != nil {
 		e.logger.Warn("cannot record the data format and the identity of this node; retrying at the next start", "error", err)

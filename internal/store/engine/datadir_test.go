@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A restore in a cluster failed now and then with "error creating store for stream": the
-// folder of the account went with the old stream, while the new one was being made in it.
+// If the account's directory were removed with its last stream, a restore that creates the new
+// stream at the same time would fail with "error creating store for stream".
 func TestAccountDirectorySurvivesDeletingLastStream(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 1)
@@ -39,6 +39,6 @@ func TestAccountDirectorySurvivesDeletingLastStream(t *testing.T) {
 		testkit.Must(t, err)
 	}
 	if left, err := os.ReadDir(options[3].StoreDir); err != nil || len(left) > 0 {
-		t.Errorf("an edge, which stores nothing, has %v: %v", left, err)
+		t.Errorf("the edge's store directory has %v, want it empty: %v", left, err)
 	}
 }

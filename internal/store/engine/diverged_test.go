@@ -13,13 +13,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-// A leader that had been alone for a moment was not ready for minutes after it: it dropped
-// what the others had not taken over, one entry a second.
+// Without the repair, a formerly isolated leader drops its uncommitted entries at one per
+// second, and stays unready for minutes.
 func TestDivergedFormerLeaderCatchesUp(t *testing.T) {
 	t.Parallel()
 	const (
-		divergedEntries = 300 // entries that nobody takes over
-		// More than that, and of more bytes than a leader sends at once to catch somebody up.
+		divergedEntries = 300 // entries that are never committed
+		// More entries than that, and more bytes than a leader sends in one catch-up batch.
 		kept, keptBytes = 400, 8 << 10
 	)
 	engines, options := enginetest.StartCluster(t)
@@ -33,9 +33,9 @@ func TestDivergedFormerLeaderCatchesUp(t *testing.T) {
 		if err := nc.Publish("ingest.c2.engine", []byte("lost")); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Millisecond) // what comes together is one entry
+		time.Sleep(time.Millisecond) // avoid batching messages into one entry
 	}
-	t.Logf("%d entries that nobody has taken over", uncommittedEntries(engines[old]))
+	t.Logf("%d uncommitted entries", uncommittedEntries(engines[old]))
 	enginetest.Stop(t, engines[old])
 
 	others := enginetest.StartAll(t, slices.Delete(slices.Clone(options), old, old+1))
@@ -49,11 +49,11 @@ func TestDivergedFormerLeaderCatchesUp(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	case <-time.After(2 * time.Minute): // it took over three
-		t.Fatalf("it waits for %s, with %d entries to drop", rejoined.Waits(), uncommittedEntries(rejoined))
+	case <-time.After(2 * time.Minute): // without the repair it takes over three minutes
+		t.Fatalf("still waiting for %s, with %d entries to drop", rejoined.Waits(), uncommittedEntries(rejoined))
 	}
 	if got, want := localStreamState(t, rejoined), localStreamState(t, others[leaderOfStatus(t, others)]); got.Msgs != want.Msgs || got.Bytes != want.Bytes || got.LastSeq != want.LastSeq {
-		t.Errorf("it has %+v, and the leader %+v", got, want)
+		t.Errorf("got state %+v, leader has %+v", got, want)
 	}
 }
 
@@ -61,7 +61,7 @@ func leadsStatus(e *engine.Engine) bool {
 	return e.Server().JetStreamIsStreamLeader(natsconf.AccountStatus, engine.StreamStatus)
 }
 
-// leaderOfStatus waits until one of the servers leads the stream, and says which.
+// leaderOfStatus waits until a server leads the STATUS stream, and returns its index.
 func leaderOfStatus(t *testing.T, engines []*engine.Engine) int {
 	t.Helper()
 	for deadline := time.Now().Add(90 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -69,21 +69,21 @@ func leaderOfStatus(t *testing.T, engines []*engine.Engine) int {
 			return i
 		}
 	}
-	t.Fatal("nobody leads the stream")
+	t.Fatal("the stream has no leader")
 	return 0
 }
 
-// untaken is how many entries the server has of the statuses' account that are not committed.
+// uncommittedEntries returns the number of uncommitted Raft entries in account STATUS.
 func uncommittedEntries(e *engine.Engine) (entries uint64) {
 	for name, group := range (*e.Server().Raftz(&server.RaftzOptions{AccountFilter: natsconf.AccountStatus}))[natsconf.AccountStatus] {
-		if strings.HasPrefix(name, "S-") { // a stream's
+		if strings.HasPrefix(name, "S-") { // a stream's group
 			entries += group.PIndex - group.Committed
 		}
 	}
 	return entries
 }
 
-// ownCopy is what the server itself has of the statuses.
+// localStreamState returns the state of the server's own replica of STATUS.
 func localStreamState(t *testing.T, e *engine.Engine) server.StreamState {
 	t.Helper()
 	account, err := e.Server().JszAccount(&server.JSzOptions{Account: natsconf.AccountStatus, Streams: true})
@@ -92,7 +92,7 @@ func localStreamState(t *testing.T, e *engine.Engine) server.StreamState {
 	}
 	i := slices.IndexFunc(account.Streams, func(s server.StreamDetail) bool { return s.Name == engine.StreamStatus })
 	if i < 0 {
-		t.Fatal("it has no copy")
+		t.Fatal("the server has no replica")
 	}
 	return account.Streams[i].State
 }

@@ -1,10 +1,11 @@
-// Package engine runs the embedded NATS server as configured by internal/store/natsconf. It checks
-// and migrates the stream directory (storedir*.go), starts, stops and restarts the server, creates
-// the streams and buckets, tracks this node's replicas (replica_*.go), manages cluster membership,
-// and provides two kinds of in-process connection:
+// Package engine runs the embedded NATS server as configured by internal/store/natsconf. It
+// checks and migrates the stream directory (storedir*.go), starts, stops and restarts the
+// server, creates the streams and buckets, tracks this node's replicas (replica_*.go), and
+// manages cluster membership.
 //
-//	Connect    a nats.Conn for an internal component, with that component's permissions
-//	DialLink   a raw pipe that carries one client's CONNECT and address to the auth callout
+// It provides two kinds of in-process connection: a nats.Conn for an internal component, with
+// that component's permissions, and a raw pipe that carries one client's CONNECT and address to
+// the auth callout.
 package engine
 
 import (
@@ -25,12 +26,12 @@ import (
 	"github.com/statuswire/statuswire/internal/store/powercut"
 )
 
-// Engine is one embedded NATS server. New makes it, Start and Stop are its one
-// life. Safe for concurrent use.
+// Engine manages one embedded NATS server. It cannot be started again after Stop. It is safe
+// for concurrent use.
 type Engine struct {
 	opts   Options
 	logger *slog.Logger
-	conf   *natsconf.Config // as New has read it
+	conf   *natsconf.Config // as parsed by New
 	vars   *natsconf.Variables
 	power  *powercut.Guard
 	files  map[string]*streamFiles // by stream
@@ -39,21 +40,21 @@ type Engine struct {
 
 	mu            sync.Mutex // guards the fields down to conns
 	state         state
-	srv           *server.Server // of now; nil before Start, and while another takes its place
-	log           *serverLog     // of srv
+	srv           *server.Server // nil before Start and during a restart
+	log           *serverLog     // the log of srv
 	booted        chan struct{}  // closed when the server's own Start has returned
-	stopRepair    func()         // of repairDiverged for srv
-	serverStopped chan struct{}  // closed when the server before has ended; nil: there was none
-	ports         ports          // where the server before has listened
-	knownStreams  []stream       // what makeStreams has made
-	conns         []*nats.Conn   // given out by Connect, closed by Stop
+	stopRepair    func()         // stops repairDiverged for srv
+	serverStopped chan struct{}  // closed when the previous server has stopped; nil if there was none
+	ports         ports          // the previous server's ports
+	knownStreams  []stream       // recorded by createStreams
+	conns         []*nats.Conn   // returned by Connect, closed by Stop
 
-	waitingFor atomic.Pointer[string]       // for what, as Waits says
-	replicas   atomic.Pointer[replicaWatch] // nil unless this server stores for a cluster
+	waitingFor atomic.Pointer[string]       // see Waits
+	replicas   atomic.Pointer[replicaWatch] // nil unless this is a data node of a cluster
 	tasks      lifecycle.Group              // canceled when Stop begins
 
 	errorLogged chan struct{} // signalled when the server has logged an error
-	stopped     chan struct{} // closed when Stop has ended everything
+	stopped     chan struct{} // closed when Stop has finished
 }
 
 type state int
@@ -62,12 +63,12 @@ const (
 	stateNew state = iota
 	stateStarting
 	stateRunning
-	stateDown // one server has ended and the next one does not run yet
+	stateDown // between two servers during a restart
 	stateStopped
 )
 
-// New parses and checks nats.conf and starts nothing. What is wrong in the file
-// is a *natsconf.Error; several are joined, in the order of their lines.
+// New parses and validates nats.conf, without starting anything. Each problem in the file is a
+// *natsconf.Error; several are joined in line order.
 func New(opts Options) (*Engine, error) {
 	opts = opts.withDefaults()
 	if err := opts.Validate(); err != nil {
@@ -92,9 +93,8 @@ func New(opts Options) (*Engine, error) {
 	return e, nil
 }
 
-// ServerID is the server's public key as INFO and the auth callout show it; ""
-// before Start, and while another server takes the place of one that has ended. Each
-// has its own.
+// ServerID returns the server's public key, as seen in INFO and by the auth callout. It changes
+// with every server restart, and is "" before Start and during a restart.
 func (e *Engine) ServerID() string {
 	srv, err := e.dialableServer()
 	if err != nil {
@@ -103,27 +103,28 @@ func (e *Engine) ServerID() string {
 	return srv.ID()
 }
 
-// Node names this server among those of a cluster, as one subject token: server_name
-// of nats.conf. It is the same at each start of the process and of the server in it;
-// a server alone that has no name there has one too.
+// Node returns this node's name: server_name from nats.conf, as a single subject token. It is
+// stable across process and server restarts. A standalone server without server_name gets a
+// default.
 func (e *Engine) Node() string { return e.conf.Node }
 
 // Clustered reports whether there may be other nodes.
 func (e *Engine) Clustered() bool { return e.conf.Clustered() }
 
-// Stores is false for a server without JetStream: others of its cluster hold the streams.
+// Stores reports whether this server is a data node, which runs JetStream. If not, other nodes
+// of its cluster store the streams.
 func (e *Engine) Stores() bool { return e.conf.Server.JetStream }
 
-// CheckPlace is what Start refuses on this machine and may be right on another: a server
-// that stores and is none of its cluster's routes.
+// CheckPlace returns an error if this is a data node but none of the cluster's routes points to
+// this machine. Start runs the same check. The same file may be valid on another machine.
 func (e *Engine) CheckPlace(ctx context.Context) error { return e.conf.CheckOwnRoute(ctx) }
 
-// CheckServer is what the NATS server refuses only when it is made. The Engine cannot be
-// started afterwards.
+// CheckServer returns the configuration errors that nats-server reports only when a server is
+// created. The Engine cannot be started afterwards.
 func (e *Engine) CheckServer() error { return e.conf.CheckServer() }
 
-// ClientURL is where services and the nats CLI connect: "nats://127.0.0.1:4222".
-// A listener on all addresses is given as the loopback one. "" before Start.
+// ClientURL returns the URL for services and the nats CLI, such as "nats://127.0.0.1:4222", or
+// "" before Start. A wildcard listen address is replaced with loopback.
 func (e *Engine) ClientURL() string {
 	srv := e.running()
 	if srv == nil {
@@ -144,7 +145,7 @@ func (e *Engine) ClientURL() string {
 	return fmt.Sprintf("%s://%s", scheme, net.JoinHostPort(host.String(), fmt.Sprint(addr.Port)))
 }
 
-// Health is nil when the server runs and every stream can store, else what is wrong.
+// Health returns an error unless the server is running and every stream accepts writes.
 func (e *Engine) Health() error {
 	if e.running() == nil {
 		return ErrNotRunning
@@ -156,19 +157,18 @@ func (e *Engine) Health() error {
 	return errors.Join(errs...)
 }
 
-// NativeWebSocket reports whether nats.conf opens the server's own WebSocket
-// listener, where the gateway's limits do not hold.
+// NativeWebSocket reports whether nats.conf enables nats-server's own WebSocket listener, to
+// which the gateway's limits do not apply.
 func (e *Engine) NativeWebSocket() bool { return e.conf.Server.Websocket.Port != 0 }
 
-// CalloutIssuer is the public account key whose user JWTs the server takes.
+// CalloutIssuer returns the public account key whose user JWTs the server accepts.
 func (e *Engine) CalloutIssuer() string { return e.conf.Server.AuthCallout.Issuer }
 
-// SealsCallouts reports whether callout requests are encrypted to Keys.XKey: when
-// nats.conf names an xkey, or connects servers with each other so that requests
-// may leave the process.
+// SealsCallouts reports whether callout requests are encrypted to Keys.XKey. They are if
+// nats.conf names an xkey, or connects to other servers so that requests may leave the process.
 func (e *Engine) SealsCallouts() bool { return e.conf.Server.AuthCallout.XKey != "" }
 
-// Pattern is the account and the permissions that nats.conf gives to named keys:
+// Pattern returns the account and permissions that nats.conf defines for a role of named keys:
 // operator, viewer, service, responder or limited.
 func (e *Engine) Pattern(name string) (account string, p jwt.Permissions, err error) {
 	return e.conf.Pattern(name)
@@ -188,8 +188,8 @@ func (e *Engine) runningWithLog() (*server.Server, *serverLog) {
 	return e.srv, e.log
 }
 
-// dialable returns the server once it takes connections: Start itself connects to
-// make the streams.
+// dialable returns the server even while the engine is starting, because Start itself connects
+// to create the streams.
 func (e *Engine) dialableServer() (*server.Server, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -199,7 +199,7 @@ func (e *Engine) dialableServer() (*server.Server, error) {
 	return e.srv, nil
 }
 
-// wait returns when done is closed or the context has ended.
+// wait blocks until done is closed or ctx ends.
 func wait(ctx context.Context, done <-chan struct{}) error {
 	select {
 	case <-done:

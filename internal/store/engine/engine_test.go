@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// dialOperator connects over TCP as an operator does, who has inboxes of a kind.
+// dialOperator connects over TCP with the operator's key and inbox prefix.
 func dialOperator(t testing.TB, e *engine.Engine) *nats.Conn {
 	t.Helper()
 	return enginetest.Dial(t, e, e.KeyOf("OPERATOR_KEY"), nats.CustomInboxPrefix(status.InboxOperator))

@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// Users are the users of nats.conf by the name of their variable, "SERVICE_KEY".
+// Users returns the users of nats.conf, keyed by variable name, such as "SERVICE_KEY".
 func (e *Engine) Users() map[string]*server.NkeyUser {
 	names := []string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "VIEWER_KEY", "MANAGER_KEY", "LIMITED_KEY", "RESPONDER_KEY"}
 	for _, p := range natsconf.Components() {
@@ -25,20 +25,20 @@ func (e *Engine) Users() map[string]*server.NkeyUser {
 	return users
 }
 
-// KeyOf is the key pair of a user of nats.conf.
+// KeyOf returns the key pair of a user in nats.conf.
 func (e *Engine) KeyOf(variable string) nkeys.KeyPair { return e.vars.Key(variable) }
 
-// ServerOptions are the server's options as parsed.
+// ServerOptions returns the parsed server options.
 func (e *Engine) ServerOptions() *server.Options { return e.conf.Server }
 
-// Server is the server of now.
+// Server returns the current server.
 func (e *Engine) Server() *server.Server { return e.srv }
 
-// ProxyHeader writes the header of a link.
+// ProxyHeader exports proxyHeader for tests.
 var ProxyHeader = proxyHeader
 
-// FaultOf is what a stream's health says together with its folder.
+// FaultOf exports faultOf for tests.
 var FaultOf = faultOf
 
-// StreamHealth asks the server about one stream.
+// StreamHealth exports streamHealth for tests.
 var StreamHealth = streamHealth

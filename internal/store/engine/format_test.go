@@ -22,12 +22,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// withJetStream is the shipped nats.conf with more settings in the block jetstream.
+// withJetStream returns the default nats.conf with extra settings in the jetstream block.
 func withJetStream(settings string) []byte {
 	return []byte(strings.Replace(string(statuswire.DefaultNATSConfig()), "sync_interval: 1s", "sync_interval: 1s\n"+settings, 1))
 }
 
-// writeFormat1 stores the streams as eef58af does, with one message each and a consumer on AUDIT.
+// writeFormat1 creates streams in data format 1 (as of commit eef58af), with one message each
+// and a consumer on AUDIT.
 func writeFormat1(t *testing.T, o *server.Options, statusBytes int64) (dir string) {
 	t.Helper()
 	account := server.NewAccount(natsconf.AccountStatus)
@@ -69,7 +70,7 @@ func writeFormat1(t *testing.T, o *server.Options, statusBytes int64) (dir strin
 	return o.StoreDir
 }
 
-// wantMigrated starts a server, and checks that it has all that writeFormat1 has stored.
+// wantMigrated starts a server, and checks that it has everything that writeFormat1 stored.
 func wantMigrated(t *testing.T, opts engine.Options) {
 	t.Helper()
 	e := enginetest.Start(t, opts)
@@ -101,7 +102,7 @@ func copyOf(t *testing.T, dir string) string {
 	return to
 }
 
-// contents are the files below a directory.
+// contents returns the contents of all files under dir, by path.
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -116,13 +117,14 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// wantRefused checks that a start fails with all the words, and changes no file.
+// wantStartRejected checks that Start fails with an error that contains all substrings, and
+// changes no file.
 func wantStartRejected(t *testing.T, opts engine.Options, substrings ...string) {
 	t.Helper()
 	before := contents(t, opts.StoreDir)
 	e, started := startAsync(t, opts)
 	var err error
-	testkit.Eventually(t, "the start is refused", func() bool {
+	testkit.Eventually(t, "Start returns", func() bool {
 		select {
 		case err = <-started:
 			return true
@@ -137,12 +139,12 @@ func wantStartRejected(t *testing.T, opts engine.Options, substrings ...string) 
 		}
 	}
 	if !maps.Equal(before, contents(t, opts.StoreDir)) {
-		t.Error("the refused start has changed files")
+		t.Error("the failed start changed files")
 	}
 }
 
-// The streams were created concurrently, so that AUDIT_ADMIN could meet the old subjects of AUDIT,
-// and each new stream the old reservation of STATUS.
+// If the streams were created concurrently, AUDIT_ADMIN could conflict with the old subjects of
+// AUDIT, and any new stream with the old storage reservation of STATUS.
 func TestFormat1MigrationSucceedsOnFirstStart(t *testing.T) {
 	t.Parallel()
 	old := writeFormat1(t, &server.Options{}, 10<<30-1<<20)
@@ -166,7 +168,7 @@ func TestMigrationResumesAfterCrashAtEachStep(t *testing.T) {
 		opts.Config = withJetStream(settings)
 		streams := func(account string) string { return filepath.Join(opts.StoreDir, "jetstream", account, "streams") }
 		order := []string{"AUDIT", "MARKS", "KV_directory"}
-		for moved := range len(order) + 1 { // all moved is also what a failed start of 3b1b47a leaves
+		for moved := range len(order) + 1 { // a failed start of commit 3b1b47a also leaves all streams moved
 			opts.StoreDir = copyOf(t, old)
 			testkit.Must(t, os.MkdirAll(streams("STATE"), 0o700))
 			for _, name := range order[:moved] {
@@ -214,7 +216,7 @@ func TestStandaloneServerMayChangeItsNameAndDomain(t *testing.T) {
 		opts.Config = append(withJetStream("domain: "+name), "\nserver_name: "+name...)
 		e := enginetest.Start(t, opts)
 		if ack := publish(t, enginetest.Connect(t, e, natsconf.ComponentAudit), "audit.denied", "{}"); ack.Sequence != uint64(3+i) {
-			t.Errorf("as %s the next record is %d", name, ack.Sequence)
+			t.Errorf("with name %s, got next sequence %d", name, ack.Sequence)
 		}
 		enginetest.Stop(t, e)
 	}

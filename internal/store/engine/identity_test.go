@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// edited is opts with one text of nats.conf replaced.
+// withConfigEdit returns opts with one string in nats.conf replaced.
 func withConfigEdit(t *testing.T, opts engine.Options, old, text string) engine.Options {
 	t.Helper()
 	if !bytes.Contains(opts.Config, []byte(old)) {
@@ -23,7 +23,7 @@ func withConfigEdit(t *testing.T, opts engine.Options, old, text string) engine.
 	return opts
 }
 
-// Three nodes that started under other names deleted every stream.
+// nats-server deletes every stream if the nodes start under different names.
 func TestChangedNodeIdentityIsRejectedWithoutDataLoss(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 0)
@@ -47,24 +47,26 @@ func TestChangedNodeIdentityIsRejectedWithoutDataLoss(t *testing.T) {
 	wantStartRejected(t, withConfigEdit(t, n0, "domain: hub", "domain: spoke"), `domain "hub", not "spoke"`)
 	wantStartRejected(t, edge, "JetStream is disabled")
 
-	// The releases wrote no marker.
+	// Earlier releases write no marker.
 	marker := filepath.Join(n0.StoreDir, datadir.StoreFile)
 	testkit.Must(t, os.Remove(marker))
 	wantStartRejected(t, renamed, "belong to one of the nodes", `"pod-7"`)
 	wantStartRejected(t, otherCluster, `belong to the cluster "c", not "d"`)
 	wantStartRejected(t, edge, "JetStream is disabled")
 
-	// Without a marker the name of another member passes, but a failed start does not record it.
+	// Without a marker, another member's name is accepted, but a failed start must not record
+	// it.
 	failing := withConfigEdit(t, n0, "server_name: n0", "server_name: n1")
 	failing.Listen = strings.TrimPrefix(enginetest.Start(t, enginetest.Options(t)).ClientURL(), "nats://")
 	if err := wantStartError(t, failing); !strings.Contains(err.Error(), "address already in use") {
 		t.Error(err)
 	}
 	if _, err := os.Stat(marker); !os.IsNotExist(err) {
-		t.Errorf("the failed start has written a marker: %v", err)
+		t.Errorf("the failed start wrote a marker: %v", err)
 	}
 
-	// A marker that names no member is outdated: a release has refilled the directory since.
+	// A marker that names no member is outdated: an earlier release has since refilled the
+	// directory.
 	testkit.Must(t, datadir.WriteStore(options[1].StoreDir, datadir.Store{Format: datadir.Format, Identity: datadir.Identity{ServerName: "gone", Cluster: "c"}}))
 	if n := statusState(t, enginetest.StartAll(t, options)[0]).Msgs; n != 3 {
 		t.Errorf("%d statuses are left of 3", n)

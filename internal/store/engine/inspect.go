@@ -14,23 +14,23 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// stream is one that makeStreams has made, or has found.
+// stream identifies a stream that createStreams created or found.
 type stream struct {
 	account, name string
-	created       time.Time // tells one life of it from the next
-	last          uint64    // the last sequence that it had then
+	created       time.Time // changes when the stream is re-created
+	last          uint64    // its last sequence when it was recorded
 }
 
-// is true for the same stream, in whichever life.
+// sameName reports whether both have the same account and name, ignoring the creation time.
 func (s stream) sameName(other stream) bool {
 	return s.account == other.account && s.name == other.name
 }
 
-// note keeps what was made.
+// recordStream adds or updates an entry in knownStreams.
 func (e *Engine) recordStream(s stream) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	streams := append([]stream(nil), e.knownStreams...) // Restart holds the old ones
+	streams := append([]stream(nil), e.knownStreams...) // copy, because Restart holds the old slice
 	for i := range streams {
 		if streams[i].sameName(s) {
 			streams[i] = s
@@ -47,7 +47,7 @@ func (e *Engine) streams() []stream {
 	return e.knownStreams
 }
 
-// Streams are the names of all that the engine has made, in the order of making.
+// Streams returns the names of the engine's streams, in creation order.
 func (e *Engine) Streams() (names []string) {
 	for _, s := range e.streams() {
 		names = append(names, s.name)
@@ -55,21 +55,21 @@ func (e *Engine) Streams() (names []string) {
 	return names
 }
 
-// StoreDir is the folder of the streams.
+// StoreDir returns the directory that holds the streams.
 func (e *Engine) StoreDir() string { return e.conf.Server.StoreDir }
 
-// Troubled is signalled when the server has logged an error, which may be of a
-// stream.
+// Troubled returns a channel that is signaled when the server logs an error, which may concern
+// a stream.
 func (e *Engine) Troubled() <-chan struct{} { return e.errorLogged }
 
-// Inspect says of each stream that cannot store why. It reads the folder, which
-// takes some 0.1 ms, or as long as the disk hangs.
+// Inspect returns a fault for each stream that cannot accept writes. It reads the store
+// directory, which takes about 0.1 ms, but blocks if the disk hangs.
 func (e *Engine) Inspect() (faults []watchdog.Fault) {
 	srv, log := e.runningWithLog()
 	for _, s := range e.streams() {
 		fault := watchdog.Fault{Cause: "the NATS server is not running", Stays: true}
 		if srv != nil && !e.conf.IsDataNode() {
-			continue // others do
+			continue // an edge stores no streams
 		}
 		if srv != nil {
 			fault = inspect(srv, s)
@@ -95,18 +95,20 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 	return faults
 }
 
-// shutDown is the cause where the server has ended JetStream and does not say why.
+// causeShutDown is the cause reported when the server has disabled JetStream without logging
+// why.
 const causeShutDown = "JetStream has shut down"
 
-// inspect finds what is wrong with one stream; no Cause is nothing.
+// inspect checks one stream. The fault's Cause is empty if the stream is healthy.
 func inspect(srv *server.Server, s stream) watchdog.Fault {
 	config := srv.JetStreamConfig()
-	if config == nil || !srv.JetStreamEnabled() { // as after a write that the system has not permitted
+	if config == nil || !srv.JetStreamEnabled() { // for example after a write failed with a permission error
 		return watchdog.Fault{Cause: causeShutDown, Stays: true}
 	}
 	health := streamHealth(srv, s.account, s.name, false)
 	if srv.JetStreamIsClustered() {
-		// Others may have the stream, and one that catches up is no fault.
+		// In a cluster, a stream that is stored on other nodes or is catching up is not a
+		// fault.
 		if strings.Contains(health.Error, "write error") {
 			return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
 		}
@@ -115,30 +117,30 @@ func inspect(srv *server.Server, s stream) watchdog.Fault {
 	return faultOf(health, filepath.Join(config.StoreDir, s.account, "streams", s.name))
 }
 
-// faultOf is what health and a look at the stream's folder say together.
+// faultOf combines the server's health report with a check of the stream's directory.
 func faultOf(health *server.HealthStatus, dir string) watchdog.Fault {
-	// Health lists the folder, and takes one that it cannot list for one that is not
-	// there (nats-server 2.15.3). This look needs no file descriptor.
+	// The health check treats a directory that it cannot list as missing (nats-server 2.15.3).
+	// Stat needs no file descriptor, so it can tell the difference.
 	switch _, err := os.Stat(dir); {
 	case errors.Is(err, fs.ErrNotExist) && health.Status != "ok":
 		return watchdog.Fault{Cause: "it no longer exists", Detail: "missing: " + dir, Stays: true, Gone: true}
 	case errors.Is(err, fs.ErrNotExist):
-		return watchdog.Fault{} // removed between the two looks: the next one tells
+		return watchdog.Fault{} // removed since the health check; the next inspection reports it
 	case err != nil:
 		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}
 	case health.Status == "ok":
 		return watchdog.Fault{}
 	case strings.Contains(health.Error, "write error"):
 		return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
-	case healthSkipped(health): // as on a busy machine: the next look tells
+	case healthSkipped(health): // happens on a busy machine; wait for the next inspection
 		return watchdog.Fault{}
 	case health.StatusCode != http.StatusNotFound:
-		// The folder exists without its stream for a moment while a stream is created or deleted.
+		// The directory briefly exists without its stream while a stream is created or deleted.
 		gone := strings.Contains(health.Error, "could not be recovered")
 		return watchdog.Fault{Cause: "the NATS server reports it as unhealthy", Detail: health.Error, Stays: true, Gone: gone}
 	}
 	if _, err := os.ReadDir(filepath.Dir(dir)); err != nil {
 		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}
 	}
-	return watchdog.Fault{} // it was listed meanwhile: the next look tells
+	return watchdog.Fault{} // the directory is readable again; wait for the next inspection
 }

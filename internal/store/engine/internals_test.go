@@ -20,7 +20,7 @@ func TestNATSReportsWriteErrorInLogAndHealth(t *testing.T) {
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	dir := filepath.Join(opts.StoreDir, statusDir)
-	testkit.Must(t, os.Mkdir(filepath.Join(dir, "msgs", "index.db"), 0o700)) // each sync opens it
+	testkit.Must(t, os.Mkdir(filepath.Join(dir, "msgs", "index.db"), 0o700)) // makes every sync fail, because each opens this file
 	testkit.Eventually(t, "the log line is recognized", func() bool {
 		faults := e.Inspect()
 		return len(faults) == 1 && faults[0].Stream == engine.StreamStatus && faults[0].Stays && faults[0].Cause == "write error"
@@ -58,7 +58,7 @@ func TestNATSLogsFailedRaftWrite(t *testing.T) {
 	})
 }
 
-// Writeback and the checks before a start depend on these names.
+// Writeback and the startup checks depend on these file names.
 func TestNATSFileLayout(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
@@ -73,7 +73,7 @@ func TestNATSFileLayout(t *testing.T) {
 	}
 }
 
-// A kill can fall between the writes of a stream's configuration files.
+// A crash can happen between the writes of a stream's configuration files.
 func TestNATSRecoversStreamWithMissingConfigFiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"meta.inf", "meta.sum"} {

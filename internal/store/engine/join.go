@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// A server that waits for the others looks for them after callAfter, and then every
-	// callEvery.
+	// A node that is waiting for its peers probes them after firstProbeDelay, and then every
+	// probeInterval.
 	firstProbeDelay = 500 * time.Millisecond
 	probeInterval   = 2 * time.Second
-	// placeTimeout is how long the others may take to give a new server its streams. It
-	// took 5 s.
+	// replicaAssignTimeout is how long the cluster may take to assign streams to a new node.
+	// About 5 s was measured.
 	replicaAssignTimeout = 20 * time.Second
 )
 
-// Waits says for what Start waits, most often in a cluster: "servers: b (connection
-// refused); 1 of 3 reachable, 2 needed". It is "" when not waiting, or just begun.
+// Waits describes what Start is waiting for, as in "servers: b (connection refused); 1 of 3
+// reachable, 2 needed". It returns "" if Start is not waiting, or has only just begun.
 func (e *Engine) Waits() string {
 	if text := e.waitingFor.Load(); text != nil {
 		return *text
@@ -32,16 +32,16 @@ func (e *Engine) Waits() string {
 	return ""
 }
 
-// waitFor has Waits say it, and the log when it is something new.
+// setWaitingFor sets the result of Waits, and logs it if it changed.
 func (e *Engine) setWaitingFor(what string) {
 	if before := e.waitingFor.Swap(&what); what != "" && (before == nil || *before != what) {
 		e.logger.Warn("not ready yet", "waiting_for", what)
 	}
 }
 
-// join makes the streams and, in a cluster, waits until this server has what it is to
-// hold of them: one that has lost its folder is given all anew. first is true when the
-// folder does not come from a cluster.
+// join creates the streams and, in a cluster, waits until this node has its replicas. A node
+// that lost its data directory receives them again in full. firstStart is true if the stored
+// data does not come from a cluster.
 func (e *Engine) join(ctx context.Context, srv *server.Server, firstStart bool) error {
 	if !e.conf.Clustered() {
 		return e.createStreams(ctx)
@@ -49,7 +49,7 @@ func (e *Engine) join(ctx context.Context, srv *server.Server, firstStart bool) 
 	defer e.setWaitingFor("")
 	probeCtx, stopProbing := context.WithCancel(ctx)
 	done := make(chan struct{})
-	go func() { // ends with looking
+	go func() { // exits when probeCtx is canceled
 		defer close(done)
 		e.reportMissingPeers(probeCtx, srv, firstStart)
 	}()
@@ -62,9 +62,10 @@ func (e *Engine) join(ctx context.Context, srv *server.Server, firstStart bool) 
 	return e.catchUp(ctx, srv)
 }
 
-// Missing asks the other servers of the cluster whether they are there, which takes up to
-// two seconds, and says who is not: "b (connection refused), c (no answer); 1 of 3 reachable,
-// 2 needed". It is "" when all are, and without a cluster. enough: the others do without.
+// Missing probes the other nodes, which takes up to two seconds, and describes the unreachable
+// ones: "b (connection refused), c (no answer); 1 of 3 reachable, 2 needed". It returns "" if
+// all are reachable or there is no cluster. hasQuorum reports whether the reachable nodes are a
+// majority.
 func (e *Engine) Missing(ctx context.Context) (description string, hasQuorum bool) {
 	srv := e.running()
 	if srv == nil || !e.conf.Clustered() {
@@ -73,8 +74,8 @@ func (e *Engine) Missing(ctx context.Context) (description string, hasQuorum boo
 	return e.missing(ctx, srv, false)
 }
 
-// awaitName waits while another server of the cluster has the name of this one: to the others
-// both would be one, whose vote and whose copies they count on.
+// awaitUniqueName waits while another node of the cluster has this node's name. The other nodes
+// would treat both as one, and rely on its votes and replicas.
 func (e *Engine) awaitUniqueName(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -94,13 +95,13 @@ func (e *Engine) awaitUniqueName(ctx context.Context) error {
 	}
 }
 
-// missing is Missing, in the words of the first start if it is that.
+// missing implements Missing. With firstStart, the description notes that all nodes are needed.
 func (e *Engine) missing(ctx context.Context, srv *server.Server, firstStart bool) (string, bool) {
 	prober := routeprobe.Prober{ID: srv.ID(), Name: srv.Name(), Cluster: srv.ClusterName(), TLS: e.conf.Server.Cluster.TLSConfig}
 	return routeprobe.Summarize(prober.Probe(ctx, e.conf.Server.Routes), e.conf.IsDataNode(), firstStart)
 }
 
-// lookForOthers says who is missing.
+// reportMissingPeers keeps Waits updated with the unreachable nodes until ctx ends.
 func (e *Engine) reportMissingPeers(ctx context.Context, srv *server.Server, firstStart bool) {
 	for wait := firstProbeDelay; pause.For(ctx.Done(), wait); wait = probeInterval {
 		description, _ := e.missing(ctx, srv, firstStart)
@@ -115,8 +116,8 @@ func (e *Engine) reportMissingPeers(ctx context.Context, srv *server.Server, fir
 	}
 }
 
-// catchUp returns when this server has its copy of each stream, or has given up waiting for one.
-// It then serves from the other nodes, and Copies says what it lacks.
+// catchUp waits until this node has a replica of each stream, or the wait times out. In that
+// case it serves from the other nodes, and Copies reports what is missing.
 func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
 	all, startedAt := e.streams(), time.Now()
 	unassigned, err := awaitReplicas(ctx, srv, all, replicaAssignTimeout, func(names []string) {

@@ -19,7 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// begin starts a server that will have to wait; the channel has the end of that.
+// startAsync starts a server in the background. The channel receives the result of Start.
 func startAsync(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error) {
 	t.Helper()
 	e, err := engine.New(opts)
@@ -28,11 +28,11 @@ func startAsync(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error
 	}
 	t.Cleanup(func() { enginetest.Stop(t, e) })
 	started := make(chan error, 1)
-	go func() { started <- e.Start(t.Context()) }() // ends with the answer
+	go func() { started <- e.Start(t.Context()) }()
 	return e, started
 }
 
-// wantWaits waits until the server says that it waits for what holds all words.
+// wantWaitingFor waits until Waits contains all substrings.
 func wantWaitingFor(t *testing.T, e *engine.Engine, substrings ...string) {
 	t.Helper()
 	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(50 * time.Millisecond) {
@@ -46,12 +46,12 @@ func wantWaitingFor(t *testing.T, e *engine.Engine, substrings ...string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("it waits for %q, want %q in that", waitingFor, missing)
+			t.Fatalf("waiting for %q, want it to contain %q", waitingFor, missing)
 		}
 	}
 }
 
-// replicas is on how many servers a stream is, as e sees it.
+// replicaCount returns the configured replicas of STATUS, as seen by e.
 func replicaCount(t *testing.T, e *engine.Engine) int {
 	t.Helper()
 	info, err := statusStream(t, e).Info(t.Context())
@@ -82,12 +82,12 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		if waitingFor := engines[i].Waits(); waitingFor != "" {
-			t.Errorf("it has started, and waits for %s", waitingFor)
+			t.Errorf("still waiting for %s after Start returned", waitingFor)
 		}
 	}
 	n0, n1, n2 := engines[0], engines[2], engines[3]
 
-	t.Run("an edge has the streams of the others", func(t *testing.T) {
+	t.Run("edge uses the data nodes' streams", func(t *testing.T) {
 		publish(t, enginetest.Connect(t, edge, natsconf.ComponentBroadcaster), "ingest.c1.engine", "{}")
 		if got := statusState(t, edge).Msgs; got != 1 {
 			t.Errorf("%d statuses are stored", got)
@@ -99,27 +99,27 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := os.Stat(filepath.Join(options[3].StoreDir, "jetstream")); !os.IsNotExist(err) {
-			t.Errorf("it has a folder for streams: %v", err)
+			t.Errorf("the edge has a stream directory: %v", err)
 		}
 	})
 
-	t.Run("a server with other keys does not come in", func(t *testing.T) {
+	t.Run("node with different keys cannot join", func(t *testing.T) {
 		foreign := options[3]
 		foreign.Config = []byte(strings.Replace(string(foreign.Config), "server_name: n3", "server_name: n4", 1))
 		var err error
 		if foreign.Keys, err = keys.Load(t.TempDir()); err != nil {
 			t.Fatal(err)
 		}
-		enginetest.Stop(t, edge) // whose address it has
+		enginetest.Stop(t, edge) // frees the address for the new node
 		e, done := startAsync(t, foreign)
 		wantWaitingFor(t, e, "rejects this node's keys")
 		enginetest.Stop(t, e)
 		if err := <-done; err == nil {
-			t.Error("it has started")
+			t.Error("Start succeeded, want an error")
 		}
 	})
 
-	t.Run("nor one with the name of another", func(t *testing.T) {
+	t.Run("node with a duplicate name cannot join", func(t *testing.T) {
 		duplicate := options[3]
 		duplicate.Config = []byte(strings.Replace(string(duplicate.Config), "server_name: n3", "server_name: n1", 1))
 		e, done := startAsync(t, duplicate)
@@ -128,8 +128,8 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 		<-done
 	})
 
-	parent := t // the server goes on behind the part
-	t.Run("one that has lost consumers with its memory has started all the same", func(t *testing.T) {
+	parent := t // for a server that outlives the subtest
+	t.Run("node starts after losing in-memory consumers", func(t *testing.T) {
 		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.ComponentConsumers), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
@@ -149,12 +149,12 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 				t.Fatal(err)
 			}
 		case <-time.After(time.Minute):
-			t.Fatalf("it waits for %s", e.Waits())
+			t.Fatalf("still waiting for %s", e.Waits())
 		}
 		n2 = e
 	})
 
-	t.Run("one that has lost its folder has everything when it has started", func(t *testing.T) {
+	t.Run("node with an empty data directory catches up during Start", func(t *testing.T) {
 		fill(t, n0, 500, "c2.engine", "c2.tool")
 		enginetest.Stop(t, n2)
 		if err := os.RemoveAll(options[2].StoreDir); err != nil {
@@ -173,7 +173,7 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 		t.Errorf("it has %+v", s.Streams)
 	})
 
-	t.Run("a stream on too few servers is on all once they are there", func(t *testing.T) {
+	t.Run("under-replicated stream is scaled up", func(t *testing.T) {
 		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.ComponentStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
 			t.Fatal(err)
@@ -186,11 +186,11 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 		enginetest.Stop(t, n1)
 		n1 = enginetest.Start(t, options[1])
 		if !testkit.Poll(func() bool { return replicaCount(t, n1) == 3 }) {
-			t.Fatalf("it is on %d", replicaCount(t, n1))
+			t.Fatalf("got %d replicas, want 3", replicaCount(t, n1))
 		}
 	})
 
-	t.Run("one that is left keeps waiting, and ends when it is told to", func(t *testing.T) {
+	t.Run("lone node waits until canceled", func(t *testing.T) {
 		enginetest.Stop(t, n1)
 		enginetest.Stop(t, n2)
 		enginetest.Stop(t, n0)
@@ -200,26 +200,26 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		done := make(chan error, 1)
-		go func() { done <- e.Start(ctx) }() // ends with the context
+		go func() { done <- e.Start(ctx) }() // exits when ctx is canceled
 		wantWaitingFor(t, e, "1 of 3 reachable, 2 needed")
 		if waitingFor := e.Waits(); strings.Contains(waitingFor, "first start") {
-			t.Errorf("it was in the cluster, and waits for %s", waitingFor)
+			t.Errorf("a former member reports a first start: %s", waitingFor)
 		}
 		stop()
 		if err := <-done; err == nil {
-			t.Error("it has started")
+			t.Error("Start succeeded, want an error")
 		}
 	})
 }
 
-// With a copied nats.conf two servers were one to the cluster: both were ready, and the third
-// one counted on a majority that was not there.
+// Two servers with a copied nats.conf would count as one node. Both would be ready, and the
+// third would rely on a majority that does not exist.
 func TestStartWaitsWhileNodeNameIsInUse(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	enginetest.Stop(t, engines[2])
 	duplicate := options[2]
-	testkit.Must(t, os.Remove(filepath.Join(duplicate.StoreDir, datadir.StoreFile))) // with the marker it is refused at once
+	testkit.Must(t, os.Remove(filepath.Join(duplicate.StoreDir, datadir.StoreFile))) // with the marker, Start would fail immediately
 	duplicate.Config = bytes.Replace(duplicate.Config, []byte("server_name: n2"), []byte("server_name: n1"), 1)
 	e, started := startAsync(t, duplicate)
 	wantWaitingFor(t, e, `it is also named "n1"`)

@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// layOutAsBefore moves the streams of a stopped server's account STATE to STATUS,
-// where they were once.
+// convertToFormat1Layout moves a stopped server's streams from account STATE to STATUS, as in
+// data format 1.
 func convertToFormat1Layout(t *testing.T, opts engine.Options) (status, state string) {
 	t.Helper()
 	status, state = filepath.Join(opts.StoreDir, "jetstream", "STATUS", "streams"), filepath.Join(opts.StoreDir, "jetstream", "STATE", "streams")
@@ -37,8 +37,8 @@ func convertToFormat1Layout(t *testing.T, opts engine.Options) (status, state st
 	return status, state
 }
 
-// filled is the options of a server that has stopped, with a conversation and two
-// records of the audit.
+// populatedStore returns the options of a stopped server that has stored a conversation, audit
+// records and a checkpoint.
 func populatedStore(t *testing.T) engine.Options {
 	t.Helper()
 	opts := enginetest.Options(t)
@@ -61,7 +61,7 @@ func wantStartError(t *testing.T, opts engine.Options) error {
 	}
 	if err = e.Start(t.Context()); err == nil {
 		enginetest.Stop(t, e)
-		t.Fatal("it has started")
+		t.Fatal("Start succeeded, want an error")
 	}
 	return err
 }
@@ -94,10 +94,10 @@ func TestMigrationToStateAccountKeepsData(t *testing.T) {
 	}
 	enginetest.Stop(t, e)
 	if !strings.Contains(log.String(), "migrated") || !strings.Contains(log.String(), "from_format=1") {
-		t.Errorf("the log does not say it:\n%s", &log)
+		t.Errorf("the migration was not logged:\n%s", &log)
 	}
 	log.Reset()
-	enginetest.Stop(t, enginetest.Start(t, opts)) // and once only
+	enginetest.Stop(t, enginetest.Start(t, opts)) // must not migrate again
 	if strings.Contains(log.String(), "migrated") {
 		t.Errorf("again:\n%s", &log)
 	}
@@ -125,7 +125,7 @@ func TestClusterRejectsFormat1DataDirectory(t *testing.T) {
 	opts := populatedStore(t)
 	status, _ := convertToFormat1Layout(t, opts)
 	meta := filepath.Join(opts.StoreDir, "jetstream", "SYS", "_js_", "_meta_")
-	if err := os.MkdirAll(meta, 0o700); err != nil { // it was in a cluster then
+	if err := os.MkdirAll(meta, 0o700); err != nil { // marks the data as a cluster's
 		t.Fatal(err)
 	}
 	opts.Config = clusteredConfig()
@@ -137,7 +137,7 @@ func TestClusterRejectsFormat1DataDirectory(t *testing.T) {
 	}
 }
 
-// cluster is one whose other servers are not there.
+// clusterConfig configures a cluster whose other nodes are unreachable.
 const clusterConfig = `
 server_name: n1
 cluster { name: c, listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:1", "nats://127.0.0.1:2", "nats://127.0.0.1:3"] }
@@ -147,7 +147,7 @@ func clusteredConfig() []byte {
 	return append(engine.DefaultOptions().Config, clusterConfig...)
 }
 
-// With a block `cluster` more in nats.conf everything stored was gone, without a word.
+// Adding a cluster block to nats.conf must not silently delete the stored data.
 func TestClusterNodeRejectsStandaloneData(t *testing.T) {
 	t.Parallel()
 	opts := populatedStore(t)
@@ -163,13 +163,13 @@ func TestClusterNodeRejectsStandaloneData(t *testing.T) {
 	}
 }
 
-// Started without its nats.conf, from another folder say, a server of a cluster was ready
-// alone, and what it acknowledged was gone when it was back among the others.
+// A cluster node started without its nats.conf must not run standalone, because the writes it
+// acknowledged would be lost when it rejoins.
 func TestStandaloneServerRejectsClusterData(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	fill(t, engines[0], 3, "c1.engine")
-	for behind := true; behind; { // each is to have all
+	for behind := true; behind; { // wait until all replicas are current
 		info, err := statusStream(t, engines[0]).Info(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -186,15 +186,15 @@ func TestStandaloneServerRejectsClusterData(t *testing.T) {
 	if !strings.Contains(err.Error(), "belong to a cluster") || !strings.Contains(err.Error(), groups) {
 		t.Error(err)
 	}
-	enginetest.StartAll(t, options[:2]) // nothing was touched
+	enginetest.StartAll(t, options[:2]) // the data is still intact
 
-	// What the error names for who has nothing else left: the last server's copy.
+	// Follow the error's last-resort advice: run one node standalone on its own replica.
 	last := options[2]
 	last.Config = nil
 	if err := os.Rename(filepath.Join(last.StoreDir, "jetstream", "SYS", "_js_"), filepath.Join(t.TempDir(), "away")); err != nil {
 		t.Fatal(err)
 	}
 	if n := statusState(t, enginetest.Start(t, last)).Subjects["status.c1.engine"]; n != 3 {
-		t.Errorf("alone it has %d statuses, want 3", n)
+		t.Errorf("got %d statuses standalone, want 3", n)
 	}
 }

@@ -16,17 +16,19 @@ import (
 	"github.com/statuswire/statuswire/internal/store/writeback"
 )
 
-// What the methods of an Engine return when it is not in the right part of its life.
+// Errors for calls made in the wrong lifecycle state.
 var (
 	ErrNotRunning = errors.New("the NATS server is not running")
 	ErrStarted    = errors.New("the NATS server was already started; create a new engine")
 )
 
-// Start returns when the server takes connections and the streams and the buckets
-// exist; in a cluster, when this server also has its copies or Copies says why not, and Waits
-// says what is missing meanwhile. When the context ends, or alone after Options.ReadyTimeout,
-// it gives up and leaves nothing behind; ending takes until the server has read its
-// streams. An Engine has one life: a second Start, also after Stop, is ErrStarted.
+// Start returns once the server accepts connections and the streams and buckets exist. In a
+// cluster it also waits until this node has its replicas or Copies reports why not; Waits shows
+// the progress.
+//
+// If ctx ends, or Options.ReadyTimeout passes on a standalone server, Start stops everything it
+// started, which has to wait until the server has loaded its streams. A second call returns
+// ErrStarted, even after Stop.
 func (e *Engine) Start(ctx context.Context) error {
 	e.mu.Lock()
 	if e.state != stateNew {
@@ -62,7 +64,7 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	var inspectErr error
-	if e.Stores() { // before a migration changes the evidence
+	if e.Stores() { // before a migration modifies the files
 		inspectErr = e.power.Inspect()
 	}
 	firstStart, err := e.prepareStoreDir(ctx)
@@ -84,7 +86,7 @@ func (e *Engine) start(ctx context.Context) error {
 	return nil
 }
 
-// boot starts a server and returns it when it takes connections.
+// boot starts a server and returns it once it accepts connections.
 func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err := e.storeDir().CheckFiles(ctx, e.reportStoreError); err != nil {
 		return nil, err
@@ -123,9 +125,9 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	})
 }
 
-// launch starts the server unless Stop was faster. The channel is closed when the
-// server's own Start has returned, which Stop waits for: Shutdown works only once,
-// and not on a server that is still starting.
+// launch starts the server unless Stop was already called. booted is closed when the server's
+// own Start returns. Stop waits for that, because Shutdown works only once, and not on a server
+// that is still starting.
 func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{}, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -137,15 +139,14 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 	if e.conf.Clustered() && e.Stores() {
 		e.stopRepair = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
 	}
-	go func() { // ends when the server has read its streams back; Stop waits for it
+	go func() { // exits when the server has loaded its streams; Stop waits for it
 		defer close(booted)
 		srv.Start()
 	}()
 	return booted, true
 }
 
-// ready waits until the server takes connections, has said why it cannot, or the
-// context ends.
+// waitReady waits until the server accepts connections, reports a fatal error, or ctx ends.
 func (e *Engine) waitReady(ctx context.Context, srv *server.Server, booted <-chan struct{}, log *serverLog) error {
 	if err := wait(ctx, booted); err != nil {
 		return fmt.Errorf("not ready in time: %w", err)
@@ -163,7 +164,7 @@ func (e *Engine) waitReady(ctx context.Context, srv *server.Server, booted <-cha
 	}
 }
 
-// enter moves on unless Stop was called in between.
+// setState changes the state. It returns false if Stop was already called.
 func (e *Engine) setState(next state) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -174,9 +175,9 @@ func (e *Engine) setState(next state) bool {
 	return true
 }
 
-// Stop closes the connections that Connect gave out and ends the server; messages
-// that were acknowledged are on disk. It returns when every goroutine has ended or
-// the context has; a later call waits again. Without Start it does nothing.
+// Stop closes the connections returned by Connect and shuts down the server, leaving all
+// acknowledged messages on disk. It returns when every goroutine has exited or ctx ends; a
+// later call waits again. It may be called without Start.
 func (e *Engine) Stop(ctx context.Context) error {
 	e.mu.Lock()
 	first, wasRunning := e.state != stateStopped, e.state == stateRunning
@@ -187,7 +188,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 
 	if first {
 		e.tasks.Cancel()
-		go func() { // ends with the server
+		go func() { // exits when the server has stopped
 			defer close(e.stopped)
 			defer e.power.Close(wasRunning)
 			defer e.tasks.Stop()
@@ -205,8 +206,8 @@ func (e *Engine) Stop(ctx context.Context) error {
 	return nil
 }
 
-// retire begins to end the server that there is. The channel is closed when it, or
-// the one before, has ended; nil when there was none.
+// shutdownServer starts shutting down the current server. The channel is closed when that
+// server, or the previous one if none is running, has stopped. It is nil if no server ever ran.
 func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -215,7 +216,7 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 	}
 	srv, load, booted, stopRepair, ended := e.srv, e.log.load, e.booted, e.stopRepair, make(chan struct{})
 	e.srv, e.log, e.booted, e.stopRepair, e.serverStopped = nil, nil, nil, nil, ended
-	go func() { // ends with the server
+	go func() {
 		defer close(ended)
 		stopRepair()
 		<-booted
@@ -226,9 +227,8 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 	return ended
 }
 
-// warnOfOpenListener says what an operator may not expect: PROXY headers are
-// believed from everybody who reaches the listener (nats-server 2.15.2 has no list
-// of trusted senders).
+// warnIfListenerExposed warns about a non-loopback listener, because the server trusts PROXY
+// headers from anyone who can reach it (nats-server 2.15.2 has no list of trusted senders).
 func (e *Engine) warnIfListenerExposed() {
 	addr, ok := e.srv.Addr().(*net.TCPAddr)
 	if ok && !addr.IP.IsLoopback() {

@@ -47,7 +47,7 @@ func TestEngineStartsOnlyOnce(t *testing.T) {
 		t.Errorf("second Start: %v", err)
 	}
 	if err := enginetest.Connect(t, e, natsconf.ComponentFanout).Flush(); err != nil {
-		t.Errorf("the second Start did harm: %v", err)
+		t.Errorf("the second Start broke the engine: %v", err)
 	}
 	enginetest.Stop(t, e)
 	if err := e.Start(t.Context()); !errors.Is(err, engine.ErrStarted) {
@@ -84,7 +84,7 @@ func TestMethodsReturnErrNotRunningBeforeStartAndAfterStop(t *testing.T) {
 		t.Errorf("while running: %v", err)
 	}
 	if _, err := e.Connect("butler"); err == nil {
-		t.Error("Connect of an unknown part succeeded")
+		t.Error("Connect succeeded for an unknown component")
 	}
 	enginetest.Stop(t, e)
 	check("after Stop")
@@ -98,7 +98,7 @@ func TestTwoEnginesRunConcurrently(t *testing.T) {
 	}
 	enginetest.Stop(t, a)
 	if err := enginetest.Connect(t, b, natsconf.ComponentFanout).Flush(); err != nil {
-		t.Errorf("stopping one hurt the other: %v", err)
+		t.Errorf("stopping one engine broke the other: %v", err)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestStopClosesComponentConnections(t *testing.T) {
 	nc := enginetest.Connect(t, e, natsconf.ComponentFanout)
 	enginetest.Stop(t, e)
 	if !nc.IsClosed() {
-		t.Error("a connection is open")
+		t.Error("the connection is still open")
 	}
 }
 
@@ -153,7 +153,7 @@ func TestStopInterruptsStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { e.Start(t.Context()) }) // succeeds or not: it must return
+	wg.Go(func() { e.Start(t.Context()) }) // may fail, but must return
 	enginetest.Stop(t, e)
 	wg.Wait()
 	if err := e.Health(); !errors.Is(err, engine.ErrNotRunning) {
@@ -241,7 +241,7 @@ func TestLogOmitsTokensAndDeniedLogins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		go io.WriteString(conn, garbage+`{"auth_token":"`+token+"\"}\r\n") // ends with the write or the link
+		go io.WriteString(conn, garbage+`{"auth_token":"`+token+"\"}\r\n") // exits when the write finishes or conn closes
 		io.ReadAll(conn)
 		conn.Close()
 	}
@@ -260,11 +260,11 @@ func TestLogOmitsTokensAndDeniedLogins(t *testing.T) {
 		}
 	}
 	if strings.Contains(text, "level=ERROR") {
-		t.Errorf("what a client does wrong is no error of ours:\n%s", text)
+		t.Errorf("a client's mistake was logged at Error level:\n%s", text)
 	}
 }
 
-// statusStream is the stream STATUS as an operator sees it.
+// statusStream returns the STATUS stream through an operator's connection.
 func statusStream(t *testing.T, e *engine.Engine) jetstream.Stream {
 	t.Helper()
 	js, err := jetstream.New(dialOperator(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))

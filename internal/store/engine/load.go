@@ -23,19 +23,20 @@ var errWrongKey = errors.New("the stored data is encrypted with a key that nats.
 // Log texts of nats-server 2.15.3. It indents the lines about the streams that it loads.
 var (
 	readFailure = regexp.MustCompile(`\b(open|read|readdirent|stat) .*jetstream[/\\]|storage directory not readable`)
-	// After these, creating the stream adopts its blocks: a crash tore its configuration, there was
-	// no space for it, or it is a replica that now runs standalone.
+	// recoverableLoadError matches load failures after which creating the stream adopts its
+	// existing blocks: a crash corrupted its configuration, there was no space for it, or it is
+	// a replica that now runs standalone.
 	recoverableLoadError = regexp.MustCompile(`Missing stream (metafile|checksum)|checksums do not match|insufficient storage|replicas > 1 not supported|` + syscall.ENOSPC.Error())
 )
 
 const clusterStartLine = "Starting JetStream cluster"
 
-// loadWatch finds out whether one server has loaded everything that is stored. nats-server only
-// logs a stream that it cannot load, and starts without it.
+// loadWatch checks that a server has loaded all stored data. nats-server only logs a stream
+// that it cannot load, and starts without it.
 type loadWatch struct {
 	srv      *server.Server
 	stores   []fileStore
-	expected []fileStore // our streams among them
+	expected []fileStore // the stores of Statuswire's streams
 	keys     []blockKey
 
 	failed context.Context // its cause is the first failure
@@ -43,9 +44,9 @@ type loadWatch struct {
 
 	rescueMu sync.Mutex // serializes changes to key files
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	checked  bool
-	warnings []string // about streams, until checked
+	warnings []string // stream warnings, collected until check runs
 }
 
 // watchLoad prepares the files for a server that has not started yet.
@@ -83,7 +84,7 @@ func (w *loadWatch) failWith(reason string) {
 	w.fail(fmt.Errorf("cannot load the stored data: no stream was deleted or replaced. Check the disk, then start again: %s", strings.TrimSpace(reason)))
 }
 
-// notice is called with each notice, in the goroutine that logs it.
+// onNotice is called for each notice, on the goroutine that logs it.
 func (w *loadWatch) onNotice(text string) {
 	// A node that joins without a stream creates it again, and deletes its Raft log if that fails.
 	// Server.Start cannot be interrupted, so end its goroutine, which holds no lock here.
@@ -92,7 +93,7 @@ func (w *loadWatch) onNotice(text string) {
 	}
 }
 
-// warning is called with each warning and error, in the goroutine that logs it.
+// onWarning is called for each warning and error, on the goroutine that logs it.
 func (w *loadWatch) onWarning(text string) {
 	isFilestore, isReplica := strings.HasPrefix(text, "Filestore ["), strings.HasPrefix(text, "Stream create failed for ")
 	if !isFilestore && !isReplica && !strings.HasPrefix(text, "  ") {
@@ -108,7 +109,7 @@ func (w *loadWatch) onWarning(text string) {
 	switch {
 	case strings.Contains(text, "Error decrypting our stream metafile"):
 		w.fail(errWrongKey)
-	case strings.Contains(text, "] Recovering stream state from index errored"): // it reads the keys again
+	case strings.Contains(text, "] Recovering stream state from index errored"): // the server is about to read the keys again
 		w.rescueKeys(false, func(b blockKey) bool { return strings.HasPrefix(text, "Filestore ["+b.store.name+"]") })
 	case strings.Contains(text, "] indexCacheBuf corrupt"):
 		w.rescueKeys(true, func(b blockKey) bool { return strings.Contains(text, b.block+".blk") })
@@ -186,7 +187,7 @@ func (e *Engine) whileLoading(ctx context.Context, step func(context.Context) er
 	return cmp.Or(log.load.err(), err)
 }
 
-// finish is called when the server has ended.
+// finish is called after the server has stopped.
 func (w *loadWatch) finish() {
 	w.rescueKeys(true, allKeys)
 	if w.err() == nil {

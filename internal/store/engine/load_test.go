@@ -21,12 +21,12 @@ import (
 
 const statusDir = "jetstream/STATUS/streams/STATUS"
 
-// lateFault makes a file unreadable once nats-server is starting, after the engine's own checks.
-// The file becomes a link to itself, which not even root can open.
+// lateFault makes a file unreadable once nats-server is starting, after the engine's own
+// checks. The file becomes a symlink to itself, which not even root can open.
 type lateFault struct {
 	t *testing.T
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	path, savedPath string
 }
 
@@ -67,7 +67,7 @@ func (f *lateFault) inject() {
 	}
 }
 
-// heal ends the fault. It does not bring back a file that the server has deleted or replaced.
+// heal removes the fault. It does not restore a file that the server has deleted or replaced.
 func (f *lateFault) heal() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -78,7 +78,7 @@ func (f *lateFault) heal() {
 	f.path = ""
 }
 
-// storeStatuses stores statuses of 60 kB. 150 fill more than one block.
+// storeStatuses stores n statuses of 60 kB each. 150 of them fill more than one block.
 func storeStatuses(t *testing.T, e *engine.Engine, n int) {
 	t.Helper()
 	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)

@@ -12,42 +12,42 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// serverLog hands the server's lines to slog and keeps the first fatal one: the
-// server says so and returns, where its own program would exit. An error that is not
-// one client's may be of a stream: who watches the streams is told.
+// serverLog forwards nats-server's log to slog. It keeps the first fatal message, because the
+// embedded server only logs it and returns, where the standalone program would exit. Errors not
+// caused by a single client may concern a stream, so they signal errorLogged.
 type serverLog struct {
 	logger      *slog.Logger
 	errorLogged chan<- struct{}
 	load        *loadWatch
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	firstFatal      error
-	streamWriteErrs map[string]string // streams that store nothing any more, and what their stores have said
-	lastWriteErr    string            // what a store has said last, or what the servers agree on by
+	streamWriteErrs map[string]string // by stream; these streams no longer accept writes
+	lastWriteErr    string            // from any store or Raft log
 }
 
 func newServerLog(logger *slog.Logger, errorLogged chan<- struct{}, load *loadWatch) *serverLog {
 	return &serverLog{logger: logger.With("from", "nats-server"), errorLogged: errorLogged, load: load, streamWriteErrs: map[string]string{}}
 }
 
-// fatal returns the first line that would have ended nats-server's own program.
+// fatal returns the first fatal error that the server logged, or nil.
 func (l *serverLog) fatal() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.firstFatal
 }
 
-// writeError is what the stream's store has said when it failed to write, "" if it has
-// not. That stays until the next server, and the stream's health shows it only when
-// something is to be stored again (nats-server 2.15.3, setWriteErr of filestore.go).
+// writeError returns the write error that the stream's store has logged, or "". The error
+// persists until the server restarts, but the health check shows it only after another write is
+// attempted (nats-server 2.15.3, setWriteErr in filestore.go).
 func (l *serverLog) writeError(stream string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.streamWriteErrs[stream]
 }
 
-// lastWriteError is what has failed last of all writes; in a cluster one of them ends
-// JetStream on this server.
+// lastWriteError returns the most recent write error of any store. In a cluster, a write error
+// disables JetStream on this server.
 func (l *serverLog) lastWriteError() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,7 +99,7 @@ func (l *serverLog) Debugf(format string, args ...any) {
 	l.log(slog.LevelDebug, format, args)
 }
 
-// Tracef drops the line: a trace shows what clients send, tokens among it.
+// Tracef discards the line, because traces contain client data, including tokens.
 func (l *serverLog) Tracef(string, ...any) {}
 
 func (l *serverLog) log(level slog.Level, format string, args []any) {
@@ -114,10 +114,10 @@ func (l *serverLog) log(level slog.Level, format string, args []any) {
 	l.logger.Log(loglimit.Context(classifyLine(format, text)), level, text)
 }
 
-// likeOf tells noise which lines are like this one, and whose it is. The server puts
-// a connection's address, number and name into its formats (client.go of nats-server
-// 2.15.3, String and format): those lines are all of a kind. Other formats are
-// constant.
+// classifyLine returns the kind and source address by which a log line is rate-limited. The
+// server embeds a connection's address, ID and name in its format strings (nats-server 2.15.3,
+// String and format in client.go), so all such lines share one kind. Other format strings are
+// constant and serve as the kind.
 func classifyLine(format, text string) (kind string, from netip.Addr) {
 	prefix, _, found := strings.Cut(text, " - ")
 	if !found {
@@ -126,7 +126,7 @@ func classifyLine(format, text string) (kind string, from netip.Addr) {
 	if ap, err := netip.ParseAddrPort(prefix); err == nil {
 		return kindConnection, ap.Addr()
 	}
-	if strings.Contains(text, "id:") { // cid, rid, gid, lid: it came by a pipe
+	if strings.Contains(text, "id:") { // cid, rid, gid or lid without an address: an in-process connection
 		return kindConnection, netip.Addr{}
 	}
 	return format, netip.Addr{}
@@ -134,12 +134,13 @@ func classifyLine(format, text string) (kind string, from netip.Addr) {
 
 const kindConnection = "NATS server connection"
 
-// tame gives a line of the server the weight that it has here, and takes out what a
-// client sent. The texts are those of nats-server 2.15.3.
+// sanitizeLine adjusts the level of a server log line and removes client data from it. It
+// matches the texts of nats-server 2.15.3.
 //
-//   - A denied login makes two lines. It is everyday, and the audit has it: Debug.
-//   - Other faults of one client are its own: at most Warn.
-//   - A parser error quotes the bytes that it stumbled over, which may be a token.
+//   - The two lines of a denied login are routine and already audited, so they are lowered to
+//     Debug.
+//   - Other errors caused by a single client are capped at Warn.
+//   - The input quoted by a parser error is removed, because it may contain a token.
 func sanitizeLine(level slog.Level, text string) (slog.Level, string) {
 	text, _, _ = strings.Cut(text, ": proto=")
 	isClient := strings.Contains(text, " - cid:")

@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// Whoever reaches the listener can have nats-server write a line for each
-// connection, with a name of their own in it.
+// Anyone who can reach the listener can make nats-server log a distinct line for each
+// connection.
 func TestLogLimitsBadConnectionFloodButKeepsOtherLines(t *testing.T) {
 	t.Parallel()
 	var out logtest.Log
@@ -39,21 +39,21 @@ func TestLogLimitsBadConnectionFloodButKeepsOtherLines(t *testing.T) {
 		_, _ = io.ReadAll(conn) // until the server closes it
 		_ = conn.Close()
 	}
-	// Another one of the same kind of line, from elsewhere: a browser, whose link the
-	// server logs as a pipe.
+	// The same kind of line from another source: a callout connection, which the server logs as
+	// a pipe.
 	conn, _, err := e.DialLink(clientAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _, _ = io.WriteString(conn, "CONNCT \r\n") }() // ends with the write or the link
+	go func() { _, _ = io.WriteString(conn, "CONNCT \r\n") }() // exits when the write finishes or conn closes
 	_, _ = io.ReadAll(conn)
 	_ = conn.Close()
-	// And one of our own parts.
+	// A line caused by an internal component.
 	nc := enginetest.Connect(t, e, natsconf.ComponentEdge, nats.NoReconnect())
 	if err := nc.Publish("edge.forbidden", nil); err != nil {
 		t.Fatal(err)
 	}
-	// It says so beside; what never comes is missed below.
+	// That line is logged asynchronously. If it never appears, the check below fails.
 	for deadline := time.Now().Add(20 * time.Second); out.Count("part=edge") == 0 && time.Now().Before(deadline); {
 		time.Sleep(5 * time.Millisecond)
 	}

@@ -15,30 +15,31 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Why a member cannot be removed.
+// Errors returned by RemoveMember.
 var (
-	// ErrNoMembers: this server is alone, or stores nothing.
+	// ErrNotDataNode means that this server is standalone or an edge.
 	ErrNotDataNode = errors.New("this server is not a storage node of a cluster")
-	// ErrNoMember: the cluster has nobody of that name.
+	// ErrUnknownMember means that the cluster has no node with that name.
 	ErrUnknownMember = errors.New("the cluster has no such node")
-	// ErrMemberRuns: it would go on, and serve without storing anything.
+	// ErrMemberRunning means that the node is still running. If removed, it would keep serving
+	// without storing anything.
 	ErrMemberRunning = errors.New("the node is still running: shut it down permanently first")
-	// ErrNoQuorum: too few are left to agree on anything.
+	// ErrNoQuorum means that too few nodes are running to change the membership.
 	ErrNoQuorum = errors.New("the cluster has no quorum: start another node first")
 )
 
-// Members are the servers that store for the cluster, by their server_name.
+// Members lists the cluster's data nodes by server_name.
 type Members struct {
 	Running []string
-	Gone    []string // not connected to this one
-	Quorum  int      // how many have to run
+	Gone    []string // not connected to this node
+	Quorum  int      // the number that must be running
 }
 
-// Members returns those of now, as this server sees them.
+// Members returns the current data nodes, as seen by this server.
 func (e *Engine) Members() (Members, error) { return e.members("") }
 
-// members is Members with one more name to recognise: of a node that has been gone since this
-// server started, nats-server knows only the peer id.
+// members is like Members, but also resolves the peer ID of the name known. nats-server has
+// only the peer ID of a node that has been down since this server started.
 func (e *Engine) members(known string) (m Members, err error) {
 	srv := e.running()
 	if srv == nil {
@@ -58,8 +59,8 @@ func (e *Engine) members(known string) (m Members, err error) {
 			other.Name = known
 		}
 		switch {
-		case other.Name == srv.Name(): // it is among them when a member was removed (2.15.2)
-		case other.Offline, connected[status.SafeToken(other.Name)].IsZero(): // Offline comes minutes late when one was killed
+		case other.Name == srv.Name(): // listed as its own peer after a member was removed (nats-server 2.15.2)
+		case other.Offline, connected[status.SafeToken(other.Name)].IsZero(): // Offline is set only minutes after a node is killed
 			m.Gone = append(m.Gone, other.Name)
 		default:
 			m.Running = append(m.Running, other.Name)
@@ -70,9 +71,9 @@ func (e *Engine) members(known string) (m Members, err error) {
 	return m, nil
 }
 
-// RemoveMember has the cluster forget a server that is gone for good. Its streams get
-// another replica as soon as there is a server of another name; one of the same is not
-// taken for five minutes (nats-server 2.15.2).
+// RemoveMember removes a permanently lost node from the cluster. Its streams get a new replica
+// as soon as a node with another name is available. The same name is rejected for five minutes
+// (nats-server 2.15.2).
 func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	m, err := e.members(name)
 	switch {
@@ -88,9 +89,9 @@ func (e *Engine) RemoveMember(ctx context.Context, name string) error {
 	return e.withConn(natsconf.ComponentMembers, func(nc *nats.Conn) error { return removePeer(ctx, nc, name) })
 }
 
-// ForgetPast has a server that joins the cluster take the streams as they are now, in place
-// of all that was done to them. One that reads how a stream was restored panics (nats-server
-// 2.15.2, monitorStream). Alone it does nothing.
+// ForgetPast makes joining nodes start from the current state of the streams instead of
+// replaying their history. A node that replays a stream restore panics (nats-server 2.15.2,
+// monitorStream). It does nothing on a standalone server.
 func (e *Engine) ForgetPast(ctx context.Context) error {
 	if !e.conf.Clustered() {
 		return nil

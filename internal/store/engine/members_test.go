@@ -34,14 +34,14 @@ func TestRemoveMemberAcceptsOnlyStoppedNodes(t *testing.T) {
 	}
 	wantErr(2, "n1", engine.ErrUnknownMember)
 
-	// An operator has another node lead the statuses, before work on the one that does.
+	// An operator can move the STATUS leader, for example before maintenance.
 	operator := enginetest.Dial(t, engines[0], options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
 	for deadline := time.Now().Add(30 * time.Second); ; {
 		answer, err := operator.Request("$JS.API.STREAM.LEADER.STEPDOWN.STATUS", nil, time.Second)
 		if err == nil && strings.Contains(string(answer.Data), `"success":true`) {
 			break
 		}
-		if time.Now().After(deadline) { // the one that has gone may have led
+		if time.Now().After(deadline) { // allows for an election, if the stopped node was the leader
 			t.Fatalf("step-down: %v, %v", answer, err)
 		}
 	}
@@ -66,5 +66,5 @@ func awaitGone(t *testing.T, e *engine.Engine, name string) {
 			return
 		}
 	}
-	t.Fatalf("%s is not missed", name)
+	t.Fatalf("%s is not listed as gone", name)
 }

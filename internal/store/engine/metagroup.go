@@ -12,25 +12,25 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
 
-// The meta group is the RAFT group that tracks a cluster's servers and streams. Its leader accepts
-// these requests only from the system account (nats-server 2.15.2).
+// The meta group is the Raft group that tracks a cluster's servers and streams. Its leader
+// accepts these requests only from the system account (nats-server 2.15.2).
 
 const (
-	// metaTimeout is how long the cluster may take to agree, and to elect who is asked.
+	// metaTimeout limits a whole request, including a leader election.
 	metaTimeout = 20 * time.Second
-	// metaReplyTimeout is how long the leader may take for an answer.
+	// metaReplyTimeout limits each attempt.
 	metaReplyTimeout = time.Second
 )
 
-// removePeer has the cluster forget a server. It goes by the peer id, because a leader that has
-// started since the server left does not know its name.
+// removePeer removes a server from the meta group. It uses the peer ID, because a leader that
+// started after the server left does not know its name.
 func removePeer(ctx context.Context, nc *nats.Conn, name string) error {
 	request, err := json.Marshal(server.JSApiMetaServerRemoveRequest{Server: name, Peer: peerID(name)})
 	if err != nil {
 		return err
 	}
 	err = metaRequest(ctx, nc, server.JSApiRemoveServer, request, func(apiErr error, retried bool) bool {
-		return retried && server.IsNatsErr(apiErr, server.JSClusterServerNotMemberErr) // the first answer was lost
+		return retried && server.IsNatsErr(apiErr, server.JSClusterServerNotMemberErr) // an earlier attempt succeeded, but its reply was lost
 	})
 	if err != nil {
 		return fmt.Errorf("remove %s from the cluster: %w", name, err)
@@ -38,9 +38,8 @@ func removePeer(ctx context.Context, nc *nats.Conn, name string) error {
 	return nil
 }
 
-// compactMetaLog has the group's log begin with what there is now: another server leads, and the
-// first thing that a new leader does is to write that down. A server that joins then does not
-// go through what has been.
+// compactMetaLog makes the meta leader step down, because a new leader first writes a snapshot
+// of the current state. Servers that join later start from that snapshot.
 func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
 	err := metaRequest(ctx, nc, server.JSApiLeaderStepDown, nil, func(error, bool) bool { return false })
 	if err != nil {
@@ -49,8 +48,9 @@ func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
 	return nil
 }
 
-// metaRequest retries until the leader replies; nobody does during an election. done reports
-// whether an error reply means success, and its again whether the request was sent before.
+// metaRequest retries until the meta leader replies, which it does not during an election.
+// isSuccess reports whether an error reply counts as success, given whether the request was
+// retried.
 func metaRequest(ctx context.Context, nc *nats.Conn, subject string, request []byte, isSuccess func(apiErr error, retried bool) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, metaTimeout)
 	defer cancel()

@@ -13,61 +13,59 @@ import (
 	"github.com/statuswire/statuswire/internal/store/streams"
 )
 
-// Options of an Engine. Zero means the default everywhere.
+// Options configures an Engine. Zero values select the defaults.
 type Options struct {
 	// Config is the text of nats.conf. Default: the shipped file.
 	Config []byte
 	// ConfigName is the name of the file in errors. Default "nats.conf".
 	ConfigName string
-	// Listen is host:port for services and the nats CLI; port 0 picks a free
-	// one. Default: what Config says.
+	// Listen is the host:port for services and the nats CLI; port 0 picks a free one. Default:
+	// from Config.
 	Listen string
-	// MaxClients bounds the clients, in the process and over TCP, where Config does
-	// not bound them closer (max_connections). Default: what Config says.
+	// MaxClients limits in-process and TCP clients, unless max_connections in Config is lower.
+	// Default: from Config.
 	MaxClients int
-	// StoreDir is the folder of the streams. Required, unless Config says it.
+	// StoreDir is the directory for the streams. Required, unless Config sets it.
 	StoreDir string
 	// DataDir is the data directory, which gets a marker of its format and of StoreDir.
 	// Default: none.
 	DataDir string
-	// Keys are the installation's. Required.
+	// Keys holds the installation's keys. Required.
 	Keys *keys.Set
-	// Retention bounds what the stream STATUS keeps; the oldest goes first. Default: 24 h,
-	// 1 GiB, 10,000 messages of one category of one conversation.
+	// Retention limits the STATUS stream; the oldest messages are dropped first. Default: 24 h,
+	// 1 GiB, and 10,000 messages per conversation and category.
 	Retention streams.Retention
-	// AllowShrink lets a lower limit of Retention drop statuses that are stored.
-	// Default: Start refuses with a *streams.ShrinkError; in a cluster, whose other
-	// servers may have other settings, it keeps the stream's limit, and says so.
+	// AllowShrink lets lower Retention limits drop stored statuses. By default Start fails with
+	// a *streams.ShrinkError. In a cluster, where nodes may have different settings, it instead
+	// keeps the stream's limit and logs that.
 	AllowShrink bool
-	// NativeWebSocket allows a websocket block in Config: the server's own
-	// listener, where the gateway's limits do not hold. Default: such a block is
-	// an error.
+	// NativeWebSocket allows a websocket block in Config, which enables nats-server's own
+	// listener, where the gateway's limits do not apply. By default such a block is an error.
 	NativeWebSocket bool
-	// ExternalCallout is for a callout service of somebody else's: Config names its
-	// issuer, and lets our part of the callout hear what it answers. Default: ours
-	// answers, as the issuer of Keys.
+	// ExternalCallout selects an external auth callout service. Config must name its issuer,
+	// and let the callout component receive its replies. By default the built-in callout
+	// replies, signing with the issuer in Keys.
 	ExternalCallout bool
-	// LineBytes is the longest line that a client may send, a link included; a
-	// larger max_control_line in Config holds. Default: what Config says.
+	// LineBytes is the longest protocol line that a client or callout connection may send. A
+	// larger max_control_line in Config takes precedence. Default: from Config.
 	LineBytes int
-	// Replicas is the least number of nodes that must keep each stream, 1 to 5: New fails
-	// if Config has fewer nodes that store data. Default 1.
+	// Replicas is the minimum number of nodes that must store each stream, 1 to 5. New fails if
+	// Config has fewer data nodes. Default 1.
 	//
-	// Deprecated: Every node that stores data keeps every stream. Leave it unset.
+	// Deprecated: Every data node stores every stream. Leave it unset.
 	Replicas int
-	// ReadyTimeout bounds Start where Config names no cluster: in one it waits for the
-	// others as long as that takes. Default 30 s.
+	// ReadyTimeout limits Start on a standalone server. A cluster node waits for its peers
+	// indefinitely. Default 30 s.
 	ReadyTimeout time.Duration
-	// OnBoot is called by Start, once, when the server takes connections and its streams
-	// are not there yet: Connect works by then. In a cluster that may last. Default: nobody.
+	// OnBoot is called once by Start, when Connect works but the streams do not exist yet. In a
+	// cluster that phase can be long. Optional.
 	OnBoot func()
-	// Logger gets the server's warnings and errors, its notices at level Debug.
+	// Logger receives the server's warnings and errors, and its notices at Debug level.
 	// Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions are the options with every default filled in; Keys and StoreDir
-// have none.
+// DefaultOptions returns the defaults. Keys and StoreDir have no default.
 func DefaultOptions() Options {
 	return Options{
 		Config:       statuswire.DefaultNATSConfig(),
@@ -87,7 +85,7 @@ func (o Options) withDefaults() Options {
 	return options.Fill(o, DefaultOptions())
 }
 
-// conf is what of it says how nats.conf is read.
+// conf returns the options for parsing nats.conf.
 func (o Options) conf() natsconf.Options {
 	return natsconf.Options{
 		Text: o.Config, Name: o.ConfigName, Listen: o.Listen, MaxClients: o.MaxClients, StoreDir: o.StoreDir,
@@ -95,8 +93,8 @@ func (o Options) conf() natsconf.Options {
 	}
 }
 
-// Validate reports every value that cannot be used. The text of Config is New's
-// to check.
+// Validate returns an error that lists every invalid option. The text of Config is checked by
+// New.
 func (o Options) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -122,5 +120,5 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Retention is how much is kept of what is published, as this server would have it.
+// Retention returns the retention limits configured on this node.
 func (e *Engine) Retention() streams.Retention { return e.opts.Retention }

@@ -59,7 +59,7 @@ func TestNewRejectsInvalidOptions(t *testing.T) {
 		{"no keys", func(o *engine.Options) { o.Keys = nil }, "keys are missing"},
 		{"no folder", func(o *engine.Options) { o.StoreDir = "" }, "stream directory is not set"},
 		{"an address without a port", func(o *engine.Options) { o.Listen = "localhost" }, `"localhost" is not host:port`},
-		{"a port that is none", func(o *engine.Options) { o.Listen = "localhost:nats" }, "number from 0 to 65535"},
+		{"non-numeric port", func(o *engine.Options) { o.Listen = "localhost:nats" }, "number from 0 to 65535"},
 		{"a port too high", func(o *engine.Options) { o.Listen = "localhost:70000" }, "number from 0 to 65535"},
 		{"a short age", func(o *engine.Options) { o.Retention.MaxAge = 1 }, "too short"},
 		{"few bytes", func(o *engine.Options) { o.Retention.MaxBytes = 10 }, "too small"},

@@ -1,9 +1,9 @@
 package engine_test
 
-// A use is one allow line of nats.conf and a subject that it must let through.
+// permissionCase is one allow rule of nats.conf and a subject that it must permit.
 type permissionCase struct{ line, subject string }
 
-// readsInside are what operators and viewers may both ask.
+// sharedReadCases returns the read requests that both operators and viewers may make.
 func sharedReadCases() []permissionCase {
 	return []permissionCase{
 		{"$SYS.REQ.USER.INFO", "$SYS.REQ.USER.INFO"},
@@ -44,11 +44,11 @@ func sharedReadCases() []permissionCase {
 	}
 }
 
-// uses has every allow line of every user. A line of nats.conf that is not here
-// fails the test, and so does one here that is not in nats.conf.
+// permissionCases covers every allow rule of every user. The test fails if a rule is missing
+// either here or in nats.conf.
 var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 	"SERVICE_KEY": {
-		publish: []permissionCase{{"submit.*.*.*", "status.c1.engine"}}, // by the mapping
+		publish: []permissionCase{{"submit.*.*.*", "status.c1.engine"}}, // through the subject mapping
 		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
 			{"presence.*", "presence.c1"},
@@ -56,12 +56,12 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		},
 	},
 	"LIMITED_KEY": {
-		publish:   []permissionCase{{"submit.*.*.*.>", "status.c1.engine"}}, // by the mapping, in STATUS
+		publish:   []permissionCase{{"submit.*.*.*.>", "status.c1.engine"}}, // through the subject mapping, in STATUS
 		subscribe: []permissionCase{{"_INBOX_limited.>", "_INBOX_limited.abc.1"}},
 	},
 	"OPERATOR_KEY": {
 		publish: append([]permissionCase{
-			{"admin.conversation.*.operator", "admin.conversation.list"}, // by the mapping, as what follows
+			{"admin.conversation.*.operator", "admin.conversation.list"}, // these go through the subject mapping
 			{"admin.category.*.operator", "admin.category.add"},
 			{"admin.session.*.operator", "admin.session.list"},
 			{"admin.key.*.operator", "admin.key.list"},
@@ -171,7 +171,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 		},
 		subscribe: []permissionCase{
-			{"submit.>", "status.c1.engine"}, // by the mapping
+			{"submit.>", "status.c1.engine"}, // through the subject mapping
 			{"runs.status", "runs.status"},
 			{"_INBOX_broadcaster.>", "_INBOX_broadcaster.abc.1"},
 		},
@@ -423,6 +423,6 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 	},
 }
 
-// login stands for a connection that only the callout can decide: nobody else may
-// publish its subject.
+// loginPlaceholder replaces the subject in a case that is triggered by a login, because only
+// the server may publish auth requests.
 const loginPlaceholder = "a login"

@@ -22,8 +22,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// witnessed is an engine with one unrestricted user in each account, who sees what
-// the others publish and publishes what they shall hear.
+// observedEngine is an engine with one unrestricted connection in each account, which tests use
+// to observe and inject messages.
 type observedEngine struct {
 	*engine.Engine
 	observers map[string]*nats.Conn // by account
@@ -45,19 +45,19 @@ func startObserved(t *testing.T) observedEngine {
 	for _, account := range w.ServerOptions().Accounts {
 		nc, err := nats.Connect(w.ClientURL(), nats.UserInfo(account.Name, ""), nats.Timeout(testkit.WaitLimit))
 		if err != nil {
-			t.Fatalf("a witness in %s: %v", account.Name, err)
+			t.Fatalf("observer in %s: %v", account.Name, err)
 		}
 		t.Cleanup(nc.Close)
 		w.observers[account.Name] = nc
 	}
-	if err := errors.Join(sub.Unsubscribe(), callout.Flush()); err != nil { // before another one answers
+	if err := errors.Join(sub.Unsubscribe(), callout.Flush()); err != nil { // before another test callout subscribes
 		t.Fatal(err)
 	}
 	return w
 }
 
-// admitWitness answers as the callout and lets the login in, unrestricted, into the
-// account that it calls its user: nats.conf has no such users, and may not have them.
+// authorizeObserver acts as the auth callout. It grants unrestricted access to the account
+// named by the login's user name, because nats.conf must not contain such users.
 func authorizeObserver(t *testing.T, issuer nkeys.KeyPair, m *nats.Msg) {
 	request, err := jwt.DecodeAuthorizationRequestClaims(string(m.Data))
 	if err != nil {
@@ -82,8 +82,8 @@ func authorizeObserver(t *testing.T, issuer nkeys.KeyPair, m *nats.Msg) {
 	}
 }
 
-// beyond is the account, and the subject there, that something in the account comes
-// to or from: itself, unless it is imported.
+// resolveImport returns the account and subject at the other end of an import. A subject that
+// is not imported stays in its own account.
 func resolveImport(account, subject string) (targetAccount, targetSubject string) {
 	if c, category, err := status.ParseSubject(subject); err == nil && account == natsconf.AccountLimited {
 		return natsconf.AccountStatus, "submit.statuswire." + string(c) + "." + string(category) + "." + status.Letters(string(c))
@@ -109,7 +109,8 @@ func resolveImport(account, subject string) (targetAccount, targetSubject string
 	return natsconf.AccountStatus, subject
 }
 
-// as connects over TCP as the user of the variable; violations come on the channel.
+// connectAs connects over TCP as the user of a nats.conf variable. The channel receives
+// permission violations.
 func (w observedEngine) connectAs(t *testing.T, variable string) (*nats.Conn, chan error) {
 	t.Helper()
 	violations := make(chan error, 16)
@@ -154,7 +155,7 @@ func TestEveryNATSConfAllowRuleWorks(t *testing.T) {
 	}
 }
 
-// seenAs is where a published subject arrives: after the mapping.
+// mappedSubject returns a published subject after subject mapping.
 func mappedSubject(subject string) string {
 	if rest, ok := strings.CutPrefix(subject, "status."); ok {
 		return "submit.statuswire." + rest
@@ -183,8 +184,8 @@ func wantSameLines(t *testing.T, what string, conf []string, tested []permission
 	}
 }
 
-// carries subscribes with one connection, publishes with the other, and waits for
-// the message.
+// checkDelivery subscribes on one connection, publishes on the other, and waits for the
+// message.
 func checkDelivery(subscriber *nats.Conn, pattern string, publisher *nats.Conn, subject string) error {
 	sub, err := subscriber.SubscribeSync(pattern)
 	if err != nil {
@@ -213,14 +214,14 @@ func checkDelivery(subscriber *nats.Conn, pattern string, publisher *nats.Conn, 
 	}
 }
 
-// hearLogin makes the server ask on the subject, and sees that the answer reaches
-// the server: a denial ends the login well before the server's own timeout.
+// checkCalloutRequest triggers an auth request on the subject, and checks that the reply
+// reaches the server: a denial ends the login long before the server's own timeout.
 func (w observedEngine) checkCalloutRequest(t *testing.T, nc *nats.Conn, subject string) {
 	t.Helper()
 	requested := make(chan struct{}, 1)
 	sub, err := nc.Subscribe(subject, func(m *nats.Msg) {
 		requested <- struct{}{}
-		m.Respond(nil) // an empty answer is a denial
+		m.Respond(nil) // an empty reply is a denial
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -242,7 +243,7 @@ func (w observedEngine) checkCalloutRequest(t *testing.T, nc *nats.Conn, subject
 	select {
 	case <-requested:
 	default:
-		t.Error("the callout was not asked")
+		t.Error("the callout received no request")
 	}
 }
 
@@ -442,13 +443,13 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 	}
 	for name := range w.Users() {
 		if permissionCases[name].subscribe == nil {
-			t.Errorf("no test of what $%s is denied", name)
+			t.Errorf("no test of the subjects denied to $%s", name)
 		}
 	}
 }
 
-// A queue group of browsers is theirs alone: nobody else may be a member of it, and with
-// any other name, or none, who may hear statuses hears all of them.
+// Only the fan-out may join the queue groups reserved for clients. Users who may subscribe to
+// statuses receive all of them, without a group or in any other group.
 func TestOnlyFanoutMayJoinClientQueueGroups(t *testing.T) {
 	t.Parallel()
 	w := startObserved(t)
@@ -487,7 +488,7 @@ func TestOnlyFanoutMayJoinClientQueueGroups(t *testing.T) {
 		}
 		for what, sub := range map[string]*nats.Subscription{"alone": plain, "in a group": group, "in a group, a literal": literal} {
 			if _, err := sub.NextMsg(testkit.WaitLimit); err != nil {
-				t.Errorf("%s hears nothing %s: %v%s", variable, what, err, pendingViolation(violations))
+				t.Errorf("%s received nothing %s: %v%s", variable, what, err, pendingViolation(violations))
 			}
 		}
 	}
@@ -511,19 +512,19 @@ func wantViolation(t *testing.T, nc *nats.Conn, violations chan error, what, sub
 func TestConfigReloadRequestFails(t *testing.T) {
 	t.Parallel()
 	w := startObserved(t)
-	// The table above denies it to each user. Even to one without limits in SYS the
-	// server answers that it has no file to reload.
+	// The table above denies RELOAD to every user. Even an unrestricted user in SYS gets an
+	// error, because there is no file to reload.
 	m, err := w.observers["SYS"].Request("$SYS.REQ.SERVER."+w.ServerID()+".RELOAD", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(m.Data), "error") {
-		t.Errorf("RELOAD was answered %s", m.Data)
+		t.Errorf("got RELOAD reply %s, want an error", m.Data)
 	}
 }
 
-// What an operator asks is answered with as many messages as the answer has; a
-// service's inbox is reached without allow_responses.
+// A reply may consist of several messages, and reaches an operator's or service's inbox without
+// allow_responses.
 func TestMultiMessageRepliesReachRequester(t *testing.T) {
 	t.Parallel()
 	w := startObserved(t)
@@ -562,8 +563,8 @@ func TestMultiMessageRepliesReachRequester(t *testing.T) {
 	}
 }
 
-// No part may answer anywhere but into an inbox: nothing in nats.conf lets an answer
-// go where the asker has it sent, but the callout's, whom only the server asks.
+// Components may reply only to inbox subjects, never to a subject of the requester's choice.
+// The exception is the callout, which gets requests only from the server.
 func TestOnlyCalloutHasAllowResponses(t *testing.T) {
 	t.Parallel()
 	e, err := engine.New(enginetest.Options(t))

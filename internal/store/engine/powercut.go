@@ -24,7 +24,8 @@ func (e *Engine) newPowerGuard() *powercut.Guard {
 	})
 }
 
-// AnswerPowerCut answers the CheckPowerCut of other nodes. Call it before p starts.
+// AnswerPowerCut registers the handler for other nodes' CheckPowerCut requests. Call it before
+// p starts.
 func (e *Engine) AnswerPowerCut(p *peers.Peers) { e.power.HandleRequests(p) }
 
 // CheckPowerCut gives the status stream a new epoch if acknowledged writes may have been lost
@@ -48,7 +49,7 @@ func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers) error {
 // ChangedEpoch reports whether this process has changed the epoch because of lost writes.
 func (e *Engine) ChangedEpoch() bool { return e.power.ChangedEpoch() }
 
-// SawSequence records a sequence of the status stream that a client is about to learn.
+// SawSequence records a sequence of the status stream that is about to be sent to a client.
 func (e *Engine) SawSequence(sequence uint64) { e.power.Observe(sequence) }
 
 // guardedStream implements powercut.Stream.
@@ -104,7 +105,8 @@ func (g guardedStream) manage(do func(jetstream.JetStream) error) error {
 	})
 }
 
-// ingestPipes are the broadcaster's connections, whose writes are reported to the guard.
+// ingestPipes dials the broadcaster's connections, whose writes are reported to the power-cut
+// guard.
 type ingestPipes struct{ currentServer }
 
 func (p ingestPipes) InProcessConn() (net.Conn, error) {

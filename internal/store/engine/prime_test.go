@@ -11,9 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-// Of forty commands that were the first to ask a new server, one waited in vain for its
-// answer. That happens to one server in some hundred, so the test looks for the cause: once
-// the engine has started, the subscription that was missing is there.
+// Concurrent first requests through an import can lose a reply while the server is still
+// creating its reply subscription. That race is too rare to reproduce, so the test checks that
+// the subscription exists once the engine has started.
 func TestImportReplySubscriptionsExistAfterStart(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
@@ -25,7 +25,7 @@ func TestImportReplySubscriptionsExistAfterStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !slices.ContainsFunc(report.Subs, func(s server.SubDetail) bool { return strings.HasPrefix(s.Subject, "_R_.") }) {
-				t.Errorf("%s nothing in %s hears the answers to other accounts", when, account)
+				t.Errorf("%s: account %s has no reply subscription for imports", when, account)
 			}
 		}
 	}

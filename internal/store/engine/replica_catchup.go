@@ -12,16 +12,17 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// catchUpPoll is how often a server looks whether it has what the others have.
+// catchUpPoll is how often a starting node checks whether its replicas have caught up.
 const catchUpPoll = 100 * time.Millisecond
 
-// awaitReplicas returns when the server has a healthy copy of each stream, up to its last: healthy is
-// also one that is far behind and getting on (nats-server 2.15.2, isCurrent of raft.go).
-// waits hears of those that it still gets, at each look. It is an error when ctx ends.
+// awaitReplicas waits until the server has a healthy replica of each stream that has reached
+// the stream's recorded last sequence. Health alone is not enough, because a replica that is
+// far behind but progressing counts as healthy (nats-server 2.15.2, isCurrent in raft.go). Each
+// poll calls onWait with the pending streams. It returns an error if ctx ends.
 //
-// Two things are waited for no longer than patience, and then named in without: a stream that
-// the cluster does not assign to this server, and a healthy copy that makes no progress, as its
-// stream may have been restored to less since last was read. A replicaWatch tells how they go on.
+// Two kinds of stream are given up after timeout and returned in unavailable: those that the
+// cluster does not assign to this server, and healthy replicas that make no progress, because a
+// restore may have lowered the last sequence. A replicaWatch tracks them afterwards.
 func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, timeout time.Duration, onWait func(names []string)) (unavailable []string, err error) {
 	startedAt := time.Now()
 	lastSeq, lastProgress := make([]uint64, len(all)), slices.Repeat([]time.Time{startedAt}, len(all))
@@ -56,6 +57,6 @@ func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, timeou
 	}
 }
 
-// isOfStream is false for what is wrong with a consumer: one of another server counts as
-// missing on this (nats-server 2.15.2), and each view of a bucket has one somewhere.
+// isStreamError filters out consumer errors. nats-server 2.15.2 reports a consumer on another
+// server as missing on this one, and every bucket cache has a consumer on some server.
 func isStreamError(e server.HealthzError) bool { return e.Type != server.HealthzErrorConsumer }

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// startBareServer is a server with the empty stream S, and what stores one message there.
+// startBareServer starts a server with an empty stream S. store adds one message to it.
 func startBareServer(t *testing.T) (srv *server.Server, store func()) {
 	t.Helper()
 	srv, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, JetStream: true, StoreDir: t.TempDir()})
@@ -38,7 +38,7 @@ func streamUpTo(name string, last uint64) stream {
 	return stream{account: server.DEFAULT_GLOBAL_ACCOUNT, name: name, last: last}
 }
 
-// A server that had lost its folder was ready with 290 of 1,001 statuses.
+// A node that lost its data directory must not become ready with only some of the statuses.
 func TestAwaitReplicasWaitsForLastSequence(t *testing.T) {
 	t.Parallel()
 	srv, store := startBareServer(t)
@@ -52,7 +52,7 @@ func TestAwaitReplicasWaitsForLastSequence(t *testing.T) {
 		}
 	})
 	if err != nil || len(unavailable) != 0 || stored != 3 {
-		t.Errorf("caught up with %d of 3, without %v: %v", stored, unavailable, err)
+		t.Errorf("returned with %d of 3 messages, unavailable %v: %v", stored, unavailable, err)
 	}
 }
 

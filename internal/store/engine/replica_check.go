@@ -12,14 +12,15 @@ import (
 )
 
 const (
-	// compareEvery is how often a node compares its copies with the leaders', and how long it
-	// waits for a leader's answer. While Start waits for the result it does so every compareSoon.
+	// replicaCheckInterval is how often a node compares its replicas with the leaders', and the
+	// timeout for a leader's reply. replicaStartupCheckInterval applies while Start waits for
+	// the result.
 	replicaCheckInterval        = 2 * time.Second
 	replicaStartupCheckInterval = 100 * time.Millisecond
 )
 
-// Copies returns an error while a copy of a stream that this node should hold is missing or
-// behind. It answers from memory, and is nil for a standalone server and for an edge.
+// Copies returns an error while one of this node's stream replicas is missing or behind. It
+// answers from memory, and always returns nil on a standalone server or an edge.
 func (e *Engine) Copies() error {
 	if watch := e.replicas.Load(); watch != nil {
 		return watch.Err()
@@ -27,8 +28,8 @@ func (e *Engine) Copies() error {
 	return nil
 }
 
-// watchCopies keeps Copies up to date until Stop. It returns once all copies are current, or
-// after patience.
+// watchReplicas keeps Copies up to date until Stop. It returns once all replicas are current,
+// or after timeout.
 func (e *Engine) watchReplicas(ctx context.Context, all []stream, timeout time.Duration) error {
 	c, closeConns, err := e.clients()
 	if err != nil {
@@ -67,7 +68,7 @@ func (e *Engine) watchReplicas(ctx context.Context, all []stream, timeout time.D
 	return ctx.Err()
 }
 
-// compare asks the leader of a stream first, then looks at this node's copy.
+// sampleReplica reads the leader's state of a stream, and then that of the local replica.
 func (e *Engine) sampleReplica(ctx context.Context, js jetstream.JetStream, s stream) replicaSample {
 	srv, err := e.dialableServer()
 	if err != nil {

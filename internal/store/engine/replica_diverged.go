@@ -12,29 +12,30 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// A leader that is cut off, or stands still, goes on writing entries to its RAFT log that
-// nobody takes over. When it is back it has to drop them, and drops one for each request to
-// be caught up, about one a second (nats-server 2.15.2, processAppendEntry): 200 statuses keep
-// it from its stream for minutes. A snapshot of the new leader replaces its log at once.
+// A partitioned or stalled leader keeps appending entries to its Raft log that are never
+// committed. When it rejoins it must drop them, but drops only one per catch-up request, about
+// one a second (nats-server 2.15.2, processAppendEntry). After 200 statuses its replica is
+// unavailable for minutes. A snapshot from the new leader replaces its log at once.
 
 const (
-	// divergedEvery is how often a leader looks how far its followers are.
+	// divergenceCheckInterval is how often a leader checks its followers' log positions.
 	divergenceCheckInterval = time.Second
-	// A snapshot is refused while a follower is being caught up. With over 2 MiB of log that
-	// is always, but for some ms in every two seconds: so it is tried every snapshotEvery, for
-	// snapshotFor. A try locks the stream, which is left alone restPerTry times as long.
+	// The server rejects a snapshot while a follower is catching up. With over 2 MiB of log,
+	// that leaves only a few milliseconds every two seconds, so attempts repeat every
+	// snapshotRetryDelay for up to snapshotTimeout. An attempt locks the stream, so the next
+	// one waits at least snapshotBackoffFactor times its duration.
 	snapshotRetryDelay    = 2 * time.Millisecond
 	snapshotTimeout       = 5 * time.Second
 	snapshotBackoffFactor = 10
 )
 
-// repairDiverged has the server take a snapshot of each stream of the accounts that it leads and
-// of which a follower's log gets shorter. stop returns when that has ended, and comes before the
-// server's Shutdown, so that no snapshot is taken of a store that is being closed.
+// repairDiverged watches the streams that this server leads in the given accounts, and takes a
+// snapshot when a follower's log gets shorter. stop waits for it to exit. Call stop before the
+// server's Shutdown, so that no snapshot is taken of a closing store.
 func repairDiverged(srv *server.Server, log *slog.Logger, accounts ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { repairLoop(ctx, srv, log, accounts) }) // ends with stop
+	running.Go(func() { repairLoop(ctx, srv, log, accounts) })
 	return func() {
 		cancel()
 		running.Wait()
@@ -48,7 +49,7 @@ func repairLoop(ctx context.Context, srv *server.Server, log *slog.Logger, accou
 		for _, f := range truncatedFollowers(before, now) {
 			stream := streamOf(srv, f.account, f.group)
 			if stream == "" {
-				continue // a consumer's group: nats-server has no call for a snapshot of one
+				continue // a consumer's group; nats-server has no API to snapshot it
 			}
 			if err := forceSnapshot(ctx, srv, f.account, stream); err == nil {
 				log.Info("a follower has uncommitted entries that diverge from the leader; took a snapshot to repair it", "node", f.name, "stream", stream)
@@ -60,14 +61,16 @@ func repairLoop(ctx context.Context, srv *server.Server, log *slog.Logger, accou
 	}
 }
 
-// follower is a server in a RAFT group, in one term: a new leader knows nothing of it at first.
+// follower identifies a member of a Raft group within one term, because a new leader does not
+// know its position at first.
 type follower struct {
 	account, group, name string
 	term                 uint64
 }
 
-// followers are those of the groups that the server leads, with the last index of their logs.
-// One whose log ends before the leader's begins is left out: it gets the snapshot that there is.
+// followers returns the last log index of each follower in the groups that the server leads. It
+// omits followers whose log ends before the leader's begins, because they receive the existing
+// snapshot.
 func followers(srv *server.Server, accounts []string) map[follower]uint64 {
 	all := map[follower]uint64{}
 	for _, account := range accounts {
@@ -85,8 +88,8 @@ func followers(srv *server.Server, accounts []string) map[follower]uint64 {
 	return all
 }
 
-// goneBack are those whose log is shorter than it was. One that has none, as its folder is
-// lost, has nothing to drop.
+// truncatedFollowers returns the followers whose log got shorter. It omits those with an empty
+// log, which have lost their data and have nothing to drop.
 func truncatedFollowers(before, now map[follower]uint64) (truncated []follower) {
 	for f, index := range now {
 		if 0 < index && index < before[f] {
@@ -96,7 +99,7 @@ func truncatedFollowers(before, now map[follower]uint64) (truncated []follower) 
 	return truncated
 }
 
-// streamOf names the stream that has the RAFT group; "" for none.
+// streamOf returns the name of the stream that uses the Raft group, or "".
 func streamOf(srv *server.Server, account, group string) string {
 	detail, err := srv.JszAccount(&server.JSzOptions{Account: account, Streams: true, RaftGroups: true})
 	if err != nil {
@@ -110,7 +113,7 @@ func streamOf(srv *server.Server, account, group string) string {
 	return ""
 }
 
-// forceSnapshot returns when one is taken, or with the last refusal.
+// forceSnapshot retries until a snapshot is taken, or returns the last error.
 func forceSnapshot(ctx context.Context, srv *server.Server, account, stream string) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()

@@ -19,7 +19,7 @@ func TestOnlyShrinkingFollowerLogsAreRepaired(t *testing.T) {
 		{"gets on", f, 201, false},
 		{"is away", f, 200, false},
 		{"drops an entry", f, 199, true},
-		{"has lost its folder", f, 0, false},
+		{"has lost its data", f, 0, false},
 		{"is new to the leader", inNextTerm, 199, false},
 	} {
 		if got := truncatedFollowers(map[follower]uint64{f: 200}, map[follower]uint64{c.peer: c.index}); slices.Contains(got, c.peer) != c.truncated {

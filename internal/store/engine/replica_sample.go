@@ -13,8 +13,8 @@ import (
 const replicaUnassigned = "is missing: the cluster has not assigned it one. If this node replaces one of another name, " +
 	"run `statuswire node remove` for that name; a removed name is not accepted for five minutes"
 
-// localReplica returns the last sequence of the server's copy of a clustered stream, or why it has no
-// usable copy. Unlike streamHealth, its result does not depend on the load.
+// localReplica returns the last sequence of the server's replica of a clustered stream, or why
+// it has no usable replica. Unlike streamHealth, its result does not depend on the load.
 func localReplica(srv *server.Server, s stream) (last uint64, fault string) {
 	if !srv.JetStreamIsStreamAssigned(s.account, s.name) {
 		return 0, replicaUnassigned
@@ -36,7 +36,7 @@ func localReplica(srv *server.Server, s stream) (last uint64, fault string) {
 	return own.State.LastSeq, ""
 }
 
-// detailOf describes the server's own copy, if it has one.
+// detailOf returns the details of the server's local replica, if it has one.
 func detailOf(srv *server.Server, s stream) (own server.StreamDetail, ok bool) {
 	account, err := srv.JszAccount(&server.JSzOptions{Account: s.account, Streams: true, Config: true, RaftGroups: true})
 	if err != nil {

@@ -10,51 +10,52 @@ import (
 )
 
 const (
-	// lagTolerance is how long a copy that was current may be missing or behind before it counts. It
-	// is longer than an election, and than the lag of a follower under load.
+	// lagTolerance is how long a previously current replica may be missing or behind before
+	// that is reported. It is longer than an election, and than a follower's lag under load.
 	lagTolerance = 15 * time.Second
-	// currentLag is the lag within which a copy counts as current again.
+	// currentLag is the lag within which a replica counts as current again.
 	currentLag = 2 * time.Second
 )
 
-// replicaSample is one comparison of a node's copy with the leader's.
+// replicaSample is one comparison of the local replica with the leader's.
 type replicaSample struct {
-	LeaderReplied bool   // the leader has answered
-	LeaderSeq     uint64 // its last sequence
-	LocalSeq      uint64 // the copy's last sequence, read after the leader's
-	// Fault says why there is no usable copy; "" if there is one.
+	LeaderReplied bool
+	LeaderSeq     uint64 // the leader's last sequence
+	LocalSeq      uint64 // the replica's last sequence, read after the leader's
+	// Fault is the reason why there is no usable replica, or "".
 	Fault string
-	// Surplus is true if the node need not hold a copy, because enough others do.
+	// Surplus is true if the node need not hold a replica, because enough other nodes do.
 	Surplus bool
 }
 
-// replicaWatch tracks whether a node's copies are current. Under load a copy never equals the leader's,
-// so it is compared with what the leader had at an earlier sample. Safe for concurrent use.
+// replicaWatch tracks whether a node's replicas are current. Under load a replica never equals
+// the leader's, so it is compared with the leader's state at an earlier sample. It is safe for
+// concurrent use.
 type replicaWatch struct {
 	streams []stream
 	sample  func(context.Context, stream) replicaSample
 
-	mu       sync.Mutex        // guards copies
-	replicas []replicaProgress // by index of streams; replaced by Reset
+	mu       sync.Mutex        // guards replicas
+	replicas []replicaProgress // parallel to streams; replaced by Reset
 }
 
-// replicaProgress is the state of one copy.
+// replicaProgress is the state of one replica.
 type replicaProgress struct {
 	problem   string    // why it is not current; "" if it is
-	currentAt time.Time // when the leader had what the copy is known to have
-	target    uint64    // the sequence that it has yet to reach
-	targetAt  time.Time // when the leader had target; zero if there is none
-	misses    int       // samples in a row that did not reach target
+	currentAt time.Time // the replica has everything the leader had at this time
+	target    uint64    // the next sequence to reach
+	targetAt  time.Time // when the leader had target; zero if there is no target
+	misses    int       // consecutive samples that did not reach target
 }
 
-// newReplicaWatch returns a watch for which no copy is current until Look has seen it.
+// newReplicaWatch returns a watch in which no replica is current until Check has sampled it.
 func newReplicaWatch(streams []stream, sample func(context.Context, stream) replicaSample) *replicaWatch {
 	w := &replicaWatch{streams: streams, sample: sample}
 	w.Reset()
 	return w
 }
 
-// Reset forgets what was seen, for a server that has been restarted.
+// Reset discards all samples. It is called when the server restarts.
 func (w *replicaWatch) Reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,7 +65,7 @@ func (w *replicaWatch) Reset() {
 	}
 }
 
-// Look samples every stream once. Calls must not overlap.
+// Check samples every stream once. Calls must not overlap.
 func (w *replicaWatch) Check(ctx context.Context) {
 	w.mu.Lock()
 	replicas := w.replicas // a sample from before a Reset must not count after it
@@ -81,7 +82,7 @@ func (w *replicaWatch) Check(ctx context.Context) {
 	sampling.Wait()
 }
 
-// Err names the copies that are missing or behind; nil if there is none.
+// Err returns an error that names the missing or lagging replicas, or nil.
 func (w *replicaWatch) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,7 +107,7 @@ func (w *replicaWatch) Err() error {
 }
 
 func (p *replicaProgress) add(s replicaSample, now time.Time) {
-	if !s.LeaderReplied { // an election says nothing about the copy; internal/cluster/quorum reports a long one
+	if !s.LeaderReplied { // an election says nothing about the replica; package quorum reports a long one
 		return
 	}
 	if s.Surplus || s.Fault == "" && s.LocalSeq >= s.LeaderSeq {

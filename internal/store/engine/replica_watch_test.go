@@ -12,8 +12,8 @@ func TestReplicaWatchReportsMissingOrStaleButNotNormalLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := replicaSample{LeaderReplied: true}
 		w := newReplicaWatch([]stream{{name: "S"}}, func(context.Context, stream) replicaSample { return s })
-		// look takes n samples, two seconds apart, in each of which leader and copy advance. After
-		// each the error must contain want; "" is no error.
+		// check takes n samples, two seconds apart, advancing the leader and the replica before
+		// each. After each sample the error must contain want, or be nil if want is "".
 		check := func(what string, n int, leader, own uint64, want string) {
 			t.Helper()
 			for i := range n {

@@ -19,24 +19,23 @@ import (
 )
 
 const (
-	// endTimeout bounds the end of a server that is to be replaced: it writes what
-	// it has to a disk that may hang.
+	// shutdownTimeout limits the shutdown during a restart, which flushes to a disk that may
+	// hang.
 	shutdownTimeout = 30 * time.Second
-	// backTimeout bounds the wait for the parts' connections, which come back by
-	// themselves.
+	// reconnectTimeout limits the wait for the components' connections to reconnect.
 	reconnectTimeout      = 5 * time.Second
 	reconnectPollInterval = 10 * time.Millisecond
 )
 
-// Restart ends the server and starts another one in its place, on the same folder
-// and the same addresses. Only that ends a stream's write error, and a JetStream
-// that has shut itself down (nats-server 2.15.2): with JetStream alone switched off
-// and on again the streams do not come back. Our parts' connections come back by
-// themselves, and are back when it returns; those of services as well.
+// Restart replaces the server with a new one on the same store directory and addresses. That is
+// the only way to clear a stream's write error or to revive a JetStream that shut itself down:
+// disabling and enabling JetStream does not reload the streams (nats-server 2.15.2). Components
+// and services reconnect automatically, and Restart waits for the components.
 //
-// It returns the streams that began anew because there was nothing of them in the
-// folder; in a cluster the others have them, and it does not wait for those. An error that wraps watchdog.ErrStuck says that the server before has not
-// ended, another that there is no server now: in both cases it may be called again.
+// It returns the streams that were re-created because their files were gone. In a cluster the
+// other nodes have them, and Restart does not wait for those. An error that wraps
+// watchdog.ErrStuck means that the old server has not stopped; any other means that no server
+// is running. In both cases Restart may be called again.
 func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 	before, err := e.beginRestart()
 	if err != nil {
@@ -56,7 +55,7 @@ func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 		err = e.power.Recheck(ctx)
 	}
 	if e.tasks.Context().Err() != nil {
-		return nil, ErrNotRunning // Stop interrupted the restart, and ends the server
+		return nil, ErrNotRunning // Stop interrupted the restart and shuts the server down
 	} else if err != nil {
 		e.shutdownServer()
 		return nil, fmt.Errorf("cannot restart the NATS server: %w", err)
@@ -64,12 +63,12 @@ func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 	e.writeMarkers() // the directory may have been emptied
 	e.awaitReconnects(ctx)
 	if !e.setState(stateRunning) {
-		return nil, ErrNotRunning // stopped meanwhile
+		return nil, ErrNotRunning // Stop was called concurrently
 	}
 	return e.recreatedSince(before), nil
 }
 
-// goDown ends the server, and returns the streams that it had.
+// beginRestart starts shutting down the server, and returns the streams that it had.
 func (e *Engine) beginRestart() ([]stream, error) {
 	e.mu.Lock()
 	if e.state != stateRunning && e.state != stateDown {
@@ -83,7 +82,8 @@ func (e *Engine) beginRestart() ([]stream, error) {
 	return before, nil
 }
 
-// awaitEnd waits for the server before: two must never have one folder.
+// awaitShutdown waits for the previous server to stop, because two servers must never share a
+// store directory.
 func (e *Engine) awaitShutdown(ctx context.Context) error {
 	e.mu.Lock()
 	serverStopped := e.serverStopped
@@ -99,7 +99,8 @@ func (e *Engine) awaitShutdown(ctx context.Context) error {
 	return nil
 }
 
-// bringBack waits for the parts' connections, so that services find all of them.
+// awaitReconnects waits for the components to reconnect, so that they are all available to
+// services.
 func (e *Engine) awaitReconnects(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
 	defer cancel()
@@ -115,7 +116,7 @@ func (e *Engine) awaitReconnects(ctx context.Context) {
 	for {
 		conns = slices.DeleteFunc(conns, func(nc *nats.Conn) bool {
 			if nc.IsReconnecting() {
-				_ = nc.ForceReconnect() // fails when it was closed
+				_ = nc.ForceReconnect() // fails only on a closed connection
 			}
 			return nc.IsClosed() || nc.ConnectedServerId() == srv.ID()
 		})
@@ -131,15 +132,15 @@ func (e *Engine) awaitReconnects(ctx context.Context) {
 	}
 }
 
-// Down reports whether a restart has ended the server and no new one is running yet.
+// Down reports whether a restart has stopped the server and no new one is running yet.
 func (e *Engine) Down() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.state == stateDown
 }
 
-// HangUp closes the connections that Connect gave out: when there will be no server
-// any more, whoever stops need not wait for its answers.
+// HangUp closes the connections returned by Connect. Call it when no server will run again, so
+// that stopping components do not wait for replies.
 func (e *Engine) HangUp() {
 	e.mu.Lock()
 	conns := slices.Clone(e.conns)
@@ -149,8 +150,7 @@ func (e *Engine) HangUp() {
 	}
 }
 
-// begunSince are the streams of now that were begun after those before. A name that
-// was not there before is no news.
+// recreatedSince returns the names of the streams in before whose creation time has changed.
 func (e *Engine) recreatedSince(before []stream) (recreated []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -162,10 +162,11 @@ func (e *Engine) recreatedSince(before []stream) (recreated []string) {
 	return recreated
 }
 
-// ports are those of a server's listeners; zero is not known.
+// ports holds a server's listener ports. Zero means unknown.
 type ports struct{ client, cluster, webSocket int }
 
-// settle remembers where the server listens: a free port is picked only once.
+// recordPorts saves the server's ports, so that randomly chosen ones stay the same after a
+// restart.
 func (e *Engine) recordPorts(srv *server.Server) {
 	var p ports
 	if addr, ok := srv.Addr().(*net.TCPAddr); ok {
@@ -182,17 +183,17 @@ func (e *Engine) recordPorts(srv *server.Server) {
 	e.ports = p
 }
 
-// next returns the options of the next server. A natsconf.Config serves only one, so a restart
-// parses the configuration again.
+// nextServerOptions returns the options for a new server. A natsconf.Config can be used for
+// only one server, so a restart parses the configuration again.
 func (e *Engine) nextServerOptions() (*server.Options, error) {
 	if !e.confUsed.Swap(true) {
-		return e.conf.Server.Clone(), nil // the server changes its options
+		return e.conf.Server.Clone(), nil // the server modifies its options
 	}
 	e.mu.Lock()
 	p := e.ports
 	e.mu.Unlock()
 	quiet := e.opts.conf()
-	quiet.Logger = slog.New(slog.DiscardHandler) // New has said what there was to say
+	quiet.Logger = slog.New(slog.DiscardHandler) // New has already logged any warnings
 	conf, err := natsconf.Parse(quiet, e.vars)
 	if err != nil {
 		return nil, err

@@ -41,25 +41,25 @@ func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) err
 	return err
 }
 
-// On a busy machine nats-server's look ends before it has begun, and it says that it
-// takes no connections. That cost a working server, and everybody's connection.
+// On a busy machine, nats-server's health check can time out and report that it accepts no
+// connections. That must not restart a working server and disconnect all clients.
 func TestSkippedHealthCheckIsNotFault(t *testing.T) {
 	t.Parallel()
 	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := srv.Healthz(&server.HealthzOptions{Account: natsconf.AccountStatus, Stream: engine.StreamStatus}) // not ready, truly
+	h := srv.Healthz(&server.HealthzOptions{Account: natsconf.AccountStatus, Stream: engine.StreamStatus}) // not ready, because it was never started
 	if h.StatusCode != http.StatusInternalServerError {
 		t.Fatalf("health is %+v", h)
 	}
 	dir := t.TempDir()
 	if fault := engine.FaultOf(h, dir); fault.Cause != "" {
-		t.Errorf("it has the fault %v", fault)
+		t.Errorf("got fault %v, want none", fault)
 	}
-	h.StatusCode = http.StatusServiceUnavailable // it has looked
+	h.StatusCode = http.StatusServiceUnavailable // the check ran and failed
 	if fault := engine.FaultOf(h, dir); !fault.Stays {
-		t.Errorf("a stream that is not served has the fault %v", fault)
+		t.Errorf("got fault %v for an unhealthy stream", fault)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestDirectoryWithoutStreamIsReportedMissing(t *testing.T) {
 	}
 	h := engine.StreamHealth(e.Server(), natsconf.AccountStatus, "CREATING", false)
 	if fault := engine.FaultOf(h, dir); !fault.Stays || !fault.Gone {
-		t.Errorf("health %+v gives the fault %+v", h, fault)
+		t.Errorf("health %+v: got fault %+v", h, fault)
 	}
 }
 
@@ -89,9 +89,9 @@ func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 		}
 	}
 	if faults := e.Inspect(); len(faults) != 0 || e.Health() != nil {
-		t.Fatalf("all is well, and it says %v", faults)
+		t.Fatalf("got faults %v, want none", faults)
 	}
-	select { // nothing has been logged so far, or it is known
+	select { // drain any earlier signal
 	case <-e.Troubled():
 	default:
 	}
@@ -102,18 +102,18 @@ func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 	select {
 	case <-e.Troubled():
 	case <-time.After(10 * time.Second):
-		t.Error("nobody was told that something is wrong")
+		t.Error("the error was not signaled")
 	}
 	free()
 	if err := ingest(t, nc, 300*time.Millisecond, `{}`); err == nil {
-		t.Fatal("the stream has recovered by itself: the restart is not needed any more")
+		t.Fatal("the stream recovered without a restart, so Restart may no longer be needed")
 	}
 	faults := e.Inspect()
 	if len(faults) != 1 || faults[0].Stream != engine.StreamStatus || !faults[0].Stays || faults[0].Gone || faults[0].Cause != syscall.EFBIG.Error() {
 		t.Fatalf("got %+v", faults)
 	}
 	if strings.Contains(faults[0].Error(), e.StoreDir()) {
-		t.Errorf("%q names the folder", faults[0].Error())
+		t.Errorf("%q contains the store directory", faults[0].Error())
 	}
 
 	id, url := e.ServerID(), e.ClientURL()
@@ -128,7 +128,7 @@ func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 		t.Errorf("server %s at %s, before %s at %s", e.ServerID(), e.ClientURL(), id, url)
 	}
 	if !nc.IsConnected() || nc.ConnectedServerId() != e.ServerID() {
-		t.Error("the connection of a part was not back when the restart was done")
+		t.Error("the component had not reconnected when Restart returned")
 	}
 	if got := statusState(t, e).Msgs; got != 100 {
 		t.Errorf("%d of 100 acknowledged statuses are left", got)
@@ -138,8 +138,8 @@ func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 	}
 }
 
-// A store that fails to write its index fails for good, and nats-server tells its health
-// only when a status is to be stored: the server said that it was ready, and refused it.
+// A store that fails to write its index has failed permanently, but nats-server's health check
+// shows that only after the next write. The node must not stay ready until then.
 func TestInspectReportsLoggedWriteError(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
@@ -214,10 +214,10 @@ func TestDeletedStreamIsDetectedAndRecreated(t *testing.T) {
 func TestJetStreamShutdownIsDetectedAndRecovered(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
-	if err := e.Server().ShutdownJetStream(); err != nil { // as it does when a write is not permitted
+	if err := e.Server().ShutdownJetStream(); err != nil { // as happens after a write fails with a permission error
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "every stream is missed", func() bool { return len(e.Inspect()) == len(e.Streams()) })
+	testkit.Eventually(t, "every stream has a fault", func() bool { return len(e.Inspect()) == len(e.Streams()) })
 	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) != 0 {
 		t.Fatalf("began anew: %v, %v", recreated, err)
 	}
@@ -238,7 +238,7 @@ func TestServicesReconnectAfterRestart(t *testing.T) {
 	if _, err := e.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the service is back", func() bool { return service.ConnectedServerId() == e.ServerID() })
+	testkit.Eventually(t, "the service has reconnected", func() bool { return service.ConnectedServerId() == e.ServerID() })
 	if err := service.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -246,9 +246,9 @@ func TestServicesReconnectAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := sub.NextMsg(10 * time.Second); err != nil {
-		t.Errorf("what is stored after the restart does not come: %v", err)
+		t.Errorf("no live status after the restart: %v", err)
 	}
-	// The mapping of the account holds as before, and the permissions behind it.
+	// The account's subject mapping and the permissions must still apply.
 	broadcaster := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	submitted, err := broadcaster.SubscribeSync("submit.statuswire.c1.engine")
 	if err != nil {
@@ -258,7 +258,7 @@ func TestServicesReconnectAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := submitted.NextMsg(10 * time.Second); err != nil {
-		t.Errorf("what a service publishes after the restart does not come to the broadcaster: %v", err)
+		t.Errorf("the broadcaster received no status after the restart: %v", err)
 	}
 }
 
@@ -274,7 +274,7 @@ func TestFailedRestartCanBeRetried(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := e.Restart(canceled); err == nil {
-		t.Fatal("a restart whose time is over succeeded")
+		t.Fatal("Restart succeeded with a canceled context")
 	}
 	if faults := e.Inspect(); len(faults) != len(e.Streams()) {
 		t.Errorf("without a server: %v", faults)
@@ -331,7 +331,7 @@ func TestStopInterruptsRestart(t *testing.T) {
 
 var _ watchdog.Engine = (*engine.Engine)(nil)
 
-// A start on a full disk said "starting or stopping" for half a minute.
+// On a full disk, startup must report the cause rather than just "starting or stopping".
 func TestStartReportsWaitingOnFullDisk(t *testing.T) {
 	if !storagetest.InSubprocess(t) {
 		return
@@ -346,6 +346,6 @@ func TestStartReportsWaitingOnFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if waitingFor := e.Waits(); waitingFor != "" {
-		t.Errorf("it has started, and waits for %s", waitingFor)
+		t.Errorf("still waiting for %s after Start returned", waitingFor)
 	}
 }

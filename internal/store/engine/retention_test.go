@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// fill stores statuses of the same size: count on each subject, in turn.
+// fill stores count statuses of equal size on each subject, alternating between subjects.
 func fill(t *testing.T, e *engine.Engine, count int, subjects ...string) {
 	t.Helper()
 	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
@@ -38,7 +38,7 @@ func statusState(t *testing.T, e *engine.Engine) jetstream.StreamState {
 	return info.State
 }
 
-// refused starts an engine that must refuse, and returns why.
+// wantShrinkError starts an engine that must fail with a ShrinkError, and returns the error.
 func wantShrinkError(t *testing.T, opts engine.Options) *streams.ShrinkError {
 	t.Helper()
 	e, err := engine.New(opts)
@@ -64,8 +64,8 @@ func TestLowerLimitWithoutLossNeedsNoAllowShrink(t *testing.T) {
 	for _, r := range []streams.Retention{
 		{MaxPerSubject: 7},       // exactly what is stored
 		{MaxBytes: 1 << 20},      // more than is stored
-		{MaxAge: 12 * time.Hour}, // older than all
-		{MaxAge: 48 * time.Hour, MaxBytes: 2 << 30, MaxPerSubject: 20_000}, // all grow again
+		{MaxAge: 12 * time.Hour}, // longer than any status's age
+		{MaxAge: 48 * time.Hour, MaxBytes: 2 << 30, MaxPerSubject: 20_000}, // raises all limits again
 	} {
 		opts.Retention = r
 		e = enginetest.Start(t, opts)
@@ -89,10 +89,10 @@ func TestLoweringPerSubjectLimitRequiresAllowShrink(t *testing.T) {
 		t.Errorf("refused with %q", err.Losses)
 	}
 
-	opts.Retention.MaxPerSubject = 0 // as before: nothing is gone
+	opts.Retention.MaxPerSubject = 0 // back to the default, to check that nothing was dropped
 	e = enginetest.Start(t, opts)
 	if got := statusState(t, e).Msgs; got != 20 {
-		t.Errorf("after the refusal %d are left", got)
+		t.Errorf("got %d statuses after the rejected start", got)
 	}
 	enginetest.Stop(t, e)
 
@@ -106,8 +106,8 @@ func TestLoweringPerSubjectLimitRequiresAllowShrink(t *testing.T) {
 			t.Errorf("%s has %d", subject, got.Subjects[subject])
 		}
 	}
-	if got.FirstSeq != 3 { // 1 and 2 were the first of each
-		t.Errorf("the first is %d", got.FirstSeq)
+	if got.FirstSeq != 3 { // sequences 1 and 2 were the oldest of their subjects
+		t.Errorf("got first sequence %d, want 3", got.FirstSeq)
 	}
 	if !strings.Contains(log.String(), "statuses=2 left=18") {
 		t.Errorf("logged %q", log.String())
@@ -128,7 +128,7 @@ func TestLoweringByteLimitRequiresAllowShrink(t *testing.T) {
 	opts.Retention.MaxBytes = int64(before.Bytes)
 	e = enginetest.Start(t, opts)
 	if got := statusState(t, e).Msgs; got != 40 {
-		t.Errorf("exactly as much as is stored: %d are left", got)
+		t.Errorf("limit equal to the stored size: got %d statuses", got)
 	}
 	enginetest.Stop(t, e)
 
@@ -142,12 +142,12 @@ func TestLoweringByteLimitRequiresAllowShrink(t *testing.T) {
 	opts.AllowShrink = true
 	e = enginetest.Start(t, opts)
 	if got := statusState(t, e); got.Msgs != 39 || got.FirstSeq != 2 {
-		t.Errorf("%d are left, the first is %d", got.Msgs, got.FirstSeq)
+		t.Errorf("got %d statuses, first sequence %d", got.Msgs, got.FirstSeq)
 	}
 }
 
 func TestLoweringAgeLimitRequiresAllowShrink(t *testing.T) {
-	t.Parallel() // it waits for statuses to become old
+	t.Parallel() // this test waits for statuses to age
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	fill(t, e, 3, "c1.engine", "c2.engine")
@@ -158,7 +158,7 @@ func TestLoweringAgeLimitRequiresAllowShrink(t *testing.T) {
 	all := statusState(t, e)
 	enginetest.Stop(t, e)
 
-	for range 5 { // until a start was quick enough for the newer ones to be new
+	for range 5 { // retry if startup was so slow that the newer statuses expired too
 		opts.Retention.MaxAge = time.Since(old.LastTime) - time.Millisecond
 		err := wantShrinkError(t, opts)
 		if time.Since(all.LastTime) > opts.Retention.MaxAge {
@@ -173,25 +173,25 @@ func TestLoweringAgeLimitRequiresAllowShrink(t *testing.T) {
 	}
 	opts.Retention.MaxAge = 0
 	if got := statusState(t, enginetest.Start(t, opts)); got.Msgs != all.Msgs {
-		t.Errorf("after the refusal %d of %d are left", got.Msgs, all.Msgs)
+		t.Errorf("got %d of %d statuses after the rejected start", got.Msgs, all.Msgs)
 	}
 }
 
 func TestLowerAgeLimitAppliesToOldAndNewStatuses(t *testing.T) {
-	t.Parallel() // it waits for statuses to become old
+	t.Parallel() // this test waits for statuses to age
 	opts := enginetest.Options(t)
 	var log logtest.Log
 	opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	e := enginetest.Start(t, opts)
 	fill(t, e, 5, "c1.engine")
-	// The server's clock for ages may be a tick behind.
+	// The clock that the server uses for ages may be one tick behind.
 	<-time.After(time.Until(statusState(t, e).LastTime.Add(time.Second + 2*ats.TickInterval)))
 	enginetest.Stop(t, e)
 
 	opts.Retention.MaxAge, opts.AllowShrink = time.Second, true
 	e = enginetest.Start(t, opts)
 	if got := statusState(t, e); got.Msgs != 0 || got.LastSeq != 5 {
-		t.Errorf("%d are left, the last is %d", got.Msgs, got.LastSeq)
+		t.Errorf("got %d statuses, last sequence %d", got.Msgs, got.LastSeq)
 	}
 	if !strings.Contains(log.String(), "statuses=5 left=0") {
 		t.Errorf("logged %q", log.String())
@@ -199,7 +199,7 @@ func TestLowerAgeLimitAppliesToOldAndNewStatuses(t *testing.T) {
 	fill(t, e, 1, "c1.engine")
 	for deadline := time.Now().Add(20 * time.Second); statusState(t, e).Msgs != 0; {
 		if time.Now().After(deadline) {
-			t.Fatal("a new status outlives the limit")
+			t.Fatal("a new status did not expire")
 		}
 	}
 }

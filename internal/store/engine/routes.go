@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Routes are the ids of the server's connections to others of its cluster: one that is
-// made again has another id. There are none while it is alone.
+// Routes returns the IDs of the server's route connections. A reconnected route gets a new ID.
+// The list is empty while no other node is connected.
 func (e *Engine) Routes() (ids []uint64) {
 	for _, r := range routesOf(e.running()) {
 		ids = append(ids, r.Rid)
@@ -19,7 +19,8 @@ func (e *Engine) Routes() (ids []uint64) {
 	return ids
 }
 
-// Linked are the nodes that the server is connected to, with when that came about last.
+// Linked returns the nodes that the server has a route to, with the time of each node's latest
+// connection.
 func (e *Engine) Linked() map[string]time.Time { return connectedNodes(e.running()) }
 
 func connectedNodes(srv *server.Server) map[string]time.Time {

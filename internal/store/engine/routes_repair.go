@@ -58,8 +58,9 @@ func (e *Engine) Links() map[string]mesh.Route {
 	return routes
 }
 
-// AddRoute implements mesh.Server. It tries the address first, because nats-server logs an error
-// for each failed dial, and redials without end an address that accepts and then closes.
+// AddRoute implements mesh.Server. It probes the address first, because nats-server logs an
+// error for each failed dial, and endlessly redials an address that accepts and then closes the
+// connection.
 func (e *Engine) AddRoute(ctx context.Context, node, address string) error {
 	srv := e.running()
 	if srv == nil {

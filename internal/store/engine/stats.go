@@ -7,20 +7,20 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Stats is what the server says about itself (its Varz and Jsz).
+// Stats holds the server's own statistics, from Varz and Jsz.
 type Stats struct {
-	Connections      int    // open now, our own parts' included
-	TotalConnections uint64 // since the start
+	Connections      int    // currently open, including internal ones
+	TotalConnections uint64 // since the server started
 	Subscriptions    int
 	InMsgs, OutMsgs  int64
 	InBytes          int64
 	OutBytes         int64
 	SlowConsumers    int64
-	MemoryBytes      int64 // of the process
+	MemoryBytes      int64 // memory of the whole process
 
 	StoreBytes       uint64 // JetStream, on disk
 	StoreMemoryBytes uint64 // JetStream, in memory
-	APIRequests      uint64 // to JetStream
+	APIRequests      uint64 // requests to the JetStream API
 	APIErrors        uint64
 
 	Streams []StreamStats
@@ -31,14 +31,14 @@ type StreamStats struct {
 	Name         string
 	Messages     uint64
 	Bytes        uint64
-	Subjects     int // that have at least one message
+	Subjects     int // subjects with at least one message
 	LastSequence uint64
 	MaxBytes     int64         // 0: no limit
 	MaxAge       time.Duration // 0: no limit
 	OldestAge    time.Duration // 0: no message
 }
 
-// Stats asks the server; it takes some 0.1 ms.
+// Stats queries the server, which takes about 0.1 ms.
 func (e *Engine) Stats() (Stats, error) {
 	srv, err := e.dialableServer()
 	if err != nil {

@@ -11,13 +11,14 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// storeDir is the directory in which nats-server keeps its streams, and how that server is
-// configured. Its methods reject a configuration under which nats-server would delete or ignore
-// stored data, and migrate earlier data formats. File names and encodings are those of 2.15.3.
+// storeDir describes the directory in which nats-server keeps its streams, and that server's
+// configuration. Its methods reject a configuration under which nats-server would delete or
+// ignore stored data, and migrate earlier data formats. File names and encodings are those of
+// 2.15.3.
 type storeDir struct {
 	Dir                   string // store_dir of nats.conf
 	DataDir               string // the data directory that uses it; "" for none
-	Status, State, System string // its accounts
+	Status, State, System string // account names
 	StateStreams          []string
 	// Clustered is true when there may be other servers.
 	Clustered bool

@@ -14,10 +14,10 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// CheckFiles verifies that this process can read and write every file and directory of the streams
-// and Raft logs. It must run before the server, which treats some unreadable files as missing and
-// overwrites them (nats-server 2.15.3). On a full disk it calls full every second, and waits for
-// space until the context ends.
+// CheckFiles verifies that this process can read and write every file and directory of the
+// streams and Raft logs. It must run before the server, which treats some unreadable files as
+// missing and overwrites them (nats-server 2.15.3). On a full disk it calls onDiskFull every
+// second, and waits for space until ctx ends.
 func (f storeDir) CheckFiles(ctx context.Context, onDiskFull func(error)) error {
 	for {
 		err := f.checkFiles()
@@ -40,7 +40,7 @@ func (f storeDir) checkFiles() error {
 	return nil
 }
 
-// unreadable explains an error of the file system below dir.
+// accessError adds advice to a file system error in dir.
 func accessError(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("this process may not access the stored data: nothing was touched. "+
@@ -49,8 +49,8 @@ func accessError(dir string, err error) error {
 	return fmt.Errorf("cannot read and write the stored data: nothing was touched: %w", err)
 }
 
-// checkEntry is for WalkDir. What vanishes meanwhile is no fault: there are no streams yet, or one
-// was deleted, and the server before us still removes its files.
+// checkEntry is a WalkDir callback. It ignores missing entries: there may be no streams yet, or
+// the previous server may still be removing a deleted stream's files.
 func checkEntry(path string, entry fs.DirEntry, err error) error {
 	if err == nil && entry.IsDir() {
 		err = probeDir(path)
@@ -66,13 +66,13 @@ func checkEntry(path string, entry fs.DirEntry, err error) error {
 		return errors.Join(probeFile(file), file.Close())
 	}
 	if _, gone := os.Lstat(path); errors.Is(gone, fs.ErrNotExist) {
-		return nil // and no link that leads nowhere
+		return nil // removed, and not a dangling symlink
 	}
 	return err
 }
 
-// probeFile reads a file. Of a block it reads only both ends, so that a start does not read the
-// whole history.
+// probeFile checks that a file is readable. For a block it reads only the two ends, so that
+// startup does not read the whole history.
 func probeFile(file *os.File) error {
 	info, err := file.Stat()
 	if err != nil || !info.Mode().IsRegular() {
@@ -90,7 +90,8 @@ func probeFile(file *os.File) error {
 	return err
 }
 
-// probeDir makes a file in the folder as the server itself does, which takes it for nothing.
+// probeDir checks that a directory is writable. It uses the same temporary file name as
+// nats-server, which ignores such files.
 func probeDir(dir string) error {
 	file, err := os.CreateTemp(dir, "_test_")
 	if err != nil {

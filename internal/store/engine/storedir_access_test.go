@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A server that ends leaves it to the background to remove the files of a stream that was
-// deleted, and the next one may begin meanwhile.
+// A stopped server may still be removing a deleted stream's files in the background when the
+// next one starts.
 func TestCheckFilesIgnoresConcurrentlyRemovedStream(t *testing.T) {
 	t.Parallel()
 	f := storeDir{Dir: t.TempDir(), Status: "STATUS", State: "STATE"}
@@ -17,7 +17,7 @@ func TestCheckFilesIgnoresConcurrentlyRemovedStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop, ended := make(chan struct{}), make(chan struct{})
-	go func() { // ends with stop
+	go func() { // exits when stop is closed
 		defer close(ended)
 		for n := 0; ; n++ {
 			select {
@@ -30,7 +30,7 @@ func TestCheckFilesIgnoresConcurrentlyRemovedStream(t *testing.T) {
 				t.Error(err)
 			}
 			_ = os.WriteFile(filepath.Join(stream, "msgs", "1.blk"), nil, 0o600)
-			_ = os.RemoveAll(stream) // a probe may be in it just now
+			_ = os.RemoveAll(stream) // may fail while CheckFiles has a probe file in it
 		}
 	}()
 	for range 300 {

@@ -11,8 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// Admit returns an error, which says how to proceed, if the configured server must not start on
-// what is stored. It only reads. first is true when the directory does not come from a cluster.
+// Validate returns an error with instructions if the configured server must not start on the
+// stored data. It changes nothing. firstStart is true if the directory does not come from a
+// cluster.
 func (f storeDir) Validate() (firstStart bool, err error) {
 	marker, err := datadir.ReadStore(f.Dir)
 	if err != nil {
@@ -31,7 +32,7 @@ func (f storeDir) Validate() (firstStart bool, err error) {
 	switch {
 	case err != nil:
 		return false, accessError(f.Dir, err)
-	case joined && !f.Clustered: // what it acknowledged would be gone once it is back in the cluster
+	case joined && !f.Clustered: // writes acknowledged now would be lost when it rejoins the cluster
 		return false, fmt.Errorf("the streams in %s belong to a cluster, but nats.conf configures none: nothing was touched. "+
 			"Pass the file with the `cluster` block to --nats, or start with an empty data directory and restore a backup. "+
 			"If the other nodes are permanently lost and there is no backup, move %s away to run this node standalone with the data it has", f.Dir, f.raftDir())
@@ -44,7 +45,7 @@ func (f storeDir) Validate() (firstStart bool, err error) {
 	return f.Clustered && !joined, nil
 }
 
-// checkLastStore refuses to start empty because store_dir has changed.
+// checkLastStore prevents starting without data after store_dir has changed.
 func (f storeDir) checkLastStore() error {
 	if f.DataDir == "" {
 		return nil
@@ -77,7 +78,7 @@ func (f storeDir) checkIdentity(stored datadir.Identity) error {
 		return f.edgeError()
 	}
 	configured, peers := f.Identity, f.peers()
-	// A version that writes no marker may have refilled the directory under another name.
+	// A version that writes no marker may have refilled the directory under another node name.
 	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(stored.ServerName))
 	if stored.ServerName == "" || outdated && stored.ServerName != configured.ServerName {
 		return f.checkRaftIdentity(peers)
@@ -87,15 +88,15 @@ func (f storeDir) checkIdentity(stored datadir.Identity) error {
 		return f.nameError(fmt.Sprintf("the node %q", stored.ServerName))
 	case stored.Cluster != configured.Cluster:
 		return f.clusterError([]string{stored.Cluster})
-	case stored.Domain != configured.Domain && stored.Domain != "" && configured.Domain != "": // nats-server matches no domain with any
+	case stored.Domain != configured.Domain && stored.Domain != "" && configured.Domain != "": // an empty domain matches any other
 		return fmt.Errorf("the streams in %s belong to the JetStream domain %q, not %q, and nodes of different domains ignore each other: nothing was touched. "+
 			"Set the domain back. To change it, stop all nodes, and delete %s on each", f.Dir, stored.Domain, configured.Domain, filepath.Join(f.Dir, datadir.StoreFile))
 	}
 	return nil
 }
 
-// checkUnmarked goes by the RAFT state, which lists the members of the cluster but does not say
-// which of them this is.
+// checkRaftIdentity checks the identity against the Raft state, which lists the cluster's
+// members but does not say which one this node is.
 func (f storeDir) checkRaftIdentity(peers []string) error {
 	assignments := f.assignments()
 	if len(peers) > 0 && !slices.Contains(peers, peerID(f.Identity.ServerName)) {
@@ -129,8 +130,8 @@ func (f storeDir) clusterError(names []string) error {
 		"and `statuswire restore` it into a new cluster with empty directories", f.Dir, strings.Join(names, " or "), f.Identity.Cluster)
 }
 
-// Disown removes the marker of a store directory whose streams are gone, before a server fills it
-// again: if that start is killed, the marker must not name the previous node.
+// RemoveStaleMarker removes the marker of a store directory whose streams are gone, before a
+// server fills it again. If that start is killed, the marker must not name the previous node.
 func (f storeDir) RemoveStaleMarker() error {
 	if stored, err := f.hasStreams(); err != nil || stored {
 		return err
@@ -142,8 +143,8 @@ func (f storeDir) RemoveStaleMarker() error {
 	return os.Remove(path)
 }
 
-// Record writes the markers. Call it only after a server has started on the streams, so that a
-// failed start leaves no wrong identity.
+// WriteMarkers writes the markers. Call it only after a server has started on the streams, so
+// that a failed start leaves no wrong identity.
 func (f storeDir) WriteMarkers() error {
 	if !f.Edge {
 		if err := datadir.WriteStore(f.Dir, datadir.Store{Format: datadir.Format, Identity: f.Identity}); err != nil {

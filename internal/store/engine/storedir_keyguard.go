@@ -52,7 +52,7 @@ func (b blockKey) rescue(hide bool) error {
 		return nil // the block was deleted, converted or created again
 	}
 	err := datadir.ReplaceFile(b.block+".key", b.key)
-	if hide && !b.store.raft { // the leader refills a Raft log, whose old block must not return
+	if hide && !b.store.raft { // the leader refills a Raft log, so its old block must not be restored
 		err = errors.Join(err, datadir.ReplaceFile(b.block+".key"+heldSuffix, b.key), datadir.Rename(b.block+".blk", b.block+".blk"+heldSuffix))
 	}
 	return errors.Join(fmt.Errorf("failed to read %s.key", b.block), err)

@@ -72,7 +72,8 @@ func ignoreMissing(err error) error {
 	return err
 }
 
-// blocks returns the files in the store's block directory that have the suffix, without it.
+// blocks returns the paths of the files in the block directory that have the suffix, with the
+// suffix removed.
 func (s fileStore) blocks(suffix string) (paths []string, err error) {
 	dir := filepath.Join(s.dir, "msgs")
 	entries, err := os.ReadDir(dir)
@@ -100,10 +101,10 @@ type keyFile struct {
 	size        int  // 0 if it is missing
 	decryptable bool // with the current or the previous key
 	cipher      server.StoreCipher
-	rotated     []byte // its content under the current key; nil unless the previous key opens it
+	rotated     []byte // its content under the current key; nil unless the previous key decrypts it
 }
 
-// readKey reads the key file of a store (part ""), of a block (":1") or of a consumer (".name").
+// readKey reads the key file of a store (suffix ""), a block (":1") or a consumer (".name").
 func (f storeDir) readKey(s fileStore, path, suffix string) (keyFile, error) {
 	context := s.account + s.name + suffix
 	if s.raft {
@@ -123,8 +124,8 @@ func (f storeDir) readKey(s fileStore, path, suffix string) (keyFile, error) {
 	return k, nil
 }
 
-// reseal returns a key file sealed with another key, or nil if fromKey does not open it. Cipher and
-// nonce must stay, because the messages are encrypted with them too.
+// reseal re-encrypts a key file with toKey, or returns nil if fromKey does not decrypt it. The
+// cipher and nonce must not change, because the messages are encrypted with them too.
 func reseal(text, fromKey, toKey []byte) ([]byte, server.StoreCipher) {
 	for kind, newCipher := range ciphers {
 		from, errFrom := newCipher(fromKey)
@@ -140,11 +141,11 @@ func reseal(text, fromKey, toKey []byte) ([]byte, server.StoreCipher) {
 	return nil, server.NoCipher
 }
 
-// keyChanges is what ApplyKey has to do.
+// keyChanges lists the file changes that ApplyKey must make.
 type keyChanges struct {
 	keys          []keyFile
 	emptyBlocks   []string
-	undecryptable string // the key file of a block that no configured key opens
+	undecryptable string // a block's key file that no configured key decrypts
 }
 
 // ApplyKey prepares the files for a new encryption key or cipher. It must run before the server.

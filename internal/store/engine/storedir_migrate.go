@@ -11,24 +11,24 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// migration turns the files of one data format into those of the next. Whether it is needed is
-// read from the files, because earlier releases write no marker and ignore one that is there.
-// run takes only atomic steps, and needed stays true until the last one: after a kill, the next
-// start continues.
+// migration converts the files from one data format to the next. needed inspects the files
+// themselves, because earlier releases neither write nor respect a marker. run takes only
+// atomic steps, and needed stays true until the last one, so the next start continues after a
+// crash.
 type migration struct {
 	needed func(storeDir) (bool, error)
 	run    func(storeDir) error
 }
 
-// migrations are in order: the first one reads format 1. The length makes a new format without a
-// migration fail to compile.
+// migrations lists the migrations in order, starting with format 1. The array length makes a
+// new format without a migration fail to compile.
 var migrations [datadir.Format - 1]migration = [...]migration{
 	{storeDir.hasFormat1, storeDir.moveToState},
 }
 
-// Migrate brings the files to the current data format, and returns the format that they had. It
-// must run after Admit and before the server. The settings of the streams are updated later, by
-// the running server. full is as for CheckFiles.
+// Migrate converts the files to the current data format, and returns their previous format. It
+// must run after Validate and before the server starts. Stream settings are updated later, by
+// the running server. onDiskFull is as in CheckFiles.
 func (f storeDir) Migrate(ctx context.Context, onDiskFull func(error)) (from int, err error) {
 	from = datadir.Format
 	for i, m := range migrations {

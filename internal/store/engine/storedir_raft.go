@@ -13,15 +13,15 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// A directory without a marker says who it belongs to only through the RAFT state of nats-server.
-// Whatever of that cannot be read is unknown, and no reason to refuse a start.
+// Without a marker, only nats-server's Raft state shows which node a directory belongs to.
+// Unreadable state is treated as unknown, and does not prevent startup.
 
 const (
 	raftGroups = "_js_"   // below the store of the system account
-	metaGroup  = "_meta_" // the group that knows the nodes and the streams
+	metaGroup  = "_meta_" // the group that tracks nodes and streams
 
 	peerIDBytes = 8
-	// maxSnapshotBytes bounds what a damaged snapshot can make us allocate.
+	// maxSnapshotBytes limits the allocation that a corrupt snapshot can cause.
 	maxSnapshotBytes = 256 << 20
 )
 
@@ -35,7 +35,7 @@ func (f storeDir) raftDir() string {
 	return filepath.Join(f.Dir, server.JetStreamStoreDir, f.System, raftGroups)
 }
 
-// peerID is the id that nats-server derives from a server_name.
+// peerID returns the ID that nats-server derives from a server_name.
 func peerID(name string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	sum := sha256.Sum256([]byte(name))
@@ -46,8 +46,8 @@ func peerID(name string) string {
 	return string(id)
 }
 
-// peers are the ids of the members of all RAFT groups here, this node among them. The files are
-// never encrypted.
+// peers returns the member IDs of all Raft groups in the directory, including this node's.
+// These files are never encrypted.
 func (f storeDir) peers() (ids []string) {
 	groups, _ := os.ReadDir(f.raftDir())
 	for _, group := range groups {
@@ -73,8 +73,8 @@ func decodePeers(text []byte) (ids []string) {
 	return ids
 }
 
-// assignments are the snapshots and the log of the meta group. With encryption nothing in them
-// matches a field.
+// assignments returns the meta group's snapshots and log. If they are encrypted, no field
+// pattern matches them.
 func (f storeDir) assignments() (texts [][]byte) {
 	for dir, decode := range map[string]func([]byte) []byte{"snapshots": decodeSnapshot, "msgs": slices.Clip[[]byte]} {
 		dir = filepath.Join(f.raftDir(), metaGroup, dir)
@@ -104,7 +104,7 @@ func decodeSnapshot(text []byte) []byte {
 	return plain
 }
 
-// valuesOf are the distinct values of a field, sorted.
+// valuesOf returns the distinct values of a field, sorted.
 func valuesOf(field *regexp.Regexp, texts [][]byte) (values []string) {
 	for _, text := range texts {
 		for _, match := range field.FindAllSubmatch(text, -1) {

@@ -2,7 +2,7 @@ package engine
 
 import "testing"
 
-// A damaged RAFT file must not crash a start.
+// A corrupt Raft file must not crash startup.
 func FuzzRaftFiles(f *testing.F) {
 	f.Add([]byte("\x03\x00\x00\x00\x01\x00\x00\x00aVQul9Yd\x00\x00"))
 	f.Add([]byte("\x03\x00\x00\x00\xff\xff\xff\xffaVQul9Yd"))

@@ -16,10 +16,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// With `key` in the block jetstream, each stream, message block and consumer has a key file: a
-// nonce, and its own key sealed with HMAC-SHA256(key, account + context). A stream that moves to
-// another account needs its key files sealed again; the messages stay as they are. nats-server
-// has no call for that.
+// With `key` in the jetstream block, each stream, message block and consumer has a key file: a
+// nonce, and its own key encrypted with HMAC-SHA256(key, account + context). When a stream
+// moves to another account, its key files must be re-encrypted, but its messages stay
+// unchanged. nats-server has no API for that.
 
 // encryptedForStatus reports whether a stream in account STATE still has the key of STATUS.
 func (f storeDir) encryptedForStatus(stream string) (bool, error) {
@@ -27,13 +27,13 @@ func (f storeDir) encryptedForStatus(stream string) (bool, error) {
 	return err == nil && f.resealForState(text, stream) != nil, ignoreMissing(err)
 }
 
-// rekey seals the key files of a stream for account STATE. That of the stream itself comes last,
-// as encryptedForStatus goes by it.
+// rekey re-encrypts a stream's key files for account STATE. The stream's own key file comes
+// last, because encryptedForStatus checks that one.
 func (f storeDir) rekey(stream string) error {
 	dir := f.streamDir(f.State, stream)
 	for _, kind := range []struct {
 		dir     string
-		keyFile func(entry string) (path, context string) // "" for an entry that has none
+		keyFile func(entry string) (path, context string) // "" if the entry has no key file
 	}{
 		{"msgs", func(entry string) (string, string) {
 			if block, ok := strings.CutSuffix(entry, ".key"); ok {
@@ -60,7 +60,7 @@ func (f storeDir) rekey(stream string) error {
 	return f.rekeyFile(filepath.Join(dir, server.JetStreamMetaFileKey), stream)
 }
 
-// rekeyFile leaves a file alone that an interrupted migration has already done.
+// rekeyFile re-encrypts one key file, unless an interrupted migration has already done so.
 func (f storeDir) rekeyFile(path, context string) error {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -75,8 +75,8 @@ func (f storeDir) rekeyFile(path, context string) error {
 	return datadir.ReplaceFile(path, text)
 }
 
-// resealed is the key file for account STATE, sealed with the current key; nil if it is not one
-// of account STATUS.
+// resealForState re-encrypts a key file of account STATUS for account STATE with the current
+// key. It returns nil if the file does not belong to STATUS.
 func (f storeDir) resealForState(text []byte, context string) []byte {
 	if f.Key == "" {
 		return nil

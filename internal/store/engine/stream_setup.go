@@ -16,15 +16,15 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// againEvery is how often a stream is tried to be given the settings that it would not take.
+// settingsRetryInterval is how often stream settings that could not be applied are retried.
 const settingsRetryInterval = 5 * time.Second
 
-// makeStreams makes the streams and the buckets, or brings their settings up to date; an
-// edge waits for the others to do it. In a cluster it asks again until there is a leader.
+// createStreams creates the streams and buckets, or updates their settings. An edge waits for
+// the data nodes to do so. In a cluster it retries until there is a leader.
 func (e *Engine) createStreams(ctx context.Context) error {
 	retry, err := e.ensureStreams(ctx, e.logger)
 	if !e.conf.Clustered() {
-		e.setWaitingFor("") // as refused may have said
+		e.setWaitingFor("") // reportStoreError may have set it
 	}
 	if err != nil || !retry {
 		return err
@@ -33,10 +33,10 @@ func (e *Engine) createStreams(ctx context.Context) error {
 	return nil
 }
 
-// makeAgain goes on until each stream is as it is to be: on so many servers.
+// retryStreamSettings retries until every stream has the configured number of replicas.
 func (e *Engine) retryStreamSettings() {
 	for pause.For(e.tasks.Done(), settingsRetryInterval) {
-		retry, err := e.ensureStreams(e.tasks.Context(), slog.New(slog.DiscardHandler)) // it was said once
+		retry, err := e.ensureStreams(e.tasks.Context(), slog.New(slog.DiscardHandler)) // the first attempt already logged the problem
 		if err == nil && !retry {
 			e.logger.Info("all streams have the configured replicas", "servers", e.conf.Replicas())
 			return
@@ -44,12 +44,12 @@ func (e *Engine) retryStreamSettings() {
 	}
 }
 
-// clients are connections that may make streams, each in its account, and one that may
-// read statuses.
+// clients holds a connection that may create streams for each account, and one that may read
+// statuses.
 type clients struct{ status, state, reads jetstream.JetStream }
 
-// ensureStreams creates or updates every stream. again is true when some of their settings
-// do not apply yet.
+// ensureStreams creates or updates every stream. retry is true if some settings could not be
+// applied yet.
 func (e *Engine) ensureStreams(ctx context.Context, logger *slog.Logger) (retry bool, err error) {
 	c, closeConns, err := e.clients()
 	if err != nil {
@@ -74,9 +74,9 @@ func (e *Engine) ensureStreams(ctx context.Context, logger *slog.Logger) (retry 
 	return retry, nil
 }
 
-// inOrder runs the recipes one after the other, because a new stream may need what an earlier
-// one gives up. In data format 1, AUDIT has the subjects of AUDIT_ADMIN, and STATUS may have
-// reserved the storage that the new streams need.
+// runSequentially sets up the streams in order, because a new stream may need resources that an
+// earlier one releases. In data format 1, AUDIT has the subjects of AUDIT_ADMIN, and STATUS may
+// have reserved the storage that the new streams need.
 func runSequentially(ctx context.Context, all []streamSetup) (results []streams.Result, err error) {
 	results = make([]streams.Result, len(all))
 	for i, r := range all {
@@ -87,8 +87,8 @@ func runSequentially(ctx context.Context, all []streamSetup) (results []streams.
 	return results, nil
 }
 
-// together runs the recipes concurrently: in a cluster each stream waits for a leader of its
-// own. A cluster never starts on data format 1.
+// runConcurrently sets up the streams in parallel, because in a cluster each stream waits for
+// its own leader. A cluster never starts on data format 1.
 func runConcurrently(ctx context.Context, all []streamSetup) ([]streams.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -97,7 +97,7 @@ func runConcurrently(ctx context.Context, all []streamSetup) ([]streams.Result, 
 	for i, r := range all {
 		running.Go(func() {
 			if results[i], errs[i] = r.run(ctx); errs[i] != nil {
-				cancel() // the others may wait for a leader without end
+				cancel() // the others could wait for a leader forever
 			}
 		})
 	}
@@ -105,14 +105,15 @@ func runConcurrently(ctx context.Context, all []streamSetup) ([]streams.Result, 
 	return results, firstCause(errs)
 }
 
-// refused says what keeps a server alone from making its streams, which is its disk.
+// reportStoreError reports the disk error that keeps a standalone server from creating its
+// streams.
 func (e *Engine) reportStoreError(err error) {
 	if !e.conf.Clustered() {
 		e.setWaitingFor(fmt.Sprintf("the stream directory to become writable: %s", watchdog.Cause(err.Error())))
 	}
 }
 
-// firstCause leaves out who has only given up because of another.
+// firstCause returns the first error that is not a cancellation caused by another error.
 func firstCause(errs []error) error {
 	for _, err := range errs {
 		if err != nil && !errors.Is(err, context.Canceled) {
@@ -122,13 +123,13 @@ func firstCause(errs []error) error {
 	return errors.Join(errs...)
 }
 
-// recipe makes one stream.
+// streamSetup creates, updates or waits for one stream.
 type streamSetup struct {
 	account string
 	run     func(context.Context) (streams.Result, error)
 }
 
-// recipes are in the order that inOrder needs.
+// streamSetups returns the setups in the order that runSequentially needs.
 func (e *Engine) streamSetups(c clients, m *streams.Provisioner) (all []streamSetup) {
 	if !e.conf.IsDataNode() {
 		return awaitAll(c)
@@ -154,7 +155,7 @@ func awaitAll(c clients) []streamSetup {
 		return streams.Await(ctx, c.status, StreamStatus)
 	}}}
 	for _, name := range stateStreams() {
-		if name == StreamRuns { // the nodes that store data may be of a version without it
+		if name == StreamRuns { // the data nodes may run a version without this stream
 			continue
 		}
 		all = append(all, streamSetup{natsconf.AccountState, func(ctx context.Context) (streams.Result, error) {

@@ -8,32 +8,32 @@ import (
 	"github.com/statuswire/statuswire/internal/store/streams"
 )
 
-// Names of what the engine makes: the first in account STATUS, the others in STATE.
+// Names of the streams and buckets. The first is in account STATUS, the others in STATE.
 const (
 	StreamStatus      = "STATUS"      // every status, stored and republished on status.<c>.<cat>
-	StreamAudit       = "AUDIT"       // security events, never deleted by hand
-	StreamAuditAdmin  = "AUDIT_ADMIN" // what administrators do, which nobody else can wash out
-	StreamCheckpoints = "MARKS"       // how far resumable connections have everything, for a few minutes
+	StreamAudit       = "AUDIT"       // security events; cannot be deleted or purged
+	StreamAuditAdmin  = "AUDIT_ADMIN" // admin actions; separate so that other events cannot evict them
+	StreamCheckpoints = "MARKS"       // positions of resumable connections, kept for a few minutes
 	StreamRuns        = "RUNS"        // state and text of runs
 	BucketDirectory   = "directory"   // the conversations
 	BucketKeys        = "keys"        // the named keys
-	BucketRevoked     = "revocations" // users who are blocked, tokens that count no more
+	BucketRevoked     = "revocations" // blocked users and revoked tokens
 )
 
 const (
-	// maxStoredBytes bounds one stored status: 64 KiB of message and room for headers.
+	// maxStoredBytes limits a stored status to a 64 KiB message plus headers.
 	maxStoredBytes = 64<<10 + 8<<10
 
 	duplicateWindow = 2 * time.Minute
 
-	// What the recorder writes into AUDIT in AuditMaxAge is less than AuditMaxBytes,
-	// whatever strangers do: internal/observability/audit reckons with both.
+	// internal/observability/audit uses both limits to keep the records written within
+	// AuditMaxAge below AuditMaxBytes, even under a flood of unauthenticated clients.
 	AuditMaxAge   = 90 * 24 * time.Hour
 	AuditMaxBytes = 1 << 30
 
 	auditAdminMaxAge   = 365 * 24 * time.Hour
 	auditAdminMaxBytes = 1 << 30
-	// An act is sent again until it is acknowledged, for as long as that takes.
+	// An admin record is resent until it is acknowledged, however long that takes.
 	auditAdminDuplicateWindow = time.Hour
 
 	directoryMaxBytes = 256 << 20
@@ -41,19 +41,20 @@ const (
 
 	revocationsMaxBytes = 64 << 20
 
-	// A mark counts for two minutes after its connection has ended, and what stays
-	// as it is is written once a minute.
+	// A checkpoint is valid for two minutes after its connection ends, and an unchanged one is
+	// rewritten once a minute.
 	checkpointsMaxAge   = 3*time.Minute + 15*time.Second
 	checkpointsMaxBytes = 128 << 20
 )
 
-// statusStream has no limits: those are Options.Retention.
+// statusStream returns the configuration of STATUS without limits, which come from
+// Options.Retention.
 func statusStream() jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:        StreamStatus,
 		Description: "validated statuses, by conversation and category",
 		Subjects:    []string{"ingest.*.*"},
-		// Stored under the public subject, and pushed on it as soon as it is stored.
+		// Messages are stored under the public subject, and republished on it once stored.
 		SubjectTransform: &jetstream.SubjectTransformConfig{Source: "ingest.*.*", Destination: "status.{{wildcard(1)}}.{{wildcard(2)}}"},
 		RePublish:        &jetstream.RePublish{Source: "status.*.*", Destination: "status.{{wildcard(1)}}.{{wildcard(2)}}"},
 		Storage:          jetstream.FileStorage,
@@ -109,7 +110,8 @@ func checkpointsStream() jetstream.StreamConfig {
 	}
 }
 
-// runsStream has no limits: package runs deletes whole runs.
+// runsStream returns the configuration of RUNS. It has no limits, because package runs deletes
+// whole runs.
 func runsStream() jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:        StreamRuns,
@@ -151,15 +153,15 @@ func revocationsBucket() jetstream.KeyValueConfig {
 	}
 }
 
-// streamBytes is what all streams may hold at most.
+// totalStreamBytes returns the sum of all streams' size limits.
 func totalStreamBytes(r streams.Retention) int64 {
 	return r.MaxBytes + AuditMaxBytes + auditAdminMaxBytes + checkpointsMaxBytes + directoryMaxBytes + keysMaxBytes + revocationsMaxBytes
 }
 
-// BucketStream is the name of the stream that a key-value bucket is.
+// BucketStream returns the name of the stream that backs a key-value bucket.
 func BucketStream(bucket string) string { return "KV_" + bucket }
 
-// stateStreams are the names of the streams in account STATE.
+// stateStreams returns the names of the streams in account STATE.
 func stateStreams() []string {
 	return []string{StreamAudit, StreamAuditAdmin, StreamCheckpoints, StreamRuns, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
 }

@@ -49,7 +49,7 @@ func next(t *testing.T, sub *nats.Subscription) *nats.Msg {
 	return m
 }
 
-// The way of a status, with a broadcaster that only forwards.
+// This follows a status from end to end, with a broadcaster that only forwards.
 func TestStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
@@ -120,22 +120,23 @@ func TestStreamConfigurations(t *testing.T) {
 			t.Errorf("%s: %+v", name, c)
 		}
 	}
-	// An act is sent again for as long as it takes, an event is folded meanwhile.
+	// Admin records are resent indefinitely, so they need a long window. Other events are
+	// aggregated instead.
 	for name, window := range map[string]time.Duration{engine.StreamAudit: 2 * time.Minute, engine.StreamAuditAdmin: time.Hour} {
 		audit, err := js.Stream(t.Context(), name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if c := audit.CachedInfo().Config; c.Duplicates != window {
-			t.Errorf("%s remembers ids for %v", name, c.Duplicates)
+			t.Errorf("%s has a duplicate window of %v", name, c.Duplicates)
 		}
 	}
 	checkpoints, err := js.Stream(t.Context(), engine.StreamCheckpoints)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Two minutes after the end of a connection, whose mark was written up to a
-	// minute before it.
+	// A checkpoint is needed for two minutes after its connection ends, and may be a minute old
+	// by then.
 	if c := checkpoints.CachedInfo().Config; c.MaxAge < 3*time.Minute || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
 		t.Errorf("MARKS: %+v", c)
 	}
@@ -181,7 +182,7 @@ func TestDirectoryComponentCanReadWriteAndWatch(t *testing.T) {
 				t.Errorf("watched %q, want %q", got.Value(), want)
 			}
 		case <-time.After(testkit.WaitLimit):
-			t.Fatalf("%q is not watched", want)
+			t.Fatalf("the watcher did not receive %q", want)
 		}
 	}
 	revision, err := kv.Create(t.Context(), "c1", []byte("a"))

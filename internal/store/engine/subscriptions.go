@@ -9,14 +9,14 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// Subscription is one that a connection has.
+// Subscription describes one subscription of a connection.
 type Subscription struct{ Subject, Queue string }
 
-// MaxSubscriptions is how many subscriptions one connection of our own parts may have,
-// by nats.conf; 0 for any number.
+// MaxSubscriptions returns the subscription limit that nats.conf sets for an internal
+// connection, or 0 for no limit.
 func (e *Engine) MaxSubscriptions() int { return e.conf.MaxSubscriptions }
 
-// SubscriptionsOf returns what the server has for the connection with the client id.
+// SubscriptionsOf returns the subscriptions that the server holds for a client ID.
 func (e *Engine) SubscriptionsOf(clientID uint64) ([]Subscription, error) {
 	srv, err := e.dialableServer()
 	if err != nil {
@@ -49,7 +49,7 @@ func (e *Engine) OperatorsSubscribe(subject string) bool {
 		if err != nil || !account.SubscriptionInterest(subject) {
 			continue
 		}
-		if sibling := subject + "_"; !account.SubscriptionInterest(sibling) { // so it is no wildcard
+		if sibling := subject + "_"; !account.SubscriptionInterest(sibling) { // no wildcard subscription explains the interest
 			return true
 		}
 		local, err := srv.Subsz(&server.SubszOptions{Account: name, Test: subject, Subscriptions: true})

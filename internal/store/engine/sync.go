@@ -11,11 +11,11 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// writebackAge is the age at which the operating system has long written a file by itself. Linux
+// writebackAge is the age by which the operating system has certainly flushed a file. Linux
 // does so after 30 s.
 const writebackAge = 10 * time.Minute
 
-// streamFiles are this node's files of one stream.
+// streamFiles tracks this node's files of one stream.
 type streamFiles struct {
 	account     string
 	log, blocks durable.Files
@@ -54,7 +54,8 @@ func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
 				Leader: r.Leader && group.State == server.Leader.String(), Quorum: group.QuorumNeeded,
 				Term: group.Term, Committed: group.Committed, LastTerm: group.PTerm, LastIndex: group.PIndex,
 			}
-			// The log comes first: an entry leaves it only after it was written to a block.
+			// Sync the log first: an entry is removed from it only after it was written to a
+			// block.
 			if err := files.log.Sync(filepath.Join(e.storeDir().raftDir(), own.RaftGroup)); err != nil {
 				return durable.Replica{}, err
 			}
@@ -63,8 +64,8 @@ func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
 	return r, files.blocks.Sync(e.storeDir().streamDir(files.account, name))
 }
 
-// syncStore syncs all streams. nats-server never syncs their configuration, nor their blocks when
-// it stops, nor the blocks that a killed process left.
+// syncStore syncs all streams. nats-server never syncs their configuration, their blocks at
+// shutdown, or the blocks left by a killed process.
 func (e *Engine) syncStore() error {
 	files := durable.Files{Since: time.Now().Add(-writebackAge)}
 	return files.Sync(filepath.Join(e.storeDir().Dir, server.JetStreamStoreDir))

@@ -10,9 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// BenchmarkReplaysAtOnce is browsers that all come back at once: each wants 10
-// statuses of its conversation, which stand among those of a thousand. One that
-// is shared brings all 10,000 of them here for one; with some hundred it is even.
+// BenchmarkConcurrentReplays simulates clients that all reconnect at once. Each needs the 10
+// statuses of its conversation, out of 1,000 conversations. A single shared replay fetches all
+// 10,000 statuses; sharing breaks even at about a hundred replays.
 func BenchmarkConcurrentReplays(b *testing.B) {
 	const conversations, each = 1000, 10
 	nc, server := startServerWith(b, true)

@@ -11,19 +11,19 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// piece is what one request without a filter has brought: all that was stored
-// from from to through at one moment. It does not change.
+// chunk is the result of one unfiltered request: all messages in the sequence range [from,
+// through] at one moment. It is immutable.
 type chunk struct {
 	from, through uint64
-	epoch         string // the life of the stream that it is of, or was until then
+	epoch         string // the stream's epoch just before the read
 	bytes         int
 	messages      []Message
-	first         map[string]int // of each conversation, in messages
-	next          []int          // of the same conversation; 0 for none
+	first         map[string]int // index of each conversation's first message
+	next          []int          // index of the same conversation's next message; 0 for none
 }
 
-// newPiece takes what was read from from on, as far as last. There must be a
-// message: nothing else says how far the read has come.
+// newChunk builds a chunk from the messages read at from, ignoring those after last. read must
+// not be empty, because only its messages show how far the read got.
 func newChunk(epoch string, from, last uint64, read []Message) *chunk {
 	p := &chunk{from: from, through: min(last, read[len(read)-1].Sequence), epoch: epoch, first: map[string]int{}}
 	n := len(read)
@@ -33,7 +33,7 @@ func newChunk(epoch string, from, last uint64, read []Message) *chunk {
 	p.messages, p.next = slices.Clone(read[:n]), make([]int, n)
 	for i, m := range slices.Backward(p.messages) {
 		c := conversationPrefix(m.Subject)
-		p.next[i] = p.first[c] // the first of all follows none
+		p.next[i] = p.first[c] // 0 can mean none, because index 0 never follows another
 		p.first[c] = i
 		p.bytes += messageOverheadBytes + len(m.Subject) + len(m.Data) + headerBytes(m.Header)
 		p.messages[i].Header = compactHeader(m.Header)
@@ -41,8 +41,8 @@ func newChunk(epoch string, from, last uint64, read []Message) *chunk {
 	return p
 }
 
-// trimmed returns a copy without the room that direct get's headers have left, and
-// with values that nobody can add to in place.
+// compactHeader returns a copy of h without spare capacity, so that it is smaller and appends
+// cannot modify shared values.
 func compactHeader(h nats.Header) nats.Header {
 	if h == nil {
 		return nil
@@ -54,12 +54,12 @@ func compactHeader(h nats.Header) nats.Header {
 	return t
 }
 
-// conversationPart is status.<c>. of status.<c>.<cat>.
+// conversationPrefix returns the prefix status.<c>. of status.<c>.<cat>.
 func conversationPrefix(subject string) string {
 	return subject[:strings.LastIndexByte(subject, '.')+1]
 }
 
-// headerBytes is about what a header takes in memory.
+// headerBytes estimates the memory that a header uses.
 func headerBytes(h nats.Header) int {
 	if h == nil {
 		return 0
@@ -76,7 +76,7 @@ func headerBytes(h nats.Header) int {
 
 func (p *chunk) contains(seq uint64) bool { return p.from <= seq && seq <= p.through }
 
-// find returns the piece that holds the sequence, or nil.
+// findChunk returns the chunk that contains the sequence, or nil.
 func findChunk(chunks []*chunk, seq uint64) *chunk {
 	for _, p := range chunks {
 		if p.contains(seq) {
@@ -86,8 +86,7 @@ func findChunk(chunks []*chunk, seq uint64) *chunk {
 	return nil
 }
 
-// since returns the first message of any conversation that is not below from; nil
-// for none.
+// firstFrom returns the first message of any conversation at or after from, or nil.
 func (p *chunk) firstFrom(from uint64) *Message {
 	i, _ := slices.BinarySearchFunc(p.messages, from, bySequence)
 	if i == len(p.messages) {
@@ -98,10 +97,10 @@ func (p *chunk) firstFrom(from uint64) *Message {
 
 func bySequence(m Message, seq uint64) int { return cmp.Compare(m.Sequence, seq) }
 
-// gap returns the first place between two sequences from which on something may be
-// missing that was there when what stands before was read: the beginning of the
-// piece, which was read at another time than the one before, or where a sequence is
-// missing, as age goes on while the server reads (2.15.2). It is 0 for none.
+// firstGap returns the first sequence between after and before at which messages may have been
+// dropped since the preceding ones were read, or 0 if there is none. That is either the start
+// of the chunk, which was read at a different time than the previous one, or a missing
+// sequence, because messages can expire during a read (nats-server 2.15.2).
 func (p *chunk) firstGap(after, before uint64) uint64 {
 	at := p.from
 	if at > after && at < before {
@@ -119,8 +118,8 @@ func (p *chunk) firstGap(after, before uint64) uint64 {
 	return 0
 }
 
-// of returns the messages of a conversation that are not below from. They are not
-// the caller's: see own.
+// messagesOf iterates over a conversation's messages at or after from. They are shared; use
+// shallowCopy before passing them on.
 func (p *chunk) messagesOf(c status.ConversationID, from uint64) func(yield func(*Message) bool) {
 	return func(yield func(*Message) bool) {
 		i, ok := p.first[conversationPrefix(status.ConversationSubjects(c))]
@@ -134,8 +133,8 @@ func (p *chunk) messagesOf(c status.ConversationID, from uint64) func(yield func
 	}
 }
 
-// own returns the message for one receiver, who may change its header. The data
-// is shared, and nobody changes it.
+// shallowCopy returns a copy whose header the receiver may modify. The data stays shared and
+// must not be modified.
 func (m *Message) shallowCopy() Message {
 	c := *m
 	c.Header = maps.Clone(m.Header)

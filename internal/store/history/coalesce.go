@@ -5,21 +5,22 @@ import (
 	"sync"
 )
 
-// maxCoalesced is how many queries share one request.
+// maxCoalesced limits how many queries share one request.
 const maxCoalesced = 32
 
 // coalescer lets concurrent callers share a request to the stream, which matters when many
-// clients reconnect at once. One request is in flight, and the queries that arrive meanwhile go
-// into the next one. So an answer is never older than its query, and a lone caller does not wait.
+// clients reconnect at once. One request is in flight, and queries that arrive in the meantime
+// go into the next one. A reply is therefore never older than its query, and a lone caller does
+// not wait.
 type coalescer[Query, Answer any] struct {
 	read     func(context.Context, []Query) (Answer, error)
-	inFlight chan struct{} // holds a value during a request
+	inFlight chan struct{} // semaphore held during a request
 
 	mu   sync.Mutex // guards open and its queries
 	open *sharedRequest[Query, Answer]
 }
 
-// round is one shared request. Its first caller sends it.
+// sharedRequest is a group of queries, sent by the caller that added the first one.
 type sharedRequest[Query, Answer any] struct {
 	queries []Query
 	done    chan struct{} // closed when the fields below are set
@@ -31,9 +32,9 @@ func newCoalescer[Query, Answer any](read func(context.Context, []Query) (Answer
 	return &coalescer[Query, Answer]{read: read, inFlight: make(chan struct{}, 1)}
 }
 
-// ask returns an answer that covers q and perhaps other queries; the caller must not change it.
-// If a shared request fails, each caller repeats its own query, because the cause may be
-// another caller's.
+// do returns a reply that covers q and possibly other queries; the caller must not modify it.
+// If a shared request fails, each caller retries its own query, because another caller's query
+// may be the cause.
 func (c *coalescer[Query, Answer]) do(ctx context.Context, q Query) (answer Answer, err error) {
 	c.mu.Lock()
 	first := c.open == nil || len(c.open.queries) == maxCoalesced
@@ -79,7 +80,8 @@ func (c *coalescer[Query, Answer]) send(ctx context.Context, r *sharedRequest[Qu
 	return err
 }
 
-// newsQuery asks for the last message of each subject that has one from a sequence on.
+// updatesQuery asks for the last message of each subject that has a message at or after a
+// sequence.
 type updatesQuery struct {
 	subjects []string
 	from     uint64
@@ -94,8 +96,8 @@ func (r *Reader) readUpdates(ctx context.Context, queries []updatesQuery) (Snaps
 	return r.newest(ctx, subjects, from)
 }
 
-// news is newest for a replay. Replays that continue from a position share requests. Others
-// do not, because their answers may be large and slow to read.
+// updates is like newest, for a replay. Replays that continue from a position share requests.
+// Others do not, because their replies may be large and slow to read.
 func (r *Reader) updates(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	if from <= 1 {
 		return r.newest(ctx, subjects, from)
@@ -110,8 +112,8 @@ func (r *Reader) updates(ctx context.Context, subjects []string, from uint64) (S
 	return own, err
 }
 
-// retainedAfter returns what the stream holds after a read. Counts per subject need a request of
-// their own, so they are left out if too few messages follow the position to fill a subject.
+// stateAfter returns the stream's state after a read. Per-subject counts need a separate
+// request, so they are omitted if too few messages follow the position to fill a subject.
 func (p *Replay) stateAfter(ctx context.Context, read readResult) (streamState, error) {
 	if read.reachedTarget && p.lowestPosition() > 0 {
 		state, err := p.r.sharedState.do(ctx, struct{}{})

@@ -19,7 +19,7 @@ import (
 
 var testCategories = []status.Category{"engine", "tool", "info", "quiet"}
 
-// randomQuery is about a random conversation of so many, from a random place on.
+// randomQuery returns a query for a random conversation and position.
 func randomQuery(rng *rand.Rand, conversations int, last uint64) history.Query {
 	q := history.Query{Conversation: status.ConversationID(fmt.Sprint("c", rng.IntN(conversations)))}
 	q.Place = streampos.Position{After: rng.Uint64N(last + 1), Seen: map[string]uint64{}}
@@ -46,7 +46,7 @@ func randomStatus(rng *rand.Rand, conversations int) *nats.Msg {
 	return m
 }
 
-// Many replays at once bring exactly what each brings alone.
+// Concurrent shared replays must return exactly what each returns without sharing.
 func TestSharedReplaysMatchUnsharedReplays(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -78,7 +78,7 @@ func testConcurrentReplays(t *testing.T, perSubject, maxMsgs int64) {
 	}
 	nc.Flush()
 	last := store(t, nc, "status.c0.engine")
-	for range 300 { // it is no error when retention has taken it
+	for range 300 { // retention may already have removed it
 		_ = st.DeleteMsg(t.Context(), 1+rng.Uint64N(last))
 	}
 	if err := st.Purge(t.Context(), jetstream.WithPurgeSubject("status.c5.*")); err != nil {
@@ -123,8 +123,8 @@ func setLimits(t *testing.T, nc *nats.Conn, st jetstream.Stream, perSubject, max
 	}
 }
 
-// While statuses come and retention drops others, whatever was stored is brought
-// or reported, and in order.
+// While statuses are added and dropped, every stored status must be returned in order or
+// reported as truncated.
 func TestSharedReplaysMissNothingDuringWritesAndRetention(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -165,7 +165,7 @@ func testConcurrentReplaysDuringWrites(t *testing.T, nc *nats.Conn, conns ...*na
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 2))
 	const conversations = 2
-	// Only this publishes, so the n-th status has sequence n.
+	// This is the only publisher, so the nth status has sequence n.
 	var mu sync.Mutex
 	var stored []string
 	next := func() *nats.Msg {
@@ -180,7 +180,7 @@ func testConcurrentReplaysDuringWrites(t *testing.T, nc *nats.Conn, conns ...*na
 			t.Fatal(err)
 		}
 	}
-	storeMsg(t, nc, next()) // and all before it
+	storeMsg(t, nc, next()) // also waits for the earlier ones
 	r := history.NewReader(conns...)
 	r.ForceSharing()
 	r.SetSegmentLimits(32<<20, 300*time.Millisecond)
@@ -200,7 +200,7 @@ func testConcurrentReplaysDuringWrites(t *testing.T, nc *nats.Conn, conns ...*na
 		rng := rand.New(rand.NewPCG(seed, uint64(i)+3))
 		done.Go(func() {
 			for range 5 {
-				// Of one category, as what is reported is the least of all categories'.
+				// Use one category, because Truncated is the minimum over all categories.
 				q := history.Query{
 					Conversation: status.ConversationID(fmt.Sprint("c", rng.IntN(conversations))),
 					Categories:   testCategories[rng.IntN(len(testCategories)):][:1],
@@ -236,14 +236,14 @@ func testConcurrentReplaysDuringWrites(t *testing.T, nc *nats.Conn, conns ...*na
 	live.Wait()
 }
 
-// unreported returns the first status of the subject after at that should be in the
-// batch and is not; 0 if there is none. What is missing before its messages may
-// be reported.
+// firstUnreported returns the first sequence of the subject after at that is wrongly missing
+// from the batch, or 0. Statuses before the batch's first message may be reported as truncated
+// instead.
 func firstUnreported(stored []string, subject string, at uint64, b history.Batch) uint64 {
 	messages := b.Messages
 	for seq := at + 1; seq <= b.UpTo && seq <= uint64(len(stored)); seq++ {
 		for len(messages) > 0 && messages[0].Sequence < seq {
-			return messages[0].Sequence // out of order, or twice
+			return messages[0].Sequence // out of order or duplicated
 		}
 		switch {
 		case stored[seq-1] != subject:

@@ -12,22 +12,22 @@ import (
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
-// maxBatchBytes bounds what the server sends for one request. Its own bound is
-// max_pending, at which it would take us for a slow consumer.
+// maxBatchBytes limits the reply to one request. The server's own limit is max_pending, at
+// which it would treat this connection as a slow consumer.
 const maxBatchBytes = 1 << 20
 
 type request = directget.Request
 
-// page is what one request brought.
+// page is the result of one request.
 type page struct {
 	messages []Message
-	pending  uint64        // how many more match behind this page
-	upTo     uint64        // multi_last only, 0 if nothing matched: the sequence the answer is true for
-	took     time.Duration // from the request to the last word
-	merged   bool          // of several requests, so the messages were not all stored at one moment
+	pending  uint64        // matching messages after this page
+	upTo     uint64        // multi_last only: the sequence it was read at; 0 if nothing matched
+	took     time.Duration // from the request to the end-of-batch marker
+	merged   bool          // combines several requests, so it is not a consistent snapshot
 }
 
-// get asks once and reads until the server says that it is done.
+// get sends a request and reads replies until the end-of-batch marker.
 func (r *Reader) get(ctx context.Context, req request) (page, error) {
 	req.MaxBytes = cmp.Or(req.MaxBytes, maxBatchBytes)
 	conns := r.batches
@@ -41,7 +41,7 @@ func (r *Reader) get(ctx context.Context, req request) (page, error) {
 	return p, err
 }
 
-// one asks for a single message; false when there is none.
+// getOne requests a single message. found is false if there is none.
 func (r *Reader) getOne(ctx context.Context, req request) (m Message, found bool, err error) {
 	p, err := r.read(ctx, r.smallReads, req)
 	if err != nil || len(p.messages) == 0 {

@@ -11,11 +11,12 @@ import (
 // change it after a power cut.
 const EpochKey = "statuswire_epoch"
 
-// EpochOf names a life of the stream by when it was made. Sequences of two lives
-// have nothing to do with each other, and only this tells them apart. The time
-// stays as it is over restarts and changes of the configuration, and all replicas have
-// the same one; a stream that is put back from a backup is made at another (nats-server
-// 2.15.2), so that its metadata say which life it goes on with. "" is unknown.
+// EpochOf returns the epoch of a stream, or "" if it is unknown. Sequences from different
+// epochs are unrelated.
+//
+// The epoch derives from the creation time, which is the same on all replicas and survives
+// restarts and configuration changes. A restored stream gets a new creation time (nats-server
+// 2.15.2), so its metadata names the epoch that it continues.
 func EpochOf(created time.Time, metadata map[string]string) string {
 	if epoch := metadata[EpochKey]; epoch != "" {
 		return epoch
@@ -26,10 +27,10 @@ func EpochOf(created time.Time, metadata map[string]string) string {
 	return strconv.FormatInt(created.UnixNano(), 36)
 }
 
-// EpochFresh is for how long an epoch that was read is taken for the one of now.
+// EpochCacheTTL is how long a cached epoch is assumed to be current.
 const EpochCacheTTL = time.Second
 
-// knownEpoch is the epoch that was last read. Safe for concurrent use.
+// epochCache holds the most recently read epoch. It is safe for concurrent use.
 type epochCache struct {
 	latest     atomic.Pointer[cachedEpoch]
 	refreshing atomic.Bool
@@ -42,16 +43,16 @@ type cachedEpoch struct {
 
 func (k *epochCache) set(epoch string) { k.latest.Store(&cachedEpoch{epoch, time.Now()}) }
 
-// Epoch is an epoch that the stream had before now, and as a rule still has. Who
-// reads afterwards can say that what it has read is of this one: if it is of a
-// later one, its place will be refused, which loses nothing. The other way round, a
-// place of the old stream would be taken for one of the new. So the last one that was read
-// will do while the stream has no leader, who could say it.
+// Epoch returns the stream's current epoch, or possibly an earlier one. It is safe to label
+// data read afterwards with it: if the data belongs to a later epoch, the position is later
+// rejected, and nothing is lost. The opposite mistake would treat a position in the old stream
+// as one in the new. The cached epoch is therefore returned while the stream has no leader to
+// ask.
 func (r *Reader) Epoch(ctx context.Context) (string, error) {
 	cached := r.epoch.latest.Load()
 	if cached != nil {
 		if time.Since(cached.at) < EpochCacheTTL || !r.epoch.refreshing.CompareAndSwap(false, true) {
-			return cached.epoch, nil // somebody else asks already
+			return cached.epoch, nil // still fresh, or another caller is refreshing it
 		}
 		defer r.epoch.refreshing.Store(false)
 		var cancel context.CancelFunc

@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// anew deletes the stream and makes it again.
+// recreateStream deletes the stream and creates it again.
 func recreateStream(t *testing.T, nc *nats.Conn) {
 	t.Helper()
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -27,8 +27,8 @@ func recreateStream(t *testing.T, nc *nats.Conn) {
 		t.Fatal(err)
 	}
 	config := old.CachedInfo().Config
-	// The server drops the old one's files behind its answer, and may find them when
-	// it makes the new one, or be in their way (2.15.2).
+	// The server removes the old stream's files after it replies, so the new stream may pick
+	// them up or conflict with them (nats-server 2.15.2).
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		if err := js.DeleteStream(t.Context(), "STATUS"); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
 			t.Fatal(err)
@@ -38,12 +38,12 @@ func recreateStream(t *testing.T, nc *nats.Conn) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("the stream cannot be made anew: %v", err)
+			t.Fatalf("cannot re-create the stream: %v", err)
 		}
 	}
 }
 
-// batch reads the first batch behind the place.
+// firstBatch reads the first batch after the position.
 func firstBatch(t *testing.T, r *history.Reader, at streampos.Position) history.Batch {
 	t.Helper()
 	b, err := r.Replay(history.Query{Conversation: "c1", Place: at}).Next(t.Context(), 100)
@@ -53,7 +53,7 @@ func firstBatch(t *testing.T, r *history.Reader, at streampos.Position) history.
 	return b
 }
 
-// The new stream has more than the old one had: no sequence tells.
+// The new stream is longer than the old one, so only the epoch reveals the change.
 func TestReplayRejectsPositionFromRecreatedStream(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
@@ -78,31 +78,31 @@ func TestReplayRejectsPositionFromRecreatedStream(t *testing.T) {
 		store(t, nc, "status.c1.engine")
 	}
 	for name, p := range map[string]*history.Replay{
-		"behind the old place":    r.Replay(history.Query{Conversation: "c1", Place: at}),
-		"with nothing but epoch":  r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: known.Epoch}}),
-		"that had begun, in c1":   inProgress,
-		"of what is not new, old": r.Replay(history.Query{Conversation: "c2", Place: at}),
+		"old position":                  r.Replay(history.Query{Conversation: "c1", Place: at}),
+		"old epoch only":                r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: known.Epoch}}),
+		"replay in progress":            inProgress,
+		"old position, no new statuses": r.Replay(history.Query{Conversation: "c2", Place: at}),
 	} {
-		for range 2 { // and not the second time either
+		for range 2 { // a retry must fail too
 			b, err := p.Next(t.Context(), 100)
 			if !errors.Is(err, history.ErrEpochMismatch) || !errors.Is(err, history.ErrAheadOfStream) {
 				t.Errorf("%s: %+v, %v", name, b, err)
 			}
 		}
 	}
-	// Who names no epoch gets what is there, and its epoch.
+	// A query without an epoch gets the current messages and epoch.
 	b := firstBatch(t, r, streampos.Position{After: 4})
 	if !slices.Equal(sequences(b.Messages), []uint64{5, 6}) || b.Epoch == "" || b.Epoch == known.Epoch {
 		t.Errorf("without an epoch %+v, the old one was %s", b, known.Epoch)
 	}
 	s, err := r.Snapshot(t.Context(), "c1")
 	if err != nil || s.Epoch != b.Epoch {
-		t.Errorf("snapshot of %s, a replay of %s; %v", s.Epoch, b.Epoch, err)
+		t.Errorf("snapshot epoch %s, replay epoch %s; %v", s.Epoch, b.Epoch, err)
 	}
 }
 
-// A snapshot that says a later epoch than it is of would hide the new stream's
-// beginning; the other way round it is only read twice.
+// A snapshot labeled with a later epoch than its data would hide the start of the new stream.
+// An earlier label only causes a second read.
 func TestSnapshotEpochIsNeverNewerThanItsData(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
@@ -121,12 +121,12 @@ func TestSnapshotEpochIsNeverNewerThanItsData(t *testing.T) {
 	if s.Epoch != old.Epoch {
 		firstBatch(t, r, streampos.Position{Epoch: s.Epoch, After: s.UpToSequence})
 	} else if _, err := r.Replay(history.Query{Conversation: "c1", Place: streampos.Position{Epoch: s.Epoch, After: 2}}).Next(t.Context(), 10); !errors.Is(err, history.ErrEpochMismatch) {
-		t.Errorf("the next question is answered with %v", err)
+		t.Errorf("the next replay returned %v, want ErrEpochMismatch", err)
 	}
 	deadline := time.Now().Add(10 * time.Second)
 	for s.Epoch == old.Epoch {
 		if time.Now().After(deadline) {
-			t.Fatal("the new epoch is never said")
+			t.Fatal("the new epoch was never reported")
 		}
 		if s, err = r.Snapshot(t.Context(), "c1"); err != nil {
 			t.Fatal(err)
@@ -167,12 +167,12 @@ func TestEpochSurvivesRestartAndConfigChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		if now := firstBatch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was || now == "" {
-			t.Errorf("another configuration: epoch %q, it was %q", now, was)
+			t.Errorf("after a config change: got epoch %q, want %q", now, was)
 		}
 	})
 	run(func(nc *nats.Conn, _ jetstream.JetStream) {
 		if now := firstBatch(t, history.NewReader(nc), streampos.Position{}).Epoch; now != was {
-			t.Errorf("another run: epoch %q, it was %q", now, was)
+			t.Errorf("after a restart: got epoch %q, want %q", now, was)
 		}
 	})
 }

@@ -7,27 +7,27 @@ import (
 )
 
 var (
-	// ErrUnavailable: nobody answers for the stream, it has no leader or does
-	// not exist yet. Trying again later can help.
+	// ErrUnavailable means that the stream has no leader or does not exist yet. A later retry
+	// may succeed.
 	ErrUnavailable = errors.New("the status stream is not responding: try again")
-	// ErrTooManySubjects: more than 1024 subjects match. Ask for one
-	// conversation at a time.
+	// ErrTooManySubjects means that more than 1024 subjects match. Request one conversation at
+	// a time.
 	ErrTooManySubjects = errors.New("more than 1024 subjects match: request fewer")
-	// ErrNotRead: the server found a message and could not load it, for
-	// instance because retention dropped it at that moment. Try again.
+	// ErrReadFailed means that the server found a message but could not load it, for example
+	// because retention dropped it at that moment. The read can be retried.
 	ErrReadFailed = errors.New("a stored status could not be read: try again")
-	// ErrAheadOfStream: the place is above the stream's last sequence, or, then it
-	// is ErrOtherEpoch too, of another epoch. The stream was made anew, or the place
-	// never was true: begin from nothing.
+	// ErrAheadOfStream means that the position is beyond the stream's last sequence, or belongs
+	// to another epoch. The stream was re-created or the position was never valid, so the
+	// caller must start again without one.
 	ErrAheadOfStream = errors.New("the position is beyond the stream's last sequence: start again without a position")
-	// ErrOtherEpoch is an ErrAheadOfStream: the stream was made anew, whatever the
-	// sequences say.
+	// ErrEpochMismatch means that the stream was re-created, regardless of its sequences. It
+	// also matches ErrAheadOfStream.
 	ErrEpochMismatch error = epochMismatchError{}
-	// ErrBadAnswer: the answer is not what ADR-31 describes.
+	// ErrInvalidReply means that a reply does not conform to ADR-31.
 	ErrInvalidReply = directget.ErrBadReply
 )
 
-// otherEpoch is ErrOtherEpoch.
+// epochMismatchError is the type of ErrEpochMismatch.
 type epochMismatchError struct{}
 
 func (epochMismatchError) Error() string {
@@ -36,6 +36,6 @@ func (epochMismatchError) Error() string {
 
 func (epochMismatchError) Is(target error) bool { return target == ErrAheadOfStream }
 
-// RefusedError is the server's own refusal of a direct get, for example 408 Bad
+// RejectedError is an error status that the server returned for a direct get, such as 408 Bad
 // Request.
 type RejectedError = directget.StatusError

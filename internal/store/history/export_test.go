@@ -5,19 +5,18 @@ import (
 	"time"
 )
 
-// ReadAlone has every replay read with a filter.
+// DisableSharing makes every replay use filtered reads.
 func (r *Reader) DisableSharing() { r.segments.limit = 0 }
 
-// ShareAtOnce has every replay read segments, however few there are.
+// ForceSharing makes every replay use segments, however few replays there are.
 func (r *Reader) ForceSharing() { r.segments.breakEven = 0 }
 
-// KeepSegments says how many bytes are kept, and for how long.
+// SetSegmentLimits sets the size limit and lifetime of the segment cache.
 func (r *Reader) SetSegmentLimits(bytes int, life time.Duration) {
 	r.segments.limit, r.segments.ttl = bytes, life
 }
 
-// SegmentBytes is what the segments take, as they count it, and the sum of their
-// pieces.
+// SegmentBytes returns the cache's own size counter and the actual sum of its chunks.
 func (r *Reader) SegmentBytes() (counted, held int) {
 	s := r.segments
 	s.mu.Lock()
@@ -30,17 +29,18 @@ func (r *Reader) SegmentBytes() (counted, held int) {
 	return s.bytes, held
 }
 
-// Known is up to where what is stored on a subject was brought or reported.
+// PositionOf returns the sequence up to which a subject's messages were returned or reported as
+// truncated.
 func (p *Replay) PositionOf(subject string) uint64 { return p.positionOf(subject) }
 
-// Batch asks the stream once for up to n messages of subject behind a sequence.
+// Batch makes one request for up to n messages of subject after a sequence.
 func (r *Reader) Batch(ctx context.Context, subject string, after uint64, n int) ([]Message, error) {
 	p, err := r.get(ctx, request{Seq: after + 1, NextFor: subject, Batch: n})
 	return p.messages, err
 }
 
-// Older is the message of the two that came first.
+// Older exports older for tests.
 func Older(a, b Message) Message { return older(a, b) }
 
-// ReadBySubject has every replay with news on several subjects read them one by one.
+// ReadBySubject makes every replay with several updated subjects read them separately.
 func (r *Reader) ReadBySubject() { r.segments.limit, r.wideRange, r.sparseGap = 0, 0, 0 }

@@ -6,21 +6,21 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// filter says which messages a replay is about.
+// filter selects the messages of a replay.
 type filter struct {
 	conversation    status.ConversationID
 	categories      map[string]bool // the subjects of the wanted categories; nil for all
-	subjects        []string        // the same as a list; a wildcard for all
-	coveringSubject string          // one subject that covers them
+	subjects        []string        // the same as a list, or a single wildcard
+	coveringSubject string          // one subject that matches them all
 	since           time.Time
 	priority        status.Priority
 }
 
-// The times that nats-server can look for, in seconds since 1970: it counts
-// nanoseconds in 64 bits (nats-server 2.15.2).
+// The range of times that nats-server 2.15.2 can search for, in Unix seconds. It uses 64-bit
+// nanoseconds.
 const (
 	minUnixTime = 0
-	maxUnixTime = 7_258_118_400 // 2200
+	maxUnixTime = 7_258_118_400 // the year 2200
 )
 
 func newFilter(q Query) filter {
@@ -49,7 +49,8 @@ func newFilter(q Query) filter {
 	return f
 }
 
-// wants decides on a message of the conversation, whatever its position.
+// matches reports whether a message of the conversation passes the filter, ignoring its
+// position.
 func (f filter) matches(m Message) bool {
 	if f.categories != nil && !f.categories[m.Subject] || m.Time.Before(f.since) {
 		return false

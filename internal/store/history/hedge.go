@@ -8,28 +8,27 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A server that was killed, or stands still, leaves unanswered what it was asked, and is
-// asked for a moment longer: the others notice after up to two seconds. Any replica can
-// answer a read, and reading twice changes nothing, so who hears nothing asks once more. An
-// answer that is merely slow must not be asked for twice: that would make a busy machine
-// busier. So it counts how long answers take of late.
+// Requests keep being routed to a killed or stalled server for up to two seconds, and get no
+// reply. Reads are idempotent and any replica can serve them, so an unanswered read is sent
+// again (hedged). Repeating a read that is merely slow would add load to a busy machine, so the
+// delay adapts to recent latency.
 
 const (
-	// leastSilence is after how long at the earliest a read is repeated.
+	// minHedgeDelay is the shortest wait before a read is repeated.
 	minHedgeDelay = 700 * time.Millisecond
-	// unusual is how many times as long as of late an answer takes that is not to come.
+	// hedgeLatencyFactor is the multiple of the recent latency after which a reply counts as
+	// lost.
 	hedgeLatencyFactor = 8
-	// mostRepeats bounds how often one read is repeated. How many reads there are at a
-	// time the pool bounds.
+	// maxHedges limits how often one read is repeated. The pool limits concurrent reads.
 	maxHedges = 4
 )
 
-// pace is how long answers take of late. Safe for concurrent use.
+// latencyAverage is a moving average of reply latency. It is safe for concurrent use.
 type latencyAverage struct{ nanoseconds atomic.Int64 }
 
-// note takes an answer into account, as an eighth.
+// observe adds a sample with a weight of 1/8.
 func (p *latencyAverage) observe(took time.Duration) {
-	for { // until no other answer is noted at the same time
+	for {
 		was := p.nanoseconds.Load()
 		if p.nanoseconds.CompareAndSwap(was, was+(int64(took)-was)/8) {
 			return
@@ -37,26 +36,27 @@ func (p *latencyAverage) observe(took time.Duration) {
 	}
 }
 
-// silence is after how long no answer is to be expected any more.
+// hedgeDelay returns how long to wait for a reply before repeating the read.
 func (p *latencyAverage) hedgeDelay() time.Duration {
 	return max(minHedgeDelay, hedgeLatencyFactor*time.Duration(p.nanoseconds.Load()))
 }
 
-// result is what a read has brought.
+// result is the outcome of one attempt.
 type result[T any] struct {
 	value T
 	err   error
 	took  time.Duration
 }
 
-// again reads by ask, which asks a server of nc's cluster, and repeats it beside when nothing
-// comes. The first answer counts. A server alone is asked once: nobody else could answer.
+// hedge calls read, and calls it again concurrently whenever the hedge delay passes without a
+// reply. It returns the first result. On a standalone server it calls read only once, because
+// no other server could reply.
 func hedge[T any](ctx context.Context, p *latencyAverage, nc *nats.Conn, read func(context.Context) (T, error)) (T, error) {
 	if nc.ConnectedClusterName() == "" {
 		return read(ctx)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // those that are not needed end
+	defer cancel() // cancels the remaining attempts
 	replies := make(chan result[T], 1+maxHedges)
 	attempt := func() {
 		start := time.Now()

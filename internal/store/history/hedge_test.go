@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// servers answer reads in the place of a cluster's, each after as long as wait says of the
-// nth request, from 1; 0: never.
+// fakeCluster replies to the nth read, counting from 1, after delay(n). A zero delay means no
+// reply.
 type fakeCluster struct {
 	requests atomic.Int32
 	delay    func(n int32) time.Duration
@@ -71,8 +71,8 @@ func TestUnansweredReadIsHedged(t *testing.T) {
 
 func TestSlowReadIsNotHedged(t *testing.T) {
 	t.Parallel()
-	const busy = 16 // answers that took long as well
-	for _, c := range []struct{ name, cluster string }{{"on a busy machine", "c"}, {"of a server alone", ""}} {
+	const busy = 16 // earlier slow replies, which raise the average latency
+	for _, c := range []struct{ name, cluster string }{{"on a busy machine", "c"}, {"on a standalone server", ""}} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			nc, _ := startServerInCluster(t, false, c.cluster)
@@ -93,7 +93,7 @@ func TestSlowReadIsNotHedged(t *testing.T) {
 				})
 			}
 			reads.Wait()
-			before := s.requests.Load() // more than busy if it was slower than that
+			before := s.requests.Load() // may exceed busy on a very slow machine
 			if _, err := r.State(t.Context()); err != nil {
 				t.Error(err)
 			}

@@ -8,17 +8,17 @@ import "context"
 // After a complete window, the next is twice as wide.
 type search struct {
 	missing int    // statuses still to be found
-	end     uint64 // last sequence of the next window; everything above it is counted
-	width   uint64 // of the next window, in sequences
+	end     uint64 // last sequence of the next window; later ones are already counted
+	width   uint64 // width of the next window, in sequences
 	counted uint64 // messages read in this and earlier windows, wanted or not
 
 	resume uint64   // where a partly read window continues; 0 between windows
 	found  []uint64 // sequences of that window's wanted statuses, ascending
 }
 
-// Seek does one step, one batch at most, of the search for the last Query.Last statuses. It is
-// true when the search is complete, and at once for a query without Last. Next seeks by itself;
-// Seek is for callers that let others read between the steps.
+// Seek runs one step, of at most one batch, of the search for the last Query.Last statuses. It
+// returns true when the search is complete, or immediately for a query without Last. Next seeks
+// automatically; Seek lets a caller interleave other reads between the steps.
 func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
 	s := p.search
 	switch {
@@ -38,8 +38,8 @@ func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
 	return p.search == nil, nil
 }
 
-// beginSearch plans the pass. The search only moves its start, so statuses that are stored
-// meanwhile are not part of the answer.
+// beginSearch plans the pass. The search only moves the start of the pass, so statuses stored
+// during the search are not included.
 func (p *Replay) beginSearch(ctx context.Context) error {
 	state, err := p.r.streamState(ctx, "")
 	if err != nil {
@@ -48,7 +48,7 @@ func (p *Replay) beginSearch(ctx context.Context) error {
 	if p.epochFixed && p.epoch != state.epoch {
 		return ErrEpochMismatch
 	}
-	p.epoch, p.epochFixed = state.epoch, true // the start that is found is of this epoch only
+	p.epoch, p.epochFixed = state.epoch, true // the search result is valid only in this epoch
 	if err := p.beginPass(ctx); err != nil {
 		return err
 	}

@@ -19,12 +19,12 @@ func TestLastReturnsSuffixOfFullReplay(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range 1500 {
 		conversation := "c1"
-		if i/300%2 == 1 || random.IntN(4) == 0 { // long stretches without it
+		if i/300%2 == 1 || random.IntN(4) == 0 { // long stretches without c1
 			conversation = "c2"
 		}
 		m := nats.NewMsg("status." + conversation + "." + []string{"engine", "engine", "tool", "info"}[random.IntN(4)])
 		m.Data = []byte(`{}`)
-		if random.IntN(40) == 0 { // some batches are cut by their bytes
+		if random.IntN(40) == 0 { // some batches hit the byte limit
 			m.Data = []byte(`{"text":"` + strings.Repeat("x", 40<<10) + `"}`)
 		}
 		if random.IntN(10) == 0 {

@@ -16,8 +16,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// startServer runs a NATS server with JetStream and nothing else: this package
-// needs no more of the engine than the stream.
+// startServer runs a plain NATS server with JetStream. This package needs only the stream, not
+// the engine.
 func startServer(tb testing.TB) *nats.Conn {
 	tb.Helper()
 	nc, _ := startServerWith(tb, true)
@@ -29,7 +29,7 @@ func startServerWith(tb testing.TB, jetStream bool) (*nats.Conn, *server.Server)
 	return startServerInCluster(tb, jetStream, "")
 }
 
-// startServerOf starts one that says that it is of the cluster.
+// startServerInCluster starts a server that reports the given cluster name.
 func startServerInCluster(tb testing.TB, jetStream bool, cluster string) (*nats.Conn, *server.Server) {
 	tb.Helper()
 	s, err := server.NewServer(&server.Options{
@@ -57,8 +57,7 @@ func connectTo(tb testing.TB, s *server.Server) *nats.Conn {
 	return nc
 }
 
-// startStream adds the stream STATUS as the engine makes it, as far as reading
-// is concerned.
+// startStream starts a server with a STATUS stream that reads like the engine's.
 func startStream(tb testing.TB) (*nats.Conn, jetstream.Stream) {
 	tb.Helper()
 	nc := startServer(tb)

@@ -10,14 +10,14 @@ import (
 type Message struct {
 	// Subject is status.<conversation>.<category>.
 	Subject string
-	// Sequence is the message's place in the stream.
+	// Sequence is the message's stream sequence.
 	Sequence uint64
 	// Time is when the stream stored it.
 	Time time.Time
-	// Header is what the publisher and the broadcaster wrote; nil if nothing.
-	// What direct get adds (Nats-Sequence and the like) is in the fields above
-	// and not in here: its Nats-Last-Sequence counts within the answer, not
-	// within the subject, and must not be taken for the live one.
+	// Header holds the headers set by the publisher and the broadcaster, or is nil. The headers
+	// that direct get adds, such as Nats-Sequence, are removed. In particular, its
+	// Nats-Last-Sequence refers to the previous message in the reply rather than on the
+	// subject, and must not be confused with the live header.
 	Header nats.Header
 	// Data is the message as the broadcaster stored it.
 	Data []byte

@@ -6,13 +6,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// questionsPerConn is how many small reads a connection has under way beside
-// its one batch.
+// smallReadsPerConn is how many small reads a connection may have in flight, in addition to one
+// batch.
 const smallReadsPerConn = 4
 
-// pool gives out connections. The server runs a read in the read loop of the
-// connection that asks (nats-server 2.15.2), so a second batch on the same one
-// would only wait there, with its answer in memory.
+// pool lends out connections. nats-server 2.15.2 runs a read in the requesting connection's
+// read loop, so a second batch on the same connection would only wait there, with its reply in
+// memory.
 type pool chan *nats.Conn
 
 func newPool(each int, conns []*nats.Conn) pool {
@@ -25,8 +25,8 @@ func newPool(each int, conns []*nats.Conn) pool {
 	return p
 }
 
-// take waits for a free connection. Who waits longest gets the next one, which
-// is the one that has been free the longest.
+// acquire waits for a free connection. Waiters are served in order, and get the connection that
+// has been free the longest.
 func (p pool) acquire(ctx context.Context) (*nats.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// held answers nothing until it is told to, and counts what waits there.
+// stalledStream collects read requests, and leaves it to the test to reply.
 type stalledStream struct {
 	nc       *nats.Conn
 	server   *server.Server
@@ -28,7 +28,7 @@ func startStalledStream(t *testing.T) stalledStream {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { sub.Unsubscribe() })
-	if err := h.nc.Flush(); err != nil { // others ask over connections of their own
+	if err := h.nc.Flush(); err != nil { // requests may come from other connections
 		t.Fatal(err)
 	}
 	return h
@@ -49,7 +49,7 @@ func TestConcurrentBatchesAreLimitedToOnePerConnection(t *testing.T) {
 	const readers = 10
 	ended, left := make(chan error, readers), readers
 	for range readers {
-		go func() { // ends with its answer, below
+		go func() { // exits when the test replies
 			_, err := r.Batch(t.Context(), "status.c1.*", 0, 9)
 			ended <- err
 		}()
@@ -71,7 +71,7 @@ func TestConcurrentBatchesAreLimitedToOnePerConnection(t *testing.T) {
 		select {
 		case <-h.requests:
 			t.Fatal("three batches at once over two connections")
-		case <-time.After(5 * time.Millisecond): // nothing is to come
+		case <-time.After(5 * time.Millisecond): // no third request may arrive
 		}
 		replyEmpty(t, one)
 		replyEmpty(t, two)
@@ -88,14 +88,14 @@ func TestSmallReadsDoNotWaitForBatches(t *testing.T) {
 	h := startStalledStream(t)
 	r := history.NewReader(h.nc)
 	batch := make(chan error, 1)
-	go func() { // ends with its answer, below
+	go func() { // exits when the test replies
 		_, err := r.Batch(t.Context(), "status.c1.*", 0, 9)
 		batch <- err
 	}()
 	first := <-h.requests
 	ctx, cancel := context.WithCancel(t.Context())
 	small := make(chan error, 1)
-	go func() { // ends with the context
+	go func() { // exits when ctx is canceled
 		_, _, err := r.LastSequences(ctx, "status.c1.*")
 		small <- err
 	}()
@@ -115,7 +115,7 @@ func TestPoolWaitRespectsContext(t *testing.T) {
 	h := startStalledStream(t)
 	r := history.NewReader(h.nc)
 	batch := make(chan error, 1)
-	go func() { // ends with its answer, below
+	go func() { // exits when the test replies
 		_, err := r.Batch(t.Context(), "status.c1.*", 0, 9)
 		batch <- err
 	}()

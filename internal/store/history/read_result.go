@@ -5,28 +5,28 @@ import (
 	"slices"
 )
 
-// portion is what one read of a replay brought.
+// readResult is the result of one read of a replay.
 type readResult struct {
-	messages      []Message // wanted or not, none above the pass's end
+	messages      []Message // unfiltered, but none beyond the end of the pass
 	upTo          uint64
-	passEnded     bool // the pass has ended
-	reachedTarget bool // and it has reached its target
+	passEnded     bool
+	reachedTarget bool // implies passEnded
 
-	// oldest is the first message that was stored when it was read, not below
-	// where the reading began; nil if none is known. Of the segments it may be
-	// anybody's: the stream began there or before.
+	// oldest is the first message stored at or after the start of the read, or nil if unknown.
+	// When read from segments it may belong to any conversation, and shows that the stream
+	// began no later than that.
 	oldest *Message
 
-	// Of what came from segments only:
-	epoch  string // the life of the stream that it is of
+	// Set only when read from segments.
+	epoch  string
 	chunks []*chunk
 }
 
-// ends is how far the stream went at least when it was read.
+// lastSequence returns a lower bound for the stream's last sequence at the time of the read.
 func (read *readResult) lastSequence() uint64 { return read.chunks[len(read.chunks)-1].through }
 
-// shared reads the next messages of the pass out of segments. It is false when it
-// is not worth while, or when they do not have what comes next.
+// readShared reads the next messages of the pass from segments. It returns false if sharing is
+// not worthwhile, or the segments do not cover the next sequence.
 func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, error) {
 	ps := p.pass
 	if !p.r.segments.shouldShare(ps.next, ps.target, ps.upTo) {
@@ -64,9 +64,9 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 	return read, true, nil
 }
 
-// cut leaves the rest to the next batch from where something may be missing, if
-// retention has passed by there meanwhile: it has dropped what is below dropped,
-// and oldest was still there when it was read. What stands before is whole.
+// trimAtGap cuts the result at the first gap that retention may have caused during the read,
+// and leaves the rest to the next batch. Retention has since removed everything below dropped,
+// while oldest was still stored when it was read. The messages before the gap are complete.
 func (read *readResult) trimAtGap(oldest, dropped uint64) {
 	for _, p := range read.chunks {
 		if at := p.firstGap(oldest, dropped); at > 0 && at <= read.upTo {

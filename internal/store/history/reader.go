@@ -14,54 +14,54 @@ import (
 )
 
 const (
-	// MaxBatch is how many messages one call of Replay.Next returns at most.
+	// MaxBatch is the most messages that one call of Replay.Next returns.
 	MaxBatch = 200
-	// DefaultTimeout bounds each request to the stream, from when it is sent and
-	// in addition to the caller's context.
+	// DefaultTimeout limits each request to the stream, counted from when it is sent. The
+	// caller's context applies as well.
 	DefaultTimeout = 5 * time.Second
 )
 
-// Reader reads the stream STATUS over a small pool of connections, which it
-// uses in turn: one batch and a few small reads at a time on each. Others wait,
-// first come, first served. Safe for concurrent use.
+// Reader reads the STATUS stream over a small pool of connections. Each connection carries one
+// batch and a few small reads at a time, and further reads wait in order. It is safe for
+// concurrent use.
 type Reader struct {
 	batches      pool
 	smallReads   pool // multi_last, STREAM.INFO, single messages
 	latency      latencyAverage
 	epoch        epochCache
 	segments     *segments
-	recent       RecentFunc    // nil for none
-	seenSequence func() uint64 // nil: of nothing
+	recent       RecentFunc    // may be nil
+	seenSequence func() uint64 // may be nil
 	onSequence   func(uint64)
 
 	sharedUpdates *coalescer[updatesQuery, Snapshot]
 	sharedState   *coalescer[struct{}, streamState]
 
-	wideRange, sparseGap uint64 // the constants, except in tests
+	wideRange, sparseGap uint64 // set from the constants, except in tests
 }
 
-// Recent returns what is stored behind the place on the subject, a literal or all of a
-// conversation, in order and perhaps with more, from memory: if that has all of it up to
-// the newest sequence of each subject, and nothing of what was wanted is gone. It is false
-// otherwise, and for a place of another epoch than the stream's of now.
+// RecentFunc serves a replay from memory. It returns the messages after position on the
+// subject, which is a literal or a conversation's wildcard, in order and possibly with extra
+// ones. It returns false unless memory has all of them up to each subject's newest sequence,
+// retention has removed none, and the position is in the current epoch.
 type RecentFunc func(subject string, position streampos.Position, newest map[string]uint64) ([]Message, bool)
 
-// UseRecent has replays take from memory what it has. Before the first read.
+// UseRecent makes replays try recent before reading the stream. Call it before the first read.
 func (r *Reader) UseRecent(recent RecentFunc) { r.recent = recent }
 
-// UseHeard says of which sequence of the stream this node has heard otherwise, such as by
-// statuses that came live: who has had those must not be told less. Before the first read.
+// UseSeenSequence sets a function that returns the highest sequence this node has seen by other
+// means, such as live delivery. Reads then never return an older state than clients have
+// already seen. Call it before the first read.
 func (r *Reader) UseSeenSequence(newest func() uint64) { r.seenSequence = newest }
 
-// OnSequence passes the highest sequence of each answer to saw before the read returns. Call it
-// before the first read.
+// OnSequence registers f to receive the highest sequence of each reply before the read returns.
+// Call it before the first read.
 func (r *Reader) OnSequence(f func(uint64)) { r.onSequence = f }
 
-// NewReader returns a reader over one connection or more. Each must be allowed
-// to publish $JS.API.DIRECT.GET.STATUS and $JS.API.STREAM.INFO.STATUS and to
-// subscribe to its own inbox. The server runs a read in the read loop of the
-// connection, so they should carry nothing that must not wait. NewReader starts
-// nothing and has nothing to stop.
+// NewReader returns a reader that uses one or more connections. Each must be allowed to publish
+// to $JS.API.DIRECT.GET.STATUS and $JS.API.STREAM.INFO.STATUS, and to subscribe to its own
+// inbox. The server runs a read in the connection's read loop, so the connections should carry
+// no latency-sensitive traffic. A Reader needs no cleanup.
 func NewReader(conns ...*nats.Conn) *Reader {
 	r := &Reader{batches: newPool(1, conns), smallReads: newPool(smallReadsPerConn, conns), onSequence: func(uint64) {}}
 	r.segments = newSegments(r)
@@ -71,15 +71,15 @@ func NewReader(conns ...*nats.Conn) *Reader {
 	return r
 }
 
-// Snapshot is the last status of each category of a conversation, all true at
-// one sequence.
+// Snapshot holds the last status of each category of a conversation, as of a single stream
+// sequence.
 type Snapshot struct {
-	// Epoch is the life of the stream that UpToSequence is of, see Batch.
+	// Epoch is the stream epoch that UpToSequence belongs to.
 	Epoch string
-	// UpToSequence is the stream's last sequence when the snapshot was read:
-	// whatever is not in it and matters has a greater one.
+	// UpToSequence is the stream's last sequence when the snapshot was read. Any newer status
+	// has a higher sequence.
 	UpToSequence uint64
-	// Messages are in the order of their sequences, one for each subject.
+	// Messages holds one message per subject, in sequence order.
 	Messages []Message
 }
 
@@ -94,10 +94,9 @@ func (r *Reader) Snapshot(ctx context.Context, c status.ConversationID) (Snapsho
 	return s, err
 }
 
-// LastSequences returns the sequence of the newest stored message for each
-// literal subject that matches one of the subjects, literals or wildcards, and the
-// stream's last sequence when they were read. It is ErrTooManySubjects for more than
-// 1024 of them.
+// LastSequences returns the newest sequence of each stored subject that matches one of the
+// given literals or wildcards, and the stream's last sequence at that time. It returns
+// ErrTooManySubjects if more than 1024 subjects match.
 func (r *Reader) LastSequences(ctx context.Context, subjects ...string) (last map[string]uint64, upTo uint64, err error) {
 	s, err := r.newest(ctx, subjects, 0)
 	if err != nil {
@@ -110,21 +109,20 @@ func (r *Reader) LastSequences(ctx context.Context, subjects ...string) (last ma
 	return last, s.UpToSequence, nil
 }
 
-// Range returns what is stored from the sequence on, of whatever subject, in order: as
-// much as one batch has, and nothing at the stream's end.
+// Range returns up to one batch of messages on all subjects, in order, starting at a sequence.
+// It returns none at the end of the stream.
 func (r *Reader) Range(ctx context.Context, from uint64) ([]Message, error) {
 	p, err := r.get(ctx, request{Seq: from, Batch: MaxBatch})
 	return p.messages, err
 }
 
-// lastOfEach asks multi_last for the last message of each subject, of those
-// whose last one is not below from. It returns whole messages: no_hdr is ignored
-// there (nats-server 2.15.2) and would hide the sequence. Large answers take
-// several pages; the first fixes the sequence that all are read at.
-// UpToSequence is 0 when nothing at all is stored on the subjects.
+// lastOfEach uses multi_last to read the last message of each subject, skipping those below
+// from. It reads whole messages, because multi_last ignores no_hdr (nats-server 2.15.2), which
+// would also hide the sequence. A large result takes several pages, all read at the first
+// page's sequence. UpToSequence is 0 if the subjects have no messages at all.
 func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	var s Snapshot
-	var left uint64 // that are still to come
+	var left uint64 // messages that later pages must still return
 	req := request{MultiLast: subjects, Seq: from}
 	for {
 		p, err := r.get(ctx, req)
@@ -132,7 +130,7 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 			return Snapshot{}, err
 		}
 		if uint64(len(p.messages))+p.pending < left {
-			return Snapshot{}, ErrReadFailed // dropped meanwhile, or by a replica that lags behind the first
+			return Snapshot{}, ErrReadFailed // dropped since the last page, or read from a lagging replica
 		}
 		left = p.pending
 		if s.UpToSequence == 0 {
@@ -147,8 +145,8 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 	}
 }
 
-// newest is whole, up to where this node has heard of the stream: a replica that lags
-// behind answers as well.
+// newest is like lastOfEachWithSequence, but retries until the result is at least as recent as
+// the highest sequence this node has seen, because a lagging replica may reply.
 func (r *Reader) newest(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	if r.seenSequence == nil {
 		return r.lastOfEachWithSequence(ctx, subjects, from)
@@ -159,7 +157,7 @@ func (r *Reader) newest(ctx context.Context, subjects []string, from uint64) (Sn
 		if err != nil || s.UpToSequence >= seen {
 			return s, err
 		}
-		// A stream that was made anew, or restored, has less.
+		// A re-created or restored stream may really end below that sequence.
 		state, err := r.streamState(ctx, "")
 		switch {
 		case err != nil:
@@ -173,19 +171,19 @@ func (r *Reader) newest(ctx context.Context, subjects []string, from uint64) (Sn
 	}
 }
 
-// A replica is a few milliseconds behind as a rule, and seconds if it stood still: then
-// another one answers.
+// A replica normally lags by a few milliseconds. After a stall it lags by seconds, but then a
+// retry reaches another replica.
 const (
 	lagAttempts = 8
 	lagWait     = 5 * time.Millisecond
 )
 
-// whole is lastOfEach with an UpToSequence in any case.
+// lastOfEachWithSequence is like lastOfEach, but sets UpToSequence even if the subjects have no
+// messages.
 //
-// The server says up to where a multi_last is true only when it finds
-// something stored on the subjects, and any other way to ask would be a second
-// request, perhaps to another server that has stored more. So, when it finds
-// nothing, the same is asked with a witness: the subject of some stored message.
+// The server reports the sequence of a multi_last only if something matches, and a separate
+// request might reach a replica that is further ahead. So if nothing matches, the request is
+// repeated with the subject of an arbitrary stored message added as a probe.
 func (r *Reader) lastOfEachWithSequence(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	s, err := r.lastOfEach(ctx, subjects, from)
 	if err != nil || s.UpToSequence > 0 {
@@ -201,10 +199,10 @@ func (r *Reader) lastOfEachWithSequence(ctx context.Context, subjects []string, 
 			if err != nil {
 				return Snapshot{}, err
 			}
-			if state.messages == 0 { // nothing up to the last one can be had any more
+			if state.messages == 0 { // the stream is empty up to its last sequence
 				return Snapshot{UpToSequence: state.last}, nil
 			}
-			continue // it was stored, or dropped, in between
+			continue // a message was stored or dropped in between
 		}
 		s, err := r.lastOfEach(ctx, append(slices.Clone(subjects), probe.Subject), from)
 		if err != nil {
@@ -218,8 +216,8 @@ func (r *Reader) lastOfEachWithSequence(ctx context.Context, subjects []string, 
 	return Snapshot{}, ErrReadFailed
 }
 
-// newestTries is how often newest looks for a witness: each one may be dropped
-// before it is asked with.
+// probeAttempts limits the search for a probe message, each of which may be dropped before it
+// is used.
 const probeAttempts = 3
 
 // anyMessage returns the newest message of the stream, or, if that one was

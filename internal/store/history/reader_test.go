@@ -74,7 +74,7 @@ func TestEmptySnapshotHasLastStreamSequence(t *testing.T) {
 func TestMultiPageSnapshotIsConsistent(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
-	const categories = 60 // of 64 KiB: four answers of 1 MiB
+	const categories = 60 // at 64 KiB each, four pages of 1 MiB
 	text := bytes.Repeat([]byte("x"), 64<<10)
 	for i := range categories {
 		storeMsg(t, nc, &nats.Msg{Subject: fmt.Sprintf("status.c1.cat%d", i), Data: text})
@@ -133,7 +133,7 @@ func TestReadKeepsPublisherHeadersAndIgnoresForgedOnes(t *testing.T) {
 		t.Fatalf("Batch = %v, %v", got, err)
 	}
 	if got[0].Sequence != 1 || got[0].Subject != "status.c1.engine" {
-		t.Errorf("sequence %d, subject %s: the publisher's were believed", got[0].Sequence, got[0].Subject)
+		t.Errorf("got forged sequence %d or subject %s", got[0].Sequence, got[0].Subject)
 	}
 	want := nats.Header{"Nats-Msg-Id": {"c1.engine.17"}, "traceparent": {"00-ab-cd-01"}}
 	if !maps.EqualFunc(got[0].Header, want, slices.Equal) {
@@ -141,14 +141,14 @@ func TestReadKeepsPublisherHeadersAndIgnoresForgedOnes(t *testing.T) {
 	}
 }
 
-// It was taken for the server's last word, and ended what was read.
+// A stored Status header must not be mistaken for the server's end-of-batch marker.
 func TestPublisherStatusHeaderDoesNotEndBatch(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
 	for i, code := range []string{"204", "404", "503"} {
 		m := nats.NewMsg("status.c1.engine")
 		m.Header.Set("Status", code)
-		m.Data = make([]byte, i) // none at all as well
+		m.Data = make([]byte, i) // includes an empty payload
 		storeMsg(t, nc, m)
 	}
 	got, err := history.NewReader(nc).Batch(t.Context(), "status.c1.*", 0, 10)
@@ -220,7 +220,7 @@ func TestRejectedErrorKeepsServerDescription(t *testing.T) {
 func TestReadRespectsContextDeadline(t *testing.T) {
 	t.Parallel()
 	nc := startServer(t)
-	sub, err := nc.SubscribeSync("$JS.API.DIRECT.GET.STATUS") // hears and never answers
+	sub, err := nc.SubscribeSync("$JS.API.DIRECT.GET.STATUS") // never replies
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -250,7 +250,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	}
 }
 
-// BenchmarkOneMissed is what the repair of a hole and a short reconnect read.
+// BenchmarkReplayOneMissedStatus measures the read for a gap repair or a short reconnect.
 func BenchmarkReplayOneMissedStatus(b *testing.B) {
 	nc, _ := startStream(b)
 	var seq uint64

@@ -2,8 +2,9 @@ package history
 
 import "github.com/statuswire/statuswire/internal/protocol/streampos"
 
-// recalled is the whole way of the pass from memory, if that has it and it is one batch.
-// The stream has just said what is new, so memory that has that lacks nothing before it.
+// readRecent serves the whole pass from memory, if memory has it and it fits in one batch. The
+// stream has just reported each subject's newest sequence, so a cache that has those has
+// everything before them too.
 func (p *Replay) readRecent(limit int) (Batch, bool) {
 	ps := p.pass
 	if p.r.recent == nil || p.highestPosition() > ps.upTo {

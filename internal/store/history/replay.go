@@ -10,91 +10,90 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Query says which statuses of a conversation are wanted: of each subject those
-// after the place's position, which is the greater one of After and Seen.
+// Query selects statuses of a conversation. For each subject, it selects those after the
+// greater of Place.After and Place.Seen.
 type Query struct {
 	Conversation status.ConversationID
-	// Categories: empty for all.
+	// Categories lists the categories to include. Empty means all.
 	Categories []status.Category
 	Place      streampos.Position
-	// Since leaves out what was stored before; zero for nothing.
+	// Since excludes statuses stored earlier. Zero excludes none.
 	Since time.Time
-	// MinPriority leaves out what is less urgent; "" for nothing.
+	// MinPriority excludes statuses of lower priority. Empty excludes none.
 	MinPriority status.Priority
-	// Last leaves out all but the newest so many of what the other fields select; 0 for nothing.
+	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
 }
 
-// Batch is a piece of a replay.
+// Batch is one part of a replay.
 type Batch struct {
-	// Messages are in the order of the stream. There may be none although Done
-	// is false: then all that were read were not wanted.
+	// Messages are in stream order. The slice can be empty before Done, if the filter rejected
+	// everything that was read.
 	Messages []Message
-	// UpTo: everything wanted up to this sequence has been returned, or is
-	// reported as truncated.
+	// UpTo is the sequence up to which all selected messages have been returned or reported as
+	// truncated.
 	UpTo uint64
-	// Epoch names the life of the stream that UpTo is of. Another one's sequences
-	// have nothing to do with this one's.
+	// Epoch is the stream epoch that UpTo belongs to. Sequences from different epochs are
+	// unrelated.
 	Epoch string
-	// Truncated is not 0 when retention has dropped something that was wanted,
-	// from before Messages: the first sequence that could still be had. A
-	// subject that holds as many messages as it may counts as truncated when its
-	// oldest does not follow the position directly; whether what was between was
-	// its own nobody knows any more.
+	// Truncated is the first available sequence if retention has dropped selected messages
+	// before Messages, and otherwise 0. A subject at its message limit counts as truncated
+	// whenever its oldest message does not directly follow the position, because the subjects
+	// of the dropped messages are unknown.
 	Truncated uint64
-	// Done: the tail is reached, as it was when reading began. Next may be
-	// called again for what has come since.
+	// Done is true once the replay has reached the end that the stream had when reading began.
+	// Next may be called again to read newer messages.
 	Done bool
 }
 
-// Replay reads what a query wants, batch by batch. It holds nothing between two
-// calls and has nothing to close. Not safe for concurrent use.
+// Replay reads the results of a query in batches. It holds no resources between calls, and
+// needs no cleanup. It is not safe for concurrent use.
 type Replay struct {
 	r      *Reader
 	filter filter
 
-	epoch      string // of all that was returned, and of the place; "" while it is not known
-	epochFixed bool   // the caller knows it, by its query or a batch
+	epoch      string // of the position and all returned batches; "" while unknown
+	epochFixed bool   // the caller knows the epoch, from its query or a batch
 
-	after uint64            // everything wanted up to it was returned
-	seen  map[string]uint64 // as Place.Seen
-	floor uint64            // what Since leaves out ends here, as far as known
+	after uint64            // all selected messages up to here were returned
+	seen  map[string]uint64 // as in Query.Place.Seen
+	floor uint64            // the last sequence that Since is known to exclude
 
-	search *search // nil: the start is known
+	search *search // nil once the start is known
 
-	batchSize  int   // of the next batch, at most
-	pass       *pass // nil: ask what is new
-	emptyReads int   // batches in a row that brought nothing although something was there
+	batchSize  int   // limit for the next batch
+	pass       *pass // nil between passes
+	emptyReads int   // consecutive empty reads although messages were expected
 }
 
-// pass is one way through the stream, up to where it ended when the pass began.
+// pass is one scan of the stream, up to its last sequence when the pass began.
 type pass struct {
-	subject string // what is read: a literal if one subject has news, else all
+	subject string // a literal if only one subject was updated, else the covering subject
 	next    uint64
-	target  uint64            // the last message that is wanted
-	upTo    uint64            // the stream's last
-	updated map[string]uint64 // the last message of each subject that has news
+	target  uint64            // sequence of the last selected message
+	upTo    uint64            // the stream's last sequence
+	updated map[string]uint64 // last sequence of each subject with new messages
 	dense   bool              // the remaining messages are close together
 }
 
-// maxReplayBytes bounds a batch of a replay, which goes to one browser's queue
-// as a whole. The last message may exceed it.
+// maxReplayBytes limits a replay batch, which is queued for one client as a whole. The last
+// message may exceed it.
 const maxReplayBytes = 128 << 10
 
-// A batch holds the stream's lock for as long as it is read, and that is as long as
-// the way between its messages: where they are sparse, a batch has fewer.
+// The server holds the stream's lock while it reads a batch, which takes longer when the
+// messages are far apart. The batch size therefore adapts to the read time.
 const (
 	initialBatchSize = 100
 	minBatchSize     = 20
-	fastRead         = time.Millisecond     // below it the next batch may be larger
-	slowRead         = 3 * time.Millisecond // above it the next batch is smaller
+	fastRead         = time.Millisecond     // below this, the batch size doubles
+	slowRead         = 3 * time.Millisecond // above this, the batch size halves
 )
 
-// maxNothing is how many batches in a row may bring nothing although the stream
-// has said that there is something: a replica that lags, or retention.
+// maxEmptyReads limits consecutive empty reads after the stream reported new messages. A
+// lagging replica or retention can cause them.
 const maxEmptyReads = 3
 
-// Replay begins a replay. It asks nothing yet.
+// Replay returns a replay for the query, without sending any request yet.
 func (r *Reader) Replay(q Query) *Replay {
 	p := &Replay{r: r, filter: newFilter(q), epoch: q.Place.Epoch, epochFixed: q.Place.Epoch != "", after: q.Place.After, seen: maps.Clone(q.Place.Seen), batchSize: initialBatchSize}
 	if p.seen == nil {
@@ -106,9 +105,9 @@ func (r *Reader) Replay(q Query) *Replay {
 	return p
 }
 
-// Next returns the next batch, of at most `most` messages and never more than
-// MaxBatch. It is ErrAheadOfStream when the place is above the stream's last
-// sequence or of another epoch. After an error the same batch can be asked for again.
+// Next returns the next batch, with at most min(limit, MaxBatch) messages. It returns
+// ErrAheadOfStream if the position is beyond the stream's last sequence or in another epoch.
+// After an error, the call can be repeated.
 func (p *Replay) Next(ctx context.Context, limit int) (Batch, error) {
 	for p.search != nil {
 		if _, err := p.Seek(ctx); err != nil {
@@ -120,7 +119,7 @@ func (p *Replay) Next(ctx context.Context, limit int) (Batch, error) {
 		if !errors.Is(err, ErrEpochMismatch) || p.epochFixed {
 			return b, err
 		}
-		// What was read may be of either one, and was not given away.
+		// The data may be from either epoch, but none was returned yet, so retry.
 	}
 }
 
@@ -157,8 +156,8 @@ func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
 	return b, nil
 }
 
-// begin asks what is new and plans the way to it. When nothing is, the pass has
-// no way to go.
+// beginPass finds the subjects with new messages and plans a pass over them. If there are none,
+// the pass is empty.
 func (p *Replay) beginPass(ctx context.Context) error {
 	if p.epoch == "" {
 		epoch, err := p.r.Epoch(ctx)
@@ -198,7 +197,7 @@ func (p *Replay) beginPass(ctx context.Context) error {
 	return nil
 }
 
-// findFloor looks once where Since is in the stream.
+// findFloor looks up, once, the sequence that corresponds to Since.
 func (p *Replay) findFloor(ctx context.Context) error {
 	if p.filter.since.IsZero() || p.floor > 0 {
 		return nil
@@ -209,12 +208,12 @@ func (p *Replay) findFloor(ctx context.Context) error {
 	}
 	if found {
 		p.floor = first.Sequence - 1
-	} // else it is gone, or this replica does not have it yet: what is read tells
+	} // otherwise it was dropped or this replica lags; the filter still applies
 	return nil
 }
 
-// read takes the next messages of the pass, and what the stream holds afterwards:
-// asked after the batch, nothing can be dropped unnoticed in between.
+// read returns the next messages of the pass and the stream's state. The state is requested
+// after the batch, so that no dropped message goes unnoticed.
 func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, error) {
 	if p.pass.ended() {
 		read := readResult{upTo: p.pass.upTo, passEnded: true, reachedTarget: true}
@@ -228,10 +227,10 @@ func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, 
 	if ok {
 		state, err := p.stateAfter(ctx, read)
 		if err != nil || state.epoch == read.epoch && state.last >= read.lastSequence() {
-			p.emptyReads = 0 // it has come further
+			p.emptyReads = 0 // progress was made
 			return read, state, err
 		}
-		p.r.segments.clear() // the stream was made anew, or restored
+		p.r.segments.clear() // the stream was re-created or restored
 	}
 	if read, err = p.readFiltered(ctx, min(limit, p.batchSize)); err != nil {
 		return readResult{}, streamState{}, err
@@ -240,10 +239,11 @@ func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, 
 	return read, state, err
 }
 
-// ended is true when there is nothing to read.
+// ended reports whether there is nothing left to read.
 func (ps *pass) ended() bool { return ps.next > ps.target || len(ps.updated) == 0 }
 
-// alone reads the next messages of the pass with a filter.
+// readFiltered reads the next messages of the pass directly from the stream, with a subject
+// filter.
 func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error) {
 	ps := p.pass
 	if gap := ps.target - ps.next + 1; gap < uint64(limit) {
@@ -272,7 +272,7 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 	case read.reachedTarget:
 		read.passEnded, read.upTo = true, ps.upTo
 	case pg.pending == 0:
-		read.passEnded = true // the target is gone, or this replica does not have it yet
+		read.passEnded = true // the target was dropped, or this replica does not have it yet
 	}
 	if len(read.messages) > 0 && !pg.merged {
 		read.oldest = &read.messages[0]
@@ -288,13 +288,13 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 	return read, nil
 }
 
-// known is up to where the subject's messages are known.
+// positionOf returns the sequence up to which the caller has the subject's messages.
 func (p *Replay) positionOf(subject string) uint64 { return max(p.after, p.seen[subject]) }
 
-// lowest is the lowest position of what is wanted.
+// lowestPosition returns the lowest position among the selected subjects.
 func (p *Replay) lowestPosition() uint64 {
 	if p.filter.categories == nil {
-		return p.after // a subject that is not in seen counts from there
+		return p.after // the position of any subject that is not in seen
 	}
 	lowest := p.positionOf(p.filter.subjects[0])
 	for _, subject := range p.filter.subjects[1:] {

@@ -17,10 +17,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// drained is all that a replay brings up to Done.
+// replayResult is everything that a replay returned up to Done.
 type replayResult struct {
 	sequences []uint64
-	truncated []uint64 // one for each report
+	truncated []uint64 // one entry per report
 	upTo      uint64
 	batches   int
 }
@@ -57,7 +57,7 @@ func drain(t *testing.T, p *history.Replay, limit int) replayResult {
 	}
 }
 
-// place is a place in c1; seen are categories with their positions.
+// position returns a position in c1. seen holds pairs of category and sequence.
 func position(after uint64, seen ...any) streampos.Position {
 	p := streampos.Position{After: after, Seen: map[string]uint64{}}
 	for i := 0; i < len(seen); i += 2 {
@@ -94,24 +94,24 @@ func TestReplayAppliesQueryFilters(t *testing.T) {
 	}{
 		{"everything", history.Query{}, []uint64{1, 3, 4, 5, 6, 7}},
 		{"after a sequence", history.Query{Place: position(4)}, []uint64{5, 6, 7}},
-		{"after another's sequence", history.Query{Place: position(2)}, []uint64{3, 4, 5, 6, 7}},
+		{"after a sequence of another conversation", history.Query{Place: position(2)}, []uint64{3, 4, 5, 6, 7}},
 		{"nothing new", history.Query{Place: position(7)}, nil},
 		{"nothing new at the very end", history.Query{Place: position(8)}, nil},
 		{"one category", history.Query{Categories: []status.Category{"tool"}}, []uint64{3, 7}},
 		{"one category twice", history.Query{Categories: []status.Category{"tool", "tool"}}, []uint64{3, 7}},
 		{"two categories", history.Query{Categories: []status.Category{"tool", "info"}}, []uint64{3, 5, 7}},
 		{"a category without statuses", history.Query{Categories: []status.Category{"workflow"}}, nil},
-		{"one with and one without", history.Query{Categories: []status.Category{"workflow", "info"}}, []uint64{5}},
-		{"a category that is seen further", history.Query{Place: position(0, "engine", 4)}, []uint64{3, 5, 6, 7}},
-		{"a category that is seen less far counts from after", history.Query{Place: position(5, "engine", 1)}, []uint64{6, 7}},
-		{"one unknown in seen counts from after", history.Query{Place: position(3, "engine", 6)}, []uint64{5, 7}},
+		{"one empty and one non-empty category", history.Query{Categories: []status.Category{"workflow", "info"}}, []uint64{5}},
+		{"category position above After", history.Query{Place: position(0, "engine", 4)}, []uint64{3, 5, 6, 7}},
+		{"category position below After", history.Query{Place: position(5, "engine", 1)}, []uint64{6, 7}},
+		{"category without a position starts at After", history.Query{Place: position(3, "engine", 6)}, []uint64{5, 7}},
 		{"all seen to the end", history.Query{Place: position(0, "engine", 6, "tool", 7, "info", 5)}, nil},
-		{"seen of a category that is not wanted", history.Query{Categories: []status.Category{"tool"}, Place: position(0, "engine", 6)}, []uint64{3, 7}},
-		{"from low on", history.Query{MinPriority: status.PriorityLow}, []uint64{1, 3, 4, 5, 6, 7}},
-		{"from normal on, which is the one without", history.Query{MinPriority: status.PriorityNormal}, []uint64{1, 4, 5, 7}},
-		{"from high on", history.Query{MinPriority: status.PriorityHigh}, []uint64{4, 7}},
+		{"position of an unselected category", history.Query{Categories: []status.Category{"tool"}, Place: position(0, "engine", 6)}, []uint64{3, 7}},
+		{"low and above", history.Query{MinPriority: status.PriorityLow}, []uint64{1, 3, 4, 5, 6, 7}},
+		{"normal and above, including the default", history.Query{MinPriority: status.PriorityNormal}, []uint64{1, 4, 5, 7}},
+		{"high and above", history.Query{MinPriority: status.PriorityHigh}, []uint64{4, 7}},
 		{"urgent only", history.Query{MinPriority: status.PriorityUrgent}, []uint64{7}},
-		{"urgent only of a category without", history.Query{MinPriority: status.PriorityUrgent, Categories: []status.Category{"info"}}, nil},
+		{"urgent only, category has none", history.Query{MinPriority: status.PriorityUrgent, Categories: []status.Category{"info"}}, nil},
 		{"another conversation", history.Query{Conversation: "c2"}, []uint64{2, 8}},
 		{"a conversation without statuses", history.Query{Conversation: "c3"}, nil},
 	} {
@@ -151,10 +151,10 @@ func TestReplayStartsAtLowestSubjectPosition(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
-		then []string // behind one of tool and one of engine, which is known
+		then []string // stored after one unseen tool status and one seen engine status
 	}{
-		{"the one of which more is known comes first among what is new", []string{"status.c1.engine", "status.c1.tool"}},
-		{"it comes last", []string{"status.c1.tool", "status.c1.engine"}},
+		{"subject with the higher position is updated first", []string{"status.c1.engine", "status.c1.tool"}},
+		{"subject with the higher position is updated last", []string{"status.c1.tool", "status.c1.engine"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			nc, _ := startStream(t)
@@ -199,14 +199,14 @@ func TestReplaySince(t *testing.T) {
 		want  []uint64
 	}{
 		{"long ago", times[0].Add(-time.Hour), 0, []uint64{1, 3, 5}},
-		{"before the server's calendar", time.Date(1500, 1, 1, 0, 0, 0, 0, time.UTC), 0, []uint64{1, 3, 5}},
-		{"the very time of one", times[2], 0, []uint64{3, 5}},
-		{"just after one", times[2].Add(1), 0, []uint64{5}},
-		{"the time of another conversation's", times[1], 0, []uint64{3, 5}},
-		{"earlier than after", times[0], 3, []uint64{5}},
-		{"later than after", times[4], 1, []uint64{5}},
+		{"before the server's time range", time.Date(1500, 1, 1, 0, 0, 0, 0, time.UTC), 0, []uint64{1, 3, 5}},
+		{"exactly at a status", times[2], 0, []uint64{3, 5}},
+		{"just after a status", times[2].Add(1), 0, []uint64{5}},
+		{"at a status of another conversation", times[1], 0, []uint64{3, 5}},
+		{"earlier than After", times[0], 3, []uint64{5}},
+		{"later than After", times[4], 1, []uint64{5}},
 		{"after the last", times[5].Add(1), 0, nil},
-		{"in a future that the server cannot count", time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC), 0, nil},
+		{"beyond the server's time range", time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC), 0, nil},
 	} {
 		got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1", Since: c.since, Place: position(c.after)}), 200)
 		if !slices.Equal(got.sequences, c.want) || got.upTo != 6 {
@@ -215,7 +215,7 @@ func TestReplaySince(t *testing.T) {
 	}
 }
 
-// A category that was quiet for long must not make the replay read everything.
+// A long-idle category must not make the replay scan the whole stream.
 func TestIdleCategoryDoesNotForceFullScan(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)
@@ -249,7 +249,7 @@ func TestPagedReplayReturnsEachStatusOnce(t *testing.T) {
 			t.Errorf("%d at a time: %d statuses, want %d", limit, len(got.sequences), len(want))
 		}
 	}
-	// From any place in between, with a new replay each time.
+	// Page through with a new replay for each position.
 	var pages []uint64
 	r := history.NewReader(nc)
 	for after, done := uint64(0), false; !done; {
@@ -264,8 +264,8 @@ func TestPagedReplayReturnsEachStatusOnce(t *testing.T) {
 	}
 }
 
-// A batch goes to a browser's queue as a whole, so it is bounded in bytes too. A
-// deleted message is passed over.
+// A batch is queued for a client as a whole, so its size in bytes is limited too. Deleted
+// messages are skipped.
 func TestReplayLimitsBatchBytes(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
@@ -314,12 +314,12 @@ func TestReplayRejectsPositionAheadOfStream(t *testing.T) {
 		}
 		for _, at := range []streampos.Position{position(4), position(0, "engine", 5), position(1<<63, "engine", 1)} {
 			if b, err := r.Replay(history.Query{Conversation: "c1", Place: at}).Next(t.Context(), 10); !errors.Is(err, history.ErrAheadOfStream) {
-				t.Errorf("%d stored, place %v: %+v, %v", stored, at, b, err)
+				t.Errorf("%d stored, position %v: %+v, %v", stored, at, b, err)
 			}
 		}
 	}
 	if _, err := r.Replay(history.Query{Conversation: "c1", Place: position(3)}).Next(t.Context(), 10); err != nil {
-		t.Errorf("the very last one: %v", err)
+		t.Errorf("position at the last sequence: %v", err)
 	}
 }
 

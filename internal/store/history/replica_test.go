@@ -13,17 +13,17 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// replica answers reads in the stream's place: of c1.engine it holds the messages
-// 1 to holds, and says that the last one is says.
+// fakeReplica stands in for the stream. It has messages 1 to storedSeq on c1.engine, and
+// reports reportedSeq as the last sequence.
 type fakeReplica struct {
 	storedSeq, reportedSeq uint64
-	batchDelay             time.Duration // how long a batch takes
-	sizes                  []int         // of the batches that were asked for
+	batchDelay             time.Duration
+	sizes                  []int // of the requested batches
 	text                   string
-	blocked                chan *nats.Msg // not nil: gets the batches without a filter, which are not answered
-	unfilteredReads        int            // batches without a filter that were answered
-	staleReplies           int            // how many more times it says 5
-	leaderSeq              uint64         // what the leader says in its place; 0: the same
+	blocked                chan *nats.Msg // if set, receives unfiltered requests instead of a reply being sent
+	unfilteredReads        int
+	staleReplies           int    // how many more replies report sequence 5
+	leaderSeq              uint64 // last sequence in STREAM.INFO; 0 means reportedSeq
 }
 
 type roundTrip struct {
@@ -104,8 +104,8 @@ func (r *fakeReplica) send(m *nats.Msg, seq uint64) {
 	}})
 }
 
-// A batch may be answered by another server than the one that said what is new,
-// and that server may not have all of it yet: then it is not the end.
+// A batch may come from a different replica than the one that reported the new messages. If
+// that replica lags, its end is not the end of the replay.
 func TestLaggingReplicaDoesNotEndReplay(t *testing.T) {
 	t.Parallel()
 	for _, shared := range []bool{false, true} {
@@ -128,28 +128,28 @@ func testLaggingReplica(t *testing.T, shared bool) {
 	if err != nil || len(b.Messages) != 5 || b.UpTo != 5 || b.Done {
 		t.Fatalf("first %+v, %v", b, err)
 	}
-	for range 5 { // nothing comes, and it is not Done
+	for range 5 { // empty batches, never Done
 		if b, err = p.Next(t.Context(), 200); err != nil || b.Done {
 			break
 		}
 	}
 	if !errors.Is(err, history.ErrReadFailed) {
-		t.Fatalf("it lags for long: %+v, %v, want ErrNotRead", b, err)
+		t.Fatalf("persistent lag: got %+v, %v, want ErrReadFailed", b, err)
 	}
-	r.storedSeq = 9 // it has caught up
+	r.storedSeq = 9 // the replica catches up
 	if b, err = p.Next(t.Context(), 200); err != nil || len(b.Messages) != 4 || b.Messages[0].Sequence != 6 || b.UpTo != 9 || !b.Done {
 		t.Errorf("then %+v, %v", b, err)
 	}
 	if (r.unfilteredReads > 0) != shared {
-		t.Errorf("%d reads of all", r.unfilteredReads)
+		t.Errorf("got %d unfiltered reads", r.unfilteredReads)
 	}
 }
 
-// Which status is the first one since then is asked of any replica too.
+// The lookup of the first status after Since can also reach a lagging replica.
 func TestSinceLookupOnLaggingReplicaSkipsNothing(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
-	r := &fakeReplica{storedSeq: 9, reportedSeq: 9} // single messages it never has
+	r := &fakeReplica{storedSeq: 9, reportedSeq: 9} // finds nothing for single-message requests
 	r.serve(t, nc)
 	since := time.Date(2026, 1, 19, 11, 0, 0, 0, time.UTC)
 	b, err := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Since: since}).Next(t.Context(), 200)
@@ -163,14 +163,14 @@ func TestSnapshotIsNeverOlderThanSeenSequence(t *testing.T) {
 	nc, _ := startServerWith(t, false)
 	for _, c := range []struct {
 		name         string
-		staleReplies int // answers of a replica that has less
+		staleReplies int // from a lagging replica
 		seen, leader uint64
 		want         uint64
 		err          error
 	}{
-		{"a replica that lags is asked again", 3, 9, 9, 9, nil},
-		{"one that lags for long is not believed", 1000, 9, 9, 0, history.ErrReadFailed},
-		{"a stream that was restored has less", 1000, 9, 5, 5, nil},
+		{"brief lag is retried", 3, 9, 9, 9, nil},
+		{"persistent lag is an error", 1000, 9, 9, 0, history.ErrReadFailed},
+		{"restored stream is shorter", 1000, 9, 5, 5, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := &fakeReplica{storedSeq: 9, reportedSeq: 9, staleReplies: c.staleReplies, leaderSeq: c.leader}
@@ -185,8 +185,7 @@ func TestSnapshotIsNeverOlderThanSeenSequence(t *testing.T) {
 	}
 }
 
-// A stream that is restored from a backup is still the one that was created then,
-// and what was stored after the backup is not in it.
+// A restored stream keeps its epoch, but lacks the messages stored after the backup.
 func TestSegmentsAreDroppedAfterRestore(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
@@ -221,12 +220,12 @@ func TestRangeBeyondMaxSegmentsIsNotShared(t *testing.T) {
 	}{{0, 0}, {200, 1}} {
 		b, err := reader.Replay(history.Query{Conversation: "c1", Place: position(c.after)}).Next(t.Context(), 10)
 		if err != nil || len(b.Messages) != 10 || b.Done || r.unfilteredReads != c.whole {
-			t.Errorf("after %d: %+v, %v, %d reads of all, want %d", c.after, b, err, r.unfilteredReads, c.whole)
+			t.Errorf("after %d: %+v, %v, %d unfiltered reads, want %d", c.after, b, err, r.unfilteredReads, c.whole)
 		}
 	}
 }
 
-// A batch holds the stream's lock: one that takes long is followed by smaller ones.
+// A batch holds the stream's lock, so a slow one must be followed by smaller ones.
 func TestBatchSizeShrinksAfterSlowRead(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)

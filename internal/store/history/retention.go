@@ -9,21 +9,21 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// streamInfo is the subject on which the stream STATUS tells about itself.
+// streamInfoSubject is the STREAM.INFO subject of the STATUS stream.
 const streamInfoSubject = "$JS.API.STREAM.INFO.STATUS"
 
-// retained is what the stream holds at one moment.
+// streamState is the stream's state at one moment.
 type streamState struct {
 	epoch         string
 	messages      uint64
 	bytes         uint64
-	first         uint64 // one above last when there is no message
+	first         uint64 // last+1 if the stream is empty
 	firstTime     time.Time
 	last          uint64
 	lastTime      time.Time
 	maxPerSubject int64             // ≤ 0: no limit
-	counts        map[string]uint64 // messages of each subject asked for
-	leaderless    bool              // a replica says it, which may have less than the last leader had
+	counts        map[string]uint64 // messages per requested subject
+	leaderless    bool              // reported by a follower, which may be behind the last leader
 }
 
 // infoRequest is a STREAM.INFO request.
@@ -31,7 +31,7 @@ type infoRequest struct {
 	SubjectsFilter string `json:"subjects_filter,omitempty"`
 }
 
-// infoAnswer is what is read of a STREAM.INFO answer.
+// infoReply holds the needed fields of a STREAM.INFO reply.
 type infoReply struct {
 	Error *struct {
 		Description string `json:"description"`
@@ -39,7 +39,7 @@ type infoReply struct {
 	Created time.Time `json:"created"`
 	Cluster *struct {
 		Leader string `json:"leader"`
-	} `json:"cluster"` // nil for a server alone
+	} `json:"cluster"` // nil on a standalone server
 	Config struct {
 		MaxPerSubject int64             `json:"max_msgs_per_subject"`
 		Metadata      map[string]string `json:"metadata"`
@@ -55,25 +55,25 @@ type infoReply struct {
 	} `json:"state"`
 }
 
-// State is what the stream says of itself at one moment.
+// State is the stream's state at one moment.
 type State struct {
-	// Epoch names its life, see Batch.
+	// Epoch is the stream's epoch. See EpochOf.
 	Epoch string
-	// First is the first sequence that it has, one above Last when it has none; Last
-	// is the last one that it gave.
+	// First is the first stored sequence, or Last+1 if the stream is empty. Last is the last
+	// assigned sequence.
 	First, Last uint64
-	// PerSubject is how many messages of one subject it keeps; ≤ 0: no limit.
+	// PerSubject is the message limit per subject. Zero or less means no limit.
 	PerSubject int
 }
 
-// State asks for the stream's state.
+// State returns the stream's current state.
 func (r *Reader) State(ctx context.Context) (State, error) {
 	state, err := r.streamState(ctx, "")
 	return State{Epoch: state.epoch, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
 }
 
-// retained asks what is stored, with the counts of the subjects that match; of
-// none for "".
+// streamState requests the stream's state, with message counts for the matching subjects unless
+// subjects is "".
 func (r *Reader) streamState(ctx context.Context, subjects string) (streamState, error) {
 	body, err := json.Marshal(infoRequest{subjects})
 	if err != nil {
@@ -108,8 +108,8 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 	return state, nil
 }
 
-// droppedBefore is up to when what was dropped from the stream's beginning was
-// stored, at the latest.
+// droppedBefore returns an upper bound for the storage time of messages dropped from the start
+// of the stream.
 func (s streamState) droppedBefore() time.Time {
 	if s.messages == 0 {
 		return s.lastTime
@@ -117,8 +117,8 @@ func (s streamState) droppedBefore() time.Time {
 	return s.firstTime
 }
 
-// full is true when the subject holds as many messages as it may: the oldest
-// make room for new ones.
+// full reports whether the subject is at its message limit, so that new messages evict its
+// oldest.
 func (s streamState) full(subject string) bool {
 	return s.maxPerSubject > 0 && s.counts[subject] >= uint64(s.maxPerSubject)
 }

@@ -6,52 +6,47 @@ import (
 	"time"
 )
 
-// segments are parts of the stream that many replays have in common: read once,
-// all subjects together, and looked up by each. A browser that comes back wants
-// few messages of a range in which all others want theirs, and nats-server finds
-// them by looking at every message of the range, twice, with the stream's lock
-// held (2.15.2).
+// segments caches ranges of the stream that many replays need. Each range is read once,
+// unfiltered, and every replay picks its own messages from it. Reconnecting clients each need a
+// few messages from the same range, and nats-server 2.15.2 finds them by scanning the whole
+// range twice with the stream's lock held.
 //
-// A segment is not more than a shortcut: whatever cannot be had of it is read
-// from the stream.
+// Segments are only an optimization: anything they lack is read from the stream.
 type segments struct {
 	read       func(ctx context.Context, from uint64) (page, error)
 	fetchEpoch func(ctx context.Context) (epoch string, err error)
 
-	mu              sync.Mutex // guards what follows, and the segments
+	mu              sync.Mutex // guards the fields below and all segments
 	byIndex         map[uint64]*segment
-	bytes           int // of all pieces
-	limit           int // of bytes
+	bytes           int // total size of all chunks
+	limit           int // maximum for bytes
 	ttl             time.Duration
-	breakEven       uint64      // as worthLooks
+	breakEven       uint64      // breakEvenScans, except in tests
 	sweeper         *time.Timer // nil when there are no segments
-	epoch           string      // of the stream, as was last heard
-	avgMessageBytes uint64      // bytes of a message of the stream, likewise
+	epoch           string      // the stream's last reported epoch
+	avgMessageBytes uint64      // as last reported by the stream
 }
 
 const (
-	// segmentSize is how many sequences a segment spans: one request brings them.
+	// segmentSize is the number of sequences in a segment, which one request can return.
 	segmentSize = MaxBatch
-	// maxSegments is how far a replay may look for its messages in segments: ten
-	// seconds of a stream with 6,000 statuses a second. Reading that much takes
-	// about half a second.
+	// maxSegments limits the range that one replay may read from segments. It equals ten
+	// seconds at 6,000 statuses per second, which takes about half a second to read.
 	maxSegments = 300
-	// maxKnown bounds how many segments are known, most of them only by the looks at
-	// them: some 100 bytes each.
+	// maxTrackedSegments limits the tracked segments. Most hold only a scan count, and take
+	// about 100 bytes.
 	maxTrackedSegments = 20 * maxSegments
-	// maxSegmentBytes bounds what is kept: the same ten seconds of statuses of
-	// 200 bytes. The oldest go first.
+	// maxSegmentBytes limits the cached data, to the same ten seconds of 200-byte statuses. The
+	// oldest segments are evicted first.
 	maxSegmentBytes = 32 << 20
-	// segmentLife is how long what was read may be handed out. A status that is
-	// purged, with its conversation for instance, is not handed out any longer than
-	// that.
+	// segmentLife is how long a segment may be served. It also limits how long a purged status,
+	// such as one of a deleted conversation, can still be returned.
 	segmentLife = 2 * time.Second
-	// messageBytes is what a message takes beside subject, data and header: what
-	// arrived with it, and its place in the segment.
+	// messageOverheadBytes estimates the memory that a cached message uses in addition to its
+	// subject, data and header.
 	messageOverheadBytes = 320
-	// worthLooks is how often the server can look for something in a range for as
-	// much of the processor as it takes to bring all of it here: 0.6 ms for 10,000
-	// statuses against 45 ms (BenchmarkReplaysAtOnce).
+	// breakEvenScans is how many filtered scans of a range cost as much CPU as fetching all of
+	// it: 0.6 ms versus 45 ms for 10,000 statuses (BenchmarkConcurrentReplays).
 	breakEvenScans = 64
 )
 
@@ -71,27 +66,27 @@ func newSegments(r *Reader) *segments {
 	}
 }
 
-// segment is what is stored from first to last. It grows from its beginning, by
-// one piece with each request.
+// segment caches the messages from first to last. It is filled from the start, one chunk per
+// request.
 type segment struct {
 	first, last uint64
-	scans       uint64    // how many reads of replays were to cross it
-	startedAt   time.Time // when its reading began; before that, when it was first wanted
+	scans       uint64    // replay reads that needed this range
+	startedAt   time.Time // when its first read began; until then, when it was first needed
 	chunks      []*chunk
 	bytes       int
-	flight      *flight // not nil: a piece is on its way
+	flight      *flight // the fetch in progress, if any
 }
 
-// flight is a piece on its way. What follows done is set when done is closed.
+// flight is a chunk being fetched. The other fields are set before done is closed.
 type flight struct {
 	done chan struct{}
 
-	chunk     *chunk // nil: nothing more is stored there
+	chunk     *chunk // nil if there are no further messages
 	err       error
-	abandoned bool // who read it has given up
+	abandoned bool // the fetching caller's context ended
 }
 
-// next is where the segment ends by now.
+// next returns the first sequence that has not been fetched yet.
 func (g *segment) next() uint64 {
 	if n := len(g.chunks); n > 0 {
 		return g.chunks[n-1].through + 1
@@ -101,7 +96,7 @@ func (g *segment) next() uint64 {
 
 func indexOf(seq uint64) uint64 { return (seq - 1) / segmentSize }
 
-// segmentLocked returns the segment of an index, a new one if it has become too old.
+// segmentLocked returns the segment at index, and creates it if it is missing or expired.
 func (s *segments) segmentLocked(index uint64, now time.Time) *segment {
 	g := s.byIndex[index]
 	if g != nil && now.Sub(g.startedAt) < s.ttl {
@@ -118,7 +113,7 @@ func (s *segments) segmentLocked(index uint64, now time.Time) *segment {
 	return g
 }
 
-// sweep forgets what is too old.
+// sweep removes expired segments.
 func (s *segments) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,14 +133,13 @@ func (s *segments) dropLocked(index uint64, g *segment) {
 	delete(s.byIndex, index)
 }
 
-// worth says whether a replay that wants something from from to to shall look
-// for it in segments, and counts it. The stream ends at end.
+// shouldShare records a replay's interest in the range [from, to], and reports whether it
+// should read that range from segments. end is the stream's last sequence.
 //
-// It is the rule of who rents or buys: as soon as the replays of the last moment
-// have had the server look through what is missing here as often as would have
-// paid for bringing it, it is brought. So it is never more than twice as dear as
-// the best, whatever comes next, and replays that are few, or far from each other,
-// read with a filter. What is here already is free, and saves this one its look.
+// This is the ski rental rule: missing segments are fetched once recent filtered scans of them
+// have cost as much as fetching would. The total cost is thus at most twice the optimum, and
+// replays that are few or far apart use a filter. Segments that are already cached cost
+// nothing, and save this replay's scan.
 func (s *segments) shouldShare(from, to, end uint64) bool {
 	begin, last := indexOf(from), indexOf(to)
 	if last-begin >= maxSegments {
@@ -166,7 +160,8 @@ func (s *segments) shouldShare(from, to, end uint64) bool {
 		case g.flight != nil || next > min(to, g.last):
 			scans++
 		case next == g.first:
-			// Whole, also where the stream ends: few never share, however short it is.
+			// Count a full segment even at the end of the stream, so that a few replays never
+			// share.
 			scans += g.scans
 			missing += segmentSize
 		default:
@@ -177,9 +172,9 @@ func (s *segments) shouldShare(from, to, end uint64) bool {
 	return scans*segmentSize >= missing*s.breakEven
 }
 
-// piece returns the piece that holds the sequence, and waits for it if it is on
-// its way. It is nil when nothing is stored from there on, or when the segment does
-// not get that far: others may push it out as often as it is begun.
+// chunkAt returns the chunk that contains the sequence, fetching it or waiting for it if
+// necessary. It returns nil if no messages are stored from there on, or if the segment keeps
+// being evicted before it reaches the sequence.
 func (s *segments) chunkAt(ctx context.Context, seq uint64) (*chunk, error) {
 	for range segmentSize {
 		s.mu.Lock()
@@ -206,18 +201,18 @@ func (s *segments) chunkAt(ctx context.Context, seq uint64) (*chunk, error) {
 		case f.abandoned && !isFetcher:
 		case f.err != nil || f.chunk == nil:
 			return nil, f.err
-		case f.chunk.contains(seq): // it may have been dropped already
+		case f.chunk.contains(seq): // its segment may already be evicted
 			return f.chunk, nil
 		}
 	}
 	return nil, nil
 }
 
-// fetch reads the next piece of a segment.
+// fetch reads the next chunk of a segment.
 func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 	var p *chunk
 	var start time.Time
-	err := ErrReadFailed // when it panics
+	err := ErrReadFailed // reported to waiters after a panic
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -233,7 +228,7 @@ func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 		return
 	}
 	s.mu.Lock()
-	from := g.next() // only a flight moves it
+	from := g.next() // only the current fetch advances it
 	s.mu.Unlock()
 	var pg page
 	if pg, err = s.read(ctx, from); err == nil && len(pg.messages) > 0 {
@@ -241,8 +236,8 @@ func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 	}
 }
 
-// keepLocked adds a piece to its segment, and drops the oldest segments if it
-// has become too much.
+// addChunkLocked adds a chunk to its segment, and evicts the oldest segments if the cache is
+// over its limit.
 func (s *segments) addChunkLocked(g *segment, p *chunk, start time.Time) {
 	if len(g.chunks) == 0 {
 		g.startedAt = start
@@ -262,8 +257,8 @@ func (s *segments) addChunkLocked(g *segment, p *chunk, start time.Time) {
 	}
 }
 
-// known returns the epoch of the stream, as was heard before now. When somebody
-// reads now, and hears the same epoch again afterwards, what was read is of it.
+// currentEpoch returns the stream's last reported epoch, and requests it if there is none. If
+// the stream reports the same epoch after a read, the data belongs to that epoch.
 func (s *segments) currentEpoch(ctx context.Context) (string, error) {
 	s.mu.Lock()
 	epoch := s.epoch
@@ -274,7 +269,7 @@ func (s *segments) currentEpoch(ctx context.Context) (string, error) {
 	return s.fetchEpoch(ctx)
 }
 
-// note takes what the stream says of itself.
+// observeState records the stream's state, and clears the cache if the epoch has changed.
 func (s *segments) observeState(state streamState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -287,7 +282,7 @@ func (s *segments) observeState(state streamState) {
 	s.epoch = state.epoch
 }
 
-// forget drops all: it may be of another stream.
+// clear drops all segments, because they may belong to an earlier stream.
 func (s *segments) clear() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

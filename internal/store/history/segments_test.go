@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// wiretap hears what is asked of the stream.
+// requestRecorder records the direct get requests sent to the stream.
 type requestRecorder struct {
 	nc       *nats.Conn
 	requests chan *nats.Msg
@@ -38,8 +38,8 @@ func recordRequests(t *testing.T, nc *nats.Conn) requestRecorder {
 	return w
 }
 
-// batches counts the batches that were asked for before now: those with a filter,
-// and for each sequence those without one that begin there.
+// batches returns the number of filtered batch requests so far, and the number of unfiltered
+// ones by start sequence.
 func (w requestRecorder) batches(t *testing.T) (filtered int, unfiltered map[uint64]int) {
 	t.Helper()
 	if err := w.nc.Flush(); err != nil {
@@ -61,8 +61,8 @@ func (w requestRecorder) batches(t *testing.T) (filtered int, unfiltered map[uin
 	return filtered, unfiltered
 }
 
-// interleave stores n statuses of so many conversations in turn, one behind a
-// first status of somebody else.
+// interleave stores one unrelated status, and then n statuses round-robin across the
+// conversations.
 func interleave(t *testing.T, nc *nats.Conn, conversations, n int) (last uint64) {
 	t.Helper()
 	store(t, nc, "status.other.engine")
@@ -75,7 +75,7 @@ func interleave(t *testing.T, nc *nats.Conn, conversations, n int) (last uint64)
 	return store(t, nc, fmt.Sprintf("status.c%d.engine", (n-1)%conversations))
 }
 
-// want are the sequences of conversation c of those that interleave stores.
+// interleavedSequences returns the sequences that interleave gives to conversation c.
 func interleavedSequences(conversations, n, c int) (seqs []uint64) {
 	for i := c; i < n; i += conversations {
 		seqs = append(seqs, uint64(i)+2)
@@ -110,7 +110,7 @@ func TestConcurrentReplaysFetchEachSegmentOnce(t *testing.T) {
 	}
 	for from, times := range unfiltered {
 		if times != 1 {
-			t.Errorf("what begins at %d was read %d times", from, times)
+			t.Errorf("the segment at %d was read %d times", from, times)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func TestSingleReplayUsesOnlyFilteredReads(t *testing.T) {
 		t.Errorf("%v", got.sequences)
 	}
 	if filtered, unfiltered := w.batches(t); len(unfiltered) > 0 || filtered == 0 {
-		t.Errorf("%d filtered reads, others %v", filtered, unfiltered)
+		t.Errorf("got %d filtered reads, unfiltered %v", filtered, unfiltered)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestRangeIsSharedAfterRepeatedReplays(t *testing.T) {
 		}
 	}
 	if filtered, unfiltered := w.batches(t); filtered < 10 || filtered > conversations || len(unfiltered) < n/200 {
-		t.Errorf("%d filtered reads, others %v", filtered, unfiltered)
+		t.Errorf("got %d filtered reads, unfiltered %v", filtered, unfiltered)
 	}
 }
 
@@ -162,14 +162,14 @@ func TestRangeLargerThanCacheIsNotShared(t *testing.T) {
 	w := recordRequests(t, nc)
 	r := history.NewReader(connectTo(t, server))
 	r.ForceSharing()
-	r.SetSegmentLimits(n*100, time.Hour) // no message takes so little
+	r.SetSegmentLimits(n*100, time.Hour) // less than the messages need
 	got := drain(t, r.Replay(history.Query{Conversation: "c3", Place: position(1)}), 200)
 	if !slices.Equal(got.sequences, interleavedSequences(conversations, n, 3)) {
 		t.Errorf("%v", got.sequences)
 	}
-	// Of the last piece of the way it may.
+	// The last part of the range may be small enough to share.
 	if _, unfiltered := w.batches(t); unfiltered[1] > 0 || unfiltered[201] > 0 {
-		t.Errorf("it read all of %v", unfiltered)
+		t.Errorf("got unfiltered reads %v", unfiltered)
 	}
 }
 
@@ -207,20 +207,20 @@ func TestSegmentCacheIsLimitedAndExpires(t *testing.T) {
 	}
 	done.Wait()
 	if peak.Load() < limit/2 {
-		t.Errorf("no more than %d bytes were held: nothing was bounded", peak.Load())
+		t.Errorf("peak size was only %d bytes, so the limit was not exercised", peak.Load())
 	}
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 		if counted, held := r.SegmentBytes(); counted == 0 && held == 0 {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("what nobody needs is kept")
+			t.Fatal("unused segments did not expire")
 		}
 	}
 }
 
-// A conversation that is deleted takes its statuses with it, and a segment must
-// not bring them back for long, not even when it is in use all the time.
+// Deleting a conversation purges its statuses. A segment must stop returning them soon, even if
+// it is in constant use.
 func TestPurgedStatusesExpireFromSegments(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
@@ -241,17 +241,17 @@ func TestPurgedStatusesExpireFromSegments(t *testing.T) {
 	}
 	purged := time.Now()
 	if got := all(); len(got) > 0 {
-		t.Errorf("%v came of a conversation that has nothing", got)
+		t.Errorf("got %v from a purged conversation", got)
 	}
 	for again := 0; ; again++ {
-		store(t, nc, "status.c1.engine") // somebody has made it anew
+		store(t, nc, "status.c1.engine") // the conversation is re-created
 		start := time.Now()
 		got := all()
 		if !start.After(purged.Add(life)) {
 			continue
 		}
 		if again == 0 || len(got) != again+1 || got[0] != old+1 {
-			t.Errorf("%v came %v after the purge, of %d new ones", got, start.Sub(purged), again+1)
+			t.Errorf("got %v at %v after the purge, want %d new statuses", got, start.Sub(purged), again+1)
 		}
 		return
 	}
@@ -267,7 +267,7 @@ func TestSegmentsAreDroppedWhenStreamIsRecreated(t *testing.T) {
 		if stream > 0 {
 			recreateStream(t, nc)
 		}
-		for range 3 + stream { // the sequences of the one before, and more
+		for range 3 + stream { // reuses the previous stream's sequences, plus one
 			storeMsg(t, nc, &nats.Msg{Subject: "status.c1.engine", Data: fmt.Append(nil, stream)})
 		}
 		for range 2 {
@@ -312,8 +312,8 @@ func TestSharedReplaysGetSeparateHeaders(t *testing.T) {
 	done.Wait()
 }
 
-// Who reads a segment for all may go; the others then read it themselves, and
-// each waits only as long as it wants to.
+// If the caller that fetches a segment is canceled, a waiter fetches it instead. Each waiter
+// keeps its own deadline.
 func TestSegmentWaitersSurviveCanceledFetch(t *testing.T) {
 	t.Parallel()
 	nc, _ := startServerWith(t, false)
@@ -323,7 +323,7 @@ func TestSegmentWaitersSurviveCanceledFetch(t *testing.T) {
 	r.ForceSharing()
 	replay := func(ctx context.Context) chan error {
 		err := make(chan error, 1)
-		go func() { // ends with ctx at the latest
+		go func() { // exits when ctx ends, at the latest
 			b, e := r.Replay(history.Query{Conversation: "c1"}).Next(ctx, 200)
 			if e == nil && len(b.Messages) != 5 {
 				e = fmt.Errorf("%+v", b)
@@ -334,12 +334,12 @@ func TestSegmentWaitersSurviveCanceledFetch(t *testing.T) {
 	}
 	first, cancelFirst := context.WithCancel(t.Context())
 	reader := replay(first)
-	<-f.blocked // and is not answered
+	<-f.blocked // left unanswered
 	shortCtx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()
 	second, third := replay(shortCtx), replay(t.Context())
 	if err := <-second; err == nil || shortCtx.Err() == nil {
-		t.Errorf("who has no time: %v", err)
+		t.Errorf("waiter with a short deadline: %v", err)
 	}
 	select {
 	case <-f.blocked:
@@ -348,7 +348,7 @@ func TestSegmentWaitersSurviveCanceledFetch(t *testing.T) {
 	}
 	cancelFirst()
 	if err := <-reader; err == nil {
-		t.Error("who has left got an answer")
+		t.Error("the canceled replay succeeded")
 	}
 	f.sendBatch(<-f.blocked)
 	if err := <-third; err != nil {

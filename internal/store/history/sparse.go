@@ -12,14 +12,15 @@ import (
 // once per block, and stops at the subject's last block. So a conversation whose statuses are
 // far apart is read subject by subject.
 const (
-	// wideRange is the number of sequences, about one block, from which that pays.
+	// wideRange is the smallest range, about one block of sequences, for which that is faster.
 	wideRange = 20_000
-	// sparseGap is the mean distance between messages from which it pays. Closer messages
-	// share blocks, which would then be scanned once per subject.
+	// sparseGap is the smallest mean distance between messages for which it is faster. Closer
+	// messages share blocks, which would then be scanned once per subject.
 	sparseGap = 1_000
 )
 
-// readFrom returns the next messages of the pass from a sequence on, in order and without holes.
+// readFrom returns the next messages of the pass, starting at a sequence, in order and without
+// gaps.
 func (p *Replay) readFrom(ctx context.Context, from uint64, limit int) (pg page, err error) {
 	ps := p.pass
 	if len(ps.updated) > 1 && !ps.dense && from+p.r.wideRange <= ps.target {
@@ -34,7 +35,7 @@ func (p *Replay) readFrom(ctx context.Context, from uint64, limit int) (pg page,
 	return pg, err
 }
 
-// readBySubject reads each subject that has news and merges the results.
+// readBySubject reads each updated subject separately and merges the results.
 func (p *Replay) readBySubject(ctx context.Context, from uint64, limit int) (all page, err error) {
 	ps := p.pass
 	each := request{Seq: from, Batch: min(limit, max(limit/len(ps.updated), minBatchSize)), MaxBytes: maxReplayBytes / len(ps.updated)}

@@ -2,17 +2,17 @@ package history
 
 import "context"
 
-// lost is what retention has dropped of what a replay wants.
+// truncation describes the messages of a replay that retention has dropped.
 type truncation struct {
-	// begin is not 0 when the stream begins too late for one of the subjects:
-	// its first sequence.
+	// streamFirst is the stream's first sequence if that is beyond the position of some
+	// subject, and otherwise 0.
 	streamFirst uint64
-	// subjects holds the oldest message of each subject that the limit per
-	// subject has cut.
+	// subjects holds the oldest remaining sequence of each subject that was truncated by the
+	// per-subject limit.
 	subjects map[string]uint64
 }
 
-// first is the first sequence that could still be had; 0 when nothing is lost.
+// first returns the first available sequence, or 0 if nothing was truncated.
 func (l truncation) first() uint64 {
 	first := l.streamFirst
 	for _, oldest := range l.subjects {
@@ -23,7 +23,7 @@ func (l truncation) first() uint64 {
 	return first
 }
 
-// skip moves the place behind what is lost, so that it is reported once.
+// skip advances the position past the truncated messages, so that they are reported only once.
 func (p *Replay) skip(l truncation) {
 	if l.streamFirst > 0 {
 		p.after = max(p.after, l.streamFirst-1)
@@ -33,9 +33,9 @@ func (p *Replay) skip(l truncation) {
 	}
 }
 
-// lost compares the place with what the stream holds after read was read. What
-// is in read was there then, even if it is dropped by now. It cuts read where it
-// would hide that something was dropped while it was read.
+// detectTruncation compares the position with the stream's state after a read. Messages in read
+// count as available even if they have been dropped since. It trims read where it would
+// otherwise hide messages dropped during the read.
 func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state streamState) (truncation, error) {
 	if state.epoch != p.epoch {
 		if p.pass = nil; !p.epochFixed {
@@ -43,7 +43,7 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		}
 		return truncation{}, ErrEpochMismatch
 	}
-	// The answers may come from two servers, each with its own last message.
+	// The replies may come from two replicas with different last sequences.
 	if p.highestPosition() > max(state.last, p.pass.upTo) {
 		if state.leaderless {
 			return truncation{}, ErrUnavailable
@@ -64,7 +64,7 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		read.trimAtGap(was.Sequence, oldestStored[subject].Sequence)
 	}
 	var l truncation
-	// What was dropped before Since was not wanted.
+	// Messages dropped before Since were not selected anyway.
 	if p.lowestPosition()+1 < first && !p.filter.since.After(dropped) {
 		l.streamFirst = first
 	}
@@ -80,7 +80,7 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 	return l, nil
 }
 
-// older is the message of the two that came first. A zero one is none.
+// older returns the message with the lower sequence, ignoring a zero Message.
 func older(a, b Message) Message {
 	if a.Sequence == 0 || b.Sequence != 0 && b.Sequence < a.Sequence {
 		return b
@@ -88,8 +88,8 @@ func older(a, b Message) Message {
 	return a
 }
 
-// cutSubjects returns what is now the oldest message of each subject that has news
-// and is full; a zero one when it has none any more.
+// oldestOfFullSubjects returns the oldest stored message of each updated subject that is at its
+// limit, or a zero Message if the subject is now empty.
 func (p *Replay) oldestOfFullSubjects(ctx context.Context, state streamState) (map[string]Message, error) {
 	var oldest map[string]Message
 	for subject, newest := range p.pass.updated {
@@ -108,7 +108,7 @@ func (p *Replay) oldestOfFullSubjects(ctx context.Context, state streamState) (m
 	return oldest, nil
 }
 
-// oldestOfEach returns the first message of each subject that is in of.
+// oldestOfEach returns the first of the messages for each of the given subjects.
 func oldestOfEach(subjects map[string]Message, messages []Message) map[string]Message {
 	if len(subjects) == 0 {
 		return nil
@@ -125,7 +125,7 @@ func oldestOfEach(subjects map[string]Message, messages []Message) map[string]Me
 	return oldest
 }
 
-// highest is the highest position of the place.
+// highestPosition returns the highest position of any subject.
 func (p *Replay) highestPosition() uint64 {
 	highest := p.after
 	for _, position := range p.seen {

@@ -26,20 +26,20 @@ func TestTruncatedAtStreamStart(t *testing.T) {
 		truncated []uint64
 	}{
 		{"from nothing", history.Query{}, []uint64{8, 9}, []uint64{6}},
-		{"the next one is there", history.Query{Place: position(5)}, []uint64{8, 9}, nil},
+		{"next message retained", history.Query{Place: position(5)}, []uint64{8, 9}, nil},
 		{"one is missing", history.Query{Place: position(4)}, []uint64{8, 9}, []uint64{6}},
 		{"beyond", history.Query{Place: position(7)}, []uint64{8, 9}, nil},
 		{"at the end", history.Query{Place: position(9)}, nil, nil},
-		{"nothing new, and something may be gone", history.Query{Conversation: "c3", Place: position(3)}, nil, []uint64{6}},
+		{"nothing new, possibly truncated", history.Query{Conversation: "c3", Place: position(3)}, nil, []uint64{6}},
 		{"nothing new", history.Query{Conversation: "c3", Place: position(5)}, nil, nil},
-		{"seen, but not of all", history.Query{Place: position(4, "engine", 5, "tool", 5)}, []uint64{8, 9}, []uint64{6}},
-		{"seen of all that are wanted", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(0, "engine", 5, "tool", 5)}, []uint64{8}, nil},
-		{"seen of one of them", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(0, "engine", 5)}, []uint64{8}, []uint64{6}},
-		{"a quiet one that is wanted", history.Query{Categories: []status.Category{"tool", "workflow"}, Place: position(4, "tool", 8)}, nil, []uint64{6}},
+		{"position for some categories", history.Query{Place: position(4, "engine", 5, "tool", 5)}, []uint64{8, 9}, []uint64{6}},
+		{"position for all selected categories", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(0, "engine", 5, "tool", 5)}, []uint64{8}, nil},
+		{"position for one selected category", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(0, "engine", 5)}, []uint64{8}, []uint64{6}},
+		{"idle selected category", history.Query{Categories: []status.Category{"tool", "workflow"}, Place: position(4, "tool", 8)}, nil, []uint64{6}},
 		{"since then", history.Query{Since: sixth.Add(1)}, []uint64{8, 9}, nil},
 		{"since the first that is left", history.Query{Since: sixth}, []uint64{8, 9}, []uint64{6}},
 		{"since long before", history.Query{Since: fifth}, []uint64{8, 9}, []uint64{6}},
-		{"of a priority that is not there", history.Query{MinPriority: status.PriorityUrgent}, nil, []uint64{6}},
+		{"priority without matches", history.Query{MinPriority: status.PriorityUrgent}, nil, []uint64{6}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.query.Conversation == "" {
@@ -110,13 +110,13 @@ func TestTruncatedByPerSubjectLimit(t *testing.T) {
 		truncated []uint64
 	}{
 		{"all, from nothing", history.Query{}, []uint64{1, 4, 5, 7, 8, 9, 10, 11, 12, 13, 14}, []uint64{4}},
-		{"the next one is there", history.Query{Categories: []status.Category{"engine"}, Place: position(3)}, []uint64{4, 5, 7}, nil},
+		{"next message retained", history.Query{Categories: []status.Category{"engine"}, Place: position(3)}, []uint64{4, 5, 7}, nil},
 		{"one is missing", history.Query{Categories: []status.Category{"engine"}, Place: position(2)}, []uint64{4, 5, 7}, []uint64{4}},
-		{"the oldest is known", history.Query{Categories: []status.Category{"engine"}, Place: position(4)}, []uint64{5, 7}, nil},
-		{"another category's is missing", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(5)}, []uint64{7, 8, 9, 10}, []uint64{8}},
-		{"seen makes up for it", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(5, "tool", 8)}, []uint64{7, 9, 10}, nil},
+		{"oldest message already seen", history.Query{Categories: []status.Category{"engine"}, Place: position(4)}, []uint64{5, 7}, nil},
+		{"other category truncated", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(5)}, []uint64{7, 8, 9, 10}, []uint64{8}},
+		{"category position covers the gap", history.Query{Categories: []status.Category{"engine", "tool"}, Place: position(5, "tool", 8)}, []uint64{7, 9, 10}, nil},
 		{"not full", history.Query{Categories: []status.Category{"info"}}, []uint64{1, 11}, nil},
-		{"full, and all is known", history.Query{Categories: []status.Category{"engine"}, Place: position(7)}, nil, nil},
+		{"full, everything seen", history.Query{Categories: []status.Category{"engine"}, Place: position(7)}, nil, nil},
 		{"since the oldest that is left", history.Query{Categories: []status.Category{"engine"}, Since: fourth}, []uint64{4, 5, 7}, []uint64{4}},
 		{"since one that is left", history.Query{Categories: []status.Category{"engine"}, Since: fifth}, []uint64{5, 7}, nil},
 	} {
@@ -134,8 +134,8 @@ func TestTruncatedByPerSubjectLimit(t *testing.T) {
 	}
 }
 
-// Retention goes on while a replay is under way: what it overtakes is reported,
-// what it only follows is not.
+// Retention continues during a replay. Only messages dropped before the replay reaches them are
+// reported.
 func TestTruncatedDuringReplay(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
@@ -159,7 +159,7 @@ func TestTruncatedDuringReplay(t *testing.T) {
 	purgeUpTo(t, st, 9)
 	next([]uint64{9, 10}, 9, true)
 	next(nil, 0, true)
-	// All that it was on its way to is dropped before it gets there.
+	// All remaining messages are dropped before the replay reaches them.
 	for range 10 {
 		store(t, nc, "status.c1.engine")
 	}
@@ -206,13 +206,13 @@ func TestTruncatedByAgeAndBySize(t *testing.T) {
 			}
 			p := history.NewReader(nc).Replay(history.Query{Conversation: "c1", Place: position(2)})
 			got := drain(t, p, 200)
-			// Age goes on while it is read, and may overtake it again.
+			// Messages keep expiring during the read, so truncation may be reported again.
 			if len(got.truncated) == 0 || got.truncated[0] < first || !slices.IsSorted(got.truncated) || c.name == "size" && len(got.truncated) > 1 {
 				t.Fatalf("truncated %v, the stream began at %d before", got.truncated, first)
 			}
 			for _, seq := range got.sequences {
 				if seq < got.truncated[0] {
-					t.Errorf("status %d came, below %d", seq, got.truncated[0])
+					t.Errorf("got status %d, below the truncation at %d", seq, got.truncated[0])
 				}
 			}
 		})
@@ -228,8 +228,8 @@ func storedAt(t *testing.T, st jetstream.Stream, seq uint64) time.Time {
 	return m.Time
 }
 
-// What was read was there while it was read, also if it has been dropped since: which of
-// the two is older is a matter of moments.
+// A message that was read counts even if it has been dropped since. Timing decides which of the
+// two is older, so this is tested directly.
 func TestOlderReturnsLowerNonzeroSequence(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ a, b, want uint64 }{{0, 0, 0}, {0, 4, 4}, {4, 0, 4}, {3, 4, 3}, {4, 3, 3}, {4, 4, 4}} {

@@ -15,17 +15,17 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Bucket is a key-value bucket in memory. Safe for concurrent use.
+// Bucket is an in-memory mirror of a key-value bucket. It is safe for concurrent use.
 type Bucket[T any] struct {
 	nc          *nats.Conn
 	name        string
 	codec       Codec[T]
 	opts        Options
-	stream      string // of the bucket
-	prefix      string // of the subjects of its keys
+	stream      string // the bucket's backing stream
+	prefix      string // subject prefix of its keys
 	js          jetstream.JetStream
-	leader      *leaderReader // nil when nobody else writes to the bucket
-	notifyPeers WriteFunc     // the others
+	leader      *leaderReader // nil if no other node writes to the bucket
+	notifyPeers WriteFunc
 	view        *view[T]
 	notify      *notifier
 	locks       stripedLock
@@ -34,19 +34,19 @@ type Bucket[T any] struct {
 
 	mu               sync.Mutex              // guards the fields below
 	running          bool                    // Start has succeeded
-	resync           context.CancelCauseFunc // breaks the watch that is being followed
-	pendingResync    error                   // why a watch is to be broken that is not followed yet
-	watchErr         error                   // why the watch is broken, nil when it is not
-	brokenSince      time.Time               // since when
-	loadedReconnects uint64                  // reconnects that the connection had had when the view was loaded
+	resync           context.CancelCauseFunc // cancels the active watch
+	pendingResync    error                   // a resync requested before the watch became active
+	watchErr         error                   // nil while the watch is healthy
+	brokenSince      time.Time
+	loadedReconnects uint64 // the connection's reconnect count at the last load
 
-	stallCount int           // of the process, so far
-	reloaded   chan struct{} // closed when the view is loaded again after one; nil: it is current
+	stallCount int           // process stalls so far
+	reloaded   chan struct{} // closed after the reload that follows a stall; nil while current
 }
 
-// New returns the bucket of that name, which must exist and which nc may read and
-// write. It starts nothing. The connection stays the caller's. newIndex makes what
-// is kept beside the entries; nil: nothing is.
+// New returns a Bucket that is not yet started. The named bucket must exist, and nc must be
+// allowed to read and write it. The caller must close nc. newIndex, if not nil, creates a
+// secondary index of the entries.
 func New[T any](nc *nats.Conn, name string, codec Codec[T], newIndex func() Index[T], opts Options) *Bucket[T] {
 	opts = options.Fill(opts, DefaultOptions())
 	b := &Bucket[T]{
@@ -67,8 +67,8 @@ func New[T any](nc *nats.Conn, name string, codec Codec[T], newIndex func() Inde
 	return b
 }
 
-// Start loads the bucket and returns when the view is whole. It tries for as
-// long as ctx and LoadTimeout allow. A bucket is started once.
+// Start loads the bucket and returns when the view is complete. It retries for as long as ctx
+// and LoadTimeout allow. It may be called only once.
 func (b *Bucket[T]) Start(ctx context.Context) error {
 	if err := b.opts.Validate(); err != nil {
 		return fmt.Errorf("bucket %s: options: %w", b.name, err)
@@ -85,7 +85,7 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 	b.js = js
 	running := b.tasks.Context()
 	changes := b.nc.StatusChanged(nats.CONNECTED)
-	b.tasks.Go(func() { b.watchConnection(running, changes) }) // ends with running, as the two below
+	b.tasks.Go(func() { b.watchConnection(running, changes) }) // exits on Stop, like the goroutines below
 
 	loading, cancel := context.WithTimeout(ctx, b.opts.LoadTimeout)
 	defer cancel()
@@ -108,9 +108,9 @@ func (b *Bucket[T]) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends the watch and the notices. It returns when every goroutine has
-// ended, or with ctx's error before. Stopping twice or without Start is fine.
-// Look-ups go on to answer from what was last known; Ready says so.
+// Stop ends the watch and the change notifications. It returns when every goroutine has exited,
+// or with an error when ctx ends. It may be called twice, or without Start. Reads keep
+// returning the last known data, and Ready returns an error.
 func (b *Bucket[T]) Stop(ctx context.Context) error {
 	b.mu.Lock()
 	running := b.running
@@ -141,7 +141,7 @@ func (b *Bucket[T]) setBroken(reason error) {
 	b.watchErr = reason
 }
 
-// setLoaded says that the view has what the watch has begun with.
+// setLoaded records that the view holds the watch's initial data.
 func (b *Bucket[T]) setLoaded(w *watch) {
 	b.setBroken(nil)
 	b.mu.Lock()
@@ -153,8 +153,8 @@ func (b *Bucket[T]) setLoaded(w *watch) {
 	}
 }
 
-// Ready is nil while the view follows the bucket. Otherwise look-ups still
-// answer what was last known, and the error says why and since when.
+// Ready returns nil while the view is following the bucket. Otherwise the error says why and
+// since when, and reads return the last known data.
 func (b *Bucket[T]) Ready() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -169,17 +169,16 @@ func (b *Bucket[T]) Ready() error {
 	return nil
 }
 
-// OnChange has f called for every change that is seen after Start's load: in
-// order, from one goroutine for all listeners. The view shows the change
-// already. Call it before Start.
+// OnChange registers f for every change after the initial load. All listeners are called in
+// order from one goroutine, after the view shows the change. Call it before Start.
 func (b *Bucket[T]) OnChange(f func(key string)) { b.notify.listen(f) }
 
-// Get returns what the view holds under the key; never nil.
+// Get returns the view's entry for the key. It never returns nil.
 func (b *Bucket[T]) Get(key string) *Entry[T] { return b.view.get(key) }
 
-// Page returns up to limit live values, by key, that come after the given key.
+// Page returns up to limit live values after the given key, in key order.
 func (b *Bucket[T]) Page(after string, limit int) []T { return b.view.page(after, max(limit, 0)) }
 
-// Read calls f with the entries and the index as they are now. f must not keep
-// them, nor call anything of the bucket.
+// Read calls f with a consistent view of the entries and the index. f must not retain them or
+// call the bucket's methods.
 func (b *Bucket[T]) Read(f func(get func(key string) *Entry[T], index Index[T])) { b.view.read(f) }

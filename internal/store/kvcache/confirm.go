@@ -32,7 +32,7 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 	if len(keys) == 0 {
 		return unavailable(errBehind)
 	}
-	for _, key := range keys { // the watch may be on a node that was lost
+	for _, key := range keys { // the watch may be served by a lost node
 		if b.codec.ValidateKey(key) != nil {
 			continue
 		}
@@ -43,8 +43,9 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// committed returns the bucket's last revision. A leader that was cut off answers for up to 20 s
-// more, so only one counts that has heard a quorum too recently to have a successor.
+// committedRevision returns the bucket's last revision. A partitioned leader keeps replying for
+// up to 20 s, so a reply counts only if the leader had contact with a quorum too recently to
+// have been replaced.
 func (b *Bucket[T]) committedRevision(ctx context.Context) (uint64, error) {
 	arrived := time.Now()
 	q := b.leader.joinGroup(b.stream)

@@ -15,41 +15,42 @@ const (
 	deleteOperation = "DEL"
 )
 
-// State says what the bucket holds under a key.
+// State is the kind of entry stored under a key.
 type State int
 
-// The states.
+// Entry states.
 const (
-	Absent State = iota // nothing, or the marker of a deletion
-	Live                // a value
-	Broken              // a value that cannot be read
+	Absent State = iota // no entry, or a delete marker
+	Live                // a valid value
+	Broken              // a value that cannot be decoded
 )
 
-// Entry is one key as the bucket last showed it: treat it as read-only, it is
-// shared with everybody who asks. The zero entry is a key that was never seen.
+// Entry is the last known state of one key. It is shared between callers and must not be
+// modified. The zero Entry is a key that was never seen.
 type Entry[T any] struct {
 	State    State
-	Revision uint64 // of the key; of its deletion when absent
+	Revision uint64 // for a deleted key, that of the delete marker
 	Value    T
 
-	// unknown are the stored JSON fields that T does not have. A rewrite keeps them.
+	// unknown holds the stored JSON fields that T lacks, so that a rewrite keeps them.
 	unknown map[string]json.RawMessage
 }
 
-// Values says what the values of a bucket are. All are required.
+// Codec defines a bucket's keys and values. All fields are required.
 type Codec[T any] struct {
-	// Key is an error for what is no key of the bucket: it is logged and passed over.
+	// ValidateKey returns an error for an invalid key. Stored entries with such keys are logged
+	// and skipped.
 	ValidateKey func(key string) error
-	// Decode reads a value. The error is for the log: it must not quote the value.
+	// Decode decodes a value. Its error is logged, and so must not quote the value.
 	Decode func(key string, data []byte) (T, error)
-	// Encode writes one.
+	// Encode encodes a value.
 	Encode func(T) ([]byte, error)
-	// Equal tells whether nobody needs to hear of the difference.
+	// Equal reports whether two values are equivalent, so that listeners need no notification.
 	Equal func(a, b T) bool
 }
 
-// entry reads one message of the bucket's stream: nil when the key is none. The
-// error is for the log.
+// decodeEntry decodes one message of the bucket's stream. It returns nil for an invalid key.
+// The error is meant for the log.
 func (v Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revision uint64) (*Entry[T], error) {
 	if err := v.ValidateKey(key); err != nil {
 		return nil, err

@@ -5,12 +5,12 @@ import (
 	"fmt"
 )
 
-// What writes return beside what their decision returned.
+// Errors that writes return, in addition to those from the decide function.
 var (
-	// ErrConflict: others kept changing the key; nothing was written.
+	// ErrConflict means that other writers kept changing the key. Nothing was written.
 	ErrConflict = errors.New("the entry is being modified concurrently: try again")
-	// ErrUnavailable: the bucket does not work at the moment. For a write it is
-	// open whether it took place.
+	// ErrUnavailable means that the bucket is temporarily unavailable. A write may or may not
+	// have taken effect.
 	ErrUnavailable = errors.New("the bucket is not available: try again")
 )
 

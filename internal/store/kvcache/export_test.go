@@ -6,5 +6,5 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/fence"
 )
 
-// StandStill has the bucket find out that the process has not run for a while.
+// SimulateStall makes the bucket detect a process stall.
 func (b *Bucket[T]) SimulateStall() { b.stalls.Reset(time.Now().Add(-fence.StallThreshold)) }

@@ -15,33 +15,35 @@ import (
 )
 
 const (
-	// looksAtOnce and looksPerSecond bound what strangers can cost the leader, who ask for
-	// what is not there. It answers one in some 20 µs.
+	// maxConcurrentLookups and maxLookupsPerSecond limit the load that unauthenticated clients
+	// can put on the leader by asking for unknown keys. A lookup takes the leader about 20 µs.
 	maxConcurrentLookups = 64
 	maxLookupsPerSecond  = 1000
-	// lookTimeout is how long one question waits. One that a server takes with it when it
-	// ends is asked again.
+	// lookupTimeout limits one attempt. A request that is lost when a server stops is sent
+	// again.
 	lookupTimeout = 700 * time.Millisecond
 )
 
 var errTooManyLookups = errors.New("too many lookups of unknown keys")
 
-// leaderReader asks the one server that has the newest. Safe for concurrent use.
+// leaderReader reads from the bucket's leader, which has the newest data. It is safe for
+// concurrent use.
 type leaderReader struct {
 	nc      *nats.Conn
 	subject string
 	rate    *limit.Rate
 	slots   chan struct{}
 
-	mu     sync.Mutex              // guards lines and how many wait in each
-	groups map[string]*lookupGroup // by the subject that is asked for
+	mu     sync.Mutex              // guards groups and their waiting counts
+	groups map[string]*lookupGroup // by requested subject
 }
 
-// line is who asks for the same at the same time. An answer is everybody's who came before
-// it was asked for: however many there are, two questions will do.
+// lookupGroup coalesces concurrent lookups of one subject. A result is valid for every caller
+// that arrived before its request was sent, so two requests serve any number of waiting
+// callers.
 type lookupGroup struct {
 	waiting int
-	lock    chan struct{} // who holds it may read and write what follows
+	lock    chan struct{} // semaphore that guards the fields below
 	sentAt  time.Time
 	result  storedMessage
 }
@@ -55,14 +57,15 @@ func newLeaderReader(nc *nats.Conn, stream string) *leaderReader {
 	}
 }
 
-// stored is a message of the stream; Sequence is 0 when there is none.
+// storedMessage is a message of the stream. Sequence is 0 if there is none.
 type storedMessage struct {
 	Sequence uint64 `json:"seq"`
 	Header   []byte `json:"hdrs"`
 	Data     []byte `json:"data"`
 }
 
-// look is last for strangers.
+// lookup is like last, but coalesced and rate-limited, because unauthenticated clients can
+// trigger it.
 func (l *leaderReader) lookup(ctx context.Context, subject string) (storedMessage, error) {
 	arrived := time.Now()
 	q := l.joinGroup(subject)
@@ -113,8 +116,8 @@ func (l *leaderReader) leaveGroup(subject string, q *lookupGroup) {
 	}
 }
 
-// last returns the last message of the subject, which may have wildcards. It asks until
-// there is an answer, or ctx ends.
+// last returns the last message of the subject, which may have wildcards. It retries until it
+// gets a reply or ctx ends.
 func (l *leaderReader) last(ctx context.Context, subject string) (storedMessage, error) {
 	request, err := json.Marshal(map[string]string{"last_by_subj": subject})
 	if err != nil {

@@ -8,15 +8,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A server of a cluster sees what others have written a moment later. What it is asked
-// for and does not have may be there: the leader of the bucket knows.
+// A cluster node sees other nodes' writes after a short delay. A key that is missing from its
+// view may therefore exist, and only the bucket's leader knows for sure.
 
-// late is how long the watch may take to show what another server has written.
+// watchLagTimeout is how long the watch may take to show another node's write.
 const watchLagTimeout = 300 * time.Millisecond
 
-// Look returns what is under the key now, on whatever server it was written. That costs a
-// round trip, so ask Get first. Without Options.Others it is Get. The error wraps
-// ErrUnavailable.
+// Lookup returns the key's current entry, whichever node wrote it. It costs a round trip, so
+// try Get first. Without Options.Peers it is the same as Get. The error wraps ErrUnavailable.
 func (b *Bucket[T]) Lookup(ctx context.Context, key string) (*Entry[T], error) {
 	if b.leader == nil || b.codec.ValidateKey(key) != nil {
 		return b.Get(key), nil
@@ -26,8 +25,8 @@ func (b *Bucket[T]) Lookup(ctx context.Context, key string) (*Entry[T], error) {
 	return b.fetchEntry(ctx, key, b.leader.lookup)
 }
 
-// latest is Look for who changes something: it waits for no stranger, and until somebody
-// leads.
+// latest is Lookup for writers. It bypasses the rate limit, and waits for a leader to be
+// elected.
 func (b *Bucket[T]) latest(ctx context.Context, key string) (*Entry[T], error) {
 	if b.leader == nil {
 		return b.Get(key), nil
@@ -35,7 +34,7 @@ func (b *Bucket[T]) latest(ctx context.Context, key string) (*Entry[T], error) {
 	return b.fetchEntry(ctx, key, b.leader.last)
 }
 
-// learn asks for what is under the key, and has the view show it.
+// fetchEntry reads the key from the leader and updates the view.
 func (b *Bucket[T]) fetchEntry(ctx context.Context, key string, fetch func(ctx context.Context, subject string) (storedMessage, error)) (*Entry[T], error) {
 	m, err := fetch(ctx, b.prefix+key)
 	if err != nil {
@@ -57,7 +56,7 @@ func (b *Bucket[T]) fetchEntry(ctx context.Context, key string, fetch func(ctx c
 	return b.Get(key), nil
 }
 
-// isCurrent is true when the view shows all that was written before, on whatever server.
+// isCurrent reports whether the view shows all earlier writes from all nodes.
 func (b *Bucket[T]) isCurrent(ctx context.Context) bool {
 	if b.leader == nil {
 		return true
@@ -71,7 +70,7 @@ func (b *Bucket[T]) isCurrent(ctx context.Context) bool {
 	return b.view.await(ctx, m.Sequence) == nil
 }
 
-// written tells the others what is stored under the key, and waits until the view shows it.
+// afterWrite announces a write to the other nodes, and waits until the view shows it.
 func (b *Bucket[T]) afterWrite(ctx context.Context, key string, revision uint64) error {
 	if b.leader == nil {
 		return b.awaitVisible(ctx, revision)
@@ -86,16 +85,16 @@ func (b *Bucket[T]) afterWrite(ctx context.Context, key string, revision uint64)
 	return nil
 }
 
-// heard hears that another server has written. The watch shows it in a moment, or is broken:
-// the server that it was on has ended, and it may take a while until there is another one.
-// Access that somebody has lost must not wait for that.
+// onPeerWrite handles another node's announcement of a write. Normally the watch shows the
+// write promptly. If the watch's server has stopped, replacing the watch can take a while, and
+// a revocation must not wait for that.
 func (b *Bucket[T]) onPeerWrite(key string, revision uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.running {
 		return
 	}
-	b.tasks.Go(func() { // ends with Stop, or soon
+	b.tasks.Go(func() { // exits on Stop or timeout
 		ctx, cancel := context.WithTimeout(b.tasks.Context(), visibilityTimeout)
 		defer cancel()
 		b.awaitOrFetch(ctx, key, revision)
@@ -105,8 +104,8 @@ func (b *Bucket[T]) onPeerWrite(key string, revision uint64) {
 	})
 }
 
-// expect is true when the view shows what was written under the key: by the watch, or else
-// because the leader was asked.
+// awaitOrFetch waits for the watch to show a write, and otherwise fetches the key from the
+// leader. It reports whether the view now shows the write.
 func (b *Bucket[T]) awaitOrFetch(ctx context.Context, key string, revision uint64) bool {
 	shortCtx, cancel := context.WithTimeout(ctx, watchLagTimeout)
 	defer cancel()

@@ -32,8 +32,8 @@ func (b *Bucket[T]) editMany(ctx context.Context, keys []string, decide func(i i
 	return errs
 }
 
-// firstOfEachKey takes the first of each key out of todo: what is decided on the
-// view must not be overtaken by a write of the same wave.
+// firstOfEachKey splits todo so that the wave has each key at most once. A decision based on
+// the view must not be invalidated by another write of the same wave.
 func firstOfEachKey(keys []string, todo []int) (wave, rest []int) {
 	inWave := make(map[string]bool, len(todo))
 	for _, i := range todo {
@@ -47,7 +47,7 @@ func firstOfEachKey(keys []string, todo []int) (wave, rest []int) {
 	return wave, rest
 }
 
-// flight is a write of which the acknowledgement is still to come.
+// pendingWrite is a write that has not been acknowledged yet.
 type pendingWrite struct {
 	index int
 	ack   jetstream.PubAckFuture
@@ -92,8 +92,7 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 	for _, f := range pending {
 		collect(f)
 	}
-	// The view may be behind what it was decided on, or the stream had no leader:
-	// one by one, with retries.
+	// The view may have been stale, or the stream had no leader. Retry these one by one.
 	for _, i := range retry {
 		_, errs[i] = b.edit(ctx, keys[i], func(e *Entry[T]) (Decision[T], error) { return decide(i, e) })
 	}

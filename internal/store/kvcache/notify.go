@@ -8,13 +8,13 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// notifier calls the listeners in order from one goroutine of its own, so that a
-// slow listener holds up neither the watch nor a write, and may itself write.
+// notifier calls the listeners in order from its own goroutine, so that a slow listener delays
+// neither the watch nor a write, and may itself write.
 type notifier struct {
 	mu        sync.Mutex // guards the fields below
 	listeners []func(key string)
 	queue     []string
-	wake      chan struct{} // holds one token while there may be something in queue
+	wake      chan struct{} // signaled when queue may be non-empty
 }
 
 func newNotifier() *notifier {
@@ -39,7 +39,7 @@ func (n *notifier) announce(keys ...string) {
 	pause.Wake(n.wake)
 }
 
-// run calls the listeners until ctx ends; what is queued then is dropped.
+// run calls the listeners until ctx ends, and drops any keys still queued.
 func (n *notifier) run(ctx context.Context) {
 	for {
 		select {

@@ -10,37 +10,36 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options are the settings of a Bucket. Zero means the default.
+// Options configures a Bucket. Zero values select the defaults.
 type Options struct {
-	// LoadTimeout bounds the first load in Start, beside its context. Default 30s.
+	// LoadTimeout limits the initial load in Start, in addition to its context. Default 30s.
 	LoadTimeout time.Duration
-	// WriteTimeout bounds each write, retries and the wait for the view
-	// included, beside its context. Default 10s. EditMany takes this long per
-	// 1,000 keys at most.
+	// WriteTimeout limits each write, including retries and the wait for the view, in addition
+	// to its context. EditMany gets this much time per 1,000 keys. Default 10s.
 	WriteTimeout time.Duration
-	// Window is how many writes of EditMany are under way at once. Default 512.
+	// Window limits the unacknowledged writes of EditMany. Default 512.
 	Window int
-	// Heartbeat is how often an idle watch must show life; after two that are
-	// missing it counts as broken. Default 1s, at least 500ms.
+	// Heartbeat is the heartbeat interval of an idle watch. After two missed heartbeats the
+	// watch counts as broken. Default 1s, minimum 500ms.
 	Heartbeat time.Duration
-	// Others are the other servers that write to the bucket. With them Look asks its
-	// leader, and Current knows of times in which the process stood still. Default: none.
+	// Peers connects the bucket to other nodes that write to it. If it is set, Lookup asks the
+	// leader, and Current detects process stalls. Default: none.
 	Peers PeerNotifier
-	// Storable says whether the bucket can store. It is asked before every attempt
-	// of a write, so it answers from memory; its error is told to who writes.
-	// Default: it can.
+	// CheckWritable returns an error if the bucket cannot accept writes, which is passed on to
+	// the writer. It is called before every write attempt, so it must answer from memory.
+	// Default: always nil.
 	CheckWritable func() error
 	// Sync returns when the acknowledged writes to a stream are on disk. Default: no sync.
 	Sync func(ctx context.Context, stream string) error
-	// Logger takes broken entries and broken watches. Default: discard.
+	// Logger records undecodable entries and watch failures. Default: discard.
 	Logger *slog.Logger
 }
 
-// Others carries what is written to the bucket to the other servers. It has heard called,
-// which does not wait, for what they write, and returns what tells them.
+// PeerNotifier exchanges write announcements with other nodes. It must call onPeerWrite, which
+// does not block, for their writes, and returns the function that announces local writes.
 type PeerNotifier func(onPeerWrite WriteFunc) (notifyPeers WriteFunc)
 
-// Written says that the key has been written at the revision.
+// WriteFunc reports that a key was written at a revision.
 type WriteFunc func(key string, revision uint64)
 
 // DefaultOptions returns the defaults.
@@ -55,7 +54,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate says what is wrong with the options.
+// Validate returns an error if the options are invalid.
 func (o Options) Validate() error {
 	o = options.Fill(o, DefaultOptions())
 	switch {

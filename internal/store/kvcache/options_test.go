@@ -10,10 +10,10 @@ import (
 func TestValidateRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for name, opts := range map[string]kvcache.Options{
-		"a negative timeout":        {WriteTimeout: -1},
-		"a heartbeat of a minute":   {Heartbeat: time.Minute},
-		"a negative window":         {Window: -1},
-		"a heartbeat of nanosecond": {Heartbeat: 1},
+		"a negative timeout":          {WriteTimeout: -1},
+		"a heartbeat of a minute":     {Heartbeat: time.Minute},
+		"a negative window":           {Window: -1},
+		"a heartbeat of a nanosecond": {Heartbeat: 1},
 	} {
 		if opts.Validate() == nil {
 			t.Errorf("%s: no error", name)

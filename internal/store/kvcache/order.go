@@ -10,12 +10,12 @@ const (
 	// maxOrderEdits is how many keys are inserted or removed in place between two listings. After
 	// more, as in an import, sorting once is cheaper.
 	maxOrderEdits = 1000
-	// scanChunk is how many entries a search reads before it lets writers in.
+	// scanChunk is how many entries a search reads before it releases the lock for writers.
 	scanChunk = 2048
 )
 
-// order keeps a table's live keys sorted while somebody lists them. Writers hold the view's
-// write lock; readers hold its read lock and mu.
+// sortedKeys keeps a table's live keys sorted, as long as they are being listed. Writers hold
+// the view's write lock; readers hold its read lock and mu.
 type sortedKeys struct {
 	mu    sync.Mutex
 	keys  []string // nil until they are needed
@@ -53,8 +53,8 @@ func (t *table[T]) keysAfter(after string) []string {
 	return o.keys[start:]
 }
 
-// Find returns up to limit live values, by key, that come after the given key and match. match
-// must not call the bucket.
+// Find returns up to limit live values after the given key that satisfy match, in key order.
+// match must not call the bucket's methods.
 func (b *Bucket[T]) Find(after string, limit int, match func(T) bool) []T {
 	return b.view.find(after, limit, match)
 }

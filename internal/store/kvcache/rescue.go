@@ -6,11 +6,11 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// The folder of the streams can be removed while the server runs. The bucket is then
-// made anew, empty, and what it held is in memory still. One that somebody has made
-// anew by hand is as it is wanted: the difference is that nothing could be stored.
+// If the store directory is removed while the server runs, the bucket is re-created empty, and
+// its contents survive only in memory. A bucket that an operator re-created on purpose must
+// stay empty. The two cases differ in that storage is failing in the first.
 
-// loadOrRescue is loadUntil, but what the view has goes into a bucket that is new.
+// loadOrRescue is like loadUntil, but first refills a re-created bucket from the view.
 func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error) {
 	backoff := pause.Backoff{First: initialRetryDelay, Max: maxRetryDelay}
 	for {
@@ -22,7 +22,7 @@ func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error)
 		err = b.rescue(ctx)
 		if err == nil {
 			backoff.Next() // a successful attempt also lengthens the next delay
-			continue       // it is not new any more
+			continue       // load the refilled bucket
 		}
 		b.opts.Logger.Warn("bucket: cannot write the cached entries to the re-created bucket; retrying", "bucket", b.name, "error", err)
 		if !backoff.Wait(ctx.Done()) {
@@ -31,14 +31,14 @@ func (b *Bucket[T]) loadOrRescue(ctx context.Context) (*watch, *table[T], error)
 	}
 }
 
-// isNew is true for a bucket that nothing was ever written to, although the view has
-// something of it: its sequences outlive deletions and purges.
+// isRecreated reports whether the bucket has never been written to although the view has
+// entries, while storage is failing. Deletions and purges do not reset a bucket's sequence.
 func (b *Bucket[T]) isRecreated(w *watch) bool {
 	return w.lastRevision == 0 && b.view.live() > 0 && b.checkStorage() != nil
 }
 
-// rescue writes the live entries of the view. One that another server has written
-// meanwhile stays.
+// rescue writes the view's live entries to the bucket. Entries that another node has written in
+// the meantime are kept.
 func (b *Bucket[T]) rescue(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, b.opts.LoadTimeout)
 	defer cancel()
@@ -73,7 +73,7 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 	return nil
 }
 
-// all are the live entries of the view.
+// all returns the live entries of the view.
 func (v *view[T]) all() map[string]*Entry[T] {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

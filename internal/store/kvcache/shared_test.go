@@ -28,8 +28,8 @@ var stringCodec = kvcache.Codec[string]{
 	Equal:       func(a, b string) bool { return a == b },
 }
 
-// start starts a server on which the part that makes the buckets may do everything: to stop
-// what nobody may stop.
+// start starts a server on which the state_streams component may publish anything, so that
+// tests can pause consumers.
 func start(t *testing.T) *engine.Engine {
 	t.Helper()
 	opts := enginetest.Options(t)
@@ -42,10 +42,10 @@ func start(t *testing.T) *engine.Engine {
 	return enginetest.Start(t, opts)
 }
 
-// silent are others who never say what they write.
+// silentPeers is a PeerNotifier that never announces writes.
 func silentPeers(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
 
-// open is one server's bucket of those that share one.
+// open starts one node's mirror of the shared bucket.
 func open(t *testing.T, e *engine.Engine, others kvcache.PeerNotifier) (*kvcache.Bucket[string], *nats.Conn) {
 	t.Helper()
 	nc := enginetest.Connect(t, e, natsconf.ComponentDirectory)
@@ -71,10 +71,10 @@ func put(t *testing.T, b *kvcache.Bucket[string], key, text string) {
 	}
 }
 
-// stopWatches has the server send nothing more to those that watch now, who do not notice.
+// pauseWatches pauses the existing watches' consumers, which the watches do not notice.
 func pauseWatches(t *testing.T, e *engine.Engine) {
 	t.Helper()
-	admin := enginetest.Connect(t, e, natsconf.ComponentStateStreams) // of start
+	admin := enginetest.Connect(t, e, natsconf.ComponentStateStreams) // unrestricted; see start
 	var list struct{ Consumers []string }
 	reply, err := admin.Request("$JS.API.CONSUMER.NAMES.KV_directory", nil, testkit.WaitLimit)
 	if err == nil {
@@ -102,7 +102,7 @@ func TestLookupFindsRemoteWritesAheadOfWatch(t *testing.T) {
 	put(t, remote, "new", "one")
 
 	if local.Get("new").State != kvcache.Absent || local.Get("old").Value != "one" {
-		t.Fatal("the watch goes on")
+		t.Fatal("the watch was not paused")
 	}
 	for key, want := range map[string]string{"old": "two", "new": "one"} {
 		if got, err := local.Lookup(t.Context(), key); err != nil || got.Value != want || local.Get(key).Value != want {
@@ -111,10 +111,10 @@ func TestLookupFindsRemoteWritesAheadOfWatch(t *testing.T) {
 	}
 	put(t, remote, "new", "")
 	if got, err := local.Lookup(t.Context(), "new"); err != nil || got.State != kvcache.Absent || got.Revision == 0 {
-		t.Errorf("what is deleted is %+v, %v", got, err)
+		t.Errorf("deleted key: %+v, %v", got, err)
 	}
 	if got, err := local.Lookup(t.Context(), "never"); err != nil || got.State != kvcache.Absent || got.Revision != 0 {
-		t.Errorf("what was never there is %+v, %v", got, err)
+		t.Errorf("unknown key: %+v, %v", got, err)
 	}
 }
 
@@ -138,9 +138,9 @@ func TestUnknownKeyLookupsAreRateLimited(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	maxRequests := 1000*uint64(2+time.Since(startedAt)/time.Second) + 100 // with what the watch says
+	maxRequests := 1000*uint64(2+time.Since(startedAt)/time.Second) + 100 // allows for the watch's own messages
 	if got := nc.Stats().OutMsgs - sentBefore; got > maxRequests {
-		t.Errorf("the leader was asked %d times, %d times it was refused", got, refused.Load())
+		t.Errorf("sent %d requests to the leader, with %d lookups rejected", got, refused.Load())
 	}
 }
 
@@ -178,7 +178,7 @@ func TestReloadAnnouncesChangeSeenOnlyByLookup(t *testing.T) {
 	select {
 	case key := <-announced:
 		if key != "looked-up" {
-			t.Errorf("the first change that is announced is %q", key)
+			t.Errorf("got first announced key %q", key)
 		}
 	case <-time.After(time.Minute):
 		t.Fatal("nothing was announced")
@@ -199,12 +199,12 @@ func TestAnnouncedWriteAppliesDespiteBrokenWatch(t *testing.T) {
 	put(t, remote, "access", "no")
 	for deadline := time.Now().Add(20 * time.Second); local.Get("access").Value != "no"; time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("the change is not seen")
+			t.Fatal("the change was not applied")
 		}
 	}
 }
 
-// A member who had just been added on another server was not removed, and nobody was told.
+// Removing a member who was just added on another node must not silently do nothing.
 func TestEditSeesRecentRemoteWrite(t *testing.T) {
 	t.Parallel()
 	e := start(t)
@@ -222,14 +222,14 @@ func TestEditSeesRecentRemoteWrite(t *testing.T) {
 	put(t, remote, "members", "alice bob")
 	_, err := local.Edit(t.Context(), "members", removeMember("bob"))
 	if got, lookupErr := remote.Lookup(t.Context(), "members"); err != nil || lookupErr != nil || got.Value != "alice" {
-		t.Errorf("%q are left, %v, %v", got.Value, err, lookupErr)
+		t.Errorf("got members %q, %v, %v", got.Value, err, lookupErr)
 	}
 	put(t, remote, "members", "alice bob carol")
 	errs := local.EditMany(t.Context(), []string{"members"}, func(_ int, e *kvcache.Entry[string]) (kvcache.Decision[string], error) {
 		return removeMember("carol")(e)
 	})
 	if got, err := remote.Lookup(t.Context(), "members"); errs[0] != nil || err != nil || got.Value != "alice bob" {
-		t.Errorf("%q are left, %v, %v", got.Value, errs, err)
+		t.Errorf("got members %q, %v, %v", got.Value, errs, err)
 	}
 }
 
@@ -263,7 +263,7 @@ func TestConcurrentLookupsOfSameKeyAreCoalesced(t *testing.T) {
 	}
 	close(release)
 	wg.Wait()
-	if got := nc.Stats().OutMsgs - sentBefore; got > 150 { // they do not all come at the same moment
-		t.Errorf("the leader was asked %d times", got)
+	if got := nc.Stats().OutMsgs - sentBefore; got > 150 { // the lookups do not all start at the same moment
+		t.Errorf("sent %d requests to the leader", got)
 	}
 }

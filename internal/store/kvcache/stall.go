@@ -12,15 +12,15 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// A server of a cluster that stood still (the process was stopped, the machine was busy
-// with something else) wakes with an old view, and does not know it. Others may have
-// taken access from somebody meanwhile. So it loads the bucket anew before it answers.
+// A cluster node that was stalled, by a stopped process or an overloaded machine, resumes with
+// a stale view. Other nodes may have revoked access in the meantime, so it reloads the bucket
+// before it answers.
 //
-//	follows ──▶ no beat for 3 s ──▶ Current waits ──▶ loaded, as the leader has it ──▶ follows
+//	following ──▶ no check for 3 s ──▶ Current blocks ──▶ reloaded up to the leader's revision ──▶ following
 
 const (
 	stallCheckInterval = 500 * time.Millisecond
-	// currentTimeout is how long Current waits, beside its context.
+	// reloadWaitTimeout limits Current, in addition to its context.
 	reloadWaitTimeout = 5 * time.Second
 )
 
@@ -29,31 +29,31 @@ var (
 	errNoQuorumContact = errors.New("the bucket leader has no recent contact with a quorum")
 )
 
-// beatUntil notices that the process stood still, until ctx ends.
+// watchStalls checks for process stalls until ctx ends.
 func (b *Bucket[T]) watchStalls(ctx context.Context) {
 	for range pause.Ticks(ctx.Done(), stallCheckInterval) {
 		b.checkStall()
 	}
 }
 
-// awake starts a reload if the process has stalled. Reads call it too: one can arrive before the
-// next beat.
+// checkStall starts a reload if the process has stalled. Reads call it too, because one can
+// arrive before the next periodic check.
 func (b *Bucket[T]) checkStall() {
 	if _, stalled := b.stalls.Check(); stalled {
 		b.forceReload()
 	}
 }
 
-// Doubt says that this server may have missed something in another way: what Current tells
-// then is loaded anew. A server alone misses nothing.
+// MarkStale starts a reload, which Current then waits for. It is for other causes of missed
+// changes than a stall. It does nothing on a standalone server.
 func (b *Bucket[T]) MarkStale() {
 	if b.leader != nil {
 		b.forceReload()
 	}
 }
 
-// Trust takes Doubt back, when there is nobody who could tell, nor have changed anything:
-// Current then tells what the view has.
+// ClearStale undoes MarkStale, so that Current accepts the existing view. It is for an isolated
+// node, which cannot reload.
 func (b *Bucket[T]) ClearStale() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -73,8 +73,8 @@ func (b *Bucket[T]) forceReload() {
 	b.breakWatch(errStalled)
 }
 
-// Current returns when the view is not older than a moment: at once, unless the process
-// stood still. The error wraps ErrUnavailable.
+// Current waits until the view is up to date. It returns immediately unless the process was
+// stalled or the view was marked stale. The error wraps ErrUnavailable.
 func (b *Bucket[T]) Current(ctx context.Context) error {
 	if b.leader == nil {
 		return nil
@@ -96,9 +96,9 @@ func (b *Bucket[T]) Current(ctx context.Context) error {
 	}
 }
 
-// newest returns the revision that a view must show to be whole, as the leader says: the
-// server that a watch is on may be behind. After a standstill it is asked for one whom a
-// majority has heard: who stood still itself believes for a while that it leads.
+// leaderRevision returns the revision that a complete view must reach. It asks the leader,
+// because the replica that serves a watch may be behind. After a stall the leader must have
+// recent contact with a majority, because a stalled node briefly still believes that it leads.
 func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.StreamInfo) (revision uint64, stallCount int, err error) {
 	if b.leader == nil {
 		return 0, 0, nil
@@ -113,7 +113,8 @@ func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.Stream
 	return m.Sequence, stallCount, err
 }
 
-// leads reports whether the stream's leader has had contact with a quorum since any stall ended.
+// hasQuorumContact reports whether the stream's leader has had contact with a quorum since any
+// stall ended.
 func hasQuorumContact(c *jetstream.ClusterInfo) bool {
 	return c == nil || quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval // nil: a standalone server
 }

@@ -5,9 +5,8 @@ import (
 	"hash/maphash"
 )
 
-// stripes are locks by key, so that writes of this process to one key do not race
-// each other into retries. Other processes are held off by the compare-and-swap
-// alone.
+// stripedLock locks by key, so that this process's writes to one key do not force each other to
+// retry. Writes from other processes are handled by the compare-and-swap alone.
 type stripedLock struct {
 	seed  maphash.Seed
 	slots [64]chan struct{}

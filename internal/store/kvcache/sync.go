@@ -8,15 +8,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Edit decides on what the view shows, writes if nobody else was quicker, and returns Next when
-// the view shows it and it is on disk. A decision to write nothing is synced too, because it may
-// be the retry of a write that is not on disk yet. decide may be called more than once; its error
-// is returned as it is, others wrap ErrConflict or ErrUnavailable.
+// Edit calls decide with the view's entry, writes the result with compare-and-swap, and returns
+// Next once the view shows it and it is on disk. A decision not to write is synced too, because
+// it may be the retry of a write that is not on disk yet. decide may be called more than once.
+// Its error is returned unchanged; other errors wrap ErrConflict or ErrUnavailable.
 func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	needed := false
 	next, err := b.edit(ctx, key, func(e *Entry[T]) (Decision[T], error) {
 		decision, err := decide(e)
-		// "Not found" is the answer to a repeated deletion.
+		// A repeated deletion fails with "not found", and must be synced too.
 		needed = !decision.SkipSync && (err == nil || e.State == Absent && e.Revision > 0)
 		return decision, err
 	})
@@ -29,9 +29,9 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 	return next, err
 }
 
-// EditMany is Edit for many keys, with pipelined writes and at most one sync. decide gets the index
-// of its key; the later of two with the same key is decided after the earlier one is written. The
-// error at i belongs to keys[i].
+// EditMany is like Edit for many keys, with pipelined writes and at most one sync. decide
+// receives the index of its key. A repeated key is decided after its earlier write has
+// completed. The error at i belongs to keys[i].
 func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
 	skip := make([]bool, len(keys))
 	errs := b.editMany(ctx, keys, func(i int, e *Entry[T]) (Decision[T], error) {

@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// Index is what is kept beside the entries to find them by. The view calls it with
-// its lock held.
+// Index is a secondary index of the live entries. The view calls its methods with its lock
+// held.
 type Index[T any] interface {
 	Put(key string, value T)
 	Drop(key string, value T)
 }
 
-// view is the bucket in memory. Safe for concurrent use.
+// view is the in-memory copy of the bucket. It is safe for concurrent use.
 type view[T any] struct {
 	codec    Codec[T]
 	newIndex func() Index[T]
@@ -23,7 +23,7 @@ type view[T any] struct {
 	waiters map[*waiter]struct{}
 }
 
-// waiter waits for the view to come to a revision.
+// waiter waits for the view to reach a revision.
 type waiter struct {
 	revision uint64
 	done     chan struct{}
@@ -31,11 +31,11 @@ type waiter struct {
 
 // table is the content of a view.
 type table[T any] struct {
-	entries  map[string]*Entry[T] // deletions and broken ones too
-	index    Index[T]             // of live entries
+	entries  map[string]*Entry[T] // including deleted and broken ones
+	index    Index[T]             // covers only live entries
 	sorted   sortedKeys
 	live     int    // number of live entries
-	revision uint64 // everything up to it is in
+	revision uint64 // all changes up to this one are applied
 
 	unannounced map[string]bool // keys that were read from the leader, ahead of the watch
 }
@@ -53,19 +53,19 @@ func (v *view[T]) newTable() *table[T] {
 	return &table[T]{entries: map[string]*Entry[T]{}, index: v.newIndex(), unannounced: map[string]bool{}}
 }
 
-// set takes in an entry that everything before it has come in before.
+// set applies an entry from the watch. All earlier revisions must have been applied.
 func (t *table[T]) set(key string, e *Entry[T]) {
 	t.put(key, e)
 	delete(t.unannounced, key)
 	t.revision = max(t.revision, e.Revision)
 }
 
-// put puts e in place of what stands under the key, unless that is newer, and keeps the
+// put replaces the key's entry with e, unless the existing one is newer, and updates the
 // indexes.
 func (t *table[T]) put(key string, e *Entry[T]) {
 	old := t.entries[key]
 	if old != nil && old.Revision > e.Revision {
-		return // the leader was asked for it meanwhile
+		return // a newer entry was already fetched from the leader
 	}
 	wasLive, isLive := old != nil && old.State == Live, e.State == Live
 	if wasLive != isLive {
@@ -89,7 +89,7 @@ func (t *table[T]) get(key string) *Entry[T] {
 	return &Entry[T]{}
 }
 
-// get returns what stands under the key; never nil.
+// get returns the key's entry. It never returns nil.
 func (v *view[T]) get(key string) *Entry[T] {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -114,7 +114,7 @@ func (v *view[T]) live() int {
 	return v.table.live
 }
 
-// set takes one message of the watch in.
+// set applies one message from the watch.
 func (v *view[T]) set(key string, e *Entry[T]) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -122,7 +122,7 @@ func (v *view[T]) set(key string, e *Entry[T]) {
 	v.wakeLocked()
 }
 
-// learn takes in an entry before the watch has come to it.
+// setAhead applies an entry that the watch has not reached yet.
 func (v *view[T]) setAhead(key string, e *Entry[T]) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -130,7 +130,7 @@ func (v *view[T]) setAhead(key string, e *Entry[T]) {
 	v.table.unannounced[key] = true
 }
 
-// skip notes that a message which is no entry was passed.
+// skip advances the revision past a message that is not a valid entry.
 func (v *view[T]) skip(revision uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -138,9 +138,8 @@ func (v *view[T]) skip(revision uint64) {
 	v.wakeLocked()
 }
 
-// replace puts a table that was loaded anew in place of the old one and returns
-// the keys that differ or were never announced, in the order of their last change;
-// those that have vanished come last.
+// replace swaps in a reloaded table. It returns the keys that changed or were never announced,
+// in revision order, followed by the keys that no longer exist.
 func (v *view[T]) replace(t *table[T]) []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -176,7 +175,7 @@ func (v *view[T]) wakeLocked() {
 	}
 }
 
-// await returns when the view shows everything up to revision.
+// await blocks until the view has reached revision.
 func (v *view[T]) await(ctx context.Context, revision uint64) error {
 	v.mu.Lock()
 	if v.table.revision >= revision {
@@ -197,7 +196,7 @@ func (v *view[T]) await(ctx context.Context, revision uint64) error {
 	}
 }
 
-// nothing is the index of who needs none.
+// noIndex is an Index that does nothing.
 type noIndex[T any] struct{}
 
 func (noIndex[T]) Put(string, T)  {}

@@ -20,13 +20,13 @@ const (
 	maxAwaitedRetryDelay = 200 * time.Millisecond
 	pullMessages         = 1024
 	pullExpiry           = 30 * time.Second
-	consumerLinger       = time.Minute // the server forgets a consumer that nobody reads
+	consumerLinger       = time.Minute // the server removes an unused consumer after this
 	openTimeout          = 2 * time.Second
 	deleteTimeout        = time.Second
-	loadIdleTimeout      = 5 * time.Second // for the next message while the bucket is loaded
+	loadIdleTimeout      = 5 * time.Second // between two messages during a load
 )
 
-// Why a watch counts as broken.
+// Reasons why a watch counts as broken.
 var (
 	errReconnected = errors.New("the connection was lost and re-established")
 	errGap         = errors.New("the consumer skipped a message")
@@ -39,24 +39,24 @@ type watch struct {
 	consumer       jetstream.Consumer
 	messages       jetstream.MessagesContext
 	consumerSeq    uint64 // consumer sequence of the last message
-	pending        uint64 // messages that were still to come after it
-	lastRevision   uint64 // last revision of the stream before the consumer was made
-	leaderRevision uint64 // likewise, and it must be read; 0: what the consumer has is enough
+	pending        uint64 // messages remaining after it
+	lastRevision   uint64 // of the stream, before the consumer was created
+	leaderRevision uint64 // the same from the leader, which a load must reach; 0 if not needed
 
-	reconnects uint64 // that the connection had had before
-	stallCount int    // of the process, before
+	reconnects uint64 // the connection's reconnect count when it was opened
+	stallCount int    // the stall count when it was opened
 }
 
-// openWatch makes a consumer that starts with the last message of each key.
+// openWatch creates a consumer that starts with the last message of each key.
 func (b *Bucket[T]) openWatch(ctx context.Context) (*watch, error) {
 	b.mu.Lock()
 	b.pendingResync = nil
 	b.mu.Unlock()
 	reconnects := b.nc.Stats().Reconnects
-	// While a cluster elects, requests are not answered at all: give up soon.
+	// Requests get no reply during an election, so use a short timeout.
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
-	// The state first: what is stored by now the consumer will deliver.
+	// Read the state first, so that the consumer delivers everything it includes.
 	stream, err := b.js.Stream(ctx, b.stream)
 	if err != nil {
 		return nil, fmt.Errorf("look up bucket %q: %w", b.name, err)
@@ -95,7 +95,7 @@ func (b *Bucket[T]) openWatch(ctx context.Context) (*watch, error) {
 	}, nil
 }
 
-// close ends the consumer here and, as far as that works, on the server.
+// closeWatch stops the consumer, and tries to delete it on the server.
 func (b *Bucket[T]) closeWatch(w *watch) {
 	w.messages.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), deleteTimeout)
@@ -105,7 +105,7 @@ func (b *Bucket[T]) closeWatch(w *watch) {
 	}
 }
 
-// next reads one message. The entry is nil when the key is none of this bucket.
+// next reads one message. The entry is nil if the key is invalid.
 func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T], revision uint64, err error) {
 	m, err := w.messages.Next(jetstream.NextContext(ctx))
 	if err != nil {
@@ -129,13 +129,12 @@ func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T]
 	return key, e, revision, nil
 }
 
-// whole tells whether all that was stored before the watch is read once everything up
-// to revision is. What is still to come does not tell it alone: nats-server 2.15.2
-// counts an entry that is replaced while it is being read twice, and the last message
-// then promises one more.
+// isComplete reports whether reading up to revision covers everything that was stored before
+// the watch began. The pending count alone is not enough: nats-server 2.15.2 counts an entry
+// twice if it is replaced during the read, so the count may never reach zero.
 func (w *watch) isComplete(revision uint64) bool {
 	if revision < w.leaderRevision {
-		return false // the server that the consumer is on may be behind
+		return false // the consumer's replica may be behind
 	}
 	return w.pending == 0 || revision >= w.lastRevision
 }
@@ -170,7 +169,8 @@ func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
 	return w, t, nil
 }
 
-// longestPause is between two attempts to load: a short one while somebody waits for it.
+// retryDelayLimit returns the maximum delay between load attempts, which is shorter while
+// callers may be waiting for the reload.
 func (b *Bucket[T]) retryDelayLimit() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -180,7 +180,7 @@ func (b *Bucket[T]) retryDelayLimit() time.Duration {
 	return maxRetryDelay
 }
 
-// loadUntil tries to load until it works, ctx ends, or trying is no use.
+// loadUntil retries load until it succeeds, ctx ends, or the connection is closed.
 func (b *Bucket[T]) loadUntil(ctx context.Context) (*watch, *table[T], error) {
 	for backoff := (pause.Backoff{First: initialRetryDelay}); ; backoff.Max = b.retryDelayLimit() {
 		w, t, err := b.load(ctx)
@@ -206,7 +206,7 @@ func (b *Bucket[T]) run(ctx context.Context, w *watch) {
 		b.opts.Logger.Warn("bucket: watch failed; reloading", "bucket", b.name, "error", err)
 		var t *table[T]
 		if w, t, err = b.loadOrRescue(ctx); err != nil {
-			return // ctx has ended or the connection is closed for good
+			return // ctx has ended or the connection is closed permanently
 		}
 		changed := b.view.replace(t)
 		b.setLoaded(w)
@@ -215,11 +215,11 @@ func (b *Bucket[T]) run(ctx context.Context, w *watch) {
 	}
 }
 
-// follow takes messages into the view until the watch breaks; it returns why.
+// follow applies messages to the view until the watch breaks, and returns the reason.
 func (b *Bucket[T]) follow(parent context.Context, w *watch) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	defer b.setResync(nil) // however it ends: what comes during the next load is to be kept
+	defer b.setResync(nil) // so that a resync requested during the next load is recorded
 	if reason := b.setResync(cancel); reason != nil {
 		return reason
 	}
@@ -239,8 +239,8 @@ func (b *Bucket[T]) follow(parent context.Context, w *watch) error {
 	}
 }
 
-// setResync sets what breaks the watch, and returns the reason when it was to be
-// broken since it was opened.
+// setResync sets the function that cancels the active watch. It returns the reason for any
+// resync that was requested since the watch was opened.
 func (b *Bucket[T]) setResync(cancel context.CancelCauseFunc) (pending error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -248,7 +248,7 @@ func (b *Bucket[T]) setResync(cancel context.CancelCauseFunc) (pending error) {
 	return b.pendingResync
 }
 
-// breakWatch makes follow give up, so that the bucket is loaded again.
+// breakWatch makes follow return, so that the bucket is reloaded.
 func (b *Bucket[T]) breakWatch(reason error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -259,8 +259,8 @@ func (b *Bucket[T]) breakWatch(reason error) {
 	b.pendingResync = reason
 }
 
-// watchConnection breaks the watch when the connection was lost: messages that
-// were on the way are lost with it, and no later one needs to tell.
+// watchConnection breaks the watch after a reconnect. Messages in transit were lost, and there
+// may be no later message to reveal the gap.
 func (b *Bucket[T]) watchConnection(ctx context.Context, changes chan nats.Status) {
 	defer b.nc.RemoveStatusListener(changes)
 	for {

@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
-// A load that was under way when the server stood still, or lost its connection, does not
-// count. That may happen to several in a row, and then no other reason need ever come.
+// A load is invalid if the node stalls or disconnects during it. That can happen to several
+// loads in a row, and each must trigger another, because no later event may do so.
 func TestEveryInvalidatedLoadIsRetried(t *testing.T) {
 	t.Parallel()
 	const invalidated = 3
@@ -22,7 +22,7 @@ func TestEveryInvalidatedLoadIsRetried(t *testing.T) {
 	var b *kvcache.Bucket[string]
 	var loads atomic.Int64
 	values := stringCodec
-	values.Decode = func(key string, data []byte) (string, error) { // once in each load
+	values.Decode = func(key string, data []byte) (string, error) { // called once per load
 		if loads.Add(1) <= invalidated {
 			b.MarkStale()
 		}
@@ -38,7 +38,7 @@ func TestEveryInvalidatedLoadIsRetried(t *testing.T) {
 		}
 	}()
 	err := b.Current(t.Context())
-	for tries := 0; err != nil && tries < 5; tries++ { // each gives up after seconds
+	for tries := 0; err != nil && tries < 5; tries++ { // each call times out after a few seconds
 		err = b.Current(t.Context())
 	}
 	if err != nil || loads.Load() <= invalidated {

@@ -20,32 +20,32 @@ import (
 )
 
 const (
-	// catchUp is how long after a conflict the view may take to show what was
-	// in the way; then the write is tried again all the same.
+	// conflictCatchUpTimeout is how long a write waits after a conflict for the view to show
+	// the conflicting change, before it retries anyway.
 	conflictCatchUpTimeout = 200 * time.Millisecond
 	// ackTimeout is how long one attempt waits for the bucket's acknowledgement.
 	ackTimeout = 2 * time.Second
-	// duplicateInFlight is what a clustered stream answers while the first
-	// message of an id is not yet stored (JSStreamDuplicateMessageConflict).
+	// errCodeDuplicateInFlight is a clustered stream's error code while an earlier message with
+	// the same ID is still being stored (JSStreamDuplicateMessageConflict).
 	errCodeDuplicateInFlight = 10158
-	// seen is how long the view may take to show our own write before the watch
-	// counts as broken.
+	// visibilityTimeout is how long the view may take to show a write before the watch counts
+	// as broken.
 	visibilityTimeout = 2 * time.Second
 )
 
-// Decision is what a write makes of what it found.
+// Decision is the change to make to an entry.
 type Decision[T any] struct {
-	Write  bool // false: nothing is to be done
+	Write  bool // false leaves the entry unchanged
 	Delete bool
 	Next   T
-	// SkipSync leaves the write to the periodic sync. It is for frequent changes that take no
-	// access away.
+	// SkipSync leaves the write to the periodic sync. It is for frequent changes that do not
+	// revoke access.
 	SkipSync bool
 }
 
-// edit is Edit without the sync. That nothing is to be written is decided on what the leader
-// says, as another server may have written a moment ago. The permit in ctx, if any, is checked
-// before each attempt.
+// edit is Edit without the sync. A decision not to write is repeated with the leader's entry,
+// because another node may have just changed it. The permit in ctx, if any, is checked before
+// each attempt.
 func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	var none T
 	if err := b.codec.ValidateKey(key); err != nil { // a wildcard must never become part of a subject
@@ -61,8 +61,8 @@ func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T])
 		return none, unavailable(err)
 	}
 	defer unlock()
-	// Time alone bounds the attempts: the server that leads is quicker than this one, for as
-	// many writes as wait there.
+	// Only the timeout limits the attempts, because the leader's node can win every race for as
+	// long as it has writes queued.
 	for attempt := 0; ; attempt++ {
 		e := b.view.get(key)
 		decision, err := decide(e)
@@ -97,10 +97,9 @@ func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T])
 	}
 }
 
-// store publishes until the bucket acknowledges or refuses, or ctx ends. Sending
-// again is safe: the stream remembers message ids for two minutes, before it
-// looks at the expected revision, and answers a second one with the sequence of
-// the first.
+// store publishes until the bucket accepts or rejects the message, or ctx ends. Resending is
+// safe: the stream remembers message IDs for two minutes, checks them before the expected
+// revision, and acknowledges a duplicate with the original sequence.
 func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, err error) {
 	msg.Header.Set(jetstream.MsgIDHeader, nuid.Next())
 	for sent := false; ; sent = true {
@@ -146,16 +145,16 @@ func (b *Bucket[T]) revisionOf(ctx context.Context, msg *nats.Msg) uint64 {
 	return m.Sequence
 }
 
-// passing tells whether a write may work in a moment: the stream has no leader,
-// the leader has just gone, or the first attempt is still on its way.
+// isTransient reports whether retrying a write may succeed: the stream has no leader, has just
+// lost it, or is still storing the first attempt.
 func isTransient(err error) bool {
 	var api *jetstream.APIError
 	return leader.IsTransient(err) || errors.As(err, &api) && api.ErrorCode == errCodeDuplicateInFlight
 }
 
-// expected is the revision that a write is decided on. The marker of a deletion
-// may have been cleared away, which no watch shows: every second attempt then
-// takes the key as never written.
+// expectedRevision returns the revision for a write's compare-and-swap. A delete marker may
+// have been removed, which no watch reports, so every second attempt treats a deleted key as
+// never written.
 func expectedRevision[T any](e *Entry[T], attempt int) uint64 {
 	if e.State == Absent && attempt%2 == 1 {
 		return 0
@@ -179,26 +178,26 @@ func (b *Bucket[T]) message(key string, e *Entry[T], decision Decision[T], revis
 	return msg, err
 }
 
-// catchUp waits for the view to show another revision than e's, for a moment. Where the
-// watch is broken the leader says what was in the way.
+// catchUp briefly waits for the view to show a revision other than e's. If it does not, the
+// watch may be broken, and the entry is fetched from the leader.
 func (b *Bucket[T]) catchUp(ctx context.Context, key string, e *Entry[T]) {
 	shortCtx, cancel := context.WithTimeout(ctx, conflictCatchUpTimeout)
 	defer cancel()
 	for b.view.get(key).Revision == e.Revision {
 		if b.view.await(shortCtx, b.view.revision()+1) != nil {
-			_, _ = b.latest(ctx, key) // who cannot tell finds out by the write
+			_, _ = b.latest(ctx, key) // on failure, the next write attempt conflicts again
 			return
 		}
 	}
-	// Those who were refused together must not come back together.
+	// Add jitter, so that conflicting writers do not retry at the same moment.
 	select {
 	case <-time.After(rand.N(5 * time.Millisecond)):
 	case <-ctx.Done():
 	}
 }
 
-// shown waits until the view shows a write that is stored. When that takes too
-// long the watch must be broken in a way that it did not notice.
+// awaitVisible waits until the view shows a stored write. If that takes too long, the watch
+// must have failed silently, and is restarted.
 func (b *Bucket[T]) awaitVisible(ctx context.Context, revision uint64) error {
 	shortCtx, cancel := context.WithTimeout(ctx, visibilityTimeout)
 	defer cancel()
@@ -226,8 +225,8 @@ func (b *Bucket[T]) checkWritable() error {
 	return nil
 }
 
-// storable is what who writes is told while the bucket cannot store: nothing would
-// come of the write but a time-out.
+// checkStorage returns an error while the bucket cannot accept writes, so that writers fail at
+// once instead of timing out.
 func (b *Bucket[T]) checkStorage() error {
 	if err := b.opts.CheckWritable(); err != nil {
 		return status.ErrUnavailable.Withf("changes cannot be saved at the moment: %v: try again", err)
@@ -235,7 +234,8 @@ func (b *Bucket[T]) checkStorage() error {
 	return nil
 }
 
-// conflict: a clustered stream answers with a code of its own.
+// isConflict reports whether err is a failed compare-and-swap. A clustered stream uses a
+// different error code.
 func isConflict(err error) bool {
 	var api *jetstream.APIError
 	return errors.As(err, &api) &&

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// alone is the bucket of a server that shares it with nobody.
+// openStandalone starts a bucket that has no other writers.
 func openStandalone(t *testing.T, opts kvcache.Options) (*kvcache.Bucket[string], *logtest.Log) {
 	t.Helper()
 	log := &logtest.Log{}
@@ -30,7 +30,7 @@ func openStandalone(t *testing.T, opts kvcache.Options) (*kvcache.Bucket[string]
 	return b, log
 }
 
-// Otherwise each write would take seconds, and have the bucket read anew.
+// If this failed, each write would take seconds and trigger a reload.
 func TestEditReturnsOnceWriteIsVisible(t *testing.T) {
 	t.Parallel()
 	b, log := openStandalone(t, kvcache.Options{})
@@ -38,7 +38,7 @@ func TestEditReturnsOnceWriteIsVisible(t *testing.T) {
 		text := fmt.Sprint(i)
 		put(t, b, "key", text)
 		if got := b.Get("key").Value; got != text {
-			t.Fatalf("after %s was written it is %s", text, got)
+			t.Fatalf("wrote %s, got %s", text, got)
 		}
 	}
 	put(t, b, "key", "")
@@ -46,7 +46,7 @@ func TestEditReturnsOnceWriteIsVisible(t *testing.T) {
 		t.Errorf("after its deletion: %+v", e)
 	}
 	if n := log.Count("watch failed"); n > 0 {
-		t.Errorf("the bucket was read anew %d times", n)
+		t.Errorf("the bucket was reloaded %d times", n)
 	}
 }
 
@@ -76,11 +76,11 @@ func TestEditManyReportsResultPerKey(t *testing.T) {
 		}
 	}
 	if n := log.Count("watch failed"); n > 0 {
-		t.Errorf("the bucket was read anew %d times", n)
+		t.Errorf("the bucket was reloaded %d times", n)
 	}
 }
 
-// Of thirty members that three servers added at once, one was refused.
+// A write must not fail just because other nodes keep winning the compare-and-swap.
 func TestEditRetriesThroughRepeatedConflicts(t *testing.T) {
 	t.Parallel()
 	e := start(t)

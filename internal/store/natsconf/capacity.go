@@ -2,9 +2,9 @@ package natsconf
 
 import "github.com/nats-io/nats-server/v2/server"
 
-// anyRoom is a max_file_store that bounds nothing. Where the file says none nats-server
-// takes three quarters of what is free on the disk (2.15.2), and does not start on streams
-// that may grow beyond that, however small they are. Each stream has a limit of its own.
+// unlimitedFileStore is an effectively unlimited max_file_store; each stream has its own limit.
+// By default nats-server 2.15.2 uses three quarters of the free disk space, and fails to start
+// if the streams' limits exceed that, however little they hold.
 const unlimitedFileStore = 1 << 60
 
 func setFileStoreDefault(o *server.Options) {
@@ -13,7 +13,8 @@ func setFileStoreDefault(o *server.Options) {
 	}
 }
 
-// checkRoom wants a max_file_store for all that the streams may hold: the server reserves it.
+// checkFileStore requires max_file_store to cover the sum of the streams' limits, which the
+// server reserves.
 func (c *checker) checkFileStore() {
 	const gb = 1 << 30
 	if need := c.opts.StreamBytes; c.server.JetStream && c.server.JetStreamMaxStore < need {

@@ -11,11 +11,11 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// maxMaxPending is the server's own default of max_pending, which is the most that
-// one slow reader may hold in memory.
+// maxPendingLimit is the highest allowed max_pending, and the server's own default. It is the
+// memory that one slow subscriber may use.
 const maxPendingLimit = server.MAX_PENDING_SIZE
 
-// checker collects what the house relies on and nats.conf does not say.
+// checker collects the ways in which nats.conf violates Statuswire's requirements.
 type checker struct {
 	opts   Options
 	server *server.Options
@@ -24,9 +24,8 @@ type checker struct {
 	errs   []*Error
 }
 
-// checkConfig verifies that nats.conf says what our parts rely on. A file that
-// starts a server may still leave a door open: a user without an allow list may do
-// everything.
+// checkConfig verifies the settings that the components depend on. A file that nats-server
+// accepts may still be insecure: for example, a user without an allow list may do anything.
 func checkConfig(o *server.Options, raw *conffile.Node, opts Options, vars map[string]string) error {
 	c := &checker{opts: opts, server: o, raw: raw, vars: vars}
 	c.checkServer()
@@ -51,7 +50,7 @@ func checkConfig(o *server.Options, raw *conffile.Node, opts Options, vars map[s
 	return conffile.Join(c.errs)
 }
 
-// fault records one, at the line of the deepest key of the path that is there.
+// errorf records an error at the line of the deepest existing key on the path.
 func (c *checker) errorf(path []string, format string, args ...any) {
 	_, place := lookUp(c.raw, path...)
 	c.errs = append(c.errs, place.Errorf(format, args...))
@@ -74,7 +73,7 @@ func (c *checker) checkServer() {
 	}
 }
 
-// checkWebSocket refuses a listener for browsers that nobody asked for.
+// checkWebSocket rejects nats-server's own WebSocket listener unless it was explicitly allowed.
 func (c *checker) checkWebSocket() {
 	if block, _ := lookUp(c.raw, "websocket"); block != nil && !c.opts.NativeWebSocket {
 		c.errorf(keyPath("websocket"), "websocket opens nats-server's own listener, which enforces max_subscriptions but none of the limits in statuswire.conf, "+
@@ -101,8 +100,9 @@ func (c *checker) checkAccounts() {
 	c.checkRequests()
 }
 
-// checkOperators wants the keys of people where no answer of JetStream or of a part
-// can be aimed, and nobody but our own parts where it could.
+// checkOperators requires human users to be in an account where they cannot direct replies from
+// JetStream or a component to other subjects, and allows only internal components in STATE and
+// SYS.
 func (c *checker) checkOperators() {
 	if enabled, _ := lookUp(c.raw, "accounts", AccountOperators, "jetstream"); enabled != nil {
 		c.errorf(keyPath("accounts", AccountOperators, "jetstream"), "account %s must not have JetStream: it would send replies to any subject that a requester names in that account", AccountOperators)
@@ -164,7 +164,8 @@ func (c *checker) checkCallout() {
 	}
 }
 
-// checkExternalCallout wants a service that answers, and that we hear the answers.
+// checkExternalCallout requires a user for the external callout service, and that Statuswire
+// can read its replies.
 func (c *checker) checkExternalCallout() {
 	if c.server.AuthCallout.XKey != "" {
 		c.errorf(keyPath("authorization", "auth_callout", "xkey"), "with callout { external: true } the service's replies must not be encrypted, because Statuswire reads the user JWTs in them: remove the xkey")
@@ -179,7 +180,8 @@ func (c *checker) checkExternalCallout() {
 	}
 }
 
-// CalloutAnswers is where the server hears what a callout answers (nats-server 2.15.2).
+// CalloutReplySubjects matches the subjects on which the server receives callout replies
+// (nats-server 2.15.2).
 const CalloutReplySubjects = "$SYS._INBOX.>"
 
 func (c *checker) isExternalCallout(u *server.NkeyUser) bool {
@@ -188,7 +190,7 @@ func (c *checker) isExternalCallout(u *server.NkeyUser) bool {
 
 func inAuth(a *server.Account) bool { return a != nil && a.Name == AccountAuth }
 
-// checkAuthUser wants the variable among auth_users.
+// checkAuthUser requires the variable to be listed in auth_users.
 func (c *checker) checkAuthUser(name string) {
 	if ac := c.server.AuthCallout; ac != nil && !slices.Contains(ac.AuthUsers, c.vars[name]) {
 		c.errorf(keyPath("authorization", "auth_callout", "auth_users"), "auth_users must list $%s: otherwise its login goes to the auth callout, which denies it", name)
@@ -198,7 +200,7 @@ func (c *checker) checkAuthUser(name string) {
 func (c *checker) checkComponent(p Component) {
 	account := p.account()
 	if !c.hasAccount(account) {
-		return // that is the fault
+		return // already reported by checkAccounts
 	}
 	users := keyPath("accounts", account, "users")
 	u := c.user(p.Variable())
@@ -228,8 +230,8 @@ func (c *checker) user(variable string) *server.NkeyUser {
 	return nil
 }
 
-// warnOfDelegatedUsers names the users that somebody added to the accounts but not
-// to auth_users. That is only right with a callout that knows them.
+// warnAboutUnlistedUsers logs users that were added to an account but not to auth_users. That
+// works only with a callout that knows them.
 func (c *checker) warnAboutUnlistedUsers() {
 	if c.server.AuthCallout == nil {
 		return
@@ -254,12 +256,12 @@ func (c *checker) warnAboutUnlistedUsers() {
 	}
 }
 
-// browsersGroup is the deny line that keeps a queue group of browsers theirs, below the
-// root of what browsers hear.
+// clientGroupDenyRule returns the deny rule that keeps other users out of clients' queue groups
+// under a subject root.
 func clientGroupDenyRule(root string) string { return root + ".> browsers.>" }
 
-// warnOfSharedGroups names the users who may hear statuses or presence and take a part
-// of what a queue group of browsers is to get.
+// warnAboutClientGroups logs users who could join a client queue group for statuses or
+// presence, and so take some of its messages.
 func (c *checker) warnAboutClientGroups() {
 	own := []string{c.vars[ComponentFanout.Variable()], c.vars[ComponentPresence.Variable()]}
 	for _, u := range c.server.Nkeys {
@@ -295,7 +297,7 @@ func (c *checker) warnAboutClientGroup(user string, permissions *server.Permissi
 	}
 }
 
-// warnOfOpenUsers names the users who can log in with their name alone.
+// warnAboutPasswordlessUsers logs users who can log in with only their name.
 func (c *checker) warnAboutPasswordlessUsers() {
 	if c.server.TLSMap || c.server.AuthCallout == nil {
 		return
@@ -307,8 +309,8 @@ func (c *checker) warnAboutPasswordlessUsers() {
 	}
 }
 
-// lookUp follows keys through the configuration. It returns the value, nil if there is
-// none, and the place of the deepest key on the path that is not built in.
+// lookUp follows a key path through the configuration. It returns the value, or nil, and the
+// location of the deepest key on the path that is not built in.
 func lookUp(n *conffile.Node, path ...string) (any, conffile.Place) {
 	place := n.Place
 	for _, key := range path {
@@ -319,7 +321,8 @@ func lookUp(n *conffile.Node, path ...string) (any, conffile.Place) {
 	return n.Value(), place
 }
 
-// warnOfOpenPort: over the NATS port go the statuses of all, in the clear.
+// warnAboutPlaintextPort warns if the NATS port, which carries all statuses, is exposed without
+// TLS.
 func (c *checker) warnAboutPlaintextPort() {
 	host := c.server.Host
 	if ip := net.ParseIP(host); c.server.TLSConfig != nil || host == "localhost" || ip != nil && ip.IsLoopback() {
@@ -329,7 +332,7 @@ func (c *checker) warnAboutPlaintextPort() {
 		"listen", net.JoinHostPort(host, strconv.Itoa(c.server.Port)), "add", `tls { cert_file: "cert.pem", key_file: "key.pem" }`)
 }
 
-// warnOfLogs: whoever names a log here, and has it rotated, would wait for it in vain.
+// warnAboutLogSettings warns that log destinations in nats.conf are ignored.
 func (c *checker) warnAboutLogSettings() {
 	if c.server.LogFile != "" || c.server.Syslog || c.server.RemoteSyslog != "" {
 		c.opts.Logger.Warn("the log settings in nats.conf are ignored; all logs go to stderr, so collect and rotate them with your process supervisor")

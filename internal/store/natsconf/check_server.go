@@ -6,18 +6,18 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// What our own parts need, with room for the first browsers and services: connections to
-// the server, and subscriptions on each.
+// The lowest limits that leave enough connections, and subscriptions per connection, for the
+// internal components and a few clients.
 const (
 	minConnections   = 64
 	minSubscriptions = 64
 )
 
-// keyInText is how the server names its settings in what it says.
+// settingNamePattern matches setting names in nats-server's error messages.
 var settingNamePattern = regexp.MustCompile(`[a-z]+(?:_[a-z]+)+`)
 
-// CheckServer has the server say what it refuses only when it is made, such as a
-// max_payload above max_pending. The Config is used up by it: see Server.
+// CheckServer returns the errors that nats-server reports only when a server is created, such
+// as a max_payload above max_pending. The Config cannot be used afterwards; see Config.Server.
 func (c *Config) CheckServer() error {
 	_, err := server.NewServer(c.Server)
 	if err == nil {
@@ -33,8 +33,8 @@ func (c *Config) CheckServer() error {
 	return confErr
 }
 
-// checkCertificates refuses a block tls that names no certificate: the server starts with
-// it, and then nobody can connect, our own commands included.
+// checkCertificates rejects a tls block without a certificate. The server would start, but no
+// client could connect, including the CLI.
 func (c *checker) checkCertificates() {
 	if t := c.server.TLSConfig; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil {
 		c.errorf(keyPath("tls"), "tls has no certificate, so no client could connect: add cert_file and key_file, or remove the block")
@@ -44,7 +44,7 @@ func (c *checker) checkCertificates() {
 	}
 }
 
-// checkOwnNeeds refuses limits under which the server would start and our parts not work.
+// checkInternalLimits rejects limits that are too low for the internal components.
 func (c *checker) checkInternalLimits() {
 	if value, _ := lookUp(c.raw, "max_connections"); value != nil && c.server.MaxConn > 0 && c.server.MaxConn < minConnections {
 		c.errorf(keyPath("max_connections"), "max_connections is %v, but it also applies to internal connections: use at least %d, or remove it", value, minConnections)

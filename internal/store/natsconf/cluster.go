@@ -13,26 +13,26 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// What a block cluster gets where it does not say otherwise: a server that stands still
-// is given up after two seconds. By default that takes a minute, in which it is sent a
-// share of what there is to do (nats-server 2.15.2).
+// Defaults for the cluster block, which drop a stalled server after two seconds. With the
+// defaults of nats-server 2.15.2 that takes a minute, during which the server is still sent a
+// share of the work.
 const (
 	routePingInterval = time.Second
 	routePingsOut     = 2
 )
 
-// routeUser is who the servers of a cluster are to each other.
+// routeUser is the user name with which cluster nodes connect to each other.
 const routeUser = "statuswire"
 
-// Stores reports whether the server keeps streams. One of a cluster that does not, an
-// edge, serves from what the others keep.
+// IsDataNode reports whether the server stores streams. A cluster node that does not is an
+// edge, and serves from the data nodes.
 func (c *Config) IsDataNode() bool { return c.Server.JetStream }
 
-// Replicas is on how many servers each stream is kept: on all that store, which are
-// those that the routes name; 1 without a cluster.
+// Replicas returns the number of replicas of each stream: one per data node, as listed in the
+// routes, or 1 without a cluster.
 func (c *Config) Replicas() int { return max(1, len(c.Server.Routes)) }
 
-// fillCluster sets what the block cluster leaves open.
+// setClusterDefaults fills in the settings that the cluster block omits.
 func setClusterDefaults(o *server.Options, vars *Variables) error {
 	if o.Cluster.Port == 0 {
 		return nil
@@ -58,8 +58,8 @@ func setClusterDefaults(o *server.Options, vars *Variables) error {
 	return nil
 }
 
-// routePassword is what the servers of one installation know and nobody else: it is
-// made of the issuer's secret key, which each has in DIR/keys.
+// routePassword derives the cluster's shared password from the issuer's private key, which
+// every node has in DIR/keys.
 func (v *Variables) routePassword() (string, error) {
 	seed, err := v.pairs["ISSUER_KEY"].Seed()
 	if err != nil {
@@ -90,9 +90,8 @@ func (c *checker) checkCluster() {
 	}
 }
 
-// checkRoutes wants the servers that store, on each server the same. Their number is
-// what a majority is counted by, so it is odd: of two servers, or four, no more may fail
-// than of one, or three.
+// checkRoutes requires three or five routes, one per data node. An even number of nodes
+// tolerates no more failures than one node fewer.
 func (c *checker) checkRoutes() {
 	routes := keyPath("cluster", "routes")
 	switch n := len(c.server.Routes); n {

@@ -15,7 +15,7 @@ import (
 
 const threeRoutes = `routes: ["nats://n1:6222", "nats://n2:6222", "nats://n3:6222"]`
 
-// withCluster is the shipped file with a block cluster.
+// withCluster returns the built-in file with a cluster block.
 func withCluster(block string) []byte {
 	return append(statuswire.DefaultNATSConfig(), "\nserver_name: n1\ncluster { "+block+" }\n"...)
 }
@@ -39,7 +39,7 @@ func TestClusterBlockDefaults(t *testing.T) {
 	}
 	for _, r := range c.Server.Routes {
 		if password, _ := r.User.Password(); r.User.Username() != o.Username || password != o.Password || len(password) < 32 {
-			t.Errorf("the route %s is not asked for as %q", r.Redacted(), o.Username)
+			t.Errorf("route %s does not use the credentials of %q", r.Redacted(), o.Username)
 		}
 	}
 	if other := parse(t, withCluster("name: c, listen: 127.0.0.1:6222, "+threeRoutes)); other.Server.Cluster.Password == o.Password {
@@ -48,10 +48,10 @@ func TestClusterBlockDefaults(t *testing.T) {
 
 	own := parse(t, withCluster("name: c, listen: 127.0.0.1:6222, ping_interval: 5s, ping_max: 7, authorization { user: u, password: p }, "+threeRoutes))
 	if o := own.Server.Cluster; o.PingInterval != 5*time.Second || o.MaxPingsOut != 7 || o.Username != "u" || own.Server.Routes[0].User.String() != "u:p" {
-		t.Errorf("what the file says does not hold: %+v", o)
+		t.Errorf("explicit settings were overridden: %+v", o)
 	}
 	if standalone := parse(t, statuswire.DefaultNATSConfig()); standalone.Clustered() || standalone.Replicas() != 1 {
-		t.Errorf("a server alone: clustered %v, %d replicas", standalone.Clustered(), standalone.Replicas())
+		t.Errorf("standalone: clustered %v, %d replicas", standalone.Clustered(), standalone.Replicas())
 	}
 }
 
@@ -109,19 +109,19 @@ func TestDataNodeMustAppearInRoutes(t *testing.T) {
 		return append(statuswire.DefaultNATSConfig(), fmt.Sprintf("\nserver_name: %s\ncluster { name: c, listen: 127.0.0.1:6222, %s routes: [\"nats://%s\"] }\n",
 			name, more, strings.Join(routes, `", "nats://`))...)
 	}
-	others := []string{"198.51.100.1:6222", "198.51.100.2:6222", "198.51.100.3:6222"} // addresses of documents: RFC 5737
+	others := []string{"198.51.100.1:6222", "198.51.100.2:6222", "198.51.100.3:6222"} // documentation addresses (RFC 5737)
 	for _, c := range []struct {
 		name string
 		text []byte
 		want string
 	}{
 		{"by its name", conf("b", "", "a:6222", "b:6222", "c:6222"), ""},
-		{"by the first word of a host", conf("b", "", "198.51.100.1:6222", "b.nodes.example:6222", "198.51.100.3:6222"), ""},
+		{"by the first label of a host name", conf("b", "", "198.51.100.1:6222", "b.nodes.example:6222", "198.51.100.3:6222"), ""},
 		{"by its address", conf("b", "", "198.51.100.1:6222", "127.0.0.1:6222", "198.51.100.3:6222"), ""},
 		{"by what it advertises", conf("b", "advertise: 198.51.100.2,", others...), ""},
-		{"not by an address with another port", conf("b", "", "198.51.100.1:6222", "127.0.0.1:6223", "198.51.100.3:6222"), "not among the routes"},
-		{"or is refused", conf("b", "", others...), `this node, "b", is not among the routes 198.51.100.1:6222, 198.51.100.2:6222, 198.51.100.3:6222`},
-		{"unless it is an edge", append(conf("b", "", others...), "jetstream: disabled\n"...), ""},
+		{"local address with another port", conf("b", "", "198.51.100.1:6222", "127.0.0.1:6223", "198.51.100.3:6222"), "not among the routes"},
+		{"no matching route", conf("b", "", others...), `this node, "b", is not among the routes 198.51.100.1:6222, 198.51.100.2:6222, 198.51.100.3:6222`},
+		{"edge needs no route", append(conf("b", "", others...), "jetstream: disabled\n"...), ""},
 	} {
 		err := parse(t, c.text).CheckOwnRoute(t.Context())
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

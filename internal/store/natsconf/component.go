@@ -2,12 +2,12 @@ package natsconf
 
 import "strings"
 
-// Part is one of our own parts with a connection of its own. Its user in
-// nats.conf is $NAME_KEY in capitals, its inbox is _INBOX_<name>.>, which services
-// cannot hear.
+// Component is an internal component with its own NATS connection. Its user in nats.conf is
+// $NAME_KEY in upper case, and its inbox is _INBOX_<name>.>, to which services cannot
+// subscribe.
 type Component string
 
-// The parts, by account.
+// The components, by account.
 const (
 	// In STATUS.
 	ComponentGateway         Component = "gateway"
@@ -44,7 +44,7 @@ const (
 	ComponentMembers Component = "members"
 )
 
-// Parts lists every part.
+// Components lists every component.
 func Components() []Component {
 	return []Component{
 		ComponentGateway, ComponentFanout, ComponentBroadcaster, ComponentEdge, ComponentAdmin, ComponentPresence, ComponentConsumers, ComponentStreams, ComponentDirectoryClient, ComponentBackup,
@@ -53,7 +53,7 @@ func Components() []Component {
 	}
 }
 
-// account is the one that the part's user is in.
+// account returns the account of the component's user.
 func (p Component) account() string {
 	switch p {
 	case ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup:
@@ -68,5 +68,5 @@ func (p Component) account() string {
 	return AccountStatus
 }
 
-// Variable is the name of the part's public key in nats.conf, without the $.
+// Variable returns the name of the component's public key in nats.conf, without the $.
 func (p Component) Variable() string { return strings.ToUpper(string(p)) + "_KEY" }

@@ -2,5 +2,5 @@ package natsconf
 
 import "github.com/statuswire/statuswire/internal/platform/conffile"
 
-// Error is one fault in nats.conf.
+// Error is one error in nats.conf.
 type Error = conffile.Error

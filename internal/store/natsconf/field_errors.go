@@ -8,11 +8,11 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// position is how nats-server 2.15.2 starts an error about a value: "file:line:column: ".
+// position matches the "file:line:column: " prefix of a nats-server 2.15.2 configuration error.
 var position = regexp.MustCompile(`^:(\d+):-?\d+: `)
 
-// fieldErrors turns what nats-server says about the merged text into Errors at the places
-// that its lines came from. Warnings are logged.
+// fieldErrors converts nats-server's errors about the merged text to Errors at their original
+// file locations. Warnings are logged.
 func fieldErrors(opts Options, places []conffile.Place, err error) error {
 	locate := func(err error) *Error {
 		text, place := err.Error(), conffile.Place{File: opts.Name}

@@ -5,11 +5,12 @@ import (
 	"github.com/statuswire/statuswire/internal/store/warmup"
 )
 
-// askedOfAdmin is what the account of operators imports of the admin service.
+// adminImportSubject is the subject by which the operators' account imports the admin service.
 const adminImportSubject = "admin.>"
 
-// checkWhoAnswers wants the nodes of a cluster to know whom an operator is connected to:
-// each hears what is asked, and that one answers. Any other may stand still at the time.
+// checkAdminImportShared requires the admin import to reveal which node an operator is
+// connected to. All nodes receive a request, but only that one replies, because any other may
+// be stalled.
 func (c *checker) checkAdminImportShared() {
 	if !clustered(c.server) {
 		return
@@ -21,14 +22,15 @@ func (c *checker) checkAdminImportShared() {
 	}
 }
 
-// Primed are the accounts that answer others, and that PartPrimer is the first to ask.
+// WarmupAccounts returns the accounts that reply to other accounts, to each of which
+// ComponentWarmup sends the first request.
 func WarmupAccounts() []string { return []string{AccountStatus, AccountState, AccountSystem} }
 
-// checkPrimed wants the first request to have its way into each account. Without one it
-// goes nowhere, and nothing would tell that answers can be lost.
+// checkWarmupImports requires an import for each warm-up request. Without it the request goes
+// nowhere, and early replies can be lost silently.
 func (c *checker) checkWarmupImports() {
 	if !c.hasAccount(AccountOperators) {
-		return // that is the fault
+		return // already reported by checkAccounts
 	}
 	for _, account := range WarmupAccounts() {
 		if subject := warmup.Subject(account); c.findImport(account, subject) == nil {
@@ -38,7 +40,7 @@ func (c *checker) checkWarmupImports() {
 	}
 }
 
-// imported is the import by which operators ask the subject of an account; nil without one.
+// findImport returns the operators' import of a subject from an account, or nil.
 func (c *checker) findImport(account, subject string) *conffile.Node {
 	for _, i := range c.raw.Get(operatorsImports()...).List() {
 		if i.Get("service", "subject").Text() == subject && i.Get("service", "account").Text() == account {

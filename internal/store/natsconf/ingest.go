@@ -10,27 +10,28 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// published is what the accounts of services have a mapping of.
+// publishedSubjects is the source of the subject mapping in the services' accounts.
 const publishedSubjects = "status.*.*"
 
-// Variables of nats.conf for what the mappings make of a status: it goes to the
-// broadcaster of the server that the service is connected to, so that a service's
-// statuses stay in order. (Among the servers of a cluster a queue group prefers none:
-// nats-server 2.15.2.) The second adds the conversation's id once more, a token for
-// each letter, by which a permission can name how an id begins. (The server's split
-// would do for whole words only, and loses what begins with "--": nats-server 2.15.2.)
+// Variables of nats.conf that hold the mapping destinations for a published status. Both route
+// it to the broadcaster on the service's own node, which keeps one service's statuses in order.
+// A queue group would not prefer the local node (nats-server 2.15.2).
+//
+// The second also appends the conversation ID with one token per character, so that a
+// permission can match an ID prefix. The server's split function handles only whole words, and
+// drops those that begin with "--" (nats-server 2.15.2).
 const (
 	submitVariable        = "SUBMIT"
 	submitLettersVariable = "SUBMIT_LETTERS"
 )
 
-// waysIn are their values on a node.
+// submitMappings returns the values of the mapping variables for a node.
 func submitMappings(node string) map[string]string {
 	submitted := "submit." + node + ".$1.$2"
 	return map[string]string{submitVariable: submitted, submitLettersVariable: submitted + ".{{slicefromleft(1,1)}}"}
 }
 
-// checkWayIn follows a status to the broadcaster.
+// checkIngestion checks the mappings and permissions that take a status to the broadcaster.
 func (c *checker) checkIngestion() {
 	c.checkMapping(AccountStatus, submitVariable)
 	c.checkMapping(AccountLimited, submitLettersVariable)
@@ -46,7 +47,7 @@ func (c *checker) checkIngestion() {
 	}
 }
 
-// checkRequests follows a browser's request to the edge.
+// checkRequests checks the permissions that take a client's request to the edge.
 func (c *checker) checkRequests() {
 	const requests = "edge.*.*.*.*"
 	if u := c.user(ComponentGateway.Variable()); u != nil && hasAllowLists(u.Permissions) && !slices.Contains(u.Permissions.Publish.Allow, requests) {
@@ -71,8 +72,8 @@ func (c *checker) checkMapping(account, variable string) {
 	}
 }
 
-// checkSubmissions finds permissions to publish statuses from the time when these did
-// not name the server: nothing would be allowed by them.
+// checkSubmissions reports publish permissions in the old form without a node token, which
+// match nothing.
 func (c *checker) checkSubmissions(user string, account *server.Account, p *server.Permissions) {
 	if account == nil || p == nil || p.Publish == nil {
 		return
@@ -87,7 +88,7 @@ func (c *checker) checkSubmissions(user string, account *server.Account, p *serv
 	}
 }
 
-// nameOf is the public key as nats.conf has it: its variable if it has one.
+// nameOf returns a public key's variable name in nats.conf, or the key itself if it has none.
 func (c *checker) nameOf(public string) string {
 	for name, value := range c.vars {
 		if value == public {

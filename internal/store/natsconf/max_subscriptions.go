@@ -6,8 +6,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// maxSubscriptions is the lower one of the server's and of the account's, which the
-// parsed options do not tell (nats-server 2.15.2, server/client.go:978 and 997).
+// maxSubscriptions returns the lower of the server's and the account's limit. The parsed
+// options do not expose it (nats-server 2.15.2, server/client.go:978 and 997).
 func maxSubscriptions(o *server.Options, raw *conffile.Node) int {
 	limit := o.MaxSubs
 	n, ok := raw.Get("accounts", AccountStatus, "limits", "max_subscriptions").Value().(int64)

@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// merge applies to base the changes that lead from original to file. The original is the
-// released file that the operator copied, or nil for an overlay, where everything is an
-// addition. Any of the three may be nil, and nil is returned for a value that is absent.
-// The key is the one that the values have in their block.
+// merge applies to base the changes that lead from original to file. original is the released
+// file that the operator copied, or nil for an overlay, where everything is an addition. Any of
+// the three may be nil, and nil is returned for an absent value. key is the values' key in
+// their parent block.
 func merge(key string, base, original, file *conffile.Node) *conffile.Node {
 	switch {
 	case file == nil && original == nil:
@@ -63,7 +63,7 @@ func mergeLists(key string, base, original, file *conffile.Node) *conffile.Node 
 	for _, entry := range file.List() {
 		switch id := identity(entry); {
 		case inFile[id] != entry:
-			merged = append(merged, entry) // a duplicate, for nats-server to judge
+			merged = append(merged, entry) // keep the duplicate, so that nats-server validates it
 		case inBase[id] == nil:
 			merged = append(merged, merge("", nil, inOriginal[id], entry))
 		}
@@ -94,7 +94,8 @@ func index(list *conffile.Node) map[string]*conffile.Node {
 	return entries
 }
 
-// identity tells the entries of a list apart: users, exports, imports and plain values.
+// identity returns the key by which list entries are matched: users, exports, imports and plain
+// values.
 func identity(entry *conffile.Node) string {
 	parts := []*conffile.Node{entry}
 	if name := userName(entry); name != nil {

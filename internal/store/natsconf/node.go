@@ -9,14 +9,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// nodeAlone names a server that no other one is connected with, when nats.conf does
-// not: nats-server itself would take another name at each start.
+// standaloneNodeName names a standalone server without server_name. nats-server would pick a
+// new name at each start.
 const standaloneNodeName = "statuswire"
 
-// maxNodeBytes bounds the token of a node.
+// maxNodeBytes limits the length of a node's subject token.
 const maxNodeBytes = 128
 
-// node is a server's name as a subject token.
+// nodeToken returns a server name as a subject token.
 func nodeToken(serverName string) string {
 	if serverName == "" {
 		return standaloneNodeName
@@ -43,7 +43,7 @@ func (c *Config) Clustered() bool { return clustered(c.Server) }
 
 func clustered(o *server.Options) bool { return o.Cluster.Port != 0 || o.Gateway.Name != "" }
 
-// checkNode wants a name by which the others know this server, also after a restart.
+// checkNode requires a cluster node to have a name that is stable across restarts.
 func (c *checker) checkNode() {
 	if clustered(c.server) && c.server.ServerName == "" {
 		c.errorf(keyPath("cluster"), "a cluster node needs a unique name that stays the same for as long as it keeps its data: add server_name: a")

@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// aliases maps, for each kind of block that is merged or checked, the other spellings that
-// nats-server 2.15.2 accepts to the one that the built-in file uses.
+// aliases maps the alternative spellings that nats-server 2.15.2 accepts to those of the
+// built-in file, for each kind of block that is merged or checked.
 var aliases = map[string]map[string]string{
 	"server": {"net": "host", "system": "system_account", "ws": "websocket", "leaf": "leafnodes", "max_conn": "max_connections", "max_subs": "max_subscriptions"},
 	"jetstream": {"sync": "sync_interval", "max_mem": "max_memory_store", "max_mem_store": "max_memory_store", "max_file": "max_file_store",
@@ -22,8 +22,8 @@ var aliases = map[string]map[string]string{
 	"export":        {"response_type": "response"},
 }
 
-// normalize gives each setting one spelling and one form, so that a file's setting meets
-// the built-in one. Values of a wrong type stay as they are, for nats-server to report.
+// normalize converts each setting to one spelling and form, so that a file's setting matches
+// the built-in one. Values of the wrong type are left for nats-server to report.
 func normalize(root *conffile.Node) {
 	normalizeKeys(root, "server")
 	normalizeKeys(root.Get("jetstream"), "jetstream")

@@ -8,36 +8,37 @@ import (
 	"strconv"
 )
 
-// Options say what is read, and what the program and not the file has to say.
+// Options holds the file to parse, and the settings that the program rather than the file
+// controls.
 type Options struct {
-	// Text is that of nats.conf, which is applied on top of the built-in file. It may be empty.
+	// Text is the content of nats.conf, which is applied on top of the built-in file. It may be
+	// empty.
 	Text []byte
 	// Name is the name of the file in errors. Required.
 	Name string
-	// Listen is host:port for services and the nats CLI; port 0 picks a free one.
-	// Default: what Text says.
+	// Listen is the host:port for services and the nats CLI; port 0 picks a free one. Default:
+	// from Text.
 	Listen string
-	// MaxClients bounds the clients where Text does not bound them closer. Default:
-	// what Text says.
+	// MaxClients limits client connections, unless Text sets a lower limit. Default: from Text.
 	MaxClients int
-	// StoreDir is the folder of the streams. Required, unless Text says it.
+	// StoreDir is the directory for the streams. Required, unless Text sets it.
 	StoreDir string
-	// StreamBytes is what all streams may hold at most, for which max_file_store has to have
-	// room. Default: it is not looked at.
+	// StreamBytes is the sum of the streams' size limits, which max_file_store must cover.
+	// Default: not checked.
 	StreamBytes int64
-	// NativeWebSocket allows a websocket block. Default: it is a fault.
+	// NativeWebSocket allows a websocket block. By default that is an error.
 	NativeWebSocket bool
-	// ExternalCallout allows an issuer that is not ours, and wants that we hear what it
-	// answers. Default: it is a fault.
+	// ExternalCallout allows an external issuer, and requires that Statuswire can read its
+	// replies. By default another issuer is an error.
 	ExternalCallout bool
-	// LineBytes is the longest line that a client may send; a larger max_control_line
-	// in Text holds. Default: what Text says.
+	// MaxLineBytes is the longest protocol line that a client may send. A larger
+	// max_control_line in Text takes precedence. Default: from Text.
 	MaxLineBytes int
-	// Logger gets what is allowed and may not be meant. Required.
+	// Logger receives warnings about valid but suspicious settings. Required.
 	Logger *slog.Logger
 }
 
-// Validate reports every value that cannot be used. Text is Parse's to check.
+// Validate returns an error that lists every invalid option. Text is checked by Parse.
 func (o Options) Validate() error {
 	var errs []error
 	if o.Listen != "" {
@@ -50,7 +51,7 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// splitAddress takes host:port apart; the host may be empty, the port may be 0.
+// splitAddress parses host:port. The host may be empty, and the port may be 0.
 func splitAddress(listen string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(listen)
 	if err != nil {

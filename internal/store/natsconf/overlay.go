@@ -27,13 +27,13 @@ var (
 type original struct {
 	release string // empty for the built-in file
 	tree    func() *conffile.Node
-	// upgrade rewrites a copy, or the original itself, for today's accounts and subjects.
+	// upgrade rewrites a copy, or the original itself, for the current accounts and subjects.
 	upgrade func(*upgrader)
 }
 
 var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 
-// originals has the newest first. The first wins a tie, so a release whose file equals the
+// originals lists the newest first. The first wins a tie, so a release whose file equals the
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
@@ -54,7 +54,8 @@ func parseOnce(text []byte) func() *conffile.Node {
 	})
 }
 
-// withoutPlaces copies an embedded file for a merge, where errors must point at the operator's file.
+// withoutPlaces copies an embedded file without source locations, because errors in a merge
+// must point at the operator's file.
 func withoutPlaces(tree *conffile.Node) *conffile.Node {
 	return tree.Map(func(n *conffile.Node) { n.Place = conffile.Place{} })
 }
@@ -108,7 +109,8 @@ func apply(opts Options) (*conffile.Node, error) {
 	return merge("", base, copied, file), nil
 }
 
-// checkUserLists reports what nats-server would report without a line.
+// checkUserLists reports a users value that is not a list. nats-server would report it without
+// a line number.
 func checkUserLists(file *conffile.Node) error {
 	var errs []*Error
 	for _, account := range file.Get("accounts").Block() {
@@ -144,7 +146,7 @@ func findUser(root *conffile.Node, variable string) (string, *conffile.Node) {
 	return "", nil
 }
 
-// nearestOriginal returns the one that differs from the copy in the fewest values.
+// nearestOriginal returns the original that differs from the copy in the fewest values.
 func nearestOriginal(file *conffile.Node) original {
 	fileValues := map[string]bool{}
 	flatten(file, "", fileValues)
@@ -204,8 +206,8 @@ func splitListen(base, file *conffile.Node) {
 	}
 }
 
-// admitUsers adds the users of an overlay to auth_users, so that the callout is not asked
-// about them.
+// addToAuthUsers adds the users of an overlay to auth_users, so that their logins bypass the
+// callout.
 func addToAuthUsers(merged, file *conffile.Node) {
 	authUsers := merged.Get("authorization", "auth_callout", "auth_users")
 	if authUsers.List() == nil {

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// lookupTimeout bounds what the names of all routes may take.
+// lookupTimeout limits the DNS lookups for all routes together.
 const lookupTimeout = 2 * time.Second
 
-// CheckPlace is an error when the server stores, and is none of those that the routes
-// name: the cluster would have one more than a majority is counted by. It asks for the
-// addresses of the names, so it holds for this machine only. A name that nobody knows
-// yet may be this server's.
+// CheckOwnRoute returns an error if this is a data node but no route points to it, because the
+// cluster would then have more nodes than its majority is based on. It resolves host names, so
+// the result applies only to this machine. A name that does not resolve yet is assumed to be
+// this server's.
 func (c *Config) CheckOwnRoute(ctx context.Context) error {
 	if !c.Clustered() || !c.IsDataNode() {
 		return nil
@@ -44,7 +44,7 @@ func (c *Config) CheckOwnRoute(ctx context.Context) error {
 		c.Server.ServerName, strings.Join(hosts, ", "))
 }
 
-// ownNames are those by which a route may mean this server.
+// ownNames returns the host names by which a route may refer to this server.
 func (c *Config) ownNames() []string {
 	names := []string{strings.ToLower(c.Server.ServerName)}
 	if host, err := os.Hostname(); err == nil {
@@ -60,12 +60,13 @@ func (c *Config) ownNames() []string {
 	return names
 }
 
-// listensOn is also true for a port that is picked at the start.
+// listensOn reports whether port is the cluster port. Any port matches if that is chosen at
+// startup.
 func (c *Config) listensOn(port string) bool {
 	return c.Server.Cluster.Port < 0 || port == strconv.Itoa(c.Server.Cluster.Port)
 }
 
-// isLocal is true for an address of this machine.
+// isLocal reports whether the address belongs to this machine.
 func isLocal(address string) bool {
 	ip := net.ParseIP(address)
 	if ip.IsLoopback() {

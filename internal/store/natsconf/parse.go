@@ -8,24 +8,23 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// Config is nats.conf, read and checked.
+// Config is a parsed and validated nats.conf.
 type Config struct {
-	// Server is what the server is made with. It takes out of it what it has taken over,
-	// the mappings of accounts (nats-server 2.15.2, configureAccounts), also out of a
-	// clone's: another server needs another Config.
+	// Server holds the options for one server only. nats-server 2.15.2 (configureAccounts)
+	// removes the account mappings from them, even from a clone, so another server needs
+	// another Config.
 	Server *server.Options
-	// MaxSubscriptions is how many subscriptions one connection of our own parts may
-	// have; 0 for any number.
+	// MaxSubscriptions is the subscription limit of an internal connection, or 0 for no limit.
 	MaxSubscriptions int
-	// Node is the server's name as a subject token. It is the same at each start.
+	// Node is the server's name as a subject token. It is stable across restarts.
 	Node string
 
 	raw    *conffile.Node    // the merged configuration
-	public map[string]string // what variables stand for
+	public map[string]string // variable values
 }
 
-// Parse applies nats.conf to the built-in file. What is wrong in it is an *Error; several are joined, in the
-// order of their lines.
+// Parse applies nats.conf to the built-in file. Each problem is an *Error; several are joined
+// in line order.
 func Parse(opts Options, vars *Variables) (*Config, error) {
 	merged, err := Effective(opts)
 	if err != nil {
@@ -55,7 +54,7 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: nodeToken(o.ServerName), raw: raw, public: public}, nil
 }
 
-// applyOptions sets what is the program's to say, not the file's.
+// applyOptions applies the settings that the program controls.
 func applyOptions(o *server.Options, opts Options, vars map[string]string) error {
 	if opts.Listen != "" {
 		host, port, err := splitAddress(opts.Listen)

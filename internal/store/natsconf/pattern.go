@@ -8,10 +8,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// patterns are the users of nats.conf that say what named keys may do: those of a
-// role, and the services that are limited to some conversations. Those of operator and
-// service are the keys of DIR/keys as well; the others are new at each start and
-// never leave the memory: nobody has them.
+// roleTemplates maps each role to the nats.conf user whose permissions named keys of that role
+// get. The operator and service users are also the keys in DIR/keys. The others are generated
+// at each start and never leave memory, so nobody can log in as them.
 func roleTemplates() map[string]string {
 	return map[string]string{"operator": "OPERATOR_KEY", "service": "SERVICE_KEY", "viewer": viewerVariable, "limited": limitedVariable, "responder": responderVariable, "manager": managerVariable}
 }
@@ -23,7 +22,7 @@ const (
 	responderVariable = "RESPONDER_KEY"
 )
 
-// Pattern is the account and the permissions that nats.conf gives to named keys:
+// Pattern returns the account and permissions that nats.conf defines for a role of named keys:
 // operator, viewer, manager, service, responder or limited.
 func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err error) {
 	for _, u := range c.Server.Nkeys {
@@ -49,8 +48,8 @@ func permissionsOf(p *server.Permissions) jwt.Permissions {
 	return out
 }
 
-// checkPatterns looks at the users that named keys are made of. One may be missing:
-// then there are no such keys.
+// checkRoleTemplates checks the users that define the roles of named keys. If one is missing,
+// keys of that role are unavailable.
 func (c *checker) checkRoleTemplates() {
 	for role, variable := range roleTemplates() {
 		u := c.user(variable)

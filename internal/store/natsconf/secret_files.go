@@ -7,9 +7,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// warnOfOpenKeyFiles names the private keys of TLS that every user of the machine
-// may read. The server reads them itself; Kubernetes mounts them like that unless it
-// is told otherwise, so it is said and not refused.
+// warnAboutReadableKeyFiles logs TLS private keys that every user of the machine can read. It
+// is only a warning, because Kubernetes mounts secrets that way by default.
 func (c *checker) warnAboutReadableKeyFiles() {
 	for _, path := range keyFiles(c.raw) {
 		var open *keys.OpenError

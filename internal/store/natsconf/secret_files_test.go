@@ -19,7 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// certificate writes a certificate and its key, with the mode.
+// certificate writes a certificate and its key, whose file gets the given mode.
 func certificate(t *testing.T, mode os.FileMode) (cert, key string) {
 	t.Helper()
 	pair, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

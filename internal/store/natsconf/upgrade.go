@@ -13,13 +13,13 @@ import (
 // upgrader rewrites a configuration of an earlier release in place.
 type upgrader struct {
 	root     *conffile.Node
-	original *conffile.Node // as released
+	original *conffile.Node // the unmodified released file
 	node     string         // this server's name as a subject token
 	log      *slog.Logger
 }
 
-// upgrade rewrites a copy and its original alike, so that they still differ only in the
-// operator's changes.
+// upgrade rewrites a copy and its original in the same way, so that they still differ only in
+// the operator's changes.
 func upgrade(from original, copied, file *conffile.Node, opts Options) error {
 	name, err := serverName(file)
 	if err != nil {
@@ -31,7 +31,7 @@ func upgrade(from original, copied, file *conffile.Node, opts Options) error {
 	return nil
 }
 
-// fromEEF58AF follows ADR 0015, which split the account STATUS, and ADR 0021, which put the
+// fromEEF58AF applies ADR 0015, which split the account STATUS, and ADR 0021, which put the
 // server's name into subjects.
 func (u *upgrader) fromEEF58AF() {
 	accounts := u.root.Get("accounts").Block()
@@ -52,14 +52,14 @@ func (u *upgrader) fromEEF58AF() {
 	}
 	for _, p := range Components() {
 		if _, user := findUser(u.root, p.Variable()); p != ComponentCallout {
-			delete(user.Get("permissions").Block(), "allow_responses") // it lets the requester choose the subject
+			delete(user.Get("permissions").Block(), "allow_responses") // it would let the requester choose the reply subject
 		}
 	}
 	u.exportAddedPermissions()
 }
 
-// restrictRoles gives the released allow lists back to a role that lacks them: they are now
-// also those of named keys, and required.
+// restrictRoles restores the released allow lists of a role that has none. They are now
+// required, because named keys inherit them.
 func (u *upgrader) restrictRoles() {
 	for _, role := range []string{"SERVICE_KEY", "OPERATOR_KEY"} {
 		_, released := findUser(u.original, role)
@@ -110,7 +110,7 @@ func withServer(subject, server string) string {
 	return subject
 }
 
-// followAudit moves exports and imports of audit records from STATUS to STATE.
+// moveAuditImports moves exports and imports of audit records from STATUS to STATE.
 func (u *upgrader) moveAuditImports(name string, account *conffile.Node) {
 	for _, export := range slices.Clone(account.Get("exports").List()) {
 		if name == AccountStatus && strings.HasPrefix(export.Get("stream").Text(), "audit.") {
@@ -134,7 +134,7 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 	}
 	if account == AccountSystem {
 		for action, subjects := range map[string][]string{"publish": {"$SYS.>"}, "subscribe": {"$SYS.>", "_INBOX.>"}} {
-			if user.Block() != nil && user.Get("permissions", action, "allow") == nil { // or it could administer Statuswire
+			if user.Block() != nil && user.Get("permissions", action, "allow") == nil { // otherwise it could administer Statuswire
 				blockAt(user, "permissions", action)["allow"] = listOf(user, subjects)
 			}
 		}
@@ -154,7 +154,7 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 	return AccountOperators
 }
 
-// needsOperators reports whether a subject has left the account STATUS.
+// needsOperators reports whether a subject is no longer available in the account STATUS.
 func needsOperators(subject string) bool {
 	tokens := strings.Split(subject, ".")
 	return tokens[0] == "admin" || tokens[0] == "audit" || tokens[0] == "$JS" && (slices.Contains(tokens, "AUDIT") || slices.Contains(tokens, "KV_directory"))
@@ -166,7 +166,7 @@ func needsStatus(subject string) bool {
 	return !strings.HasPrefix(root, "_INBOX") && !slices.Contains([]string{"admin", "audit", "status", "presence", "edge", "$JS", "$SRV", "$SYS"}, root)
 }
 
-// asOperator appends the requester's name to a subject of administration.
+// asOperator appends the operator's name to an admin subject.
 func asOperator(subject string) []string {
 	switch tokens := strings.Split(subject, "."); {
 	case tokens[0] != "admin":
@@ -178,8 +178,8 @@ func asOperator(subject string) []string {
 	}
 }
 
-// shareAddedRights keeps the subjects that were added to $OPERATOR_KEY working, by
-// exporting them from STATUS, where the key was, to OPS.
+// exportAddedPermissions keeps the subjects that an operator added to $OPERATOR_KEY working, by
+// exporting them from the key's old account to OPS.
 func (u *upgrader) exportAddedPermissions() {
 	_, user := findUser(u.root, "OPERATOR_KEY")
 	_, released := findUser(u.original, "OPERATOR_KEY")
@@ -204,8 +204,8 @@ func (u *upgrader) exportAddedPermissions() {
 	}
 }
 
-// canShare is false for a subject that overlaps an import of OPS, or with which an operator
-// could publish statuses, create push consumers or write to a stream.
+// canExport returns false for a subject that overlaps an import of OPS, or with which an
+// operator could publish statuses, create push consumers or write to a stream.
 func (u *upgrader) canExport(kind, subject string) bool {
 	taken := []string{"submit.>", "ingest.>", "marks.>", "audit.>", "$KV.>", "$SYS.>", "$JS.API.CONSUMER.>", "$JS.API.STREAM.CREATE.>", "$JS.API.STREAM.UPDATE.>"}
 	for _, root := range []*conffile.Node{builtIn(), u.root} {
@@ -218,7 +218,7 @@ func (u *upgrader) canExport(kind, subject string) bool {
 	})
 }
 
-// move takes an entry from a list of one account to that of another.
+// move moves an entry from one account's list to another's.
 func (u *upgrader) move(list string, entry *conffile.Node, from, to string) {
 	source := u.root.Get("accounts", from, list)
 	source.Data = slices.DeleteFunc(source.List(), func(n *conffile.Node) bool { return n == entry })

@@ -13,19 +13,18 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// Variables are what nats.conf names and does not say: keys, and what there is of the
-// node's name in it. Those of our own parts, and those that
-// are patterns alone, are made by MakeVariables and never leave the memory, so no
-// client over TCP can be one of them.
+// Variables holds the values of the variables in nats.conf: keys, and values derived from the
+// node's name. MakeVariables generates the keys of internal components and role templates.
+// Those never leave memory, so no TCP client can use them.
 type Variables struct {
 	pairs  map[string]nkeys.KeyPair
 	public map[string]string
 }
 
-// hostVariable is what server_name takes in a cluster whose servers share one file.
+// hostVariable is the variable to use as server_name when all nodes share one file.
 const hostVariable = "HOSTNAME"
 
-// MakeVariables makes those that the installation's set does not have.
+// MakeVariables returns the installation's keys together with newly generated internal ones.
 func MakeVariables(set *keys.Set) (*Variables, error) {
 	v := &Variables{pairs: map[string]nkeys.KeyPair{
 		"SERVICE_KEY":  set.Service,
@@ -77,7 +76,7 @@ func hostName() (string, error) {
 	return cmp.Or(os.Getenv(hostVariable), host), nil
 }
 
-// Key is the key pair of a variable, such as SERVICE_KEY; nil when there is none.
+// Key returns the key pair of a variable, such as SERVICE_KEY, or nil.
 func (v *Variables) Key(name string) nkeys.KeyPair { return v.pairs[name] }
 
 // resolve returns the configuration with the program's variables filled in, and their values.

@@ -76,8 +76,9 @@ func localSubject(imported *conffile.Node) *conffile.Node {
 	return cmp.Or(imported.Get("to"), imported.Get("service", "subject"))
 }
 
-// changesConsumersOfAnyStream is true for an operator's own import such as $JS.ACK.>. Viewers
-// do not get it: package consumers receives requests per stream, through the built-in imports.
+// changesConsumersOfAnyStream reports whether this is a custom wildcard import such as
+// $JS.ACK.>. Viewers do not get it, because package consumers receives requests per stream,
+// through the built-in imports.
 func changesConsumersOfAnyStream(imported *conffile.Node) bool {
 	for prefix := range viewerRequests {
 		rest, ok := strings.CutPrefix(localSubject(imported).Text(), prefix)

@@ -17,7 +17,8 @@ const (
 	queryInterval = 250 * time.Millisecond
 )
 
-// Answer tells other nodes whether this one has kept its writes. Call it before p starts.
+// HandleRequests registers the handler that tells other nodes whether this one has kept its
+// writes. Call it before p starts.
 func (g *Guard) HandleRequests(p *peers.Peers) {
 	peers.Handle(p, intactKind, func(context.Context, struct{}) (bool, error) { return !g.suspect.Load(), nil })
 }
@@ -34,7 +35,8 @@ func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason s
 			intact = queryIntact(ctx, p)
 			intact[g.opts.Node] = false
 		}
-		// After the answers: a node calls itself intact once it has changed the epoch.
+		// Read the state after the replies, because a node reports itself intact once it has
+		// changed the epoch.
 		if s, err = g.opts.Stream.Current(ctx); err != nil {
 			return "", s, err
 		}
@@ -43,7 +45,7 @@ func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason s
 		switch short := g.lastSeen.isAheadOf(s); {
 		case short && wasShort:
 			return reasonStreamTruncated, s, nil
-		case short: // a follower may answer in the moment of an election
+		case short: // a lagging follower may reply during an election
 			wasShort = true
 		case g.suspicion == "" || history.WritesLostAt(s.Metadata).After(g.handledLossAt) || lost+unknown < majority:
 			return "", s, nil
@@ -56,7 +58,8 @@ func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason s
 	}
 }
 
-// askIntact returns the answers by node. A running node of a version that cannot answer is intact.
+// queryIntact returns whether each node has kept its writes. A running node whose version does
+// not support the request counts as intact.
 func queryIntact(ctx context.Context, p *peers.Peers) map[string]bool {
 	intact := map[string]bool{}
 	replies, _ := peers.Request[bool](ctx, p, intactKind, struct{}{})

@@ -39,7 +39,8 @@ type Stream interface {
 	Local() (State, bool)
 	// Current asks the leader, and waits until there is one.
 	Current(context.Context) (State, error)
-	// Annotate adds to the stream's metadata, unless the stream has left the epoch.
+	// Annotate adds to the stream's metadata, unless the stream's epoch is no longer the given
+	// one.
 	Annotate(ctx context.Context, epoch string, metadata map[string]string) error
 	// SyncStore syncs this node's files of all streams.
 	SyncStore() error
@@ -60,10 +61,10 @@ type Guard struct {
 	opts      Options
 	watermark watermark
 	writing   chan struct{}
-	suspect   atomic.Bool // doubt is set and Check has not finished
+	suspect   atomic.Bool // suspicion is set and Check has not finished
 
 	mu sync.Mutex // guards the fields below
-	// What Inspect found:
+	// Results of Inspect.
 	suspicion string // why this node may have lost writes
 	lastSeen  position
 	blocks    blockTimes
@@ -127,7 +128,7 @@ func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
 	g.suspicion, g.blocks, g.handledLossAt, g.checked = "", blockTimes{}, history.WritesLostAt(s.Metadata), true
 	g.suspect.Store(false)
 	g.watermark.advanceTo(s)
-	if err := g.writeMarker(); err != nil { // a full disk is no reason not to serve
+	if err := g.writeMarker(); err != nil { // a full disk must not prevent serving
 		g.opts.Logger.Warn("cannot record that the server is running; a power cut may go unnoticed until this succeeds", "error", err)
 	}
 	return nil
@@ -187,7 +188,7 @@ func (g *Guard) changeEpoch(ctx context.Context, s State, reason string) (State,
 	return g.opts.Stream.Current(ctx)
 }
 
-// mark syncs what earlier runs have left and writes the files of this one.
+// writeMarker syncs the data of earlier runs, and writes this run's marker and watermark files.
 func (g *Guard) writeMarker() error {
 	g.markerCurrent = false
 	if err := errors.Join(g.opts.Stream.SyncStore(), g.watermark.open(g.path(watermarkFile))); err != nil {
@@ -197,7 +198,7 @@ func (g *Guard) writeMarker() error {
 		return err
 	}
 	g.markerCurrent = true
-	_ = os.Remove(g.leftoverPath()) // there seldom is one
+	_ = os.Remove(g.leftoverPath()) // usually does not exist
 	return nil
 }
 

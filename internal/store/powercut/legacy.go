@@ -10,13 +10,15 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
-// Releases that write no marker leave other evidence. It can show a loss, but cannot rule one out.
+// Releases that write no marker leave other evidence. It can prove a loss, but cannot rule one
+// out.
 
 const (
-	// leftoverFile is, in the data directory, the endpoints file of a server that was running
-	// when the machine stopped.
+	// leftoverFile is the renamed endpoints file, in the data directory, of a server that was
+	// running when the machine stopped.
 	leftoverFile = ".endpoints.before-boot"
-	// writeDelay bounds the time from a timestamp of nats-server to the write that it belongs to.
+	// writeDelay is the longest expected delay between nats-server's timestamp for a write and
+	// the write itself.
 	writeDelay = 500 * time.Millisecond
 	// tombstoneBytes is the size of the record that nats-server appends for a deletion.
 	tombstoneBytes = 30
@@ -31,7 +33,7 @@ func RemoveEndpoints(path string) {
 	_ = os.Remove(path)
 }
 
-// modified is zero if the file does not exist.
+// modTime returns a file's modification time, or the zero time if it does not exist.
 func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -40,10 +42,11 @@ func modTime(path string) time.Time {
 	return info.ModTime()
 }
 
-// blockTimes are modification times in a stream's directory. Zero is no evidence.
+// blockTimes holds modification times from a stream's directory. The zero value means no
+// evidence.
 type blockTimes struct {
 	lastBlock time.Time
-	consumers time.Time // of a directory that is created with the stream; later in a copy
+	consumers time.Time // a directory created with the stream; it is newer in a copy
 }
 
 // readBlockTimes returns evidence only if the last write to the stream appended a status, and no
@@ -70,7 +73,8 @@ func readBlockTimes(streamDir string) blockTimes {
 	return blockTimes{at, modTimeOf("obs")}
 }
 
-// beyond reports whether the last block was written to after the last status that it still has.
+// isAheadOf reports whether the last block was modified after the last status that it still
+// contains.
 func (b blockTimes) isAheadOf(s State) bool {
 	known := !s.LastTime.IsZero() || s.Last == 0
 	return known && b.consumers.Sub(s.Created).Abs() < writeDelay && b.lastBlock.Sub(s.LastTime) > writeDelay

@@ -12,7 +12,7 @@ import (
 
 const markerFile = "running.json"
 
-// marker says that a server is using the store directory, or did not stop cleanly.
+// marker records that a server is using the store directory, or did not stop cleanly.
 type marker struct {
 	Boot string `json:"boot_id"`
 	// SyncAlways is true if every write was synced before its acknowledgement.
@@ -25,7 +25,8 @@ type marker struct {
 	Modified time.Time `json:"modified"`
 }
 
-// readMarker returns nil if there is no marker. doubt is why writes may have been lost, or "".
+// readMarker returns nil if there is no marker. suspicion is the reason why writes may have
+// been lost, or "".
 func readMarker(path string) (m *marker, suspicion string, err error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -56,11 +57,11 @@ func (m marker) write(path string) error {
 	if err != nil {
 		return err
 	}
-	// A time that every file system can store, and that no later write can produce.
+	// Use a time that every file system can store exactly, and that no later write can produce.
 	m.File, m.Modified = fileID(temporary), time.Now().UTC().Add(-time.Second).Truncate(2*time.Second)
 	err = errors.Join(json.NewEncoder(file).Encode(m), os.Chtimes(temporary, m.Modified, m.Modified), file.Sync(), file.Close())
 	if err != nil {
-		_ = os.Remove(temporary) // the first error says more
+		_ = os.Remove(temporary) // the first error is more useful
 		return err
 	}
 	return datadir.Rename(temporary, path)

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// The stream is sampled every sampleEvery, and storeDelay after each of the first
+	// The stream is sampled every sampleInterval, and storeDelay after each of the first
 	// samplesPerTick writes in between.
 	sampleInterval = time.Second
 	storeDelay     = time.Millisecond
@@ -18,11 +18,11 @@ const (
 	annotateTimeout = 5 * time.Second
 )
 
-// Saw records a sequence of the stream. Call it before a client learns of the sequence.
+// Observe records a sequence of the stream. Call it before the sequence is sent to a client.
 func (g *Guard) Observe(sequence uint64) { g.watermark.raise(sequence) }
 
-// Writing says that statuses were sent to the stream. nats-server acknowledges them directly to
-// a NATS publisher, so nobody may call Saw for them. It does not block.
+// NotifyWrite reports that statuses were sent to the stream. nats-server acknowledges them
+// directly to a NATS publisher, so Observe may never be called for them. It does not block.
 func (g *Guard) NotifyWrite() {
 	pause.Wake(g.writing)
 }

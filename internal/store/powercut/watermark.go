@@ -17,7 +17,7 @@ const (
 	watermarkBytes = 16
 )
 
-// position is the content of the witness file.
+// position is the content of the watermark file.
 type position struct{ epochHash, sequence uint64 }
 
 func hashEpoch(epoch string) uint64 {
@@ -26,12 +26,12 @@ func hashEpoch(epoch string) uint64 {
 	return h.Sum64()
 }
 
-// beyond reports whether the stream has lost the position.
+// isAheadOf reports whether the stream ends before the position, in the same epoch.
 func (p position) isAheadOf(s State) bool {
 	return p.epochHash == hashEpoch(s.epoch()) && p.sequence > s.Last
 }
 
-// readWitness returns the zero position if the file or its content is gone.
+// readWatermark returns the zero position if the file or its content is missing.
 func readWatermark(path string) (position, error) {
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -43,8 +43,8 @@ func readWatermark(path string) (position, error) {
 	return position{binary.NativeEndian.Uint64(data), binary.NativeEndian.Uint64(data[8:])}, nil
 }
 
-// witness keeps the highest known sequence in a memory-mapped file, where it costs no system call
-// and survives a kill. Where the file cannot be mapped, it keeps its first content.
+// watermark keeps the highest known sequence in a memory-mapped file, where an update needs no
+// system call and survives a kill. If the file cannot be mapped, it keeps its initial content.
 type watermark struct {
 	mu     sync.Mutex // guards the fields below
 	at     position
@@ -92,7 +92,7 @@ func (w *watermark) raise(sequence uint64) {
 	}
 }
 
-// follow records the end of the stream, and starts over in a new epoch.
+// advanceTo records the stream's last sequence, and starts over in a new epoch.
 func (w *watermark) advanceTo(s State) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,7 +106,8 @@ func (w *watermark) storeLocked(p position) {
 	if w.mapped == nil {
 		return
 	}
-	// A store faults if the file was truncated or its disk has failed. That must not end the process.
+	// Writing to the mapping faults if the file was truncated or its disk has failed. That must
+	// not crash the process.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if recover() != nil {
@@ -114,7 +115,7 @@ func (w *watermark) storeLocked(p position) {
 			w.mapped = nil
 		}
 	}()
-	// In this order, a kill never leaves an old sequence under a new epoch.
+	// With this store order, a kill never leaves an old sequence under a new epoch.
 	words := (*[2]atomic.Uint64)(unsafe.Pointer(&w.mapped[0]))
 	words[1].Store(p.sequence)
 	words[0].Store(p.epochHash)

@@ -9,28 +9,30 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A lost acknowledgement ends the term, which makes all runs unavailable until they are
-// recovered. A late one must not. Silence alone does not tell them apart: a stream stores all
-// its queued messages before it acknowledges the first of them (nats-server 2.15.2).
+// A lost acknowledgement ends the owner's term, which makes all runs unavailable until they are
+// recovered. A late one must not. A timeout alone cannot tell them apart, because a stream
+// stores all its queued messages before it acknowledges the first (nats-server 2.15.2).
 
 const (
 	// ackTimeout is how long a status may wait while STATUS makes no progress towards it.
 	ackTimeout = 5 * time.Second
-	// probeEvery is how often the progress of STATUS is read while it sends no acknowledgements.
+	// probeInterval is how often the progress of STATUS is read while it sends no
+	// acknowledgements.
 	probeInterval = ackTimeout / 5
 )
 
 var errNoAck = errors.New("the stream STATUS does not acknowledge")
 
-// backlog is what the owner knows of the progress of STATUS. It is guarded by owner.mu.
+// backlog tracks the progress of STATUS for the owner. It is guarded by owner.mu.
 type backlog struct {
-	stored   uint64    // token of the last flight that STATUS has stored
-	storedAt time.Time // when it last stored a flight, or a message ahead of one
-	probed   uint64    // token of the last flight before the latest probe
+	stored   uint64    // token of the last pending status that STATUS has stored
+	storedAt time.Time // when it last stored a pending status, or a message ahead of one
+	probed   uint64    // token of the last status sent before the latest probe
 	probing  bool
 }
 
-// checkFlight ends the term if the flight's acknowledgement will not come. mu is held.
+// checkAckTimeout ends the term if the status's acknowledgement is lost. The caller must hold
+// mu.
 func (o *owner) checkAckTimeout(f *pendingStatus, now time.Time) {
 	waited, silence := now.Sub(f.sent), now.Sub(o.storedAt)
 	switch {
@@ -49,7 +51,7 @@ func (o *owner) checkAckTimeout(f *pendingStatus, now time.Time) {
 	}
 }
 
-// probe records the progress of STATUS until it has stored all that was sent before, or the term
+// probe records the progress of STATUS until it has stored everything sent earlier, or the term
 // ends. A barrier marks that point, so later statuses cannot hide a loss.
 func (o *owner) probe() error {
 	m := barrierMessage(status.IngestSubject("_", "_"))

@@ -12,7 +12,7 @@ import (
 )
 
 // OpenRecords returns the records that events may still replace. A backup reads them before its
-// snapshot of RUNS, which would miss a run that has an event meanwhile.
+// snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
 func (s *Service) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
 	err = scan(ctx, s.deps.State, streamRuns, runSubject("*", "*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		if rec, ok := decodeRecord(data); ok && (!rec.State.Ended() || rec.Pending != nil) {
@@ -23,9 +23,10 @@ func (s *Service) OpenRecords(ctx context.Context) (open []snapshot.Message, err
 	return open, err
 }
 
-// Restore writes the messages of RUNS in a backup, which each visits. The records of open runs get
-// a mark that makes the next owner end them, unless keepOpen is set. Text without a record is left
-// out, or a new run with the same id would begin with it.
+// Restore passes the RUNS messages of a backup, which each iterates over, to write. Unless
+// keepOpen is set, the records of open runs are marked so that the next owner ends them. Text
+// without a record is dropped, because a new run with the same ID would otherwise start with
+// it.
 func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write func(snapshot.Message) error) error {
 	recorded := map[string]bool{}
 	err := each(func(m snapshot.Message) error {

@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A key reads and extends a part only if it may publish to every category that the part has text
-// of. Otherwise a run would be a way around the key's categories.
+// A key may read and extend a text part only if it may publish to every category of the part's
+// deltas. Otherwise runs would bypass the key's category limits.
 
-// AnyCategory stands for a category that is not known. Only a key without limits may publish to it.
+// AnyCategory stands for an unknown category. Only an unrestricted key may publish to it.
 const AnyCategory status.Category = ""
 
 // cachedParts is how many ended runs keep their parts in memory, for the next page of their text.
@@ -38,8 +38,8 @@ func (p parts) addChunk(c chunk) {
 	}
 }
 
-// findCategories looks in STATUS for the categories that chunks of db59649 do not name. They stay
-// unknown if retention has removed the deltas.
+// findCategories looks up in STATUS the categories that chunks written by release db59649 lack.
+// They stay unknown if retention has removed the deltas.
 func (o *owner) findCategories(ctx context.Context, r *run, p parts) error {
 	unknown := func(categories []status.Category) bool { return slices.Contains(categories, AnyCategory) }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(p)), unknown) {
@@ -59,7 +59,8 @@ func (o *owner) findCategories(ctx context.Context, r *run, p parts) error {
 	})
 }
 
-// checkPart rejects a delta for a part that its key may not extend. mu is held.
+// checkPart rejects a delta for a text part that its key may not extend. The caller must hold
+// mu.
 func (o *owner) checkPart(r *run, f *pendingStatus, key string) *status.Error {
 	for _, cat := range r.parts[f.part] {
 		if cat != f.category && !o.deps.MayPublish(key, r.c, f.category, cat) {
@@ -69,7 +70,7 @@ func (o *owner) checkPart(r *run, f *pendingStatus, key string) *status.Error {
 	return nil
 }
 
-// redact removes from a reply what its service may not read.
+// redact removes the data that the requesting service may not read from a reply.
 func (o *owner) redact(ctx context.Context, r *run, c call, v *status.Run) error {
 	if c.Role != RoleService {
 		return nil

@@ -23,7 +23,8 @@ func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status
 	return nil
 }
 
-// ifStarted returns bad if the run has started. Otherwise a status's run fields are ordinary ones.
+// errIfStarted returns statusErr if the run has started. Otherwise a status's run fields have
+// no special meaning, and it returns nil.
 func (s *Service) errIfStarted(ctx context.Context, c status.ConversationID, run string, statusErr *status.Error) *status.Error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

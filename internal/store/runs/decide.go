@@ -103,12 +103,13 @@ func (r record) controlledBy(u status.UserID) bool {
 	return r.Controllers == nil || slices.Contains(r.Controllers, u)
 }
 
-// sameJSON ignores the order of fields and how strings are escaped, which may differ in a retry.
+// sameJSON compares JSON values, ignoring field order and string escapes, which may differ in a
+// retry.
 func sameJSON(a, b json.RawMessage) bool {
 	decode := func(data []byte) (v any) {
 		d := json.NewDecoder(bytes.NewReader(data))
 		d.UseNumber()
-		_ = d.Decode(&v) // it is valid, or absent
+		_ = d.Decode(&v) // already validated, or empty
 		return v
 	}
 	return reflect.DeepEqual(decode(a), decode(b))

@@ -7,14 +7,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// sweeps is the state of expiry and eviction. It is guarded by owner.mu.
+// sweepState is the state of expiry and eviction. It is guarded by owner.mu.
 type sweepState struct {
 	sweeping                            bool
-	nextEviction                        time.Time // after a search that found nothing to evict
+	nextEviction                        time.Time // delayed after a search that found nothing to evict
 	rejectionLoggedAt, evictionLoggedAt time.Time
 }
 
-// startSweep deletes the runs that are due, in the background. mu is held.
+// startSweep deletes expired or evicted runs in the background. The caller must hold mu.
 func (o *owner) startSweep(now time.Time) {
 	if o.sweeping {
 		return
@@ -37,7 +37,7 @@ func (o *owner) startSweep(now time.Time) {
 			"conversation", string(due[0].c), "bytes", o.bytes, "limit", o.limit)
 	}
 	o.sweeping = true
-	go func() { // ends with the term at the latest
+	go func() { // exits when the term ends, at the latest
 		for _, e := range due {
 			if err := o.sweep(e, evicting); err != nil {
 				o.fail(err)
@@ -50,7 +50,8 @@ func (o *owner) startSweep(now time.Time) {
 	}()
 }
 
-// expired takes the runs that ended more than retention.max_age ago. mu is held.
+// takeExpired removes and returns the runs that ended more than retention.max_age ago. The
+// caller must hold mu.
 func (o *owner) takeExpired(now time.Time) (due []*entry) {
 	for len(o.ended) > 0 && o.ended[0].age(now) > o.maxAge {
 		due = append(due, o.ended[0])
@@ -78,8 +79,9 @@ func (o *owner) sweep(e *entry, evicting bool) error {
 	return o.delete([]*entry{e}, runSubject(e.c, e.id, "*"))
 }
 
-// evictText marks the record first, so that the run never looks complete without its text. After
-// a crash in between, the text is purged with the record. deleting is held.
+// evictText deletes a run's text. It marks the record first, so that the run never looks
+// complete without its text. After a crash in between, the text is purged later with the
+// record. The caller must hold deleteMu.
 func (o *owner) evictText(e *entry) error {
 	r, err := o.load(o.ctx, e)
 	if err != nil {
@@ -115,7 +117,7 @@ func (o *owner) deleteAll(c status.ConversationID) error {
 	return err
 }
 
-// delete removes runs from memory, and their subjects from RUNS. deleting is held.
+// delete removes runs from memory, and their subjects from RUNS. The caller must hold deleteMu.
 func (o *owner) delete(entries []*entry, subjects string) error {
 	for _, e := range entries {
 		o.mu.Lock()

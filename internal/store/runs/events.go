@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// commit stores an event and publishes it. Once it is stored commit succeeds, because the next
-// owner publishes what this one could not. turn is held.
+// commit stores an event and publishes it. Once the event is stored, commit succeeds, because
+// the next owner publishes it if this one cannot. The caller must hold r.writeMu.
 func (o *owner) commit(r *run, e event, authorize permit) error {
 	e.At, e.Rev = time.Now().UTC(), max(e.Rev, r.rec.Rev+1)
 	next := r.rec.apply(e)
@@ -20,10 +20,10 @@ func (o *owner) commit(r *run, e event, authorize permit) error {
 		e.State = next.State
 	}
 	next.Pending = &e
-	if _, err := r.message(e); err != nil { // STATUS would never take it
+	if _, err := r.message(e); err != nil { // STATUS would always reject it
 		return err
 	}
-	if _, err := o.save(r); err != nil { // it may wait for an election, so it comes before the check
+	if _, err := o.save(r); err != nil { // may wait for an election, so authorize afterwards
 		return err
 	}
 	if statusErr := authorize.check(); statusErr != nil {
@@ -75,7 +75,7 @@ func (r *run) message(e event) (*nats.Msg, error) {
 	}}, err
 }
 
-// writeRecord saves the run's text, then stores the record. turn is held.
+// writeRecord saves the run's text, then stores the record. The caller must hold r.writeMu.
 func (o *owner) writeRecord(r *run, rec *record, authorize permit) (err error) {
 	if rec.Seq, err = o.save(r); err != nil {
 		return err
@@ -94,8 +94,8 @@ func (o *owner) writeRecord(r *run, rec *record, authorize permit) (err error) {
 	return nil
 }
 
-// announce makes the record current and publishes its pending event in one step, so that no
-// reply is older than a delivered event. It then stores the record without the event.
+// publishPending makes the record current and publishes its pending event in one step, so that
+// no reply is older than a delivered event. It then stores the record without the event.
 func (o *owner) publishPending(r *run, rec record) (err error) {
 	var m *nats.Msg
 	if rec.Pending != nil {
@@ -123,7 +123,7 @@ func (o *owner) publishPending(r *run, rec record) (err error) {
 	return o.writeRecord(r, &rec, nil)
 }
 
-// replace changes the run's record in memory. turn and mu are held.
+// setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
 func (o *owner) setRecord(r *run, rec record) {
 	before := r.state
 	close(r.changed)

@@ -9,15 +9,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// keptIDs is the least number of recent message ids that a run remembers.
+// minRecentIDs is the minimum number of recent message IDs that a run remembers.
 const minRecentIDs = 1 << 16
 
 var errIDReused = status.ErrRunIDReused.Withf("the run has another status with this id: use a new id for new content")
 
-// usedID is the status that a message id belongs to.
+// usedID identifies the status that used a message ID.
 type usedID struct {
 	seq uint64 // 0 until it is stored
-	sum uint32 // of its content; 0 if db59649 stored it
+	sum uint32 // content hash; 0 if stored by release db59649
 }
 
 // recentIDs maps the hashes of message ids to their statuses, in two generations.
@@ -75,9 +75,9 @@ func (r *recentIDs) load(pairs, sums []byte) {
 	}
 }
 
-// identify sets the hashes of the message id and of the content. That is the part and text of a
-// delta, and the text and metadata of another status. A retry may differ in its timestamp, the
-// order of its fields and its escapes.
+// identify sets the hashes of the message ID and of the content. The content is a delta's part
+// and text, or another status's text and metadata. A retry may differ in its timestamp, field
+// order and escapes.
 func (f *pendingStatus) identify(id string, payload []byte) {
 	if id == "" {
 		return
@@ -90,7 +90,7 @@ func (f *pendingStatus) identify(id string, payload []byte) {
 			Text     string
 			Metadata map[string]any `json:",omitempty"`
 		}
-		_ = json.Unmarshal(payload, &s) // it was validated
+		_ = json.Unmarshal(payload, &s) // already validated
 		content, _ = json.Marshal(s)
 	}
 	f.id, f.sum = h.Sum64(), max(crc32.ChecksumIEEE(content), 1)

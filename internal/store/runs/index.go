@@ -12,45 +12,45 @@ import (
 )
 
 const (
-	// runOverhead is what a run counts towards Options.StorageBytes beside its contents. It
-	// bounds the number of entries.
+	// runOverhead is added to each run's size for Options.StorageBytes, which limits the number
+	// of entries.
 	runOverhead = 4 << 10
 	// archiveAfter is how long an ended run stays in memory, to recognize retried statuses. It
 	// is the duplicate window of STATUS.
 	archiveAfter = 2 * time.Minute
 )
 
-// entry is all that stays in memory of a run that ended a while ago.
+// entry is a run's index entry. It is all that stays in memory once the run is archived.
 type entry struct {
 	c               status.ConversationID
 	id              string
 	state           status.RunState // empty until it has started
 	started, ended  int64           // Unix nanoseconds
-	size            int64           // in RUNS, plus runOverhead
+	size            int64           // bytes in RUNS, plus runOverhead
 	textSize        int64           // the part of size that is text, including what is not saved yet
 	run             *run            // nil once archived
-	deleted         bool            // deleted
-	evicted         bool            // see record.Evicted
-	pastRetryWindow bool            // it ended more than retryWindow ago
+	deleted         bool
+	evicted         bool // see record.Evicted
+	pastRetryWindow bool // it ended more than retryWindow ago
 }
 
-// age is the time since the run ended.
+// age returns the time since the run ended.
 func (e *entry) age(now time.Time) time.Duration { return now.Sub(time.Unix(0, e.ended)) }
 
 type conversation struct {
 	runs  map[string]*entry
-	order []*entry // by start
+	order []*entry // by start time
 	open  int
 	usage
 }
 
-// index has the runs that exist.
+// index tracks all existing runs.
 type index struct {
 	conversations map[status.ConversationID]*conversation
 	open          map[*run]struct{}
-	ended         []*entry // by end
-	recent        []*entry // the ended runs that are not archived
-	inRetryWindow []*entry // the ended runs that are not old
+	ended         []*entry // by end time
+	recent        []*entry // ended runs that are not archived yet
+	inRetryWindow []*entry // runs that ended within retryWindow
 	lastStart     int64
 	usage
 	limit int64
@@ -118,7 +118,7 @@ func (in *conversation) before(started int64) []*entry {
 	return in.order[:i]
 }
 
-// remove forgets a run. mu is held.
+// remove drops a run from memory. The caller must hold mu.
 func (o *owner) remove(e *entry) {
 	o.update(e, func() { e.deleted = true })
 	in := o.conversations[e.c]
@@ -155,7 +155,7 @@ func (o *owner) load(ctx context.Context, e *entry) (*run, error) {
 		return nil, err
 	}
 	var rec record
-	if json.Unmarshal(m.Data, &rec) != nil || rec.StartedAt.UnixNano() != e.started || !rec.State.Ended() { // deleted meanwhile
+	if json.Unmarshal(m.Data, &rec) != nil || rec.StartedAt.UnixNano() != e.started || !rec.State.Ended() { // deleted concurrently
 		return nil, runNotFoundError(e.id)
 	}
 	r = newRun(e, rec)

@@ -7,9 +7,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// An open run that may lack something its worker has written must not go on: it could complete
-// with a gap in its text, or take a second answer. The server ends it as failed, with one of these
-// as its error.
+// An open run that may have lost some of its worker's writes must not continue: it could
+// complete with a gap in its text, or accept a second answer. The server ends it as failed,
+// with one of these reasons as its error.
 const (
 	reasonRestored = "the run was interrupted by a restore from a backup"
 	reasonPowerCut = "the server lost recent writes, as in a power cut, so the run may be incomplete"
@@ -18,14 +18,15 @@ const (
 	reasonRejected = "a delta that was published without a reply subject was rejected: "
 )
 
-// lostRevs is added to the rev of an interrupted run, and exceeds the number of events that a run
-// can have. Workers ignore a rev that they have seen, and viewers reload a run whose rev jumps.
+// interruptRevGap is added to the rev of an interrupted run, and exceeds the number of events
+// that a run can have. Workers ignore a rev that they have seen, and viewers reload a run whose
+// rev jumps.
 const interruptRevGap = 1 << 20
 
-// interrupt makes the run fail at its next turn. mu is held.
+// interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold mu.
 func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
 
-// failIfInterrupted ends the run if interrupt was called. turn is held.
+// failIfInterrupted ends the run if interrupt was called. The caller must hold r.writeMu.
 func (o *owner) failIfInterrupted(r *run) error {
 	o.mu.Lock()
 	reason := r.interruption

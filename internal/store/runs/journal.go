@@ -20,21 +20,21 @@ import (
 // waiting deltas of all runs. A checkpoint moves them into their runs' chunks.
 
 const (
-	// journalSubject cannot be a run's, because "~" is not valid in an id.
+	// journalSubject cannot collide with a run's subject, because "~" is not valid in an ID.
 	journalSubject = "run.~.~.journal"
-	// batchBytes is the size at which a message of the journal is complete.
+	// batchBytes is the size at which a journal message is full.
 	batchBytes = 256 << 10
-	// With batchingRuns or more streaming, writes are batchWindow apart, so that each has more
-	// deltas. Fewer runs would only wait.
+	// When at least batchingRuns runs are streaming, journal writes are spaced batchWindow
+	// apart to batch more deltas. With fewer runs that would only add latency.
 	batchingRuns = 16
 	batchWindow  = time.Millisecond
 
 	checkpointInterval = 2 * time.Second
-	// maxInFlight is how many statuses of a run may wait for storage before the next one waits.
+	// maxInFlight is how many statuses of a run may wait for storage before Submit blocks.
 	maxInFlight = 8000
 )
 
-// journalEntry is a delta. A message of the journal is an array of them.
+// journalEntry is one delta. A journal message is an array of them.
 type journalEntry struct {
 	Conversation status.ConversationID `json:"c"`
 	Run          string                `json:"run"`
@@ -48,7 +48,7 @@ type journalEntry struct {
 	Sum          uint32                `json:"sum,omitempty"`
 }
 
-// entryOverhead bounds what an entry has beyond the payload of its status.
+// entryOverhead is an upper bound for an entry's size beyond its status's payload.
 const entryOverhead = 300
 
 type journal struct {
@@ -65,7 +65,8 @@ type journal struct {
 	checkpointedAt time.Time
 }
 
-// answer replies once RUNS has the run's text so far. mu is held.
+// replyAfterJournal sends the reply once RUNS has the run's text so far. The caller must hold
+// mu.
 func (o *owner) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
 	if f.appendedAt == 0 && r.awaitingJournal == 0 {
 		o.finish(f, response)
@@ -77,7 +78,7 @@ func (o *owner) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
 	pause.Wake(o.journal.wake)
 }
 
-// writeJournal works until the term ends.
+// writeJournal writes batches until the term ends.
 func (o *owner) writeJournal() {
 	for o.ctx.Err() == nil {
 		startedAt := time.Now()
@@ -135,8 +136,9 @@ func (o *owner) nextBatch() (batch []*pendingStatus, entries []journalEntry, mor
 	return batch, entries, false
 }
 
-// pace waits while storage is far behind a run, as it gets with a publisher that does not wait for
-// acknowledgements. mu is held, and released meanwhile.
+// waitForStorage blocks while too many of a run's statuses are pending, which happens if a
+// publisher does not wait for acknowledgements. The caller must hold mu, which is released
+// while waiting.
 func (o *owner) waitForStorage(c status.ConversationID, id string) {
 	for o.ctx.Err() == nil {
 		e := o.lookup(c, id)
@@ -149,7 +151,7 @@ func (o *owner) waitForStorage(c status.ConversationID, id string) {
 	}
 }
 
-// startCheckpoint begins one in the background if it is due. mu is held.
+// startCheckpoint starts a checkpoint in the background if one is due. The caller must hold mu.
 func (o *owner) startCheckpoint(now time.Time) {
 	j := &o.journal
 	if !j.dirty || j.checkpointing || now.Sub(j.checkpointedAt) < checkpointInterval {
@@ -164,7 +166,8 @@ func (o *owner) startCheckpoint(now time.Time) {
 	})
 }
 
-// checkpoint saves the text of all runs, and purges the journal up to where it ended before.
+// checkpoint saves the text of all runs, and then purges the journal entries that existed when
+// it began.
 func (o *owner) checkpoint() error {
 	j := &o.journal
 	j.writeMu.Lock()

@@ -25,7 +25,7 @@ func (s *server) dropHistory() {
 	}
 }
 
-// storeDirectly stores a status past the run service, as another node does.
+// storeDirectly stores a status without going through the run service, as another node would.
 func (s *server) storeDirectly(payload string, header nats.Header) {
 	_, err := s.client.RequestMsg(&nats.Msg{Subject: status.IngestSubject(s.c, "engine"), Data: []byte(payload), Header: header}, testkit.WaitLimit)
 	testkit.Must(s.t, err)

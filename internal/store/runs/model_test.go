@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// modelRun is what a run must be. The zero value has not started.
+// modelRun is the expected state of a run. The zero value has not started.
 type modelRun struct {
 	id           string
 	shortTimeout bool // times out when the test lets time pass
@@ -27,10 +27,10 @@ type modelRun struct {
 	restored     bool                     // a restore has ended it
 	questions    map[string]status.UserID // who answered; empty while open
 
-	// What STATUS has.
+	// Expected contents of STATUS.
 	retained map[string]string
 	behind   bool     // retention has removed its last delta
-	events   []string // the kind of each, and the state if it changed
+	events   []string // kind of each event, plus the state if it changed
 }
 
 type modelDelta struct{ part, text string }
@@ -45,7 +45,7 @@ func (m *modelRun) event(kind string, state status.RunState) {
 	m.state, m.rev, m.events = state, m.rev+1, append(m.events, kind)
 }
 
-// refusal is the error for an operation that needs an open run.
+// openRunError returns the expected error for an operation that needs an open run.
 func (m *modelRun) openRunError() *status.Error {
 	switch {
 	case m.state == "":
@@ -56,7 +56,7 @@ func (m *modelRun) openRunError() *status.Error {
 	return nil
 }
 
-// trial applies random operations to a server and to the model.
+// modelTest applies random operations to a server and to the model.
 type modelTest struct {
 	*server
 	random   *rand.Rand
@@ -175,7 +175,8 @@ func (x *modelTest) step() {
 	}
 }
 
-// permitted is the outcome of a user's request that changes a run unless it fails with want.
+// permitted returns the expected error for a user's write: want if it is set, and otherwise the
+// result of the access check.
 func (x *modelTest) permitted(user status.UserID, want *status.Error) *status.Error {
 	if _, removed := x.removed.Load(user); removed && want == nil {
 		return status.ErrNotTheirs
@@ -191,11 +192,11 @@ func (x *modelTest) appendTo(m *modelRun) {
 		d = earlier
 	}
 	if m.state == "" {
-		id = m.id + id // the publisher's own data
+		id = m.id + id // not part of a run, so the ID must be unique by itself
 	}
 	publish := func() *status.Error { return x.publish("engine", delta(m.id, d.part, id, d.text)) }
 	var statusErr *status.Error
-	if m.behind { // a crash now would fail the run, as in TestARunWithAGapFails
+	if m.behind { // a crash now would fail the run, as in TestRunWithTextGapFails
 		statusErr = publish()
 	} else {
 		statusErr = x.interrupted(publish)
@@ -217,7 +218,7 @@ func (x *modelTest) appendTo(m *modelRun) {
 	}
 }
 
-// outage lasts longer than retention keeps statuses.
+// outage simulates an outage longer than the retention of statuses.
 func (x *modelTest) outage() {
 	x.Crash()
 	x.dropHistory()
@@ -250,7 +251,7 @@ func (x *modelTest) backUpOrRestore() {
 		saved.questions, saved.events = maps.Clone(m.questions), slices.Clone(m.events)
 		x.saved = append(x.saved, &saved)
 	}
-	if x.random.IntN(2) == 0 { // a planned move
+	if x.random.IntN(2) == 0 { // as in a planned migration
 		x.backups.restore(x.file, true)
 	}
 }

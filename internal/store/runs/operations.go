@@ -120,7 +120,7 @@ func (o *owner) findOrAdd(c call) (*entry, *status.Error) {
 	rec := record{Seq: o.lastSeq, Run: status.Run{
 		ID: req.Run, Conversation: c.Conversation, Title: req.Title, Timeout: durationOr(req.Timeout, defaultTimeout).String(),
 		Cancelable: req.Cancelable == nil || *req.Cancelable, Controllers: req.Controllers, Metadata: req.Metadata,
-		StartedAt: time.Unix(0, max(time.Now().UnixNano(), o.lastStart+1)).UTC(), // the order of a list
+		StartedAt: time.Unix(0, max(time.Now().UnixNano(), o.lastStart+1)).UTC(), // strictly increasing, because it orders lists
 	}}
 	e := newEntry(rec)
 	e.size, e.run = runOverhead, newRun(e, rec)

@@ -15,28 +15,30 @@ import (
 // owner holds the runs for one term of leadership.
 type owner struct {
 	*Service
-	ctx    context.Context // ends with the term
+	ctx    context.Context // canceled when the term ends
 	resign context.CancelFunc
 	subs   []*nats.Subscription
-	inbox  string // prefix of acknowledgements
+	inbox  string // subject prefix for acknowledgements
 	epoch  string
-	// writesLostAt is when a start last found that unsynced writes were lost.
+	// writesLostAt is the last time that a node found at startup that unsynced writes were
+	// lost.
 	writesLostAt time.Time
-	// ticked is when the loop last ran, in nanoseconds since Service.began; 0 during recovery.
+	// lastTick is when the loop last ran, in nanoseconds since Service.startedAt; 0 during
+	// recovery.
 	lastTick atomic.Int64
 	bursts   failedBursts
 	journal  journal
 
 	deleteMu sync.RWMutex // held for writing while runs are deleted, for reading by start
 
-	mu sync.Mutex // guards what follows, and the fields of every entry and run
+	mu sync.Mutex // guards the fields below, and those of every entry and run
 	index
 	clock
 	retention
 	backlog
 	sweepState
 	pending    map[uint64]*pendingStatus
-	token      uint64            // of the last flight
+	token      uint64            // of the last status sent
 	lastSeq    uint64            // highest known sequence of STATUS
 	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
 	endedParts map[*entry]parts  // cached by partsOf
@@ -47,21 +49,21 @@ type run struct {
 	*entry
 	writeMu sync.Mutex // held during writes to RUNS and snapshots; taken before owner.mu
 
-	rec               record // Rev is 0 until it has started; changed under turn and owner.mu
+	rec               record // Rev is 0 until it has started; changed under writeMu and owner.mu
 	timeout           time.Duration
 	scope             string // makes message ids unique to this run
-	stateSeq, textSeq uint64 // last sequences in RUNS; guarded by turn
+	stateSeq, textSeq uint64 // last sequences in RUNS; guarded by writeMu
 	recordBytes       int
 	seq               uint64        // last sequence in STATUS
-	lastActivity      time.Duration // on owner.clock
+	lastActivity      time.Duration // measured on owner.clock
 	changed           chan struct{} // closed by the next event
-	maintenanceQueued bool          // attend is waiting for its turn
-	interruption      string        // why it must end as failed, if so
+	maintenanceQueued bool          // scheduleMaintenance is waiting for writeMu
+	interruption      string        // if set, why it must end as failed
 
 	text
 	queue    []*pendingStatus // sent to STATUS, in order
-	closing  bool             // an end is being written
-	deferred []*pendingStatus // arrived while closing
+	closing  bool             // the end event is being written
+	deferred []*pendingStatus // statuses that arrived while closing
 }
 
 func newOwner(s *Service) *owner {
@@ -74,7 +76,7 @@ func newOwner(s *Service) *owner {
 	return o
 }
 
-// leads is false if another node may have been elected.
+// isLeader returns false if another node may have been elected.
 func (o *owner) isLeader() bool {
 	if !o.deps.Clustered {
 		return true
@@ -83,7 +85,7 @@ func (o *owner) isLeader() bool {
 	return (ticked == 0 || time.Since(o.startedAt)-ticked <= maxStall) && o.deps.IsLeader()
 }
 
-// active reports whether the term goes on.
+// active reports whether this owner's term is still running.
 func (o *owner) active() bool {
 	if !o.isLeader() {
 		o.resign()
@@ -116,7 +118,7 @@ func (o *owner) close() {
 	}
 }
 
-// abandon rejects the run's statuses that have no reply yet. mu is held.
+// abandon rejects the run's statuses that have no reply yet. The caller must hold mu.
 func (o *owner) abandon(r *run, reason *status.Error) {
 	for _, f := range slices.Concat(r.queue, r.deferred) {
 		delete(o.pending, f.token)
@@ -125,7 +127,8 @@ func (o *owner) abandon(r *run, reason *status.Error) {
 	r.queue, r.deferred = nil, nil
 }
 
-// subscribe uses no queue group, because a frozen predecessor would get a share of the messages.
+// subscribe subscribes without a queue group, because a stalled former owner would get a share
+// of the messages.
 func (o *owner) subscribe(nc *nats.Conn, subject string, h nats.MsgHandler) error {
 	sub, err := nc.Subscribe(subject, h)
 	if err == nil {
@@ -134,7 +137,7 @@ func (o *owner) subscribe(nc *nats.Conn, subject string, h nats.MsgHandler) erro
 	return err
 }
 
-// tick starts the work that is due. The goroutines end with the term at the latest.
+// tick starts the work that is due. Its goroutines exit when the term ends, at the latest.
 func (o *owner) tick() {
 	disrupted, contact := o.deps.Disruption()
 	o.mu.Lock()
@@ -160,7 +163,8 @@ func (o *owner) tick() {
 	}
 }
 
-// attend saves the run's text and applies its interruption and timeouts in the background. mu is held.
+// scheduleMaintenance saves the run's text and applies its interruption and timeouts in the
+// background. The caller must hold mu.
 func (o *owner) scheduleMaintenance(r *run) {
 	if r.maintenanceQueued {
 		return

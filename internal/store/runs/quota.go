@@ -8,23 +8,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// All conversations share Options.StorageBytes. When it runs short, those that hold the most are
-// refused first, and lose their ended runs first.
+// All conversations share Options.StorageBytes. When it runs low, the conversations that use
+// the most are the first to have writes rejected and ended runs evicted.
 
-// Shares of the limit, in percent.
+// Thresholds, as percentages of the limit.
 const (
 	rejectAbovePercent = 80
 	evictAbovePercent  = 90
 	evictTargetPercent = 89
-	// Above lagAbove, eviction is not keeping up.
+	// Above evictionLagPercent, eviction is not keeping up.
 	evictionLagPercent = 95
-	// If eviction can free less than worthEvicting, the shortage is caused by open runs, and
-	// small conversations keep their ended ones.
+	// If eviction can free less than minEvictablePercent, the shortage is caused by open runs,
+	// and small conversations keep their ended ones.
 	minEvictablePercent = 20
 )
 
 const (
-	// minShare is what every conversation may hold until the storage is full.
+	// minShare is the storage that every conversation may use until the limit is reached.
 	minShare = 32 << 10
 	// retryWindow is how long eviction leaves the record of an ended run, so that a retried
 	// request neither fails nor starts the run again.
@@ -32,7 +32,7 @@ const (
 	logInterval = time.Minute
 )
 
-// usage is the storage that some runs take.
+// usage is the storage used by a set of runs.
 type usage struct {
 	bytes  int64
 	pinned int64 // the part that eviction cannot free
@@ -54,7 +54,7 @@ func (e *entry) usage() usage {
 	return usage{e.size, 0}
 }
 
-// update changes an entry, and the totals with it.
+// update applies a change to an entry and adjusts the totals.
 func (x *index) update(e *entry, change func()) {
 	before := e.usage()
 	change()
@@ -77,15 +77,16 @@ func (x *index) percent(n int64) int64 { return x.limit * n / 100 }
 
 func (x *index) mean() int64 { return x.bytes / int64(max(len(x.conversations), 1)) }
 
-// share is what one conversation may hold when so many bytes are in use: a tenth of the limit at
-// 80 %, and a fortieth at 90 %. It shrinks faster than the free space, so that a series of large
-// conversations leaves room for small ones.
+// share returns the storage that one conversation may use, given the total in use: a tenth of
+// the limit at 80%, and a fortieth at 90%. It shrinks faster than the free space, so that a
+// series of large conversations leaves space for small ones.
 func (x *index) share(used int64) int64 {
 	free := float64(max(x.limit-used, 0))
 	return max(int64(2.5*free*free/float64(x.limit)), minShare)
 }
 
-// admit returns an error unless the conversation may store so many more bytes. mu is held.
+// admit returns an error unless the conversation may store the additional bytes. The caller
+// must hold mu.
 func (o *owner) admit(c status.ConversationID, bytes int) *status.Error {
 	used, held := o.bytes+int64(bytes), int64(0)
 	if used <= o.percent(rejectAbovePercent) {
@@ -108,13 +109,13 @@ func (o *owner) admit(c status.ConversationID, bytes int) *status.Error {
 	return status.ErrUnavailable.Withf("the storage for runs is full (runs.storage), and conversation %q holds %d bytes: end its runs, or retry later with the same id", c, held)
 }
 
-// holder is a conversation while an eviction is planned.
+// evictionCandidate is a conversation's state while an eviction is planned.
 type evictionCandidate struct {
 	bytes int64
-	runs  []*entry // those not considered yet, by start
+	runs  []*entry // not yet considered, by start time
 }
 
-// holders is a heap with the largest first.
+// candidateHeap is a heap with the largest conversation first.
 type candidateHeap []evictionCandidate
 
 func (h candidateHeap) Len() int           { return len(h) }
@@ -133,7 +134,7 @@ func (h *candidateHeap) Pop() any {
 // older ones, unless its conversation exceeds its share.
 func (x *index) victims() []*entry {
 	excess := x.bytes - x.percent(evictTargetPercent)
-	var spareBelow int64 // conversations below this size
+	var spareBelow int64 // conversations below this size are skipped
 	if x.bytes-x.pinned < x.percent(minEvictablePercent) && x.limit-x.bytes > minShare {
 		spareBelow = x.mean()
 	}
@@ -169,6 +170,6 @@ func (x *index) victims() []*entry {
 	for ; len(recent) > 0 && excess > 0; recent = recent[1:] {
 		choose(recent[0])
 	}
-	x.ended = slices.DeleteFunc(x.ended, func(e *entry) bool { return e.deleted }) // by earlier evictions
+	x.ended = slices.DeleteFunc(x.ended, func(e *entry) bool { return e.deleted }) // deleted by earlier evictions
 	return chosen
 }

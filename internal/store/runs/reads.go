@@ -21,7 +21,7 @@ func (o *owner) view(r *run, c call) status.Run {
 	return r.rec.viewFor(c)
 }
 
-// summary is view without the fields that can be large.
+// summary is like view, but omits the fields that can be large.
 func (o *owner) summary(r *run, c call) status.Run {
 	v := o.view(r, c)
 	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
@@ -38,7 +38,7 @@ func (r record) viewFor(c call) status.Run {
 	return v
 }
 
-// await is the long poll of a get.
+// await implements the long poll of a get request.
 func (o *owner) await(ctx context.Context, r *run, req status.RunRequest) {
 	wait, _ := parseWait(req.Wait)
 	o.mu.Lock()
@@ -97,10 +97,10 @@ func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v 
 	if err == nil {
 		seq, err = o.save(r)
 	}
-	if err == nil && withText && r.textSeq == 0 && r.rec.ChunkBytes > 0 { // it is archived
+	if err == nil && withText && r.textSeq == 0 && r.rec.ChunkBytes > 0 { // the run is archived
 		var m storedMessage
 		m, err = fetch(ctx, o.deps.State, streamRuns, query{Last: runSubject(r.c, r.id, kindText)})
-		if r.textSeq = m.Seq; err == nil && m.Seq == 0 { // evicted meanwhile
+		if r.textSeq = m.Seq; err == nil && m.Seq == 0 { // evicted concurrently
 			err = runNotFoundError(r.id)
 		}
 	}
@@ -113,8 +113,8 @@ func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v 
 }
 
 // position returns a sequence after which the conversation has no status, and from which a
-// subscriber can resume without a gap. A run's own last status will not do: retention may have
-// removed it, and all others of the conversation.
+// subscriber can resume without a gap. The run's own last sequence is not enough: retention may
+// have removed that status and all others of the conversation.
 func (o *owner) position(ctx context.Context, c status.ConversationID) (uint64, error) {
 	last, err := fetch(ctx, o.deps.Reads, streamStatus, query{Last: status.ConversationSubjects(c)})
 	if err != nil || last.Seq != 0 {

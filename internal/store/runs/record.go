@@ -34,12 +34,12 @@ func decodeRecord(data []byte) (rec record, ok bool) {
 type chunk struct {
 	Parts    map[string]string `json:"parts"`
 	Seq      uint64            `json:"seq"`
-	Progress json.RawMessage   `json:"progress,omitempty"` // if it has changed
+	Progress json.RawMessage   `json:"progress,omitempty"` // only if it changed
 	// IDs holds the hash and sequence of each delta with a message id, 8 bytes each. After a
 	// restart, STATUS deduplicates only the messages that retention has left.
 	IDs []byte `json:"ids,omitempty"`
-	// Sums holds the hashes of their contents, 4 bytes each. Chunks of db59649 have neither
-	// Sums nor Categories.
+	// Sums holds the hashes of their contents, 4 bytes each. Chunks written by release db59649
+	// have neither Sums nor Categories.
 	Sums       []byte `json:"sums,omitempty"`
 	Categories parts  `json:"categories,omitempty"`
 }
@@ -107,7 +107,7 @@ func (r record) apply(e event) record {
 	return r
 }
 
-// sentence is the text of the event's status.
+// statusText returns the text of the event's status.
 func (e event) statusText() string {
 	switch e.Kind {
 	case eventStarted:

@@ -26,7 +26,7 @@ const (
 	workers = 16
 )
 
-// retention is what follows from the limits of STATUS.
+// retention caches the age limit of STATUS.
 type retention struct {
 	maxAge time.Duration
 	read   time.Time
@@ -42,7 +42,8 @@ func (o *owner) readRetention() (info jetstream.StreamInfo, err error) {
 	return info, nil
 }
 
-// settle returns the state of STATUS once it has stored all that earlier owners have sent.
+// awaitEarlierWrites returns the state of STATUS once it has stored everything that earlier
+// owners sent.
 func (o *owner) awaitEarlierWrites(first bool) (jetstream.StreamInfo, error) {
 	if first && !o.deps.Clustered {
 		return o.readRetention()
@@ -119,7 +120,7 @@ func (o *owner) recover(first bool) error {
 	slices.SortFunc(o.recent, byEnd)
 	slices.SortFunc(o.inRetryWindow, byEnd)
 	o.journal.checkpointedAt = time.Now()
-	if o.bytes > o.limit && len(o.ended) > 0 { // a changed setting deletes nothing
+	if o.bytes > o.limit && len(o.ended) > 0 { // lowering the setting must not delete runs
 		o.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", o.bytes)
 		o.limit = o.bytes * 100 / rejectAbovePercent
 	}
@@ -136,7 +137,7 @@ func (o *owner) loadRecords() (map[status.ConversationID]map[string]*run, error)
 			o.deps.Logger.Warn("skipping an unreadable run record", "sequence", seq)
 			return true
 		}
-		if rec.CancelRequested && rec.State == status.RunWaiting { // db59649 left the questions open
+		if rec.CancelRequested && rec.State == status.RunWaiting { // release db59649 left the questions open
 			rec = rec.apply(event{Kind: eventCancel, Rev: rec.Rev, User: rec.CancelledBy})
 		}
 		e := newEntry(rec)

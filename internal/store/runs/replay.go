@@ -10,9 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// replay brings one run up to date during recovery. STATUS is ahead of RUNS by the statuses that
-// were in flight at a crash, by what an owner of db59649 had not copied yet, and in a backup,
-// which copies RUNS first.
+// replay brings one run up to date during recovery. STATUS can be ahead of RUNS because of
+// statuses in flight at a crash, statuses that an owner of release db59649 had not copied yet,
+// or a backup, which copies RUNS first.
 type replay struct {
 	*run
 	record  record
@@ -22,15 +22,15 @@ type replay struct {
 	found   []replayedStatus
 }
 
-// replayed is a stored status of a run.
+// replayedStatus is a run's status read back from STATUS.
 type replayedStatus struct {
 	*pendingStatus
 	seq   uint64
 	event *event // nil for a publisher's status
 }
 
-// catchUp applies the journal and what STATUS has beyond RUNS, up to its sequence last. It
-// publishes the pending events that STATUS lacks, and ends the runs that cannot go on.
+// catchUp applies the journal, and then the statuses that RUNS lacks, up to sequence last. It
+// publishes the pending events that STATUS lacks, and ends the runs that cannot continue.
 func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal map[*run][]journalEntry, last uint64) error {
 	from, replays := last, map[string]*replay{}
 	for id, r := range runs {
@@ -45,7 +45,7 @@ func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal m
 		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
 		r.seq = min(r.seq, last)
 		if e := r.rec.Pending; e != nil {
-			o.audit(r, *e) // at least once
+			o.audit(r, *e) // may repeat an earlier audit record
 		}
 		replays[id], from = p, min(from, p.after)
 	}
@@ -80,7 +80,7 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 		return
 	}
 	cat, _ := status.CategoryOf(data)
-	if f, _ := newPendingStatus(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // else the journal had it
+	if f, _ := newPendingStatus(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // otherwise it was in the journal
 		p.found, p.missing = append(p.found, replayedStatus{f, seq, nil}), p.missing-len(f.text)
 	}
 }
@@ -91,7 +91,7 @@ func (o *owner) finishReplay(p *replay) error {
 		return err
 	}
 	o.mu.Lock()
-	damaged := p.missing > 0 || p.interruption != "" // by loadText
+	damaged := p.missing > 0 || p.interruption != "" // set by loadText
 	switch {
 	case p.record.Restored:
 		p.interrupt(reasonRestored)
@@ -115,7 +115,8 @@ func (o *owner) finishReplay(p *replay) error {
 	return o.failIfInterrupted(p.run)
 }
 
-// applyReplayed applies a status, unless it would continue the run after a gap. mu is held.
+// applyReplayed applies a status, unless it would continue the run after a gap. The caller must
+// hold mu.
 func (o *owner) applyReplayed(p *replay, m replayedStatus, gap bool) {
 	switch e := m.event; {
 	case e != nil && e.Rev == p.record.Rev:
@@ -130,10 +131,10 @@ func (o *owner) applyReplayed(p *replay, m replayedStatus, gap bool) {
 	p.append(m.pendingStatus, m.seq)
 }
 
-// mayHaveGap reports whether STATUS continues the run, but retention has removed statuses between
-// that and what RUNS has. Nothing shows whether they were the run's.
+// mayHaveGap reports whether STATUS has later statuses of the run than RUNS, but retention has
+// removed statuses in between. There is no way to tell whether those belonged to the run.
 func (o *owner) mayHaveGap(p *replay) (bool, error) {
-	var subjects []string // of the deltas
+	var subjects []string // subjects of the deltas
 	events := false
 	for _, m := range p.found {
 		events = events || m.event != nil && m.event.Rev > p.record.Rev

@@ -22,7 +22,8 @@ import (
 type backups struct {
 	s      *server
 	client *backup.Client
-	// replaced, if set, is called when the streams are replaced, before the service is told.
+	// replaced, if set, is called after the streams are replaced, before the service is
+	// notified.
 	replaced func()
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Headers of a status on its way to the owner.
+// Headers of a status that is forwarded to the owner.
 const (
 	headerSubject = "Status-Route-Subject"
 	headerReply   = "Status-Route-Reply"
@@ -32,12 +32,13 @@ const lookupTimeout = 500 * time.Millisecond
 // plain statuses take the same path, or they would overtake it.
 type routes struct {
 	used  atomic.Bool
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	until map[status.ConversationID]time.Time
 	swept time.Time
 }
 
-// follow reports whether the conversation's statuses go to the owner. start makes them.
+// forwardsToOwner reports whether the conversation's statuses are forwarded to the owner. If
+// start is true, it starts or extends the forwarding.
 func (r *routes) forwardsToOwner(c status.ConversationID, start bool) bool {
 	if !start && !r.used.Load() {
 		return false
@@ -66,7 +67,7 @@ type submission struct {
 	c      status.ConversationID
 	cat    status.Category
 	fields status.RunFields
-	claims []string // the runs whose events it resembles
+	claims []string // runs whose events it could be mistaken for
 	key    string   // the name of its key; empty if it is not known
 	m      *nats.Msg
 }
@@ -80,8 +81,8 @@ func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) su
 
 func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != nil }
 
-// Wants is false if the caller may store the status without Submit. It allocates nothing for a
-// status without a run.
+// Wants reports whether a status must go through Submit, rather than be stored directly. It
+// allocates nothing for a status without a run.
 func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
 	fields := status.RunFieldsOf(payload)
 	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.forwardsToOwner(c, false)
@@ -107,7 +108,7 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 	}
 	s.routes.forwardsToOwner(c, sub.namesRun())
 	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
-	if sub.key != "" { // not in a header of its own, which an owner of db59649 would store
+	if sub.key != "" { // not a separate header, which an owner of release db59649 would store
 		header.Add(headerSubject, sub.key)
 	}
 	maps.Copy(header, m.Header)
@@ -117,8 +118,8 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 	return true, nil
 }
 
-// withoutOwner lets a status pass unless it may name a started run. It holds up the statuses
-// behind it, so after a lookup has failed there is none for a while.
+// checkWithoutOwner accepts a status unless it may belong to a started run. The lookup delays
+// later statuses, so lookups are suspended briefly after one fails.
 func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
 	if !sub.namesRun() {
 		return nil
@@ -133,7 +134,7 @@ func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
-	// RUNS is missing if all storage nodes are older than runs, but also during a restore.
+	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
 	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) && !s.hadOwner.Load() {
 		return nil
 	}
@@ -143,10 +144,10 @@ func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
 	return errUnavailable
 }
 
-// routed takes a status from another node.
+// handleForwarded handles a status forwarded by another node.
 func (o *owner) handleForwarded(m *nats.Msg) {
 	c, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
-	if err != nil || !o.isLeader() { // a successor gets it too
+	if err != nil || !o.isLeader() { // the new owner receives it too
 		return
 	}
 	reply := m.Header.Get(headerReply)
@@ -174,8 +175,8 @@ func (o *owner) handleForwarded(m *nats.Msg) {
 	}
 }
 
-// failedBursts makes the rejection of a status apply to the rest of its HTTP request, which the
-// other node has sent already. Only routed uses it.
+// failedBursts extends the rejection of a status to the rest of its HTTP request, which the
+// other node has already sent. Only handleForwarded uses it.
 type failedBursts struct {
 	failures map[string]*status.Error
 	last     time.Time

@@ -19,13 +19,13 @@ const (
 	roleAdmin    Role = "admin"    // deletes a conversation's runs
 )
 
-// Sender is the authenticated sender of a request. It travels with the request to the owner. A
-// node of db59649 sends only Role and User.
+// Sender is the authenticated sender of a request. It is forwarded to the owner with the
+// request. A node of release db59649 sends only Role and User.
 type Sender struct {
 	Role Role          `json:"role"`
 	User status.UserID `json:"user,omitempty"`
-	// Token is the user's, and Key that of a service's HTTP request. A NATS request does not name
-	// its sender, so it has all the named keys that could have sent it.
+	// Token identifies a user, and Key a service that uses HTTP. A NATS request does not name
+	// its sender, so PossibleKeys lists all named keys that could have sent it.
 	Token        *credential.Token `json:"token,omitempty"`
 	Key          *credential.Key   `json:"key,omitempty"`
 	PossibleKeys []credential.Key  `json:"possible_keys,omitempty"`
@@ -46,8 +46,8 @@ func (c call) has(effect runop.Effect) bool {
 	return ok && op.Effect == effect
 }
 
-// remoteAgain forwards a request that has waited for an owner. A write is authorized here too,
-// because an owner of db59649 does not do that.
+// retryRemote forwards a request that has waited for an owner. It also authorizes a write,
+// because an owner of release db59649 does not.
 func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Error) {
 	if c.has(runop.Writes) {
 		if !s.deps.HasOwner() {
@@ -60,7 +60,7 @@ func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Erro
 	return s.remote(ctx, c)
 }
 
-// permit returns why a write may not be made now, if so. The server's own writes have none.
+// permit returns an error if a write is not allowed now. It is nil for the server's own writes.
 type permit func() *status.Error
 
 func (p permit) check() *status.Error {
@@ -70,8 +70,8 @@ func (p permit) check() *status.Error {
 	return p()
 }
 
-// permitFor checks the sender's current access. A forwarded request carries no deadline, because
-// the clocks of nodes may differ: this check is what stops one that was delayed on its way.
+// permitFor returns a check of the sender's current access. A forwarded request carries no
+// deadline, because node clocks may differ, so this check is what stops a delayed one.
 func (o *owner) permitFor(ctx context.Context, c call) permit {
 	return func() *status.Error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)

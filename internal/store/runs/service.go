@@ -42,7 +42,7 @@ const (
 	tickInterval = 100 * time.Millisecond
 	// maxStall is shorter than any election, so a node that resumes sooner still leads.
 	maxStall = 3 * time.Second
-	// requestTimeout bounds a request, apart from its long poll.
+	// requestTimeout limits a request, excluding its long poll.
 	requestTimeout = 10 * time.Second
 	maxRequests    = 1 << 16
 )
@@ -61,29 +61,30 @@ func DefaultOptions() Options {
 	return Options{Open: 100, Parts: 256, Questions: 64, TextBytes: 4 << 20, StorageBytes: 1 << 30}
 }
 
-// Deps are what a Service works with. All are required.
+// Deps holds the dependencies of a Service. They are required unless noted otherwise.
 type Deps struct {
 	// Ingest is the broadcaster's connection, so that all statuses keep their order. Reads is
 	// another one with the same permissions, and State is in account STATE.
 	Ingest, Reads, State *nats.Conn
 	Clustered            bool
-	// Leads reports whether this node leads STATUS, and HasOwner whether any node subscribes
+	// IsLeader reports whether this node leads STATUS, and HasOwner whether any node subscribes
 	// to StatusSubject.
 	IsLeader, HasOwner func() bool
 	// OnSequence, if set, is called with the sequence of a status before it is acknowledged.
 	OnSequence func(uint64)
-	// Storable returns why STATUS cannot store, if so. It must not block.
+	// CheckWritable returns an error if STATUS cannot accept writes. It must not block.
 	CheckWritable func() error
-	// Disturbed reports whether heartbeats may be failing for reasons of the server's own, and
-	// when all other nodes were last known to be connected. That is zero without other nodes.
+	// Disruption reports whether a server-side problem may be blocking heartbeats, and when all
+	// other nodes were last known to be connected. That time is zero without other nodes.
 	Disruption func() (disrupted bool, contact time.Time)
 	// MayPublish reports whether a key that has published to the category used may also publish
-	// to other. Without a name, that must hold for every such key. It must not block.
+	// to other. If key is empty, that must be true for every such key. It must not block.
 	MayPublish func(key string, c status.ConversationID, used, other status.Category) bool
 	// ReaderOf returns Sender.Reader for a NATS request.
 	ReaderOf func(*nats.Msg) string
-	// Authorize returns why the sender may not write to the conversation now, if so. The owner
-	// calls it just before it stores the event of a request, and before each retry of that write.
+	// Authorize returns an error if the sender may not write to the conversation now. The owner
+	// calls it just before it stores the event of a request, and before each retry of that
+	// write.
 	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
 	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
 	Publishers func(status.ConversationID, status.Category) []credential.Key
@@ -98,15 +99,15 @@ type Service struct {
 
 	tasks            lifecycle.Group
 	owner            atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
-	latest           atomic.Pointer[owner] // also during recovery
-	skipLookupsUntil atomic.Int64          // until when withoutOwner does not read RUNS, in nanoseconds since began
-	hadOwner         atomic.Bool           // on any node
+	latest           atomic.Pointer[owner] // the newest owner, even during recovery
+	skipLookupsUntil atomic.Int64          // checkWithoutOwner skips lookups until then, in nanoseconds since startedAt
+	hadOwner         atomic.Bool           // some node has owned the runs
 	counts           counts
 	startedAt        time.Time
-	slots            chan struct{} // one value per request in progress
+	slots            chan struct{} // semaphore for requests in progress
 	routes           routes
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	term    context.Context
 	endTerm context.CancelFunc // aborts requests to an owner that was replaced
 }
@@ -119,8 +120,8 @@ func New(deps Deps, o Options) *Service {
 	return s
 }
 
-// Start begins to serve. A single node first recovers its runs. The subscriptions end with the
-// connections.
+// Start starts serving. A standalone node first recovers its runs. The subscriptions end when
+// the connections close.
 func (s *Service) Start(context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
@@ -132,7 +133,8 @@ func (s *Service) Start(context.Context) error {
 	return nil
 }
 
-// Stop moves the journal into chunks, for a successor of db59649, and ends all work.
+// Stop moves the journal into chunks, because a successor of release db59649 cannot read it,
+// and stops all work.
 func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil {
 		defer time.AfterFunc(maxStall, o.resign).Stop()
@@ -225,7 +227,8 @@ func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byt
 	s.RequestMsg(c, &nats.Msg{Data: body}, reply)
 }
 
-// RequestMsg is Request with the whole message, which shows whose reply it is.
+// RequestMsg is like Request, but takes the whole message, which identifies the recipient of
+// the reply.
 func (s *Service) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
 	body, sender := bytes.Clone(m.Data), Sender{Role: RoleService, Reader: s.deps.ReaderOf(m)}
 	if s.deps.Publishers != nil {
@@ -241,7 +244,7 @@ func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error))
 		reply(status.ErrOverloaded.Withf("too many run requests at the moment: retry").Response())
 		return
 	}
-	go func() { // ends with the request's timeout, or with the service
+	go func() { // exits on the request's timeout, or on Stop
 		defer func() { <-s.slots }()
 		data, statusErr := work()
 		if statusErr != nil {

@@ -8,14 +8,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Stats are the figures of one node.
+// Stats holds the run statistics of one node.
 type Stats struct {
 	// Open and Bytes are 0 on a node that does not own the runs.
 	Open  int
 	Bytes int64 // counted towards Options.StorageBytes
 	Limit int64 // Options.StorageBytes
-	// The rest counts since the process started.
-	Refused, Evicted uint64 // writes and ended runs, for lack of storage
+	// The remaining fields count from process start.
+	Refused, Evicted uint64 // writes rejected and ended runs evicted for lack of storage
 	Started          uint64
 	Ended            map[status.RunState]uint64
 }
@@ -23,7 +23,7 @@ type Stats struct {
 type counts struct {
 	refused, evicted atomic.Uint64
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	started uint64
 	ended   map[status.RunState]uint64
 }
@@ -39,7 +39,7 @@ func (c *counts) count(e event) {
 	}
 }
 
-// Stats returns the current figures.
+// Stats returns the current statistics.
 func (s *Service) Stats() Stats {
 	s.counts.mu.Lock()
 	stats := Stats{Started: s.counts.started, Ended: maps.Clone(s.counts.ended)}

@@ -24,7 +24,7 @@ var (
 
 var errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
 
-// flight is a status of a run that awaits its acknowledgement.
+// pendingStatus is a run's status that awaits its acknowledgement.
 type pendingStatus struct {
 	run        *run
 	token      uint64
@@ -34,10 +34,10 @@ type pendingStatus struct {
 	id         uint64 // hash of the message id; 0 for none
 	sum        uint32 // hash of the content, if it has an id
 	appendedAt uint64 // sequence of a delta that was appended
-	offset     int    // where in the run's text
+	offset     int    // position in the run's text
 	size       int
 	sent       time.Time
-	reply      string        // the publisher's subject
+	reply      string        // the publisher's reply subject
 	response   []byte        // nil until known
 	settled    chan struct{} // closed when it leaves the queue; nil if nobody waits
 }
@@ -75,7 +75,7 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	}
 	r, m := e.run, s.m
 	id := m.Header.Get(status.HeaderMsgID)
-	if id != "" && m.Header[status.HeaderRun] == nil { // no publisher's id has a colon this early
+	if id != "" && m.Header[status.HeaderRun] == nil { // publisher IDs never have a colon at this position
 		prefix := len(s.c) + 1 + len(s.cat)
 		id = id[:prefix] + r.scope + id[prefix:]
 	}
@@ -100,7 +100,7 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 		return false, statusErr
 	}
 	if statusErr = o.checkLimits(r, f); statusErr != nil {
-		if f.reply == "" { // the worker cannot know, and would continue after the gap
+		if f.reply == "" { // the worker gets no error, and would continue after the gap
 			r.interrupt(reasonRejected + statusErr.Description)
 			o.scheduleMaintenance(r)
 		}
@@ -137,7 +137,8 @@ func duplicateAck(seq uint64) []byte {
 	return fmt.Appendf(nil, `{"stream":%q,"seq":%d,"duplicate":true}`, streamStatus, seq)
 }
 
-// send publishes to STATUS. mu is held, so the queue has the order of the stream.
+// send publishes to STATUS. The caller must hold mu, so that the queue has the same order as
+// the stream.
 func (o *owner) send(r *run, f *pendingStatus, m *nats.Msg) {
 	o.token++
 	f.run, f.token = r, o.token
@@ -151,8 +152,9 @@ func (o *owner) send(r *run, f *pendingStatus, m *nats.Msg) {
 	}
 }
 
-// acknowledged applies the statuses at the head of a run's queue, and replies to their publishers.
-// It runs in the read loop of Deps.Ingest, so nothing may wait for a reply while it holds mu.
+// handleAck applies the statuses at the head of a run's queue, and replies to their publishers.
+// It runs in the read loop of Deps.Ingest, so no goroutine may wait for a reply while holding
+// mu.
 func (o *owner) handleAck(m *inproc.Msg) {
 	name, response := string(m.Subject[len(o.inbox):]), bytes.Clone(m.Data)
 	if len(response) == 0 { // no responders
@@ -184,7 +186,8 @@ func (o *owner) handleAck(m *inproc.Msg) {
 		if o.deps.OnSequence != nil {
 			o.deps.OnSequence(a.Seq)
 		}
-		// A duplicate that the run does not know was stored late, by a deposed owner.
+		// If the run does not know a duplicate, a deposed owner stored it late, so it is
+		// appended now.
 		if a.Error == nil && (a.Seq > r.seq || a.Seq > r.ids.forgotten && r.ids.get(f.id).seq == 0) {
 			r.append(f, a.Seq)
 			if a.Seq > o.lastSeq {
@@ -216,7 +219,7 @@ func (o *owner) finish(f *pendingStatus, response []byte) {
 	}
 }
 
-// drain waits for the statuses that the run has sent so far. turn is held.
+// drain waits for the statuses that the run has sent so far. The caller must hold r.writeMu.
 func (o *owner) drain(r *run) error {
 	o.mu.Lock()
 	if len(r.queue) == 0 {

@@ -58,7 +58,7 @@ func purge(ctx context.Context, nc *nats.Conn, filter string) error {
 	return err
 }
 
-// stored is a message of a stream.
+// storedMessage is a message of a stream.
 type storedMessage struct {
 	Seq    uint64 `json:"seq"`
 	Data   []byte `json:"data"`
@@ -81,7 +81,7 @@ func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (storedMe
 	return reply.Message, err
 }
 
-// visit takes a message, and returns false to end the scan.
+// visitFunc handles a message, and returns false to end the scan.
 type visitFunc func(seq uint64, header nats.Header, data []byte) bool
 
 // scan visits the messages after a sequence, in order. Any replica may serve a batch, and one

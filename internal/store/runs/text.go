@@ -12,29 +12,29 @@ import (
 )
 
 const (
-	// chunkBytes is the encoded size at which a chunk is complete.
+	// chunkBytes is the encoded size at which a chunk is full.
 	chunkBytes = 64 << 10
-	// pageBytes is the size at which a page of a reply is complete.
+	// pageBytes is the size at which a page of a reply is full.
 	pageBytes = 2 * chunkBytes
-	// chunkOverhead is about what a stream stores beside a message's data.
+	// chunkOverhead estimates the storage that a message needs in addition to its data.
 	chunkOverhead = 160
 )
 
 // text is the state of a run's parts.
 type text struct {
-	parts       parts // including those in flight
-	textBytes   int   // including what is in flight
-	length      int   // of the text that STATUS has stored
-	chunkBytes  int   // in RUNS
+	parts       parts // including parts of deltas in flight
+	textBytes   int   // including deltas in flight
+	length      int   // bytes of text that STATUS has stored
+	chunkBytes  int   // size of the chunks in RUNS
 	progress    json.RawMessage
-	newProgress bool // no chunk has it yet
+	newProgress bool // progress is not in any chunk yet
 	ids         recentIDs
 
 	unsaved         []*unsavedChunk
 	awaitingJournal int // statuses that wait for the journal
 }
 
-// draft is a chunk that is not stored yet.
+// unsavedChunk is a chunk that is not stored yet.
 type unsavedChunk struct {
 	parts      map[string][]byte
 	categories parts
@@ -43,7 +43,7 @@ type unsavedChunk struct {
 	size       int
 }
 
-// reserve counts a delta towards the limits. mu is held.
+// reserve counts a delta towards the limits. The caller must hold mu.
 func (o *owner) reserve(r *run, f *pendingStatus) {
 	if f.part != "" {
 		r.parts.add(f.part, f.category)
@@ -52,14 +52,14 @@ func (o *owner) reserve(r *run, f *pendingStatus) {
 	}
 }
 
-// release undoes reserve for a status that was not stored. mu is held.
+// release undoes reserve for a status that was not stored. The caller must hold mu.
 func (o *owner) release(r *run, f *pendingStatus) {
 	r.ids.release(f.id)
 	r.textBytes -= len(f.text)
 	o.resizeText(r.entry, -len(f.text))
 }
 
-// append applies a status that STATUS has stored. mu is held.
+// append applies a status that STATUS has stored. The caller must hold mu.
 func (r *run) append(f *pendingStatus, seq uint64) {
 	r.seq = max(r.seq, seq)
 	if f.progress != nil {
@@ -84,7 +84,7 @@ func (r *run) append(f *pendingStatus, seq uint64) {
 }
 
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
-// sequence of STATUS. turn is held.
+// sequence of STATUS. The caller must hold r.writeMu.
 func (o *owner) save(r *run) (seq uint64, err error) {
 	var progress json.RawMessage
 	o.mu.Lock()
@@ -137,7 +137,8 @@ func (o *owner) chunks(ctx context.Context, r *run, after uint64, f func(seq uin
 	return corruptErr
 }
 
-// loadText restores what a run keeps in memory about its chunks. Nobody else uses the run yet.
+// loadText rebuilds a run's in-memory state from its chunks. No other goroutine may be using
+// the run yet.
 func (o *owner) loadText(r *run) error {
 	err := o.chunks(o.ctx, r, 0, func(seq uint64, c chunk, size int) bool {
 		r.parts.addChunk(c)
@@ -162,13 +163,13 @@ func (o *owner) loadText(r *run) error {
 	o.resizeText(r.entry, r.chunkBytes-r.rec.ChunkBytes)
 	if err == status.ErrInternal || err == nil && r.chunkBytes < r.rec.ChunkBytes {
 		r.interrupt(reasonDamaged)
-		return nil // one damaged run must not hide the others
+		return nil // one corrupt run must not block recovery of the others
 	}
 	return err
 }
 
-// page reads text from the chunks in (after, upTo], until it has filled so many bytes of room. The
-// cursor is empty on the last page.
+// page reads text from the chunks in (after, upTo], until it has read maxBytes. The cursor is
+// empty on the last page.
 func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, maxBytes int) (parts map[string]string, cursor string, err error) {
 	texts, total := map[string][]byte{}, 0
 	if after < upTo && maxBytes > 0 {
@@ -183,7 +184,7 @@ func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, maxBytes i
 			return total < maxBytes && seq < upTo
 		})
 	}
-	if err == nil && after < upTo && total < maxBytes { // deleted meanwhile
+	if err == nil && after < upTo && total < maxBytes { // deleted concurrently
 		err = runNotFoundError(r.id)
 	}
 	if after < upTo {

@@ -7,26 +7,26 @@ import (
 )
 
 const (
-	// reconnectGrace is added to timeouts after a disturbance, for workers to reconnect.
+	// reconnectGrace is added to timeouts after a disruption, so that workers can reconnect.
 	reconnectGrace = 3 * time.Second
 	// maxStep is the most that a clock advances from one tick to the next.
 	maxStep = 2 * tickInterval
-	// scanEvery is the longest time between two checks of all open runs.
+	// scanInterval is the longest time between two checks of all open runs.
 	scanInterval = time.Second
 )
 
-// clock measures silence. It stands still while the process does, because heartbeats wait in
-// buffers meanwhile.
+// clock measures worker inactivity. It does not advance while the process is stalled, because
+// heartbeats are then waiting in buffers.
 type clock struct {
-	elapsed   time.Duration // at the last tick
+	elapsed   time.Duration // reading at the last tick
 	tickedAt  time.Time
-	resumed   time.Duration // end of the latest disturbance
+	resumed   time.Duration // end of the latest disruption
 	resumedAt time.Time
 	stalledAt time.Time // end of the latest stall
 	// lag is how long before the last tick all nodes were last known to be connected. A timeout
 	// since then is not applied yet, because a partition may be its cause.
 	lag      time.Duration
-	nextScan time.Duration // no timeout passes before it
+	nextScan time.Duration // no timeout is due before this
 }
 
 func (c *clock) at(now time.Time) time.Duration {
@@ -59,7 +59,7 @@ func (c *clock) remaining(r *run) (left time.Duration, e *event) {
 				continue
 			}
 			d := q.ExpiresAt.Sub(c.tickedAt)
-			if q.AskedAt.Before(c.resumedAt) { // users could not answer meanwhile
+			if q.AskedAt.Before(c.resumedAt) { // users could not answer during the disruption
 				d = max(d, grace+min(q.ExpiresAt.Sub(q.AskedAt), time.Minute))
 			}
 			if e == nil || d < left {
@@ -80,13 +80,14 @@ func (c *clock) due(r *run) *event {
 	return nil
 }
 
-// hear notes a sign of life.
+// recordActivity records that the run's worker is alive.
 func (c *clock) recordActivity(r *run, now time.Time) {
-	r.lastActivity = c.at(now) + 1 // after a disturbance that ended at this reading
+	r.lastActivity = c.at(now) + 1 // +1 orders it after a disruption that ended at the same reading
 	c.nextScan = min(c.nextScan, r.lastActivity+r.timeout)
 }
 
-// checkTimeouts has the timeouts that have passed applied. mu is held.
+// checkTimeouts schedules maintenance for the runs that have timed out. The caller must hold
+// mu.
 func (o *owner) checkTimeouts(contact time.Time) {
 	if o.lag = 0; !contact.IsZero() {
 		o.lag = max(o.tickedAt.Sub(contact), 0)

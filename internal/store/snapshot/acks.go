@@ -8,24 +8,24 @@ import (
 )
 
 const (
-	// ackEvery is well below the 5 s without an acknowledgement after which nats-server
-	// gives a snapshot up (2.15.2).
+	// keepAliveInterval is well below the 5 s without an acknowledgement after which
+	// nats-server 2.15.2 aborts a snapshot.
 	keepAliveInterval = 2 * time.Second
-	// mostAhead bounds what is acknowledged before it is taken, and waits in memory: 4 MiB,
-	// for a minute.
+	// maxEarlyAcks limits the chunks that are acknowledged before they are consumed, and so are
+	// buffered in memory: 4 MiB, which covers a minute.
 	maxEarlyAcks = 32
 )
 
-// acks acknowledges the pieces of a snapshot as they are taken, which brings more. While
-// none is taken, a disk may take its time, it acknowledges one now and then all the same.
-// Safe for concurrent use.
+// acker acknowledges snapshot chunks as they are consumed, which makes the server send more.
+// While the consumer is blocked, for example on a slow disk, it sends occasional early
+// acknowledgements to keep the snapshot alive. It is safe for concurrent use.
 type acker struct {
 	nc    *nats.Conn
 	timer *time.Timer
 
-	mu      sync.Mutex // guards what follows
-	reply   string     // of the piece that waits to be taken; "" for the last one
-	early   int        // pieces that were acknowledged before they were taken
+	mu      sync.Mutex // guards the fields below
+	reply   string     // of the chunk being consumed; "" for the last chunk
+	early   int        // acknowledgements sent ahead of consumption
 	stopped bool
 }
 
@@ -35,14 +35,14 @@ func newAcker(nc *nats.Conn) *acker {
 	return a
 }
 
-// got notes the piece that is to be taken next.
+// received records the chunk that is about to be consumed.
 func (a *acker) received(reply string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.reply = reply
 }
 
-// taken acknowledges it, unless that was done ahead.
+// consumed acknowledges the chunk, unless an early acknowledgement covers it.
 func (a *acker) consumed() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -57,12 +57,13 @@ func (a *acker) consumed() error {
 	return a.nc.Publish(a.reply, nil)
 }
 
-// late acknowledges ahead: which piece, the server does not look at (2.15.2).
+// keepAlive sends an early acknowledgement. nats-server 2.15.2 does not check which chunk it is
+// for.
 func (a *acker) keepAlive() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.stopped || a.reply == "" || a.early == maxEarlyAcks {
-		return // the server gives up
+		return // let the server abort the snapshot
 	}
 	if a.nc.Publish(a.reply, nil) == nil {
 		a.early++

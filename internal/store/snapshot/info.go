@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// ledWithin is how long it may take until somebody who leads the stream answers.
+	// leaderWaitTimeout limits the wait for a reply from the stream's leader.
 	leaderWaitTimeout = 20 * time.Second
-	// lookTimeout is for one question.
+	// infoTimeout limits one attempt.
 	infoTimeout = 2 * time.Second
 )
 
-// ErrSilent is what Look and Take return when nobody answers who leads the stream.
+// ErrNoLeader is returned by StreamInfo and Take when no stream leader replies.
 var ErrNoLeader = errors.New("the stream leader is not responding, possibly because the cluster has no quorum: check /readyz and try again")
 
-// Look returns what the stream is and has. The connection may publish
-// $JS.API.STREAM.INFO.<stream>.
+// StreamInfo returns the stream's configuration and state. The connection must be allowed to
+// publish to $JS.API.STREAM.INFO.<stream>.
 func StreamInfo(ctx context.Context, nc *nats.Conn, stream string) (*jetstream.StreamInfo, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
@@ -38,7 +38,8 @@ func StreamInfo(ctx context.Context, nc *nats.Conn, stream string) (*jetstream.S
 	return s.CachedInfo(), nil
 }
 
-// silent names what nobody has answered who leads the stream, while ctx has still time.
+// mapNoLeader converts an error caused by a missing leader to ErrNoLeader, unless ctx has
+// ended.
 func mapNoLeader(ctx context.Context, err error) error {
 	if leader.IsTransient(err) && ctx.Err() == nil {
 		return ErrNoLeader

@@ -17,16 +17,15 @@ const stateEntry = "state.json"
 
 const (
 	maxStateBytes = 1 << 20
-	// MaxMessageBytes bounds header and data of one message that is read back: what
-	// nats-server lets a client publish at most.
+	// MaxMessageBytes limits the header and the data of a message that is read back. It is the
+	// most that nats-server lets a client publish.
 	MaxMessageBytes = 64 << 20
 )
 
-// ErrDamaged is what a Reader returns for what is no snapshot, or only a part of one.
+// ErrCorrupt is returned by a Reader for an invalid or truncated snapshot.
 var ErrCorrupt = errors.New("incomplete or damaged stream snapshot")
 
-// State is what a stream stores. A stream that has had messages and has none now has
-// First above Last.
+// State describes a stream's contents. A stream that was emptied has First greater than Last.
 type State struct {
 	Messages  uint64    `json:"messages"`
 	Bytes     uint64    `json:"bytes"`
@@ -37,12 +36,12 @@ type State struct {
 	Consumers int       `json:"consumer_count"`
 }
 
-// Message is a stored one.
+// Message is a stored message.
 type Message struct {
 	Subject  string
 	Sequence uint64
 	Time     time.Time
-	Header   []byte // as it is stored: "NATS/1.0\r\n…"; nil for none
+	Header   []byte // in wire format, "NATS/1.0\r\n…"; nil if there is none
 	Data     []byte
 }
 
@@ -52,7 +51,7 @@ type Reader struct {
 	in    *archive.Reader
 }
 
-// Read calls f with the snapshot in what open opens, from its beginning.
+// Read opens a snapshot with open, and calls f with a Reader for it.
 func Read(open func() (io.ReadCloser, error), f func(*Reader) error) error {
 	file, err := open()
 	if err != nil {
@@ -66,7 +65,7 @@ func Read(open func() (io.ReadCloser, error), f func(*Reader) error) error {
 	return f(in)
 }
 
-// NewReader reads the stream's state, which stands first.
+// NewReader reads the stream's state from the start of a snapshot.
 func NewReader(r io.Reader) (*Reader, error) {
 	in := archive.NewReader(s2.NewReader(r))
 	h, err := in.Next()
@@ -86,8 +85,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 	return reader, nil
 }
 
-// Next returns the next message, in the order of the sequences, and io.EOF behind the
-// last one. The end of the data before the mark of the end is ErrDamaged.
+// Next returns the next message in sequence order, or io.EOF after the last. It returns
+// ErrCorrupt if the data ends before the end marker.
 func (r *Reader) Next() (Message, error) {
 	h, err := r.in.Next()
 	if err != nil {
@@ -99,7 +98,7 @@ func (r *Reader) Next() (Message, error) {
 	if h.Sequence == 0 || h.HeaderSize > MaxMessageBytes || h.PayloadSize > MaxMessageBytes {
 		return Message{}, corruptError(errors.New("an entry is not a message"))
 	}
-	body, err := io.ReadAll(r.in) // grows with what is there, not with what is promised
+	body, err := io.ReadAll(r.in) // allocates for the actual data, not the declared size
 	if err == nil && int64(len(body)) != h.HeaderSize+h.PayloadSize {
 		err = io.ErrUnexpectedEOF
 	}
@@ -113,7 +112,7 @@ func (r *Reader) Next() (Message, error) {
 	return m, nil
 }
 
-// Each calls f with every message that is left.
+// Each calls f for every remaining message.
 func (r *Reader) Each(f func(Message) error) error {
 	for {
 		m, err := r.Next()
@@ -137,8 +136,8 @@ type Writer struct {
 	out        *archive.Writer
 }
 
-// NewWriter begins with the state that the stream is to have: its sequences go on after
-// state.Last, and no message may be outside of First and Last.
+// NewWriter starts a snapshot with the given state. The restored stream continues after
+// state.Last, and all messages must lie between First and Last.
 func NewWriter(w io.Writer, state State) (*Writer, error) {
 	compressor := s2.NewWriter(w)
 	writer := &Writer{compressor, archive.NewWriter(compressor)}
@@ -150,7 +149,7 @@ func NewWriter(w io.Writer, state State) (*Writer, error) {
 	return writer, writer.entry(archive.Header{Name: stateEntry, PayloadSize: int64(len(text))}, text)
 }
 
-// Write adds a message; sequences go up.
+// Write adds a message. Sequences must be increasing.
 func (w *Writer) Write(m Message) error {
 	h := archive.Header{
 		Name: m.Subject, Sequence: m.Sequence, Timestamp: m.Time.UnixNano(),
@@ -171,7 +170,7 @@ func (w *Writer) entry(h archive.Header, parts ...[]byte) error {
 	return nil
 }
 
-// Close writes the mark of the end. What is below stays open.
+// Close writes the end marker. It does not close the underlying writer.
 func (w *Writer) Close() error {
 	return errors.Join(w.entry(archive.Header{}), w.compressor.Close())
 }

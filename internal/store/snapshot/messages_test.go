@@ -32,7 +32,7 @@ func write(t testing.TB, state snapshot.State, all ...snapshot.Message) []byte {
 	return b.Bytes()
 }
 
-// read returns the messages until the end, or until the first fault.
+// read returns the messages up to the end or the first error.
 func read(data []byte) (state snapshot.State, all []snapshot.Message, err error) {
 	r, err := snapshot.NewReader(bytes.NewReader(data))
 	if err != nil {
@@ -77,7 +77,7 @@ func FuzzReader(f *testing.F) {
 		if _, _, err := read(data); err != nil && !errors.Is(err, snapshot.ErrCorrupt) {
 			t.Errorf("%v", err)
 		}
-		// Pressed here: a fuzzer makes no good checksums.
+		// Also compress the input here, because the fuzzer cannot produce valid checksums.
 		var compressed bytes.Buffer
 		w := s2.NewWriter(&compressed)
 		if _, err := w.Write(data); err != nil {

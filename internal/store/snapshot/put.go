@@ -20,23 +20,22 @@ type putRequest struct {
 	State  State                  `json:"state"`
 }
 
-// ErrExists is what Put returns when there is a stream of the name.
-var ErrExists = &status.Error{Code: 400, ErrCode: 10130, Description: "a stream with this name already exists"} // as nats-server 2.15.2 has it
+// ErrExists is returned by Put if a stream with the name exists.
+var ErrExists = &status.Error{Code: 400, ErrCode: 10130, Description: "a stream with this name already exists"} // the codes of nats-server 2.15.2
 
-// ErrNotMade is what Put returns when all was sent and there is no stream all the same, as
-// when the folder of the account goes with the last stream in it.
+// ErrNotCreated is returned by Put if the server received the whole snapshot but failed to
+// create the stream, for example because the account's directory was removed along with its
+// last stream.
 var ErrNotCreated = &status.Error{Code: 500, ErrCode: 10062, Description: "the stream could not be created"}
 
-// knownWithin is how long it may take until all servers of a cluster know that one of them
-// listens.
+// interestTimeout is how long a new subscription may take to propagate through a cluster.
 const interestTimeout = 3 * time.Second
 
-// Put makes a stream that has what the snapshot holds; there must be none of its name.
-// Nothing is stored in it by others, nor read, before it is whole. What its limits do not
-// let it keep is dropped at once. After an error a part of the stream may be there: delete
-// it.
+// Put creates a stream from a snapshot. No stream with that name may exist. The stream cannot
+// be read or written until it is complete, and messages beyond its limits are dropped at once.
+// After an error, a partial stream may exist and should be deleted.
 //
-// The connection may publish $JS.API.STREAM.RESTORE.<stream> and
+// The connection must be allowed to publish to $JS.API.STREAM.RESTORE.<stream> and
 // $JS.SNAPSHOT.RESTORE.<stream>.>.
 func Put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, state State, r io.Reader) error {
 	if err := put(ctx, nc, config, state, r); err != nil {
@@ -66,17 +65,18 @@ func put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, stat
 		}
 		switch {
 		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-			return sendChunk(ctx, nc, to.Subject, nil) // it is whole; the answer comes when all is stored
+			return sendChunk(ctx, nc, to.Subject, nil) // marks the end; the reply comes once everything is stored
 		case err != nil:
-			// The end, though it is none, or the server would wait for more. It refuses that.
+			// Send the end marker anyway, so that the server stops waiting. It rejects the
+			// partial snapshot.
 			_ = sendChunk(context.WithoutCancel(ctx), nc, to.Subject, nil)
 			return err
 		}
 	}
 }
 
-// give hands on one piece, and returns when it is taken. In a cluster the server that
-// takes it may not be known here yet when it has said that it does.
+// sendChunk sends one chunk and waits for its acknowledgement. It retries on "no responders",
+// because in a cluster the receiving server's subscription may not have propagated yet.
 func sendChunk(ctx context.Context, nc *nats.Conn, subject string, chunk []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, chunkTimeout)
 	defer cancel()

@@ -19,9 +19,9 @@ import (
 // A snapshot reads the live stream, up to the sequence at which it began. If a message is replaced
 // before the snapshot reaches it, neither the old one nor the new one is included.
 
-// TakeBucket is Take for a key-value bucket that fits in memory. Every key is included; of several
-// messages for one, the last counts. The connection must also be allowed to publish
-// $JS.API.STREAM.MSG.GET.<stream>.
+// TakeBucket is like Take, for a key-value bucket that fits in memory. Every key is included;
+// if one has several messages, the last is current. The connection must also be allowed to
+// publish to $JS.API.STREAM.MSG.GET.<stream>.
 func TakeBucket(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (State, error) {
 	var taken bytes.Buffer
 	if _, err := Take(ctx, nc, stream, &taken); err != nil {
@@ -76,8 +76,8 @@ func readAfter(ctx context.Context, nc *nats.Conn, stream string, after uint64) 
 	return nil, errors.New("it changes faster than it can be read: retry when there are fewer writes")
 }
 
-// TakeWith is Take that also includes messages which the caller has read from the stream before,
-// even if they are replaced meanwhile. They are in the order of the stream.
+// TakeWith is like Take, but also includes messages that the caller read from the stream
+// earlier, even if they have since been replaced. They must be in stream order.
 func TakeWith(ctx context.Context, nc *nats.Conn, stream string, earlier []Message, w io.Writer) (State, error) {
 	if len(earlier) == 0 {
 		return Take(ctx, nc, stream, w)

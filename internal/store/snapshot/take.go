@@ -15,18 +15,19 @@ import (
 )
 
 const (
-	// chunkBytes is how much one message brings, far below any max_payload.
+	// chunkBytes is the size of a chunk, far below any max_payload.
 	chunkBytes = 128 << 10
-	// windowBytes is what is under way: it waits in memory while the writer is slow.
+	// windowBytes limits the data in flight, which is buffered in memory while the writer is
+	// slow.
 	windowBytes = 2 << 20
-	// pieceTimeout is how long the next one may take: the server that makes the snapshot may
-	// be gone.
+	// chunkTimeout limits the wait for the next chunk, in case the sending server has stopped.
 	chunkTimeout = 20 * time.Second
-	// beginTimeout is how long a server may take to begin, which needs a look at its disk.
+	// beginTimeout limits the wait for a server to start a snapshot, which requires disk
+	// access.
 	beginTimeout = 5 * time.Second
 )
 
-// ErrTooSlow is what Take returns when the writer has taken nothing for more than a minute.
+// ErrTooSlow is returned by Take when the writer has blocked for more than a minute.
 var ErrTooSlow = errors.New("the stream snapshot was not consumed in time")
 
 type takeRequest struct {
@@ -36,9 +37,9 @@ type takeRequest struct {
 	Window      int    `json:"window_size"`
 }
 
-// Take writes a snapshot of the stream as it is now, and returns its state; what is stored
-// meanwhile is not in it. The connection may publish $JS.API.STREAM.SNAPSHOT.<stream> and
-// $JS.SNAPSHOT.ACK.<stream>.>. An error of w ends it.
+// Take writes a snapshot of the stream to w, and returns its state. Messages stored after it
+// starts are not included. An error from w aborts it. The connection must be allowed to publish
+// to $JS.API.STREAM.SNAPSHOT.<stream> and $JS.SNAPSHOT.ACK.<stream>.>.
 func Take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (State, error) {
 	state, err := take(ctx, nc, stream, w)
 	if err != nil {
@@ -81,8 +82,8 @@ func take(ctx context.Context, nc *nats.Conn, stream string, w io.Writer) (state
 	}
 }
 
-// begin orders a snapshot, and returns where its pieces come. One that was ordered in vain
-// has an inbox of its own, and the server ends it as nobody listens there.
+// requestSnapshot starts a snapshot, and returns the subscription for its chunks. Each attempt
+// has its own inbox, so the server ends an abandoned snapshot for lack of a subscriber.
 func requestSnapshot(ctx context.Context, nc *nats.Conn, stream string) (chunks *nats.Subscription, state State, err error) {
 	inbox := nc.NewInbox()
 	if chunks, err = nc.SubscribeSync(inbox); err != nil {
@@ -102,7 +103,7 @@ func requestSnapshot(ctx context.Context, nc *nats.Conn, stream string) (chunks 
 	return chunks, reply.State, nil
 }
 
-// ended reads the message behind the last piece.
+// endStatus returns the error, if any, in the message that follows the last chunk.
 func endStatus(m *nats.Msg) error {
 	switch code := m.Header.Get("Status"); code {
 	case "", "204":
@@ -114,7 +115,7 @@ func endStatus(m *nats.Msg) error {
 	}
 }
 
-// ask asks JetStream. What it refuses is a *status.Error.
+// apiRequest sends a JetStream API request. An error reply is returned as a *status.Error.
 func apiRequest(ctx context.Context, nc *nats.Conn, subject string, request any) (*nats.Msg, error) {
 	body, err := json.Marshal(request)
 	if err != nil {
@@ -129,7 +130,7 @@ func apiRequest(ctx context.Context, nc *nats.Conn, subject string, request any)
 	return m, apiError(m.Data)
 }
 
-// refusal is the error in an answer of JetStream's, if there is one.
+// apiError returns the error in a JetStream reply, or nil.
 func apiError(reply []byte) error {
 	if len(reply) == 0 {
 		return nil

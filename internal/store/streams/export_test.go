@@ -1,4 +1,4 @@
 package streams
 
-// TooOld is the age limit's edge.
+// TooOld exports tooOld for tests.
 var TooOld = tooOld

@@ -10,38 +10,38 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// updateTimeout is how long a cluster may take for new settings of a stream that is there,
-// before it is left as it is.
+// updateTimeout limits an update of an existing stream in a cluster. After that, the stream is
+// left unchanged.
 const updateTimeout = 5 * time.Second
 
-// Maker makes the streams of one server, or of the cluster that it is in. Safe for
-// concurrent use.
+// Provisioner creates and updates the streams of a server or cluster. It is safe for concurrent
+// use.
 type Provisioner struct {
-	// Shared is true in a cluster.
+	// Clustered is true in a cluster.
 	Clustered bool
-	// Replicas is on how many servers a stream is to be kept: 1 without a cluster.
+	// Replicas is the number of replicas of each stream; 1 without a cluster.
 	Replicas int
-	// AllowShrink lets lower limits drop what is stored.
+	// AllowShrink lets lower limits drop stored messages.
 	AllowShrink bool
-	// Refused hears why a stream could not be made just now, each time that it is tried again.
+	// OnRetry is called with each transient JetStream error while a stream is being created.
 	// Required.
 	OnRetry func(error)
-	// Logger says what is not as the settings have it. Required.
+	// Logger records settings that could not be applied. Required.
 	Logger *slog.Logger
 }
 
-// Made is a stream that is there.
+// Result describes a stream that exists.
 type Result struct {
 	Name    string
-	Created time.Time // tells one life of it from the next
-	LastSeq uint64    // its last sequence
-	// Again: some of the settings do not hold yet, as when there are not enough servers for
-	// all replicas. Make it again later.
+	Created time.Time // changes when the stream is re-created
+	LastSeq uint64
+	// NeedsRetry is true if some settings could not be applied yet, for example because there
+	// are too few nodes for all replicas. The caller should try again later.
 	NeedsRetry bool
 }
 
-// Stream makes one stream, or brings its settings up to date. While a cluster has no
-// leader it asks again, until the context ends.
+// EnsureStream creates a stream or updates its settings. While a cluster has no leader, it
+// retries until ctx ends.
 func (m *Provisioner) EnsureStream(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (Result, error) {
 	return m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
 		config.Replicas = replicas
@@ -50,7 +50,8 @@ func (m *Provisioner) EnsureStream(ctx context.Context, js jetstream.JetStream, 
 	})
 }
 
-// Bucket is Stream for a key-value bucket, which is the stream of that name.
+// EnsureBucket is like EnsureStream for a key-value bucket, whose backing stream has the given
+// name.
 func (m *Provisioner) EnsureBucket(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.KeyValueConfig) (Result, error) {
 	return m.ensure(ctx, js, stream, func(ctx context.Context, replicas int) error {
 		config.Replicas = replicas
@@ -59,7 +60,7 @@ func (m *Provisioner) EnsureBucket(ctx context.Context, js jetstream.JetStream, 
 	})
 }
 
-// Await returns when others have made the stream, and changes nothing.
+// Await waits until another node has created the stream. It changes nothing.
 func Await(ctx context.Context, js jetstream.JetStream, name string) (Result, error) {
 	info, err := awaitInfo(ctx, js, name)
 	if err != nil {
@@ -68,7 +69,7 @@ func Await(ctx context.Context, js jetstream.JetStream, name string) (Result, er
 	return Result{Name: name, Created: info.Created, LastSeq: info.State.LastSeq}, nil
 }
 
-// ensure has put make the stream, or update it, with so many replicas.
+// ensure calls put to create or update the stream with the appropriate number of replicas.
 func (m *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name string, put func(context.Context, int) error) (Result, error) {
 	if m.Clustered {
 		existing, err := find(ctx, js, name)
@@ -92,8 +93,8 @@ func (m *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name s
 	return Await(ctx, js, name)
 }
 
-// update gives a stream of a cluster the settings of this server, but no fewer replicas.
-// What does not work keeps nobody from serving; again is true when it may work later.
+// update applies this node's settings to a cluster stream, but never lowers its replicas.
+// Failures are only logged. needsRetry is true if a later attempt may succeed.
 func (m *Provisioner) update(ctx context.Context, existing jetstream.StreamConfig, put func(context.Context, int) error) (needsRetry bool) {
 	try := func(replicas int) error {
 		ctx, cancel := context.WithTimeout(ctx, updateTimeout)
@@ -107,13 +108,14 @@ func (m *Provisioner) update(ctx context.Context, existing jetstream.StreamConfi
 		needsRetry, err = true, try(existing.Replicas)
 	}
 	if err != nil {
-		// As when a newer version has made it, of which this one knows less.
+		// This can happen if a newer version created the stream with settings that this one
+		// does not know.
 		m.Logger.Warn("cannot apply this node's settings to a cluster stream; leaving it unchanged", "stream", existing.Name, "error", err)
 	}
 	return needsRetry || isTransient(err)
 }
 
-// find is nil when there is no such stream.
+// find returns the stream's info, or nil if it does not exist.
 func find(ctx context.Context, js jetstream.JetStream, name string) (info *jetstream.StreamInfo, err error) {
 	err = retry(ctx, func(ctx context.Context) error {
 		s, err := js.Stream(ctx, name)

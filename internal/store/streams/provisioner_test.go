@@ -41,12 +41,12 @@ func TestEnsureStreamInCluster(t *testing.T) {
 		t.Errorf("made %+v, with %d replicas", result, info.Config.Replicas)
 	}
 
-	t.Run("lowers no replicas for a server that knows of fewer", func(t *testing.T) {
+	t.Run("does not lower replicas", func(t *testing.T) {
 		if result, info := ensure(1); result.NeedsRetry || info.Config.Replicas != 3 {
 			t.Errorf("made %+v, with %d replicas", result, info.Config.Replicas)
 		}
 	})
-	t.Run("goes on where it has not enough servers yet", func(t *testing.T) {
+	t.Run("continues with too few nodes", func(t *testing.T) {
 		config.MaxMsgSize = 8
 		result, info := ensure(5)
 		if !result.NeedsRetry || info.Config.Replicas != 3 || info.Config.MaxMsgSize != 8 {
@@ -56,9 +56,9 @@ func TestEnsureStreamInCluster(t *testing.T) {
 			t.Errorf("logged %q", log.String())
 		}
 	})
-	t.Run("goes on where a server wants what cannot be", func(t *testing.T) {
+	t.Run("continues after an invalid update", func(t *testing.T) {
 		config.Retention = jetstream.WorkQueuePolicy
-		config.Storage = jetstream.MemoryStorage // may not change
+		config.Storage = jetstream.MemoryStorage // cannot be changed on an existing stream
 		if result, info := ensure(3); result.Created.IsZero() || info.Config.Storage != jetstream.FileStorage {
 			t.Errorf("made %+v, is %+v", result, info.Config)
 		}

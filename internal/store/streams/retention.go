@@ -12,31 +12,31 @@ import (
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
-// Retention bounds what the stream of statuses keeps; the oldest goes first.
+// Retention limits the status stream. The oldest messages are dropped first.
 type Retention struct {
 	MaxAge        time.Duration // at least 1 s
-	MaxBytes      int64         // of the whole stream on disk, at least 1 MiB
-	MaxPerSubject int64         // messages of one category of one conversation
+	MaxBytes      int64         // for the whole stream on disk; at least 1 MiB
+	MaxPerSubject int64         // messages per conversation and category
 }
 
-// String is it as statuswire.conf has it.
+// String formats the limits with their names in statuswire.conf.
 func (r Retention) String() string {
 	return fmt.Sprintf("max_age %v, max_bytes %d, max_per_subject %d", r.MaxAge, r.MaxBytes, r.MaxPerSubject)
 }
 
-// loss is what lower limits drop from the stream STATUS.
+// loss describes the messages that lower limits would drop from STATUS.
 type loss struct {
 	before  jetstream.StreamState
-	byLimit []string // as in ShrinkError; empty when nothing goes
+	byLimit []string // as in ShrinkError; empty if nothing is dropped
 }
 
-// Status makes the stream of statuses, whose limits are Retention's: config has the rest.
-// reads is a connection that may read it. The error is a *ShrinkError when a lower limit
-// would drop something, and may not.
+// EnsureStatusStream creates or updates the status stream, with the limits in next and the
+// other settings in config. reads must be allowed to read the stream. It returns a *ShrinkError
+// if a lower limit would drop messages and AllowShrink is false.
 //
-// What becomes too old between the look and the update is not counted, nor, in a
-// cluster, what is stored through another server: the new limits would drop it a
-// moment later anyway. Alone, a server stores nothing before its streams are made.
+// The check misses messages that expire between the check and the update, or that another node
+// stores in that time. The new limits would drop those a moment later anyway. A standalone
+// server stores nothing until its streams are set up.
 func (m *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, config jetstream.StreamConfig, next Retention) (Result, error) {
 	existing, err := find(ctx, js, config.Name)
 	if err != nil {
@@ -73,8 +73,8 @@ func (m *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 	return result, m.logDropped(ctx, js, config.Name, lost)
 }
 
-// neverLower keeps the stream's value where that of this server is lower: its file may be
-// the oldest of the cluster's.
+// keepHigherLimits keeps the stream's limit wherever this node's is lower, because this node's
+// configuration may be outdated.
 func (m *Provisioner) keepHigherLimits(stream string, old, next Retention) Retention {
 	kept := next
 	if isLower(next.MaxAge, old.MaxAge) {
@@ -93,7 +93,7 @@ func (m *Provisioner) keepHigherLimits(stream string, old, next Retention) Reten
 	return kept
 }
 
-// losses compares the wanted limits with the stream's, and with what it holds.
+// losses computes what the new limits would drop from the stream.
 func (m *Provisioner) losses(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, existing *jetstream.StreamInfo, next Retention) (loss, error) {
 	old := limitsOf(existing.Config)
 	lost := loss{before: existing.State}
@@ -138,7 +138,7 @@ func limitsOf(c jetstream.StreamConfig) Retention {
 	return Retention{MaxAge: c.MaxAge, MaxBytes: c.MaxBytes, MaxPerSubject: c.MaxMsgsPerSubject}
 }
 
-// lower compares limits: what is not above zero is none at all.
+// isLower reports whether next is a stricter limit than old. Zero or less means no limit.
 func isLower[N time.Duration | int64](next, old N) bool {
 	return next > 0 && (old <= 0 || next < old)
 }
@@ -166,30 +166,30 @@ func lossPerSubject(s jetstream.StreamState, limit int64) string {
 		limit, dropped, s.Msgs, subjects, largest)
 }
 
-// tooOld reports whether the oldest is dropped: like the server's own limit, at
-// the very cutoff it is.
+// tooOld reports whether the oldest message would expire. As in nats-server, a message exactly
+// at the cutoff does.
 func tooOld(s jetstream.StreamState, cutoff time.Time) bool {
 	return s.Msgs > 0 && !s.FirstTime.After(cutoff)
 }
 
 func lossOfAge(s jetstream.StreamState, limit time.Duration, kept uint64) string {
 	if kept >= s.Msgs {
-		return "" // expired meanwhile
+		return "" // already expired
 	}
 	return fmt.Sprintf("max_age %v: %d of %d stored statuses are older and would be deleted; the oldest is from %s",
 		limit, s.Msgs-kept, s.Msgs, s.FirstTime.UTC().Format(time.RFC3339))
 }
 
-// countSince is the number of stored statuses that are newer than the cutoff.
+// countSince returns the number of stored statuses that are newer than the cutoff.
 func countSince(ctx context.Context, reads *nats.Conn, stream string, cutoff time.Time) (n uint64, err error) {
 	req := directget.Request{StartTime: cutoff.Add(1).UTC(), NextFor: ">", Batch: 1}
 	end, err := directget.Get(ctx, reads, stream, req, func(directget.Message) { n++ })
 	return n + end.Pending, err
 }
 
-// logDropped says how much went; the update has dropped it before it is answered,
-// but for what became too old within the last 100 ms, by which the server's clock
-// for ages may be behind (nats-server 2.15.2, server/ats): that goes a moment later.
+// logDropped logs how many statuses the update dropped. The server drops them before it
+// replies, except for those that expired in the last 100 ms, by which its clock for ages may
+// lag (nats-server 2.15.2, server/ats). Those go a moment later.
 func (m *Provisioner) logDropped(ctx context.Context, js jetstream.JetStream, name string, lost loss) error {
 	if len(lost.byLimit) == 0 {
 		return nil
@@ -207,12 +207,12 @@ func (m *Provisioner) logDropped(ctx context.Context, js jetstream.JetStream, na
 	})
 }
 
-// ShrinkError is the refusal to drop stored statuses because limits were lowered.
+// ShrinkError reports that lowered limits would drop stored statuses.
 type ShrinkError struct {
-	Losses []string // one for each limit: its name and value, and how much would go
+	Losses []string // one per limit: its name, its value and what would be dropped
 }
 
-// Error names every limit.
+// Error lists every limit that would drop statuses.
 func (e *ShrinkError) Error() string {
 	return "retention would drop stored statuses: " + strings.Join(e.Losses, "; ")
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/streams"
 )
 
-// The edge to the nanosecond, where a test with real statuses cannot hit it.
+// This tests the boundary to the nanosecond, which real statuses cannot hit.
 func TestAgeCutoffIsInclusive(t *testing.T) {
 	cutoff := time.Unix(1_000_000, 0)
 	for _, c := range []struct {

@@ -11,35 +11,35 @@ import (
 )
 
 const (
-	// While a cluster has no leader nobody answers, not even with an error: ask
-	// again after tryTimeout, and after retryWait when it was refused.
+	// A cluster without a leader sends no reply, not even an error. Retry after attemptTimeout
+	// without a reply, or retryDelay after an error.
 	attemptTimeout = 2 * time.Second
 	retryDelay     = 250 * time.Millisecond
 
-	// What JetStream answers while the cluster still finds itself (errors.json of
-	// nats-server 2.15.2): no other servers known yet.
+	// JetStream's error code while a forming cluster knows no other servers yet (errors.json of
+	// nats-server 2.15.2).
 	errCodeNoSuitablePeers = 10005
-	// And to settings that cannot be, also with the code 500: the second one is of a stream
-	// that may grow beyond what the server may store.
+	// Permanent errors that also have status 500. The second means that a stream's limit
+	// exceeds the server's storage.
 	errCodeInvalidConfig   = 10052
 	errCodeStorageExceeded = 10047
 )
 
-// retry calls do until it succeeds, fails for good, or the context ends.
+// retry calls do until it succeeds, fails permanently, or ctx ends.
 func retry(ctx context.Context, do func(context.Context) error) error {
 	policy := leader.Policy{Timeout: attemptTimeout, Delay: retryDelay, Retryable: isTransient}
 	_, err := leader.Retry(ctx, policy, func(ctx context.Context) (struct{}, error) { return struct{}{}, do(ctx) })
-	if isTransient(err) { // so ctx has ended
+	if isTransient(err) { // a transient error means that ctx has ended
 		return errors.Join(err, ctx.Err())
 	}
 	return err
 }
 
-// errNotHereYet is a stream that was made, and of which the server that was asked
-// has not heard yet: in a cluster another one may have made it.
+// errStreamNotKnownYet means that the responding node does not know the stream yet, although
+// another node may have created it.
 var errStreamNotKnownYet = errors.New("the stream is not yet known on this node")
 
-// passing reports whether the error is of a cluster that has not found itself yet.
+// isTransient reports whether err may come from a cluster that is still forming.
 func isTransient(err error) bool {
 	if errors.Is(err, errStreamNotKnownYet) || leader.IsNoReply(err) {
 		return true

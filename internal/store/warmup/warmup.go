@@ -13,11 +13,12 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Subject is prime.<account>, which nats.conf imports from the account and nobody answers.
+// Subject returns prime.<account>, which nats.conf imports from the account and which has no
+// responder.
 func Subject(account string) string { return "prime." + account }
 
-// Accounts sends a request on the Subject of each account. It returns when the server has
-// handed on all.
+// Accounts sends a request on the Subject of each account, and returns once the server has
+// processed them all.
 func Accounts(nc *nats.Conn, accounts ...string) error {
 	for _, account := range accounts {
 		if err := nc.PublishRequest(Subject(account), nc.NewInbox(), nil); err != nil {

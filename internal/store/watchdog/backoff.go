@@ -6,23 +6,24 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// pace says when a new server may be started. It is pure: the caller has the clock.
+// restartBackoff decides when the server may be restarted. The caller supplies the current
+// time.
 //
-// A cause that comes back soon after a restart was not really gone. So each restart
-// within Options.Calm of the last one has to wait twice as long, and asks for twice
-// as much room before.
+// A fault that recurs soon after a restart was not really fixed. Each restart within
+// Options.Calm of the previous one therefore waits twice as long, and requires twice as much
+// free space.
 type restartBackoff struct {
 	opts Options
 
-	lastRestart  time.Time // end of the last restart; zero: none yet
-	recurrences  int       // restarts before the last one that were followed by another within Calm
-	failingSince time.Time // end of the first of the restarts that have failed in a row; zero: none has
+	lastRestart  time.Time // when it ended; zero if there was none
+	recurrences  int       // consecutive restarts that were followed by another too soon
+	failingSince time.Time // end of the first of consecutive failed restarts; zero if none
 }
 
-// maxRoomDoublings bounds what the probe asks for: 8 times Options.ProbeBytes.
+// maxProbeDoublings limits the probe size to 8 times Options.ProbeBytes.
 const maxProbeDoublings = 3
 
-// next is when a restart may begin.
+// next returns the earliest time for the next restart.
 func (p *restartBackoff) next() time.Time {
 	if p.lastRestart.IsZero() {
 		return time.Time{}
@@ -34,7 +35,7 @@ func (p *restartBackoff) next() time.Time {
 	return p.lastRestart.Add(backoff.Next())
 }
 
-// room is how many bytes the probe asks for.
+// probeBytes returns how many bytes the probe must write.
 func (p *restartBackoff) probeBytes() int64 {
 	if p.lastRestart.IsZero() {
 		return p.opts.ProbeBytes
@@ -42,8 +43,8 @@ func (p *restartBackoff) probeBytes() int64 {
 	return p.opts.ProbeBytes << min(p.recurrences+1, maxProbeDoublings)
 }
 
-// ended takes note of a restart. It returns true when restarts have failed for so
-// long that trying again makes no sense.
+// recordRestart records the result of a restart. It returns true if restarts have been failing
+// for GiveUpAfter.
 func (p *restartBackoff) recordRestart(now time.Time, succeeded bool) (giveUp bool) {
 	switch {
 	case p.lastRestart.IsZero() || succeeded && now.Sub(p.lastRestart) >= p.opts.Calm:
@@ -63,7 +64,7 @@ func (p *restartBackoff) recordRestart(now time.Time, succeeded bool) (giveUp bo
 	return false
 }
 
-// calm forgets restarts that are long ago.
+// resetIfStable resets the backoff if the last restart succeeded and was long enough ago.
 func (p *restartBackoff) resetIfStable(now time.Time) {
 	if !p.lastRestart.IsZero() && p.failingSince.IsZero() && now.Sub(p.lastRestart) >= p.opts.Calm {
 		*p = restartBackoff{opts: p.opts}

@@ -6,9 +6,10 @@
 //
 //	healthy ──▶ failing ──▶ disk writable? ──▶ restart server ──▶ healthy
 //	               ▲            │ no: probe again    │ fails: retry later,
-//	               └────────────┴────────────────────┘        and eventually give up
+//	               └────────────┴────────────────────┘ and eventually give up
 //
-// A Watch polls the Engine (internal/store/engine) once a second, and whenever the server logs an
-// error. It restarts the server only after a test write succeeds (probe.go), and backs off when
-// restarts do not help (pace.go), so a disk that keeps filling up causes no restart loop.
+// A Watchdog polls the Engine (internal/store/engine) once a second, and whenever the server
+// logs an error. It restarts the server only after a test write succeeds (probe.go), and backs
+// off when restarts do not help (backoff.go), so a disk that keeps filling up causes no restart
+// loop.
 package watchdog

@@ -7,24 +7,24 @@ import (
 	"syscall"
 )
 
-// ErrStuck is what Engine.Restart returns, wrapped, when the old server does not
-// end: no other may use its folder, so only a new process helps.
+// ErrStuck is wrapped by Engine.Restart when the old server does not stop. No other server may
+// use its directory, so the process must be restarted.
 var ErrStuck = errors.New("the old NATS server did not stop")
 
-// Fault is why one stream cannot store.
+// Fault describes why a stream cannot accept writes.
 type Fault struct {
 	Stream string
-	Cause  string // for everybody, without a path: "no space left on device"
-	Detail string // for the log
-	Stays  bool   // it ends only with a new server
-	Gone   bool   // the stream or its folder is not there
+	Cause  string // safe to show to clients: "no space left on device"
+	Detail string // the full error, for the log
+	Stays  bool   // only a server restart clears it
+	Gone   bool   // the stream or its directory does not exist
 }
 
-// Error is "stream STATUS is not writable: no space left on device".
+// Error returns a message such as "stream STATUS is not writable: no space left on device".
 func (f Fault) Error() string { return fmt.Sprintf("stream %s is not writable: %s", f.Stream, f.Cause) }
 
-// Cause is the short form of what nats-server or the operating system says of a
-// failed write: only what kind of failure it is, as the rest names paths.
+// Cause reduces a write error from nats-server or the operating system to the kind of failure,
+// because the full text contains paths.
 func Cause(text string) string {
 	for _, errno := range []syscall.Errno{
 		syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG, syscall.EMFILE, syscall.ENFILE, syscall.EROFS,

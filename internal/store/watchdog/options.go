@@ -8,40 +8,40 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options of a Watch. Zero means the default everywhere.
+// Options configures a Watchdog. Zero values select the defaults.
 type Options struct {
-	// Every is how often the engine is asked. Default 1 s.
+	// Every is how often the engine is checked. Default 1 s.
 	Every time.Duration
-	// AnswerTimeout is how long the disk may take for an answer before it counts
-	// as failing. Default 5 s.
+	// AnswerTimeout is how long a check may block on the disk before all streams count as
+	// failed. Default 5 s.
 	AnswerTimeout time.Duration
-	// StuckAfter is when a look that has not ended means that only a new process
-	// helps. Default 2 min.
+	// StuckAfter is how long a check may block before the process needs a restart. Default 2
+	// min.
 	StuckAfter time.Duration
-	// ProbeBytes is how much the folder must take before a new server is started.
-	// Default 1 MiB: a status has at most 72 KiB, and each stream writes an index.
+	// ProbeBytes is how much data must be writable before the server is restarted. Default 1
+	// MiB: a status has at most 72 KiB, and each stream writes an index.
 	ProbeBytes int64
-	// ProbeFiles is how many file descriptors must be free. Default 32: a block and
-	// an index for each stream, the listeners, and services that come back.
+	// ProbeFiles is how many file descriptors must be free. Default 32: a block and an index
+	// for each stream, the listeners, and reconnecting services.
 	ProbeFiles int
-	// RestartTimeout bounds one start of a new server. Default 2 min.
+	// RestartTimeout limits one server restart. Default 2 min.
 	RestartTimeout time.Duration
-	// FirstWait is the least time between two restarts; it doubles up to
-	// LongestWait while they do not help for long. Defaults 2 s and 1 min.
+	// FirstWait is the minimum time between two restarts. It doubles up to LongestWait while
+	// faults keep recurring. Defaults 2 s and 1 min.
 	FirstWait, LongestWait time.Duration
-	// Calm is how long all must have been well for a restart to be forgotten.
+	// Calm is how long after a restart the backoff is reset, if the streams are healthy.
 	// Default 10 min.
 	Calm time.Duration
-	// GiveUpAfter is how long restarts may fail one after the other although the
-	// folder takes what is written. Default 5 min.
+	// GiveUpAfter is how long restarts may keep failing although the directory is writable.
+	// Default 5 min.
 	GiveUpAfter time.Duration
-	// OnChange hears of every change, in order, from one goroutine. Default: nobody.
+	// OnChange is called for every change, in order, from one goroutine. Optional.
 	OnChange func(Change)
-	// Logger says what fails and that it is well again. Default: discard.
+	// Logger records failures and recoveries. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions are the options with every default filled in.
+// DefaultOptions returns the defaults.
 func DefaultOptions() Options {
 	return Options{
 		Every:          time.Second,
@@ -59,7 +59,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid option.
 func (o Options) Validate() error {
 	return errors.Join(
 		options.NotNegative("storage: every", o.Every),

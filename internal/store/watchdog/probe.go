@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 )
 
-// probeFile is the file that probe writes, beside the folder of the server.
+// probeFile is the file that probe writes in the store directory.
 const probeFile = "probe.tmp"
 
-// errOtherVolume: what is missing is most likely there still, and would be hidden
-// behind empty streams.
+// errOtherVolume prevents a restart when the data probably still exists on an unmounted volume,
+// and new empty streams would hide that.
 var errOtherVolume = errors.New("the stream directory is empty and on a different volume than at startup: mount the original volume again, or restart to use the new one")
 
-// probe is nil when the folder takes so many bytes to the disk, and so many files
-// can be open at once. It leaves nothing behind.
+// probe checks that the given number of bytes can be written and synced in dir, and that the
+// given number of files can be open at once. It removes its file afterwards.
 func probe(dir string, bytes int64, files int) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -35,7 +35,7 @@ func probe(dir string, bytes int64, files int) (err error) {
 	return openConcurrently(path, files-1)
 }
 
-// fill writes bytes that no file system leaves out as a hole.
+// fill writes nonzero bytes, which a file system cannot store as a sparse file.
 func fill(f *os.File, bytes int64) error {
 	block := make([]byte, min(bytes, 64<<10))
 	for i := range block {

@@ -7,12 +7,12 @@ import (
 
 var errReplacing = errors.New("it is being restored from a backup")
 
-// Replacing says in which stream's place another one is put just now; "" ends that. Nothing
-// can be stored in it meanwhile, but it is there again in a moment, whatever comes of it: no
-// new server would mend that.
+// SetReplacing marks a stream as being replaced by a restore; "" clears the mark. The stream
+// cannot accept writes during that time, but it comes back whether or not the restore succeeds,
+// so a server restart would not help.
 func (w *Watchdog) SetReplacing(stream string) { w.replacing.Store(&stream) }
 
-// Replaced is an error while another one is put in the stream's place.
+// ReplacingErr returns an error while the stream is being replaced.
 func (w *Watchdog) ReplacingErr(stream string) error {
 	if w.isReplacing(stream) {
 		return errReplacing
@@ -25,7 +25,7 @@ func (w *Watchdog) isReplacing(stream string) bool {
 	return current != nil && *current == stream
 }
 
-// inspect leaves out the stream that is replaced.
+// inspect returns the engine's faults, except for a stream that is being replaced.
 func (w *Watchdog) inspect() []Fault {
 	return slices.DeleteFunc(w.engine.Inspect(), func(f Fault) bool { return w.isReplacing(f.Stream) })
 }

@@ -25,7 +25,7 @@ func TestStreamBeingReplacedRejectsWritesWithoutRestart(t *testing.T) {
 		w.SetReplacing("")
 		time.Sleep(time.Minute)
 		if changes.String() == "" || len(d.restartTimes()) == 0 {
-			t.Error("nobody sees the fault any more")
+			t.Error("the fault was ignored after the replacement ended")
 		}
 	})
 }

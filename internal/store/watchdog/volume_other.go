@@ -2,5 +2,5 @@
 
 package watchdog
 
-// volumeOf is not told here: a folder that is missing counts as removed.
+// volumeOf is not implemented on this platform, so a missing directory counts as removed.
 func volumeOf(string) (device uint64, ok bool) { return 0, false }

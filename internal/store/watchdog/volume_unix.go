@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// volumeOf is the device that dir is on, or would be made on; ok is false when
-// that cannot be told.
+// volumeOf returns the device that dir is on, or would be created on. ok is false if that is
+// unknown.
 func volumeOf(dir string) (device uint64, ok bool) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -24,7 +24,7 @@ func volumeOf(dir string) (device uint64, ok bool) {
 			if !ok {
 				return 0, false
 			}
-			return uint64(stat.Dev), true // int32 on some systems
+			return uint64(stat.Dev), true // Dev is int32 on some systems
 		}
 		parent := filepath.Dir(dir)
 		if !errors.Is(err, fs.ErrNotExist) || parent == dir {

@@ -15,73 +15,74 @@ import (
 // ErrStarted is returned by a second Start, also after Stop.
 var ErrStarted = errors.New("the storage watchdog was already started; create a new one")
 
-// Engine is who has the streams.
+// Engine is the embedded server that holds the streams.
 type Engine interface {
-	// Streams are the names of all.
+	// Streams returns the names of all streams.
 	Streams() []string
-	// Inspect says of each that cannot store why. It asks the disk, which may hang.
+	// Inspect returns a fault for each stream that cannot accept writes. It accesses the disk,
+	// and so may hang.
 	Inspect() []Fault
-	// Troubled is signalled when something may have happened to a stream.
+	// Troubled returns a channel that is signaled when a stream may have failed.
 	Troubled() <-chan struct{}
-	// StoreDir is the folder of the streams.
+	// StoreDir returns the directory that holds the streams.
 	StoreDir() string
-	// Restart puts a new server in the place of the one that runs, on the same
-	// folder, and returns the streams that began anew. It is an ErrStuck when the
-	// old one does not end.
+	// Restart replaces the running server with a new one on the same directory, and returns the
+	// streams that were re-created empty. The error wraps ErrStuck if the old server does not
+	// stop.
 	Restart(ctx context.Context) (recreated []string, err error)
 }
 
-// Change is what a Watch tells.
+// Change reports a failure or a recovery.
 type Change struct {
-	// Failed are the streams that have failed now.
+	// Failed lists the streams that have just failed.
 	Failed []Fault
-	// Good is when all was well for the last time, with Failed.
+	// Good is when all streams were last healthy. It is set with Failed.
 	Good time.Time
-	// Recovered: all streams store again, and count as well as soon as OnChange has
-	// returned. The rest goes with it.
+	// Recovered is true if all streams accept writes again. They count as healthy once OnChange
+	// returns. The fields below are set with it.
 	Recovered bool
-	// Lasted is how long it has lasted.
+	// Lasted is how long the failure lasted.
 	Lasted time.Duration
-	// Anew are streams that began anew: what was stored in them is gone.
+	// Anew lists the streams that were re-created, and so lost their data.
 	Anew []string
 }
 
-// Watch watches an Engine. New makes it, Start and Stop are its one life. Safe for
-// concurrent use.
+// Watchdog monitors an Engine. It cannot be restarted after Stop. It is safe for concurrent
+// use.
 type Watchdog struct {
-	replacing atomic.Pointer[string] // the stream, "" or nil for none
+	replacing atomic.Pointer[string] // the stream being replaced; "" or nil for none
 
 	engine Engine
 	opts   Options
 
-	faults       atomic.Pointer[[]Fault] // of now; nil: none
+	faults       atomic.Pointer[[]Fault] // current faults; nil if there are none
 	restarts     atomic.Uint64
-	checkStarted atomic.Int64 // when the look under way began, in Unix nanoseconds; 0: none is
+	checkStarted atomic.Int64 // of the running check, in Unix nanoseconds; 0 if there is none
 	dead         chan struct{}
 	deadErr      error // set before dead is closed
 
-	// Of the goroutine that watches:
+	// Used only by the monitoring goroutine.
 	backoff       restartBackoff
-	pendingCheck  chan checkResult // of the look under way; nil: none is
-	lastHealthy   time.Time        // the last look at which all was well
+	pendingCheck  chan checkResult // receives the running check's result; nil if there is none
+	lastHealthy   time.Time        // the last check without faults
 	failedSince   time.Time        // when the first stream failed
-	missingSince  time.Time        // when one was missing first, since when it is
-	recreated     []string         // in restarts since then
-	device        uint64           // of the folder, at the start
-	deviceKnown   bool             // device is
-	lastWaitCause string           // for what, as was logged
+	missingSince  time.Time        // since when a stream has been continuously missing
+	recreated     []string         // by restarts during the current failure
+	device        uint64           // of the store directory, at Start
+	deviceKnown   bool
+	lastWaitCause string // to log each cause only once
 
 	tasks lifecycle.Group
 }
 
-// finding is what one look has found.
+// checkResult is the result of one check.
 type checkResult struct {
 	faults   []Fault
 	probed   bool
 	probeErr error
 }
 
-// New makes a Watch and starts nothing.
+// New returns a Watchdog that is not yet started.
 func New(engine Engine, opts Options) (*Watchdog, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -90,19 +91,19 @@ func New(engine Engine, opts Options) (*Watchdog, error) {
 	return &Watchdog{engine: engine, opts: opts, backoff: restartBackoff{opts: opts}, dead: make(chan struct{})}, nil
 }
 
-// Start begins to watch; the engine runs by now.
+// Start starts monitoring. The engine must already be running.
 func (w *Watchdog) Start(context.Context) error {
 	if !w.tasks.Start() {
 		return ErrStarted
 	}
 	w.device, w.deviceKnown = volumeOf(w.engine.StoreDir())
 	w.lastHealthy = time.Now()
-	w.tasks.Go(w.run) // ends with Stop
+	w.tasks.Go(w.run) // canceled by Stop
 	return nil
 }
 
-// Stop ends the watch, and a restart that is under way. It returns when every
-// goroutine has ended or the context has.
+// Stop stops monitoring and cancels a running restart. It returns when every goroutine has
+// exited or ctx ends.
 func (w *Watchdog) Stop(ctx context.Context) error {
 	w.tasks.Cancel()
 	if err := w.tasks.Wait(ctx); err != nil {
@@ -111,7 +112,7 @@ func (w *Watchdog) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Fault is nil when the stream stores, else the Fault. It never waits.
+// Fault returns the stream's fault, or nil if it accepts writes. It never blocks.
 func (w *Watchdog) Fault(stream string) error {
 	if err := w.ReplacingErr(stream); err != nil {
 		return err
@@ -124,7 +125,7 @@ func (w *Watchdog) Fault(stream string) error {
 	return nil
 }
 
-// Faults are the faults of now, by stream.
+// Faults returns the current faults, sorted by stream.
 func (w *Watchdog) Faults() []Fault {
 	if p := w.faults.Load(); p != nil {
 		return *p
@@ -132,14 +133,14 @@ func (w *Watchdog) Faults() []Fault {
 	return nil
 }
 
-// LookTime is by how much what a look says may be late.
+// DetectionDelay returns how late a check may report a change.
 func (w *Watchdog) DetectionDelay() time.Duration { return w.opts.Every / 2 }
 
-// Restarts is how many servers were started in place of one that failed.
+// Restarts returns the number of server restarts so far.
 func (w *Watchdog) Restarts() uint64 { return w.restarts.Load() }
 
-// Alive is nil as long as it makes sense to let the process live: all is well, or
-// it may become so by itself.
+// Alive returns nil while the storage is healthy or may still recover, and an error if the
+// process should be restarted.
 func (w *Watchdog) Alive() error {
 	select {
 	case <-w.dead:
@@ -154,12 +155,12 @@ func (w *Watchdog) Alive() error {
 	return nil
 }
 
-// Dead is closed when only a new process helps; Alive says why. Nothing more is tried
-// then.
+// Dead returns a channel that is closed when the Watchdog gives up and the process must be
+// restarted. Alive returns the reason.
 func (w *Watchdog) Dead() <-chan struct{} { return w.dead }
 
-// troubledPerLook: a server that logs errors without end has the streams looked at
-// so much more often than every Options.Every, and no more.
+// maxChecksPerInterval limits the checks per Options.Every that a flood of logged errors can
+// trigger.
 const maxChecksPerInterval = 20
 
 func (w *Watchdog) run() {
@@ -186,7 +187,8 @@ func (w *Watchdog) run() {
 	}
 }
 
-// once looks, says what has changed, and starts a new server if it may and that helps.
+// checkAndRecover runs one check, reports any change, and restarts the server if that is
+// allowed and would help.
 func (w *Watchdog) checkAndRecover(mayRestart bool) {
 	found, ok := w.checkWithTimeout(mayRestart)
 	if !ok {
@@ -208,14 +210,14 @@ func (w *Watchdog) checkAndRecover(mayRestart bool) {
 	w.restart()
 }
 
-// ask looks at the streams, and at the folder when a new server would help. The
-// disk may hang: then all streams count as failing until it answers.
+// checkWithTimeout checks the streams, and probes the directory if a restart would help. If the
+// disk hangs, all streams count as failed until it responds.
 func (w *Watchdog) checkWithTimeout(mayRestart bool) (checkResult, bool) {
 	if w.pendingCheck == nil {
 		result := make(chan checkResult, 1)
 		w.pendingCheck = result
 		w.checkStarted.Store(time.Now().UnixNano())
-		w.tasks.Go(func() { result <- w.check(mayRestart) }) // ends when the disk has answered
+		w.tasks.Go(func() { result <- w.check(mayRestart) }) // exits when the disk responds
 	}
 	timeout := time.NewTimer(w.opts.AnswerTimeout)
 	defer timeout.Stop()
@@ -240,8 +242,8 @@ func (w *Watchdog) check(mayRestart bool) checkResult {
 	return found
 }
 
-// wantsRestart is true when a new server would help and may be started. One that is
-// missing is looked at once more: somebody may be about to make it anew.
+// wantsRestart reports whether a restart would help and the backoff allows it. A missing stream
+// must be confirmed by a later check, because it may be about to be re-created.
 func (w *Watchdog) wantsRestart(faults []Fault) bool {
 	now := time.Now()
 	failed, missing := false, false
@@ -274,7 +276,7 @@ func (w *Watchdog) faultsForAll(cause string) (faults []Fault) {
 	return faults
 }
 
-// tell makes the faults those of now, and says what is new.
+// setFaults stores the current faults and reports new failures or a recovery.
 func (w *Watchdog) setFaults(now time.Time, faults []Fault) {
 	before := w.Faults()
 	if len(faults) == 0 {
@@ -311,7 +313,7 @@ func (w *Watchdog) reportRecovery(now time.Time) {
 	w.recreated = nil
 }
 
-// logWait says, once for each reason, what a new server waits for.
+// logWait logs why the restart is delayed, once per cause.
 func (w *Watchdog) logWait(probeErr error) {
 	cause := Cause(probeErr.Error())
 	if errors.Is(probeErr, errOtherVolume) {
@@ -324,7 +326,7 @@ func (w *Watchdog) logWait(probeErr error) {
 	w.opts.Logger.Warn("the NATS server will restart once the stream directory is writable", "folder", w.engine.StoreDir(), "now", probeErr)
 }
 
-// restart starts a new server. Nothing is stored meanwhile.
+// restart restarts the server. All streams count as failed in the meantime.
 func (w *Watchdog) restart() {
 	restarting := w.faultsForAll("the NATS server is restarting")
 	w.faults.Store(&restarting)
@@ -353,7 +355,7 @@ func (w *Watchdog) restart() {
 	}
 }
 
-// die is called once: the watch ends with it.
+// giveUp stops the Watchdog permanently. It must be called only once.
 func (w *Watchdog) giveUp(err error) {
 	w.deadErr = err
 	close(w.dead)

@@ -16,19 +16,19 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// disk is an engine whose streams fail and come back as the test says. A stream that
-// has failed stays so until a restart at which the disk is well.
+// fakeEngine is an Engine whose faults the test controls. A failed stream stays failed until a
+// restart with restartHelps set.
 type fakeEngine struct {
 	dir         string
 	errorLogged chan struct{}
 
-	mu           sync.Mutex // guards what follows
+	mu           sync.Mutex // guards the fields below
 	faults       []watchdog.Fault
-	restartHelps bool          // a restart helps
-	restarts     []time.Time   // when they began
-	restartErr   error         // what a restart returns; nil: it works
-	recreated    []string      // what begins anew with a restart
-	hang         chan struct{} // not nil: Inspect waits for it
+	restartHelps bool
+	restarts     []time.Time   // start times
+	restartErr   error         // returned by Restart; nil for success
+	recreated    []string      // returned by Restart
+	hang         chan struct{} // if set, Inspect blocks on it
 }
 
 func newFakeEngine(t *testing.T) *fakeEngine {
@@ -78,7 +78,7 @@ func (d *fakeEngine) restartTimes() []time.Time {
 
 var diskFullFault = watchdog.Fault{Stream: "STATUS", Cause: "no space left on device", Detail: "write /x/1.blk: no space left on device", Stays: true}
 
-// told is what a watch has said.
+// changeRecorder records the changes that a Watchdog reports.
 type changeRecorder struct {
 	mu  sync.Mutex // guards all
 	all []watchdog.Change
@@ -133,16 +133,16 @@ func TestFailedStreamIsReportedAndRecovered(t *testing.T) {
 		defer stop(t, w)
 		time.Sleep(3500 * time.Millisecond)
 		if w.Fault("STATUS") != nil || w.Alive() != nil || changes.String() != "" {
-			t.Fatalf("all is well, and it says %v", changes)
+			t.Fatalf("got changes %v while healthy", changes)
 		}
 		d.set(func() { d.faults = []watchdog.Fault{diskFullFault} })
 		d.errorLogged <- struct{}{}
 		synctest.Wait()
 		if w.Fault("STATUS") == nil {
-			t.Error("it was not looked at when the server had logged an error")
+			t.Error("the logged error did not trigger a check")
 		}
 		if w.Fault("AUDIT") != nil {
-			t.Error("a stream that is well counts as failing")
+			t.Error("a healthy stream has a fault")
 		}
 		time.Sleep(2 * time.Second)
 		if len(d.restartTimes()) != 1 || w.Restarts() != 1 || w.Fault("STATUS") != nil || w.Faults() != nil {
@@ -158,7 +158,7 @@ func TestFailedStreamIsReportedAndRecovered(t *testing.T) {
 func TestNoRestartWhileDiskIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEngine(t)
-		// A folder in the place of the probe's file cannot be written to.
+		// A directory at the probe file's path makes the probe fail.
 		blocked := filepath.Join(d.dir, "probe.tmp")
 		if err := os.Mkdir(blocked, 0o700); err != nil {
 			t.Fatal(err)
@@ -171,17 +171,17 @@ func TestNoRestartWhileDiskIsFull(t *testing.T) {
 			t.Errorf("%d restarts while nothing can be written", n)
 		}
 		if w.Alive() != nil {
-			t.Errorf("a full disk is no reason to kill the process: %v", w.Alive())
+			t.Errorf("Alive failed because of a full disk: %v", w.Alive())
 		}
 		if err := os.Remove(blocked); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
 		if len(d.restartTimes()) != 1 || w.Faults() != nil {
-			t.Errorf("10 s after the cause has gone: restarts %v, faults %v", d.restartTimes(), w.Faults())
+			t.Errorf("10 s after the disk recovered: restarts %v, faults %v", d.restartTimes(), w.Faults())
 		}
 		if left, _ := os.ReadDir(d.dir); len(left) != 0 {
-			t.Errorf("the probe has left %v", left)
+			t.Errorf("the probe left files behind: %v", left)
 		}
 	})
 }
@@ -195,17 +195,17 @@ func TestRestartsBackOffWhenFaultRecurs(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		times := d.restartTimes()
 		if n := len(times); n < 20 || n > 40 {
-			t.Errorf("%d restarts in half an hour of a disk that fails at once", n)
+			t.Errorf("got %d restarts in 30 minutes, want 20 to 40", n)
 		}
 		var last time.Duration
 		for i := 1; i < len(times); i++ {
 			wait := times[i].Sub(times[i-1])
 			if wait < last-time.Second || wait > 62*time.Second {
-				t.Errorf("restart %d came %v after the one before, which had waited %v", i, wait, last)
+				t.Errorf("restart %d came after %v; the previous delay was %v", i, wait, last)
 			}
 			last = wait
 		}
-		// After a quiet time the next failure is met at once again.
+		// After a healthy period, the next failure triggers a restart without delay.
 		d.set(func() { d.restartHelps = true })
 		time.Sleep(20 * time.Minute)
 		before := len(d.restartTimes())
@@ -228,12 +228,12 @@ func TestWatchdogGivesUpAfterRepeatedRestartFailures(t *testing.T) {
 		})
 		time.Sleep(4 * time.Minute)
 		if w.Alive() != nil {
-			t.Fatalf("given up too early: %v", w.Alive())
+			t.Fatalf("gave up too early: %v", w.Alive())
 		}
 		select {
 		case <-w.Dead():
 		case <-time.After(10 * time.Minute):
-			t.Fatal("it never gives up")
+			t.Fatal("the watchdog did not give up")
 		}
 		if err := w.Alive(); err == nil || !strings.Contains(err.Error(), "address already in use") {
 			t.Errorf("it says %v", err)
@@ -253,7 +253,7 @@ func TestWatchdogGivesUpImmediatelyOnStuckServer(t *testing.T) {
 		select {
 		case <-w.Dead():
 		case <-time.After(5 * time.Second):
-			t.Fatal("it is not given up")
+			t.Fatal("the watchdog did not give up")
 		}
 		if !errors.Is(w.Alive(), watchdog.ErrStuck) {
 			t.Errorf("it says %v", w.Alive())
@@ -273,20 +273,20 @@ func TestHangingDiskCausesFaultThenLivenessFailure(t *testing.T) {
 			t.Errorf("after 30 s: %v", err)
 		}
 		if w.Alive() != nil {
-			t.Errorf("30 s are no reason to kill the process: %v", w.Alive())
+			t.Errorf("Alive failed after only 30 s: %v", w.Alive())
 		}
 		time.Sleep(2 * time.Minute)
 		if w.Alive() == nil {
-			t.Error("the storage hangs for minutes, and the process counts as alive")
+			t.Error("Alive succeeded after the disk hung for minutes")
 		}
 		d.set(func() { d.hang = nil })
 		close(hang)
 		time.Sleep(3 * time.Second)
 		if w.Faults() != nil || w.Alive() != nil || !strings.HasSuffix(changes.String(), "anew []") {
-			t.Errorf("when it answers again: faults %v, alive %v, heard %s", w.Faults(), w.Alive(), changes)
+			t.Errorf("after the disk responded: faults %v, alive %v, changes %s", w.Faults(), w.Alive(), changes)
 		}
 		if n := len(d.restartTimes()); n != 0 {
-			t.Errorf("%d restarts for a disk that only was slow", n)
+			t.Errorf("got %d restarts for a slow disk, want 0", n)
 		}
 	})
 }
@@ -299,19 +299,19 @@ func TestBrieflyMissingStreamCausesNoRestart(t *testing.T) {
 		time.Sleep(500 * time.Millisecond)
 		missing := watchdog.Fault{Stream: "STATUS", Cause: "it no longer exists", Stays: true, Gone: true}
 		d.set(func() { d.faults = []watchdog.Fault{missing} })
-		time.Sleep(time.Second) // one look
+		time.Sleep(time.Second) // one check
 		d.set(func() { d.faults = nil })
 		time.Sleep(10 * time.Second)
 		if n := len(d.restartTimes()); n != 0 {
-			t.Errorf("%d restarts although somebody has made it anew by hand", n)
+			t.Errorf("got %d restarts for a briefly missing stream, want 0", n)
 		}
 		d.set(func() { d.faults = []watchdog.Fault{missing}; d.recreated = []string{"STATUS"} })
 		time.Sleep(5 * time.Second)
 		if n := len(d.restartTimes()); n != 1 {
-			t.Errorf("%d restarts for a stream that stays away", n)
+			t.Errorf("got %d restarts for a missing stream, want 1", n)
 		}
 		if !strings.HasSuffix(changes.String(), "anew [STATUS]") {
-			t.Errorf("nobody was told what is gone: %s", changes)
+			t.Errorf("the re-created stream was not reported: %s", changes)
 		}
 	})
 }

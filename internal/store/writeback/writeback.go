@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// minBytes is the least that is worth a hint.
+	// minBytes is the smallest amount of new data that gets a hint.
 	minBytes = 256 << 10
-	// The stream is checked every busyEvery until it has needed no hint for quietEvery.
+	// The stream is checked every busyInterval until it has needed no hint for idleInterval.
 	busyInterval = 50 * time.Millisecond
 	idleInterval = time.Second
 )
@@ -46,10 +46,10 @@ type follower struct {
 	hint func(path string, offset, bytes int64)
 
 	block       int   // 0 if not known
-	hintedBytes int64 // bytes of it that need no hint any more
+	hintedBytes int64 // offset up to which the block needs no hint
 }
 
-// step gives hints for what was appended, and reports whether there were any.
+// step issues hints for newly appended data, and reports whether it issued any.
 func (f *follower) step() (hinted bool) {
 	size, exists := f.size(f.block)
 	if !exists || size < f.hintedBytes { // purged, compacted, restored or not known yet
@@ -65,7 +65,7 @@ func (f *follower) step() (hinted bool) {
 		f.hint(f.path(f.block), f.hintedBytes, 0)
 		f.block, f.hintedBytes, size, hinted = f.block+1, 0, nextSize, true
 	}
-	// Not the last page: an append may have to wait for a page that is being written.
+	// Skip the last page, because an append may have to wait for a page that is being written.
 	if end := size - size%int64(os.Getpagesize()); end-f.hintedBytes >= minBytes {
 		f.hint(f.path(f.block), f.hintedBytes, end-f.hintedBytes)
 		f.hintedBytes, hinted = end, true
