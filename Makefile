@@ -43,11 +43,11 @@ RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/e
 RACED     := ./broadcaster $(addprefix ./internal/,store/runs store/kvcache delivery/fanout/... delivery/checkpoint \
 	delivery/latest delivery/presence cluster/... transport/... auth/access protocol/inproc)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
-STRESS    := ^Test(Stress|AccessChangesUnderLoad|RowsChangeUnderLoad|GoodBrowsersGoOnBeside|TwoThousandBrowsers|ChaosWithLittleRetention|ClusterChaos)
+STRESS    := ^Test(Stress|AccessChangesUnderLoad|ChaosWithLittleRetention|ClusterChaos)
 # End-to-end tests that spend minutes in compilers and bundlers. test-frameworks runs them.
-BUNDLING  := ^Test(ExamplesOfFrameworks|ClientPackage)$$
+BUNDLING  := ^Test(FrameworkExamples|ClientPackage)$$
 # End-to-end tests that drive a browser.
-IN_BROWSER := InChromium$$|^Test(PageInTrouble|TabsShareAConnection|Hooks|Compression|PhoenixClients|ExamplesDoWhatTheySay)$$
+IN_BROWSER := InChromium$$|^Test(PageErrorStates|TabsShareConnection|Hooks|Compression|PhoenixClients|BackendExamples)$$
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -224,7 +224,7 @@ test-stalls: postgresql ## run the unit tests while pausing their processes repe
 
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut connections, kill servers and retry publishes for 5 minutes
-	$(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -v -timeout 15m -run "^TestChaos|^TestTabsMissNothing" ./test -chaos.full
+	$(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -v -timeout 15m -run "^TestChaos|^TestRoamingClientsLoseNothing" ./test -chaos.full
 
 .PHONY: test-chaos-cluster
 test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
