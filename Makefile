@@ -220,7 +220,7 @@ test-load: build node-deps chromium postgresql ## repeat make test on busy cores
 # The skipped test pauses its own process for seconds; stall.sh would resume it too early.
 .PHONY: test-stalls
 test-stalls: postgresql ## run the unit tests while pausing their processes repeatedly (about 8 minutes)
-	go test -count=1 -p 8 -timeout 20m -exec $(CURDIR)/test/stall.sh -skip '^TestWhoPublishesNeedNotWaitUntilAServerThatStoodStillIsCurrent$$' ./...
+	go test -count=1 -p 8 -timeout 20m -exec $(CURDIR)/test/stall.sh -skip '^TestCategoriesDoesNotBlockAfterStall$$' ./...
 
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut connections, kill servers and retry publishes for 5 minutes

@@ -43,7 +43,7 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 }
 
 // Subscribers returns a conversation and its subscribers on the nodes that reply.
-func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (directory.Conversation, *session.Use, error) {
+func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (directory.Conversation, *session.Usage, error) {
 	reply, err := call[ConversationResponse](ctx, c, "conversation.show", ShowRequest{ID: id})
 	return reply.Conversation, reply.Subscribers, err
 }

@@ -46,7 +46,7 @@ func toReplyError(err error) (replyErr *status.Error, hidden bool) {
 		{directory.ErrNotFound, ErrNotFound},
 		{directory.ErrExists, ErrExists},
 		{directory.ErrOwner, ErrOwner},
-		{directory.ErrBroken, ErrBroken},
+		{directory.ErrCorrupt, ErrBroken},
 		{directory.ErrConflict, ErrConflict},
 		{keyring.ErrNotFound, ErrKeyNotFound},
 		{keyring.ErrExists, ErrKeyExists},

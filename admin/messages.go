@@ -45,7 +45,7 @@ type CategoryRequest struct {
 type ConversationResponse struct {
 	Conversation directory.Conversation `json:"conversation"`
 	// Subscribers summarizes the current subscribers. Only conversation.show sets it.
-	Subscribers *session.Use `json:"subscribers,omitempty"`
+	Subscribers *session.Usage `json:"subscribers,omitempty"`
 	// Silent lists the nodes that did not reply. Their subscribers are not counted.
 	Silent []string `json:"silent,omitempty"`
 }

@@ -46,8 +46,8 @@ func (s *fakeGateway) Kick(user status.UserID, reason, by string) int {
 	return len(s.Sessions(session.Filter{User: user}))
 }
 
-func (s *fakeGateway) ConversationUse(c status.ConversationID) session.Use {
-	return session.Use{Connections: 2, Users: 1, Categories: map[status.Category]int{"engine": len(c)}}
+func (s *fakeGateway) ConversationUse(c status.ConversationID) session.Usage {
+	return session.Usage{Connections: 2, Users: 1, Categories: map[status.Category]int{"engine": len(c)}}
 }
 
 func (s *fakeGateway) State() clusteradmin.State {

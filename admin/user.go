@@ -11,7 +11,7 @@ import (
 // userLookup is implemented by a Revocations that supports lookups by user.
 type userLookup interface {
 	Blocked(status.UserID) (revocation.Entry, bool)
-	TokensSince(status.UserID) time.Time
+	IssuedAtCutoff(status.UserID) time.Time
 }
 
 // showUser returns the handler that reports a user's block and revoked tokens.
@@ -30,7 +30,7 @@ func showUser(list userLookup) func(context.Context, []byte) (any, error) {
 			User          status.UserID     `json:"user"`
 			Block         *revocation.Entry `json:"block,omitempty"`
 			RevokedBefore time.Time         `json:"tokens_revoked_before,omitzero"`
-		}{User: r.User, RevokedBefore: list.TokensSince(r.User).UTC()}
+		}{User: r.User, RevokedBefore: list.IssuedAtCutoff(r.User).UTC()}
 		if block, ok := list.Blocked(r.User); ok {
 			reply.Block = &block
 		}

@@ -98,7 +98,7 @@ type App struct {
 	bearer        *bearer.Authenticator
 	revocations   *revocation.List
 	sessions      *session.Registry
-	links         *calloutconn.Links
+	links         *calloutconn.Dialer
 	fanout        *fanout.Fanout
 	latest        *latest.Hub
 	known         func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
@@ -169,7 +169,7 @@ func New(opts Options) (*App, error) {
 	engineOpts.Logger = a.log
 	engineOpts.ExternalCallout = opts.ExternalCallout
 	engineOpts.OnBoot = a.refuseStatuses
-	engineOpts.LineBytes = calloutconn.LineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
+	engineOpts.LineBytes = calloutconn.MaxConnectLineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
 		engineOpts.StoreDir = datadir.DefaultStore(opts.DataDir)
 	}
@@ -177,8 +177,8 @@ func New(opts Options) (*App, error) {
 		return nil, err
 	}
 	a.links = calloutconn.New(a.engine, a.sessions, calloutconn.Options{
-		From:     session.Authority{Issuer: a.engine.CalloutIssuer(), Account: natsconf.AccountStatus},
-		External: opts.ExternalCallout,
+		Authority: session.Authority{Issuer: a.engine.CalloutIssuer(), Account: natsconf.AccountStatus},
+		External:  opts.ExternalCallout,
 	})
 	if err := a.makeStorage(); err != nil {
 		return nil, err

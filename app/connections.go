@@ -18,16 +18,16 @@ const partConns = 64
 
 // descriptors is how the process shares what it may open.
 func (o Options) descriptors() descriptors.Budget {
-	return descriptors.Share(cmp.Or(o.Descriptors, descriptors.Available()))
+	return descriptors.Allocate(cmp.Or(o.Descriptors, descriptors.Available()))
 }
 
 // shareDescriptors sets how many connections there may be so that the streams have
 // descriptors left whoever comes.
 func (o *Options) shareDescriptors() error {
 	b := o.descriptors()
-	if b.Browsers < 1 {
+	if b.Clients < 1 {
 		return fmt.Errorf("the open file limit is %d, and the server itself needs %d: raise `ulimit -n` to %d or more",
-			b.Available, b.Available-b.Browsers, 1024)
+			b.Available, b.Available-b.Clients, 1024)
 	}
 	o.Gateway.Limits.Connections.Value = o.connections(b)
 	o.Gateway.SpareConnections = b.Spare
@@ -42,9 +42,9 @@ func (o *Options) shareDescriptors() error {
 // reaches.
 func (o Options) connections(b descriptors.Budget) int {
 	if set := o.Gateway.Limits.Connections.Value; set > 0 {
-		return min(set, b.Browsers)
+		return min(set, b.Clients)
 	}
-	return b.Browsers
+	return b.Clients
 }
 
 // Report tells an operator what follows from the options on this machine, and warns
@@ -52,7 +52,7 @@ func (o Options) connections(b descriptors.Budget) int {
 func (o Options) Report(log *slog.Logger) {
 	b := o.descriptors()
 	log.Info("client connection limit", "limit", o.connections(b),
-		"descriptors", b.Available, "reserved", b.Available-b.Browsers)
+		"descriptors", b.Available, "reserved", b.Available-b.Clients)
 	if pair, err := certificate.Read(o.TLS.Files); o.TLS.Enabled() && err == nil {
 		log.Info("certificate", "file", o.TLS.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
 		if problem := pair.Problem(time.Now()); problem != nil {
@@ -66,9 +66,9 @@ func (o Options) Report(log *slog.Logger) {
 
 func (o Options) warnings() (all []error) {
 	b := o.descriptors()
-	if set := o.Gateway.Limits.Connections.Value; set > b.Browsers {
+	if set := o.Gateway.Limits.Connections.Value; set > b.Clients {
 		all = append(all, fmt.Errorf("limits.connections is %d, but the open file limit of %d allows only %d client connections: raise `ulimit -n` to %d",
-			set, b.Available, max(0, b.Browsers), descriptors.Needed(set)))
+			set, b.Available, max(0, b.Clients), descriptors.Needed(set)))
 	}
 	if !IsLoopback(o.HTTP) && !o.TLS.Enabled() && len(o.Gateway.TrustedProxies) == 0 {
 		all = append(all, errors.New("http is "+o.HTTP+", which is not a loopback address, and neither TLS nor a trusted proxy is configured: "+

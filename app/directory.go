@@ -64,7 +64,7 @@ func (a *App) keep(ctx context.Context, d keeper) error {
 // hearChanges is what takes in a change that a back end posts to this node, for all nodes;
 // nil when the directory hears of changes in another way.
 func (a *App) hearChanges() func(http.Header, []byte) error {
-	hear := a.elsewhere.Hear()
+	hear := a.elsewhere.WebhookHandler()
 	if hear == nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (a *App) directoryReady() error {
 }
 
 func (a *App) evidence() gateway.Evidence {
-	e := gateway.Evidence{Grant: a.preview(), Blocked: a.blocked, TokensSince: a.revocations.TokensSince}
+	e := gateway.Evidence{Grant: a.preview(), Blocked: a.blocked, TokensSince: a.revocations.IssuedAtCutoff}
 	if a.conversations != nil {
 		e.Conversation = a.conversations.Conversation
 	}

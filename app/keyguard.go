@@ -26,7 +26,7 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 				a.callout.KeysChanged()
 			}
 		},
-		ApplyElsewhere: func(ctx context.Context, name keyring.Name) {
+		ApplyOnPeers: func(ctx context.Context, name keyring.Name) {
 			ctx, cancel := context.WithTimeout(ctx, enforceTimeout)
 			defer cancel()
 			if pending := a.peers.Barrier(ctx, kindKeyRevoked, name); len(pending) > 0 {

@@ -44,7 +44,7 @@ type externalLister struct {
 
 func (d externalLister) OfUser(ctx context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
 	ids, err := d.Directory.OfUser(ctx, u, limit)
-	if !errors.Is(err, directory.ErrElsewhere) {
+	if !errors.Is(err, directory.ErrExternal) {
 		return ids, err
 	}
 	missing := "set directory.conversations_of"

@@ -76,7 +76,7 @@ func (a *App) authorizeUser(ctx context.Context, c status.ConversationID, sender
 
 func (a *App) admitsNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {
 	if a.conversations == nil {
-		return a.elsewhere.AdmitsNow(ctx, c, user)
+		return a.elsewhere.AdmitsUncached(ctx, c, user)
 	}
 	owner, members := a.conversations.CachedUsers(c)
 	return user == owner || slices.Contains(members, user), nil

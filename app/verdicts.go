@@ -11,7 +11,7 @@ import (
 // verdicts is where the grants of browsers come from, and who looks at a token before
 // that: our own callout, in the process; or the server, which asks somebody else's. Of
 // that one nobody knows what it makes of a token.
-func (a *App) verdicts() (access.Verdicts, access.Screen) {
+func (a *App) verdicts() (access.Authorizer, access.TokenScreener) {
 	if a.opts.ExternalCallout {
 		return a.links, nil
 	}
@@ -24,9 +24,9 @@ func errExternalPreview() error {
 }
 
 // preview is what a user would be granted now.
-func (a *App) preview() func(context.Context, status.UserID, session.Ask) (*session.Grant, error) {
+func (a *App) preview() func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {
 	if a.opts.ExternalCallout {
-		return func(context.Context, status.UserID, session.Ask) (*session.Grant, error) {
+		return func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {
 			return nil, errExternalPreview()
 		}
 	}

@@ -10,10 +10,10 @@ import (
 // CheckToken returns the token's user, or the denial that a login with it would get. Unlike
 // Screen it counts and logs nothing.
 func (s *Service) CheckToken(ctx context.Context, token string) (status.UserID, *session.Denial) {
-	who, err := s.identify(ctx, token)
+	id, err := s.identify(ctx, token)
 	if err != nil {
 		d, _ := denialOf(err)
-		return who.User, &d
+		return id.User, &d
 	}
-	return who.User, nil
+	return id.User, nil
 }

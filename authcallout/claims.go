@@ -16,7 +16,7 @@ import (
 // own, or one could hear the answers to another's requests. The user is not part of
 // its first token: a user called "edge" must not hear what the edge is answered.
 func (g grant) privateInbox() string {
-	if g.connection == jwt.ConnectionTypeWebsocket {
+	if g.connectionType == jwt.ConnectionTypeWebsocket {
 		return status.ReplyUser + "." + g.user.Token() + ".>"
 	}
 	return status.ReplyDefault + ".>"
@@ -25,7 +25,7 @@ func (g grant) privateInbox() string {
 // browsersQueues limits the queue groups of an entry to those that are browsers' alone.
 // The gateway names them so by itself (internal/delivery/fanout/group.go); on the server's own
 // listener a browser has to, or it would take part in a group of services.
-const browsersQueues = " browsers.>"
+const clientQueueGroups = " browsers.>"
 
 // grant is what one connection gets.
 type grant struct {
@@ -33,15 +33,15 @@ type grant struct {
 	expires       time.Time
 	conversations []status.ConversationID
 	// connection is the only type of connection that the grant is good for.
-	connection string
+	connectionType string
 }
 
 // expiry is the earlier of the token's end and the grant's lifetime, in whole
 // seconds as JWTs have them, never later than the token's end.
-func expiry(now time.Time, token time.Time, lifetime time.Duration) (time.Time, error) {
+func expiry(now time.Time, tokenExpiry time.Time, lifetime time.Duration) (time.Time, error) {
 	end := now.Add(lifetime)
-	if !token.IsZero() && token.Before(end) {
-		end = token
+	if !tokenExpiry.IsZero() && tokenExpiry.Before(end) {
+		end = tokenExpiry
 	}
 	if end = end.Truncate(time.Second); !end.After(now) {
 		return time.Time{}, identity.ErrExpired
@@ -56,7 +56,7 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	c.Name = string(g.user)
 	c.Audience = o.Account
 	c.Expires = g.expires.Unix()
-	c.AllowedConnectionTypes = jwt.StringList{g.connection}
+	c.AllowedConnectionTypes = jwt.StringList{g.connectionType}
 	c.Limits.Subs = int64(o.MaxSubscriptions)
 	c.Limits.Payload = int64(o.MaxPayloadBytes)
 	c.Tags = jwt.TagList{
@@ -67,13 +67,13 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	// An empty allow list would allow everything; these are never empty.
 	c.Sub.Allow = jwt.StringList{g.privateInbox()}
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
-	if g.connection != jwt.ConnectionTypeWebsocket { // only the gateway serves it
+	if g.connectionType != jwt.ConnectionTypeWebsocket { // only the gateway serves it
 		c.Sub.Allow = append(c.Sub.Allow, status.LatestSubject(g.user))
 	}
 	for _, id := range g.conversations {
 		c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id), status.PresenceSubject(id))
-		if g.connection == jwt.ConnectionTypeWebsocket {
-			c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id)+browsersQueues, status.PresenceSubject(id)+browsersQueues)
+		if g.connectionType == jwt.ConnectionTypeWebsocket {
+			c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id)+clientQueueGroups, status.PresenceSubject(id)+clientQueueGroups)
 		}
 		for _, verb := range status.EdgeVerbs() {
 			c.Pub.Allow = append(c.Pub.Allow, status.EdgeSubject(id, verb))

@@ -17,25 +17,25 @@ import (
 )
 
 // startCluster starts the servers of one.
-func startCluster(t *testing.T) []*rig {
+func startCluster(t *testing.T) []*fixture {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}
 	options := enginetest.Cluster(t, 0)
 	for i := range options {
-		options[i].Config = []byte(patient(string(options[i].Config)))
+		options[i].Config = []byte(withLongAuthTimeout(string(options[i].Config)))
 	}
-	var nodes []*rig
+	var nodes []*fixture
 	for _, e := range enginetest.StartAll(t, options) {
-		nodes = append(nodes, &rig{engine: e, keys: options[0].Keys, sessions: session.NewRegistry()})
+		nodes = append(nodes, &fixture{engine: e, keys: options[0].Keys, sessions: session.NewRegistry()})
 	}
 	return nodes
 }
 
 // TestInAClusterEachCalloutAnswersItsOwnServer: with a queue group half of the
 // grants would be recorded in the process that has no link for them.
-func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
+func TestClusterCalloutServesOnlyOwnServer(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t)
 	for _, n := range nodes {
@@ -47,23 +47,23 @@ func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer nc.Close()
-		n.service = n.serve(t, nc, setup{opts: authcallout.Options{}})
+		n.service = n.serve(t, nc, fixtureOptions{opts: authcallout.Options{}})
 		defer stop(t, n.service.Stop)
 	}
 	// The other callout hears a request once the servers know its subscription.
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
 	testkit.Eventually(t, "the servers to know both callouts", func() bool {
-		nodes[0].connect(t, session.Ask{}, fields)
-		nodes[1].connect(t, session.Ask{}, fields)
+		nodes[0].connect(t, session.AccessRequest{}, fields)
+		nodes[1].connect(t, session.AccessRequest{}, fields)
 		return nodes[0].service.Stats().Foreign > 0 && nodes[1].service.Stats().Foreign > 0
 	})
 	var clients sync.WaitGroup
 	for range 20 {
 		for _, n := range nodes {
 			clients.Go(func() {
-				l, err := n.dial(session.Ask{Join: "c1"}, fields)
-				if err != nil || l.said != "PONG" || l.jwt == "" {
-					t.Errorf("server says %q, %v, %v", l.said, l.denial, err)
+				l, err := n.dial(session.AccessRequest{Join: "c1"}, fields)
+				if err != nil || l.reply != "PONG" || l.jwt == "" {
+					t.Errorf("server says %q, %v, %v", l.reply, l.denial, err)
 				}
 			})
 		}
@@ -78,11 +78,11 @@ func TestInAClusterEachCalloutAnswersItsOwnServer(t *testing.T) {
 }
 
 // Who ends a key does not know where its clients are.
-func TestInAClusterAKeyEndsOnEveryNode(t *testing.T) {
+func TestClusterKeyRevocationReachesAllNodes(t *testing.T) {
 	t.Parallel()
-	var nodes []*keyRig
+	var nodes []*keyFixture
 	for _, r := range startCluster(t) {
-		nodes = append(nodes, withKeys(t, r, setup{}))
+		nodes = append(nodes, withKeys(t, r, fixtureOptions{}))
 	}
 	kp := nodes[0].create(t, "ci", keyring.RoleService)
 	public, err := kp.PublicKey()

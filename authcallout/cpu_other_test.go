@@ -5,4 +5,4 @@ package authcallout_test
 import "time"
 
 // cpu is not told here.
-func cpu() time.Duration { return 0 }
+func processCPUTime() time.Duration { return 0 }

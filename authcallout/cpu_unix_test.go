@@ -8,7 +8,7 @@ import (
 )
 
 // cpu is the processor time of the process so far.
-func cpu() time.Duration {
+func processCPUTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		return 0

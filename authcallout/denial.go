@@ -35,7 +35,7 @@ const (
 // goes to the log.
 func denialOf(err error) (session.Denial, Cause) {
 	var token *identity.TokenError
-	var notTheirs *notTheirsError
+	var accessDenied *accessDeniedError
 	var blocked *blockedError
 	var revoked *revokedError
 	switch {
@@ -46,22 +46,22 @@ func denialOf(err error) (session.Denial, Cause) {
 
 	case errors.As(err, &blocked):
 		// Hides nothing: the operator has written it for the user. Final.
-		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.said), Final: true, User: blocked.user}, CauseRevoked
+		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.reason), Final: true, User: blocked.user}, CauseRevoked
 
 	case errors.As(err, &revoked):
 		// Hides why, and by what. Final: this token counts no more.
 		return session.Denial{Reason: clienterr.ReasonRevoked, Final: true, User: revoked.user}, CauseRevoked
 
-	case errors.As(err, &notTheirs):
+	case errors.As(err, &accessDenied):
 		// Hides whether the conversation exists. Final, also for one that is
 		// about to be created: the browser can ask for it by SUB.
-		return session.Denial{Reason: status.NotTheirs(string(notTheirs.id)), Final: true}, CauseConversation
+		return session.Denial{Reason: status.NotTheirs(string(accessDenied.id)), Final: true}, CauseConversation
 
-	case errors.Is(err, errNoLink):
+	case errors.Is(err, errNotFromGateway):
 		// Hides whether the token is good: it was not looked at.
 		return session.Denial{Reason: "this token is for browsers: connect through the WebSocket endpoint", Final: true}, CauseNoLink
 
-	case errors.Is(err, errUnknownKey), errors.Is(err, errBadSignature), errors.Is(err, errKeyElsewhere):
+	case errors.Is(err, errUnknownKey), errors.Is(err, errBadSignature), errors.Is(err, errKeyWrongListener):
 		// Only for the audit: the server tells a NATS client nothing. Does not tell
 		// which of them it was.
 		return session.Denial{Reason: "this key is unknown, was revoked, or did not sign the server's nonce", Final: true}, CauseKey
@@ -82,7 +82,7 @@ func denialOf(err error) (session.Denial, Cause) {
 		// Hides how many there are.
 		return session.Denial{Reason: "too many logins at the moment: try again"}, CauseQueueFull
 
-	case errors.Is(err, errGivenUp):
+	case errors.Is(err, errAbandoned):
 		// Nobody is left to read it.
 		return session.Denial{Reason: "the connection was given up"}, CauseGivenUp
 	}
@@ -92,15 +92,17 @@ func denialOf(err error) (session.Denial, Cause) {
 }
 
 // notTheirsError names the conversation that had to be granted and was not.
-type notTheirsError struct{ id status.ConversationID }
+type accessDeniedError struct{ id status.ConversationID }
 
-func (e *notTheirsError) Error() string { return fmt.Sprintf("%v: %q", errNotTheirs, string(e.id)) }
-func (e *notTheirsError) Unwrap() error { return errNotTheirs }
+func (e *accessDeniedError) Error() string {
+	return fmt.Sprintf("%v: %q", errAccessDenied, string(e.id))
+}
+func (e *accessDeniedError) Unwrap() error { return errAccessDenied }
 
 // blockedError is of a user who is blocked, with what the operator has to say.
 type blockedError struct {
-	user status.UserID
-	said string
+	user   status.UserID
+	reason string
 }
 
 func (e *blockedError) Error() string { return "the user is blocked" }

@@ -25,15 +25,15 @@ func TestDenialOf(t *testing.T) {
 		final bool
 	}{
 		{"the token's fault", fmt.Errorf("%w: %w", authcallout.ErrVerifier, identity.ErrExpired), "token expired: get a fresh one", authcallout.CauseToken, true},
-		{"not theirs", authcallout.ErrNotTheirs("c1"), `conversation "c1" is not found or not yours`, authcallout.CauseConversation, true},
-		{"no link", authcallout.ErrNoLink, "this token is for browsers: connect through the WebSocket endpoint", authcallout.CauseNoLink, true},
+		{"not theirs", authcallout.ErrAccessDenied("c1"), `conversation "c1" is not found or not yours`, authcallout.CauseConversation, true},
+		{"no link", authcallout.ErrNotFromGateway, "this token is for browsers: connect through the WebSocket endpoint", authcallout.CauseNoLink, true},
 		{"a verifier that is down", fmt.Errorf("%w: %w", authcallout.ErrVerifier, hidden), "the token cannot be checked at the moment: try again", authcallout.CauseIdentity, false},
 		{"a directory that is down", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, directory.ErrUnavailable), "access cannot be checked at the moment: try again", authcallout.CauseDirectory, false},
 		{"a directory that is slow", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
 		{"a verifier that is slow", fmt.Errorf("%w: %w", authcallout.ErrVerifier, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
 		{"stopping", context.Canceled, "the authorization took too long: try again", authcallout.CauseTimeout, false},
 		{"a full queue", authcallout.ErrQueueFull, "too many logins at the moment: try again", authcallout.CauseQueueFull, false},
-		{"a link given up", authcallout.ErrGivenUp, "the connection was given up", authcallout.CauseGivenUp, false},
+		{"a link given up", authcallout.ErrAbandoned, "the connection was given up", authcallout.CauseGivenUp, false},
 		{"anything else", hidden, "the authorization failed: try again", authcallout.CauseInternal, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -52,15 +52,15 @@ func TestDenialOf(t *testing.T) {
 	}
 }
 
-func TestEveryFaultOfATokenIsFinalAndSaysItsReason(t *testing.T) {
+func TestTokenErrorsArePermanentAndKeepReason(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []*identity.TokenError{
 		identity.ErrEmpty, identity.ErrTooLong, identity.ErrMalformed, identity.ErrWrongAlgorithm,
 		identity.ErrWrongSignature, identity.ErrExpired, identity.ErrNotYetValid, identity.ErrMissingExpiry,
 		identity.ErrMissingUser, identity.ErrBadUser, identity.ErrUnknownIssuer, identity.ErrWrongAudience,
-		identity.ErrBadHeader, identity.ErrCritical, identity.ErrBadClaims, identity.ErrTwice, identity.ErrBadExpiry,
+		identity.ErrBadHeader, identity.ErrCritical, identity.ErrBadClaims, identity.ErrDuplicateClaim, identity.ErrBadExpiry,
 		identity.ErrBadNotBefore, identity.ErrBadIssuedAt, identity.ErrBadIssuer, identity.ErrBadAudience,
-		identity.ErrBadID, identity.ErrWrongType, identity.ErrUserNoString,
+		identity.ErrBadID, identity.ErrWrongType, identity.ErrUserNotString,
 	} {
 		d, cause := authcallout.DenialOf(fmt.Errorf("wrapped: %w", fault))
 		if d.Reason != fault.Reason || !d.Final || cause != authcallout.CauseToken {
@@ -69,15 +69,15 @@ func TestEveryFaultOfATokenIsFinalAndSaysItsReason(t *testing.T) {
 	}
 }
 
-func TestALongConversationNameIsCutInTheReason(t *testing.T) {
+func TestDenialTruncatesLongConversationID(t *testing.T) {
 	t.Parallel()
-	d, _ := authcallout.DenialOf(authcallout.ErrNotTheirs(strings.Repeat("x\n", 2000)))
+	d, _ := authcallout.DenialOf(authcallout.ErrAccessDenied(strings.Repeat("x\n", 2000)))
 	if len(d.Reason) > 250 || strings.Contains(d.Reason, "\n") {
 		t.Errorf("reason of %d bytes: %q", len(d.Reason), d.Reason)
 	}
 }
 
-func TestExpiryNeverOutlivesTheToken(t *testing.T) {
+func TestGrantExpiryIsCappedByTokenExpiry(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(1000, 600e6)
 	for _, c := range []struct {

@@ -14,28 +14,28 @@ import (
 )
 
 // What the gateway is granted in the process is what a link would be.
-func TestDecideGrantsWhatALinkIsGranted(t *testing.T) {
+func TestDecideMatchesCalloutConnection(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3, MaxConversations: 2}})
+	r := start(t, fixtureOptions{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3, MaxConversations: 2}})
 	for _, c := range []struct {
 		name  string
 		token string
-		ask   session.Ask
+		ask   session.AccessRequest
 	}{
-		{"nothing asked", token(t, "alice", time.Hour), session.Ask{}},
-		{"joined and wanted", token(t, "alice", time.Hour), session.Ask{Join: "c2", Want: ids("c1")}},
-		{"what is not theirs is left out", token(t, "bob", time.Hour), session.Ask{Want: ids("c1", "c2", "nope", "*", "c3")}},
-		{"more than a grant holds", token(t, "alice", time.Hour), session.Ask{Want: ids("many1", "many2", "many3")}},
-		{"a token that ends first", token(t, "alice", 20*time.Second), session.Ask{}},
-		{"a stranger's", token(t, "alice", time.Hour), session.Ask{Join: "c3"}},
-		{"no conversation at all", token(t, "alice", time.Hour), session.Ask{Join: "c3.>"}},
-		{"no token", "", session.Ask{}},
-		{"no JWT", "letmein", session.Ask{}},
-		{"a directory that is down", token(t, "alice", time.Hour), session.Ask{Join: "broken"}},
-		{"one that panics", token(t, "alice", time.Hour), session.Ask{Join: "panic"}},
+		{"nothing asked", token(t, "alice", time.Hour), session.AccessRequest{}},
+		{"joined and wanted", token(t, "alice", time.Hour), session.AccessRequest{Join: "c2", Want: ids("c1")}},
+		{"what is not theirs is left out", token(t, "bob", time.Hour), session.AccessRequest{Want: ids("c1", "c2", "nope", "*", "c3")}},
+		{"more than a grant holds", token(t, "alice", time.Hour), session.AccessRequest{Want: ids("many1", "many2", "many3")}},
+		{"a token that ends first", token(t, "alice", 20*time.Second), session.AccessRequest{}},
+		{"a stranger's", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3"}},
+		{"no conversation at all", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3.>"}},
+		{"no token", "", session.AccessRequest{}},
+		{"no JWT", "letmein", session.AccessRequest{}},
+		{"a directory that is down", token(t, "alice", time.Hour), session.AccessRequest{Join: "broken"}},
+		{"one that panics", token(t, "alice", time.Hour), session.AccessRequest{Join: "panic"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			login := session.Login{Token: c.token, Remote: browser}
+			login := session.Login{Token: c.token, Remote: clientAddr}
 			for _, screened := range []bool{false, true} {
 				if screened {
 					login.Proof, _ = r.service.Screen(t.Context(), c.token)
@@ -49,7 +49,7 @@ func TestDecideGrantsWhatALinkIsGranted(t *testing.T) {
 					}
 					continue
 				}
-				want, err2 := r.read(l.jwt)
+				want, err2 := r.parseGrant(l.jwt)
 				if err != nil || err2 != nil {
 					t.Fatalf("screened %v: %v, by a link %v", screened, err, err2)
 				}
@@ -57,7 +57,7 @@ func TestDecideGrantsWhatALinkIsGranted(t *testing.T) {
 					t.Errorf("it ends %v apart", d)
 				}
 				got.Expires = want.Expires
-				got, want = bare(got), bare(want)
+				got, want = comparableGrant(got), comparableGrant(want)
 				if !reflect.DeepEqual(got, want) {
 					t.Errorf("screened %v: %+v, by a link %+v", screened, got, want)
 				}
@@ -68,26 +68,26 @@ func TestDecideGrantsWhatALinkIsGranted(t *testing.T) {
 
 // bare is what can be compared of a grant: what it lets its holder do is the
 // conversations' and the limits'.
-func bare(g *session.Grant) *session.Grant {
+func comparableGrant(g *session.Grant) *session.Grant {
 	return &session.Grant{
 		User: g.User, Expires: g.Expires, Conversations: g.Conversations,
 		MaxSubscriptions: g.MaxSubscriptions, MaxPayloadBytes: g.MaxPayloadBytes, MaxCategories: g.MaxCategories, MaxChanges: g.MaxChanges,
 	}
 }
 
-func TestAVerdictInTheProcessIsToldAsAnyOther(t *testing.T) {
+func TestDecideCallsOnVerdict(t *testing.T) {
 	t.Parallel()
-	var heard verdicts
-	r := start(t, setup{opts: authcallout.Options{OnVerdict: heard.add}})
-	login := session.Login{Token: token(t, "alice", time.Hour), Remote: browser}
+	var decisions decisionRecorder
+	r := start(t, fixtureOptions{opts: authcallout.Options{OnVerdict: decisions.add}})
+	login := session.Login{Token: token(t, "alice", time.Hour), Remote: clientAddr}
 	for join, denied := range map[status.ConversationID]bool{"c1": false, "c3": true} {
-		before := len(heard.all())
-		_, err := r.service.Decide(t.Context(), login, session.Ask{Join: join})
+		before := len(decisions.all())
+		_, err := r.service.Decide(t.Context(), login, session.AccessRequest{Join: join})
 		if (err != nil) != denied {
 			t.Errorf("%s: %v", join, err)
 		}
-		testkit.Eventually(t, "it to be told", func() bool { return len(heard.all()) > before })
-		v := heard.all()[before]
+		testkit.Eventually(t, "it to be told", func() bool { return len(decisions.all()) > before })
+		v := decisions.all()[before]
 		if v.User != "alice" || v.Address != "203.0.113.9" || (v.Denial != nil) != denied || (v.Cause == authcallout.CauseConversation) != denied ||
 			denied == (len(v.Conversations) == 1) || denied != v.Expires.IsZero() {
 			t.Errorf("%s: told %+v", join, v)
@@ -95,14 +95,14 @@ func TestAVerdictInTheProcessIsToldAsAnyOther(t *testing.T) {
 	}
 }
 
-func TestWhoGivesUpIsNotDecidedFor(t *testing.T) {
+func TestDecideStopsOnCancel(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1}})
+	g := newBlockingDirectory()
+	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1}})
 	ctx, cancel := context.WithCancel(t.Context())
 	outcome := make(chan error, 1)
 	go func() { // ends with cancel
-		_, err := r.service.Decide(ctx, session.Login{Token: token(t, "alice", time.Hour)}, session.Ask{Join: "c1"})
+		_, err := r.service.Decide(ctx, session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{Join: "c1"})
 		outcome <- err
 	}()
 	<-g.entered
@@ -112,29 +112,29 @@ func TestWhoGivesUpIsNotDecidedFor(t *testing.T) {
 	}
 	testkit.Eventually(t, "it to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseGivenUp] == 1 })
 	close(g.open) // and the worker is free
-	if _, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.Ask{}); err != nil {
+	if _, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{}); err != nil {
 		t.Errorf("the next one: %v", err)
 	}
 }
 
-func TestAStoppedServiceDecidesNothingAndKeepsNobodyWaiting(t *testing.T) {
+func TestDecideFailsImmediatelyAfterStop(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := start(t, fixtureOptions{})
 	stop(t, r.service.Stop)
-	_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.Ask{})
+	_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{})
 	var denial *session.Denial
 	if err == nil || errors.As(err, &denial) {
 		t.Errorf("got %v, want an error that is passing", err)
 	}
 }
 
-func TestStopDecidesForWhoWaitsInTheProcess(t *testing.T) {
+func TestStopCompletesPendingDecideCalls(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1}})
+	g := newBlockingDirectory()
+	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1}})
 	outcome := make(chan error, 1)
 	go func() { // ends when the gate opens
-		_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.Ask{Join: "c1"})
+		_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{Join: "c1"})
 		outcome <- err
 	}()
 	<-g.entered

@@ -7,15 +7,15 @@ var DenialOf = denialOf
 
 // Errors of the stages of a request, as denialOf meets them.
 var (
-	ErrNoLink    = errNoLink
-	ErrVerifier  = errVerifier
-	ErrDirectory = errDirectory
-	ErrQueueFull = errQueueFull
-	ErrGivenUp   = errGivenUp
+	ErrNotFromGateway = errNotFromGateway
+	ErrVerifier       = errVerifier
+	ErrDirectory      = errDirectory
+	ErrQueueFull      = errQueueFull
+	ErrAbandoned      = errAbandoned
 )
 
 // ErrNotTheirs names the conversation that had to be granted.
-func ErrNotTheirs(id string) error { return &notTheirsError{status.ConversationID(id)} }
+func ErrAccessDenied(id string) error { return &accessDeniedError{status.ConversationID(id)} }
 
 // Expiry is the end of a grant.
 var Expiry = expiry

@@ -15,8 +15,8 @@ import (
 
 // job is a request with the time of its arrival.
 type job struct {
-	msg     *nats.Msg // nats-server's request; nil for one of the gateway's
-	asked   *question // the gateway's; nil for one of nats-server's
+	msg     *nats.Msg      // nats-server's request; nil for one of the gateway's
+	direct  *directRequest // the gateway's; nil for one of nats-server's
 	arrived time.Time
 }
 
@@ -33,25 +33,25 @@ func (s *Service) enqueue(j job) {
 	select {
 	case s.queue <- j:
 	default:
-		s.turnAway(j, errQueueFull)
+		s.reject(j, errQueueFull)
 	}
 }
 
 // turnAway denies a request that was not verified, so that the link has its
 // answer at once instead of after the server's timeout. Other servers' requests
 // stay unanswered.
-func (s *Service) turnAway(j job, why error) {
-	if j.asked != nil {
-		s.turnAwayHere(j, why)
+func (s *Service) reject(j job, reason error) {
+	if j.direct != nil {
+		s.rejectDirect(j, reason)
 		return
 	}
-	token, _, err := s.open(j.msg)
-	var c claim
+	token, _, err := s.decrypt(j.msg)
+	var c unverifiedRequest
 	if err == nil {
 		c, err = s.peek(token)
 	}
-	if errors.Is(err, errForeign) {
-		s.counters.foreign()
+	if errors.Is(err, errOtherServer) {
+		s.counters.addForeign()
 		return
 	}
 	if err != nil {
@@ -59,10 +59,10 @@ func (s *Service) turnAway(j job, why error) {
 		return
 	}
 	v := Verdict{Key: c.key()}
-	s.deny(&v, why)
-	s.count(&v, j)
-	s.refuse(j.msg)
-	s.tell(v)
+	s.deny(&v, reason)
+	s.recordDecision(&v, j)
+	s.sendEmptyDenial(j.msg)
+	s.notifyDecision(v)
 }
 
 // work decides one request after the other until Stop and until the queue is empty.
@@ -84,27 +84,27 @@ func (s *Service) handle(ctx context.Context, j job) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Logger.Error("authorization: a worker panicked", "panic", p, "stack", string(debug.Stack()))
-			s.turnAway(j, errWorkerFailed)
+			s.reject(j, errWorkerFailed)
 		}
 	}()
 	ctx, cancel := context.WithDeadline(ctx, j.arrived.Add(s.opts.Timeout))
 	defer cancel()
 	if err := ctx.Err(); err != nil { // it waited too long in the queue: nothing more is spent on it
-		s.turnAway(j, err)
+		s.reject(j, err)
 		return
 	}
-	if j.asked != nil {
-		s.replyHere(ctx, j)
+	if j.direct != nil {
+		s.handleDirect(ctx, j)
 		return
 	}
-	token, sender, err := s.open(j.msg)
-	var c claim
+	token, sender, err := s.decrypt(j.msg)
+	var c unverifiedRequest
 	if err == nil {
 		c, err = s.peek(token)
 	}
-	if err == nil && s.knocks(c.key(), c.Request.Connect.Nkey) {
-		if _, known := s.knownKey(c.knock()); known != nil {
-			s.keepOut(j, c, known)
+	if err == nil && s.isKeyLogin(c.key(), c.Request.Connect.Nkey) {
+		if _, keyErr := s.authenticateKey(c.keyLogin()); keyErr != nil {
+			s.rejectKeyLogin(j, c, keyErr)
 			return
 		}
 	}
@@ -113,65 +113,65 @@ func (s *Service) handle(ctx context.Context, j job) {
 		req, err = s.verify(token, sender)
 	}
 	switch {
-	case errors.Is(err, errForeign):
-		s.counters.foreign()
+	case errors.Is(err, errOtherServer):
+		s.counters.addForeign()
 	case err != nil:
 		s.opts.Logger.Warn("authorization: unreadable request", "error", err)
-		s.turnAway(j, err)
-	case s.knocks(linkKey(req), req.ConnectOptions.Nkey):
-		s.replyKey(ctx, j, req)
+		s.reject(j, err)
+	case s.isKeyLogin(registryKey(req), req.ConnectOptions.Nkey):
+		s.handleKeyLogin(ctx, j, req)
 	default:
-		s.reply(ctx, j, req)
+		s.handleTokenLogin(ctx, j, req)
 	}
 }
 
 // knocks is true for a client with an nkey that is no browser of the gateway's.
-func (s *Service) knocks(key session.Key, nkey string) bool {
+func (s *Service) isKeyLogin(key session.Key, nkey string) bool {
 	if nkey == "" || s.deps.Named == nil {
 		return false
 	}
-	_, hasLink := s.deps.Sessions.Ask(key)
-	return !hasLink
+	_, registered := s.deps.Sessions.Ask(key)
+	return !registered
 }
 
 // keepOut denies a key before anything is spent on the request: it was not
 // verified, and the answer is not signed.
-func (s *Service) keepOut(j job, c claim, why error) {
+func (s *Service) rejectKeyLogin(j job, c unverifiedRequest, reason error) {
 	v := Verdict{Key: c.key(), Address: c.Request.Client.Host}
-	s.deny(&v, why)
-	s.count(&v, j)
-	s.refuse(j.msg)
-	s.tell(v)
+	s.deny(&v, reason)
+	s.recordDecision(&v, j)
+	s.sendEmptyDenial(j.msg)
+	s.notifyDecision(v)
 }
 
 // replyKey decides about a client with a named key.
-func (s *Service) replyKey(ctx context.Context, j job, req *jwt.AuthorizationRequestClaims) {
+func (s *Service) handleKeyLogin(ctx context.Context, j job, req *jwt.AuthorizationRequestClaims) {
 	key, userJWT, err := s.decideKey(ctx, req)
-	v := Verdict{Key: linkKey(req), Address: req.ClientInformation.Host, Named: key.Name}
+	v := Verdict{Key: registryKey(req), Address: req.ClientInformation.Host, Named: key.Name}
 	if err != nil {
 		s.deny(&v, err)
-		s.count(&v, j)
-		s.refuse(j.msg)
-		s.tell(v)
+		s.recordDecision(&v, j)
+		s.sendEmptyDenial(j.msg)
+		s.notifyDecision(v)
 		return
 	}
-	s.count(&v, j)
-	if err := s.answer(j.msg, req, userJWT, ""); err != nil {
+	s.recordDecision(&v, j)
+	if err := s.sendResponse(j.msg, req, userJWT, ""); err != nil {
 		s.opts.Logger.Error("authorization: no response sent", "error", err)
 	}
-	s.tell(v)
+	s.notifyDecision(v)
 }
 
 // reply decides, leaves the verdict for the gateway, and only then answers.
-func (s *Service) reply(ctx context.Context, j job, req *jwt.AuthorizationRequestClaims) {
+func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.AuthorizationRequestClaims) {
 	g, err := s.decide(ctx, req)
-	v := Verdict{Key: linkKey(req), Address: req.ClientInformation.Host, User: g.user}
+	v := Verdict{Key: registryKey(req), Address: req.ClientInformation.Host, User: g.user}
 	var userJWT string
 	if err == nil {
 		_, userJWT, err = s.sign(req.UserNkey, g)
 	}
-	if err == nil && g.connection == jwt.ConnectionTypeInProcess && !s.deps.Sessions.Grant(v.Key, userJWT) {
-		err = errGivenUp
+	if err == nil && g.connectionType == jwt.ConnectionTypeInProcess && !s.deps.Sessions.Grant(v.Key, userJWT) {
+		err = errAbandoned
 	}
 	var reason string
 	if err != nil {
@@ -180,11 +180,11 @@ func (s *Service) reply(ctx context.Context, j job, req *jwt.AuthorizationReques
 	} else {
 		v.Conversations, v.Expires = g.conversations, g.expires
 	}
-	s.count(&v, j)
-	if err := s.answer(j.msg, req, userJWT, reason); err != nil {
+	s.recordDecision(&v, j)
+	if err := s.sendResponse(j.msg, req, userJWT, reason); err != nil {
 		s.opts.Logger.Error("authorization: no response sent", "error", err)
 	}
-	s.tell(v)
+	s.notifyDecision(v)
 }
 
 // deny turns an error into the verdict's denial and leaves it for the gateway.
@@ -198,13 +198,13 @@ func (s *Service) deny(v *Verdict, err error) {
 }
 
 // count counts a verdict, before it is answered: whoever has the answer finds it counted.
-func (s *Service) count(v *Verdict, j job) {
+func (s *Service) recordDecision(v *Verdict, j job) {
 	v.Duration = time.Since(j.arrived)
-	s.counters.verdict(*v)
+	s.counters.addDecision(*v)
 }
 
 // tell tells a verdict on.
-func (s *Service) tell(v Verdict) {
+func (s *Service) notifyDecision(v Verdict) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Logger.Error("authorization: OnVerdict panicked", "panic", fmt.Sprint(p))

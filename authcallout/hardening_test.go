@@ -20,80 +20,80 @@ import (
 
 // Each test here is an attack, or a misfortune that looks like one.
 
-const violation = "-ERR 'Authorization Violation'"
+const authViolation = "-ERR 'Authorization Violation'"
 
-func TestABrowsersTokenIsUselessOnTheTCPPort(t *testing.T) {
-	var heard verdicts
-	r := start(t, setup{opts: authcallout.Options{OnVerdict: heard.add}})
+func TestUserTokenIsRejectedOnTCPPort(t *testing.T) {
+	var decisions decisionRecorder
+	r := start(t, fixtureOptions{opts: authcallout.Options{OnVerdict: decisions.add}})
 	good := token(t, "alice", time.Hour)
 	for _, field := range []string{"auth_token", "pass"} {
-		begun := time.Now()
-		if said := r.tcp(t, map[string]string{field: good}); said != violation && said != "closed" {
-			t.Errorf("%s: server says %q", field, said)
+		startedAt := time.Now()
+		if reply := r.connectTCP(t, map[string]string{field: good}); reply != authViolation && reply != "closed" {
+			t.Errorf("%s: server says %q", field, reply)
 		}
-		if took := time.Since(begun); took > testkit.WaitLimit {
+		if took := time.Since(startedAt); took > testkit.WaitLimit {
 			t.Errorf("%s: denied after %v, want at once", field, took)
 		}
 	}
-	for _, v := range heard.all() {
+	for _, v := range decisions.all() {
 		if v.Denial == nil || v.Cause != authcallout.CauseNoLink || v.User != "" {
 			t.Errorf("verdict %+v: want no_link, and the token not looked at", v)
 		}
 	}
 }
 
-func TestAGrantIsUselessOnTheTCPPort(t *testing.T) {
+func TestGrantIsRejectedOnTCPPort(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
-	l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
-	if l.said != "PONG" {
-		t.Fatalf("server says %q", l.said)
+	r := start(t, fixtureOptions{})
+	l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	if l.reply != "PONG" {
+		t.Fatalf("server says %q", l.reply)
 	}
 	for _, field := range []string{"jwt", "auth_token", "pass"} {
-		if said := r.tcp(t, map[string]string{field: l.jwt}); said != violation && said != "closed" {
-			t.Errorf("as %s: server says %q", field, said)
+		if reply := r.connectTCP(t, map[string]string{field: l.jwt}); reply != authViolation && reply != "closed" {
+			t.Errorf("as %s: server says %q", field, reply)
 		}
 	}
 }
 
-func TestAGrantIsUselessAsTheTokenOfAnotherLink(t *testing.T) {
+func TestGrantIsRejectedAsLoginToken(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
-	l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	r := start(t, fixtureOptions{})
+	l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 	for _, field := range []string{"jwt", "auth_token"} {
-		if again := r.connect(t, session.Ask{}, map[string]string{field: l.jwt}); again.said != violation || again.denial == nil || !again.denial.Final {
-			t.Errorf("as %s: server says %q, %v", field, again.said, again.denial)
+		if again := r.connect(t, session.AccessRequest{}, map[string]string{field: l.jwt}); again.reply != authViolation || again.denial == nil || !again.denial.Final {
+			t.Errorf("as %s: server says %q, %v", field, again.reply, again.denial)
 		}
 	}
 }
 
-func TestALinkWithoutASessionIsDeniedAtOnce(t *testing.T) {
-	r := start(t, setup{})
-	conn, _, err := r.engine.DialLink(browser)
+func TestUnregisteredConnectionIsDeniedImmediately(t *testing.T) {
+	r := start(t, fixtureOptions{})
+	conn, _, err := r.engine.DialLink(clientAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	begun := time.Now()
-	said, err := handshake(conn, map[string]string{"auth_token": token(t, "alice", time.Hour)})
-	if err != nil || said != violation || time.Since(begun) > testkit.WaitLimit {
-		t.Errorf("server says %q, %v, after %v", said, err, time.Since(begun))
+	startedAt := time.Now()
+	reply, err := handshake(conn, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	if err != nil || reply != authViolation || time.Since(startedAt) > testkit.WaitLimit {
+		t.Errorf("server says %q, %v, after %v", reply, err, time.Since(startedAt))
 	}
 	testkit.Eventually(t, "the denial to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseNoLink] == 1 })
 }
 
-func TestTheServerHoldsALinkToItsGrant(t *testing.T) {
+func TestServerEnforcesGrantPermissions(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
-	conn, preamble, err := r.engine.DialLink(browser)
+	r := start(t, fixtureOptions{})
+	conn, preamble, err := r.engine.DialLink(clientAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	key, err := linkKey(preamble)
+	key, err := registryKey(preamble)
 	if err != nil {
 		t.Fatal(err)
 	}
-	sl, err := r.sessions.Open(key, session.Ask{Join: "c1"})
+	sl, err := r.sessions.Open(key, session.AccessRequest{Join: "c1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,12 +123,12 @@ func TestTheServerHoldsALinkToItsGrant(t *testing.T) {
 	for _, c := range cases {
 		commands = append(commands, c.command)
 	}
-	words, err := converse(conn, map[string]string{"auth_token": token(t, "alice", time.Hour)}, commands)
-	if err != nil || len(words) != len(cases)+1 || words[0] != "PONG" {
-		t.Fatalf("%v, %v", words, err)
+	replies, err := runCommands(conn, map[string]string{"auth_token": token(t, "alice", time.Hour)}, commands)
+	if err != nil || len(replies) != len(cases)+1 || replies[0] != "PONG" {
+		t.Fatalf("%v, %v", replies, err)
 	}
 	for i, c := range cases {
-		got := words[i+1]
+		got := replies[i+1]
 		if c.want == "PONG" && got != "PONG" || c.want != "PONG" && !strings.HasPrefix(got, "-ERR 'Permissions Violation for "+c.want+" to") {
 			t.Errorf("%q: server says %q, want %s", c.command, got, c.want)
 		}
@@ -137,7 +137,7 @@ func TestTheServerHoldsALinkToItsGrant(t *testing.T) {
 
 // callouts runs a callout service on a server where the test can send requests
 // of its own to it, with its own account keys and no server in between.
-type callouts struct {
+type calloutFixture struct {
 	nc       *nats.Conn
 	serverID string
 	server   nkeys.KeyPair
@@ -145,7 +145,7 @@ type callouts struct {
 	service  *authcallout.Service
 }
 
-func startCallouts(t testing.TB, xkey nkeys.KeyPair) *callouts {
+func startCalloutFixture(t testing.TB, xkey nkeys.KeyPair) *calloutFixture {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	if err != nil {
@@ -162,11 +162,11 @@ func startCallouts(t testing.TB, xkey nkeys.KeyPair) *callouts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &callouts{nc: nc, sessions: session.NewRegistry()}
+	c := &calloutFixture{nc: nc, sessions: session.NewRegistry()}
 	c.server, c.serverID = serverKey(t)
 	deps := authcallout.Deps{
 		ServerID: func() string { return c.serverID }, Issuer: issuer, XKey: xkey, Sessions: c.sessions,
-		Verifier: verifier(t), Directory: conversations{},
+		Verifier: verifier(t), Directory: fakeDirectory{},
 	}
 	if c.service, err = authcallout.New(nc, deps, authcallout.Options{}); err != nil {
 		t.Fatal(err)
@@ -179,7 +179,7 @@ func startCallouts(t testing.TB, xkey nkeys.KeyPair) *callouts {
 }
 
 // request is what the service's own server would send for client 7.
-func (c *callouts) request(t testing.TB) *jwt.AuthorizationRequestClaims {
+func (c *calloutFixture) request(t testing.TB) *jwt.AuthorizationRequestClaims {
 	t.Helper()
 	user, err := nkeys.CreateUser()
 	if err != nil {
@@ -197,11 +197,11 @@ func (c *callouts) request(t testing.TB) *jwt.AuthorizationRequestClaims {
 }
 
 // brief is how long a test listens to silence.
-const brief = 300 * time.Millisecond
+const noReplyWait = 300 * time.Millisecond
 
 // ask sends the request, signed by kp, and returns the answer: a response, or
 // "empty", or "silence" when there is none in time.
-func (c *callouts) ask(t *testing.T, req *jwt.AuthorizationRequestClaims, kp nkeys.KeyPair, wait time.Duration) string {
+func (c *calloutFixture) sendRequest(t *testing.T, req *jwt.AuthorizationRequestClaims, kp nkeys.KeyPair, wait time.Duration) string {
 	t.Helper()
 	data, err := req.Encode(kp)
 	if err != nil {
@@ -210,73 +210,73 @@ func (c *callouts) ask(t *testing.T, req *jwt.AuthorizationRequestClaims, kp nke
 	return c.send(t, nats.NewMsg("$SYS.REQ.USER.AUTH"), []byte(data), wait)
 }
 
-func (c *callouts) send(t *testing.T, m *nats.Msg, data []byte, wait time.Duration) string {
+func (c *calloutFixture) send(t *testing.T, m *nats.Msg, data []byte, wait time.Duration) string {
 	t.Helper()
 	m.Data = data
-	answer, err := c.nc.RequestMsg(m, wait)
+	response, err := c.nc.RequestMsg(m, wait)
 	switch {
 	case err != nil:
 		return "silence"
-	case len(answer.Data) == 0:
+	case len(response.Data) == 0:
 		return "empty"
 	}
-	return string(answer.Data)
+	return string(response.Data)
 }
 
-func TestOnlyRequestsOfTheOwnServerAreAnswered(t *testing.T) {
+func TestServiceAcceptsOnlyLocalServerRequests(t *testing.T) {
 	t.Parallel()
-	c := startCallouts(t, nil)
-	link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.Ask{})
+	c := startCalloutFixture(t, nil)
+	link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.AccessRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer link.Close()
-	stranger, strangerID := serverKey(t)
+	unknown, otherServerID := serverKey(t)
 
-	if got := c.ask(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
+	if got := c.sendRequest(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
 		t.Fatalf("a good request: %s", got)
 	}
 	foreign := c.request(t)
-	foreign.Server.ID = strangerID
-	if got := c.ask(t, foreign, stranger, brief); got != "silence" {
+	foreign.Server.ID = otherServerID
+	if got := c.sendRequest(t, foreign, unknown, noReplyWait); got != "silence" {
 		t.Errorf("another server's request: %s, want silence", got)
 	}
 	testkit.Eventually(t, "the request to be passed over", func() bool { return c.service.Stats().Foreign == 1 })
-	if got := c.ask(t, c.request(t), stranger, testkit.WaitLimit); got != "empty" {
+	if got := c.sendRequest(t, c.request(t), unknown, testkit.WaitLimit); got != "empty" {
 		t.Errorf("our server's id, signed by another: %s, want an empty denial", got)
 	}
 	audience := c.request(t)
 	audience.Audience = "something-else"
-	if got := c.ask(t, audience, c.server, testkit.WaitLimit); got != "empty" {
+	if got := c.sendRequest(t, audience, c.server, testkit.WaitLimit); got != "empty" {
 		t.Errorf("another audience: %s, want an empty denial", got)
 	}
 	user := c.request(t)
-	user.UserNkey = strangerID
-	if got := c.ask(t, user, c.server, testkit.WaitLimit); got != "empty" {
+	user.UserNkey = otherServerID
+	if got := c.sendRequest(t, user, c.server, testkit.WaitLimit); got != "empty" {
 		t.Errorf("a user key that is none: %s, want an empty denial", got)
 	}
 	for _, junk := range []string{"", "x", "a.b.c", "eyJhbGciOiJub25lIn0.e30."} {
-		if got := c.send(t, nats.NewMsg("$SYS.REQ.USER.AUTH"), []byte(junk), brief); got != "silence" {
+		if got := c.send(t, nats.NewMsg("$SYS.REQ.USER.AUTH"), []byte(junk), noReplyWait); got != "silence" {
 			t.Errorf("%q: %s, want silence", junk, got)
 		}
 	}
-	sealed := nats.NewMsg("$SYS.REQ.USER.AUTH")
-	sealed.Header.Set("Nats-Server-Xkey", "XABC")
-	if got := c.send(t, sealed, []byte("x"), brief); got != "silence" {
+	encrypted := nats.NewMsg("$SYS.REQ.USER.AUTH")
+	encrypted.Header.Set("Nats-Server-Xkey", "XABC")
+	if got := c.send(t, encrypted, []byte("x"), noReplyWait); got != "silence" {
 		t.Errorf("an encrypted request without an xkey: %s, want silence", got)
 	}
-	if got := c.ask(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
+	if got := c.sendRequest(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
 		t.Errorf("a good request after all that: %s", got)
 	}
 }
 
-func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
+func TestXKeyRejectsUnencryptedAndForeignRequests(t *testing.T) {
 	t.Parallel()
 	xkey, err := nkeys.CreateCurveKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := startCallouts(t, xkey)
+	c := startCalloutFixture(t, xkey)
 	public, err := xkey.PublicKey()
 	if err != nil {
 		t.Fatal(err)
@@ -289,7 +289,7 @@ func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		sealed, err := kp.Seal([]byte(data), public)
+		encrypted, err := kp.Seal([]byte(data), public)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -299,7 +299,7 @@ func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
 		}
 		m := nats.NewMsg("$SYS.REQ.USER.AUTH")
 		m.Header.Set("Nats-Server-Xkey", sender)
-		return c.send(t, m, sealed, wait)
+		return c.send(t, m, encrypted, wait)
 	}
 	own, err := nkeys.CreateCurveKeys()
 	if err != nil {
@@ -313,7 +313,7 @@ func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := c.ask(t, c.request(t), c.server, brief); got != "silence" {
+	if got := c.sendRequest(t, c.request(t), c.server, noReplyWait); got != "silence" {
 		t.Errorf("a request that is not encrypted: %s, want silence", got)
 	}
 	if got := sealedBy(other, ownPublic, testkit.WaitLimit); got != "empty" {
@@ -332,36 +332,36 @@ func TestWithAnXKeyPlainAndForeignRequestsAreNotAnswered(t *testing.T) {
 		t.Errorf("response %+v, %v: want a denial, there is no link", response, err)
 	}
 	// From now on the server's key is known, and others are passed over unread.
-	if got := sealedBy(other, ownPublic, brief); got != "silence" {
+	if got := sealedBy(other, ownPublic, noReplyWait); got != "silence" {
 		t.Errorf("encrypted by somebody else, later: %s, want silence", got)
 	}
 }
 
-func TestWithAnXKeyBrowsersConnect(t *testing.T) {
+func TestLoginWithEncryptedRequests(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{sealed: true})
+	r := start(t, fixtureOptions{encrypted: true})
 	if !r.engine.SealsCallouts() {
 		t.Fatal("requests are not encrypted")
 	}
-	l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
-	if l.said != "PONG" || l.denial != nil {
-		t.Errorf("server says %q, %v", l.said, l.denial)
+	l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	if l.reply != "PONG" || l.denial != nil {
+		t.Errorf("server says %q, %v", l.reply, l.denial)
 	}
-	l = r.connect(t, session.Ask{Join: "c3"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
-	if l.said != violation || l.denial == nil || !l.denial.Final {
-		t.Errorf("a stranger's: server says %q, %v", l.said, l.denial)
+	l = r.connect(t, session.AccessRequest{Join: "c3"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	if l.reply != authViolation || l.denial == nil || !l.denial.Final {
+		t.Errorf("a stranger's: server says %q, %v", l.reply, l.denial)
 	}
 }
 
-func TestTheNativeWebSocketIsClosedUnlessTheOptionOpensIt(t *testing.T) {
+func TestNativeWebSocketRequiresOption(t *testing.T) {
 	t.Parallel()
 	for _, open := range []bool{false, true} {
 		t.Run(fmt.Sprintf("open %v", open), func(t *testing.T) {
 			addr := addresstest.Free(t)
-			var heard verdicts
-			start(t, setup{
+			var decisions decisionRecorder
+			start(t, fixtureOptions{
 				native: addr,
-				opts:   authcallout.Options{NativeWebSocket: open, OnVerdict: heard.add},
+				opts:   authcallout.Options{NativeWebSocket: open, OnVerdict: decisions.add},
 			})
 			for _, user := range []string{"", "c2", "c1"} {
 				option := nats.Token(token(t, "bob", time.Hour))
@@ -376,14 +376,14 @@ func TestTheNativeWebSocketIsClosedUnlessTheOptionOpensIt(t *testing.T) {
 					t.Errorf("user %q: %v, want in: %v", user, err, want)
 				}
 			}
-			if list := heard.all(); open && fmt.Sprint(list[0].Conversations, list[1].Conversations) != "[c2 c3] [c2]" {
+			if list := decisions.all(); open && fmt.Sprint(list[0].Conversations, list[1].Conversations) != "[c2 c3] [c2]" {
 				t.Errorf("granted %v and %v, want all of theirs, then the named one", list[0].Conversations, list[1].Conversations)
 			}
 		})
 	}
 }
 
-func TestOnTheNativeListenerNobodyHearsAnothersInbox(t *testing.T) {
+func TestNativeListenerIsolatesInboxes(t *testing.T) {
 	t.Parallel()
 	// Ids of users are the application's to choose: also those of our own parts.
 	for _, user := range []status.UserID{"bob", "edge", "operator", "key", "user"} {
@@ -393,10 +393,10 @@ func TestOnTheNativeListenerNobodyHearsAnothersInbox(t *testing.T) {
 
 func testOwnInbox(t *testing.T, user status.UserID) {
 	addr := addresstest.Free(t)
-	start(t, setup{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
-	refused := make(chan error, 10)
+	start(t, fixtureOptions{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
+	denied := make(chan error, 10)
 	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, user, time.Hour)), nats.Timeout(testkit.WaitLimit),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { refused <- err }))
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { denied <- err }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -413,7 +413,7 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 		}
 		var got error
 		select {
-		case got = <-refused:
+		case got = <-denied:
 		case <-time.After(200 * time.Millisecond): // nothing is refused
 		}
 		if want := subject != "_INBOX_user."+string(user)+".1"; (got != nil) != want {
@@ -424,10 +424,10 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 
 // Behind the gateway a browser's queue group gets a name that is browsers' alone; on the
 // server's own listener it has to bring one.
-func TestOnTheNativeListenerNobodyJoinsAGroupOfServices(t *testing.T) {
+func TestNativeListenerDeniesServiceQueueGroups(t *testing.T) {
 	t.Parallel()
 	addr := addresstest.Free(t)
-	start(t, setup{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
+	start(t, fixtureOptions{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
 	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, "bob", time.Hour)), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)

@@ -17,32 +17,34 @@ import (
 )
 
 // gate is a directory that answers when it is opened.
-type gate struct {
-	conversations
+type blockingDirectory struct {
+	fakeDirectory
 	entered chan struct{} // one for each request that waits
 	open    chan struct{}
 }
 
-func newGate() gate { return gate{entered: make(chan struct{}, 1000), open: make(chan struct{})} }
+func newBlockingDirectory() blockingDirectory {
+	return blockingDirectory{entered: make(chan struct{}, 1000), open: make(chan struct{})}
+}
 
-func (g gate) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
+func (g blockingDirectory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
 	g.entered <- struct{}{}
 	select {
 	case <-g.open:
-		return g.conversations.Admits(ctx, id, user)
+		return g.fakeDirectory.Admits(ctx, id, user)
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
 }
 
-func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
+func TestFullQueueReturnsRetryableDenial(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1, QueueLength: 1}})
+	g := newBlockingDirectory()
+	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1, QueueLength: 1}})
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
-	outcomes := make(chan link, 2)
+	outcomes := make(chan loginResult, 2)
 	connect := func() {
-		l, err := r.dial(session.Ask{Join: "c1"}, fields)
+		l, err := r.dial(session.AccessRequest{Join: "c1"}, fields)
 		if err != nil {
 			t.Error(err)
 		}
@@ -53,17 +55,17 @@ func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
 	go connect() // the queue's; the same
 	testkit.Eventually(t, "one in the queue", func() bool { return r.service.Stats().Queued == 1 })
 
-	l := r.connect(t, session.Ask{Join: "c1"}, fields)
-	if l.said != violation || l.denial == nil || l.denial.Final || l.denial.Reason != "too many logins at the moment: try again" {
-		t.Errorf("server says %q, %+v", l.said, l.denial)
+	l := r.connect(t, session.AccessRequest{Join: "c1"}, fields)
+	if l.reply != authViolation || l.denial == nil || l.denial.Final || l.denial.Reason != "too many logins at the moment: try again" {
+		t.Errorf("server says %q, %+v", l.reply, l.denial)
 	}
-	if l.took > testkit.WaitLimit {
-		t.Errorf("denied after %v, want at once", l.took)
+	if l.elapsed > testkit.WaitLimit {
+		t.Errorf("denied after %v, want at once", l.elapsed)
 	}
 	close(g.open)
 	for range 2 {
-		if l := <-outcomes; l.said != "PONG" {
-			t.Errorf("one who waited: server says %q, %v", l.said, l.denial)
+		if l := <-outcomes; l.reply != "PONG" {
+			t.Errorf("one who waited: server says %q, %v", l.reply, l.denial)
 		}
 	}
 	if n := r.service.Stats().Denied[authcallout.CauseQueueFull]; n != 1 {
@@ -71,17 +73,17 @@ func TestAFullQueueDeniesAtOnceAndNotFinally(t *testing.T) {
 	}
 }
 
-func TestTimeInTheQueueCounts(t *testing.T) {
+func TestTimeoutIncludesQueueTime(t *testing.T) {
 	t.Parallel()
-	g := newGate() // stays shut: the only worker is held for the whole timeout
-	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1, Timeout: 200 * time.Millisecond}})
+	g := newBlockingDirectory() // stays shut: the only worker is held for the whole timeout
+	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1, Timeout: 200 * time.Millisecond}})
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
 	var clients sync.WaitGroup
 	for range 5 {
 		clients.Go(func() {
-			l, err := r.dial(session.Ask{Join: "c1"}, fields)
-			if err != nil || l.denial == nil || l.denial.Final || l.took > testkit.WaitLimit {
-				t.Errorf("%v, denial %v after %v: want a passing one, soon", err, l.denial, l.took)
+			l, err := r.dial(session.AccessRequest{Join: "c1"}, fields)
+			if err != nil || l.denial == nil || l.denial.Final || l.elapsed > testkit.WaitLimit {
+				t.Errorf("%v, denial %v after %v: want a passing one, soon", err, l.denial, l.elapsed)
 			}
 		})
 	}
@@ -92,9 +94,9 @@ func TestTimeInTheQueueCounts(t *testing.T) {
 }
 
 // failing is a verifier that is down or slow.
-type failing struct{ err error }
+type failingVerifier struct{ err error }
 
-func (f failing) Verify(ctx context.Context, _ string) (identity.Identity, error) {
+func (f failingVerifier) Verify(ctx context.Context, _ string) (identity.Identity, error) {
 	if f.err == nil {
 		<-ctx.Done()
 		return identity.Identity{}, ctx.Err()
@@ -102,7 +104,7 @@ func (f failing) Verify(ctx context.Context, _ string) (identity.Identity, error
 	return identity.Identity{}, f.err
 }
 
-func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
+func TestVerifierFailureIsRetryable(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
@@ -113,12 +115,12 @@ func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
 		{"slow", nil, "the authorization took too long: try again"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := setup{verifier: failing{c.err}}
+			s := fixtureOptions{verifier: failingVerifier{c.err}}
 			if c.err == nil {
 				s.opts.Timeout = time.Second // waited out
 			}
 			r := start(t, s)
-			l := r.connect(t, session.Ask{}, map[string]string{"auth_token": "x"})
+			l := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": "x"})
 			if l.denial == nil || l.denial.Final || l.denial.Reason != c.reason {
 				t.Errorf("denial %+v, want %q", l.denial, c.reason)
 			}
@@ -126,21 +128,21 @@ func TestAVerifierThatFailsIsNotTheBrowsersFault(t *testing.T) {
 	}
 }
 
-func TestTwoHundredConnectAtOnce(t *testing.T) {
+func TestConcurrentLogins(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := start(t, fixtureOptions{})
 	users := map[status.UserID]status.ConversationID{"alice": "c1", "bob": "c3"}
 	var clients sync.WaitGroup
 	for user, conversation := range users {
 		fields := map[string]string{"auth_token": token(t, user, time.Hour)}
 		for range 100 {
 			clients.Go(func() {
-				l, err := r.dial(session.Ask{Join: conversation}, fields)
-				if err != nil || l.said != "PONG" {
-					t.Errorf("server says %q, %v, %v", l.said, l.denial, err)
+				l, err := r.dial(session.AccessRequest{Join: conversation}, fields)
+				if err != nil || l.reply != "PONG" {
+					t.Errorf("server says %q, %v, %v", l.reply, l.denial, err)
 					return
 				}
-				g, err := r.read(l.jwt)
+				g, err := r.parseGrant(l.jwt)
 				if err != nil || g.User != user || !g.Covers(conversation) || len(g.Conversations) != 1 {
 					t.Errorf("%s got %+v, %v", user, g, err)
 				}
@@ -153,31 +155,31 @@ func TestTwoHundredConnectAtOnce(t *testing.T) {
 	}
 }
 
-func TestAServiceTakesThePlaceOfOneThatHasStopped(t *testing.T) {
+func TestNewServiceReplacesStoppedService(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := start(t, fixtureOptions{})
 	stop(t, r.service.Stop)
 	nc, err := r.engine.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	second := r.serve(t, nc, setup{})
+	second := r.serve(t, nc, fixtureOptions{})
 	defer stop(t, second.Stop)
 	for range 20 {
-		if l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)}); l.said != "PONG" {
-			t.Errorf("server says %q, %v", l.said, l.denial)
+		if l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)}); l.reply != "PONG" {
+			t.Errorf("server says %q, %v", l.reply, l.denial)
 		}
 	}
 }
 
-func TestStopAnswersWhoWaits(t *testing.T) {
+func TestStopCompletesPendingRequests(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	r := start(t, setup{directory: g, opts: authcallout.Options{Workers: 1}})
-	outcome := make(chan link, 1)
+	g := newBlockingDirectory()
+	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1}})
+	outcome := make(chan loginResult, 1)
 	go func() { // ends when the gate opens
-		l, err := r.dial(session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+		l, err := r.dial(session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 		if err != nil {
 			t.Error(err)
 		}
@@ -195,8 +197,8 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}
-	if l := <-outcome; l.said != "PONG" {
-		t.Errorf("server says %q, %v", l.said, l.denial)
+	if l := <-outcome; l.reply != "PONG" {
+		t.Errorf("server says %q, %v", l.reply, l.denial)
 	}
 	if err := r.service.Stop(context.Background()); err != nil {
 		t.Errorf("stopping twice: %v", err)
@@ -206,13 +208,13 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 	}
 }
 
-func TestStopWithoutTimeDeniesWhoWaits(t *testing.T) {
+func TestStopTimeoutDeniesPendingRequests(t *testing.T) {
 	t.Parallel()
-	g := newGate() // stays shut
-	r := start(t, setup{directory: g})
-	outcome := make(chan link, 1)
+	g := newBlockingDirectory() // stays shut
+	r := start(t, fixtureOptions{directory: g})
+	outcome := make(chan loginResult, 1)
 	go func() { // ends with the verdict
-		l, err := r.dial(session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+		l, err := r.dial(session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 		if err != nil {
 			t.Error(err)
 		}
@@ -234,48 +236,48 @@ func TestStopWithoutTimeDeniesWhoWaits(t *testing.T) {
 // floor is BenchmarkConnectFloor.
 func BenchmarkConnect(b *testing.B) {
 	var callouts atomic.Int64 // nanoseconds
-	r := start(b, setup{opts: authcallout.Options{OnVerdict: func(v authcallout.Verdict) { callouts.Add(int64(v.Duration)) }}})
-	benchmarkConnect(b, r, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(b, "alice", time.Hour)}, "PONG")
+	r := start(b, fixtureOptions{opts: authcallout.Options{OnVerdict: func(v authcallout.Verdict) { callouts.Add(int64(v.Duration)) }}})
+	benchmarkConnect(b, r, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(b, "alice", time.Hour)}, "PONG")
 	b.ReportMetric(time.Duration(callouts.Load()).Seconds()*1e6/float64(b.N), "µs-callout/connect")
 }
 
 // BenchmarkDecide is what BenchmarkConnect is without the server and the link, the
 // reading of the grant included.
 func BenchmarkDecide(b *testing.B) {
-	r := start(b, setup{})
-	login := session.Login{Token: token(b, "alice", time.Hour), Remote: browser}
+	r := start(b, fixtureOptions{})
+	login := session.Login{Token: token(b, "alice", time.Hour), Remote: clientAddr}
 	var denied *session.Denial
 	if login.Proof, denied = r.service.Screen(b.Context(), login.Token); denied != nil {
 		b.Fatal(denied)
 	}
 	b.ReportAllocs()
-	before := cpu()
+	before := processCPUTime()
 	for b.Loop() {
-		if _, err := r.service.Decide(b.Context(), login, session.Ask{Join: "c1"}); err != nil {
+		if _, err := r.service.Decide(b.Context(), login, session.AccessRequest{Join: "c1"}); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64((cpu()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
+	b.ReportMetric(float64((processCPUTime()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
 }
 
 // BenchmarkConnectSealed is the same with encrypted requests.
-func BenchmarkConnectSealed(b *testing.B) {
-	r := start(b, setup{sealed: true})
-	benchmarkConnect(b, r, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(b, "alice", time.Hour)}, "PONG")
+func BenchmarkConnectEncrypted(b *testing.B) {
+	r := start(b, fixtureOptions{encrypted: true})
+	benchmarkConnect(b, r, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(b, "alice", time.Hour)}, "PONG")
 }
 
 // BenchmarkConnectDenied is a browser with a bad token.
 func BenchmarkConnectDenied(b *testing.B) {
-	r := start(b, setup{})
-	benchmarkConnect(b, r, session.Ask{}, map[string]string{"auth_token": "bad"}, violation)
+	r := start(b, fixtureOptions{})
+	benchmarkConnect(b, r, session.AccessRequest{}, map[string]string{"auth_token": "bad"}, authViolation)
 }
 
 // BenchmarkCallout is the callout's own share: one request after the other over
 // NATS, without a server's work before and after. All of its CPU but one round
 // trip is the service's.
 func BenchmarkCallout(b *testing.B) {
-	c := startCallouts(b, nil)
-	link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.Ask{Join: "c1"})
+	c := startCalloutFixture(b, nil)
+	link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.AccessRequest{Join: "c1"})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -285,41 +287,41 @@ func BenchmarkCallout(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.ReportAllocs()
-	before := cpu()
+	before := processCPUTime()
 	for b.Loop() {
 		if _, err := c.nc.Request("$SYS.REQ.USER.AUTH", []byte(data), testkit.WaitLimit); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64((cpu()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
+	b.ReportMetric(float64((processCPUTime()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
 }
 
 // BenchmarkConnectFloor opens links and is denied without a callout's work: a
 // service that answers nothing but an empty message.
-func BenchmarkConnectFloor(b *testing.B) {
-	e, set := startEngine(b, setup{})
-	r := &rig{engine: e, keys: set, sessions: session.NewRegistry()}
+func BenchmarkConnectBaseline(b *testing.B) {
+	e, set := startEngine(b, fixtureOptions{})
+	r := &fixture{engine: e, keys: set, sessions: session.NewRegistry()}
 	nc, err := e.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer nc.Close()
-	if _, err := nc.Subscribe("$SYS.REQ.USER.AUTH", emptyAnswer); err != nil {
+	if _, err := nc.Subscribe("$SYS.REQ.USER.AUTH", respondEmpty); err != nil {
 		b.Fatal(err)
 	}
 	if err := nc.Flush(); err != nil {
 		b.Fatal(err)
 	}
-	benchmarkConnect(b, r, session.Ask{}, map[string]string{"auth_token": "x"}, violation)
+	benchmarkConnect(b, r, session.AccessRequest{}, map[string]string{"auth_token": "x"}, authViolation)
 }
 
-func benchmarkConnect(b *testing.B, r *rig, ask session.Ask, fields map[string]string, want string) {
+func benchmarkConnect(b *testing.B, r *fixture, request session.AccessRequest, fields map[string]string, want string) {
 	b.ReportAllocs()
-	before := cpu()
+	before := processCPUTime()
 	for b.Loop() {
-		if l, err := r.dial(ask, fields); err != nil || l.said != want {
-			b.Fatal(l.said, l.denial, err)
+		if l, err := r.dial(request, fields); err != nil || l.reply != want {
+			b.Fatal(l.reply, l.denial, err)
 		}
 	}
-	b.ReportMetric(float64((cpu()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
+	b.ReportMetric(float64((processCPUTime()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
 }

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var tokenSecret = []byte("a secret of tests, 32 bytes long")
 
 // rig is a real server with the callout, as app wires them.
-type rig struct {
+type fixture struct {
 	engine   *engine.Engine
 	keys     *keys.Set
 	sessions *session.Registry
@@ -43,25 +43,25 @@ type rig struct {
 }
 
 // setup is what a test changes of the rig.
-type setup struct {
+type fixtureOptions struct {
 	verifier  authcallout.Verifier
 	directory authcallout.Directory
 	revoked   authcallout.Revocations
 	opts      authcallout.Options
-	sealed    bool   // requests are encrypted
+	encrypted bool   // requests are encrypted
 	native    string // host:port of the server's own WebSocket listener
 	named     *authcallout.NamedKeys
 }
 
-func startEngine(tb testing.TB, s setup) (*engine.Engine, *keys.Set) {
+func startEngine(tb testing.TB, s fixtureOptions) (*engine.Engine, *keys.Set) {
 	tb.Helper()
 	dir := tb.TempDir()
 	set, err := keys.Load(dir)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	conf := patient(string(statuswire.DefaultNATSConfig()))
-	if s.sealed {
+	conf := withLongAuthTimeout(string(statuswire.DefaultNATSConfig()))
+	if s.encrypted {
 		xkey, err := set.XKey.PublicKey()
 		if err != nil {
 			tb.Fatal(err)
@@ -84,9 +84,9 @@ func startEngine(tb testing.TB, s setup) (*engine.Engine, *keys.Set) {
 	return e, set
 }
 
-func start(tb testing.TB, s setup) *rig {
+func start(tb testing.TB, s fixtureOptions) *fixture {
 	tb.Helper()
-	r := &rig{sessions: session.NewRegistry()}
+	r := &fixture{sessions: session.NewRegistry()}
 	r.engine, r.keys = startEngine(tb, s)
 	nc, err := r.engine.Connect(natsconf.ComponentCallout)
 	if err != nil {
@@ -105,18 +105,18 @@ const (
 	calloutTimeout = 2 * testkit.WaitLimit
 )
 
-func patient(natsConf string) string {
+func withLongAuthTimeout(natsConf string) string {
 	return strings.Replace(natsConf, "  timeout: 2\n", fmt.Sprintf("  timeout: %d\n", int(serverTimeout.Seconds())), 1)
 }
 
 // serve starts a callout service on nc.
-func (r *rig) serve(tb testing.TB, nc *nats.Conn, s setup) *authcallout.Service {
+func (r *fixture) serve(tb testing.TB, nc *nats.Conn, s fixtureOptions) *authcallout.Service {
 	tb.Helper()
 	if s.verifier == nil {
 		s.verifier = verifier(tb)
 	}
 	if s.directory == nil {
-		s.directory = conversations{}
+		s.directory = fakeDirectory{}
 	}
 	if s.opts.Timeout == 0 {
 		s.opts.Timeout = calloutTimeout
@@ -160,9 +160,9 @@ func stop(tb testing.TB, stop func(context.Context) error) {
 
 // conversations is a directory: alice owns c1 and c2, bob owns c3 and is a
 // member of c2. What a conversation is called decides how it answers.
-type conversations struct{}
+type fakeDirectory struct{}
 
-func (conversations) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
+func (fakeDirectory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
 	switch id {
 	case "c1":
 		return user == "alice", nil
@@ -181,9 +181,9 @@ func (conversations) Admits(ctx context.Context, id status.ConversationID, user 
 	return strings.HasPrefix(string(id), "many") && user == "alice", nil
 }
 
-func (conversations) OfUser(_ context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
-	theirs := map[status.UserID][]status.ConversationID{"alice": {"c1", "c2"}, "bob": {"c2", "c3"}}[user]
-	return theirs[:min(limit, len(theirs))], nil
+func (fakeDirectory) OfUser(_ context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
+	ids := map[status.UserID][]status.ConversationID{"alice": {"c1", "c2"}, "bob": {"c2", "c3"}}[user]
+	return ids[:min(limit, len(ids))], nil
 }
 
 // token is the application's own token for a user.
@@ -197,7 +197,7 @@ func token(tb testing.TB, user status.UserID, ttl time.Duration) string {
 }
 
 // read reads a user JWT as the gateway does.
-func (r *rig) read(userJWT string) (*session.Grant, error) {
+func (r *fixture) parseGrant(userJWT string) (*session.Grant, error) {
 	issuer, err := r.keys.Issuer.PublicKey()
 	if err != nil {
 		return nil, err
@@ -206,52 +206,52 @@ func (r *rig) read(userJWT string) (*session.Grant, error) {
 }
 
 // link is one connection as the gateway makes it for a browser's CONNECT.
-type link struct {
-	said   string // what the server said to CONNECT and PING: "PONG" or its -ERR
-	jwt    string
-	denial *session.Denial
-	took   time.Duration
+type loginResult struct {
+	reply   string // what the server said to CONNECT and PING: "PONG" or its -ERR
+	jwt     string
+	denial  *session.Denial
+	elapsed time.Duration
 }
 
-var browser = netip.MustParseAddrPort("203.0.113.9:5555")
+var clientAddr = netip.MustParseAddrPort("203.0.113.9:5555")
 
 // connect opens a link, sends CONNECT with the fields and returns the outcome.
-func (r *rig) connect(tb testing.TB, ask session.Ask, fields map[string]string) link {
+func (r *fixture) connect(tb testing.TB, request session.AccessRequest, fields map[string]string) loginResult {
 	tb.Helper()
-	l, err := r.dial(ask, fields)
+	l, err := r.dial(request, fields)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return l
 }
 
-func (r *rig) dial(ask session.Ask, fields map[string]string) (link, error) {
-	conn, preamble, err := r.engine.DialLink(browser)
+func (r *fixture) dial(request session.AccessRequest, fields map[string]string) (loginResult, error) {
+	conn, preamble, err := r.engine.DialLink(clientAddr)
 	if err != nil {
-		return link{}, err
+		return loginResult{}, err
 	}
 	defer conn.Close()
-	key, err := linkKey(preamble)
+	key, err := registryKey(preamble)
 	if err != nil {
-		return link{}, err
+		return loginResult{}, err
 	}
-	sl, err := r.sessions.Open(key, ask)
+	sl, err := r.sessions.Open(key, request)
 	if err != nil {
-		return link{}, err
+		return loginResult{}, err
 	}
 	defer sl.Close()
-	begun := time.Now()
-	said, err := handshake(conn, fields)
+	startedAt := time.Now()
+	reply, err := handshake(conn, fields)
 	if err != nil {
-		return link{}, err
+		return loginResult{}, err
 	}
-	out := link{said: said, took: time.Since(begun)}
+	out := loginResult{reply: reply, elapsed: time.Since(startedAt)}
 	out.jwt, out.denial = sl.Verdict()
 	return out, nil
 }
 
 // linkKey reads the link's key out of the server's INFO.
-func linkKey(preamble []byte) (session.Key, error) {
+func registryKey(preamble []byte) (session.Key, error) {
 	var info struct {
 		ServerID string `json:"server_id"`
 		ClientID uint64 `json:"client_id"`
@@ -262,16 +262,16 @@ func linkKey(preamble []byte) (session.Key, error) {
 
 // handshake sends CONNECT and PING and returns the server's word on it.
 func handshake(conn net.Conn, fields map[string]string) (string, error) {
-	words, err := converse(conn, fields, nil)
+	replies, err := runCommands(conn, fields, nil)
 	if err != nil {
 		return "", err
 	}
-	return words[0], nil
+	return replies[0], nil
 }
 
 // converse sends CONNECT, the commands, each followed by PING, and returns what
 // the server says to each, CONNECT first: "PONG", an -ERR, or "closed".
-func converse(conn net.Conn, fields map[string]string, commands []string) ([]string, error) {
+func runCommands(conn net.Conn, fields map[string]string, commands []string) ([]string, error) {
 	connect := map[string]any{"verbose": false, "pedantic": false, "lang": "test", "version": "1", "protocol": 1, "headers": true, "no_responders": true}
 	for name, value := range fields {
 		connect[name] = value
@@ -285,71 +285,71 @@ func converse(conn net.Conn, fields map[string]string, commands []string) ([]str
 	}
 	defer conn.Close()
 	lines := bufio.NewReader(conn)
-	var words []string
+	var replies []string
 	for _, command := range append([]string{"CONNECT " + string(body)}, commands...) {
 		var written sync.WaitGroup
 		written.Go(func() { fmt.Fprintf(conn, "%s\r\nPING\r\n", command) }) // the pipe is synchronous: we read meanwhile
-		word, err := hear(lines)
+		reply, err := readReply(lines)
 		if err != nil {
 			conn.Close()
 		}
 		written.Wait()
-		if words = append(words, word); err != nil {
+		if replies = append(replies, reply); err != nil {
 			break
 		}
 	}
-	return words, nil
+	return replies, nil
 }
 
 // hear reads up to the PONG and returns the error before it, if there is one.
 // After a closing error there is no PONG but the end.
-func hear(lines *bufio.Reader) (word string, err error) {
-	word = "closed"
+func readReply(lines *bufio.Reader) (reply string, err error) {
+	reply = "closed"
 	for {
 		line, err := lines.ReadString('\n')
 		line = strings.TrimRight(line, "\r\n")
 		switch {
-		case line == "PONG" && word != "closed":
-			return word, nil
+		case line == "PONG" && reply != "closed":
+			return reply, nil
 		case line == "PONG":
 			return line, nil
 		case strings.HasPrefix(line, "-ERR"):
-			word = line
+			reply = line
 		}
 		if err != nil {
-			return word, err
+			return reply, err
 		}
 	}
 }
 
 // tcp connects to the NATS port and returns the server's word on it.
-func (r *rig) tcp(tb testing.TB, fields map[string]string) string {
+func (r *fixture) connectTCP(tb testing.TB, fields map[string]string) string {
 	tb.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.engine.ClientURL(), "nats://"))
 	if err != nil {
 		tb.Fatal(err)
 	}
 	defer conn.Close()
-	said, err := handshake(conn, fields)
+	reply, err := handshake(conn, fields)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return said
+	return reply
 }
 
 // verdicts collects what OnVerdict hears.
-type verdicts struct {
+type decisionRecorder struct {
 	mu   sync.Mutex // guards list
 	list []authcallout.Verdict
 }
 
-func (v *verdicts) add(verdict authcallout.Verdict) {
+func (v *decisionRecorder) add(verdict authcallout.Verdict) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.list = append(v.list, verdict)
 }
 
-func (v *verdicts) all() []authcallout.Verdict {
+func (v *decisionRecorder) all() []authcallout.Verdict {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return slices.Clone(v.list)
@@ -369,4 +369,4 @@ func serverKey(tb testing.TB) (nkeys.KeyPair, string) {
 	return kp, id
 }
 
-func emptyAnswer(m *nats.Msg) { m.Respond(nil) }
+func respondEmpty(m *nats.Msg) { m.Respond(nil) }

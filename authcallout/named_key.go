@@ -64,13 +64,13 @@ func (n *NamedKeys) validate() error {
 }
 
 // knock is what a client with an nkey says of itself in a request, verified or not.
-type knock struct {
+type keyLogin struct {
 	public, signature string // of CONNECT
 	nonce             string // of the server's INFO
 }
 
-func knockOf(req *jwt.AuthorizationRequestClaims) knock {
-	return knock{
+func keyLoginOf(req *jwt.AuthorizationRequestClaims) keyLogin {
+	return keyLogin{
 		public: req.ConnectOptions.Nkey, signature: req.ConnectOptions.SignedNonce,
 		nonce: req.ClientInformation.Nonce,
 	}
@@ -81,7 +81,7 @@ func knockOf(req *jwt.AuthorizationRequestClaims) knock {
 //
 // The look-up comes first: a stranger's key costs no verification. That a public
 // key is known may be learned from it; it is public.
-func (s *Service) knownKey(k knock) (keyring.Key, error) {
+func (s *Service) authenticateKey(k keyLogin) (keyring.Key, error) {
 	if s.deps.Named == nil {
 		return keyring.Key{}, errUnknownKey
 	}
@@ -89,14 +89,14 @@ func (s *Service) knownKey(k knock) (keyring.Key, error) {
 	if !ok {
 		return keyring.Key{}, errUnknownKey
 	}
-	if k.nonce == "" || !signed(k) {
+	if k.nonce == "" || !hasValidSignature(k) {
 		return keyring.Key{}, errBadSignature
 	}
 	return key, nil
 }
 
 // signed verifies the signature of the nonce as nats-server does (2.15.2, auth.go).
-func signed(k knock) bool {
+func hasValidSignature(k keyLogin) bool {
 	if len(k.signature) > base64.StdEncoding.EncodedLen(ed25519.SignatureSize) {
 		return false
 	}
@@ -115,27 +115,27 @@ func signed(k knock) bool {
 
 // decideKey is the user JWT for the client that knocks, or an error.
 func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestClaims) (keyring.Key, string, error) {
-	k := knockOf(req)
+	k := keyLoginOf(req)
 	if err := s.deps.Named.Keyring.Current(ctx); err != nil {
 		return keyring.Key{}, "", fmt.Errorf("%w: %w", errVerifier, err)
 	}
-	key, err := s.knownKey(k)
+	key, err := s.authenticateKey(k)
 	if err != nil {
 		return keyring.Key{}, "", err
 	}
 	// The JWT says so too, and the server keeps to it: no signature is spent on what
 	// it would refuse.
 	if req.ClientInformation.Kind != "Client" || req.ClientInformation.Type != "nats" {
-		return key, "", errKeyElsewhere
+		return key, "", errKeyWrongListener
 	}
 	pattern, ok := s.deps.Named.Patterns[key.Pattern()]
 	if !ok {
 		return key, "", errUnknownKey
 	}
-	s.live.add(key, linkKey(req), s.alive)
+	s.keyClients.add(key, registryKey(req), s.isConnected)
 	// Who ends the key looks at the live ones afterwards: either it sees this one,
 	// or this look sees that the key has ended.
-	if now, ok := s.deps.Named.Keyring.ByPublic(k.public); !ok || !now.Equal(key) {
+	if current, ok := s.deps.Named.Keyring.ByPublic(k.public); !ok || !current.Equal(key) {
 		return key, "", errUnknownKey
 	}
 	userJWT, err := s.opts.keyClaims(req.UserNkey, key, pattern).Encode(s.signer)
@@ -159,7 +159,7 @@ func (o Options) keyClaims(userNkey string, key keyring.Key, pattern Pattern) *j
 
 // inTheNameOf is a subject that the role may publish as the key may: a request of
 // administration ends with who asks. It is false for one that would not end so.
-func inTheNameOf(key keyring.Key, subject string) (string, bool) {
+func subjectForKey(key keyring.Key, subject string) (string, bool) {
 	if !strings.HasPrefix(subject, "admin.") {
 		return subject, true
 	}
@@ -177,12 +177,12 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 		Resp: role.Resp,
 	}
 	for _, subject := range role.Pub.Deny {
-		if subject, ok := inTheNameOf(key, subject); ok {
+		if subject, ok := subjectForKey(key, subject); ok {
 			p.Pub.Deny.Add(subject)
 		}
 	}
 	for _, subject := range role.Pub.Allow {
-		if subject, ok := inTheNameOf(key, subject); ok {
+		if subject, ok := subjectForKey(key, subject); ok {
 			p.Pub.Allow = append(p.Pub.Allow, subject)
 		}
 	}
@@ -192,8 +192,8 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 		}
 	}
 	if len(key.Categories) > 0 || len(key.Conversations) > 0 {
-		p.Pub.Allow = published(p.Pub.Allow, key)
-		p.Sub.Allow = heard(p.Sub.Allow, key)
+		p.Pub.Allow = limitedPublishSubjects(p.Pub.Allow, key)
+		p.Sub.Allow = limitedSubscribeSubjects(p.Sub.Allow, key)
 		p.Resp = nil
 	}
 	p.Sub.Allow = append(p.Sub.Allow, key.Name.InboxPrefix()+".>")
@@ -204,28 +204,28 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 }
 
 // submission is what a service publishes, on any node: submit.<node>.<conversation>.<category>.
-const submission = "submit.*.*.*"
+const submitPattern = "submit.*.*.*"
 
 // published are the submissions of its role that the limited key may publish, and
 // nothing else.
-func published(role jwt.StringList, key keyring.Key) jwt.StringList {
+func limitedPublishSubjects(role jwt.StringList, key keyring.Key) jwt.StringList {
 	if slices.Contains(key.Categories, "workflow") { // the events of runs have this category
 		key.Categories = append(slices.Clone(key.Categories), status.RunRequests)
 	}
 	var list jwt.StringList
 	for _, subject := range role {
 		if len(key.Conversations) == 0 {
-			list = append(list, ofCategories(subject, submission, key.Categories)...)
+			list = append(list, restrictToCategories(subject, submitPattern, key.Categories)...)
 			continue
 		}
-		pair, ok := strings.CutSuffix(subject, ".>") // the letters of the conversation
+		base, ok := strings.CutSuffix(subject, ".>") // the letters of the conversation
 		if !ok {
 			continue
 		}
-		for _, allowed := range ofCategories(pair, submission, key.Categories) {
+		for _, allowed := range restrictToCategories(base, submitPattern, key.Categories) {
 			for _, prefix := range key.Conversations {
-				begins := allowed + "." + status.Letters(string(prefix))
-				list = append(list, begins, begins+".>") // the id that ends there, and those that go on
+				exact := allowed + "." + status.Letters(string(prefix))
+				list = append(list, exact, exact+".>") // the id that ends there, and those that go on
 			}
 		}
 	}
@@ -234,19 +234,19 @@ func published(role jwt.StringList, key keyring.Key) jwt.StringList {
 
 // heard are the statuses that the limited key may hear: none if it is limited to
 // conversations, for there is no mapping of what is heard.
-func heard(role jwt.StringList, key keyring.Key) jwt.StringList {
+func limitedSubscribeSubjects(role jwt.StringList, key keyring.Key) jwt.StringList {
 	var list jwt.StringList
 	for _, subject := range role {
-		list = append(list, ofCategories(subject, status.AllSubjects, key.Categories)...)
+		list = append(list, restrictToCategories(subject, status.AllSubjects, key.Categories)...)
 	}
 	return list
 }
 
 // ofCategories is what a subject has of the categories, with none the subject itself.
 // It is of the kind of all, which ends with the category; any other has nothing.
-func ofCategories(subject, all string, categories []status.Category) []string {
-	root, _, _ := strings.Cut(all, ".")
-	if !strings.HasPrefix(subject, root+".") || strings.Count(subject, ".") != strings.Count(all, ".") {
+func restrictToCategories(subject, pattern string, categories []status.Category) []string {
+	root, _, _ := strings.Cut(pattern, ".")
+	if !strings.HasPrefix(subject, root+".") || strings.Count(subject, ".") != strings.Count(pattern, ".") {
 		return nil
 	}
 	if len(categories) == 0 {
@@ -262,7 +262,7 @@ func ofCategories(subject, all string, categories []status.Category) []string {
 	return list
 }
 
-func (s *Service) alive(client session.Key) bool {
+func (s *Service) isConnected(client session.Key) bool {
 	return s.deps.Named.Connections.Alive(client.ServerID, client.ClientID)
 }
 
@@ -272,17 +272,17 @@ func (s *Service) KeysChanged() {
 	if s.deps.Named == nil {
 		return
 	}
-	for _, ended := range s.live.take(func(k keyring.Key) bool {
-		now, ok := s.deps.Named.Keyring.ByPublic(k.Public)
-		return ok && now.Equal(k)
+	for _, revoked := range s.keyClients.removeInvalid(func(k keyring.Key) bool {
+		current, ok := s.deps.Named.Keyring.ByPublic(k.Public)
+		return ok && current.Equal(k)
 	}) {
 		closed := 0
-		for _, id := range ended.clients {
-			if s.alive(id) {
+		for _, id := range revoked.clients {
+			if s.isConnected(id) {
 				s.deps.Named.Connections.Disconnect(id.ServerID, id.ClientID)
 				closed++
 			}
 		}
-		s.opts.Logger.Info("authorization: key revoked; closing its connections", "key", string(ended.key.Name), "connections", closed)
+		s.opts.Logger.Info("authorization: key revoked; closing its connections", "key", string(revoked.key.Name), "connections", closed)
 	}
 }

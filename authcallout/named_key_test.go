@@ -24,23 +24,23 @@ import (
 )
 
 // keyRig is a rig with named keys.
-type keyRig struct {
-	*rig
-	ring  *keyring.Ring
-	heard *verdicts
+type keyFixture struct {
+	*fixture
+	ring      *keyring.Ring
+	decisions *decisionRecorder
 }
 
-func startWithKeys(t testing.TB, s setup) *keyRig {
+func startWithKeys(t testing.TB, s fixtureOptions) *keyFixture {
 	t.Helper()
-	r := &rig{sessions: session.NewRegistry()}
+	r := &fixture{sessions: session.NewRegistry()}
 	r.engine, r.keys = startEngine(t, s)
 	return withKeys(t, r, s)
 }
 
 // withKeys starts the keyring and the callout of a server that runs.
-func withKeys(t testing.TB, of *rig, s setup) *keyRig {
+func withKeys(t testing.TB, base *fixture, s fixtureOptions) *keyFixture {
 	t.Helper()
-	r := &keyRig{rig: of, heard: &verdicts{}}
+	r := &keyFixture{fixture: base, decisions: &decisionRecorder{}}
 	nc, err := r.engine.Connect(natsconf.ComponentKeys)
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func withKeys(t testing.TB, of *rig, s setup) *keyRig {
 		}
 		s.named.Patterns[name] = authcallout.Pattern{Account: account, Permissions: permissions}
 	}
-	s.opts.OnVerdict = r.heard.add
+	s.opts.OnVerdict = r.decisions.add
 	callout, err := r.engine.Connect(natsconf.ComponentCallout)
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +77,7 @@ func withKeys(t testing.TB, of *rig, s setup) *keyRig {
 }
 
 // seed is a new pair of keys of a user.
-func seed(t testing.TB) (nkeys.KeyPair, string) {
+func newUserKey(t testing.TB) (nkeys.KeyPair, string) {
 	t.Helper()
 	kp, err := nkeys.CreateUser()
 	if err != nil {
@@ -91,9 +91,9 @@ func seed(t testing.TB) (nkeys.KeyPair, string) {
 }
 
 // create makes a named key and returns its seed.
-func (r *keyRig) create(t testing.TB, name keyring.Name, role keyring.Role, categories ...status.Category) nkeys.KeyPair {
+func (r *keyFixture) create(t testing.TB, name keyring.Name, role keyring.Role, categories ...status.Category) nkeys.KeyPair {
 	t.Helper()
-	kp, public := seed(t)
+	kp, public := newUserKey(t)
 	if _, err := r.ring.Create(t.Context(), keyring.Key{Name: name, Role: role, Categories: categories, Public: public}); err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func (r *keyRig) create(t testing.TB, name keyring.Name, role keyring.Role, cate
 }
 
 // login connects with the key as an SDK does.
-func (r *keyRig) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*nats.Conn, error) {
+func (r *keyFixture) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*nats.Conn, error) {
 	t.Helper()
 	public, err := kp.PublicKey()
 	if err != nil {
@@ -113,7 +113,7 @@ func (r *keyRig) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*na
 	nc, err := nats.Connect(r.engine.ClientURL(), opts...)
 	// Who waits for more than 2 s is pinged (nats-server 2.15.2), which nats.go takes for the
 	// answer. It happens on a machine that is busy with other tests.
-	for began := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(began) < testkit.WaitLimit; {
+	for startedAt := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(startedAt) < testkit.WaitLimit; {
 		nc, err = nats.Connect(r.engine.ClientURL(), opts...)
 	}
 	if err == nil {
@@ -122,11 +122,11 @@ func (r *keyRig) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) (*na
 	return nc, err
 }
 
-func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
+func TestNamedKeyLogsInUntilRevoked(t *testing.T) {
 	t.Parallel()
-	for name, sealed := range map[string]bool{"plain requests": false, "sealed requests": true} {
+	for name, encrypted := range map[string]bool{"plain requests": false, "sealed requests": true} {
 		t.Run(name, func(t *testing.T) {
-			r := startWithKeys(t, setup{sealed: sealed})
+			r := startWithKeys(t, fixtureOptions{encrypted: encrypted})
 			kp := r.create(t, "ci", keyring.RoleService)
 			other := r.create(t, "other", keyring.RoleService)
 			var closed atomic.Bool
@@ -141,7 +141,7 @@ func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			stays, err := r.login(t, other)
+			survivor, err := r.login(t, other)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -155,10 +155,10 @@ func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
 			if _, err := r.login(t, kp); err == nil {
 				t.Error("the ended key logs in")
 			}
-			if err := stays.Flush(); err != nil {
+			if err := survivor.Flush(); err != nil {
 				t.Errorf("the other key's connection: %v", err)
 			}
-			for _, v := range r.heard.all() {
+			for _, v := range r.decisions.all() {
 				if v.Named == "" && v.Cause != authcallout.CauseKey {
 					t.Errorf("verdict %+v: want a name, or that the key is not known", v)
 				}
@@ -168,10 +168,10 @@ func TestANamedKeyLogsInUntilItEnds(t *testing.T) {
 }
 
 // Its permissions go to the server in one message, which has a bound.
-func TestAKeyWithAsManyLimitsAsThereCanBeLogsIn(t *testing.T) {
+func TestKeyWithMaxRestrictionsLogsIn(t *testing.T) {
 	t.Parallel()
-	r := startWithKeys(t, setup{})
-	kp, public := seed(t)
+	r := startWithKeys(t, fixtureOptions{})
+	kp, public := newUserKey(t)
 	k := keyring.Key{Name: "ci", Role: keyring.RoleService, Public: public}
 	for i := range keyring.MaxConversations {
 		k.Conversations = append(k.Conversations, keyring.Prefix(fmt.Sprintf("%0*d", status.MaxConversationIDBytes, i)))
@@ -188,9 +188,9 @@ func TestAKeyWithAsManyLimitsAsThereCanBeLogsIn(t *testing.T) {
 }
 
 // The name of an ended key, with another seed, is another key.
-func TestANameThatComesBackDoesNotLetTheOldSeedIn(t *testing.T) {
+func TestReusedKeyNameRejectsOldSeed(t *testing.T) {
 	t.Parallel()
-	r := startWithKeys(t, setup{})
+	r := startWithKeys(t, fixtureOptions{})
 	old := r.create(t, "ci", keyring.RoleOperator)
 	if _, err := r.login(t, old); err != nil {
 		t.Fatal(err)
@@ -208,9 +208,9 @@ func TestANameThatComesBackDoesNotLetTheOldSeedIn(t *testing.T) {
 
 // The same seed may come back as a viewer: who holds its old permissions must not
 // keep them.
-func TestASeedThatComesBackWithLessEndsWhoHasMore(t *testing.T) {
+func TestReusedSeedWithLowerRoleClosesOldConnections(t *testing.T) {
 	t.Parallel()
-	r := startWithKeys(t, setup{})
+	r := startWithKeys(t, fixtureOptions{})
 	kp := r.create(t, "ci", keyring.RoleOperator)
 	var closed atomic.Bool
 	if _, err := r.login(t, kp, nats.ClosedHandler(func(*nats.Conn) { closed.Store(true) })); err != nil {
@@ -231,9 +231,9 @@ func TestASeedThatComesBackWithLessEndsWhoHasMore(t *testing.T) {
 
 // The next server in the process counts its clients from the beginning: the number
 // of one who had the key may be a stranger's now.
-func TestAKeyThatEndsAfterARestartOfTheServerClosesNobodyElse(t *testing.T) {
+func TestKeyRevocationAfterRestartKeepsOtherClients(t *testing.T) {
 	t.Parallel()
-	r := startWithKeys(t, setup{})
+	r := startWithKeys(t, fixtureOptions{})
 	first, second := r.create(t, "first", keyring.RoleService), r.create(t, "second", keyring.RoleService)
 	for range 60 {
 		nc, err := r.login(t, first)
@@ -271,7 +271,7 @@ func TestAKeyThatEndsAfterARestartOfTheServerClosesNobodyElse(t *testing.T) {
 }
 
 // rawInfo opens a TCP connection and returns the nonce of its INFO.
-func (r *keyRig) rawInfo(t testing.TB) (conn net.Conn, lines *bufio.Reader, nonce string) {
+func (r *keyFixture) dialRaw(t testing.TB) (conn net.Conn, lines *bufio.Reader, nonce string) {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.engine.ClientURL(), "nats://"))
 	if err != nil {
@@ -296,25 +296,25 @@ func (r *keyRig) rawInfo(t testing.TB) (conn net.Conn, lines *bufio.Reader, nonc
 }
 
 // say sends CONNECT and returns the server's word.
-func say(t testing.TB, conn net.Conn, lines *bufio.Reader, fields map[string]any) string {
+func sendConnect(t testing.TB, conn net.Conn, lines *bufio.Reader, fields map[string]any) string {
 	t.Helper()
 	body, err := json.Marshal(fields)
 	if err != nil {
 		t.Fatal(err)
 	}
 	fmt.Fprintf(conn, "CONNECT %s\r\nPING\r\n", body) // an error shows below
-	word, _ := hear(lines)
-	return word
+	reply, _ := readReply(lines)
+	return reply
 }
 
-func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
-	r := startWithKeys(t, setup{})
+func TestKeyLoginRequiresSignedConnectionNonce(t *testing.T) {
+	r := startWithKeys(t, fixtureOptions{})
 	kp := r.create(t, "ci", keyring.RoleService)
 	public, err := kp.PublicKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	stranger, strangerPublic := seed(t)
+	unknown, unknownPublic := newUserKey(t)
 	sign := func(kp nkeys.KeyPair, nonce string) string {
 		s, err := kp.Sign([]byte(nonce))
 		if err != nil {
@@ -322,12 +322,12 @@ func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
 		}
 		return base64.RawURLEncoding.EncodeToString(s)
 	}
-	_, _, oldNonce := r.rawInfo(t)
+	_, _, oldNonce := r.dialRaw(t)
 	replayed := sign(kp, oldNonce)
 	for _, c := range []struct {
-		name   string
-		fields func(nonce string) map[string]any
-		in     bool
+		name     string
+		fields   func(nonce string) map[string]any
+		accepted bool
 	}{
 		{"the key's own signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(kp, n)} }, true},
 		{"beside a token", func(n string) map[string]any {
@@ -337,9 +337,9 @@ func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
 		{"of a nonce that CONNECT names", func(string) map[string]any {
 			return map[string]any{"nkey": public, "sig": replayed, "nonce": oldNonce}
 		}, false},
-		{"a stranger's signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(stranger, n)} }, false},
+		{"a stranger's signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(unknown, n)} }, false},
 		{"a stranger's key", func(n string) map[string]any {
-			return map[string]any{"nkey": strangerPublic, "sig": sign(stranger, n)}
+			return map[string]any{"nkey": unknownPublic, "sig": sign(unknown, n)}
 		}, false},
 		{"no signature", func(string) map[string]any { return map[string]any{"nkey": public} }, false},
 		{"an empty signature", func(string) map[string]any { return map[string]any{"nkey": public, "sig": ""} }, false},
@@ -353,14 +353,14 @@ func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
 		{"the key as the token", func(string) map[string]any { return map[string]any{"auth_token": public} }, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			conn, lines, nonce := r.rawInfo(t)
-			begun := time.Now()
-			said := say(t, conn, lines, c.fields(nonce))
-			if in := said == "PONG"; in != c.in {
-				t.Errorf("server says %q", said)
+			conn, lines, nonce := r.dialRaw(t)
+			startedAt := time.Now()
+			reply := sendConnect(t, conn, lines, c.fields(nonce))
+			if accepted := reply == "PONG"; accepted != c.accepted {
+				t.Errorf("server says %q", reply)
 			}
-			if time.Since(begun) > testkit.WaitLimit {
-				t.Errorf("answered after %v, want at once", time.Since(begun))
+			if time.Since(startedAt) > testkit.WaitLimit {
+				t.Errorf("answered after %v, want at once", time.Since(startedAt))
 			}
 		})
 	}
@@ -368,10 +368,10 @@ func TestOnlyTheSignatureOfThisConnectionsNonceCounts(t *testing.T) {
 
 // A named key is for NATS clients: not through the gateway, not on the WebSocket
 // listener.
-func TestANamedKeyIsUselessElsewhere(t *testing.T) {
+func TestNamedKeyIsRejectedOutsideNATSListener(t *testing.T) {
 	t.Parallel()
 	listen := addresstest.Free(t)
-	r := startWithKeys(t, setup{native: listen, opts: authcallout.Options{NativeWebSocket: true}})
+	r := startWithKeys(t, fixtureOptions{native: listen, opts: authcallout.Options{NativeWebSocket: true}})
 	kp := r.create(t, "ci", keyring.RoleOperator)
 	public, err := kp.PublicKey()
 	if err != nil {
@@ -385,25 +385,25 @@ func TestANamedKeyIsUselessElsewhere(t *testing.T) {
 		t.Error("it logs in on the WebSocket listener")
 	}
 	// A browser's CONNECT with an nkey is a browser's: its token decides.
-	l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"nkey": public, "sig": "x", "auth_token": "junk"})
-	if l.said == "PONG" || l.denial == nil {
-		t.Errorf("through a link: server says %q, %v", l.said, l.denial)
+	l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"nkey": public, "sig": "x", "auth_token": "junk"})
+	if l.reply == "PONG" || l.denial == nil {
+		t.Errorf("through a link: server says %q, %v", l.reply, l.denial)
 	}
 }
 
 // What a stranger's key costs, all that the server does for it included, beside a
 // good one's.
-func BenchmarkLoginWithAKey(b *testing.B) {
-	r := startWithKeys(b, setup{})
+func BenchmarkKeyLogin(b *testing.B) {
+	r := startWithKeys(b, fixtureOptions{})
 	good := r.create(b, "ci", keyring.RoleService)
-	stranger, _ := seed(b)
-	for name, kp := range map[string]nkeys.KeyPair{"good": good, "stranger's": stranger} {
+	unknown, _ := newUserKey(b)
+	for name, kp := range map[string]nkeys.KeyPair{"good": good, "stranger's": unknown} {
 		public, err := kp.PublicKey()
 		if err != nil {
 			b.Fatal(err)
 		}
 		b.Run(name, func(b *testing.B) {
-			before := len(r.heard.all())
+			before := len(r.decisions.all())
 			for b.Loop() {
 				nc, err := nats.Connect(r.engine.ClientURL(), nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 				if err == nil {
@@ -413,12 +413,12 @@ func BenchmarkLoginWithAKey(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			var ours time.Duration // without what the server and the client do
-			mine := r.heard.all()[before:]
-			for _, v := range mine {
-				ours += v.Duration
+			var total time.Duration // without what the server and the client do
+			decisions := r.decisions.all()[before:]
+			for _, v := range decisions {
+				total += v.Duration
 			}
-			b.ReportMetric(float64(ours.Microseconds())/float64(max(1, len(mine))), "µs/verdict")
+			b.ReportMetric(float64(total.Microseconds())/float64(max(1, len(decisions))), "µs/verdict")
 		})
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-func TestOptionsThatCannotBeUsed(t *testing.T) {
+func TestValidateRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for _, o := range []authcallout.Options{
 		{Workers: -1}, {QueueLength: -1}, {Timeout: -1}, {GrantLifetime: time.Millisecond}, {GrantLifetime: -time.Hour},
@@ -29,7 +29,7 @@ func TestOptionsThatCannotBeUsed(t *testing.T) {
 	}
 }
 
-func TestDependenciesThatCannotBeUsed(t *testing.T) {
+func TestNewRejectsInvalidDeps(t *testing.T) {
 	t.Parallel()
 	account, err := nkeys.CreateAccount()
 	if err != nil {
@@ -42,12 +42,12 @@ func TestDependenciesThatCannotBeUsed(t *testing.T) {
 	_, serverID := serverKey(t)
 	good := authcallout.Deps{
 		ServerID: func() string { return serverID }, Issuer: account, Sessions: session.NewRegistry(),
-		Verifier: verifier(t), Directory: conversations{},
+		Verifier: verifier(t), Directory: fakeDirectory{},
 	}
 	if _, err := authcallout.New(&nats.Conn{}, good, authcallout.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	for name, spoil := range map[string]func(*authcallout.Deps){
+	for name, mutate := range map[string]func(*authcallout.Deps){
 		"nobody who knows the server id": func(d *authcallout.Deps) { d.ServerID = nil },
 		"no server id":                   func(d *authcallout.Deps) { d.ServerID = func() string { return "" } },
 		"a server id of no use":          func(d *authcallout.Deps) { d.ServerID = func() string { return "server-1" } },
@@ -58,7 +58,7 @@ func TestDependenciesThatCannotBeUsed(t *testing.T) {
 		"no directory":                   func(d *authcallout.Deps) { d.Directory = nil },
 	} {
 		deps := good
-		spoil(&deps)
+		mutate(&deps)
 		if _, err := authcallout.New(&nats.Conn{}, deps, authcallout.Options{}); err == nil {
 			t.Errorf("%s was accepted", name)
 		}

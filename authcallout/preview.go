@@ -14,10 +14,10 @@ import (
 // asked, decided and written as for one that logs in, and not signed: it opens
 // nothing. It is for explaining decisions. A denial is a *session.Denial. A token
 // is not looked at, so the end of one is not in the grant.
-func (s *Service) Preview(ctx context.Context, user status.UserID, ask session.Ask) (*session.Grant, error) {
+func (s *Service) Preview(ctx context.Context, user status.UserID, request session.AccessRequest) (*session.Grant, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
-	g, err := s.entitled(ctx, grant{user: user, connection: jwt.ConnectionTypeInProcess}, time.Time{}, ask)
+	g, err := s.completeGrant(ctx, grant{user: user, connectionType: jwt.ConnectionTypeInProcess}, time.Time{}, request)
 	if err != nil {
 		denial, _ := denialOf(err)
 		return nil, &denial

@@ -11,21 +11,21 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestAPreviewIsTheGrantOfALogin(t *testing.T) {
+func TestPreviewMatchesLoginGrant(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3}})
+	r := start(t, fixtureOptions{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3}})
 	for _, c := range []struct {
 		name string
 		user status.UserID
-		ask  session.Ask
+		ask  session.AccessRequest
 	}{
-		{"nothing asked", "alice", session.Ask{}},
-		{"joined and wanted", "alice", session.Ask{Join: "c2", Want: ids("c1")}},
-		{"what is not theirs is left out", "bob", session.Ask{Want: ids("c1", "c2", "nope", "*")}},
+		{"nothing asked", "alice", session.AccessRequest{}},
+		{"joined and wanted", "alice", session.AccessRequest{Join: "c2", Want: ids("c1")}},
+		{"what is not theirs is left out", "bob", session.AccessRequest{Want: ids("c1", "c2", "nope", "*")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := r.connect(t, c.ask, map[string]string{"auth_token": token(t, c.user, time.Hour)})
-			want, err := r.read(l.jwt)
+			want, err := r.parseGrant(l.jwt)
 			if err != nil {
 				t.Fatalf("%v, %v", err, l.denial)
 			}
@@ -48,7 +48,7 @@ func TestAPreviewIsTheGrantOfALogin(t *testing.T) {
 			}
 		})
 	}
-	_, err := r.service.Preview(t.Context(), "bob", session.Ask{Join: "c1"})
+	_, err := r.service.Preview(t.Context(), "bob", session.AccessRequest{Join: "c1"})
 	var denial *session.Denial
 	if !errors.As(err, &denial) || !denial.Final {
 		t.Errorf("a stranger's conversation: %v", err)

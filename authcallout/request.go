@@ -22,14 +22,14 @@ const (
 )
 
 // errForeign: the request is another server's, whose callout will answer it.
-var errForeign = errors.New("the request is from another server")
+var errOtherServer = errors.New("the request is from another server")
 
 // seal is the key that a server encrypts its requests with; the next server has
 // another.
-type seal struct{ server, xkey string }
+type serverEncryptionKey struct{ server, xkey string }
 
 // claim is what a request says of its origin before anything is verified.
-type claim struct {
+type unverifiedRequest struct {
 	Request struct {
 		Server struct {
 			ID string `json:"id"`
@@ -47,19 +47,19 @@ type claim struct {
 	} `json:"nats"`
 }
 
-func (c claim) key() session.Key {
+func (c unverifiedRequest) key() session.Key {
 	return session.Key{ServerID: c.Request.Server.ID, ClientID: c.Request.Client.ID}
 }
 
-func (c claim) knock() knock {
+func (c unverifiedRequest) keyLogin() keyLogin {
 	r := c.Request
-	return knock{public: r.Connect.Nkey, signature: r.Connect.Signature, nonce: r.Client.Nonce}
+	return keyLogin{public: r.Connect.Nkey, signature: r.Connect.Signature, nonce: r.Client.Nonce}
 }
 
 // open returns the request's JWT, decrypted when we have an xkey. A request has
 // to be encrypted if and only if we have one. It is errForeign when the header
 // names the key of another server.
-func (s *Service) open(m *nats.Msg) (token, sender string, err error) {
+func (s *Service) decrypt(m *nats.Msg) (token, sender string, err error) {
 	sender = m.Header.Get(serverXKey)
 	switch {
 	case s.deps.XKey == nil && sender != "":
@@ -69,8 +69,8 @@ func (s *Service) open(m *nats.Msg) (token, sender string, err error) {
 	case sender == "":
 		return "", "", fmt.Errorf("%w: it is not encrypted although there is an xkey", errUnreadable)
 	}
-	if known := s.seal.Load(); known != nil && known.server == s.deps.ServerID() && known.xkey != sender {
-		return "", "", errForeign
+	if known := s.serverKey.Load(); known != nil && known.server == s.deps.ServerID() && known.xkey != sender {
+		return "", "", errOtherServer
 	}
 	plain, err := s.deps.XKey.Open(m.Data, sender)
 	if err != nil {
@@ -81,10 +81,12 @@ func (s *Service) open(m *nats.Msg) (token, sender string, err error) {
 
 // peek reads a request's origin without verifying it: to pass over other
 // servers' requests, and to turn requests away, at little cost.
-func (s *Service) peek(token string) (claim, error) { return peek(token, s.deps.ServerID()) }
+func (s *Service) peek(token string) (unverifiedRequest, error) {
+	return peek(token, s.deps.ServerID())
+}
 
-func peek(token, serverID string) (claim, error) {
-	var c claim
+func peek(token, serverID string) (unverifiedRequest, error) {
+	var c unverifiedRequest
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
 		return c, fmt.Errorf("%w: it is not a JWT", errUnreadable)
@@ -97,7 +99,7 @@ func peek(token, serverID string) (claim, error) {
 		return c, fmt.Errorf("%w: %w", errUnreadable, err)
 	}
 	if c.Request.Server.ID != serverID {
-		return c, errForeign
+		return c, errOtherServer
 	}
 	return c, nil
 }
@@ -115,7 +117,7 @@ func (s *Service) verify(token, sender string) (*jwt.AuthorizationRequestClaims,
 	case !strings.HasPrefix(req.Issuer, "N") || req.Issuer != req.Server.ID:
 		return nil, fmt.Errorf("%w: its issuer is not the server", errUnreadable)
 	case req.Server.ID != s.deps.ServerID():
-		return nil, errForeign
+		return nil, errOtherServer
 	case req.Audience != requestAudience:
 		return nil, fmt.Errorf("%w: its audience is not %s", errUnreadable, requestAudience)
 	case !nkeys.IsValidPublicUserKey(req.UserNkey):
@@ -124,7 +126,7 @@ func (s *Service) verify(token, sender string) (*jwt.AuthorizationRequestClaims,
 		return nil, fmt.Errorf("%w: it was not encrypted by the server", errUnreadable)
 	}
 	if sender != "" {
-		s.seal.Store(&seal{server: req.Server.ID, xkey: sender})
+		s.serverKey.Store(&serverEncryptionKey{server: req.Server.ID, xkey: sender})
 	}
 	return req, nil
 }

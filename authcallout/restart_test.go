@@ -13,15 +13,15 @@ import (
 
 // Another server takes the place of the first in the process: it has another id, and
 // another key to seal its requests with.
-func TestTheNextServerOfTheEngineIsAnsweredToo(t *testing.T) {
+func TestServiceSurvivesServerRestart(t *testing.T) {
 	t.Parallel()
-	for name, sealed := range map[string]bool{"plain requests": false, "sealed requests": true} {
+	for name, encrypted := range map[string]bool{"plain requests": false, "sealed requests": true} {
 		t.Run(name, func(t *testing.T) {
-			r := start(t, setup{sealed: sealed})
-			ask, fields := session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)}
+			r := start(t, fixtureOptions{encrypted: encrypted})
+			request, fields := session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)}
 			for i := range 3 {
-				if l := r.connect(t, ask, fields); l.said != "PONG" || l.jwt == "" || l.denial != nil {
-					t.Fatalf("server %d: the server said %q, denial %v", i, l.said, l.denial)
+				if l := r.connect(t, request, fields); l.reply != "PONG" || l.jwt == "" || l.denial != nil {
+					t.Fatalf("server %d: the server said %q, denial %v", i, l.reply, l.denial)
 				}
 				if _, err := r.engine.Restart(t.Context()); err != nil {
 					t.Fatal(err)
@@ -35,17 +35,17 @@ func TestTheNextServerOfTheEngineIsAnsweredToo(t *testing.T) {
 }
 
 // The clients of the next server have the numbers of those of the one before.
-func TestTheEndOfAKeyHitsNobodyOfTheNextServer(t *testing.T) {
+func TestKeyRevocationIgnoresReusedClientIDs(t *testing.T) {
 	t.Parallel()
-	r := startWithKeys(t, setup{})
+	r := startWithKeys(t, fixtureOptions{})
 	ci, other := r.create(t, "ci", keyring.RoleService), r.create(t, "other", keyring.RoleService)
-	var number uint64
+	var oldID uint64
 	for range 20 { // more than there are connections of our own
 		nc, err := r.login(t, ci)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if number, err = nc.GetClientID(); err != nil {
+		if oldID, err = nc.GetClientID(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,20 +53,20 @@ func TestTheEndOfAKeyHitsNobodyOfTheNextServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := r.create(t, "last", keyring.RoleService)
-	ends, err := r.login(t, last)
+	revoked, err := r.login(t, last)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var stays *nats.Conn
-	for now := uint64(0); now < number; {
-		if stays, err = r.login(t, other); err != nil {
+	var survivor *nats.Conn
+	for newID := uint64(0); newID < oldID; {
+		if survivor, err = r.login(t, other); err != nil {
 			t.Fatal(err)
 		}
-		if now, err = stays.GetClientID(); err != nil {
+		if newID, err = survivor.GetClientID(); err != nil {
 			t.Fatal(err)
 		}
-		if now > number {
-			t.Fatalf("nobody got the number %d, now it is %d", number, now)
+		if newID > oldID {
+			t.Fatalf("nobody got the number %d, now it is %d", oldID, newID)
 		}
 	}
 	for _, name := range []keyring.Name{"ci", "last"} {
@@ -74,8 +74,8 @@ func TestTheEndOfAKeyHitsNobodyOfTheNextServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	testkit.Eventually(t, "the connection of the key that ended last to be closed", ends.IsClosed)
-	if err := stays.Flush(); err != nil || !stays.IsConnected() {
-		t.Errorf("the connection of another key with the number %d was closed: %v", number, err)
+	testkit.Eventually(t, "the connection of the key that ended last to be closed", revoked.IsClosed)
+	if err := survivor.Flush(); err != nil || !survivor.IsConnected() {
+		t.Errorf("the connection of another key with the number %d was closed: %v", oldID, err)
 	}
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // What the gateway is told before a link is what it would be told by one.
-func TestScreenDeniesAsALoginWould(t *testing.T) {
+func TestScreenDenialsMatchLogin(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := start(t, fixtureOptions{})
 	forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestScreenDeniesAsALoginWould(t *testing.T) {
 			if (proof != nil) != (name == "good") || proof != nil && proof.User() != "alice" {
 				t.Errorf("it proves %+v", proof)
 			}
-			link := r.connect(t, session.Ask{}, map[string]string{"auth_token": token})
+			link := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": token})
 			if (screened == nil) != (link.denial == nil) || screened != nil && *screened != *link.denial {
 				t.Fatalf("screened %+v, by a link %+v", screened, link.denial)
 			}
@@ -50,16 +50,16 @@ func TestScreenDeniesAsALoginWould(t *testing.T) {
 }
 
 // verify is a verifier of the test's own.
-type verify func(context.Context, string) (identity.Identity, error)
+type verifierFunc func(context.Context, string) (identity.Identity, error)
 
-func (v verify) Verify(ctx context.Context, token string) (identity.Identity, error) {
+func (v verifierFunc) Verify(ctx context.Context, token string) (identity.Identity, error) {
 	return v(ctx, token)
 }
 
-func TestScreenOutlivesItsVerifier(t *testing.T) {
+func TestScreenHandlesVerifierFailures(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{
-		verifier: verify(func(ctx context.Context, token string) (identity.Identity, error) {
+	r := start(t, fixtureOptions{
+		verifier: verifierFunc(func(ctx context.Context, token string) (identity.Identity, error) {
 			switch token {
 			case "panic":
 				panic("of the verifier")

@@ -32,12 +32,12 @@ type Service struct {
 	subject   string
 	authority session.Authority
 
-	queue    chan job
-	tasks    lifecycle.Group // the workers; closed when nothing more comes into the queue
-	ended    chan struct{}   // closed when no worker is left
-	counters counters
-	seal     atomic.Pointer[seal] // our server's, once seen in a verified request
-	live     live                 // clients with a named key
+	queue      chan job
+	tasks      lifecycle.Group // the workers; closed when nothing more comes into the queue
+	done       chan struct{}   // closed when no worker is left
+	counters   counters
+	serverKey  atomic.Pointer[serverEncryptionKey] // our server's, once seen in a verified request
+	keyClients keyClientTracker                    // clients with a named key
 
 	mu      sync.Mutex         // guards what follows
 	sub     *nats.Subscription // nil before Start
@@ -77,7 +77,7 @@ func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 	return &Service{
 		nc: nc, deps: deps, opts: opts, signer: signer, subject: subject,
 		authority: session.Authority{Issuer: signer.public, Account: opts.Account},
-		ended:     make(chan struct{}),
+		done:      make(chan struct{}),
 		queue:     make(chan job, opts.QueueLength),
 		drained:   make(chan struct{}),
 	}, nil
@@ -119,7 +119,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	if s.tasks.Closed() {
 		return nil
 	}
-	defer close(s.ended)
+	defer close(s.done)
 	if s.sub == nil {
 		s.tasks.Stop()
 		return nil // not started

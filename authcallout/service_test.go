@@ -16,28 +16,28 @@ import (
 
 func ids(ids ...status.ConversationID) []status.ConversationID { return ids }
 
-func TestAGrantCoversWhatIsTheirs(t *testing.T) {
+func TestGrantCoversOnlyAllowedConversations(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := start(t, fixtureOptions{})
 	for _, c := range []struct {
 		name string
 		user status.UserID
-		ask  session.Ask
+		ask  session.AccessRequest
 		want []status.ConversationID
 	}{
-		{"nothing asked, nothing granted", "alice", session.Ask{}, nil},
-		{"the own conversation joined", "alice", session.Ask{Join: "c1"}, ids("c1")},
-		{"a member joins", "bob", session.Ask{Join: "c2"}, ids("c2")},
-		{"joined and wanted", "alice", session.Ask{Join: "c2", Want: ids("c1")}, ids("c1", "c2")},
-		{"wanted twice", "alice", session.Ask{Join: "c1", Want: ids("c1", "c1")}, ids("c1")},
-		{"a stranger's wanted is left out", "bob", session.Ask{Want: ids("c1", "c2", "c3")}, ids("c2", "c3")},
-		{"an unknown one wanted is left out", "bob", session.Ask{Join: "c3", Want: ids("nope")}, ids("c3")},
-		{"a wildcard wanted is left out", "alice", session.Ask{Want: ids("*", ">", "c1.>", "")}, nil},
+		{"nothing asked, nothing granted", "alice", session.AccessRequest{}, nil},
+		{"the own conversation joined", "alice", session.AccessRequest{Join: "c1"}, ids("c1")},
+		{"a member joins", "bob", session.AccessRequest{Join: "c2"}, ids("c2")},
+		{"joined and wanted", "alice", session.AccessRequest{Join: "c2", Want: ids("c1")}, ids("c1", "c2")},
+		{"wanted twice", "alice", session.AccessRequest{Join: "c1", Want: ids("c1", "c1")}, ids("c1")},
+		{"a stranger's wanted is left out", "bob", session.AccessRequest{Want: ids("c1", "c2", "c3")}, ids("c2", "c3")},
+		{"an unknown one wanted is left out", "bob", session.AccessRequest{Join: "c3", Want: ids("nope")}, ids("c3")},
+		{"a wildcard wanted is left out", "alice", session.AccessRequest{Want: ids("*", ">", "c1.>", "")}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := r.connect(t, c.ask, map[string]string{"auth_token": token(t, c.user, time.Hour)})
-			if l.said != "PONG" || l.denial != nil {
-				t.Fatalf("server says %q, denial %v", l.said, l.denial)
+			if l.reply != "PONG" || l.denial != nil {
+				t.Fatalf("server says %q, denial %v", l.reply, l.denial)
 			}
 			claims, err := jwt.DecodeUserClaims(l.jwt)
 			if err != nil {
@@ -61,10 +61,10 @@ func TestAGrantCoversWhatIsTheirs(t *testing.T) {
 	}
 }
 
-func TestTheGrantHasTheLimitsOfTheOptions(t *testing.T) {
+func TestGrantContainsConfiguredLimits(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: authcallout.Options{MaxSubscriptions: 7, MaxPayloadBytes: 1000, MaxCategories: 3, ChangesPerMinute: 4, MaxConversations: 2}})
-	l := r.connect(t, session.Ask{Want: ids("many1", "many2", "many3")}, map[string]string{"pass": token(t, "alice", time.Hour)})
+	r := start(t, fixtureOptions{opts: authcallout.Options{MaxSubscriptions: 7, MaxPayloadBytes: 1000, MaxCategories: 3, ChangesPerMinute: 4, MaxConversations: 2}})
+	l := r.connect(t, session.AccessRequest{Want: ids("many1", "many2", "many3")}, map[string]string{"pass": token(t, "alice", time.Hour)})
 	claims, err := jwt.DecodeUserClaims(l.jwt)
 	if err != nil {
 		t.Fatalf("%v, %v", err, l.denial)
@@ -81,14 +81,14 @@ func TestTheGrantHasTheLimitsOfTheOptions(t *testing.T) {
 	if got := strings.Join(claims.AllowedConnectionTypes, " "); got != "IN_PROCESS" {
 		t.Errorf("connection types %q", got)
 	}
-	g, err := r.read(l.jwt)
+	g, err := r.parseGrant(l.jwt)
 	if err != nil || len(g.Conversations) != 2 {
 		t.Errorf("grant %+v, %v", g, err)
 	}
 }
 
-func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
-	r := start(t, setup{opts: authcallout.Options{GrantLifetime: time.Minute}})
+func TestGrantExpiryIsMinOfTokenAndLifetime(t *testing.T) {
+	r := start(t, fixtureOptions{opts: authcallout.Options{GrantLifetime: time.Minute}})
 	for _, c := range []struct {
 		name string
 		ttl  time.Duration
@@ -99,8 +99,8 @@ func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now := time.Now()
-			l := r.connect(t, session.Ask{}, map[string]string{"auth_token": token(t, "alice", c.ttl)})
-			g, err := r.read(l.jwt)
+			l := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": token(t, "alice", c.ttl)})
+			g, err := r.parseGrant(l.jwt)
 			if err != nil {
 				t.Fatalf("%v, %v", err, l.denial)
 			}
@@ -113,7 +113,7 @@ func TestExpiryIsTheEarlierOfTokenAndLifetime(t *testing.T) {
 
 func TestDenials(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := start(t, fixtureOptions{})
 	good := token(t, "alice", time.Hour)
 	forged, err := identity.Issue([]byte("another secret that is 32 bytes!"), "alice", time.Hour, time.Now())
 	if err != nil {
@@ -126,34 +126,34 @@ func TestDenials(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		token  string
-		ask    session.Ask
+		ask    session.AccessRequest
 		reason string
 		final  bool
 	}{
-		{"no token", "", session.Ask{}, identity.ErrEmpty.Reason, true},
-		{"an expired token", expired, session.Ask{}, "token expired: get a fresh one", true},
-		{"a forged token", forged, session.Ask{}, identity.ErrWrongSignature.Reason, true},
-		{"no JWT at all", "letmein", session.Ask{}, identity.ErrMalformed.Reason, true},
-		{"a stranger's conversation", good, session.Ask{Join: "c3"}, `conversation "c3" is not found or not yours`, true},
-		{"an unknown conversation", good, session.Ask{Join: "c4"}, `conversation "c4" is not found or not yours`, true},
-		{"a wildcard as conversation", good, session.Ask{Join: "*"}, `conversation "*" is not found or not yours`, true},
-		{"a stranger's although others are theirs", good, session.Ask{Join: "c3", Want: ids("c1")}, `conversation "c3" is not found or not yours`, true},
-		{"a directory that fails", good, session.Ask{Join: "broken"}, "access cannot be checked at the moment: try again", false},
-		{"a directory that fails on the wanted", good, session.Ask{Join: "c1", Want: ids("broken")}, "access cannot be checked at the moment: try again", false},
-		{"a directory that is slow", good, session.Ask{Join: "slow"}, "the authorization took too long: try again", false},
-		{"a directory that panics", good, session.Ask{Join: "panic"}, "the authorization failed: try again", false},
+		{"no token", "", session.AccessRequest{}, identity.ErrEmpty.Reason, true},
+		{"an expired token", expired, session.AccessRequest{}, "token expired: get a fresh one", true},
+		{"a forged token", forged, session.AccessRequest{}, identity.ErrWrongSignature.Reason, true},
+		{"no JWT at all", "letmein", session.AccessRequest{}, identity.ErrMalformed.Reason, true},
+		{"a stranger's conversation", good, session.AccessRequest{Join: "c3"}, `conversation "c3" is not found or not yours`, true},
+		{"an unknown conversation", good, session.AccessRequest{Join: "c4"}, `conversation "c4" is not found or not yours`, true},
+		{"a wildcard as conversation", good, session.AccessRequest{Join: "*"}, `conversation "*" is not found or not yours`, true},
+		{"a stranger's although others are theirs", good, session.AccessRequest{Join: "c3", Want: ids("c1")}, `conversation "c3" is not found or not yours`, true},
+		{"a directory that fails", good, session.AccessRequest{Join: "broken"}, "access cannot be checked at the moment: try again", false},
+		{"a directory that fails on the wanted", good, session.AccessRequest{Join: "c1", Want: ids("broken")}, "access cannot be checked at the moment: try again", false},
+		{"a directory that is slow", good, session.AccessRequest{Join: "slow"}, "the authorization took too long: try again", false},
+		{"a directory that panics", good, session.AccessRequest{Join: "panic"}, "the authorization failed: try again", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := r
 			if c.ask.Join == "slow" { // only this case waits out the timeout
-				r = start(t, setup{opts: authcallout.Options{Timeout: time.Second}})
+				r = start(t, fixtureOptions{opts: authcallout.Options{Timeout: time.Second}})
 				defer testkit.Eventually(t, "a login succeeds after the timeout", func() bool {
-					return r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": good}).said == "PONG"
+					return r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": good}).reply == "PONG"
 				})
 			}
 			l := r.connect(t, c.ask, map[string]string{"auth_token": c.token})
-			if l.said != "-ERR 'Authorization Violation'" {
-				t.Errorf("server says %q", l.said)
+			if l.reply != "-ERR 'Authorization Violation'" {
+				t.Errorf("server says %q", l.reply)
 			}
 			if l.denial == nil || l.jwt != "" {
 				t.Fatalf("denial %v, jwt %q", l.denial, l.jwt)
@@ -161,35 +161,35 @@ func TestDenials(t *testing.T) {
 			if l.denial.Reason != c.reason || l.denial.Final != c.final {
 				t.Errorf("denial %q final %v, want %q final %v", l.denial.Reason, l.denial.Final, c.reason, c.final)
 			}
-			if l.took > testkit.WaitLimit {
-				t.Errorf("took %v: the link must not wait for the server's timeout", l.took)
+			if l.elapsed > testkit.WaitLimit {
+				t.Errorf("took %v: the link must not wait for the server's timeout", l.elapsed)
 			}
 		})
 	}
 	// After the panic and all else the service still works.
-	if l := r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": good}); l.said != "PONG" {
-		t.Errorf("after the denials the server says %q, %v", l.said, l.denial)
+	if l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": good}); l.reply != "PONG" {
+		t.Errorf("after the denials the server says %q, %v", l.reply, l.denial)
 	}
 }
 
-func TestConnectUserIsNotTheCalloutsToRead(t *testing.T) {
+func TestCalloutIgnoresConnectUserField(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
-	l := r.connect(t, session.Ask{}, map[string]string{"auth_token": token(t, "alice", time.Hour), "user": "c3"})
-	if l.said != "PONG" {
-		t.Errorf("server says %q, %v", l.said, l.denial)
+	r := start(t, fixtureOptions{})
+	l := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": token(t, "alice", time.Hour), "user": "c3"})
+	if l.reply != "PONG" {
+		t.Errorf("server says %q, %v", l.reply, l.denial)
 	}
 }
 
-func TestOnVerdictHearsOfGrantsAndDenials(t *testing.T) {
+func TestOnVerdictReceivesGrantsAndDenials(t *testing.T) {
 	t.Parallel()
-	var heard verdicts
-	r := start(t, setup{opts: authcallout.Options{OnVerdict: heard.add}})
-	r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
-	r.connect(t, session.Ask{Join: "c1"}, map[string]string{"auth_token": token(t, "bob", time.Hour)})
-	testkit.Eventually(t, "two verdicts", func() bool { return len(heard.all()) == 2 })
+	var decisions decisionRecorder
+	r := start(t, fixtureOptions{opts: authcallout.Options{OnVerdict: decisions.add}})
+	r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "bob", time.Hour)})
+	testkit.Eventually(t, "two verdicts", func() bool { return len(decisions.all()) == 2 })
 
-	granted, denied := heard.all()[0], heard.all()[1]
+	granted, denied := decisions.all()[0], decisions.all()[1]
 	if granted.Denial != nil || granted.User != "alice" || len(granted.Conversations) != 1 || granted.Address != "203.0.113.9" || granted.Duration <= 0 {
 		t.Errorf("granted: %+v", granted)
 	}

@@ -13,33 +13,33 @@ import (
 
 // stale is what a server that stood still knows of who is blocked: that bob is, it knows
 // when it has looked.
-type stale struct {
-	looked bool
-	err    error
+type staleRevocations struct {
+	reloaded bool
+	err      error
 }
 
-func (s *stale) Current(context.Context) error {
-	s.looked = s.err == nil
+func (s *staleRevocations) Current(context.Context) error {
+	s.reloaded = s.err == nil
 	return s.err
 }
 
-func (s *stale) Blocked(user status.UserID) (revocation.Entry, bool) {
-	return revocation.Entry{User: user}, s.looked && user == "bob"
+func (s *staleRevocations) Blocked(user status.UserID) (revocation.Entry, bool) {
+	return revocation.Entry{User: user}, s.reloaded && user == "bob"
 }
 
-func (*stale) Revoked(status.UserID, string, time.Time) bool { return false }
+func (*staleRevocations) Revoked(status.UserID, string, time.Time) bool { return false }
 
-func TestWhoWasBlockedWhileTheServerStoodStillStaysOut(t *testing.T) {
+func TestUserBlockedDuringStallIsDenied(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{revoked: &stale{}})
+	r := start(t, fixtureOptions{revoked: &staleRevocations{}})
 	if _, denied := r.service.Screen(t.Context(), token(t, "bob", time.Hour)); denied == nil || !denied.Final {
 		t.Errorf("bob is blocked, and is told %+v", denied)
 	}
-	if link := r.connect(t, session.Ask{}, map[string]string{"auth_token": token(t, "alice", time.Hour)}); link.denial != nil {
+	if link := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": token(t, "alice", time.Hour)}); link.denial != nil {
 		t.Errorf("alice is told %+v", link.denial)
 	}
 
-	r = start(t, setup{revoked: &stale{err: errors.New("nobody leads")}})
+	r = start(t, fixtureOptions{revoked: &staleRevocations{err: errors.New("nobody leads")}})
 	if _, denied := r.service.Screen(t.Context(), token(t, "alice", time.Hour)); denied == nil || denied.Final {
 		t.Errorf("while nobody knows who is blocked, alice is told %+v", denied)
 	}

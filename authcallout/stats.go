@@ -21,13 +21,13 @@ type counters struct {
 	stats Stats
 }
 
-func (c *counters) foreign() {
+func (c *counters) addForeign() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stats.Foreign++
 }
 
-func (c *counters) verdict(v Verdict) {
+func (c *counters) addDecision(v Verdict) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v.Denial == nil {

@@ -34,7 +34,7 @@ type Witness struct {
 	mu   sync.Mutex // guards subs
 	subs []*nats.Subscription
 
-	asked map[string]witnessed // by the reply subject; the goroutine's own
+	pending map[string]pendingRequest // by the reply subject; the goroutine's own
 }
 
 // WitnessDeps is what a Witness works with. All are required.
@@ -52,27 +52,27 @@ type WitnessDeps struct {
 }
 
 // witnessed is a request that waits for its answer.
-type witnessed struct {
-	key      session.Key
-	address  string
-	userNkey string
-	at       time.Time
+type pendingRequest struct {
+	key        session.Key
+	address    string
+	userNkey   string
+	receivedAt time.Time
 }
 
 // Bounds of a Witness.
 const (
 	// witnessQueue is how many requests and answers may wait to be looked at.
-	witnessQueue = 8192
+	witnessQueueSize = 8192
 	// A request is forgotten after witnessFor, when there are more than witnessMany:
 	// no server waits so long for its answer.
-	witnessMany = 4096
-	witnessFor  = time.Minute
+	pendingSweepThreshold = 4096
+	pendingTTL            = time.Minute
 )
 
 // NewWitness starts nothing. nc must be allowed to subscribe to $SYS.REQ.USER.AUTH and
 // to the answers, in the callout's account.
 func NewWitness(nc *nats.Conn, deps WitnessDeps) *Witness {
-	return &Witness{nc: nc, deps: deps, messages: make(chan *nats.Msg, witnessQueue), asked: map[string]witnessed{}}
+	return &Witness{nc: nc, deps: deps, messages: make(chan *nats.Msg, witnessQueueSize), pending: map[string]pendingRequest{}}
 }
 
 // Start returns when nothing is missed any more.
@@ -120,16 +120,16 @@ func (w *Witness) Stats() Stats { return w.counters.snapshot() }
 func (w *Witness) run() {
 	for m := range w.messages {
 		if m.Subject == requestSubject {
-			w.request(m)
+			w.handleRequest(m)
 		} else {
-			w.answer(m)
+			w.handleResponse(m)
 		}
 	}
 }
 
 // request notes a request that is about a link. Nothing of it is verified: only our own
 // server can send there, and what it is good for is to find the answer's link.
-func (w *Witness) request(m *nats.Msg) {
+func (w *Witness) handleRequest(m *nats.Msg) {
 	c, err := peek(string(m.Data), w.deps.ServerID())
 	if err != nil {
 		return // another server's
@@ -138,35 +138,35 @@ func (w *Witness) request(m *nats.Msg) {
 		return // not a browser of the gateway's
 	}
 	now := time.Now()
-	if len(w.asked) >= witnessMany {
-		for reply, a := range w.asked {
-			if now.Sub(a.at) > witnessFor {
-				delete(w.asked, reply)
+	if len(w.pending) >= pendingSweepThreshold {
+		for reply, a := range w.pending {
+			if now.Sub(a.receivedAt) > pendingTTL {
+				delete(w.pending, reply)
 			}
 		}
 	}
-	w.asked[m.Reply] = witnessed{key: c.key(), address: c.Request.Client.Host, userNkey: c.Request.UserNkey, at: now}
+	w.pending[m.Reply] = pendingRequest{key: c.key(), address: c.Request.Client.Host, userNkey: c.Request.UserNkey, receivedAt: now}
 }
 
-func (w *Witness) answer(m *nats.Msg) {
-	a, ok := w.asked[m.Subject]
+func (w *Witness) handleResponse(m *nats.Msg) {
+	a, ok := w.pending[m.Subject]
 	if !ok {
 		return
 	}
-	userJWT, err := w.read(m, a)
+	userJWT, err := w.parseResponse(m, a)
 	if err != nil {
 		return // the server does not take it either, and waits on
 	}
-	delete(w.asked, m.Subject)
-	v := Verdict{Key: a.key, Address: a.address, Duration: time.Since(a.at)}
+	delete(w.pending, m.Subject)
+	v := Verdict{Key: a.key, Address: a.address, Duration: time.Since(a.receivedAt)}
 	if userJWT == "" {
 		// What the service says of it may be meant for its operator alone.
 		v.Denial = &session.Denial{Reason: "the authorization service refused this login", Final: true, BadToken: true}
 		v.Cause = CauseRefused
-		w.counters.verdict(v)
+		w.counters.addDecision(v)
 		w.deps.Sessions.Deny(a.key, v.Denial)
 	} else {
-		w.counters.verdict(v)
+		w.counters.addDecision(v)
 		w.deps.Sessions.Grant(a.key, userJWT)
 	}
 	w.deps.OnVerdict(v)
@@ -174,7 +174,7 @@ func (w *Witness) answer(m *nats.Msg) {
 
 // read returns the user JWT of the answer, "" for a refusal, and an error for what is
 // no answer to the request. An empty message is a refusal.
-func (w *Witness) read(m *nats.Msg, a witnessed) (userJWT string, err error) {
+func (w *Witness) parseResponse(m *nats.Msg, a pendingRequest) (userJWT string, err error) {
 	if len(m.Data) == 0 {
 		return "", nil
 	}
@@ -183,7 +183,7 @@ func (w *Witness) read(m *nats.Msg, a witnessed) (userJWT string, err error) {
 	case err != nil:
 		return "", err
 	case c.Issuer != w.deps.Issuer || c.Subject != a.userNkey || c.Audience != a.key.ServerID:
-		return "", errForeign
+		return "", errOtherServer
 	case c.Error != "":
 		return "", nil
 	}

@@ -13,17 +13,17 @@ import (
 )
 
 // A witness leaves what the server would take, and passes over all else.
-func TestAWitnessHearsWhatTheServiceAnswersToOurServer(t *testing.T) {
+func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 	t.Parallel()
-	c := startCallouts(t, nil) // its own service has nothing to say in this
+	c := startCalloutFixture(t, nil) // its own service has nothing to say in this
 	stop(t, c.service.Stop)
 	issuer, public := accountKey(t)
 	other, _ := accountKey(t)
-	_, strangerID := serverKey(t)
-	var heard verdicts
+	_, otherServerID := serverKey(t)
+	var decisions decisionRecorder
 	w := authcallout.NewWitness(c.nc, authcallout.WitnessDeps{
 		ServerID: func() string { return c.serverID }, Issuer: public, Answers: "answers.>",
-		Sessions: c.sessions, OnVerdict: heard.add,
+		Sessions: c.sessions, OnVerdict: decisions.add,
 	})
 	if err := w.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -39,27 +39,27 @@ func TestAWitnessHearsWhatTheServiceAnswersToOurServer(t *testing.T) {
 		{"a refusal", issuer, func(r *jwt.AuthorizationResponseClaims) { r.Error = "db.internal is down" }, false, "refused"},
 		{"an empty answer", nil, nil, true, "refused"},
 		{"signed by another", other, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false, ""},
-		{"to another server", issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt, r.Audience = "the JWT", strangerID }, false, ""},
+		{"to another server", issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt, r.Audience = "the JWT", otherServerID }, false, ""},
 		{"for another connection", issuer, func(r *jwt.AuthorizationResponseClaims) {
 			r.Jwt, r.Subject = "the JWT", c.request(t).UserNkey
 		}, false, ""},
 	} {
 		t.Run(v.name, func(t *testing.T) {
-			link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.Ask{})
+			link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.AccessRequest{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer link.Close()
-			before := len(heard.all())
+			before := len(decisions.all())
 			req := c.request(t)
-			c.witnessed(t, req, c.server, v.by, v.change, v.empty)
+			c.publishExchange(t, req, c.server, v.by, v.change, v.empty)
 			// What is a verdict comes after all that is none.
 			last := c.request(t)
 			if v.want == "" {
-				c.witnessed(t, last, c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the last" }, false)
+				c.publishExchange(t, last, c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the last" }, false)
 				v.want = "the last"
 			}
-			testkit.Eventually(t, "a verdict", func() bool { return len(heard.all()) > before })
+			testkit.Eventually(t, "a verdict", func() bool { return len(decisions.all()) > before })
 			userJWT, denial := link.Verdict()
 			switch {
 			case v.want == "refused":
@@ -72,17 +72,17 @@ func TestAWitnessHearsWhatTheServiceAnswersToOurServer(t *testing.T) {
 		})
 	}
 	// Nobody waits for it, or it is another server's.
-	before := len(heard.all())
-	c.witnessed(t, c.request(t), c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false)
-	if st := w.Stats(); st.Granted != 4 || st.Denied[authcallout.CauseRefused] != 2 || len(heard.all()) != before {
-		t.Errorf("it counts %+v, and %d verdicts", st, len(heard.all()))
+	before := len(decisions.all())
+	c.publishExchange(t, c.request(t), c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false)
+	if st := w.Stats(); st.Granted != 4 || st.Denied[authcallout.CauseRefused] != 2 || len(decisions.all()) != before {
+		t.Errorf("it counts %+v, and %d verdicts", st, len(decisions.all()))
 	}
 	stop(t, w.Stop)
 	stop(t, w.Stop)
 }
 
 // witnessed sends a request and its answer.
-func (c *callouts) witnessed(t *testing.T, req *jwt.AuthorizationRequestClaims, server, by nkeys.KeyPair, change func(*jwt.AuthorizationResponseClaims), empty bool) {
+func (c *calloutFixture) publishExchange(t *testing.T, req *jwt.AuthorizationRequestClaims, server, signer nkeys.KeyPair, change func(*jwt.AuthorizationResponseClaims), empty bool) {
 	t.Helper()
 	data, err := req.Encode(server)
 	if err != nil {
@@ -97,7 +97,7 @@ func (c *callouts) witnessed(t *testing.T, req *jwt.AuthorizationRequestClaims, 
 		resp := jwt.NewAuthorizationResponseClaims(req.UserNkey)
 		resp.Audience = c.serverID
 		change(resp)
-		signed, err := resp.Encode(by)
+		signed, err := resp.Encode(signer)
 		if err != nil {
 			t.Fatal(err)
 		}

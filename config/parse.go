@@ -252,7 +252,7 @@ func (p *parser) validateCertificate(block string, files certificate.Files, maxA
 	default:
 		_, err := certificate.Read(files)
 		switch {
-		case errors.As(err, new(*keys.OpenError)):
+		case errors.As(err, new(*keys.InsecureModeError)):
 			p.errs.add(key.position, "%s.key_file is %v: %v", block, key, permissionsError(err, "key"))
 		case err != nil:
 			p.errs.add(cert.position, "%s: %v", block, err)

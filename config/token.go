@@ -42,7 +42,7 @@ func secret() kind {
 		if err != nil || s == "" {
 			return err
 		}
-		if _, err := jwk.Secret([]byte(s), jwk.HS256); err != nil {
+		if _, err := jwk.NewSecretKey([]byte(s), jwk.HS256); err != nil {
 			return err
 		}
 		implicitIssuer(o).Secret = []byte(s)

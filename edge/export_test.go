@@ -25,7 +25,7 @@ type Replays struct{ replays *replays }
 
 // NewReplays lets each user have so many bytes a second.
 func NewReplays(perSecond int) Replays {
-	return Replays{newReplays(DefaultOptions().History, limit.NewAllowance[status.UserID](limit.Pace{Peak: perSecond, Steady: perSecond}))}
+	return Replays{newReplays(DefaultOptions().History, limit.NewAllowance[status.UserID](limit.ByteRate{Peak: perSecond, Steady: perSecond}))}
 }
 
 // Enter is true for one that is not too many.

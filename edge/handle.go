@@ -66,14 +66,14 @@ func (s *Service) enqueue(j job, m micro.Request) error {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	switch s.answers.Enter(j.request.user) {
-	case fairqueue.OfUser:
+	case fairqueue.UserLimitReached:
 		s.tasks.Leave()
-		return status.ErrTooManyRequests.Withf("%d of your requests are pending, which is the limit: wait for their replies, then try again", s.answers.Bounds().UserEntered)
-	case fairqueue.OfAll:
+		return status.ErrTooManyRequests.Withf("%d of your requests are pending, which is the limit: wait for their replies, then try again", s.answers.Limits().RequestsPerUser)
+	case fairqueue.TotalLimitReached:
 		s.tasks.Leave()
 		return status.ErrOverloaded.Withf("too many requests at the moment: try again")
 	}
-	s.answers.Await(j.request.user, func() { go s.answerInTurn(j) })
+	s.answers.AcquireFunc(j.request.user, func() { go s.answerInTurn(j) })
 	return nil
 }
 
@@ -83,7 +83,7 @@ func (s *Service) answerInTurn(j job) {
 	defer s.tasks.Leave()
 	begun := time.Now()
 	m := s.answerOf(j)
-	s.answers.End(j.request.user, s.restAfter(j.request.user, time.Since(begun), len(m.Data)))
+	s.answers.Release(j.request.user, s.restAfter(j.request.user, time.Since(begun), len(m.Data)))
 	s.answers.Leave(j.request.user)
 	s.send(j, m)
 }

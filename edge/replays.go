@@ -22,16 +22,16 @@ const longestRest = 20 * time.Millisecond
 // batch, for which its user takes turns again.
 type replays struct {
 	patience time.Duration // of those that wait
-	reading  *fairqueue.Turns[status.UserID]
-	batches  *fairqueue.Turns[status.UserID]
+	reading  *fairqueue.Queue[status.UserID]
+	batches  *fairqueue.Queue[status.UserID]
 	bytes    *limit.Allowance[status.UserID]
 }
 
 func newReplays(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replays {
 	return &replays{
 		patience: o.WaitTimeout,
-		reading:  fairqueue.New[status.UserID](fairqueue.Bounds{Places: o.AtOnce, UserPlaces: o.AtOnce, Entered: o.AtOnce + o.Waiting, UserEntered: o.PerUser}),
-		batches:  fairqueue.New[status.UserID](fairqueue.Bounds{Places: lanes, UserPlaces: lanes, Entered: math.MaxInt, UserEntered: math.MaxInt}),
+		reading:  fairqueue.New[status.UserID](fairqueue.Limits{Slots: o.AtOnce, SlotsPerUser: o.AtOnce, Requests: o.AtOnce + o.Waiting, RequestsPerUser: o.PerUser}),
+		batches:  fairqueue.New[status.UserID](fairqueue.Limits{Slots: lanes, SlotsPerUser: lanes, Requests: math.MaxInt, RequestsPerUser: math.MaxInt}),
 		bytes:    bytes,
 	}
 }
@@ -39,9 +39,9 @@ func newReplays(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replay
 // enter counts a request in, or says why it is one too many.
 func (r *replays) enter(u status.UserID) *status.Error {
 	switch r.reading.Enter(u) {
-	case fairqueue.OfUser:
-		return status.ErrTooManyReplays.Withf("you have %d history requests in progress, which is the limit: wait for one to finish", r.reading.Bounds().UserEntered)
-	case fairqueue.OfAll:
+	case fairqueue.UserLimitReached:
+		return status.ErrTooManyReplays.Withf("you have %d history requests in progress, which is the limit: wait for one to finish", r.reading.Limits().RequestsPerUser)
+	case fairqueue.TotalLimitReached:
 		return errNoPlace()
 	}
 	r.batches.Enter(u)
@@ -56,19 +56,19 @@ func errNoPlace() *status.Error {
 func (r *replays) begin(ctx context.Context, u status.UserID, stopping <-chan struct{}) error {
 	waiting, cancel := context.WithTimeout(ctx, r.patience)
 	defer cancel()
-	err := r.reading.Begin(waiting, u, stopping)
+	err := r.reading.Acquire(waiting, u, stopping)
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, fairqueue.ErrNotNow):
+	case errors.Is(err, fairqueue.ErrAborted):
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
 	return errNoPlace()
 }
 
-func (r *replays) end(u status.UserID) { r.reading.End(u, 0) }
+func (r *replays) end(u status.UserID) { r.reading.Release(u, 0) }
 
 // leave counts out what entered.
 func (r *replays) leave(u status.UserID) {
@@ -81,11 +81,11 @@ func (r *replays) leave(u status.UserID) {
 // half of the lanes' time is left to what is live. A user who has had more bytes than
 // its allowance rests, and others have the lane meanwhile.
 func (r *replays) turn(ctx context.Context, u status.UserID, batch func() (bytes int, more bool, err error)) error {
-	if err := r.batches.Begin(ctx, u, nil); err != nil {
+	if err := r.batches.Acquire(ctx, u, nil); err != nil {
 		return err
 	}
 	var rest time.Duration
-	defer func() { r.batches.End(u, rest) }()
+	defer func() { r.batches.Release(u, rest) }()
 	begun := time.Now()
 	bytes, more, err := batch()
 	took := time.Since(begun)

@@ -25,7 +25,7 @@ type Service struct {
 	opts  Options
 	stats map[string]*endpointStats // by the endpoint's name; not changed after New
 
-	answers *fairqueue.Turns[status.UserID] // operators count as one
+	answers *fairqueue.Queue[status.UserID] // operators count as one
 	replays *replays
 	flows   *flows
 	bytes   *limit.Allowance[status.UserID] // of the answers; histories have one of their own
@@ -83,9 +83,9 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	s := &Service{
 		nc: nc, node: node, deps: deps, opts: opts,
 		stats: map[string]*endpointStats{},
-		answers: fairqueue.New[status.UserID](fairqueue.Bounds{
-			Places: opts.AtOnce, UserPlaces: opts.UserAtOnce,
-			Entered: opts.AtOnce + opts.Waiting, UserEntered: opts.UserAtOnce + opts.UserWaiting,
+		answers: fairqueue.New[status.UserID](fairqueue.Limits{
+			Slots: opts.AtOnce, SlotsPerUser: opts.UserAtOnce,
+			Requests: opts.AtOnce + opts.Waiting, RequestsPerUser: opts.UserAtOnce + opts.UserWaiting,
 		}),
 		bytes:   limit.NewAllowance[status.UserID](opts.pace(opts.UserSteadyBytesPerSecond)),
 		replays: newReplays(opts.History, limit.NewAllowance[status.UserID](opts.pace(opts.History.UserSteadyBytesPerSecond))),

@@ -33,7 +33,7 @@ type admission struct {
 	tally *limitsync.Syncer // tells the other nodes of failures and users
 
 	// onHit hears of each limit that is hit, in dry-run or not. It must not block.
-	onHit func(v limit.Verdict, s *slot, user status.UserID)
+	onHit func(v limit.Result, s *slot, user status.UserID)
 }
 
 func newAdmission(rules limit.Options) *admission {
@@ -45,7 +45,7 @@ func newAdmission(rules limit.Options) *admission {
 		handshakes: limit.NewCounters[struct{}](limit.Handshakes, rules.Handshakes),
 		upgrades:   limit.NewRate(limit.Upgrades, rules.Upgrades),
 		users:      limit.NewCounters[status.UserID](limit.ConnectionsPerUser, rules.ConnectionsPerUser),
-		onHit:      func(limit.Verdict, *slot, status.UserID) {},
+		onHit:      func(limit.Result, *slot, status.UserID) {},
 	}
 }
 
@@ -63,7 +63,7 @@ func turnsOf(upgrades limit.Rule) limit.Rule {
 // already. Unless the verdict is Refused, the caller ends with Leave of what it
 // gets. The limits of the address come first, so that one address alone does not use
 // up what is for all.
-func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*slot, limit.Verdict) {
+func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*slot, limit.Result) {
 	s := &slot{admission: a, from: from, network: limit.Network(from.Addr()), conn: conn}
 	if v := a.openings.Take(now, s.network); s.hit(v) {
 		return nil, v
@@ -82,7 +82,7 @@ func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Con
 		s.handshaking = true
 		v = a.upgrades.Take(now)
 		if !s.hit(v) {
-			return s, limit.Verdict{}
+			return s, limit.Result{}
 		}
 	}
 	s.Leave()
@@ -90,7 +90,7 @@ func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Con
 }
 
 // limitedConnection notes a hit of one of the limits here.
-func (g *Gateway) limitedConnection(v limit.Verdict, s *slot, user status.UserID) {
+func (g *Gateway) limitedConnection(v limit.Result, s *slot, user status.UserID) {
 	g.deps.Metrics.Refused(metrics.Refusal(v.Name), v.Dry)
 	why := clienterr.UpgradeLimited(v)
 	if limit.Lookup(v.Name).AtLogin && !s.stream {
@@ -117,7 +117,7 @@ type slot struct {
 }
 
 // hit reports a hit, and is true when it refuses.
-func (s *slot) hit(v limit.Verdict) bool {
+func (s *slot) hit(v limit.Result) bool {
 	if v.Hit() {
 		s.admission.onHit(v, s, s.user)
 	}
@@ -128,9 +128,9 @@ func (s *slot) hit(v limit.Verdict) bool {
 // has looked at. It counts nothing: of several tries at the same time each may
 // pass, so the bound on failures is the limit and the address's connections
 // together.
-func (s *slot) MayFail() limit.Verdict {
+func (s *slot) CheckFailures() limit.Result {
 	if s == nil {
-		return limit.Verdict{}
+		return limit.Result{}
 	}
 	v := s.admission.failures.Check(time.Now(), s.network)
 	s.hit(v)
@@ -138,7 +138,7 @@ func (s *slot) MayFail() limit.Verdict {
 }
 
 // Failed implements access.Tries.
-func (s *slot) Failed() {
+func (s *slot) RecordFailure() {
 	if s != nil {
 		s.admission.failures.Add(time.Now(), s.network)
 		s.admission.tally.LoginFailed(s.network)
@@ -146,9 +146,9 @@ func (s *slot) Failed() {
 }
 
 // LoggedIn implements clientconn.Slot: it ends the handshake and asks for one more connection of the user.
-func (s *slot) LoggedIn(u status.UserID) limit.Verdict {
+func (s *slot) LoggedIn(u status.UserID) limit.Result {
 	if s == nil {
-		return limit.Verdict{}
+		return limit.Result{}
 	}
 	s.endHandshake()
 	v := s.admission.users.Take(u)

@@ -94,7 +94,7 @@ type hits struct {
 
 func hear(g *gateway.Gateway) *hits {
 	h := &hits{}
-	g.OnHit(func(v limit.Verdict, from netip.AddrPort, u status.UserID) {
+	g.OnHit(func(v limit.Result, from netip.AddrPort, u status.UserID) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.all = append(h.all, fmt.Sprintf("%s %v %s dry=%v", v.Name, from.Addr(), u, v.Dry))

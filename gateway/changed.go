@@ -41,10 +41,10 @@ func (g *Gateway) changed(r *httpapi.Request) error {
 // address, and logs the cause for the operator.
 func (g *Gateway) rejectUnsigned(remote netip.AddrPort, cause error) error {
 	s := &slot{admission: g.admission, from: remote, network: limit.Network(remote.Addr()), stream: true}
-	if v := s.MayFail(); v.Refused() {
+	if v := s.CheckFailures(); v.Refused() {
 		return &httpapi.Error{Err: status.ErrLimited.Withf("%s", notSigned), RetryAfter: v.RetryAfterSeconds()}
 	}
-	s.Failed()
+	s.RecordFailure()
 	g.opts.Logger.Warn("rejected a directory change notification", "remote", remote, "error", cause)
 	g.deps.Metrics.Refused(metrics.RefusalSignature, false)
 	g.deps.Audit.Record(audit.Event{

@@ -7,7 +7,7 @@ func TestMaxLinksBoundsVerdicts(t *testing.T) {
 	old, current := DefaultOptions(), DefaultOptions()
 	old.MaxLinks, current.MaxVerdicts = 3, 3
 	for i, o := range []Options{{MaxLinks: 3}, old, current, {MaxVerdicts: 3, MaxLinks: 7}} {
-		if got := o.withDefaults().access().MaxVerdicts; got != 3 {
+		if got := o.withDefaults().access().MaxConcurrentDecisions; got != 3 {
 			t.Errorf("case %d: MaxVerdicts is %d, want 3", i, got)
 		}
 	}

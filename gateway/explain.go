@@ -160,7 +160,7 @@ func (x *explanation) unknownCategory(id status.ConversationID, categories []sta
 // grant has each connection decided, and tells of the grants.
 func (x *explanation) grant(ctx context.Context) error {
 	if len(x.browsers) == 0 {
-		held, err := x.ev.Grant(ctx, x.User, session.Ask{})
+		held, err := x.ev.Grant(ctx, x.User, session.AccessRequest{})
 		if err != nil {
 			return err
 		}
@@ -184,7 +184,7 @@ func (x *explanation) grant(ctx context.Context) error {
 			from = "current grant, extended as the auth callout would now"
 		}
 		x.tellGrant(from, fmt.Sprintf("connection %v", b.SessionID()), o)
-		x.Sessions = append(x.Sessions, session.Verdict{ID: b.SessionID(), Allowed: !o.Refused.Is(), Answer: x.answer(o)})
+		x.Sessions = append(x.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.Is(), Answer: x.answer(o)})
 		x.next = o
 		x.tellLimits(fmt.Sprintf("connection %v", b.SessionID()), o)
 	}

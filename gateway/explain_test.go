@@ -27,7 +27,7 @@ func (r *rig) evidence() gateway.Evidence {
 			}
 			return directory.Conversation{}, fmt.Errorf("%w: %q", directory.ErrNotFound, id)
 		},
-		Grant: func(ctx context.Context, user status.UserID, ask session.Ask) (*session.Grant, error) {
+		Grant: func(ctx context.Context, user status.UserID, ask session.AccessRequest) (*session.Grant, error) {
 			claims := jwt.NewUserClaims("preview")
 			claims.Name, claims.Subs = string(user), 64
 			claims.Sub.Allow = jwt.StringList{"_INBOX.>"}
@@ -185,7 +185,7 @@ func TestWhatCannotBeReadIsNotExplained(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, gateway.Options{})
 	ev := r.evidence()
-	ev.Grant = func(context.Context, status.UserID, session.Ask) (*session.Grant, error) {
+	ev.Grant = func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {
 		return nil, &session.Denial{Reason: "the directory is away"}
 	}
 	if _, err := r.gateway.Explain(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"}, ev); err == nil {

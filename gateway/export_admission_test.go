@@ -21,9 +21,9 @@ func (g *Gateway) Held() Held {
 }
 
 // OnHit has f hear of each limit on connections that is hit. Before any upgrade.
-func (g *Gateway) OnHit(f func(limit.Verdict, netip.AddrPort, status.UserID)) {
+func (g *Gateway) OnHit(f func(limit.Result, netip.AddrPort, status.UserID)) {
 	before := g.admission.onHit
-	g.admission.onHit = func(v limit.Verdict, p *slot, u status.UserID) {
+	g.admission.onHit = func(v limit.Result, p *slot, u status.UserID) {
 		before(v, p, u)
 		f(v, p.from, u)
 	}

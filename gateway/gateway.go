@@ -34,8 +34,8 @@ import (
 // Deps are the parts that a gateway works with.
 type Deps struct {
 	// Verdicts decide about logins. With Options.KeepLinks Links do, else nil.
-	Verdicts  access.Verdicts
-	Links     access.Links
+	Verdicts  access.Authorizer
+	Links     access.CalloutDialer
 	Directory access.Directory
 	Fanout    *fanout.Fanout
 	// Latest may be nil: then latest feeds are refused.
@@ -48,7 +48,7 @@ type Deps struct {
 	Edge relay.Local
 	// Screen may be nil: then a verdict is asked for each token, and an address that
 	// has failed too often has to wait with all its tokens.
-	Screen access.Screen
+	Screen access.TokenScreener
 	// Blocked is the denial of a user who is blocked, whoever decides; nil for any
 	// other. It answers from memory. Nil: nobody is.
 	Blocked func(status.UserID) *session.Denial
@@ -116,12 +116,12 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 		Spare:     g.opts.SpareConnections,
 		Turns:     g.admission.turns,
 		Exempt:    g.trusts,
-		OnHit: func(v limit.Verdict, from netip.AddrPort) {
+		OnHit: func(v limit.Result, from netip.AddrPort) {
 			g.limitedConnection(v, &slot{from: from}, "")
 		},
 	})
 	g.access = access.New(access.Deps{
-		Verdicts: deps.Verdicts, Links: deps.Links, Directory: deps.Directory, Screen: deps.Screen, Blocked: deps.Blocked,
+		Authorizer: deps.Verdicts, Dialer: deps.Links, Directory: deps.Directory, Screener: deps.Screen, Blocked: deps.Blocked,
 	}, g.opts.access())
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
 	g.relay.UseLocal(deps.Edge)
@@ -181,7 +181,7 @@ func (g *Gateway) feedsChanged(c directory.Change) {
 func (g *Gateway) DirectoryChanged(c directory.Change) {
 	g.feedsChanged(c)
 	if c.Everything() {
-		g.access.ChangedAll()
+		g.access.AllChanged()
 		return
 	}
 	if c.Conversation != "" {
@@ -189,14 +189,14 @@ func (g *Gateway) DirectoryChanged(c directory.Change) {
 		g.access.Changed(c.Conversation)
 	}
 	if c.User != "" {
-		g.access.ChangedOf(c.User)
+		g.access.UserChanged(c.User)
 	}
 }
 
 // Recall tells the gateway that the user is blocked, or that tokens of the user count no
 // more; "" is for a token of which nobody knows whose it is. It does not wait: within a
 // second, the browsers that it concerns are closed, with the reason.
-func (g *Gateway) Recall(user status.UserID) { g.access.Recall(user) }
+func (g *Gateway) Recall(user status.UserID) { g.access.NotifyRevoked(user) }
 
 // LookAgain looks at every browser, when changes may have been missed since then: of users
 // and tokens that were taken back and, with conversations, of those too. It returns when
@@ -206,7 +206,7 @@ func (g *Gateway) LookAgain(since time.Time, conversations bool) {
 	if conversations {
 		g.feedsChanged(directory.Change{})
 	}
-	g.access.LookAgain(since, conversations)
+	g.access.RecheckAll(since, conversations)
 }
 
 // Connections counts the connections of the HTTP server that the gateway is behind,

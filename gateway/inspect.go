@@ -9,13 +9,13 @@ import (
 func (g *Gateway) Sessions(f session.Filter) []session.Info { return g.browsers.Sessions(f) }
 
 // ConversationUse returns who listens in the conversation on this node.
-func (g *Gateway) ConversationUse(c status.ConversationID) session.Use { return g.browsers.Use(c) }
+func (g *Gateway) ConversationUse(c status.ConversationID) session.Usage { return g.browsers.Use(c) }
 
 // Kick closes the connections of the user on this node, with the reason as the
 // close frame's, and forgets the grants that the user's tokens hold here, so
 // that the next login is decided anew. It returns how many connections it
 // closed. by is who kicks, for the audit. An empty reason is a plain one.
 func (g *Gateway) Kick(user status.UserID, reason, by string) int {
-	g.access.Forget(user)
+	g.access.InvalidateGrants(user)
 	return g.browsers.Kick(user, reason, by)
 }

@@ -22,13 +22,13 @@ func (f KeyFailures) slot(r *http.Request) *slot {
 }
 
 // MayFail asks whether the client's address is within limits.failed_logins.
-func (f KeyFailures) MayFail(r *http.Request) limit.Verdict { return f.slot(r).MayFail() }
+func (f KeyFailures) MayFail(r *http.Request) limit.Result { return f.slot(r).CheckFailures() }
 
 // Denied records a 401. An attempt counts against limits.failed_logins.
 func (f KeyFailures) Denied(r *http.Request, reason string, attempt bool) {
 	g, s := f.Gateway(), f.slot(r)
 	if attempt {
-		s.Failed()
+		s.RecordFailure()
 	}
 	g.deps.Metrics.Refused(metrics.RefusalToken, false)
 	g.deps.Audit.Record(audit.Event{Kind: audit.KindDenied, Address: audit.AddressOf(s.from), Reason: reason, Code: http.StatusUnauthorized})

@@ -55,7 +55,7 @@ type rig struct {
 	t        testing.TB
 	engine   *engine.Engine
 	gateway  *gateway.Gateway
-	links    *calloutconn.Links
+	links    *calloutconn.Dialer
 	sessions *session.Registry
 	fanout   *fanout.Fanout
 	callout  *callout
@@ -81,7 +81,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(t, err)
-	e, err := engine.New(engine.Options{Config: patientConfig, LineBytes: calloutconn.LineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
+	e, err := engine.New(engine.Options{Config: patientConfig, LineBytes: calloutconn.MaxConnectLineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
@@ -102,7 +102,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	r.sessions = registry
 	issuer, err := set.Issuer.PublicKey()
 	testkit.Must(t, err)
-	r.links = calloutconn.New(e, registry, calloutconn.Options{From: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
+	r.links = calloutconn.New(e, registry, calloutconn.Options{Authority: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
 	r.callout = newCallout(t, connect(natsconf.ComponentCallout), set, registry, r.members)
 	r.upstream = connect(natsconf.ComponentFanout)
 	reader := history.NewReader(connect(natsconf.ComponentFanout))
@@ -350,7 +350,7 @@ func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Re
 }
 
 // Decide implements gateway.Verdicts: as the server would have it, and nearer.
-func (c *callout) Decide(_ context.Context, login session.Login, ask session.Ask) (*session.Grant, error) {
+func (c *callout) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	userJWT, denial := c.decide(c.subject, login.Remote.Addr().Unmap().String(), login.Token, ask)
 	if denial != nil {
 		return nil, denial
@@ -362,7 +362,7 @@ func (c *callout) Decide(_ context.Context, login session.Login, ask session.Ask
 	return session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}.Grant(userJWT, time.Now())
 }
 
-func (c *callout) decide(userNkey, host, token string, ask session.Ask) (string, *session.Denial) {
+func (c *callout) decide(userNkey, host, token string, ask session.AccessRequest) (string, *session.Denial) {
 	c.mu.Lock()
 	c.calls++
 	c.hosts = append(c.hosts, host)

@@ -112,7 +112,7 @@ func (b *browser) useFirstChanges(conversations ...string) {
 	for _, c := range conversations {
 		b.sub("status."+c+".workflow", "first-"+c)
 	}
-	time.Sleep(limit.TogetherPeriod) // until then, more would belong to the same change
+	time.Sleep(limit.BatchPeriod) // until then, more would belong to the same change
 }
 
 func TestChangesAreCountedOverAllConnectionsOfAUser(t *testing.T) {
@@ -151,7 +151,7 @@ func TestAFilterIsOneChangeAtAClick(t *testing.T) {
 	}
 	b.send(append(click, "PUB gateway.subscriptions _INBOX.a 0", "")...)
 	used := listed(t, b).Limits["subscription_changes"].Used
-	if most := 1 + int(time.Since(began)/limit.TogetherPeriod); used < 1 || used > most {
+	if most := 1 + int(time.Since(began)/limit.BatchPeriod); used < 1 || used > most {
 		t.Fatalf("%d changes are counted, want %d at most", used, most)
 	}
 }
@@ -164,7 +164,7 @@ func TestWhatIsSentTogetherIsOneChangeHoweverLongTheServerTakes(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	calls := r.callout.count()
 	r.callout.set(func(c *callout) {
-		c.around = func() func() { return func() { time.Sleep(2 * limit.TogetherPeriod) } }
+		c.around = func() func() { return func() { time.Sleep(2 * limit.BatchPeriod) } }
 	})
 	b.send("SUB status.c1.engine 1", "SUB status.c1.tool 2", "PING")
 	b.expect("PONG")
@@ -258,10 +258,10 @@ func TestAGrantMaySetOtherLimits(t *testing.T) {
 	b.send("SUB status.c1.tool 2", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.tool": this connection has 1 categories of 1`)
 	b.expect("PONG")
-	time.Sleep(limit.TogetherPeriod) // each is a change of its own
+	time.Sleep(limit.BatchPeriod) // each is a change of its own
 	b.send("UNSUB 1", "PING")
 	b.expect("PONG")
-	time.Sleep(limit.TogetherPeriod)
+	time.Sleep(limit.BatchPeriod)
 	b.send("SUB status.c1.tool 2", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.tool": more than 1 subscription changes`)
 	b.expect("PONG")

@@ -186,14 +186,14 @@ func (o Options) withDefaults() Options {
 // access are those of package access.
 func (o Options) access() access.Options {
 	return access.Options{
-		KeepLinks:      o.KeepLinks,
-		MaxTokenBytes:  o.MaxControlLineBytes,
-		VerdictTimeout: o.VerdictTimeout,
-		LoginTimeout:   o.LoginTimeout,
-		MaxVerdicts:    o.MaxVerdicts,
-		GrantChanges:   o.Limits.GrantChanges,
-		Idle:           o.Idle,
-		Logger:         o.Logger,
+		KeepCalloutConns:       o.KeepLinks,
+		MaxTokenBytes:          o.MaxControlLineBytes,
+		DecisionTimeout:        o.VerdictTimeout,
+		LoginTimeout:           o.LoginTimeout,
+		MaxConcurrentDecisions: o.MaxVerdicts,
+		GrantChanges:           o.Limits.GrantChanges,
+		Idle:                   o.Idle,
+		Logger:                 o.Logger,
 	}
 }
 

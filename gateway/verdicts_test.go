@@ -33,18 +33,18 @@ type court struct {
 	*rig
 	service *authcallout.Service
 	book    *book
-	from    access.Verdicts // nil where links are kept
+	from    access.Authorizer // nil where links are kept
 }
 
 // ways are those in which a gateway gets its verdicts.
 var ways = []struct {
 	name string
 	keep bool
-	from func(*court) access.Verdicts
+	from func(*court) access.Authorizer
 }{
-	{"in the process", false, func(c *court) access.Verdicts { return c.service }},
-	{"by a link", false, func(c *court) access.Verdicts { return c.links }},
-	{"by a link that is kept", true, func(*court) access.Verdicts { return nil }},
+	{"in the process", false, func(c *court) access.Authorizer { return c.service }},
+	{"by a link", false, func(c *court) access.Authorizer { return c.links }},
+	{"by a link that is kept", true, func(*court) access.Authorizer { return nil }},
 }
 
 // inEachWay runs the test once for each of the ways.
@@ -56,7 +56,7 @@ func inEachWay(t *testing.T, opts gateway.Options, decisions authcallout.Options
 			opts.KeepLinks = way.keep
 			c := &court{}
 			c.rig = newRig(t, opts, func(d *gateway.Deps) {
-				d.Verdicts = verdicts(func(ctx context.Context, l session.Login, a session.Ask) (*session.Grant, error) {
+				d.Verdicts = verdicts(func(ctx context.Context, l session.Login, a session.AccessRequest) (*session.Grant, error) {
 					return c.from.Decide(ctx, l, a)
 				})
 				d.Screen = screening(func(ctx context.Context, token string) (session.Proof, *session.Denial) {
@@ -74,9 +74,9 @@ func inEachWay(t *testing.T, opts gateway.Options, decisions authcallout.Options
 	}
 }
 
-type verdicts func(context.Context, session.Login, session.Ask) (*session.Grant, error)
+type verdicts func(context.Context, session.Login, session.AccessRequest) (*session.Grant, error)
 
-func (v verdicts) Decide(ctx context.Context, l session.Login, a session.Ask) (*session.Grant, error) {
+func (v verdicts) Decide(ctx context.Context, l session.Login, a session.AccessRequest) (*session.Grant, error) {
 	return v(ctx, l, a)
 }
 
@@ -262,7 +262,7 @@ func TestAVerdictLooksAtATokenThatNobodyHasScreened(t *testing.T) {
 		login := session.Login{}
 		ask := func(token string) error {
 			login.Token = token
-			_, err := c.from.Decide(t.Context(), login, session.Ask{})
+			_, err := c.from.Decide(t.Context(), login, session.AccessRequest{})
 			return err
 		}
 		good := c.token("alice", time.Hour)
@@ -320,7 +320,7 @@ func TestADirectoryThatDoesNotAnswerIsPassingInEachWay(t *testing.T) {
 func TestLoginTimeoutEndsALoginWithoutADecision(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, gateway.Options{LoginTimeout: 50 * time.Millisecond, VerdictTimeout: time.Hour}, func(d *gateway.Deps) {
-		d.Verdicts = verdicts(func(ctx context.Context, _ session.Login, _ session.Ask) (*session.Grant, error) {
+		d.Verdicts = verdicts(func(ctx context.Context, _ session.Login, _ session.AccessRequest) (*session.Grant, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		})

@@ -192,7 +192,7 @@ func TestWhyAtLimit(t *testing.T) {
 		{"changes", "chang", 6, 11, func(i int) (string, string) {
 			subject := fmt.Sprintf("presence.chang%d", i)
 			if i == 6 { // let the free first change in each conversation expire
-				time.Sleep(limit.TogetherPeriod)
+				time.Sleep(limit.BatchPeriod)
 			}
 			if i >= 6 {
 				subject = fmt.Sprintf("status.chang%d.engine", i-6)

@@ -15,7 +15,7 @@ import (
 )
 
 // Gateway has the browsers and the links for their verdicts.
-func Gateway(g *gateway.Gateway, l *calloutconn.Links) metrics.GatewayStats {
+func Gateway(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
 	s, http, links := g.Stats(), g.Connections().Usage(), l.Stats()
 	return metrics.GatewayStats{
 		Credentials: s.Credentials, IdleGrants: s.IdleGrants, IdleBytes: s.IdleBytes, Links: links.Opened, LinksKept: links.Kept,

@@ -140,7 +140,7 @@ type showCommand struct {
 // showOutput is the JSON output of show, which import also accepts.
 type showOutput struct {
 	directory.Conversation
-	Subscribers *session.Use `json:"subscribers,omitempty"`
+	Subscribers *session.Usage `json:"subscribers,omitempty"`
 }
 
 // Run shows the conversation and its subscribers.

@@ -75,7 +75,7 @@ func (c *healthCommand) target() (healthTarget, error) {
 		return healthTarget{address: c.HTTP}, nil
 	}
 	address := getenv("STATUSWIRE_HTTP")
-	held, err := datalock.Held(c.Data)
+	held, err := datalock.IsLocked(c.Data)
 	neverUsed := errors.Is(err, fs.ErrNotExist)
 	if !held && err == nil || neverUsed && c.Data != app.DefaultDataDir && address == "" && c.Config == "" {
 		return healthTarget{}, fmt.Errorf("no server is running with data directory %s", c.Data)

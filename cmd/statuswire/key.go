@@ -53,7 +53,7 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 		return c.createBearer(ctx, std)
 	}
 	return c.withCaller(func(caller *caller) error {
-		pair, err := keys.MakeNamed(c.Data, string(name))
+		pair, err := keys.CreateNamed(c.Data, string(name))
 		if errors.Is(err, os.ErrExist) {
 			return fmt.Errorf("%s already exists: choose another name, or move that file", keys.NamedFile(c.Data, string(name)))
 		}

@@ -90,7 +90,7 @@ func printTable(w io.Writer, list []directory.Conversation) error {
 // provide its owner, members or creation time.
 func isExternal(c directory.Conversation) bool { return c.Created.IsZero() }
 
-func printConversation(w io.Writer, c directory.Conversation, use *session.Use) error {
+func printConversation(w io.Writer, c directory.Conversation, use *session.Usage) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "id\t%s\n", c.ID)
 	if !isExternal(c) {
@@ -108,7 +108,7 @@ func printConversation(w io.Writer, c directory.Conversation, use *session.Use) 
 }
 
 // formatSubscribers summarizes the subscribers, ordered by category name.
-func formatSubscribers(use *session.Use) string {
+func formatSubscribers(use *session.Usage) string {
 	if use.Connections == 0 {
 		return "none"
 	}

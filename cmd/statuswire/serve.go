@@ -58,19 +58,19 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	}
 	defer unlock()
 	powercut.RemoveEndpoints(filepath.Join(opts.DataDir, app.EndpointsFile))
-	if err := keys.Use(opts.DataDir, c.Keys); err != nil {
+	if err := keys.SetLocation(opts.DataDir, c.Keys); err != nil {
 		return err
 	}
 	opts.Logger = c.logger(std.err)
-	memory.Limit(opts.Logger)
+	memory.SetLimit(opts.Logger)
 	a, err := app.New(opts)
 	if err != nil {
 		return err
 	}
 	ctx, stopSignals := signalContext(ctx)
 	defer stopSignals()
-	go memory.Pace(ctx)     // exits when ctx is done
-	go memory.GiveBack(ctx) // exits when ctx is done
+	go memory.TuneGC(ctx)          // exits when ctx is done
+	go memory.ReleaseWhenIdle(ctx) // exits when ctx is done
 	switch err := a.Start(ctx); {
 	case errors.Is(err, app.ErrStopped):
 		notify(opts.Logger, daemon.SdNotifyStopping)

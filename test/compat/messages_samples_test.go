@@ -76,8 +76,8 @@ func messageSamples(t *testing.T) map[string]messageSample {
 	return all
 }
 
-func sampleLimitResult(name limit.Name) limit.Verdict {
-	v := limit.Verdict{Name: name, Limit: 10, Used: 10, Wanted: 1}
+func sampleLimitResult(name limit.Name) limit.Result {
+	v := limit.Result{Name: name, Limit: 10, Used: 10, Wanted: 1}
 	if name == limit.SubscriptionChanges || name == limit.GrantChanges || name == limit.FailedLogins {
 		v.RetryAfter = 12 * time.Second
 	}
@@ -134,8 +134,8 @@ func closingSamples(tokens map[string]string) map[string]clienterr.Closing {
 		"long frame":      clienterr.CloseLongFrame(1 << 20),
 		"frame":           clienterr.CloseFrame("unknown opcode 3"),
 		"not UTF-8":       clienterr.CloseNotUTF8(),
-		"operations":      clienterr.CloseOverLimit(limit.Verdict{Name: limit.Operations, Limit: 100}),
-		"frames":          clienterr.CloseOverLimit(limit.Verdict{Name: limit.Frames, Limit: 50}),
+		"operations":      clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100}),
+		"frames":          clienterr.CloseOverLimit(limit.Result{Name: limit.Frames, Limit: 50}),
 		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(sampleLimitResult(limit.FailedLogins)), 12),
 		"grant changes":   clienterr.CloseLimited(clienterr.By(sampleLimitResult(limit.GrantChanges)).Reason, 12),
 		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(sampleLimitResult(limit.ConnectionsPerUser)), 5),

@@ -16,24 +16,24 @@ import (
 
 // Browser is a browser's connection, whose grant a Credential holds. The methods may be
 // called from any goroutine, and must not wait.
-type Browser interface {
+type Client interface {
 	// TakeGrant has the credential's grant of now be in force. It is false when there
 	// is none.
-	TakeGrant() bool
+	ApplyGrant() bool
 	// Close ends the connection.
-	Close(why clienterr.Closing)
+	Close(reason clienterr.Closing)
 	// AddUsed adds the conversations that it has subscriptions or requests in.
-	AddUsed(used map[status.ConversationID]struct{})
+	AddActiveConversations(used map[status.ConversationID]struct{})
 	// Likely are the conversations in which it will probably go on, if it is the user's.
-	Likely(u status.UserID) []status.ConversationID
+	LikelyConversations(u status.UserID) []status.ConversationID
 	// Resize tells which categories a conversation has now.
-	Resize(c status.ConversationID, categories []string)
+	SetCategories(c status.ConversationID, categories []string)
 	// Login is the browser as it has logged in.
 	Login() session.Login
 	// Context ends with the connection.
 	Context() context.Context
 	// Counted hears of a limit that was hit and does not refuse, in dry-run.
-	Counted(v limit.Verdict)
+	RecordDryRunHit(v limit.Result)
 }
 
 // Directory says who may see a conversation.
@@ -46,7 +46,7 @@ type Directory interface {
 }
 
 // Screen looks at a token before a verdict is asked for.
-type Screen interface {
+type TokenScreener interface {
 	// Screen returns the proof that the token is good, or the denial that a login with
 	// it would get whatever it asks for. It gives up when ctx ends.
 	Screen(ctx context.Context, token string) (session.Proof, *session.Denial)
@@ -56,12 +56,12 @@ type Screen interface {
 type Deps struct {
 	// Verdicts decide about logins; with Options.KeepLinks Links do. The other may be
 	// nil.
-	Verdicts  Verdicts
-	Links     Links
-	Directory Directory
+	Authorizer Authorizer
+	Dialer     CalloutDialer
+	Directory  Directory
 	// Screen may be nil: then a verdict is asked for each token, and an address that
 	// has failed too often has to wait with all its tokens.
-	Screen Screen
+	Screener TokenScreener
 	// Blocked is the denial of a user who is blocked, whoever has decided that the
 	// token is good; nil for any other. It answers from memory. Nil: nobody is.
 	Blocked func(status.UserID) *session.Denial
@@ -69,14 +69,14 @@ type Deps struct {
 
 // Options are its settings. All are required.
 type Options struct {
-	KeepLinks      bool          // each browser has a link of its own, and its grant alone
-	MaxTokenBytes  int           // longer tokens are refused
-	VerdictTimeout time.Duration // for one verdict
-	LoginTimeout   time.Duration // for a login, a join or a renewal, with the wait for its turn
-	MaxVerdicts    int           // that are waited for at the same time
-	GrantChanges   limit.Rule    // login decisions that a user may cause a minute
-	Idle           IdleOptions   // bounds of what is kept without a browser
-	Logger         *slog.Logger
+	KeepCalloutConns       bool          // each browser has a link of its own, and its grant alone
+	MaxTokenBytes          int           // longer tokens are refused
+	DecisionTimeout        time.Duration // for one verdict
+	LoginTimeout           time.Duration // for a login, a join or a renewal, with the wait for its turn
+	MaxConcurrentDecisions int           // that are waited for at the same time
+	GrantChanges           limit.Rule    // login decisions that a user may cause a minute
+	Idle                   IdleOptions   // bounds of what is kept without a browser
+	Logger                 *slog.Logger
 }
 
 // Access holds the credentials of a node. Safe for concurrent use.
@@ -84,14 +84,14 @@ type Access struct {
 	deps Deps
 	opts Options
 
-	slots   chan struct{}                 // holds a value for each verdict that is waited for
-	changes *limit.Windows[status.UserID] // login decisions that each user causes
-	reviews *reviews
-	recalls *recalls
-	asked   atomic.Uint64 // verdicts
+	slots        chan struct{}                 // holds a value for each verdict that is waited for
+	grantChanges *limit.Windows[status.UserID] // login decisions that each user causes
+	reviews      *reviews
+	revocations  *revocationChecker
+	decisions    atomic.Uint64 // verdicts
 
 	mu          sync.Mutex // guards what follows
-	credentials map[key]*Credential
+	credentials map[credentialKey]*Credential
 	idle        *idleGrants
 
 	tasks lifecycle.Group // reviews, and links that are kept
@@ -109,22 +109,22 @@ type Stats struct {
 // New makes one. It starts nothing.
 func New(deps Deps, opts Options) *Access {
 	a := &Access{
-		deps:        deps,
-		opts:        opts,
-		slots:       make(chan struct{}, opts.MaxVerdicts),
-		changes:     limit.NewWindows[status.UserID](limit.GrantChanges, opts.GrantChanges, limit.GrantChangesPeriod),
-		credentials: map[key]*Credential{},
-		idle:        newIdleGrants(opts.Idle),
+		deps:         deps,
+		opts:         opts,
+		slots:        make(chan struct{}, opts.MaxConcurrentDecisions),
+		grantChanges: limit.NewWindows[status.UserID](limit.GrantChanges, opts.GrantChanges, limit.GrantChangesPeriod),
+		credentials:  map[credentialKey]*Credential{},
+		idle:         newIdleGrants(opts.Idle),
 	}
 	a.reviews = newReviews(a)
-	a.recalls = newRecalls(a)
+	a.revocations = newRevocationChecker(a)
 	return a
 }
 
 // Start begins to review, and to recall.
 func (a *Access) Start() {
 	a.tasks.Go(a.reviews.run)
-	a.tasks.Go(a.recalls.run)
+	a.tasks.Go(a.revocations.run)
 }
 
 // Stop forgets all that is held, when nothing is under way any more, at the latest when
@@ -132,7 +132,7 @@ func (a *Access) Start() {
 // Start, is fine.
 func (a *Access) Stop(ctx context.Context) {
 	_ = a.tasks.Drain(ctx)
-	a.forgetAll()
+	a.dropAll()
 }
 
 // Stats returns the counts of now.
@@ -143,17 +143,17 @@ func (a *Access) Stats() Stats {
 		Credentials: len(a.credentials),
 		IdleGrants:  a.idle.order.Len(),
 		IdleBytes:   a.idle.bytes,
-		Verdicts:    a.asked.Load(),
+		Verdicts:    a.decisions.Load(),
 	}
 }
 
 // Categories are those of the conversation; for one that the directory cannot
 // tell of, as with grants of another callout, the default ones.
 func (a *Access) Categories(ctx context.Context, c status.ConversationID) []string {
-	return names(a.deps.Directory.Categories(ctx, c))
+	return categoryNames(a.deps.Directory.Categories(ctx, c))
 }
 
-func names(all []status.Category, err error) []string {
+func categoryNames(all []status.Category, err error) []string {
 	if err != nil {
 		all = status.DefaultCategories()
 	}
@@ -166,5 +166,5 @@ func names(all []status.Category, err error) []string {
 
 // GrantChanges is where the user's login decisions stand.
 func (a *Access) GrantChanges(now time.Time, u status.UserID) limit.Usage {
-	return a.changes.Usage(now, u)
+	return a.grantChanges.Usage(now, u)
 }

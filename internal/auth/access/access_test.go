@@ -19,44 +19,44 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestBrowsersOfOneTokenShareItsGrant(t *testing.T) {
-	r := newRig(t)
-	r.member("c1", "alice", true)
+func TestClientsWithSameTokenShareGrant(t *testing.T) {
+	r := newFixture(t)
+	r.setMember("c1", "alice", true)
 	var all sync.WaitGroup
-	browsers := make([]*browser, 8)
-	for i := range browsers {
-		browsers[i] = r.browser(uint64(i), "alice")
+	clients := make([]*fakeClient, 8)
+	for i := range clients {
+		clients[i] = r.newClient(uint64(i), "alice")
 		all.Go(func() {
-			if err := browsers[i].login(""); err != nil {
+			if err := clients[i].login(""); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	all.Wait()
-	if n := r.verdicts(); n != 1 {
+	if n := r.decisions(); n != 1 {
 		t.Fatalf("%d verdicts for one token", n)
 	}
-	testkit.Must(t, browsers[0].join("c1"))
-	if !browsers[7].covers("c1") {
+	testkit.Must(t, clients[0].join("c1"))
+	if !clients[7].covers("c1") {
 		t.Error("the grant has grown for the one that asked alone")
 	}
-	if testkit.Must(t, r.in(9, "alice/other").join("c1")); r.verdicts() != 4 {
-		t.Errorf("%d verdicts, want one for each login and join of another token", r.verdicts())
+	if testkit.Must(t, r.mustLogin(9, "alice/other").join("c1")); r.decisions() != 4 {
+		t.Errorf("%d verdicts, want one for each login and join of another token", r.decisions())
 	}
 }
 
-func TestAGrantIsKeptForAWhileAndThenForgotten(t *testing.T) {
+func TestIdleGrantIsCachedUntilExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		r.lifetime = time.Hour
-		b := r.in(1, "alice")
+		b := r.mustLogin(1, "alice")
 		b.cred.Detach(b)
 		if st := r.Stats(); st.Credentials != 1 || st.IdleGrants != 1 || st.IdleBytes == 0 {
 			t.Fatalf("after the last browser has gone: %+v", st)
 		}
-		b = r.in(2, "alice")
-		if st := r.Stats(); r.verdicts() != 1 || st.IdleGrants != 0 {
-			t.Fatalf("back: %d verdicts, %+v", r.verdicts(), st)
+		b = r.mustLogin(2, "alice")
+		if st := r.Stats(); r.decisions() != 1 || st.IdleGrants != 0 {
+			t.Fatalf("back: %d verdicts, %+v", r.decisions(), st)
 		}
 		b.cred.Detach(b)
 		time.Sleep(time.Hour)
@@ -68,99 +68,99 @@ func TestAGrantIsKeptForAWhileAndThenForgotten(t *testing.T) {
 	})
 }
 
-func TestAGrantIsRenewedBeforeItsEndOrEndsItsBrowsers(t *testing.T) {
+func TestGrantRenewalAndExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.member("c1", "alice", true)
+		r := newFixture(t)
+		r.setMember("c1", "alice", true)
 		r.lifetime = time.Minute
-		b := r.in(1, "alice")
+		b := r.mustLogin(1, "alice")
 		testkit.Must(t, b.join("c1"))
-		before := r.verdicts()
+		before := r.decisions()
 		time.Sleep(54 * time.Second)
 		synctest.Wait()
-		if r.verdicts() != before {
+		if r.decisions() != before {
 			t.Fatal("renewed long before its end")
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
-		if r.verdicts() != before+1 || !b.covers("c1") || b.why() != "" {
-			t.Fatalf("%d verdicts more, closed: %q", r.verdicts()-before, b.why())
+		if r.decisions() != before+1 || !b.covers("c1") || b.closeReason() != "" {
+			t.Fatalf("%d verdicts more, closed: %q", r.decisions()-before, b.closeReason())
 		}
-		r.set(func() { r.broken = errors.New("nobody there") })
+		r.update(func() { r.err = errors.New("nobody there") })
 		time.Sleep(57 * time.Second)
 		synctest.Wait()
-		if b.why() != "" {
-			t.Fatalf("closed while the grant holds: %q", b.why())
+		if b.closeReason() != "" {
+			t.Fatalf("closed while the grant holds: %q", b.closeReason())
 		}
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		if b.why() != clienterr.CloseExpired().Reason {
-			t.Errorf("at the end of the grant: %q", b.why())
+		if b.closeReason() != clienterr.CloseExpired().Reason {
+			t.Errorf("at the end of the grant: %q", b.closeReason())
 		}
 		r.Stop(context.Background())
 	})
 }
 
-func TestWhoLosesAccessGetsAnotherGrantAndKeepsTheRest(t *testing.T) {
+func TestAccessLossRemovesOnlyAffectedConversation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		b, other := r.in(1, "alice"), r.in(2, "bob")
+		r := newFixture(t)
+		b, other := r.mustLogin(1, "alice"), r.mustLogin(2, "bob")
 		for _, c := range []status.ConversationID{"c1", "c2"} {
-			r.member(c, "alice", true)
-			r.member(c, "bob", true)
+			r.setMember(c, "alice", true)
+			r.setMember(c, "bob", true)
 			testkit.Must(t, b.join(c))
 			testkit.Must(t, other.join(c))
 		}
-		before := r.verdicts()
+		before := r.decisions()
 		r.Changed("c1") // nobody loses anything
 		synctest.Wait()
-		if r.verdicts() != before || len(b.resized) == 0 {
-			t.Fatalf("%d verdicts; told of the categories: %v", r.verdicts()-before, b.resized)
+		if r.decisions() != before || len(b.categoryUpdates) == 0 {
+			t.Fatalf("%d verdicts; told of the categories: %v", r.decisions()-before, b.categoryUpdates)
 		}
-		r.member("c1", "alice", false)
+		r.setMember("c1", "alice", false)
 		r.Changed("c1")
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if b.covers("c1") || !b.covers("c2") || b.why() != "" || !other.covers("c1") {
-			t.Errorf("c1 %v, c2 %v, closed %q, the other's c1 %v", b.covers("c1"), b.covers("c2"), b.why(), other.covers("c1"))
+		if b.covers("c1") || !b.covers("c2") || b.closeReason() != "" || !other.covers("c1") {
+			t.Errorf("c1 %v, c2 %v, closed %q, the other's c1 %v", b.covers("c1"), b.covers("c2"), b.closeReason(), other.covers("c1"))
 		}
-		if r.verdicts() != before+1 {
-			t.Errorf("%d verdicts", r.verdicts()-before)
+		if r.decisions() != before+1 {
+			t.Errorf("%d verdicts", r.decisions()-before)
 		}
 		r.Stop(context.Background())
 	})
 }
 
-func TestAccessOfOneUserAndOfAllIsReviewed(t *testing.T) {
+func TestUserChangedAndAllChangedTriggerReview(t *testing.T) {
 	for name, c := range map[string]struct {
-		tell    func(*rig)
-		bobsToo bool
+		notify      func(*fixture)
+		includesBob bool
 	}{
-		"of one user": {func(r *rig) { r.ChangedOf("alice") }, false},
-		"of all":      {func(r *rig) { r.ChangedAll() }, true},
+		"of one user": {func(r *fixture) { r.UserChanged("alice") }, false},
+		"of all":      {func(r *fixture) { r.AllChanged() }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
-				b, other := r.in(1, "alice"), r.in(2, "bob")
+				r := newFixture(t)
+				b, other := r.mustLogin(1, "alice"), r.mustLogin(2, "bob")
 				for i := range 100 { // more than are looked at at once
 					id := status.ConversationID(fmt.Sprintf("c%d", i))
-					r.member(id, "alice", true)
+					r.setMember(id, "alice", true)
 					testkit.Must(t, b.join(id))
 				}
-				r.member("c5", "bob", true)
+				r.setMember("c5", "bob", true)
 				testkit.Must(t, other.join("c5"))
 				changes := r.Changes()
-				r.member("c5", "alice", false)
-				r.member("c99", "alice", false)
-				r.member("c5", "bob", false)
-				c.tell(r)
+				r.setMember("c5", "alice", false)
+				r.setMember("c99", "alice", false)
+				r.setMember("c5", "bob", false)
+				c.notify(r)
 				time.Sleep(time.Second)
 				synctest.Wait()
-				if r.Changes() == changes || b.covers("c5") || b.covers("c99") || !b.covers("c6") || b.why() != "" {
-					t.Errorf("c5 %v, c99 %v, c6 %v, closed %q", b.covers("c5"), b.covers("c99"), b.covers("c6"), b.why())
+				if r.Changes() == changes || b.covers("c5") || b.covers("c99") || !b.covers("c6") || b.closeReason() != "" {
+					t.Errorf("c5 %v, c99 %v, c6 %v, closed %q", b.covers("c5"), b.covers("c99"), b.covers("c6"), b.closeReason())
 				}
-				if other.covers("c5") == c.bobsToo {
+				if other.covers("c5") == c.includesBob {
 					t.Errorf("bob's c5: %v", other.covers("c5"))
 				}
 				r.Stop(context.Background())
@@ -170,18 +170,18 @@ func TestAccessOfOneUserAndOfAllIsReviewed(t *testing.T) {
 }
 
 // A directory that is slow about one conversation lets another be taken away in time.
-func TestASlowConversationHoldsUpNoOther(t *testing.T) {
+func TestSlowReviewDoesNotBlockOtherReviews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		b := r.in(1, "alice")
+		r := newFixture(t)
+		b := r.mustLogin(1, "alice")
 		for _, c := range []status.ConversationID{"slow", "c2"} {
-			r.member(c, "alice", true)
+			r.setMember(c, "alice", true)
 			testkit.Must(t, b.join(c))
 		}
-		r.slow("slow", 3*time.Second)
+		r.setLatency("slow", 3*time.Second)
 		r.Changed("slow")
 		synctest.Wait()
-		r.member("c2", "alice", false)
+		r.setMember("c2", "alice", false)
 		r.Changed("c2")
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -194,43 +194,43 @@ func TestASlowConversationHoldsUpNoOther(t *testing.T) {
 }
 
 // Who has certainly lost access loses it, and nothing else, whoever does not answer.
-func TestAReviewThatGetsNoGrantTakesWhatIsLost(t *testing.T) {
+func TestReviewRemovesLostAccessWhenRegrantFails(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		set  func(*rig)
+		set  func(*fixture)
 		why  string
 	}{
-		{"the login is denied", func(r *rig) { r.denied = &session.Denial{Reason: "blocked", Final: true} }, clienterr.CloseDenied("blocked").Reason},
-		{"the denial is passing", func(r *rig) { r.denied = &session.Denial{Reason: "busy"} }, ""},
-		{"the directory does not answer about another", func(r *rig) { r.silent = "c2" }, ""},
+		{"the login is denied", func(r *fixture) { r.denied = &session.Denial{Reason: "blocked", Final: true} }, clienterr.CloseDenied("blocked").Reason},
+		{"the denial is passing", func(r *fixture) { r.denied = &session.Denial{Reason: "busy"} }, ""},
+		{"the directory does not answer about another", func(r *fixture) { r.unavailable = "c2" }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+				r := newFixture(t)
 				r.lifetime = time.Minute
-				r.member("c1", "alice", true)
-				r.member("c2", "alice", true)
-				b := r.in(1, "alice")
+				r.setMember("c1", "alice", true)
+				r.setMember("c2", "alice", true)
+				b := r.mustLogin(1, "alice")
 				testkit.Must(t, b.join("c1"))
 				testkit.Must(t, b.join("c2"))
-				r.member("c1", "alice", false)
-				r.set(func() { c.set(r) })
-				r.ChangedAll()
+				r.setMember("c1", "alice", false)
+				r.update(func() { c.set(r) })
+				r.AllChanged()
 				time.Sleep(time.Second)
 				synctest.Wait()
-				if b.why() != c.why || b.covers("c1") || !b.covers("c2") {
-					t.Fatalf("closed %q, want %q; c1 %v, c2 %v", b.why(), c.why, b.covers("c1"), b.covers("c2"))
+				if b.closeReason() != c.why || b.covers("c1") || !b.covers("c2") {
+					t.Fatalf("closed %q, want %q; c1 %v, c2 %v", b.closeReason(), c.why, b.covers("c1"), b.covers("c2"))
 				}
 				if c.why != "" {
 					r.Stop(context.Background())
 					return
 				}
 				time.Sleep(56 * time.Second) // the renewal finds nobody
-				r.set(func() { r.denied, r.silent = nil, "" })
+				r.update(func() { r.denied, r.unavailable = nil, "" })
 				time.Sleep(time.Minute)
 				synctest.Wait()
-				if b.why() != "" || b.covers("c1") || !b.covers("c2") {
-					t.Errorf("with an answer: closed %q, c1 %v, c2 %v", b.why(), b.covers("c1"), b.covers("c2"))
+				if b.closeReason() != "" || b.covers("c1") || !b.covers("c2") {
+					t.Errorf("with an answer: closed %q, c1 %v, c2 %v", b.closeReason(), b.covers("c1"), b.covers("c2"))
 				}
 				r.Stop(context.Background())
 			})
@@ -238,70 +238,70 @@ func TestAReviewThatGetsNoGrantTakesWhatIsLost(t *testing.T) {
 	}
 }
 
-func TestADirectoryThatDoesNotAnswerClosesNobody(t *testing.T) {
+func TestDirectoryOutageKeepsClientsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		for _, c := range []status.ConversationID{"c1", "c2"} {
-			r.member(c, "alice", true)
+			r.setMember(c, "alice", true)
 		}
-		b := r.in(1, "alice")
+		b := r.mustLogin(1, "alice")
 		testkit.Must(t, b.join("c1"))
 		testkit.Must(t, b.join("c2"))
-		idle := r.in(2, "alice/idle")
+		idle := r.mustLogin(2, "alice/idle")
 		testkit.Must(t, idle.join("c1"))
 		idle.cred.Detach(idle)
-		before := r.verdicts()
-		r.set(func() { r.broken = fmt.Errorf("%w: nobody there", directory.ErrUnavailable) })
-		r.ChangedAll()
+		before := r.decisions()
+		r.update(func() { r.err = fmt.Errorf("%w: nobody there", directory.ErrUnavailable) })
+		r.AllChanged()
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if b.why() != "" || !b.covers("c1") || r.verdicts() != before || len(b.resized) > 0 {
-			t.Fatalf("closed %q, %d verdicts, resized %v", b.why(), r.verdicts()-before, b.resized)
+		if b.closeReason() != "" || !b.covers("c1") || r.decisions() != before || len(b.categoryUpdates) > 0 {
+			t.Fatalf("closed %q, %d verdicts, resized %v", b.closeReason(), r.decisions()-before, b.categoryUpdates)
 		}
 		if n := r.Stats().IdleGrants; n != 0 {
 			t.Errorf("%d grants wait for who comes back, and nobody knows whether they hold", n)
 		}
-		r.member("c1", "alice", false) // and nobody tells
-		r.set(func() { r.broken = nil })
+		r.setMember("c1", "alice", false) // and nobody tells
+		r.update(func() { r.err = nil })
 		time.Sleep(20 * time.Second)
 		synctest.Wait()
-		if b.why() != "" || b.covers("c1") || !b.covers("c2") || len(b.resized) != 2 {
-			t.Errorf("with an answer: closed %q, c1 %v, c2 %v, resized %v", b.why(), b.covers("c1"), b.covers("c2"), b.resized)
+		if b.closeReason() != "" || b.covers("c1") || !b.covers("c2") || len(b.categoryUpdates) != 2 {
+			t.Errorf("with an answer: closed %q, c1 %v, c2 %v, resized %v", b.closeReason(), b.covers("c1"), b.covers("c2"), b.categoryUpdates)
 		}
 		r.Stop(context.Background())
 	})
 }
 
 // A user's conversations are looked at without asking who else is in them.
-func TestWhatAUserHasLostWhileTheDirectoryIsAwayIsTakenLater(t *testing.T) {
+func TestAccessLostDuringOutageIsRemovedAfterRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.member("c1", "alice", true)
-		b := r.in(1, "alice")
+		r := newFixture(t)
+		r.setMember("c1", "alice", true)
+		b := r.mustLogin(1, "alice")
 		testkit.Must(t, b.join("c1"))
-		r.set(func() { r.broken = fmt.Errorf("%w: nobody there", directory.ErrUnavailable) })
-		r.ChangedOf("alice")
+		r.update(func() { r.err = fmt.Errorf("%w: nobody there", directory.ErrUnavailable) })
+		r.UserChanged("alice")
 		time.Sleep(time.Second)
-		r.member("c1", "alice", false)
-		r.set(func() { r.broken = nil })
+		r.setMember("c1", "alice", false)
+		r.update(func() { r.err = nil })
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if b.covers("c1") || b.why() != "" {
-			t.Errorf("c1 %v, closed %q", b.covers("c1"), b.why())
+		if b.covers("c1") || b.closeReason() != "" {
+			t.Errorf("c1 %v, closed %q", b.covers("c1"), b.closeReason())
 		}
 		r.Stop(context.Background())
 	})
 }
 
-func TestAGrantThatHasLostSomethingDoesNotWaitForABrowser(t *testing.T) {
+func TestIdleGrantIsDroppedOnAccessLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.member("c1", "alice", true)
-		b := r.in(1, "alice")
+		r := newFixture(t)
+		r.setMember("c1", "alice", true)
+		b := r.mustLogin(1, "alice")
 		testkit.Must(t, b.join("c1"))
 		b.cred.Detach(b)
-		r.member("c1", "alice", false)
-		r.ChangedOf("alice")
+		r.setMember("c1", "alice", false)
+		r.UserChanged("alice")
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if st := r.Stats(); st.Credentials != 0 {
@@ -311,36 +311,36 @@ func TestAGrantThatHasLostSomethingDoesNotWaitForABrowser(t *testing.T) {
 	})
 }
 
-func TestARenewalThatFailsOnceIsTriedAgain(t *testing.T) {
+func TestFailedRenewalIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		r.lifetime = time.Minute
-		b := r.in(1, "alice")
-		r.set(func() { r.broken = errors.New("nobody there") })
+		b := r.mustLogin(1, "alice")
+		r.update(func() { r.err = errors.New("nobody there") })
 		time.Sleep(57 * time.Second)
-		r.set(func() { r.broken = nil })
+		r.update(func() { r.err = nil })
 		time.Sleep(30 * time.Second)
 		synctest.Wait()
-		if b.why() != "" {
-			t.Errorf("closed: %q", b.why())
+		if b.closeReason() != "" {
+			t.Errorf("closed: %q", b.closeReason())
 		}
 		r.Stop(context.Background())
 	})
 }
 
 // The callout had seen the directory of before, and its grant came after the review.
-func TestAccessThatChangesWhileTheCalloutDecidesIsReviewedAfterwards(t *testing.T) {
+func TestAccessChangeDuringDecisionTriggersReview(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.member("c1", "alice", true)
-		b := r.in(1, "alice")
-		r.slow("c1", time.Millisecond) // the review that follows the grant is answered after the loss
+		r := newFixture(t)
+		r.setMember("c1", "alice", true)
+		b := r.mustLogin(1, "alice")
+		r.setLatency("c1", time.Millisecond) // the review that follows the grant is answered after the loss
 		var once sync.Once
-		r.set(func() {
-			r.deciding = func() { once.Do(func() { r.Changed("c1"); synctest.Wait() }) }
+		r.update(func() {
+			r.beforeDecision = func() { once.Do(func() { r.Changed("c1"); synctest.Wait() }) }
 		})
 		testkit.Must(t, b.join("c1"))
-		r.member("c1", "alice", false)
+		r.setMember("c1", "alice", false)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if b.covers("c1") {
@@ -351,14 +351,14 @@ func TestAccessThatChangesWhileTheCalloutDecidesIsReviewedAfterwards(t *testing.
 }
 
 // Its browser has no grant yet, so nobody is there for whom another one could be asked.
-func TestWhatIsLostDuringALoginIsNotHeldForTheNext(t *testing.T) {
+func TestAccessLossDuringLoginInvalidatesGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.member("c1", "alice", true)
-		b := r.browser(1, "alice")
+		r := newFixture(t)
+		r.setMember("c1", "alice", true)
+		b := r.newClient(1, "alice")
 		cred, err := r.Login(b.ctx, b, 1, b, b.Login(), "c1")
 		testkit.Must(t, err)
-		r.member("c1", "alice", false)
+		r.setMember("c1", "alice", false)
 		r.Changed("c1")
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -373,12 +373,12 @@ func TestWhatIsLostDuringALoginIsNotHeldForTheNext(t *testing.T) {
 	})
 }
 
-func TestTheConversationLeastRecentlyUsedMakesRoom(t *testing.T) {
-	r := newRig(t)
-	b := r.in(1, "alice")
+func TestFullGrantEvictsLeastRecentlyUsedConversation(t *testing.T) {
+	r := newFixture(t)
+	b := r.mustLogin(1, "alice")
 	name := func(i int) status.ConversationID { return status.ConversationID(fmt.Sprintf("c%03d", i)) }
 	for i := range session.MaxConversations + 2 {
-		r.member(name(i), "alice", true)
+		r.setMember(name(i), "alice", true)
 	}
 	for i := range session.MaxConversations {
 		testkit.Must(t, b.join(name(i)))
@@ -400,54 +400,54 @@ func TestTheConversationLeastRecentlyUsedMakesRoom(t *testing.T) {
 	if err := b.cred.Join(b.ctx, b, last, false); !errors.Is(err, access.ErrGrantFull) || !access.Refusal(err).Is() {
 		t.Errorf("asked all the same: %v", err)
 	}
-	if _, err := b.cred.Wanted(last); !errors.Is(err, access.ErrGrantFull) {
+	if _, err := b.cred.PlanGrant(last); !errors.Is(err, access.ErrGrantFull) {
 		t.Errorf("wanted: %v", err)
 	}
 }
 
-func TestLoginDecisionsOfAUserAreLimited(t *testing.T) {
+func TestGrantChangesAreLimitedPerUser(t *testing.T) {
 	for _, dry := range []bool{false, true} {
 		t.Run(fmt.Sprintf("dry-run %v", dry), func(t *testing.T) {
-			r := newRig(t, func(o *access.Options, _ *access.Deps) { o.GrantChanges = limit.Rule{Value: 2, DryRun: dry} })
-			b := r.in(1, "alice")
+			r := newFixture(t, func(o *access.Options, _ *access.Deps) { o.GrantChanges = limit.Rule{Value: 2, DryRun: dry} })
+			b := r.mustLogin(1, "alice")
 			for i := range 3 {
 				c := status.ConversationID(fmt.Sprint("c", i))
-				r.member(c, "alice", true)
-				refused := r.MayJoin(b.ctx, c, "alice", b.cred, false)
+				r.setMember(c, "alice", true)
+				refused := r.CheckJoin(b.ctx, c, "alice", b.cred, false)
 				err := b.cred.Join(b.ctx, b, c, false)
 				var limited *access.LimitedError
-				switch over := i == 2 && !dry; {
-				case over && (refused.Limit != limit.GrantChanges || !errors.As(err, &limited)):
+				switch exceeded := i == 2 && !dry; {
+				case exceeded && (refused.Limit != limit.GrantChanges || !errors.As(err, &limited)):
 					t.Errorf("the third one: %+v, %v", refused, err)
-				case !over && (refused.Is() || err != nil):
+				case !exceeded && (refused.Is() || err != nil):
 					t.Errorf("join %d: %+v, %v", i, refused, err)
 				}
 			}
-			if free := r.MayJoin(b.ctx, "c2", "alice", b.cred, true); free.Is() {
-				t.Errorf("what is free is refused: %+v", free)
+			if exempt := r.CheckJoin(b.ctx, "c2", "alice", b.cred, true); exempt.Is() {
+				t.Errorf("what is free is refused: %+v", exempt)
 			}
-			if dry != (len(b.counted) == 1) {
-				t.Errorf("told %d times", len(b.counted))
+			if dry != (len(b.dryRunHits) == 1) {
+				t.Errorf("told %d times", len(b.dryRunHits))
 			}
 		})
 	}
 }
 
-func TestAskingForStrangersConversationsCostsTheDirectoryNoMoreThanTheLimit(t *testing.T) {
-	r := newRig(t, func(o *access.Options, d *access.Deps) {
-		o.GrantChanges, d.Screen = limit.Rule{Value: 5}, screener{}
+func TestDeniedJoinsCountAgainstGrantChangeLimit(t *testing.T) {
+	r := newFixture(t, func(o *access.Options, d *access.Deps) {
+		o.GrantChanges, d.Screener = limit.Rule{Value: 5}, fakeScreener{}
 	})
-	r.member("c1", "alice", true)
-	b := r.in(1, "alice")
+	r.setMember("c1", "alice", true)
+	b := r.mustLogin(1, "alice")
 	testkit.Must(t, b.join("c1"))
-	for name, ask := range map[string]func(i int) error{
+	for name, request := range map[string]func(i int) error{
 		"by SUB": func(i int) error { return b.join(status.ConversationID(fmt.Sprint("x", i))) },
 		"by login": func(i int) error {
-			return r.browser(2, fmt.Sprint("alice/", i)).login(status.ConversationID(fmt.Sprint("y", i)))
+			return r.newClient(2, fmt.Sprint("alice/", i)).login(status.ConversationID(fmt.Sprint("y", i)))
 		},
 	} {
 		for i := range 20 {
-			if ask(i) == nil {
+			if request(i) == nil {
 				t.Fatalf("%s: a stranger's conversation is let in", name)
 			}
 		}
@@ -455,19 +455,19 @@ func TestAskingForStrangersConversationsCostsTheDirectoryNoMoreThanTheLimit(t *t
 	if r.queries != 5 { // one was c1
 		t.Errorf("the directory was asked %d times", r.queries)
 	}
-	again := r.browser(3, "alice")
+	again := r.newClient(3, "alice")
 	if err := again.login("c1"); err != nil {
 		t.Errorf("who comes back to what the token's grant covers: %v", err)
 	}
-	if err := r.browser(4, "bob").login("c1"); err == nil || err.Error() != status.NotTheirs("c1") {
+	if err := r.newClient(4, "bob").login("c1"); err == nil || err.Error() != status.NotTheirs("c1") {
 		t.Errorf("another user: %v", err)
 	}
 }
 
 // screener knows what is wrong with tokens by how they begin.
-type screener struct{}
+type fakeScreener struct{}
 
-func (screener) Screen(_ context.Context, token string) (session.Proof, *session.Denial) {
+func (fakeScreener) Screen(_ context.Context, token string) (session.Proof, *session.Denial) {
 	switch {
 	case strings.HasPrefix(token, "forged"):
 		return nil, &session.Denial{Reason: "forged", Final: true, BadToken: true}
@@ -477,30 +477,30 @@ func (screener) Screen(_ context.Context, token string) (session.Proof, *session
 	return proof(userOf(token)), nil
 }
 
-func TestABadTokenCostsNoVerdict(t *testing.T) {
-	full := limit.Verdict{Name: limit.FailedLogins, Limit: 20}
+func TestInvalidTokenSkipsAuthorizer(t *testing.T) {
+	full := limit.Result{Name: limit.FailedLogins, Limit: 20}
 	for _, c := range []struct {
 		name, token string
 		join        status.ConversationID
-		fails       limit.Verdict
+		fails       limit.Result
 		want        string
 		counted     int
 	}{
-		{"a forged one is counted", "forged", "", limit.Verdict{}, "forged", 1},
+		{"a forged one is counted", "forged", "", limit.Result{}, "forged", 1},
 		{"a forged one too many has to wait", "forged", "", full, clienterr.ReasonLimited(full), 0},
 		{"an expired one is not counted", "expired", "", full, "expired", 0},
-		{"one that is too long", strings.Repeat("x", 101), "", limit.Verdict{}, clienterr.ReasonTokenTooLong(100), 1},
-		{"one with control characters", "alice\n", "", limit.Verdict{}, clienterr.ReasonTokenBytes, 1},
-		{"one that is not UTF-8", "alice\xff", "", limit.Verdict{}, clienterr.ReasonTokenBytes, 1},
+		{"one that is too long", strings.Repeat("x", 101), "", limit.Result{}, clienterr.ReasonTokenTooLong(100), 1},
+		{"one with control characters", "alice\n", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
+		{"one that is not UTF-8", "alice\xff", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
 		{"a good one with a stranger's conversation", "alice", "c9", full, status.NotTheirs("c9"), 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, func(_ *access.Options, d *access.Deps) { d.Screen = screener{} })
-			b := r.browser(1, c.token)
-			b.fails = c.fails
+			r := newFixture(t, func(_ *access.Options, d *access.Deps) { d.Screener = fakeScreener{} })
+			b := r.newClient(1, c.token)
+			b.failureResult = c.fails
 			err := b.login(c.join)
-			if err == nil || err.Error() != c.want || b.failed != c.counted || r.verdicts() != 0 {
-				t.Errorf("%v, counted %d, %d verdicts; want %q, counted %d", err, b.failed, r.verdicts(), c.want, c.counted)
+			if err == nil || err.Error() != c.want || b.failed != c.counted || r.decisions() != 0 {
+				t.Errorf("%v, counted %d, %d verdicts; want %q, counted %d", err, b.failed, r.decisions(), c.want, c.counted)
 			}
 			if st := r.Stats(); st.Credentials != 0 {
 				t.Errorf("%d credentials are held", st.Credentials)
@@ -509,14 +509,14 @@ func TestABadTokenCostsNoVerdict(t *testing.T) {
 	}
 }
 
-func TestAFreshTokenTakesTheBrowserAlong(t *testing.T) {
-	r := newRig(t)
-	r.member("c1", "alice", true)
-	b := r.in(1, "alice/old")
+func TestSwitchTokenKeepsActiveConversations(t *testing.T) {
+	r := newFixture(t)
+	r.setMember("c1", "alice", true)
+	b := r.mustLogin(1, "alice/old")
 	testkit.Must(t, b.join("c1"))
 	b.use("c1")
 	fresh := func(token string) (*access.Credential, error) {
-		return r.Switch(b.ctx, b, 1, b, b.cred, "alice", session.Login{Token: token})
+		return r.SwitchToken(b.ctx, b, 1, b, b.cred, "alice", session.Login{Token: token})
 	}
 	if _, err := fresh(""); err == nil {
 		t.Error("no token will do")
@@ -530,7 +530,7 @@ func TestAFreshTokenTakesTheBrowserAlong(t *testing.T) {
 	}
 	next, err := fresh("alice/new")
 	testkit.Must(t, err)
-	if want := r.lastAsk().Want; len(want) != 1 || want[0] != "c1" {
+	if want := r.lastRequest().Want; len(want) != 1 || want[0] != "c1" {
 		t.Errorf("asked for %v, want what is in use", want)
 	}
 	old := b.cred
@@ -544,15 +544,15 @@ func TestAFreshTokenTakesTheBrowserAlong(t *testing.T) {
 	}
 }
 
-func TestTheLongestTokenMayLogIn(t *testing.T) {
-	r := newRig(t)
-	testkit.Must(t, r.browser(1, strings.Repeat("x", 100)).login(""))
-	if err := r.browser(2, strings.Repeat("x", 101)).login(""); err == nil {
+func TestLoginEnforcesMaxTokenBytes(t *testing.T) {
+	r := newFixture(t)
+	testkit.Must(t, r.newClient(1, strings.Repeat("x", 100)).login(""))
+	if err := r.newClient(2, strings.Repeat("x", 101)).login(""); err == nil {
 		t.Error("a longer one may as well")
 	}
 }
 
-func TestGrantsWithoutABrowserAreBoundedForEachUser(t *testing.T) {
+func TestIdleGrantLimits(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		set  func(o *access.IdleOptions, bytes int)
@@ -563,18 +563,18 @@ func TestGrantsWithoutABrowserAreBoundedForEachUser(t *testing.T) {
 		{"all together, by bytes", func(o *access.IdleOptions, bytes int) { o.Bytes = 2 * bytes }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			probe := newRig(t)
-			b := probe.in(1, "alice/a")
+			probe := newFixture(t)
+			b := probe.mustLogin(1, "alice/a")
 			b.cred.Detach(b)
-			r := newRig(t, func(o *access.Options, _ *access.Deps) { c.set(&o.Idle, probe.Stats().IdleBytes) })
+			r := newFixture(t, func(o *access.Options, _ *access.Deps) { c.set(&o.Idle, probe.Stats().IdleBytes) })
 			var id uint64
 			// visit is one browser of the token, and whether it costs a verdict.
 			visit := func(token string) bool {
-				before := r.verdicts()
+				before := r.decisions()
 				id++
-				b := r.in(id, token)
+				b := r.mustLogin(id, token)
 				b.cred.Detach(b)
-				return r.verdicts() > before
+				return r.decisions() > before
 			}
 			visit("alice/a")
 			visit("alice/b")
@@ -592,17 +592,17 @@ func TestGrantsWithoutABrowserAreBoundedForEachUser(t *testing.T) {
 	}
 }
 
-func TestForgetHasTheNextLoginDecidedAnew(t *testing.T) {
-	r := newRig(t)
-	a, b := r.in(1, "alice"), r.in(2, "bob")
-	r.Forget("alice")
-	if r.in(3, "alice"); r.verdicts() != 3 {
+func TestInvalidateGrantsForcesNewDecision(t *testing.T) {
+	r := newFixture(t)
+	a, b := r.mustLogin(1, "alice"), r.mustLogin(2, "bob")
+	r.InvalidateGrants("alice")
+	if r.mustLogin(3, "alice"); r.decisions() != 3 {
 		t.Error("alice was not decided anew")
 	}
-	if r.in(4, "bob"); r.verdicts() != 3 {
+	if r.mustLogin(4, "bob"); r.decisions() != 3 {
 		t.Error("bob was")
 	}
-	if a.why() != "" || b.why() != "" {
+	if a.closeReason() != "" || b.closeReason() != "" {
 		t.Error("a browser was closed")
 	}
 }
@@ -612,20 +612,20 @@ type proof status.UserID
 
 func (p proof) User() status.UserID { return status.UserID(p) }
 
-func TestAVerdictAtTheLoginCoversWhereTheBrowserGoesOn(t *testing.T) {
-	r := newRig(t, func(_ *access.Options, d *access.Deps) { d.Screen = screener{} })
+func TestLoginGrantIncludesLikelyConversations(t *testing.T) {
+	r := newFixture(t, func(_ *access.Options, d *access.Deps) { d.Screener = fakeScreener{} })
 	for _, c := range []status.ConversationID{"c1", "c2"} {
-		r.member(c, "alice", true)
+		r.setMember(c, "alice", true)
 	}
-	b := r.browser(1, "alice")
+	b := r.newClient(1, "alice")
 	b.likely = []status.ConversationID{"c2"}
 	testkit.Must(t, b.login("c1"))
-	if !b.covers("c1") || !b.covers("c2") || r.verdicts() != 1 {
-		t.Errorf("c1 %v, c2 %v after %d verdicts", b.covers("c1"), b.covers("c2"), r.verdicts())
+	if !b.covers("c1") || !b.covers("c2") || r.decisions() != 1 {
+		t.Errorf("c1 %v, c2 %v after %d verdicts", b.covers("c1"), b.covers("c2"), r.decisions())
 	}
-	again := r.browser(2, "alice")
+	again := r.newClient(2, "alice")
 	again.likely = []status.ConversationID{"c3"}
-	if testkit.Must(t, again.login("")); r.verdicts() != 1 {
+	if testkit.Must(t, again.login("")); r.decisions() != 1 {
 		t.Error("what is only likely costs a verdict")
 	}
 }

@@ -13,20 +13,20 @@ import (
 // Grow is asked for a grant that covers more, when the one held does not cover
 // the subject. It returns the grant of then, and why that does not cover the
 // subject's conversation if it does not.
-type Grow func(g *session.Grant) (*session.Grant, clienterr.Refusal)
+type ExtendFunc func(g *session.Grant) (*session.Grant, clienterr.Refusal)
 
 // Subscribe decides on a SUB: it returns a refusal, none when the grant covers the SUB, if need be
 // after it has grown.
-func Subscribe(g *session.Grant, subject, queue string, more Grow) clienterr.Refusal {
+func Subscribe(g *session.Grant, subject, queue string, extend ExtendFunc) clienterr.Refusal {
 	if queue == systemQueue {
 		return clienterr.Refusal{Why: metrics.RefusalPermission}
 	}
-	if reason := unusable(subject, queue); reason != "" {
+	if reason := invalidSubscriptionReason(subject, queue); reason != "" {
 		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: reason}
 	}
 	if !g.CanSubscribe(subject, queue) {
 		var r clienterr.Refusal
-		if g, r = more(g); !g.CanSubscribe(subject, queue) {
+		if g, r = extend(g); !g.CanSubscribe(subject, queue) {
 			return r.OrPermission()
 		}
 	}
@@ -43,11 +43,11 @@ func Subscribe(g *session.Grant, subject, queue string, more Grow) clienterr.Ref
 }
 
 // Publish is Subscribe for a PUB: a browser publishes nothing but requests.
-func Publish(g *session.Grant, subject string, more Grow) clienterr.Refusal {
+func Publish(g *session.Grant, subject string, extend ExtendFunc) clienterr.Refusal {
 	if !canPublish(g, subject) {
 		var r clienterr.Refusal
 		if IsRequest(subject) {
-			g, r = more(g)
+			g, r = extend(g)
 		}
 		if !canPublish(g, subject) {
 			return r.OrPermission()
@@ -71,25 +71,25 @@ func canPublish(g *session.Grant, subject string) bool {
 // MayJoin returns why the user's grant is not to grow by the conversation; none when it
 // is. c is nil for a connection that is not there yet; free says that it would not count
 // for the user.
-func (a *Access) MayJoin(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential, free bool) clienterr.Refusal {
-	if v := a.mayPay(user); v.Refused() && !free {
+func (a *Access) CheckJoin(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
+	if v := a.checkGrantChange(user); v.Refused() && !exempt {
 		return clienterr.By(v) // and the directory is not asked
 	}
-	return a.admits(ctx, id, user, c)
+	return a.checkAccess(ctx, id, user, c)
 }
 
 // AskToJoin is MayJoin for a browser that asks. A conversation that is not the user's
 // counts as a change of the grant: the directory was asked for it, which may be a query.
-func (a *Access) AskToJoin(ctx context.Context, b Browser, id status.ConversationID, user status.UserID, c *Credential, free bool) clienterr.Refusal {
-	r := a.MayJoin(ctx, id, user, c, free)
+func (a *Access) RequestJoin(ctx context.Context, b Client, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
+	r := a.CheckJoin(ctx, id, user, c, exempt)
 	if r.Why == metrics.RefusalConversation {
-		_ = a.pay(b, user) // refused it is already
+		_ = a.countGrantChange(b, user) // refused it is already
 	}
 	return r
 }
 
 // admits is MayJoin for one who need not pay.
-func (a *Access) admits(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential) clienterr.Refusal {
+func (a *Access) checkAccess(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential) clienterr.Refusal {
 	admitted, err := a.deps.Directory.Admits(ctx, id, user)
 	switch {
 	case err != nil:
@@ -112,7 +112,7 @@ const maxQueueBytes = 128
 // unusable says why nothing can come by the subscription, whoever asks; "" if
 // it can. What passes is also short: the server ends the connection of the
 // fan-out, which all browsers share, for a line beyond its own limit.
-func unusable(subject, queue string) string {
+func invalidSubscriptionReason(subject, queue string) string {
 	if len(queue) > maxQueueBytes {
 		return clienterr.ReasonLongQueue
 	}

@@ -26,11 +26,11 @@ func grant(t *testing.T, sub, pub []string) *session.Grant {
 }
 
 // stays is a grant that does not grow, and why.
-func stays(why clienterr.Refusal) access.Grow {
-	return func(g *session.Grant) (*session.Grant, clienterr.Refusal) { return g, why }
+func noExtend(reason clienterr.Refusal) access.ExtendFunc {
+	return func(g *session.Grant) (*session.Grant, clienterr.Refusal) { return g, reason }
 }
 
-func TestASUBIsOfASubjectThatIsServed(t *testing.T) {
+func TestSubscribeAllowsOnlySupportedSubjects(t *testing.T) {
 	g := grant(t, []string{">"}, nil) // a callout of a team's own may allow too much
 	longest := strings.Repeat("q", 128)
 	for _, c := range []struct{ subject, queue, reason string }{
@@ -49,58 +49,58 @@ func TestASUBIsOfASubjectThatIsServed(t *testing.T) {
 		{"other.x", "", clienterr.ReasonNotServed},
 		{"ingest.c1.engine", "", clienterr.ReasonNotServed},
 	} {
-		r := access.Subscribe(g, c.subject, c.queue, stays(clienterr.Refusal{}))
+		r := access.Subscribe(g, c.subject, c.queue, noExtend(clienterr.Refusal{}))
 		if r.Is() != (c.reason != "") || r.Reason != c.reason {
 			t.Errorf("SUB %s %s: %+v, want %q", c.subject, c.queue, r, c.reason)
 		}
 	}
-	if r := access.Subscribe(g, "status.c1.engine", "_sys_", stays(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
+	if r := access.Subscribe(g, "status.c1.engine", "_sys_", noExtend(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
 		t.Errorf("the server's own queue group: %+v", r)
 	}
 }
 
-func TestAPUBIsARequest(t *testing.T) {
+func TestPublishAllowsOnlyRequests(t *testing.T) {
 	g := grant(t, nil, []string{">"})
 	for subject, served := range map[string]bool{
 		"edge.c1.join": true, "gateway.token": true, "gateway.subscriptions": true,
 		"gateway.other": false, "status.c1.engine": false, "other.x": false,
 	} {
-		if r := access.Publish(g, subject, stays(clienterr.Refusal{})); r.Is() == served || !served && r.Reason != clienterr.ReasonNotServed {
+		if r := access.Publish(g, subject, noExtend(clienterr.Refusal{})); r.Is() == served || !served && r.Reason != clienterr.ReasonNotServed {
 			t.Errorf("PUB %s: %+v", subject, r)
 		}
 	}
 }
 
-func TestOnlyWhatTheGrantDoesNotCoverHasItGrow(t *testing.T) {
+func TestGrantExtendsOnlyForUncoveredSubjects(t *testing.T) {
 	small, large := grant(t, []string{"status.c1.*"}, []string{"edge.c1.*"}), grant(t, []string{"status.*.*"}, []string{"edge.>"})
-	asked := 0
-	grows := func(*session.Grant) (*session.Grant, clienterr.Refusal) { asked++; return large, clienterr.Refusal{} }
+	calls := 0
+	extend := func(*session.Grant) (*session.Grant, clienterr.Refusal) { calls++; return large, clienterr.Refusal{} }
 	for i, c := range []struct {
 		name string
 		r    clienterr.Refusal
 		more int
 	}{
-		{"a SUB that is covered", access.Subscribe(small, "status.c1.engine", "", grows), 0},
-		{"a PUB that is covered", access.Publish(small, "edge.c1.join", grows), 0},
+		{"a SUB that is covered", access.Subscribe(small, "status.c1.engine", "", extend), 0},
+		{"a PUB that is covered", access.Publish(small, "edge.c1.join", extend), 0},
 	} {
-		if c.r.Is() || asked != c.more {
-			t.Errorf("%d, %s: %+v, asked %d times", i, c.name, c.r, asked)
+		if c.r.Is() || calls != c.more {
+			t.Errorf("%d, %s: %+v, asked %d times", i, c.name, c.r, calls)
 		}
 	}
-	if r := access.Subscribe(small, "status.c2.engine", "", grows); r.Is() || asked != 1 {
-		t.Errorf("a SUB that it grows by: %+v, asked %d times", r, asked)
+	if r := access.Subscribe(small, "status.c2.engine", "", extend); r.Is() || calls != 1 {
+		t.Errorf("a SUB that it grows by: %+v, asked %d times", r, calls)
 	}
-	if r := access.Publish(small, "edge.c2.join", grows); r.Is() || asked != 2 {
-		t.Errorf("a PUB that it grows by: %+v, asked %d times", r, asked)
+	if r := access.Publish(small, "edge.c2.join", extend); r.Is() || calls != 2 {
+		t.Errorf("a PUB that it grows by: %+v, asked %d times", r, calls)
 	}
-	if r := access.Publish(small, "status.c2.engine", grows); r.Why != metrics.RefusalPermission || asked != 2 {
-		t.Errorf("a PUB that is no request: %+v, asked %d times", r, asked)
+	if r := access.Publish(small, "status.c2.engine", extend); r.Why != metrics.RefusalPermission || calls != 2 {
+		t.Errorf("a PUB that is no request: %+v, asked %d times", r, calls)
 	}
-	why := clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"}
-	if r := access.Subscribe(small, "status.c2.engine", "", stays(why)); r != why {
+	reason := clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"}
+	if r := access.Subscribe(small, "status.c2.engine", "", noExtend(reason)); r != reason {
 		t.Errorf("a SUB that it does not grow by: %+v", r)
 	}
-	if r := access.Publish(small, "edge.c2.join", stays(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
+	if r := access.Publish(small, "edge.c2.join", noExtend(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
 		t.Errorf("a PUB that it does not grow by: %+v", r)
 	}
 }

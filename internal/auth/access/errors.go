@@ -13,9 +13,9 @@ var ErrGrantFull = errors.New("the requested and active conversations exceed wha
 
 // LimitedError is a limit that does not let a login, a join or a fresh token pass now:
 // limit.FailedLogins, which is noted already, or limit.GrantChanges.
-type LimitedError struct{ limit.Verdict }
+type LimitedError struct{ limit.Result }
 
-func (l *LimitedError) Error() string { return clienterr.ReasonLimited(l.Verdict) }
+func (l *LimitedError) Error() string { return clienterr.ReasonLimited(l.Result) }
 
 // Refusal is the refusal that an error of this package is; none for a denial, and for
 // what is passing.
@@ -23,7 +23,7 @@ func Refusal(err error) clienterr.Refusal {
 	var limited *LimitedError
 	switch {
 	case errors.As(err, &limited):
-		return clienterr.By(limited.Verdict)
+		return clienterr.By(limited.Result)
 	case errors.Is(err, ErrGrantFull):
 		return clienterr.GrantFull(session.MaxConversations)
 	}

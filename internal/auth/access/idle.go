@@ -26,15 +26,15 @@ func (o IdleOptions) WithDefaults() IdleOptions {
 
 // bytesOfCredential is what a credential takes beside its grant: its table entries and
 // its timer.
-const bytesOfCredential = 1 << 10
+const credentialOverheadBytes = 1 << 10
 
 // idleGrants are the credentials without a browser. Access.mu guards it.
 type idleGrants struct {
-	bounds IdleOptions
-	order  *list.List // of *idleGrant, the least recently used in front
-	bytes  int
-	users  map[status.UserID]*idleOfUser
-	at     map[*Credential]*list.Element
+	limits   IdleOptions
+	order    *list.List // of *idleGrant, the least recently used in front
+	bytes    int
+	users    map[status.UserID]*userIdleGrants
+	elements map[*Credential]*list.Element
 }
 
 type idleGrant struct {
@@ -44,57 +44,57 @@ type idleGrant struct {
 }
 
 // idleOfUser is the user's part of order.
-type idleOfUser struct {
+type userIdleGrants struct {
 	grants []*idleGrant
 	bytes  int
 }
 
-func newIdleGrants(bounds IdleOptions) *idleGrants {
-	return &idleGrants{bounds: bounds, order: list.New(), users: map[status.UserID]*idleOfUser{}, at: map[*Credential]*list.Element{}}
+func newIdleGrants(limits IdleOptions) *idleGrants {
+	return &idleGrants{limits: limits, order: list.New(), users: map[status.UserID]*userIdleGrants{}, elements: map[*Credential]*list.Element{}}
 }
 
 // add enters the credential, as used now, and returns those that are too many then. The
 // credential itself may be among them.
-func (l *idleGrants) add(c *Credential, u status.UserID, bytes int) (over []*Credential) {
+func (l *idleGrants) add(c *Credential, u status.UserID, bytes int) (evicted []*Credential) {
 	l.remove(c)
-	g := &idleGrant{c, u, bytes + bytesOfCredential}
-	l.at[c] = l.order.PushBack(g)
+	g := &idleGrant{c, u, bytes + credentialOverheadBytes}
+	l.elements[c] = l.order.PushBack(g)
 	l.bytes += g.bytes
-	of := l.users[u]
-	if of == nil {
-		of = &idleOfUser{}
-		l.users[u] = of
+	user := l.users[u]
+	if user == nil {
+		user = &userIdleGrants{}
+		l.users[u] = user
 	}
-	of.grants, of.bytes = append(of.grants, g), of.bytes+g.bytes
-	for len(of.grants) > l.bounds.PerUser || of.bytes > l.bounds.BytesPerUser {
-		over = append(over, l.drop(of.grants[0]))
+	user.grants, user.bytes = append(user.grants, g), user.bytes+g.bytes
+	for len(user.grants) > l.limits.PerUser || user.bytes > l.limits.BytesPerUser {
+		evicted = append(evicted, l.drop(user.grants[0]))
 	}
-	for l.order.Len() > l.bounds.Grants || l.bytes > l.bounds.Bytes {
-		over = append(over, l.drop(l.order.Front().Value.(*idleGrant)))
+	for l.order.Len() > l.limits.Grants || l.bytes > l.limits.Bytes {
+		evicted = append(evicted, l.drop(l.order.Front().Value.(*idleGrant)))
 	}
-	return over
+	return evicted
 }
 
 // remove takes the credential out, if it is in.
 func (l *idleGrants) remove(c *Credential) {
-	if e := l.at[c]; e != nil {
+	if e := l.elements[c]; e != nil {
 		l.drop(e.Value.(*idleGrant))
 	}
 }
 
 func (l *idleGrants) drop(g *idleGrant) *Credential {
-	l.order.Remove(l.at[g.credential])
-	delete(l.at, g.credential)
+	l.order.Remove(l.elements[g.credential])
+	delete(l.elements, g.credential)
 	l.bytes -= g.bytes
-	of := l.users[g.user]
-	of.bytes -= g.bytes
-	for i, other := range of.grants {
+	user := l.users[g.user]
+	user.bytes -= g.bytes
+	for i, other := range user.grants {
 		if other == g {
-			of.grants = append(of.grants[:i], of.grants[i+1:]...)
+			user.grants = append(user.grants[:i], user.grants[i+1:]...)
 			break
 		}
 	}
-	if len(of.grants) == 0 {
+	if len(user.grants) == 0 {
 		delete(l.users, g.user)
 	}
 	return g.credential

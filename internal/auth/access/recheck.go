@@ -11,26 +11,26 @@ import (
 // anything any more who may not have it. Who has lost something comes back without it: what
 // was published before that, nobody can tell now. That is so as well if a review has found
 // out before, which leaves to a browser what came until then.
-func (a *Access) LookAgain(since time.Time, conversations bool) {
-	for _, c := range a.holders() {
-		c.recall()
+func (a *Access) RecheckAll(since time.Time, conversations bool) {
+	for _, c := range a.allCredentials() {
+		c.closeIfRevoked()
 		g := c.Grant()
 		if g == nil {
 			continue
 		}
 		lost := false
 		if conversations {
-			lost, _ = c.lost(g.Conversations)
+			lost, _ = c.removeLostAccess(g.Conversations)
 		}
-		if lost || c.lessenedSince(since) {
-			c.forget()
+		if lost || c.shrunkSince(since) {
+			c.invalidate()
 			c.closeAll(clienterr.CloseAccessLost())
 		}
 	}
 }
 
-func (c *Credential) lessenedSince(t time.Time) bool {
+func (c *Credential) shrunkSince(t time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.lessened.Before(t)
+	return !c.shrunkAt.Before(t)
 }

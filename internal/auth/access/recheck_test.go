@@ -10,26 +10,26 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestWhoHasLostSomethingUnnoticedIsClosedBeforeAnythingElseIsHandedOver(t *testing.T) {
+func TestRecheckAllClosesClientsThatLostAccess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		screen := &revoked{}
-		r := newRig(t, func(_ *access.Options, d *access.Deps) { d.Screen = screen })
+		screen := &revokingScreener{}
+		r := newFixture(t, func(_ *access.Options, d *access.Deps) { d.Screener = screen })
 		for _, user := range []string{"alice", "bob"} {
-			r.member("c1", user, true)
+			r.setMember("c1", user, true)
 		}
-		began := time.Now()
-		alice, bob, carol := r.in(1, "alice"), r.in(2, "bob"), r.in(3, "carol")
+		startedAt := time.Now()
+		alice, bob, carol := r.mustLogin(1, "alice"), r.mustLogin(2, "bob"), r.mustLogin(3, "carol")
 		testkit.Must(t, alice.join("c1"))
 		testkit.Must(t, bob.join("c1"))
-		r.member("c1", "bob", false)
+		r.setMember("c1", "bob", false)
 		screen.user.Store(userOf("carol"))
-		r.LookAgain(began, false)
-		if alice.why() != "" || bob.why() != "" || carol.why() == "" {
-			t.Errorf("tokens: alice was closed %q, bob %q, carol %q", alice.why(), bob.why(), carol.why())
+		r.RecheckAll(startedAt, false)
+		if alice.closeReason() != "" || bob.closeReason() != "" || carol.closeReason() == "" {
+			t.Errorf("tokens: alice was closed %q, bob %q, carol %q", alice.closeReason(), bob.closeReason(), carol.closeReason())
 		}
-		r.LookAgain(began, true)
-		if alice.why() != "" || bob.why() == "" {
-			t.Errorf("conversations: alice was closed %q, bob %q", alice.why(), bob.why())
+		r.RecheckAll(startedAt, true)
+		if alice.closeReason() != "" || bob.closeReason() == "" {
+			t.Errorf("conversations: alice was closed %q, bob %q", alice.closeReason(), bob.closeReason())
 		}
 		r.Stop(context.Background())
 	})
@@ -37,27 +37,27 @@ func TestWhoHasLostSomethingUnnoticedIsClosedBeforeAnythingElseIsHandedOver(t *t
 
 // The review leaves to a browser what came until then, and that waits here for everybody to be
 // looked at: it was published when access had ended.
-func TestWhoHasLostSomethingByAReviewMeanwhileIsClosedAsWell(t *testing.T) {
+func TestRecheckAllClosesClientsWithRecentlyShrunkGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newFixture(t)
 		for _, user := range []string{"alice", "bob", "carol"} {
-			r.member("c1", user, true)
+			r.setMember("c1", user, true)
 		}
-		alice, bob, carol := r.in(1, "alice"), r.in(2, "bob"), r.in(3, "carol")
-		for _, b := range []*browser{alice, bob, carol} {
+		alice, bob, carol := r.mustLogin(1, "alice"), r.mustLogin(2, "bob"), r.mustLogin(3, "carol")
+		for _, b := range []*fakeClient{alice, bob, carol} {
 			testkit.Must(t, b.join("c1"))
 		}
-		loses := func(user string) {
-			r.member("c1", user, false)
+		revoke := func(user string) {
+			r.setMember("c1", user, false)
 			r.Changed("c1")
 			time.Sleep(time.Second)
 		}
-		loses("carol")
-		began := time.Now()
-		loses("bob")
-		r.LookAgain(began, true)
-		if alice.why() != "" || bob.why() == "" || carol.why() != "" {
-			t.Errorf("alice was closed %q, bob %q, and carol, who lost it before, %q", alice.why(), bob.why(), carol.why())
+		revoke("carol")
+		startedAt := time.Now()
+		revoke("bob")
+		r.RecheckAll(startedAt, true)
+		if alice.closeReason() != "" || bob.closeReason() == "" || carol.closeReason() != "" {
+			t.Errorf("alice was closed %q, bob %q, and carol, who lost it before, %q", alice.closeReason(), bob.closeReason(), carol.closeReason())
 		}
 		r.Stop(context.Background())
 	})

@@ -12,28 +12,28 @@ import (
 func expiresIn(t, now time.Time) time.Duration { return max(0, t.Sub(now)) }
 
 // armLocked sets the clock for a new grant's renewal, or its end; mu is held.
-func (c *Credential) armLocked() {
+func (c *Credential) scheduleLocked() {
 	g := c.grant
 	left := expiresIn(g.Expires, time.Now())
-	if g.Expires.IsZero() || left > 2*renewLead {
-		c.armRenewalLocked()
+	if g.Expires.IsZero() || left > 2*renewBefore {
+		c.scheduleRenewalLocked()
 		return
 	}
-	c.stopClockLocked()
+	c.stopTimerLocked()
 	c.timer = time.AfterFunc(left, func() { c.expire(g) })
 }
 
 // armRenewalLocked sets the clock for the renewal of the grant, if that has an end; mu is
 // held.
-func (c *Credential) armRenewalLocked() {
-	c.stopClockLocked()
+func (c *Credential) scheduleRenewalLocked() {
+	c.stopTimerLocked()
 	g := c.grant
 	if !g.Expires.IsZero() {
-		c.timer = time.AfterFunc(expiresIn(g.Expires.Add(-renewLead), time.Now()), func() { c.renew(g) })
+		c.timer = time.AfterFunc(expiresIn(g.Expires.Add(-renewBefore), time.Now()), func() { c.renew(g) })
 	}
 }
 
-func (c *Credential) stopClockLocked() {
+func (c *Credential) stopTimerLocked() {
 	if c.timer != nil {
 		c.timer.Stop()
 		c.timer = nil
@@ -41,7 +41,7 @@ func (c *Credential) stopClockLocked() {
 }
 
 // renewRetry is how long after a renewal that failed in passing the next one is tried.
-const renewRetry = time.Second
+const renewRetryDelay = time.Second
 
 // renew asks for a later end. If the token itself ends then, the answer is no
 // later, and the clock runs on to the end.
@@ -57,8 +57,8 @@ func (c *Credential) renew(old *session.Grant) {
 	}
 	left := expiresIn(old.Expires, time.Now())
 	var denial *session.Denial
-	if final := errors.As(err, &denial) && denial.Final; !final && left > renewRetry {
-		c.timer = time.AfterFunc(renewRetry, func() { c.renew(old) })
+	if final := errors.As(err, &denial) && denial.Final; !final && left > renewRetryDelay {
+		c.timer = time.AfterFunc(renewRetryDelay, func() { c.renew(old) })
 		return
 	}
 	c.timer = time.AfterFunc(left, func() { c.expire(old) })
@@ -72,17 +72,17 @@ func (c *Credential) expire(old *session.Grant) {
 	c.closeAll(clienterr.CloseExpired())
 }
 
-var errNoBrowser = errors.New("no client is connected")
+var errNoClient = errors.New("no client is connected")
 
 // regrant asks the callout again with what the grant has now, on behalf of any
 // of the browsers.
 func (c *Credential) regrant() error {
-	browsers := c.attached()
-	if len(browsers) == 0 {
-		return errNoBrowser
+	clients := c.attachedClients()
+	if len(clients) == 0 {
+		return errNoClient
 	}
-	b := browsers[0]
-	ctx, cancel := c.access.Patience(b.Context())
+	b := clients[0]
+	ctx, cancel := c.access.WithLoginTimeout(b.Context())
 	defer cancel()
-	return c.ensure(ctx, b, b.Login(), need{fresh: true})
+	return c.ensure(ctx, b, b.Login(), requirement{force: true})
 }

@@ -25,24 +25,24 @@ type reviews struct {
 	slots   chan struct{} // holds a value for each regrant under way
 	changes atomic.Uint64 // counts what Access.Changes counts
 
-	spellings spellings
+	spellings spellingChanges
 
-	mu      sync.Mutex // guards what follows
-	pending map[status.ConversationID]struct{}
-	busy    map[status.ConversationID]struct{} // that are looked at now
-	open    map[status.ConversationID]struct{} // about which the directory has not answered
-	backoff pause.Backoff                      // until those are looked at again
+	mu       sync.Mutex // guards what follows
+	pending  map[status.ConversationID]struct{}
+	inReview map[status.ConversationID]struct{} // that are looked at now
+	failed   map[status.ConversationID]struct{} // about which the directory has not answered
+	backoff  pause.Backoff                      // until those are looked at again
 }
 
 func newReviews(a *Access) *reviews {
 	return &reviews{
-		access:  a,
-		wake:    make(chan struct{}, 1),
-		slots:   make(chan struct{}, reviewsAtOnce),
-		pending: map[status.ConversationID]struct{}{},
-		busy:    map[status.ConversationID]struct{}{},
-		open:    map[status.ConversationID]struct{}{},
-		backoff: pause.Backoff{First: leastPause, Max: mostPause},
+		access:   a,
+		wake:     make(chan struct{}, 1),
+		slots:    make(chan struct{}, maxConcurrentRegrants),
+		pending:  map[status.ConversationID]struct{}{},
+		inReview: map[status.ConversationID]struct{}{},
+		failed:   map[status.ConversationID]struct{}{},
+		backoff:  pause.Backoff{First: minRetryDelay, Max: maxRetryDelay},
 	}
 }
 
@@ -50,26 +50,26 @@ func newReviews(a *Access) *reviews {
 // is gone. It does not wait: within a second, the grants of those who lost access are
 // replaced.
 func (a *Access) Changed(c status.ConversationID) {
-	a.reviews.spellings.note(&a.reviews.spellings.conversations, string(c))
+	a.reviews.spellings.record(&a.reviews.spellings.conversations, string(c))
 	a.reviews.add(c)
 }
 
 // ChangedOf is Changed for all conversations of one user, as far as that user goes.
-func (a *Access) ChangedOf(u status.UserID) {
+func (a *Access) UserChanged(u status.UserID) {
 	a.reviews.changes.Add(1)
-	a.reviews.spellings.note(&a.reviews.spellings.users, string(u))
-	a.reviews.awake()
-	for _, c := range a.holders() {
+	a.reviews.spellings.record(&a.reviews.spellings.users, string(u))
+	a.reviews.signal()
+	for _, c := range a.allCredentials() {
 		if g := c.Grant(); g != nil && g.User == u {
-			c.reviewSoon(g.Conversations)
+			c.scheduleReview(g.Conversations)
 		}
 	}
 }
 
 // ChangedAll is Changed for every conversation that a grant covers.
-func (a *Access) ChangedAll() {
+func (a *Access) AllChanged() {
 	a.reviews.changes.Add(1)
-	for _, c := range a.holders() {
+	for _, c := range a.allCredentials() {
 		if g := c.Grant(); g != nil {
 			a.reviews.add(g.Conversations...)
 		}
@@ -86,74 +86,74 @@ func (r *reviews) add(changed ...status.ConversationID) {
 		r.pending[c] = struct{}{}
 	}
 	r.mu.Unlock()
-	r.awake()
+	r.signal()
 }
 
-func (r *reviews) awake() {
+func (r *reviews) signal() {
 	pause.Wake(r.wake)
 }
 
 // take returns what is to be looked at now, and says that it is: nothing that is
 // looked at already, and no more than lookedAtOnce in all.
-func (r *reviews) take() (taken []status.ConversationID) {
+func (r *reviews) claimPending() (claimed []status.ConversationID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id := range r.pending {
-		if len(r.busy) == lookedAtOnce {
+		if len(r.inReview) == maxConcurrentReviews {
 			break
 		}
-		if _, busy := r.busy[id]; !busy {
+		if _, busy := r.inReview[id]; !busy {
 			delete(r.pending, id)
-			r.busy[id] = struct{}{}
-			taken = append(taken, id)
+			r.inReview[id] = struct{}{}
+			claimed = append(claimed, id)
 		}
 	}
-	return taken
+	return claimed
 }
 
 // looked tells that the conversation has been looked at.
-func (r *reviews) looked(id status.ConversationID) {
+func (r *reviews) finishReview(id status.ConversationID) {
 	r.mu.Lock()
-	delete(r.busy, id)
+	delete(r.inReview, id)
 	more := len(r.pending) > 0
 	r.mu.Unlock()
 	if more {
-		r.awake()
+		r.signal()
 	}
 }
 
 // While the directory does not answer, it is asked again after a pause that doubles. What
 // is open goes on, until the grants end: nobody knows that access was lost.
 const (
-	leastPause = time.Second
-	mostPause  = 15 * time.Second
+	minRetryDelay = time.Second
+	maxRetryDelay = 15 * time.Second
 )
 
 // again has the conversations looked at once more, as there was no answer.
-func (r *reviews) again(unanswered []status.ConversationID) {
-	if len(unanswered) == 0 {
+func (r *reviews) scheduleRetry(failed []status.ConversationID) {
+	if len(failed) == 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.open) == 0 {
-		time.AfterFunc(r.backoff.Next(), r.askAgain)
+	if len(r.failed) == 0 {
+		time.AfterFunc(r.backoff.Next(), r.retryFailed)
 	}
-	for _, id := range unanswered {
-		r.open[id] = struct{}{}
+	for _, id := range failed {
+		r.failed[id] = struct{}{}
 	}
 }
 
-func (r *reviews) askAgain() {
+func (r *reviews) retryFailed() {
 	r.mu.Lock()
-	maps.Copy(r.pending, r.open)
-	clear(r.open)
+	maps.Copy(r.pending, r.failed)
+	clear(r.failed)
 	r.mu.Unlock()
-	r.awake()
+	r.signal()
 }
 
 // answered tells that the directory answers.
-func (r *reviews) answered() {
+func (r *reviews) resetRetryDelay() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.backoff.Reset()
@@ -162,17 +162,17 @@ func (r *reviews) answered() {
 // lookedAtOnce bounds the conversations that are looked at, asksAtOnce what the
 // directory is asked about each at a time.
 const (
-	lookedAtOnce = 64
-	asksAtOnce   = 8
+	maxConcurrentReviews = 64
+	maxLookupsPerReview  = 8
 )
 
 // reviewsAtOnce bounds the regrants that reviews have under way.
-const reviewsAtOnce = 16
+const maxConcurrentRegrants = 16
 
 // reviewEvery is how far apart the regrants are that reviews ask for on behalf of
 // one login, whatever changes: a user whose access changes all the time costs no
 // more, and is late by no more than this.
-const reviewEvery = 250 * time.Millisecond
+const minReviewInterval = 250 * time.Millisecond
 
 // run reviews until stop.
 func (r *reviews) run() {
@@ -182,10 +182,10 @@ func (r *reviews) run() {
 			return
 		case <-r.wake:
 		}
-		for _, id := range r.take() {
+		for _, id := range r.claimPending() {
 			r.access.tasks.Go(func() { // ends when the directory has answered, or with stop
-				defer r.looked(id)
-				r.look(id)
+				defer r.finishReview(id)
+				r.reviewConversation(id)
 			})
 		}
 		r.reviewSpellings()
@@ -193,9 +193,9 @@ func (r *reviews) run() {
 }
 
 // look asks who may still see the conversation, of those whose grant covers it.
-func (r *reviews) look(id status.ConversationID) {
+func (r *reviews) reviewConversation(id status.ConversationID) {
 	var covering []*Credential
-	for _, c := range r.access.holders() {
+	for _, c := range r.access.allCredentials() {
 		if g := c.Grant(); g != nil && g.Covers(id) {
 			covering = append(covering, c)
 		}
@@ -203,30 +203,30 @@ func (r *reviews) look(id status.ConversationID) {
 	if len(covering) == 0 {
 		return
 	}
-	var asks sync.WaitGroup
-	defer asks.Wait()
-	asks.Go(func() {
+	var lookups sync.WaitGroup
+	defer lookups.Wait()
+	lookups.Go(func() {
 		all, err := r.access.deps.Directory.Categories(r.access.tasks.Context(), id)
 		if errors.Is(err, directory.ErrUnavailable) {
-			r.again([]status.ConversationID{id})
+			r.scheduleRetry([]status.ConversationID{id})
 			return
 		}
 		for _, c := range covering {
-			c.resize(id, names(all, err))
+			c.setCategories(id, categoryNames(all, err))
 		}
 	})
-	slots := make(chan struct{}, asksAtOnce)
+	slots := make(chan struct{}, maxLookupsPerReview)
 	for _, c := range covering {
 		slots <- struct{}{}
-		asks.Go(func() {
+		lookups.Go(func() {
 			defer func() { <-slots }()
 			ids := []status.ConversationID{id}
-			lost, unanswered := c.lost(ids)
+			lost, failed := c.removeLostAccess(ids)
 			if lost {
-				c.reviewSoon(ids)
+				c.scheduleReview(ids)
 			}
-			if len(unanswered) > 0 && !r.access.dropIfIdle(c) {
-				r.again(unanswered)
+			if len(failed) > 0 && !r.access.dropIfIdle(c) {
+				r.scheduleRetry(failed)
 			}
 		})
 	}
@@ -234,25 +234,25 @@ func (r *reviews) look(id status.ConversationID) {
 
 // reviewSoon reviews the conversations at once, or when the last review of the
 // credential is reviewEvery ago; what comes until then is reviewed together.
-func (c *Credential) reviewSoon(ids []status.ConversationID) {
+func (c *Credential) scheduleReview(ids []status.ConversationID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	scheduled := len(c.due) > 0
+	scheduled := len(c.pendingReview) > 0
 	for _, id := range ids {
-		if c.due == nil {
-			c.due = map[status.ConversationID]struct{}{}
+		if c.pendingReview == nil {
+			c.pendingReview = map[status.ConversationID]struct{}{}
 		}
-		c.due[id] = struct{}{}
+		c.pendingReview[id] = struct{}{}
 	}
-	if scheduled || len(c.due) == 0 {
+	if scheduled || len(c.pendingReview) == 0 {
 		return
 	}
-	wait := max(0, reviewEvery-time.Since(c.reviewed))
-	c.access.tasks.Go(func() { c.reviewDue(wait) }) // ends with the review, or with stop
+	wait := max(0, minReviewInterval-time.Since(c.lastReview))
+	c.access.tasks.Go(func() { c.runPendingReview(wait) }) // ends with the review, or with stop
 }
 
 // reviewDue waits, and reviews what is due then.
-func (c *Credential) reviewDue(wait time.Duration) {
+func (c *Credential) runPendingReview(wait time.Duration) {
 	r := c.access.reviews
 	if !pause.For(r.access.tasks.Closing(), wait) {
 		return
@@ -264,27 +264,27 @@ func (c *Credential) reviewDue(wait time.Duration) {
 		return
 	}
 	c.mu.Lock()
-	ids := slices.Collect(maps.Keys(c.due))
-	c.due, c.reviewed = nil, time.Now()
+	ids := slices.Collect(maps.Keys(c.pendingReview))
+	c.pendingReview, c.lastReview = nil, time.Now()
 	c.mu.Unlock()
 	c.review(ids)
 }
 
 // resize tells the browsers which categories a conversation has now.
-func (c *Credential) resize(id status.ConversationID, covered []string) {
-	for _, b := range c.attached() {
-		b.Resize(id, covered)
+func (c *Credential) setCategories(id status.ConversationID, categories []string) {
+	for _, b := range c.attachedClients() {
+		b.SetCategories(id, categories)
 	}
 }
 
 // review takes from the grant what its user has lost of the conversations, and asks for
 // another one. If there is none just now, what is left goes on.
 func (c *Credential) review(covered []status.ConversationID) {
-	lost, unanswered := c.lost(covered)
-	if !lost && len(unanswered) == 0 || c.access.dropIfIdle(c) {
+	lost, failed := c.removeLostAccess(covered)
+	if !lost && len(failed) == 0 || c.access.dropIfIdle(c) {
 		return
 	}
-	c.access.reviews.again(unanswered)
+	c.access.reviews.scheduleRetry(failed)
 	if !lost {
 		return
 	}
@@ -292,8 +292,8 @@ func (c *Credential) review(covered []status.ConversationID) {
 	var denial *session.Denial
 	switch {
 	case err == nil:
-	case errors.Is(err, errNoBrowser):
-		c.takeBack() // a login under way asks again
+	case errors.Is(err, errNoClient):
+		c.invalidateIfUnattached() // a login under way asks again
 	case errors.As(err, &denial) && denial.Final:
 		c.closeAll(clienterr.CloseDenied(denial.Reason))
 	default:
@@ -302,56 +302,56 @@ func (c *Credential) review(covered []status.ConversationID) {
 }
 
 // takeBack forgets the grant, unless a browser holds it already.
-func (c *Credential) takeBack() {
+func (c *Credential) invalidateIfUnattached() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.browsers) == 0 {
-		c.forgetLocked()
+	if len(c.clients) == 0 {
+		c.invalidateLocked()
 	}
 }
 
 // lost is true when the user may not see one of the conversations any more: the grant is
 // without it then, whoever else does not answer. About those that are unanswered nobody
 // can tell just now.
-func (c *Credential) lost(covered []status.ConversationID) (lost bool, unanswered []status.ConversationID) {
-	ctx, cancel := context.WithTimeout(c.access.tasks.Context(), c.access.opts.VerdictTimeout)
+func (c *Credential) removeLostAccess(covered []status.ConversationID) (lost bool, failed []status.ConversationID) {
+	ctx, cancel := context.WithTimeout(c.access.tasks.Context(), c.access.opts.DecisionTimeout)
 	defer cancel()
 	g := c.Grant()
 	if g == nil {
 		return false, nil // nothing is held
 	}
-	var gone []status.ConversationID
+	var revoked []status.ConversationID
 	for _, id := range covered {
 		admitted, err := c.access.deps.Directory.Admits(ctx, id, g.User)
 		if err != nil {
-			unanswered = append(unanswered, id)
+			failed = append(failed, id)
 			continue
 		}
-		c.access.reviews.answered()
+		c.access.reviews.resetRetryDelay()
 		lost = lost || !admitted
 		if !admitted && g.Covers(id) {
-			gone = append(gone, id)
+			revoked = append(revoked, id)
 		}
 	}
-	if len(gone) > 0 && !c.withdraw(g, gone) {
-		c.reviewSoon(gone) // there is another grant by now
+	if len(revoked) > 0 && !c.removeConversations(g, revoked) {
+		c.scheduleReview(revoked) // there is another grant by now
 	}
-	return lost, unanswered
+	return lost, failed
 }
 
 // withdraw takes the conversations from the grant g, for every browser that shares it. It
 // is false when g is not in force any more.
-func (c *Credential) withdraw(g *session.Grant, lost []status.ConversationID) bool {
+func (c *Credential) removeConversations(g *session.Grant, lost []status.ConversationID) bool {
 	c.mu.Lock()
 	if c.grant != g {
 		c.mu.Unlock()
 		return false
 	}
 	c.replaceLocked(g.Without(lost))
-	c.armRenewalLocked()
+	c.scheduleRenewalLocked()
 	c.mu.Unlock()
-	for _, b := range c.attached() {
-		b.TakeGrant()
+	for _, b := range c.attachedClients() {
+		b.ApplyGrant()
 	}
 	return true
 }

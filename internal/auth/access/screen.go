@@ -19,21 +19,21 @@ import (
 // An address that has handed in too many bad tokens has to wait with further bad
 // ones; whoever else is behind it, with a good token, passes. A *session.Denial is
 // the login's, a *LimitedError says to wait. The proof is nil when nobody screens.
-func (a *Access) screen(ctx context.Context, b Browser, tries Tries, token string, join status.ConversationID) (session.Proof, error) {
-	denial := misshapen(token, a.opts.MaxTokenBytes)
+func (a *Access) screen(ctx context.Context, b Client, failures FailureLimiter, token string, join status.ConversationID) (session.Proof, error) {
+	denial := checkTokenFormat(token, a.opts.MaxTokenBytes)
 	var proof session.Proof
-	switch look := a.deps.Screen; {
+	switch screener := a.deps.Screener; {
 	case denial != nil:
-	case look == nil:
-		return nil, mayFail(tries)
+	case screener == nil:
+		return nil, checkFailureLimit(failures)
 	default:
-		proof, denial = look.Screen(ctx, token)
+		proof, denial = screener.Screen(ctx, token)
 	}
 	switch {
 	case denial == nil:
 		return proof, a.screenJoin(ctx, b, token, proof.User(), join)
 	case denial.BadToken:
-		if err := mayFail(tries); err != nil {
+		if err := checkFailureLimit(failures); err != nil {
 			return nil, err
 		}
 	}
@@ -41,22 +41,22 @@ func (a *Access) screen(ctx context.Context, b Browser, tries Tries, token strin
 }
 
 // screenJoin refuses a login that names a conversation which is not its user's.
-func (a *Access) screenJoin(ctx context.Context, b Browser, token string, user status.UserID, join status.ConversationID) error {
+func (a *Access) screenJoin(ctx context.Context, b Client, token string, user status.UserID, join status.ConversationID) error {
 	if join == "" {
 		return nil
 	}
-	held := a.holds(token, join)
-	if v := a.mayPay(user); v.Refused() && !held {
+	cached := a.hasGrantFor(token, join)
+	if v := a.checkGrantChange(user); v.Refused() && !cached {
 		return &LimitedError{v}
 	}
-	if r := a.AskToJoin(ctx, b, join, user, nil, held); r.Is() {
+	if r := a.RequestJoin(ctx, b, join, user, nil, cached); r.Is() {
 		return &session.Denial{Reason: r.Reason, Final: r.Why == metrics.RefusalConversation, User: user}
 	}
 	return nil
 }
 
-func mayFail(tries Tries) error {
-	if v := tries.MayFail(); v.Refused() {
+func checkFailureLimit(failures FailureLimiter) error {
+	if v := failures.CheckFailures(); v.Refused() {
 		return &LimitedError{v}
 	}
 	return nil
@@ -65,10 +65,10 @@ func mayFail(tries Tries) error {
 // misshapen refuses a token that cannot go to the server, by whichever way it has
 // come: in CONNECT, in a cookie, in the header of a request, in a request to
 // gateway.token.
-func misshapen(token string, most int) *session.Denial {
+func checkTokenFormat(token string, maxBytes int) *session.Denial {
 	switch {
-	case len(token) > most:
-		return &session.Denial{Reason: clienterr.ReasonTokenTooLong(most), Final: true, BadToken: true}
+	case len(token) > maxBytes:
+		return &session.Denial{Reason: clienterr.ReasonTokenTooLong(maxBytes), Final: true, BadToken: true}
 	case !utf8.ValidString(token) || strings.ContainsFunc(token, unicode.IsControl):
 		// JSON would make other bytes of it.
 		return &session.Denial{Reason: clienterr.ReasonTokenBytes, Final: true, BadToken: true}

@@ -9,7 +9,7 @@ import (
 // spellings collects changed ids until the grants are searched for other spellings of them.
 // A database that admitted a client to "007" or to an upper-case UUID reports the change
 // under its own spelling. One search serves all changes since the last.
-type spellings struct {
+type spellingChanges struct {
 	mu                   sync.Mutex // guards the maps
 	conversations, users changedIDs
 }
@@ -18,7 +18,7 @@ type spellings struct {
 // to "" if changes came in several.
 type changedIDs map[string]string
 
-func (s *spellings) note(in *changedIDs, id string) {
+func (s *spellingChanges) record(in *changedIDs, id string) {
 	key := directory.SpellingKey(id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,7 +32,7 @@ func (s *spellings) note(in *changedIDs, id string) {
 }
 
 // respells reports whether id is another spelling of a changed id.
-func (ids changedIDs) respells(id string) bool {
+func (ids changedIDs) isAlternateSpelling(id string) bool {
 	if len(ids) == 0 {
 		return false
 	}
@@ -50,16 +50,16 @@ func (r *reviews) reviewSpellings() {
 	if len(conversations) == 0 && len(users) == 0 {
 		return
 	}
-	for _, c := range r.access.holders() {
+	for _, c := range r.access.allCredentials() {
 		g := c.Grant()
 		if g == nil {
 			continue
 		}
-		if users.respells(string(g.User)) {
-			c.reviewSoon(g.Conversations)
+		if users.isAlternateSpelling(string(g.User)) {
+			c.scheduleReview(g.Conversations)
 		}
 		for _, id := range g.Conversations {
-			if conversations.respells(string(id)) {
+			if conversations.isAlternateSpelling(string(id)) {
 				r.add(id)
 			}
 		}

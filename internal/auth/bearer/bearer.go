@@ -43,7 +43,7 @@ const confirmTimeout = 10 * time.Second
 // Failures counts and audits rejected requests by client address.
 type Failures interface {
 	// MayFail asks whether the address is within limits.failed_logins.
-	MayFail(*http.Request) limit.Verdict
+	MayFail(*http.Request) limit.Result
 	// Denied records a 401. An attempt counts against limits.failed_logins.
 	Denied(r *http.Request, reason string, attempt bool)
 	// Forbidden records a 403.
@@ -82,7 +82,7 @@ func (id Identity) Credential() credential.Key {
 type Authenticator struct {
 	ring    *keyring.Ring
 	opts    Options
-	builtIn map[keyring.Name]*builtIn
+	builtIn map[keyring.Name]*builtInToken
 
 	filesMu sync.Mutex // serializes writes of the token files; guards started
 	started bool
@@ -95,11 +95,11 @@ type Authenticator struct {
 func New(ring *keyring.Ring, opts Options) *Authenticator {
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	if opts.Failures == nil {
-		opts.Failures = uncounted{}
+		opts.Failures = nopFailures{}
 	}
-	a := &Authenticator{ring: ring, opts: opts, builtIn: map[keyring.Name]*builtIn{}, watches: map[*watch]struct{}{}}
+	a := &Authenticator{ring: ring, opts: opts, builtIn: map[keyring.Name]*builtInToken{}, watches: map[*watch]struct{}{}}
 	for _, name := range keys.TokenKeys() {
-		a.builtIn[keyring.Name(name)] = &builtIn{}
+		a.builtIn[keyring.Name(name)] = &builtInToken{}
 	}
 	ring.OnChange(func() {
 		a.cancelRevoked()
@@ -172,12 +172,12 @@ func (a *Authenticator) limited(r *http.Request) *httpapi.Error {
 	return &httpapi.Error{Err: status.ErrLimited.Withf("%s", clienterr.ReasonLimited(v)), RetryAfter: max(1, v.RetryAfterSeconds())}
 }
 
-func (a *Authenticator) deny(r *http.Request, why *status.Error) *httpapi.Error {
+func (a *Authenticator) deny(r *http.Request, reason *status.Error) *httpapi.Error {
 	if refusal := a.limited(r); refusal != nil {
 		return refusal
 	}
-	a.opts.Failures.Denied(r, why.Description, true)
-	return &httpapi.Error{Err: why}
+	a.opts.Failures.Denied(r, reason.Description, true)
+	return &httpapi.Error{Err: reason}
 }
 
 // Forbid audits that a valid key lacks the right to a request, and returns the 403.
@@ -253,8 +253,8 @@ func (a *Authenticator) cancelIfRevoked(w *watch) {
 	}
 }
 
-type uncounted struct{}
+type nopFailures struct{}
 
-func (uncounted) MayFail(*http.Request) limit.Verdict     { return limit.Verdict{} }
-func (uncounted) Denied(*http.Request, string, bool)      {}
-func (uncounted) Forbidden(*http.Request, string, string) {}
+func (nopFailures) MayFail(*http.Request) limit.Result      { return limit.Result{} }
+func (nopFailures) Denied(*http.Request, string, bool)      {}
+func (nopFailures) Forbidden(*http.Request, string, string) {}

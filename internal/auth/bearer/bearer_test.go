@@ -53,23 +53,23 @@ func (s store) node(t *testing.T, dir, readOnlyDir string) node {
 	return node{a, ring, dir}
 }
 
-func (n node) present(headers ...string) (bearer.Identity, *httpapi.Error) {
+func (n node) authenticate(headers ...string) (bearer.Identity, *httpapi.Error) {
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header["Authorization"] = headers
 	return n.Authenticate(r)
 }
 
 func (n node) accepts(token string) bool {
-	_, refusal := n.present("Bearer " + token)
+	_, refusal := n.authenticate("Bearer " + token)
 	return refusal == nil
 }
 
 // watch returns a function that waits until the token's open streams are ended.
-func (n node) watch(t *testing.T, token string) (wantEnded func()) {
+func (n node) watch(t *testing.T, token string) (wantRevoked func()) {
 	t.Helper()
-	id, refusal := n.present("Bearer " + token)
+	id, refusal := n.authenticate("Bearer " + token)
 	// A ring outside a cluster has no leader to ask for what another one has just written.
-	for deadline := time.Now().Add(15 * time.Second); refusal != nil; id, refusal = n.present("Bearer " + token) {
+	for deadline := time.Now().Add(15 * time.Second); refusal != nil; id, refusal = n.authenticate("Bearer " + token) {
 		if time.Now().After(deadline) {
 			t.Fatal(refusal.Err)
 		}
@@ -106,13 +106,13 @@ func TestNodesShareBuiltInTokensAndTheirRotation(t *testing.T) {
 		if info, err := os.Stat(keys.TokenFile(a.dir, name)); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 			t.Errorf("%s.token: %v, %v", name, info, err)
 		}
-		if id, refusal := b.present("Bearer " + old); refusal != nil || string(id.Key.Role) != name || old != tokenIn(t, b.dir, name) {
+		if id, refusal := b.authenticate("Bearer " + old); refusal != nil || string(id.Key.Role) != name || old != tokenIn(t, b.dir, name) {
 			t.Fatalf("%s on another node: %+v, %+v", name, id.Key, refusal)
 		}
-		wantEnded := b.watch(t, old)
+		wantRevoked := b.watch(t, old)
 		_, fresh, err := a.Rotate(t.Context(), keyring.Name(name))
 		testkit.Must(t, err)
-		wantEnded()
+		wantRevoked()
 		if !b.accepts(fresh) || a.accepts(old) || tokenIn(t, a.dir, name) != fresh {
 			t.Errorf("%s: the rotation is not in effect", name)
 		}
@@ -129,35 +129,35 @@ func TestNodesShareBuiltInTokensAndTheirRotation(t *testing.T) {
 	}
 }
 
-func TestNamedTokenEndsWithRotationAndRevocation(t *testing.T) {
+func TestRotationAndRevocationInvalidateNamedToken(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
 	a, b := s.node(t, t.TempDir(), ""), s.node(t, t.TempDir(), "")
 	token := keys.NewToken("my_ci")
 	_, err := a.ring.Create(t.Context(), keyring.Key{Name: "my_ci", Role: keyring.RoleService, Conversations: []keyring.Prefix{"acme-"}, TokenHash: keys.HashToken(token)})
 	testkit.Must(t, err)
-	wantEnded := b.watch(t, token)
+	wantRevoked := b.watch(t, token)
 	_, token, err = a.Rotate(t.Context(), "my_ci")
 	testkit.Must(t, err)
-	wantEnded()
-	if id, _ := b.present("Bearer " + token); !id.Key.MayPublish("acme-1", "engine") || id.Key.MayPublish("other", "engine") {
+	wantRevoked()
+	if id, _ := b.authenticate("Bearer " + token); !id.Key.MayPublish("acme-1", "engine") || id.Key.MayPublish("other", "engine") {
 		t.Errorf("the limits after a rotation: %+v", id.Key)
 	}
-	wantEnded = b.watch(t, token)
+	wantRevoked = b.watch(t, token)
 	_, err = a.ring.End(t.Context(), "my_ci")
 	testkit.Must(t, err)
-	wantEnded()
+	wantRevoked()
 	if _, _, err := a.Rotate(t.Context(), "my_ci"); !errors.Is(err, keyring.ErrNotFound) {
 		t.Errorf("rotating a revoked key: %v", err)
 	}
 }
 
-func TestOnlyAKeysTokenIsAccepted(t *testing.T) {
+func TestAuthenticateAcceptsOnlyKeyTokens(t *testing.T) {
 	t.Parallel()
 	n := newStore(t).node(t, t.TempDir(), "")
 	token := tokenIn(t, n.dir, "service")
 	for _, header := range []string{"bearer " + token, "Bearer  \ufeff" + token} {
-		if _, refusal := n.present(header); refusal != nil {
+		if _, refusal := n.authenticate(header); refusal != nil {
 			t.Errorf("%.12q: %v", header, refusal.Err)
 		}
 	}
@@ -174,13 +174,13 @@ func TestOnlyAKeysTokenIsAccepted(t *testing.T) {
 		"invalid name":   {"Bearer " + keys.NewToken("a b.>")},
 		"long name":      {"Bearer " + keys.NewToken(strings.Repeat("a", 8000))},
 	} {
-		if _, refusal := n.present(headers...); refusal == nil || refusal.Err.Code != 401 || strings.Contains(refusal.Err.Error(), token[20:40]) {
+		if _, refusal := n.authenticate(headers...); refusal == nil || refusal.Err.Code != 401 || strings.Contains(refusal.Err.Error(), token[20:40]) {
 			t.Errorf("%s: %+v", name, refusal)
 		}
 	}
 }
 
-func TestTokenFilesAsPeopleSaveThem(t *testing.T) {
+func TestHandEditedTokenFiles(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
 	first, err := s.keys.Token("service", 0)

@@ -14,13 +14,13 @@ import (
 // builtIn is the state of a built-in key's token. Its generation is the higher of two: the
 // one in the bucket, which all nodes share, and the one in this node's token file. The file
 // counts so that an empty store, or an older backup, does not revive a rotated token.
-type builtIn struct {
-	floor   atomic.Uint64           // the highest generation seen
-	derived atomic.Pointer[derived] // cache
-	written string                  // hash of the token last handled by updateFiles; guarded by filesMu
+type builtInToken struct {
+	minGeneration atomic.Uint64                // the highest generation seen
+	derived       atomic.Pointer[derivedToken] // cache
+	writtenHash   string                       // hash of the token last handled by updateFiles; guarded by filesMu
 }
 
-type derived struct {
+type derivedToken struct {
 	generation  uint64
 	token, hash string
 }
@@ -28,13 +28,13 @@ type derived struct {
 var errUnreadable = errors.New("the stored token generation cannot be read")
 
 // current returns the valid token of a built-in key.
-func (a *Authenticator) current(name keyring.Name) (*derived, error) {
+func (a *Authenticator) current(name keyring.Name) (*derivedToken, error) {
 	b := a.builtIn[name]
 	stored, ok := a.ring.Generation(name)
 	if !ok {
 		return nil, errUnreadable
 	}
-	generation := b.raise(stored)
+	generation := b.raiseGeneration(stored)
 	if d := b.derived.Load(); d != nil && d.generation == generation {
 		return d, nil
 	}
@@ -42,16 +42,16 @@ func (a *Authenticator) current(name keyring.Name) (*derived, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &derived{generation, token, keys.HashToken(token)}
+	d := &derivedToken{generation, token, keys.HashToken(token)}
 	b.derived.Store(d)
 	return d, nil
 }
 
 // raise notes a generation and returns the highest one seen.
-func (b *builtIn) raise(generation uint64) uint64 {
+func (b *builtInToken) raiseGeneration(generation uint64) uint64 {
 	for {
-		floor := b.floor.Load()
-		if generation <= floor || b.floor.CompareAndSwap(floor, generation) {
+		floor := b.minGeneration.Load()
+		if generation <= floor || b.minGeneration.CompareAndSwap(floor, generation) {
 			return max(floor, generation)
 		}
 	}
@@ -66,16 +66,16 @@ func (a *Authenticator) Start(ctx context.Context) error {
 				continue
 			}
 			token, err := keys.ReadToken(dir, string(name))
-			if open := (*keys.OpenError)(nil); errors.As(err, &open) {
+			if modeErr := (*keys.InsecureModeError)(nil); errors.As(err, &modeErr) {
 				return err
 			}
 			if generation, ok := a.opts.Keys.TokenGeneration(string(name), token); ok {
-				b.raise(generation)
+				b.raiseGeneration(generation)
 			} else if !errors.Is(err, os.ErrNotExist) {
 				a.opts.Logger.Warn("token file does not match its key and is not accepted; tokens are derived from the .nk files", "file", keys.TokenFile(dir, string(name)))
 			}
 		}
-		floor := b.floor.Load()
+		floor := b.minGeneration.Load()
 		if stored, _ := a.ring.Generation(name); floor > stored {
 			if _, err := a.ring.RaiseGeneration(ctx, name, func(uint64) uint64 { return floor }); err != nil {
 				a.opts.Logger.Warn("failed to share a rotated token with other nodes", "key", string(name), "error", err)
@@ -103,10 +103,10 @@ func (a *Authenticator) updateFiles() {
 			a.opts.Logger.Error("built-in token is unavailable; run statuswire key rotate", "key", string(name), "error", err)
 			continue
 		}
-		if b.written == d.hash {
+		if b.writtenHash == d.hash {
 			continue
 		}
-		b.written = d.hash
+		b.writtenHash = d.hash
 		if err := a.updateFile(string(name), d.token); err != nil {
 			a.opts.Logger.Warn("failed to write a token file; statuswire key rotate prints a valid token", "file", keys.TokenFile(a.opts.Dir, string(name)), "error", err)
 		}
@@ -114,17 +114,17 @@ func (a *Authenticator) updateFiles() {
 }
 
 func (a *Authenticator) updateFile(name, token string) error {
-	own, ownErr := keys.ReadToken(a.opts.Dir, name)
+	local, localErr := keys.ReadToken(a.opts.Dir, name)
 	if dir := a.opts.ReadOnlyDir; dir != "" {
-		given, err := keys.ReadToken(dir, name)
-		if given == token && errors.Is(ownErr, os.ErrNotExist) {
+		mounted, err := keys.ReadToken(dir, name)
+		if mounted == token && errors.Is(localErr, os.ErrNotExist) {
 			return nil
 		}
-		if given != token && err == nil {
+		if mounted != token && err == nil {
 			a.opts.Logger.Warn("token file in the read-only keys directory is outdated; replace it with the current one", "file", keys.TokenFile(dir, name), "current", keys.TokenFile(a.opts.Dir, name))
 		}
 	}
-	if own == token {
+	if local == token {
 		return nil
 	}
 	return keys.WriteToken(a.opts.Dir, name, token)
@@ -141,7 +141,7 @@ func (a *Authenticator) Rotate(ctx context.Context, name keyring.Name) (keyring.
 	}
 	// By the clock, so that no generation is issued twice even if all state was lost.
 	generation, err := a.ring.RaiseGeneration(ctx, name, func(stored uint64) uint64 {
-		return max(b.raise(stored)+1, uint64(time.Now().UnixMilli()))
+		return max(b.raiseGeneration(stored)+1, uint64(time.Now().UnixMilli()))
 	})
 	if err != nil {
 		return keyring.Key{}, "", err

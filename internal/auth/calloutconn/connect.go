@@ -10,15 +10,15 @@ import (
 )
 
 // maxShownBytes bounds what the server is told of a browser for its reports alone.
-const maxShownBytes = 256
+const maxInfoFieldBytes = 256
 
 // LineBytes is the longest CONNECT that goes to the server by a link, for tokens of
 // that many bytes: as JSON one has twice the bytes at most, if it has no control
 // characters; the rest is what the server's reports show. The server must take such a
 // line.
-func LineBytes(maxTokenBytes int, external bool) int {
+func MaxConnectLineBytes(maxTokenBytes int, external bool) int {
 	const escaped = 6 // bytes of one in JSON, at worst
-	const rest = 3*escaped*maxShownBytes + 1024
+	const rest = 3*escaped*maxInfoFieldBytes + 1024
 	line := 2*maxTokenBytes + rest
 	if external { // `user` names all the conversations of a grant
 		line += session.MaxConversations * (status.MaxConversationIDBytes + 1)
@@ -46,7 +46,7 @@ func connectLine(login session.Login) ([]byte, error) {
 		Protocol  int    `json:"protocol"`
 	}{
 		AuthToken: login.Token, User: login.User, Protocol: 1,
-		Name: shown(login.Name), Lang: shown(login.Lang), Version: shown(login.Version),
+		Name: truncateInfoField(login.Name), Lang: truncateInfoField(login.Lang), Version: truncateInfoField(login.Version),
 	})
 	if err != nil {
 		return nil, err
@@ -57,9 +57,9 @@ func connectLine(login session.Login) ([]byte, error) {
 }
 
 // shown cuts what is only shown.
-func shown(s string) string {
-	if len(s) <= maxShownBytes {
+func truncateInfoField(s string) string {
+	if len(s) <= maxInfoFieldBytes {
 		return s
 	}
-	return strings.ToValidUTF8(s[:maxShownBytes], "")
+	return strings.ToValidUTF8(s[:maxInfoFieldBytes], "")
 }

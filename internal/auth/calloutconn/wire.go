@@ -12,13 +12,15 @@ import (
 )
 
 // link is one connection to the server.
-type link struct {
-	conn   net.Conn
-	in     *bufio.Reader
-	server string // the id of the server that it leads to
+type wireConn struct {
+	conn     net.Conn
+	in       *bufio.Reader
+	serverID string // the id of the server that it leads to
 }
 
-func newLink(conn net.Conn) *link { return &link{conn: conn, in: bufio.NewReaderSize(conn, 2048)} }
+func newWireConn(conn net.Conn) *wireConn {
+	return &wireConn{conn: conn, in: bufio.NewReaderSize(conn, 2048)}
+}
 
 // maxLineBytes bounds a line that the server sends on a link; INFO is the longest.
 const maxLineBytes = 32 << 10
@@ -38,7 +40,7 @@ func readInfo(line []byte) (session.Key, error) {
 }
 
 // readVerdict returns nil when the server let the link in.
-func (k *link) readVerdict() error {
+func (k *wireConn) readLoginReply() error {
 	for {
 		line, err := k.readLine()
 		switch {
@@ -53,7 +55,7 @@ func (k *link) readVerdict() error {
 }
 
 // readLine reads one line, bounded.
-func (k *link) readLine() ([]byte, error) {
+func (k *wireConn) readLine() ([]byte, error) {
 	var line []byte
 	for {
 		piece, err := k.in.ReadSlice('\n')

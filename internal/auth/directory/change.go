@@ -15,10 +15,10 @@ type Change struct {
 func (c Change) Everything() bool { return c.Conversation == "" && c.User == "" }
 
 // Heard receives the changes that a source detects. It is safe for concurrent use.
-type Heard interface {
+type ChangeListener interface {
 	// Hearing says whether changes are told from now on. When they begin to be, a change
 	// of everything follows: some may have been missed.
-	Hearing(yes bool)
+	SetWatching(watching bool)
 	// Changed tells one.
 	Changed(Change)
 }

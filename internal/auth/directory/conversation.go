@@ -10,8 +10,8 @@ import (
 
 // Bounds of a conversation.
 const (
-	MaxMembers       = 1000
-	MaxOwnCategories = 32
+	MaxMembers          = 1000
+	MaxCustomCategories = 32
 )
 
 // Conversation is who may see what. What a directory hands out is shared with
@@ -133,8 +133,8 @@ func (c Conversation) validateMembers(stored Conversation) error {
 }
 
 func (c Conversation) validateCategories(stored Conversation) error {
-	if len(c.Categories) > max(MaxOwnCategories, len(stored.Categories)) {
-		return fmt.Errorf("there are %d, at most %d are allowed in addition to the defaults", len(c.Categories), MaxOwnCategories)
+	if len(c.Categories) > max(MaxCustomCategories, len(stored.Categories)) {
+		return fmt.Errorf("there are %d, at most %d are allowed in addition to the defaults", len(c.Categories), MaxCustomCategories)
 	}
 	defaults := status.DefaultCategories()
 	for i, category := range c.Categories {

@@ -67,14 +67,14 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotKnownIsNotWritten(t *testing.T) {
+func TestConversationJSONOmitsZeroFields(t *testing.T) {
 	text, err := json.Marshal(directory.Conversation{ID: "c1", Categories: []status.Category{"render"}})
 	if want := `{"id":"c1","categories":["render"]}`; err != nil || string(text) != want {
 		t.Errorf("got %s, %v, want %s", text, err, want)
 	}
 }
 
-func TestOwnerAndMembersAreAdmittedAndNobodyElse(t *testing.T) {
+func TestAdmitsOnlyOwnerAndMembers(t *testing.T) {
 	c := directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"bob"}}
 	for user, want := range map[status.UserID]bool{"alice": true, "bob": true, "Bob": false, "mallory": false, "": false} {
 		if got := c.Admits(user); got != want {
@@ -86,7 +86,7 @@ func TestOwnerAndMembersAreAdmittedAndNobodyElse(t *testing.T) {
 	}
 }
 
-func TestOwnCategoriesFollowTheDefaultOnes(t *testing.T) {
+func TestAllCategoriesListsDefaultsFirst(t *testing.T) {
 	c := directory.Conversation{ID: "c1", Owner: "alice", Categories: []status.Category{"render", "audio"}}
 	want := append(status.DefaultCategories(), "render", "audio")
 	if got := c.AllCategories(); !slices.Equal(got, want) {
@@ -94,7 +94,7 @@ func TestOwnCategoriesFollowTheDefaultOnes(t *testing.T) {
 	}
 }
 
-func TestMembersComeAndGoWithoutTouchingTheOriginal(t *testing.T) {
+func TestMemberChangesDoNotMutateOriginal(t *testing.T) {
 	c := directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"bob", "dave"}}
 	if got := c.WithMember("carol").Members; !slices.Equal(got, []status.UserID{"bob", "carol", "dave"}) {
 		t.Errorf("with carol: %v", got)
@@ -110,7 +110,7 @@ func TestMembersComeAndGoWithoutTouchingTheOriginal(t *testing.T) {
 	}
 }
 
-func TestNormalizedSortsMembersAndCutsTheTime(t *testing.T) {
+func TestNormalizedSortsMembersAndTruncatesTime(t *testing.T) {
 	zone := time.FixedZone("CET", 3600)
 	c := directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"dave", "bob"}, Created: time.Date(2026, 1, 2, 3, 4, 5, 6_789_000, zone)}
 	got := c.Normalized()

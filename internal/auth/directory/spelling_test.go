@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 )
 
-func TestSpellingsOfOneIDShareAKey(t *testing.T) {
+func TestSpellingKeyMatchesEquivalentIDs(t *testing.T) {
 	seen := map[string]string{}
 	for _, spellings := range [][]string{
 		{"5b2fd4a6-9f8c-4d0e-8a1b-3c6d7e8f9a0b", "5B2FD4A6-9F8C-4D0E-8A1B-3C6D7E8F9A0B", "5b2fd4a69f8c4d0e8a1b3c6d7e8f9a0b", "{5b2f-d4a6-9f8c-4d0e-8a1b-3c6d-7e8f-9a0b}"},

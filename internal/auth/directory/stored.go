@@ -34,9 +34,9 @@ func (c Conversation) ValidateStored() error {
 func (c Conversation) Deduplicated() Conversation {
 	c = c.Normalized()
 	c.Members = slices.Clip(slices.Compact(c.Members))
-	own := c.Categories
+	custom := c.Categories
 	c.Categories = nil
-	for _, category := range own {
+	for _, category := range custom {
 		c = c.WithCategory(category)
 	}
 	c.Categories = slices.Clip(c.Categories)

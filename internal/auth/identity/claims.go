@@ -25,17 +25,17 @@ type claims struct {
 
 // claimRules are what a token must say, whoever signed it and however.
 type claimRules struct {
-	audiences     []string      // of which the token must name one; none is not checked
-	audienceClaim string        // the claim that names it
-	leeway        time.Duration // after exp
-	ahead         time.Duration // before nbf and iat
-	user          string        // the claim that holds the user id
-	numbers       bool          // which may be a whole number
+	audiences        []string      // of which the token must name one; none is not checked
+	audienceClaim    string        // the claim that names it
+	leeway           time.Duration // after exp
+	maxClockAhead    time.Duration // before nbf and iat
+	userClaim        string        // the claim that holds the user id
+	allowNumericUser bool          // which may be a whole number
 }
 
 // names are the claims that the rules read.
 func (r claimRules) names() []string {
-	return []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.user}
+	return []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.userClaim}
 }
 
 // identify reads the claims of a token whose signature is good and says for whom
@@ -52,7 +52,7 @@ func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (
 		return Identity{}, ErrMissingExpiry
 	case !now.Before(c.expires.Add(r.leeway)):
 		return Identity{}, ErrExpired
-	case now.Before(c.notBefore.Add(-r.ahead)), now.Before(c.issued.Add(-r.ahead)):
+	case now.Before(c.notBefore.Add(-r.maxClockAhead)), now.Before(c.issued.Add(-r.maxClockAhead)):
 		return Identity{}, ErrNotYetValid
 	case len(r.audiences) > 0 && !slices.ContainsFunc(c.audience, func(a string) bool { return slices.Contains(r.audiences, a) }):
 		return Identity{}, ErrWrongAudience
@@ -72,7 +72,7 @@ func readObject(segment string, names []string) (map[string]json.RawMessage, *To
 	fields, err := strictjson.Select(payload, names...)
 	switch {
 	case errors.Is(err, strictjson.ErrTwice):
-		return nil, ErrTwice
+		return nil, ErrDuplicateClaim
 	case err != nil:
 		return nil, ErrBadClaims
 	}
@@ -80,15 +80,15 @@ func readObject(segment string, names []string) (map[string]json.RawMessage, *To
 }
 
 // readClaims reads what is registered, and the user.
-func (r claimRules) readClaims(fields map[string]json.RawMessage) (c claims, wrong *TokenError) {
-	if c.user, wrong = r.readUser(fields); wrong != nil {
-		return c, wrong
+func (r claimRules) readClaims(fields map[string]json.RawMessage) (c claims, tokenErr *TokenError) {
+	if c.user, tokenErr = r.readUser(fields); tokenErr != nil {
+		return c, tokenErr
 	}
 	for _, read := range []func(*claims, map[string]json.RawMessage) *TokenError{
 		(*claims).readTimes, (*claims).readIssuer, r.readAudience, (*claims).readID,
 	} {
-		if wrong := read(&c, fields); wrong != nil {
-			return c, wrong
+		if tokenErr := read(&c, fields); tokenErr != nil {
+			return c, tokenErr
 		}
 	}
 	return c, nil
@@ -98,17 +98,17 @@ func (r claimRules) readClaims(fields map[string]json.RawMessage) (c claims, wro
 var wholeNumber = regexp.MustCompile(`^(0|-?[1-9][0-9]*)$`)
 
 func (r claimRules) readUser(fields map[string]json.RawMessage) (status.UserID, *TokenError) {
-	raw, there := fields[r.user]
-	if !there {
+	raw, present := fields[r.userClaim]
+	if !present {
 		return "", nil
 	}
 	name, ok := strictjson.Text(raw)
-	if !ok && r.numbers && wholeNumber.Match(raw) {
+	if !ok && r.allowNumericUser && wholeNumber.Match(raw) {
 		name, ok = string(raw), true
 	}
 	switch {
 	case !ok:
-		return "", ErrUserNoString
+		return "", ErrUserNotString
 	case name == "":
 		return "", nil
 	case strings.ContainsRune(name, utf8.RuneError):
@@ -132,8 +132,8 @@ func (c *claims) readTimes(fields map[string]json.RawMessage) *TokenError {
 		{"nbf", &c.notBefore, ErrBadNotBefore},
 		{"iat", &c.issued, ErrBadIssuedAt},
 	} {
-		raw, there := fields[claim.name]
-		if !there {
+		raw, present := fields[claim.name]
+		if !present {
 			continue
 		}
 		var ok bool
@@ -145,16 +145,16 @@ func (c *claims) readTimes(fields map[string]json.RawMessage) *TokenError {
 }
 
 func (*claims) readIssuer(fields map[string]json.RawMessage) *TokenError {
-	raw, there := fields["iss"]
-	if _, ok := strictjson.Text(raw); there && !ok {
+	raw, present := fields["iss"]
+	if _, ok := strictjson.Text(raw); present && !ok {
 		return ErrBadIssuer
 	}
 	return nil
 }
 
 func (r claimRules) readAudience(c *claims, fields map[string]json.RawMessage) *TokenError {
-	raw, there := fields[r.audienceClaim]
-	if !there {
+	raw, present := fields[r.audienceClaim]
+	if !present {
 		return nil
 	}
 	if one, ok := strictjson.Text(raw); ok {
@@ -169,8 +169,8 @@ func (r claimRules) readAudience(c *claims, fields map[string]json.RawMessage) *
 }
 
 func (c *claims) readID(fields map[string]json.RawMessage) *TokenError {
-	raw, there := fields["jti"]
-	if !there {
+	raw, present := fields["jti"]
+	if !present {
 		return nil
 	}
 	var ok bool
@@ -187,7 +187,7 @@ func (c *claims) readID(fields map[string]json.RawMessage) *TokenError {
 const maxTokenIDBytes = 256
 
 // lastSecond is the end of the year 9999, the last that RFC 3339 can write.
-const lastSecond = 253402300799
+const maxUnixSeconds = 253402300799
 
 // numericDate reads a NumericDate (RFC 7519 section 2): seconds since 1970, as a number
 // or as a string that holds one. A time after the year 9999 is rejected: an exp in
@@ -199,7 +199,7 @@ func numericDate(raw json.RawMessage) (time.Time, bool) {
 		return time.Time{}, false
 	}
 	f, err := number.Float64()
-	if err != nil || f > lastSecond {
+	if err != nil || f > maxUnixSeconds {
 		return time.Time{}, false
 	}
 	seconds, fraction := math.Modf(max(f, 0))

@@ -10,10 +10,10 @@ import (
 
 // soleIssuer holds the deprecated fields of Options, which programs reach as
 // app.Options.Token.
-type soleIssuer struct{ secret, name, audience string }
+type deprecatedFields struct{ secret, name, audience string }
 
-func (o Options) deprecated() soleIssuer {
-	return soleIssuer{string(o.Secret), o.Issuer, o.Audience}
+func (o Options) deprecated() deprecatedFields {
+	return deprecatedFields{string(o.Secret), o.Issuer, o.Audience}
 }
 
 // FillDeprecated copies the only issuer into the deprecated fields, for programs that read
@@ -30,7 +30,7 @@ func (o Options) FillDeprecated() Options {
 			o.Secret = []byte(strings.TrimRight(string(text), " \t\r\n"))
 		}
 	}
-	o.filled = o.deprecated()
+	o.filledDeprecated = o.deprecated()
 	return o
 }
 
@@ -38,25 +38,25 @@ func (o Options) FillDeprecated() Options {
 // With several issuers it changes nothing, and Validate reports the conflict.
 func (o Options) ApplyDeprecated() Options {
 	set := o.deprecated()
-	if set == o.filled || len(o.Issuers) > 1 {
+	if set == o.filledDeprecated || len(o.Issuers) > 1 {
 		return o
 	}
 	is := SharedSecret(nil).Issuers[0]
 	if len(o.Issuers) == 1 {
 		is = o.Issuers[0]
 	}
-	if set.secret != o.filled.secret {
+	if set.secret != o.filledDeprecated.secret {
 		is.Secret, is.SecretFiles = o.Secret, nil
 		if len(is.Secret) > 0 && !slices.ContainsFunc(is.Algorithms, jwk.Algorithm.Symmetric) {
 			is.Algorithms = append(slices.Clone(is.Algorithms), jwk.HS256)
 		}
 	}
-	if set.name != o.filled.name {
+	if set.name != o.filledDeprecated.name {
 		is.Name = set.name
 	}
-	if set.audience != o.filled.audience {
+	if set.audience != o.filledDeprecated.audience {
 		is.Audience, is.Audiences = set.audience, nil
 	}
-	o.Issuers, o.filled = []Issuer{is}, set
+	o.Issuers, o.filledDeprecated = []Issuer{is}, set
 	return o
 }

@@ -20,15 +20,15 @@ func (v *Verifier) Describe(token string, now time.Time) []Finding {
 	if strings.Count(token, ".") == 4 {
 		return []Finding{{"form", "five parts: an encrypted token (JWE), such as a session cookie; a signed JWT has three"}}
 	}
-	t, wrong := parseJWS(token)
-	if wrong != nil {
+	t, tokenErr := parseJWS(token)
+	if tokenErr != nil {
 		return []Finding{{"form", "not a JWT that can be read: three parts in base64url, separated by dots"}}
 	}
-	claims, wrong := readObject(t.payload, v.claims)
-	if wrong != nil {
-		return []Finding{{"claims", wrong.Reason}}
+	claims, tokenErr := readObject(t.payload, v.claims)
+	if tokenErr != nil {
+		return []Finding{{"claims", tokenErr.Reason}}
 	}
-	is := v.any
+	is := v.defaultIssuer
 	if is == nil {
 		is, _ = v.issuerOf(t)
 	}
@@ -37,7 +37,7 @@ func (v *Verifier) Describe(token string, now time.Time) []Finding {
 		for _, known := range v.issuers {
 			names = append(names, known.name)
 		}
-		return []Finding{{"issuer", fmt.Sprintf("iss is %s; the configured issuers are %q", shown(claims["iss"]), names)}}
+		return []Finding{{"issuer", fmt.Sprintf("iss is %s; the configured issuers are %q", formatClaim(claims["iss"]), names)}}
 	}
 	return is.describe(t, claims, now)
 }
@@ -52,13 +52,13 @@ func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Ti
 		audience = fmt.Sprintf("the settings accept %q", r.audiences)
 	}
 	return []Finding{
-		{"issuer", fmt.Sprintf("iss is %s; %s", shown(claims["iss"]), issuer)},
-		{"algorithm", fmt.Sprintf("alg is %.100q, typ is %s; the settings allow %v", t.algorithm, shown(t.typ), is.algorithms)},
+		{"issuer", fmt.Sprintf("iss is %s; %s", formatClaim(claims["iss"]), issuer)},
+		{"algorithm", fmt.Sprintf("alg is %.100q, typ is %s; the settings allow %v", t.algorithm, formatClaim(t.typ), is.algorithms)},
 		{"key", fmt.Sprintf("kid is %.100q; %s", t.kid, is.describeKeys(jwk.Algorithm(t.algorithm)))},
-		{"expiry", fmt.Sprintf("exp is %s; the leeway is %v", shownTime(claims["exp"], now), r.leeway)},
-		{"start", fmt.Sprintf("nbf is %s, iat is %s; each may be %v ahead", shownTime(claims["nbf"], now), shownTime(claims["iat"], now), r.ahead)},
-		{"audience", fmt.Sprintf("%s is %s; %s", r.audienceClaim, shown(claims[r.audienceClaim]), audience)},
-		{"user", fmt.Sprintf("%s is %s", r.user, shown(claims[r.user]))},
+		{"expiry", fmt.Sprintf("exp is %s; the leeway is %v", formatTimeClaim(claims["exp"], now), r.leeway)},
+		{"start", fmt.Sprintf("nbf is %s, iat is %s; each may be %v ahead", formatTimeClaim(claims["nbf"], now), formatTimeClaim(claims["iat"], now), r.maxClockAhead)},
+		{"audience", fmt.Sprintf("%s is %s; %s", r.audienceClaim, formatClaim(claims[r.audienceClaim]), audience)},
+		{"user", fmt.Sprintf("%s is %s", r.userClaim, formatClaim(claims[r.userClaim]))},
 	}
 }
 
@@ -66,7 +66,7 @@ func (is *issuer) describeKeys(a jwk.Algorithm) string {
 	var ids []string
 	for _, from := range is.sources {
 		for _, k := range from.keys() {
-			if k.Fits(a) {
+			if k.Supports(a) {
 				ids = append(ids, k.ID())
 			}
 		}
@@ -78,7 +78,7 @@ func (is *issuer) describeKeys(a jwk.Algorithm) string {
 	return text
 }
 
-func shown(claim json.RawMessage) string {
+func formatClaim(claim json.RawMessage) string {
 	if claim == nil {
 		return "missing"
 	}
@@ -88,10 +88,10 @@ func shown(claim json.RawMessage) string {
 	return fmt.Sprintf("%.200s", claim)
 }
 
-func shownTime(claim json.RawMessage, now time.Time) string {
+func formatTimeClaim(claim json.RawMessage, now time.Time) string {
 	at, ok := numericDate(claim)
 	if !ok {
-		return shown(claim)
+		return formatClaim(claim)
 	}
 	direction := "ago"
 	if at.After(now) {

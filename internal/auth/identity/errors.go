@@ -28,20 +28,20 @@ var (
 
 // Why a token is refused although its signature is good.
 var (
-	ErrBadClaims     = &TokenError{Signed: true, Reason: "token malformed: its claims must be one JSON object in UTF-8"}
-	ErrTwice         = &TokenError{Signed: true, Reason: "token has a bad claim: a claim appears twice; claim names are case-sensitive and must be unique"}
-	ErrBadExpiry     = &TokenError{Signed: true, Reason: "token has a bad claim: exp must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
-	ErrBadNotBefore  = &TokenError{Signed: true, Reason: "token has a bad claim: nbf must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
-	ErrBadIssuedAt   = &TokenError{Signed: true, Reason: "token has a bad claim: iat must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
-	ErrBadIssuer     = &TokenError{Signed: true, Reason: "token has a bad claim: iss must be a string"}
-	ErrBadAudience   = &TokenError{Signed: true, Reason: "token has a bad claim: aud must be a string or a list of strings"}
-	ErrBadID         = &TokenError{Signed: true, Reason: "token has a bad claim: jti must be a string"}
-	ErrWrongType     = &TokenError{Signed: true, Reason: "token has the wrong type: the typ of its header must be JWT or at+jwt, or be left out"}
-	ErrExpired       = &TokenError{Signed: true, Reason: "token expired: get a fresh one"}
-	ErrNotYetValid   = &TokenError{Signed: true, Reason: "token not yet valid: check the clocks of the issuer and of this server"}
-	ErrMissingExpiry = &TokenError{Signed: true, Reason: "token has no expiry: set the claim exp"}
-	ErrMissingUser   = &TokenError{Signed: true, Reason: "token names no user: set the claim that holds the user id, which is sub by default"}
-	ErrUserNoString  = &TokenError{Signed: true, Reason: `token names an unusable user: its claim must be a string, "42" instead of 42; integers are accepted only if the server is configured for them`}
-	ErrBadUser       = &TokenError{Signed: true, Reason: "token names an unusable user: its claim must be 1 to 256 bytes of UTF-8 without control characters"}
-	ErrWrongAudience = &TokenError{Signed: true, Reason: "token has the wrong audience: check the claim aud and the server's configuration"}
+	ErrBadClaims      = &TokenError{Signed: true, Reason: "token malformed: its claims must be one JSON object in UTF-8"}
+	ErrDuplicateClaim = &TokenError{Signed: true, Reason: "token has a bad claim: a claim appears twice; claim names are case-sensitive and must be unique"}
+	ErrBadExpiry      = &TokenError{Signed: true, Reason: "token has a bad claim: exp must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
+	ErrBadNotBefore   = &TokenError{Signed: true, Reason: "token has a bad claim: nbf must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
+	ErrBadIssuedAt    = &TokenError{Signed: true, Reason: "token has a bad claim: iat must be a number, seconds since 1970 up to 253402300799, not milliseconds"}
+	ErrBadIssuer      = &TokenError{Signed: true, Reason: "token has a bad claim: iss must be a string"}
+	ErrBadAudience    = &TokenError{Signed: true, Reason: "token has a bad claim: aud must be a string or a list of strings"}
+	ErrBadID          = &TokenError{Signed: true, Reason: "token has a bad claim: jti must be a string"}
+	ErrWrongType      = &TokenError{Signed: true, Reason: "token has the wrong type: the typ of its header must be JWT or at+jwt, or be left out"}
+	ErrExpired        = &TokenError{Signed: true, Reason: "token expired: get a fresh one"}
+	ErrNotYetValid    = &TokenError{Signed: true, Reason: "token not yet valid: check the clocks of the issuer and of this server"}
+	ErrMissingExpiry  = &TokenError{Signed: true, Reason: "token has no expiry: set the claim exp"}
+	ErrMissingUser    = &TokenError{Signed: true, Reason: "token names no user: set the claim that holds the user id, which is sub by default"}
+	ErrUserNotString  = &TokenError{Signed: true, Reason: `token names an unusable user: its claim must be a string, "42" instead of 42; integers are accepted only if the server is configured for them`}
+	ErrBadUser        = &TokenError{Signed: true, Reason: "token names an unusable user: its claim must be 1 to 256 bytes of UTF-8 without control characters"}
+	ErrWrongAudience  = &TokenError{Signed: true, Reason: "token has the wrong audience: check the claim aud and the server's configuration"}
 )

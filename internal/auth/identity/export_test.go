@@ -21,19 +21,19 @@ func (v *Verifier) SetFetch(f func(context.Context) ([]byte, error)) {
 }
 
 // Remembered is how many tokens are not verified again, and about what they take.
-func (v *Verifier) Remembered() (tokens, bytes int) {
-	v.verified.mu.Lock()
-	defer v.verified.mu.Unlock()
-	for _, e := range v.verified.old {
+func (v *Verifier) CacheSize() (tokens, bytes int) {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	for _, e := range v.cache.old {
 		bytes += e.bytes()
 	}
-	return len(v.verified.young) + len(v.verified.old), bytes + v.verified.bytes
+	return len(v.cache.young) + len(v.cache.old), bytes + v.cache.bytes
 }
 
 // Forget has every token verified again.
-func (v *Verifier) Forget() {
-	v.verified.mu.Lock()
-	defer v.verified.mu.Unlock()
-	clear(v.verified.young)
-	v.verified.bytes = 0
+func (v *Verifier) ClearCache() {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	clear(v.cache.young)
+	v.cache.bytes = 0
 }

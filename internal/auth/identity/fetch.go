@@ -23,11 +23,11 @@ const fetchTimeout = 5 * time.Second
 // of the URL. A set without a key for the issuer's algorithms is an error.
 func Fetch(ctx context.Context, is Issuer) ([]*jwk.Key, []error, error) {
 	is = is.withDefaults()
-	keys, left, err := fetch(ctx, is.setReader(), is.Algorithms)
+	keys, skipped, err := fetch(ctx, is.setReader(), is.Algorithms)
 	if err == nil && len(keys) == 0 {
-		return nil, left, errors.Join(append([]error{fmt.Errorf("key set: no key supports any of the algorithms %v", is.Algorithms)}, left...)...)
+		return nil, skipped, errors.Join(append([]error{fmt.Errorf("key set: no key supports any of the algorithms %v", is.Algorithms)}, skipped...)...)
 	}
-	return keys, left, err
+	return keys, skipped, err
 }
 
 // fetch returns the usable keys of a well-formed set, which may be none.
@@ -38,11 +38,11 @@ func fetch(ctx context.Context, read func(context.Context) ([]byte, error), algo
 	if err != nil {
 		return nil, nil, err
 	}
-	all, left, err := jwk.ParseSet(set)
+	all, skipped, err := jwk.ParseSet(set)
 	if err != nil {
-		return nil, left, err
+		return nil, skipped, err
 	}
-	return jwk.Fitting(all, algorithms), left, nil
+	return jwk.FilterByAlgorithm(all, algorithms), skipped, nil
 }
 
 // setReader returns the function that downloads the issuer's key set. It is for one

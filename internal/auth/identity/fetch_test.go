@@ -21,28 +21,28 @@ import (
 )
 
 // publisher is an issuer's HTTPS server, and the issuer as settings have it.
-func publisher(t testing.TB, answer http.HandlerFunc) (*httptest.Server, identity.Issuer) {
+func startJWKSServer(t testing.TB, handler http.HandlerFunc) (*httptest.Server, identity.Issuer) {
 	t.Helper()
-	server := httptest.NewTLSServer(answer)
+	server := httptest.NewTLSServer(handler)
 	t.Cleanup(server.Close)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	return server, identity.Issuer{
 		Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256},
-		JWKS: identity.JWKS{URL: server.URL + "/private-path", CAFile: file(t, "ca.pem", ca)},
+		JWKS: identity.JWKS{URL: server.URL + "/private-path", CAFile: writeTempFile(t, "ca.pem", ca)},
 	}
 }
 
-func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
+func TestFetchRejectsInvalidResponses(t *testing.T) {
 	s := jwktest.New(t, jwk.ES256, "a")
 	set := jwktest.Set(t, s.JWK(t))
 	evil := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) }))
 	defer evil.Close()
-	gone := make(chan struct{})
-	defer close(gone)
+	done := make(chan struct{})
+	defer close(done)
 	for _, c := range []struct {
-		name   string
-		answer http.HandlerFunc
-		why    string // "": it is taken
+		name    string
+		handler http.HandlerFunc
+		wantErr string // "": it is taken
 	}{
 		{"a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) }, ""},
 		{"a page", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>log in first")) }, "not a single JSON object"},
@@ -79,37 +79,37 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 			_ = http.NewResponseController(w).Flush()
 			select {
 			case <-r.Context().Done():
-			case <-gone:
+			case <-done:
 			}
 			panic(http.ErrAbortHandler) // else the answer ends in good order, and may be there before the deadline is noticed
 		}, "deadline exceeded"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, is := publisher(t, c.answer)
+			_, is := startJWKSServer(t, c.handler)
 			ctx, cancel := context.WithCancel(t.Context())
-			if c.why == "deadline exceeded" {
+			if c.wantErr == "deadline exceeded" {
 				ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
 			}
 			defer cancel()
 			keys, _, err := identity.Fetch(ctx, is)
 			switch {
-			case c.why == "" && (err != nil || len(keys) != 1):
+			case c.wantErr == "" && (err != nil || len(keys) != 1):
 				t.Errorf("got %d keys, %v", len(keys), err)
-			case c.why != "" && (err == nil || !strings.Contains(err.Error(), c.why) || keys != nil):
-				t.Errorf("got %d keys, %v, want %q", len(keys), err, c.why)
+			case c.wantErr != "" && (err == nil || !strings.Contains(err.Error(), c.wantErr) || keys != nil):
+				t.Errorf("got %d keys, %v, want %q", len(keys), err, c.wantErr)
 			case err != nil && strings.Contains(err.Error(), "private-path"):
 				t.Errorf("the error shows the path: %v", err)
 			}
 		})
 	}
 	t.Run("of a server whose certificate nobody knows", func(t *testing.T) {
-		_, is := publisher(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) })
+		_, is := startJWKSServer(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) })
 		is.JWKS.CAFile = ""
 		_, _ = x509.SystemCertPool() // hundreds of files, read once: a busy disk must not take the fetch's time
 		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "certificate") {
 			t.Errorf("got %v", err)
 		}
-		is.JWKS.CAFile = file(t, "none.pem", []byte("none"))
+		is.JWKS.CAFile = writeTempFile(t, "none.pem", []byte("none"))
 		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "no PEM certificate") {
 			t.Errorf("got %v", err)
 		}
@@ -117,54 +117,56 @@ func TestOnlyAKeySetOfTheIssuersOwnIsTaken(t *testing.T) {
 }
 
 // Logins that come while an issuer goes over to another key, and signs with it at once.
-func TestARotationUnderLoadLosesNoLogin(t *testing.T) {
+func TestKeyRotationUnderLoad(t *testing.T) {
 	type state struct {
 		signer jwktest.Signer
 		set    []byte // with the key before beside the signer's
 	}
-	var now atomic.Pointer[state]
+	var current atomic.Pointer[state]
 	var fetched atomic.Int64 // when, in ns
-	_, is := publisher(t, func(w http.ResponseWriter, _ *http.Request) {
+	_, is := startJWKSServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		fetched.Store(time.Now().UnixNano())
-		_, _ = w.Write(now.Load().set)
+		_, _ = w.Write(current.Load().set)
 	})
 	is.JWKS.Cooldown = identity.MinCooldown
 	s := jwktest.New(t, jwk.ES256, "first")
-	now.Store(&state{s, jwktest.Set(t, s.JWK(t))})
+	current.Store(&state{s, jwktest.Set(t, s.JWK(t))})
 	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{is}})
 	v.Start()
 	defer func() { _ = v.Stop(context.Background()) }()
 
 	ctx, stop := context.WithCancel(t.Context())
 	var logins sync.WaitGroup
-	var good atomic.Int64
+	var succeeded atomic.Int64
 	for range 4 {
 		logins.Go(func() {
 			for ctx.Err() == nil {
-				s := now.Load().signer
-				if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+				s := current.Load().signer
+				if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); err != nil {
 					t.Errorf("a token of the %s: %v", s.ID, err)
 					return
 				}
-				good.Add(1)
+				succeeded.Add(1)
 			}
 		})
 	}
 	for _, id := range []string{"second", "third", "fourth"} {
-		testkit.Eventually(t, "the cooldown has passed", func() bool { return time.Since(time.Unix(0, fetched.Load())) > identity.MinCooldown && good.Load() > 0 })
+		testkit.Eventually(t, "the cooldown has passed", func() bool {
+			return time.Since(time.Unix(0, fetched.Load())) > identity.MinCooldown && succeeded.Load() > 0
+		})
 		fresh := jwktest.New(t, jwk.ES256, id)
-		begin, before := time.Now().UnixNano(), good.Load()
-		now.Store(&state{fresh, jwktest.Set(t, fresh.JWK(t), now.Load().signer.JWK(t))})
-		testkit.Eventually(t, "tokens are verified after another fetch", func() bool { return fetched.Load() > begin && good.Load() > before+100 })
+		begin, before := time.Now().UnixNano(), succeeded.Load()
+		current.Store(&state{fresh, jwktest.Set(t, fresh.JWK(t), current.Load().signer.JWK(t))})
+		testkit.Eventually(t, "tokens are verified after another fetch", func() bool { return fetched.Load() > begin && succeeded.Load() > before+100 })
 	}
 	stop()
 	logins.Wait()
-	t.Logf("%d logins over three rotations", good.Load())
+	t.Logf("%d logins over three rotations", succeeded.Load())
 }
 
-func TestNothingIsLeftOfAVerifierThatHasStopped(t *testing.T) {
+func TestStopCancelsFetch(t *testing.T) {
 	begun, ended := make(chan struct{}, 1), make(chan struct{})
-	_, is := publisher(t, func(_ http.ResponseWriter, r *http.Request) {
+	_, is := startJWKSServer(t, func(_ http.ResponseWriter, r *http.Request) {
 		begun <- struct{}{}
 		<-r.Context().Done()
 		close(ended)
@@ -181,7 +183,7 @@ func TestNothingIsLeftOfAVerifierThatHasStopped(t *testing.T) {
 		}
 	}
 	<-ended
-	if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.ES256, "a").Sign(t, forever, nil)); err == nil || errors.As(err, new(*identity.TokenError)) {
+	if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.ES256, "a").Sign(t, neverExpiringClaims, nil)); err == nil || errors.As(err, new(*identity.TokenError)) {
 		t.Errorf("then: %v", err)
 	}
 }

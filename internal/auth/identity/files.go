@@ -15,7 +15,7 @@ import (
 )
 
 // readKeys reads the keys of a file that are for one of the algorithms.
-type readKeys func(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
+type keyReader func(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 
 // ReadSecret reads a file with a shared secret, which must be long enough for each of
 // the algorithms that take one. The secret is the file's text without the white space
@@ -36,12 +36,12 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	if utf8.Valid(secret) {
 		secret = bytes.TrimLeft(secret, space)
 	}
-	k, err := jwk.Secret(secret, algorithms...)
+	k, err := jwk.NewSecretKey(secret, algorithms...)
 	if err != nil {
 		return nil, fmt.Errorf("the file's %w", err)
 	}
 	all := []*jwk.Key{k}
-	if asBytes, err := jwk.Secret(raw, algorithms...); err == nil && !asBytes.Equal(k) {
+	if asBytes, err := jwk.NewSecretKey(raw, algorithms...); err == nil && !asBytes.Equal(k) {
 		all = append(all, asBytes)
 	}
 	return all, nil
@@ -51,9 +51,9 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 // algorithms are left out; it is an error when none is left.
 func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	text, err := keys.ReadTrustedFile(path)
-	var open *keys.OpenError
+	var modeErr *keys.InsecureModeError
 	switch {
-	case errors.As(err, &open):
+	case errors.As(err, &modeErr):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("it cannot be read (%w): write the public key there or remove the setting", keys.PathCause(err))
@@ -62,23 +62,23 @@ func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 	if err != nil {
 		return nil, fmt.Errorf("the file's %w", err)
 	}
-	fitting := jwk.Fitting(all, algorithms)
-	if len(fitting) == 0 {
+	usable := jwk.FilterByAlgorithm(all, algorithms)
+	if len(usable) == 0 {
 		return nil, fmt.Errorf("the file's key supports %v, but none of these is listed in algorithms", all[0].Algorithms())
 	}
-	return fitting, nil
+	return usable, nil
 }
 
 // fileSource are the keys of one file.
 type fileSource struct {
-	source
+	keySource
 	path string
-	file *filewatch.Files
+	file *filewatch.Watcher
 	read func() ([]*jwk.Key, error)
 	log  *slog.Logger
 }
 
-func (is *issuer) addFile(path string, read readKeys, opts Options) error {
+func (is *issuer) addFile(path string, read keyReader, opts Options) error {
 	f := &fileSource{path: path, file: filewatch.New(path), read: func() ([]*jwk.Key, error) { return read(path, is.algorithms) }, log: opts.Logger}
 	all, err := f.read()
 	if err != nil {
@@ -86,28 +86,28 @@ func (is *issuer) addFile(path string, read readKeys, opts Options) error {
 	}
 	f.replace(all)
 	is.files = append(is.files, f)
-	is.sources = append(is.sources, &f.source)
+	is.sources = append(is.sources, &f.keySource)
 	return nil
 }
 
 // watch looks at the files until ctx ends.
 func (is *issuer) watch(ctx context.Context) {
-	for pause.For(ctx.Done(), filewatch.Every) {
+	for pause.For(ctx.Done(), filewatch.PollInterval) {
 		for _, f := range is.files {
-			f.look(is)
+			f.reloadIfChanged(is)
 		}
 	}
 }
 
 // look takes the keys of a file that has changed.
-func (f *fileSource) look(is *issuer) {
+func (f *fileSource) reloadIfChanged(is *issuer) {
 	var all []*jwk.Key
 	var err error
-	switch f.file.Look(func() { all, err = f.read() }) {
-	case filewatch.None:
+	switch f.file.Poll(func() { all, err = f.read() }) {
+	case filewatch.Unchanged:
 		return
-	case filewatch.Gone:
-		f.gone(is)
+	case filewatch.Missing:
+		f.handleMissing(is)
 		return
 	}
 	if err != nil {
@@ -120,9 +120,9 @@ func (f *fileSource) look(is *issuer) {
 
 // gone ends the keys of a file that is not there any more, unless nobody could log in
 // then.
-func (f *fileSource) gone(is *issuer) {
+func (f *fileSource) handleMissing(is *issuer) {
 	for _, other := range is.sources {
-		if other != &f.source && len(other.keys()) > 0 {
+		if other != &f.keySource && len(other.keys()) > 0 {
 			_, removed := f.replace(nil)
 			f.log.Warn("token key file is missing; its keys are no longer accepted: remove it from the settings before the next start", "file", f.path, "ended keys", removed)
 			return

@@ -21,7 +21,7 @@ import (
 )
 
 // files is a folder with the keys of a verifier that runs.
-type files struct {
+type fileFixture struct {
 	t   *testing.T
 	dir string
 	log logtest.Log
@@ -29,9 +29,9 @@ type files struct {
 }
 
 // watching starts a verifier of the files, which are written first.
-func watching(t *testing.T, is identity.Issuer, texts map[string][]byte) *files {
+func newFileFixture(t *testing.T, is identity.Issuer, texts map[string][]byte) *fileFixture {
 	t.Helper()
-	f := &files{t: t, dir: t.TempDir()}
+	f := &fileFixture{t: t, dir: t.TempDir()}
 	for name, text := range texts {
 		f.write(name, text)
 	}
@@ -49,20 +49,20 @@ func watching(t *testing.T, is identity.Issuer, texts map[string][]byte) *files 
 	return f
 }
 
-func (f *files) path(name string) string { return filepath.Join(f.dir, name) }
+func (f *fileFixture) path(name string) string { return filepath.Join(f.dir, name) }
 
 // write replaces a file in one step.
-func (f *files) write(name string, text []byte) {
+func (f *fileFixture) write(name string, text []byte) {
 	f.t.Helper()
 	testkit.Must(f.t, os.WriteFile(f.path(".new"), text, 0o600))
 	testkit.Must(f.t, os.Rename(f.path(".new"), f.path(name)))
 }
 
 // accepted says of whose signers a fresh token is good.
-func (f *files) accepted(signers ...jwktest.Signer) (good []string) {
+func (f *fileFixture) acceptedSigners(signers ...jwktest.Signer) (good []string) {
 	f.t.Helper()
 	for _, s := range signers {
-		switch _, err := f.v.Verify(f.t.Context(), s.Sign(f.t, strings.Replace(forever, "id", "app", 1), map[string]any{"name": s.ID})); {
+		switch _, err := f.v.Verify(f.t.Context(), s.Sign(f.t, strings.Replace(neverExpiringClaims, "id", "app", 1), map[string]any{"name": s.ID})); {
 		case err == nil:
 			good = append(good, s.ID)
 		case !errors.Is(err, identity.ErrWrongSignature):
@@ -72,16 +72,16 @@ func (f *files) accepted(signers ...jwktest.Signer) (good []string) {
 	return good
 }
 
-func (f *files) expect(when string, want []string, signers ...jwktest.Signer) {
+func (f *fileFixture) expect(when string, want []string, signers ...jwktest.Signer) {
 	f.t.Helper()
 	time.Sleep(2 * time.Second)
 	synctest.Wait()
-	if got := f.accepted(signers...); !slices.Equal(got, want) {
+	if got := f.acceptedSigners(signers...); !slices.Equal(got, want) {
 		f.t.Errorf("%s: accepted are %q, want %q", when, got, want)
 	}
 }
 
-func (f *files) logged(text string, want int) {
+func (f *fileFixture) wantLogCount(text string, want int) {
 	f.t.Helper()
 	if got := f.log.Count(text); got != want {
 		f.t.Errorf("%d times %q, want %d, in\n%s", got, text, want, f.log.String())
@@ -92,33 +92,33 @@ func secretOf(s jwktest.Signer) []byte { return append(slices.Clone(s.Private.([
 
 var hs256 = []jwk.Algorithm{jwk.HS256}
 
-func TestASecretIsRotatedWhileItIsInUse(t *testing.T) {
+func TestSecretRotationWithoutRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
-		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(a), "old": secretOf(a)})
+		f := newFileFixture(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(a), "old": secretOf(a)})
 		f.expect("at first", []string{"a"}, a, b)
 		f.write("new", secretOf(b))
 		f.expect("with both", []string{"a", "b"}, a, b)
 		f.write("old", secretOf(b))
 		f.expect("when the old one has gone", []string{"b"}, a, b)
-		f.logged("reloaded a token key file", 2)
+		f.wantLogCount("reloaded a token key file", 2)
 		if text := f.log.String(); strings.Contains(text, string(a.Private.([]byte))) || strings.Contains(text, string(b.Private.([]byte))) {
 			t.Errorf("the log shows a secret:\n%s", text)
 		}
 	})
 }
 
-func TestAFileThatCannotBeUsedLeavesTheKeysAsTheyWere(t *testing.T) {
+func TestInvalidKeyFileKeepsPreviousKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
-		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
+		f := newFileFixture(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
 		times := 0
 		for name, text := range map[string][]byte{"empty": nil, "short": []byte("short"), "too long": bytes.Repeat([]byte("s"), 65<<10)} {
 			f.write("s", text)
 			f.expect(name, []string{"a"}, a)
 			f.expect(name+", a while later", []string{"a"}, a)
 			times++
-			f.logged("key file is invalid", times)
+			f.wantLogCount("key file is invalid", times)
 		}
 		f.write("s", secretOf(b))
 		testkit.Must(t, os.Chmod(f.path("s"), 0o644))
@@ -129,16 +129,16 @@ func TestAFileThatCannotBeUsedLeavesTheKeysAsTheyWere(t *testing.T) {
 }
 
 // A program that writes in place is read when it is done.
-func TestAFileIsTakenWhenItHasComeToRest(t *testing.T) {
+func TestKeyFileIsReloadedAfterWritesSettle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
-		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
+		f := newFileFixture(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
 		whole := secretOf(b)
 		for n := 33; n < len(whole); n++ { // each of them long enough for a secret
 			testkit.Must(t, os.WriteFile(f.path("s"), whole[:n], 0o600))
 			time.Sleep(300 * time.Millisecond)
 			synctest.Wait()
-			if got := f.accepted(a); len(got) != 1 {
+			if got := f.acceptedSigners(a); len(got) != 1 {
 				t.Fatalf("with %d bytes of the new one the old one is refused", n)
 			}
 		}
@@ -147,26 +147,26 @@ func TestAFileIsTakenWhenItHasComeToRest(t *testing.T) {
 	})
 }
 
-func TestAFileThatIsTakenAwayTakesItsKeysAlongUnlessTheyAreTheLast(t *testing.T) {
+func TestDeletedKeyFileDropsKeysUnlessLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
-		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(b), "old": secretOf(a)})
+		f := newFileFixture(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"new", "old"}}, map[string][]byte{"new": secretOf(b), "old": secretOf(a)})
 		testkit.Must(t, os.Remove(f.path("old")))
 		f.expect("just after", []string{"a", "b"}, a, b)
 		time.Sleep(5 * time.Second)
 		f.expect("a while later", []string{"b"}, a, b)
-		f.logged("is missing; its keys are no longer accepted", 1)
+		f.wantLogCount("is missing; its keys are no longer accepted", 1)
 		testkit.Must(t, os.Remove(f.path("new")))
 		time.Sleep(time.Minute)
 		f.expect("without any file", []string{"b"}, a, b)
-		f.logged("the issuer's only token key file", 1)
+		f.wantLogCount("the issuer's only token key file", 1)
 		f.write("old", secretOf(a))
 		f.expect("when one is back", []string{"a", "b"}, a, b)
 	})
 }
 
 // Kubernetes mounts a secret as links to links, and turns over the one in between.
-func TestALinkThatIsTurnedOverIsAChange(t *testing.T) {
+func TestSymlinkSwapReloadsKeyFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
 		dir := t.TempDir()
@@ -176,7 +176,7 @@ func TestALinkThatIsTurnedOverIsAChange(t *testing.T) {
 		}
 		testkit.Must(t, os.Symlink("..v1", filepath.Join(dir, "..data")))
 		testkit.Must(t, os.Symlink(filepath.Join("..data", "s"), filepath.Join(dir, "s")))
-		f := watching(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{filepath.Join("..", filepath.Base(dir), "s")}}, nil)
+		f := newFileFixture(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{filepath.Join("..", filepath.Base(dir), "s")}}, nil)
 		f.expect("at first", []string{"a"}, a, b)
 		testkit.Must(t, os.Symlink("..v2", filepath.Join(dir, "..tmp")))
 		testkit.Must(t, os.Rename(filepath.Join(dir, "..tmp"), filepath.Join(dir, "..data")))
@@ -185,12 +185,12 @@ func TestALinkThatIsTurnedOverIsAChange(t *testing.T) {
 	})
 }
 
-func TestAPublicKeyIsRotatedInItsFile(t *testing.T) {
+func TestPublicKeyFileRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
-		f := watching(t, identity.Issuer{Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: "pem"}, map[string][]byte{"pem": a.PEM(t)})
-		remembered := a.Sign(t, strings.Replace(forever, "id", "app", 1), nil)
-		if _, err := f.v.Verify(t.Context(), remembered); err != nil {
+		f := newFileFixture(t, identity.Issuer{Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: "pem"}, map[string][]byte{"pem": a.PEM(t)})
+		cached := a.Sign(t, strings.Replace(neverExpiringClaims, "id", "app", 1), nil)
+		if _, err := f.v.Verify(t.Context(), cached); err != nil {
 			t.Fatal(err)
 		}
 		f.write("pem", slices.Concat(a.PEM(t), b.PEM(t)))
@@ -199,38 +199,38 @@ func TestAPublicKeyIsRotatedInItsFile(t *testing.T) {
 		f.expect("cut off", []string{"a", "b"}, a, b)
 		f.write("pem", b.PEM(t))
 		f.expect("when the old one has gone", []string{"b"}, a, b)
-		if _, err := f.v.Verify(t.Context(), remembered); !errors.Is(err, identity.ErrWrongSignature) {
+		if _, err := f.v.Verify(t.Context(), cached); !errors.Is(err, identity.ErrWrongSignature) {
 			t.Errorf("a token that was verified with the old one: %v", err)
 		}
-		f.logged("ended keys\"=1", 1)
+		f.wantLogCount("ended keys\"=1", 1)
 	})
 }
 
-func TestTheLastFileBesideAKeySetMayGo(t *testing.T) {
+func TestDeletedKeyFileDropsKeysWhenJWKSRemains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, a, b := &provider{}, jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
 		p.publish(t, b)
-		path := file(t, "pem", a.PEM(t))
-		v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: path, JWKS: remoteTimes}}})
+		path := writeTempFile(t, "pem", a.PEM(t))
+		v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: path, JWKS: testJWKS}}})
 		v.SetFetch(p.read)
 		v.Start()
 		defer func() { _ = v.Stop(context.Background()) }()
 		synctest.Wait()
 		for _, s := range []jwktest.Signer{a, b} {
-			if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+			if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); err != nil {
 				t.Errorf("%s: %v", s.ID, err)
 			}
 		}
 		testkit.Must(t, os.Remove(path))
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if _, err := v.Verify(t.Context(), a.Sign(t, forever, nil)); err == nil {
+		if _, err := v.Verify(t.Context(), a.Sign(t, neverExpiringClaims, nil)); err == nil {
 			t.Error("the key whose file is gone is believed")
 		}
 	})
 }
 
-func TestAFileThatIsMissingOrWrongAtTheStartIsNamed(t *testing.T) {
+func TestNewReportsMissingKeyFile(t *testing.T) {
 	for _, is := range []identity.Issuer{
 		{Name: "a", Algorithms: hs256, SecretFiles: []string{"nowhere"}},
 		{Name: "a", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: "nowhere"},

@@ -15,8 +15,8 @@ import (
 // the application issues its own. It sets no issuer and no audience, and signs with
 // HS256.
 func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) (string, error) {
-	if least := jwk.HS256.MinSecretBytes(); len(secret) < least {
-		return "", fmt.Errorf("token secret has %d bytes: use at least %d random bytes", len(secret), least)
+	if minBytes := jwk.HS256.MinSecretBytes(); len(secret) < minBytes {
+		return "", fmt.Errorf("token secret has %d bytes: use at least %d random bytes", len(secret), minBytes)
 	}
 	if _, err := status.ParseUserID(string(user)); err != nil {
 		return "", err

@@ -16,12 +16,12 @@ const maxHeaderBytes = 8192
 // jws is a token in the compact serialization of RFC 7515 section 7.1, taken
 // apart and not yet believed: header.payload.signature, each in base64url.
 type jws struct {
-	algorithm string // alg, "" for none
-	kid       string // "" for none
-	typ       json.RawMessage
-	signed    string // what the signature is over: header.payload
-	payload   string // in base64url
-	signature []byte
+	algorithm    string // alg, "" for none
+	kid          string // "" for none
+	typ          json.RawMessage
+	signingInput string // what the signature is over: header.payload
+	payload      string // in base64url
+	signature    []byte
 }
 
 // parseJWS takes a token apart.
@@ -32,7 +32,7 @@ func parseJWS(token string) (jws, *TokenError) {
 	}
 	head, rest, _ := strings.Cut(token, ".")
 	payload, signature, _ := strings.Cut(rest, ".")
-	t := jws{signed: token[:len(head)+1+len(payload)], payload: payload}
+	t := jws{signingInput: token[:len(head)+1+len(payload)], payload: payload}
 	var err error
 	if t.signature, err = decodeSegment(signature); err != nil {
 		return jws{}, ErrMalformed

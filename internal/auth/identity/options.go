@@ -22,7 +22,7 @@ const (
 	// MaxLeeway bounds Options.Leeway: a clock that is further off is to be mended.
 	MaxLeeway = 5 * time.Minute
 	// DefaultAhead is how far nbf and iat may be in the future without Options.Leeway.
-	DefaultAhead = 30 * time.Second
+	DefaultFutureLeeway = 30 * time.Second
 	// MaxIssuers and MaxSecretFiles bound what one token may be tried with.
 	MaxIssuers     = 32
 	MaxSecretFiles = 8
@@ -62,7 +62,7 @@ type Options struct {
 	// Deprecated: Use Issuers.
 	Audience string
 
-	filled soleIssuer // what FillDeprecated put into the three fields above
+	filledDeprecated deprecatedFields // what FillDeprecated put into the three fields above
 }
 
 // Issuer is one whose tokens are accepted, and with which keys.
@@ -197,7 +197,7 @@ func (j JWKS) withDefaults() JWKS {
 func (o Options) Validate() error {
 	o = o.ApplyDeprecated()
 	switch {
-	case o.deprecated() != o.filled:
+	case o.deprecated() != o.filledDeprecated:
 		return errors.New("the options Secret, Issuer and Audience describe a single issuer, but Issuers has several: set them there")
 	case len(o.Issuers) == 0:
 		return errors.New("no token issuer is configured, so nobody could log in")
@@ -307,15 +307,15 @@ func (j JWKS) Validate() error {
 	}
 	j = j.withDefaults()
 	for _, d := range []struct {
-		name             string
-		set, least, most time.Duration
+		name                string
+		value, lower, upper time.Duration
 	}{
 		{"jwks_refresh", j.Refresh, MinRefresh, MaxRefresh},
 		{"jwks_cooldown", j.Cooldown, MinCooldown, MaxCooldown},
 		{"jwks_max_stale", j.MaxStale, MinMaxStale, MaxMaxStale},
 	} {
-		if d.set < d.least || d.set > d.most {
-			return fmt.Errorf("%s %v is out of range: use %v to %v", d.name, d.set, d.least, d.most)
+		if d.value < d.lower || d.value > d.upper {
+			return fmt.Errorf("%s %v is out of range: use %v to %v", d.name, d.value, d.lower, d.upper)
 		}
 	}
 	return nil

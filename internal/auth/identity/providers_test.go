@@ -27,7 +27,7 @@ func newVerifierOf(t *testing.T, is identity.Issuer) *identity.Verifier {
 	return v
 }
 
-func TestWithdrawnKeyIsRejectedAfterTheNextFetch(t *testing.T) {
+func TestWithdrawnKeyIsRejectedAfterRefresh(t *testing.T) {
 	signer := jwktest.New(t, jwk.ES256, "k")
 	for _, next := range []string{
 		`{"keys":[]}`, `{"keys":null}`, `{"keys":[{"kty":"oct","k":"AAAA"}]}`,
@@ -39,7 +39,7 @@ func TestWithdrawnKeyIsRejectedAfterTheNextFetch(t *testing.T) {
 			v := newVerifierOf(t, identity.Issuer{Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: identity.JWKS{URL: "https://id.example.com"}})
 			v.SetFetch(func(context.Context) ([]byte, error) { return set.Load().([]byte), nil })
 			v.Start()
-			token := signer.Sign(t, `{"sub":"a",`+valid+`}`, nil)
+			token := signer.Sign(t, `{"sub":"a",`+validExp+`}`, nil)
 			if _, err := v.Verify(t.Context(), token); err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +57,7 @@ func TestWithdrawnKeyIsRejectedAfterTheNextFetch(t *testing.T) {
 	}
 }
 
-func TestLeewayReplacesTheDefaultAllowance(t *testing.T) {
+func TestLeewayOverridesDefaultFutureLeeway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, leeway := range []int{5, 120} {
 			opts := identity.SharedSecret(secret)
@@ -67,7 +67,7 @@ func TestLeewayReplacesTheDefaultAllowance(t *testing.T) {
 				t.Fatal(err)
 			}
 			for ahead, want := range map[int]error{leeway: nil, leeway + 1: identity.ErrNotYetValid} {
-				if _, err := v.Verify(t.Context(), raw(`{"alg":"HS256"}`, fmt.Sprintf(`{"sub":"a","iat":%d,%s}`, start+ahead, valid))); !errors.Is(err, want) {
+				if _, err := v.Verify(t.Context(), rawToken(`{"alg":"HS256"}`, fmt.Sprintf(`{"sub":"a","iat":%d,%s}`, synctestEpoch+ahead, validExp))); !errors.Is(err, want) {
 					t.Errorf("leeway %d s, iat %d s ahead: %v", leeway, ahead, err)
 				}
 			}
@@ -85,9 +85,9 @@ func TestAudienceListAndClaim(t *testing.T) {
 		`"client_id":"x","aud":"web"`:          identity.ErrWrongAudience,
 		`"client_id":null`:                     identity.ErrWrongAudience,
 		`"client_id":""`:                       identity.ErrWrongAudience,
-		`"client_id":"x","client_id":"mobile"`: identity.ErrTwice,
+		`"client_id":"x","client_id":"mobile"`: identity.ErrDuplicateClaim,
 	} {
-		if _, err := v.Verify(t.Context(), raw(`{"alg":"HS256"}`, `{"sub":"a","exp":9999999999,`+claims+`}`)); !errors.Is(err, want) {
+		if _, err := v.Verify(t.Context(), rawToken(`{"alg":"HS256"}`, `{"sub":"a","exp":9999999999,`+claims+`}`)); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", claims, err, want)
 		}
 	}
@@ -129,12 +129,12 @@ func TestDiscoveryFindsKeysOfEveryAlgorithm(t *testing.T) {
 			t.Errorf("%s: %v", s.Algorithm, err)
 		}
 	}
-	if _, err := v.Verify(t.Context(), raw(`{"alg":"HS256"}`, claims)); !errors.Is(err, identity.ErrWrongAlgorithm) {
+	if _, err := v.Verify(t.Context(), rawToken(`{"alg":"HS256"}`, claims)); !errors.Is(err, identity.ErrWrongAlgorithm) {
 		t.Errorf("HS256: %v", err)
 	}
 }
 
-func TestBadDiscoveryDocumentNamesTheCause(t *testing.T) {
+func TestInvalidDiscoveryDocumentErrors(t *testing.T) {
 	for document, want := range map[string]string{
 		`{"issuer":"URL/other","jwks_uri":"URL/keys"}`: "must be exactly the same",
 		`{"issuer":"URL/realm"}`:                       "jwks_uri is not a URL",

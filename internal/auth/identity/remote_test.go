@@ -61,12 +61,12 @@ func (p *provider) count() int {
 	return len(p.fetches)
 }
 
-var remoteTimes = identity.JWKS{URL: "https://id.example.com/keys", Refresh: 15 * time.Minute, Cooldown: 10 * time.Second, MaxStale: time.Hour}
+var testJWKS = identity.JWKS{URL: "https://id.example.com/keys", Refresh: 15 * time.Minute, Cooldown: 10 * time.Second, MaxStale: time.Hour}
 
 // following starts a verifier of the provider's tokens.
-func following(t testing.TB, p *provider) *identity.Verifier {
+func startRemoteVerifier(t testing.TB, p *provider) *identity.Verifier {
 	t.Helper()
-	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256, jwk.RS256}, JWKS: remoteTimes}}})
+	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256, jwk.RS256}, JWKS: testJWKS}}})
 	v.SetFetch(p.read)
 	v.Start()
 	t.Cleanup(func() { _ = v.Stop(context.Background()) })
@@ -74,131 +74,131 @@ func following(t testing.TB, p *provider) *identity.Verifier {
 }
 
 // passing says whether the error leaves the token as good as it was.
-func passing(err error) bool { return err != nil && !errors.As(err, new(*identity.TokenError)) }
+func isTransient(err error) bool { return err != nil && !errors.As(err, new(*identity.TokenError)) }
 
 // forever are claims that outlive each test.
-const forever = `{"iss":"id","sub":"alice","exp":253402300799}`
+const neverExpiringClaims = `{"iss":"id","sub":"alice","exp":253402300799}`
 
 // A stranger needs no key to name one.
-func TestAThousandUnknownKeysAreOneFetchInEachCooldown(t *testing.T) {
+func TestUnknownKeysCauseOneFetchPerCooldown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
 		p.publish(t, s)
-		v := following(t, p)
+		v := startRemoteVerifier(t, p)
 		synctest.Wait()
 		if p.count() != 1 {
 			t.Fatalf("%d fetches at the start", p.count())
 		}
 		var tokens []string
 		for i := range 1000 {
-			tokens = append(tokens, jwktest.New(t, jwk.ES256, fmt.Sprint("unknown ", i)).Sign(t, forever, nil))
+			tokens = append(tokens, jwktest.New(t, jwk.ES256, fmt.Sprint("unknown ", i)).Sign(t, neverExpiringClaims, nil))
 		}
-		const minute = 6 // cooldowns
+		const cooldowns = 6 // cooldowns
 		begin := time.Now()
-		for range minute {
-			time.Sleep(remoteTimes.Cooldown)
+		for range cooldowns {
+			time.Sleep(testJWKS.Cooldown)
 			var logins sync.WaitGroup
 			for _, token := range tokens {
 				logins.Go(func() {
-					if _, err := v.Verify(t.Context(), token); !errors.Is(err, identity.ErrWrongSignature) && !passing(err) {
+					if _, err := v.Verify(t.Context(), token); !errors.Is(err, identity.ErrWrongSignature) && !isTransient(err) {
 						t.Errorf("got %v", err)
 					}
 				})
 			}
 			logins.Wait()
-			if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+			if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); err != nil {
 				t.Errorf("a good token beside them: %v", err)
 			}
 		}
-		if got, most := p.count()-1, int(time.Since(begin)/remoteTimes.Cooldown)+1; got < minute || got > most {
+		if got, maxFetches := p.count()-1, int(time.Since(begin)/testJWKS.Cooldown)+1; got < cooldowns || got > maxFetches {
 			t.Errorf("%d fetches in %v", got, time.Since(begin))
 		}
 		for i := range p.fetches[1:] {
-			if between := p.fetches[i+1].Sub(p.fetches[i]); between < remoteTimes.Cooldown {
-				t.Errorf("%v between two fetches", between)
+			if interval := p.fetches[i+1].Sub(p.fetches[i]); interval < testJWKS.Cooldown {
+				t.Errorf("%v between two fetches", interval)
 			}
 		}
 	})
 }
 
-func TestANewKeyIsFetchedWhenItIsFirstSeen(t *testing.T) {
+func TestUnknownKeyIDTriggersFetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, old, fresh := &provider{}, jwktest.New(t, jwk.ES256, "old"), jwktest.New(t, jwk.RS256, "fresh")
 		p.publish(t, old)
-		v := following(t, p)
-		time.Sleep(remoteTimes.Cooldown)
+		v := startRemoteVerifier(t, p)
+		time.Sleep(testJWKS.Cooldown)
 		p.publish(t, old, fresh)
-		if who, err := v.Verify(t.Context(), fresh.Sign(t, forever, nil)); err != nil || who.User != "alice" {
-			t.Fatalf("its first token: %+v, %v", who, err)
+		if ident, err := v.Verify(t.Context(), fresh.Sign(t, neverExpiringClaims, nil)); err != nil || ident.User != "alice" {
+			t.Fatalf("its first token: %+v, %v", ident, err)
 		}
 		third := jwktest.New(t, jwk.ES256, "third")
 		p.publish(t, fresh, third)
-		token := third.Sign(t, forever, nil)
+		token := third.Sign(t, neverExpiringClaims, nil)
 		if _, err := v.Verify(t.Context(), token); !errors.Is(err, identity.ErrNotYetKnown) {
 			t.Errorf("within the cooldown: %v", err)
 		}
-		if _, err := v.Verify(identity.Hurried(t.Context()), token); !errors.Is(err, identity.ErrNotYetKnown) {
+		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), token); !errors.Is(err, identity.ErrNotYetKnown) {
 			t.Errorf("within the cooldown, of one who does not wait: %v", err)
 		}
-		time.Sleep(remoteTimes.Cooldown)
+		time.Sleep(testJWKS.Cooldown)
 		synctest.Wait() // nobody asks: it is fetched since one who does not wait has asked
-		if _, err := v.Verify(identity.Hurried(t.Context()), token); err != nil {
+		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), token); err != nil {
 			t.Errorf("after the cooldown: %v", err)
 		}
-		if _, err := v.Verify(t.Context(), old.Sign(t, forever, nil)); err == nil {
+		if _, err := v.Verify(t.Context(), old.Sign(t, neverExpiringClaims, nil)); err == nil {
 			t.Error("the key that is not published any more is believed")
 		}
 	})
 }
 
 // One that came every tenth of the cooldown was told to try again for ever.
-func TestWhoComesAgainAndAgainWithAnUnknownKeyIsToldSo(t *testing.T) {
+func TestRepeatedUnknownKeyIsEventuallyRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &provider{}
 		p.publish(t, jwktest.New(t, jwk.ES256, "a"))
-		v := following(t, p)
+		v := startRemoteVerifier(t, p)
 		synctest.Wait()
-		token := jwktest.New(t, jwk.ES256, "ended").Sign(t, forever, nil)
+		token := jwktest.New(t, jwk.ES256, "ended").Sign(t, neverExpiringClaims, nil)
 		time.Sleep(time.Millisecond) // never at the moment when a fetch may be
 		for range 30 {
 			if _, err := v.Verify(t.Context(), token); errors.Is(err, identity.ErrWrongSignature) {
 				return
 			}
-			time.Sleep(remoteTimes.Cooldown / 10)
+			time.Sleep(testJWKS.Cooldown / 10)
 		}
 		t.Error("it was told to try again for three cooldowns")
 	})
 }
 
 // A token that was verified is remembered, and must not outlive its key.
-func TestWhatAKeyHasVerifiedEndsWithIt(t *testing.T) {
+func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, old, fresh := &provider{}, jwktest.New(t, jwk.ES256, "old"), jwktest.New(t, jwk.ES256, "fresh")
 		p.publish(t, old, fresh)
-		v := following(t, p)
-		tokens := []string{old.Sign(t, forever, nil), fresh.Sign(t, forever, nil)}
+		v := startRemoteVerifier(t, p)
+		tokens := []string{old.Sign(t, neverExpiringClaims, nil), fresh.Sign(t, neverExpiringClaims, nil)}
 		for _, token := range tokens {
 			if _, err := v.Verify(t.Context(), token); err != nil {
 				t.Fatal(err)
 			}
 		}
 		p.publish(t, fresh)
-		time.Sleep(remoteTimes.Refresh)
+		time.Sleep(testJWKS.Refresh)
 		synctest.Wait()
-		if _, err := v.Verify(identity.Hurried(t.Context()), tokens[0]); !passing(err) {
+		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), tokens[0]); !isTransient(err) {
 			t.Errorf("of the key that went, before it is asked for: %v", err)
 		}
 		if _, err := v.Verify(t.Context(), tokens[1]); err != nil {
 			t.Errorf("of the key that stayed: %v", err)
 		}
-		time.Sleep(remoteTimes.Cooldown)
+		time.Sleep(testJWKS.Cooldown)
 		synctest.Wait()
-		time.Sleep(remoteTimes.Cooldown)
+		time.Sleep(testJWKS.Cooldown)
 		if _, err := v.Verify(t.Context(), tokens[0]); !errors.Is(err, identity.ErrWrongSignature) {
 			t.Errorf("of the key that went: %v", err)
 		}
 		p.publish(t, old, fresh)
-		time.Sleep(remoteTimes.Refresh)
+		time.Sleep(testJWKS.Refresh)
 		synctest.Wait()
 		if _, err := v.Verify(t.Context(), tokens[0]); err != nil {
 			t.Errorf("of the key that came back: %v", err)
@@ -206,28 +206,28 @@ func TestWhatAKeyHasVerifiedEndsWithIt(t *testing.T) {
 	})
 }
 
-func TestTheLastKeysHoldWhileTheIssuerIsDownButNotForEver(t *testing.T) {
+func TestCachedKeySetExpiresAfterMaxStale(t *testing.T) {
 	for name, hang := range map[string]bool{"it refuses": false, "it does not answer": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
 				p.publish(t, s)
-				v := following(t, p)
+				v := startRemoteVerifier(t, p)
 				synctest.Wait()
 				p.fail(errors.New("no"), hang)
-				begin, token := time.Now(), s.Sign(t, forever, nil)
-				for time.Since(begin) < remoteTimes.MaxStale {
+				begin, token := time.Now(), s.Sign(t, neverExpiringClaims, nil)
+				for time.Since(begin) < testJWKS.MaxStale {
 					if _, err := v.Verify(t.Context(), token); err != nil {
 						t.Fatalf("after %v: %v", time.Since(begin), err)
 					}
 					time.Sleep(time.Minute)
 				}
-				time.Sleep(remoteTimes.Cooldown + identity.FetchTimeout)
-				if _, err := v.Verify(identity.Hurried(t.Context()), token); !passing(err) {
+				time.Sleep(testJWKS.Cooldown + identity.FetchTimeout)
+				if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), token); !isTransient(err) {
 					t.Errorf("after %v: %v", time.Since(begin), err)
 				}
 				p.publish(t, s)
-				time.Sleep(remoteTimes.Cooldown + identity.FetchTimeout)
+				time.Sleep(testJWKS.Cooldown + identity.FetchTimeout)
 				if _, err := v.Verify(t.Context(), token); err != nil {
 					t.Errorf("once it is back: %v", err)
 				}
@@ -236,52 +236,52 @@ func TestTheLastKeysHoldWhileTheIssuerIsDownButNotForEver(t *testing.T) {
 	}
 }
 
-func TestAnIssuerThatIsDownAtTheStartIsPassing(t *testing.T) {
+func TestIssuerDownAtStartIsTransientError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
 		p.fail(errors.New("no"), false)
-		v := following(t, p)
+		v := startRemoteVerifier(t, p)
 		for range 3 {
-			if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); !passing(err) {
+			if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); !isTransient(err) {
 				t.Errorf("got %v", err)
 			}
-			time.Sleep(remoteTimes.Cooldown)
+			time.Sleep(testJWKS.Cooldown)
 		}
 		p.publish(t, s)
-		time.Sleep(remoteTimes.Cooldown)
+		time.Sleep(testJWKS.Cooldown)
 		synctest.Wait()
-		if _, err := v.Verify(identity.Hurried(t.Context()), s.Sign(t, forever, nil)); err != nil {
+		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), s.Sign(t, neverExpiringClaims, nil)); err != nil {
 			t.Errorf("once it is up: %v", err)
 		}
 	})
 }
 
-func TestNobodyWaitsForAFetchWhoNeedsNone(t *testing.T) {
+func TestPendingFetchBlocksOnlyUnknownKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
 		p.publish(t, s)
-		v := following(t, p)
-		time.Sleep(remoteTimes.Cooldown)
+		v := startRemoteVerifier(t, p)
+		time.Sleep(testJWKS.Cooldown)
 		p.fail(nil, true)
-		unknown, late := jwktest.New(t, jwk.ES256, "b").Sign(t, forever, nil), make(chan error)
+		unknown, late := jwktest.New(t, jwk.ES256, "b").Sign(t, neverExpiringClaims, nil), make(chan error)
 		go func() {
 			_, err := v.Verify(t.Context(), unknown)
 			late <- err
 		}()
 		synctest.Wait()
 		begin := time.Now()
-		if _, err := v.Verify(t.Context(), s.Sign(t, forever, nil)); err != nil {
+		if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); err != nil {
 			t.Error(err)
 		}
-		if _, err := v.Verify(identity.Hurried(t.Context()), unknown); !errors.Is(err, identity.ErrNotYetKnown) {
+		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), unknown); !errors.Is(err, identity.ErrNotYetKnown) {
 			t.Errorf("who must not wait: %v", err)
 		}
 		if waited := time.Since(begin); waited != 0 {
 			t.Errorf("%v passed", waited)
 		}
-		brief, cancel := context.WithTimeout(t.Context(), time.Second)
+		shortCtx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := v.Verify(brief, unknown); !errors.Is(err, context.DeadlineExceeded) || time.Since(begin) != time.Second {
+		if _, err := v.Verify(shortCtx, unknown); !errors.Is(err, context.DeadlineExceeded) || time.Since(begin) != time.Second {
 			t.Errorf("who waits for a second: %v after %v", err, time.Since(begin))
 		}
 		if err := <-late; !errors.Is(err, identity.ErrNoKeys) || time.Since(begin) != identity.FetchTimeout {
@@ -290,22 +290,22 @@ func TestNobodyWaitsForAFetchWhoNeedsNone(t *testing.T) {
 	})
 }
 
-func TestATokenWithoutAKidIsTriedWithWhatIsThere(t *testing.T) {
+func TestTokenWithoutKidUsesCachedKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, a, b := &provider{}, jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
 		p.publish(t, a, b)
-		v := following(t, p)
+		v := startRemoteVerifier(t, p)
 		synctest.Wait()
 		b.ID = ""
-		if _, err := v.Verify(t.Context(), b.Sign(t, forever, nil)); err != nil {
+		if _, err := v.Verify(t.Context(), b.Sign(t, neverExpiringClaims, nil)); err != nil {
 			t.Error(err)
 		}
 		before := p.count()
-		time.Sleep(remoteTimes.Cooldown)
-		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.ES256, "").Sign(t, forever, nil)); !errors.Is(err, identity.ErrWrongSignature) {
+		time.Sleep(testJWKS.Cooldown)
+		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.ES256, "").Sign(t, neverExpiringClaims, nil)); !errors.Is(err, identity.ErrWrongSignature) {
 			t.Errorf("of nobody: %v", err)
 		}
-		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.RS256, "a").Sign(t, forever, nil)); !errors.Is(err, identity.ErrWrongAlgorithm) {
+		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.RS256, "a").Sign(t, neverExpiringClaims, nil)); !errors.Is(err, identity.ErrWrongAlgorithm) {
 			t.Errorf("of another kind than its kid: %v", err)
 		}
 		if p.count() != before {
@@ -314,20 +314,20 @@ func TestATokenWithoutAKidIsTriedWithWhatIsThere(t *testing.T) {
 	})
 }
 
-func TestTheLogSaysWhatBecomesOfAKeySetOnce(t *testing.T) {
+func TestKeySetStateChangesAreLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
 		p.publish(t, s)
 		var log logtest.Log
-		o := identity.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: remoteTimes}}}
+		o := identity.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: testJWKS}}}
 		o.Issuers[0].JWKS.URL = "https://id.example.com/private-path?key=private-query"
 		v := newVerifier(t, o)
 		v.SetFetch(p.read)
 		v.Start()
 		defer func() { _ = v.Stop(context.Background()) }()
-		time.Sleep(3 * remoteTimes.Refresh)
+		time.Sleep(3 * testJWKS.Refresh)
 		p.fail(errors.New("no route"), false)
-		time.Sleep(2*remoteTimes.Refresh + 2*remoteTimes.MaxStale)
+		time.Sleep(2*testJWKS.Refresh + 2*testJWKS.MaxStale)
 		p.publish(t, s)
 		time.Sleep(time.Minute)
 		synctest.Wait()

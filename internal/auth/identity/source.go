@@ -8,7 +8,7 @@ import (
 )
 
 // held is a key as long as a source has it.
-type held struct {
+type activeKey struct {
 	*jwk.Key
 	// retired is true for ever from when the source has it no longer: what it has
 	// verified is not believed any more.
@@ -16,9 +16,9 @@ type held struct {
 }
 
 // source is a place that an issuer's keys come from. Only one goroutine replaces them.
-type source struct{ current atomic.Pointer[[]*held] }
+type keySource struct{ current atomic.Pointer[[]*activeKey] }
 
-func (s *source) keys() []*held {
+func (s *keySource) keys() []*activeKey {
 	if all := s.current.Load(); all != nil {
 		return *all
 	}
@@ -26,21 +26,21 @@ func (s *source) keys() []*held {
 }
 
 // replace has the source hold these keys. Those that it held before stay what they are.
-func (s *source) replace(keys []*jwk.Key) (added, removed int) {
+func (s *keySource) replace(keys []*jwk.Key) (added, removed int) {
 	before := s.keys()
-	now := make([]*held, 0, len(keys))
+	next := make([]*activeKey, 0, len(keys))
 	for _, k := range keys {
-		i := slices.IndexFunc(before, func(h *held) bool { return h.Equal(k) })
+		i := slices.IndexFunc(before, func(h *activeKey) bool { return h.Equal(k) })
 		if i >= 0 {
-			now = append(now, before[i])
+			next = append(next, before[i])
 			continue
 		}
-		now = append(now, &held{Key: k})
+		next = append(next, &activeKey{Key: k})
 		added++
 	}
-	s.current.Store(&now)
+	s.current.Store(&next)
 	for _, h := range before {
-		if !slices.Contains(now, h) {
+		if !slices.Contains(next, h) {
 			h.retired.Store(true)
 			removed++
 		}
@@ -50,6 +50,6 @@ func (s *source) replace(keys []*jwk.Key) (added, removed int) {
 
 // knows is true when the source has a key of the id, or any at all for a token that
 // names none.
-func (s *source) knows(kid string) bool {
-	return slices.ContainsFunc(s.keys(), func(h *held) bool { return kid == "" || h.ID() == kid })
+func (s *keySource) hasKey(kid string) bool {
+	return slices.ContainsFunc(s.keys(), func(h *activeKey) bool { return kid == "" || h.ID() == kid })
 }

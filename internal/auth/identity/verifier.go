@@ -28,10 +28,10 @@ type Identity struct {
 
 // Verifier verifies JSON Web Tokens (RFC 7519). Safe for concurrent use.
 type Verifier struct {
-	issuers  []*issuer
-	any      *issuer  // the only one, if it has no name
-	claims   []string // the names that any issuer reads
-	verified *verified
+	issuers       []*issuer
+	defaultIssuer *issuer  // the only one, if it has no name
+	claims        []string // the names that any issuer reads
+	cache         *tokenCache
 
 	tasks lifecycle.Group
 }
@@ -43,7 +43,7 @@ func New(opts Options) (*Verifier, error) {
 		return nil, err
 	}
 	opts = opts.withDefaults()
-	v := &Verifier{verified: newVerified(opts.CacheBytes)}
+	v := &Verifier{cache: newTokenCache(opts.CacheBytes)}
 	for _, o := range opts.Issuers {
 		is, err := newIssuer(o, opts)
 		if err != nil {
@@ -52,7 +52,7 @@ func New(opts Options) (*Verifier, error) {
 		v.issuers = append(v.issuers, is)
 		v.claims = slices.Compact(slices.Sorted(slices.Values(append(v.claims, is.rules.names()...))))
 		if o.Name == "" {
-			v.any = is
+			v.defaultIssuer = is
 		}
 	}
 	return v, nil
@@ -93,36 +93,36 @@ func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
 		return Identity{}, ErrTooLong
 	}
 	hash := sha256.Sum256([]byte(token))
-	if who, ok := v.verified.get(hash, time.Now()); ok {
-		return who, nil
+	if ident, ok := v.cache.get(hash, time.Now()); ok {
+		return ident, nil
 	}
-	t, wrong := parseJWS(token)
-	if wrong != nil {
-		return Identity{}, wrong
+	t, tokenErr := parseJWS(token)
+	if tokenErr != nil {
+		return Identity{}, tokenErr
 	}
-	is, claims := v.any, map[string]json.RawMessage(nil)
+	is, claims := v.defaultIssuer, map[string]json.RawMessage(nil)
 	if is == nil {
 		if is, claims = v.issuerOf(t); is == nil {
 			return Identity{}, ErrUnknownIssuer
 		}
 	}
-	by, err := is.check(ctx, t)
+	key, err := is.verifySignature(ctx, t)
 	if err != nil {
 		return Identity{}, err
 	}
-	who, wrong := is.identify(t, claims, time.Now())
-	if wrong != nil {
-		return Identity{}, wrong
+	ident, tokenErr := is.identify(t, claims, time.Now())
+	if tokenErr != nil {
+		return Identity{}, tokenErr
 	}
-	v.verified.put(hash, entry{who, by})
-	return who, nil
+	v.cache.put(hash, cacheEntry{ident, key})
+	return ident, nil
 }
 
 // issuerOf is whose token it says to be, nil for none that is known. The claims are not
 // believed yet.
 func (v *Verifier) issuerOf(t jws) (*issuer, map[string]json.RawMessage) {
-	claims, wrong := readObject(t.payload, v.claims)
-	if wrong != nil {
+	claims, tokenErr := readObject(t.payload, v.claims)
+	if tokenErr != nil {
 		return nil, nil
 	}
 	name, _ := strictjson.Text(claims["iss"])
@@ -138,27 +138,27 @@ type issuer struct {
 	name       string
 	algorithms []jwk.Algorithm
 	rules      claimRules
-	fixed      *source
+	static     *keySource
 	files      []*fileSource
-	remote     *remote // nil for none
-	sources    []*source
+	remote     *remoteSource // nil for none
+	sources    []*keySource
 }
 
 func newIssuer(o Issuer, opts Options) (*issuer, error) {
 	is := &issuer{
-		name: o.Name, algorithms: slices.Clone(o.Algorithms), fixed: &source{},
+		name: o.Name, algorithms: slices.Clone(o.Algorithms), static: &keySource{},
 		rules: claimRules{
-			audiences: o.audiences(), audienceClaim: o.AudienceClaim, user: o.UserClaim, numbers: o.UserClaimNumbers,
-			leeway: opts.Leeway, ahead: cmp.Or(opts.Leeway, DefaultAhead),
+			audiences: o.audiences(), audienceClaim: o.AudienceClaim, userClaim: o.UserClaim, allowNumericUser: o.UserClaimNumbers,
+			leeway: opts.Leeway, maxClockAhead: cmp.Or(opts.Leeway, DefaultFutureLeeway),
 		},
 	}
-	is.sources = []*source{is.fixed}
+	is.sources = []*keySource{is.static}
 	if len(o.Secret) > 0 {
-		k, err := jwk.Secret(o.Secret, o.Algorithms...)
+		k, err := jwk.NewSecretKey(o.Secret, o.Algorithms...)
 		if err != nil {
 			return nil, err
 		}
-		is.fixed.replace([]*jwk.Key{k})
+		is.static.replace([]*jwk.Key{k})
 	}
 	for _, path := range o.SecretFiles {
 		if err := is.addFile(path, ReadSecret, opts); err != nil {
@@ -171,75 +171,75 @@ func newIssuer(o Issuer, opts Options) (*issuer, error) {
 		}
 	}
 	if o.JWKS.IsSet() {
-		is.remote = newRemote(o, opts.Logger)
-		is.sources = append(is.sources, &is.remote.source)
+		is.remote = newRemoteSource(o, opts.Logger)
+		is.sources = append(is.sources, &is.remote.keySource)
 	}
 	return is, nil
 }
 
 // maxTries bounds the signatures that one token may cost: a stranger's names no kid.
-const maxTries = 16
+const maxKeysPerToken = 16
 
 // check says which key has signed the token. Nothing but the settings says how a token
 // may be signed: its header chooses among the algorithms and keys that are allowed.
-func (is *issuer) check(ctx context.Context, t jws) (*held, error) {
+func (is *issuer) verifySignature(ctx context.Context, t jws) (*activeKey, error) {
 	a := jwk.Algorithm(t.algorithm)
 	if !slices.Contains(is.algorithms, a) {
 		return nil, ErrWrongAlgorithm
 	}
-	by, wrong := is.signer(a, t)
-	if wrong == nil {
-		return by, nil
+	key, tokenErr := is.findSigningKey(a, t)
+	if tokenErr == nil {
+		return key, nil
 	}
-	if is.remote == nil || a.Symmetric() || is.remote.knows(t.kid) {
-		return nil, wrong
+	if is.remote == nil || a.Symmetric() || is.remote.hasKey(t.kid) {
+		return nil, tokenErr
 	}
-	conclusive, err := is.remote.await(ctx)
+	conclusive, err := is.remote.awaitFetch(ctx)
 	if err != nil {
 		return nil, err
 	}
-	by, wrong = is.signer(a, t)
+	key, tokenErr = is.findSigningKey(a, t)
 	switch {
-	case wrong == nil:
-		return by, nil
-	case conclusive || is.remote.knows(t.kid):
-		return nil, wrong
+	case tokenErr == nil:
+		return key, nil
+	case conclusive || is.remote.hasKey(t.kid):
+		return nil, tokenErr
 	}
 	return nil, errNotYetKnown
 }
 
 // signer is the key that has signed the token, of those that are there.
-func (is *issuer) signer(a jwk.Algorithm, t jws) (*held, *TokenError) {
-	wrong, tries := ErrWrongSignature, 0
+func (is *issuer) findSigningKey(a jwk.Algorithm, t jws) (*activeKey, *TokenError) {
+	tokenErr, tries := ErrWrongSignature, 0
 	for _, from := range is.sources {
 		for _, k := range from.keys() {
 			switch {
 			case k.ID() != "" && t.kid != "" && k.ID() != t.kid:
-			case !k.Fits(a):
+			case !k.Supports(a):
 				if k.ID() != "" && k.ID() == t.kid {
-					wrong = ErrWrongAlgorithm
+					tokenErr = ErrWrongAlgorithm
 				}
-			case tries == maxTries:
-				return nil, wrong
-			case k.Verify(a, t.signed, t.signature):
+			case tries == maxKeysPerToken:
+				return nil, tokenErr
+			case k.Verify(a, t.signingInput, t.signature):
 				return k, nil
 			default:
 				tries++
 			}
 		}
 	}
-	return nil, wrong
+	return nil, tokenErr
 }
 
 // identify reads what the signature is over. claims is nil when it was not read yet.
 func (is *issuer) identify(t jws, claims map[string]json.RawMessage, now time.Time) (Identity, *TokenError) {
-	if wrong := t.checkType(); wrong != nil {
-		return Identity{}, wrong
+	if tokenErr := t.checkType(); tokenErr != nil {
+		return Identity{}, tokenErr
 	}
 	if claims == nil {
-		var wrong *TokenError
-		if claims, wrong = readObject(t.payload, is.rules.names()); wrong != nil {
-			return Identity{}, wrong
+		var tokenErr *TokenError
+		if claims, tokenErr = readObject(t.payload, is.rules.names()); tokenErr != nil {
+			return Identity{}, tokenErr
 		}
 	}
 	return is.rules.identify(claims, now)

@@ -22,12 +22,12 @@ import (
 var secret = []byte("0123456789abcdef0123456789abcdef")
 
 // rules are what a verifier of one shared secret demands.
-type rules struct {
+type verifierRules struct {
 	Issuer, Audience string
 	Leeway           time.Duration
 }
 
-func verifier(t testing.TB, r rules) *identity.Verifier {
+func verifier(t testing.TB, r verifierRules) *identity.Verifier {
 	t.Helper()
 	opts := identity.SharedSecret(secret)
 	opts.Leeway = r.Leeway
@@ -53,7 +53,7 @@ func sign(t testing.TB, method jwt.SigningMethod, key any, claims jwt.MapClaims)
 	return token
 }
 
-func raw(header, claims string) string {
+func rawToken(header, claims string) string {
 	signed := base64.RawURLEncoding.EncodeToString([]byte(header)) + "." + base64.RawURLEncoding.EncodeToString([]byte(claims))
 	signature, err := jwt.SigningMethodHS256.Sign(signed, secret)
 	if err != nil {
@@ -62,9 +62,9 @@ func raw(header, claims string) string {
 	return signed + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-func TestVerifyAcceptsWhatIssueSigned(t *testing.T) {
+func TestVerifyAcceptsIssuedTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		v := verifier(t, rules{})
+		v := verifier(t, verifierRules{})
 		for _, user := range []status.UserID{"alice", "auth0|5f7", "Zoë <z@example.com>", status.UserID(strings.Repeat("x", status.MaxUserIDBytes))} {
 			token, err := identity.Issue(secret, user, time.Hour, time.Now())
 			if err != nil {
@@ -81,9 +81,9 @@ func TestVerifyAcceptsWhatIssueSigned(t *testing.T) {
 	})
 }
 
-func TestVerifyRefusesAtTheSecondOfExpiry(t *testing.T) {
+func TestVerifyRejectsAtExactExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		strict, lenient := verifier(t, rules{}), verifier(t, rules{Leeway: 10 * time.Second})
+		strict, lenient := verifier(t, verifierRules{}), verifier(t, verifierRules{Leeway: 10 * time.Second})
 		token, err := identity.Issue(secret, "alice", time.Minute, time.Now())
 		if err != nil {
 			t.Fatal(err)
@@ -107,7 +107,7 @@ func TestVerifyRefusesAtTheSecondOfExpiry(t *testing.T) {
 	})
 }
 
-func TestVerifyRefusesEachFaultWithItsOwnReason(t *testing.T) {
+func TestVerifyReturnsSpecificErrors(t *testing.T) {
 	const user = "secret-user-name"
 	now := time.Now()
 	later, before := now.Add(time.Hour).Unix(), now.Add(-time.Hour).Unix()
@@ -116,42 +116,42 @@ func TestVerifyRefusesEachFaultWithItsOwnReason(t *testing.T) {
 	header := `{"alg":"HS256","typ":"JWT"}`
 	tests := []struct {
 		name  string
-		opts  rules
+		opts  verifierRules
 		token string
 		want  *identity.TokenError
 	}{
-		{"no token", rules{}, "", identity.ErrEmpty},
-		{"a token beyond 64 KiB", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "x": strings.Repeat("x", 50_000)}), identity.ErrTooLong},
-		{"no JWT at all", rules{}, user, identity.ErrMalformed},
-		{"two parts", rules{}, "eyJhbGciOiJIUzI1NiJ9." + user, identity.ErrMalformed},
-		{"four parts", rules{}, sign(t, hs, secret, good) + ".x", identity.ErrMalformed},
-		{"a header that is no JSON", rules{}, raw(`{`, `{}`), identity.ErrBadHeader},
-		{"claims that are no object", rules{}, raw(header, `[]`), identity.ErrBadClaims},
-		{"an exp that is a string", rules{}, raw(header, `{"sub":"a","exp":"tomorrow"}`), identity.ErrBadExpiry},
-		{"a critical extension", rules{}, raw(`{"alg":"HS256","crit":["b64"],"b64":false}`, fmt.Sprintf(`{"sub":%q,"exp":%d}`, user, later)), identity.ErrCritical},
-		{"padding after the signature", rules{}, sign(t, hs, secret, good) + "=", identity.ErrMalformed},
-		{"algorithm none", rules{}, sign(t, jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, good), identity.ErrWrongAlgorithm},
-		{"algorithm none in capitals", rules{}, raw(`{"alg":"NONE"}`, fmt.Sprintf(`{"sub":%q,"exp":%d}`, user, later)), identity.ErrWrongAlgorithm},
-		{"no algorithm", rules{}, raw(`{}`, fmt.Sprintf(`{"sub":%q,"exp":%d}`, user, later)), identity.ErrWrongAlgorithm},
-		{"HS384 with the right secret", rules{}, sign(t, jwt.SigningMethodHS384, secret, good), identity.ErrWrongAlgorithm},
-		{"HS512 with the right secret", rules{}, sign(t, jwt.SigningMethodHS512, secret, good), identity.ErrWrongAlgorithm},
-		{"another secret", rules{}, sign(t, hs, []byte("ffffffffffffffffffffffffffffffff"), good), identity.ErrWrongSignature},
-		{"another secret and expired: the signature is told first", rules{}, sign(t, hs, []byte("f"), jwt.MapClaims{"sub": user, "exp": before}), identity.ErrWrongSignature},
-		{"an empty signature", rules{}, strings.TrimRight(sign(t, hs, secret, good), "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"), identity.ErrWrongSignature},
-		{"expired", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": before}), identity.ErrExpired},
-		{"the first second of 1970", rules{}, raw(header, fmt.Sprintf(`{"sub":%q,"exp":0}`, user)), identity.ErrExpired},
-		{"no exp", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user}), identity.ErrMissingExpiry},
-		{"nbf in an hour", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "nbf": later}), identity.ErrNotYetValid},
-		{"iat in an hour", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iat": later}), identity.ErrNotYetValid},
-		{"no sub", rules{}, sign(t, hs, secret, jwt.MapClaims{"exp": later}), identity.ErrMissingUser},
-		{"an empty sub", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": "", "exp": later}), identity.ErrMissingUser},
-		{"a sub with a line break", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user + "\r\nPUB x 0", "exp": later}), identity.ErrBadUser},
-		{"a sub of 257 bytes", rules{}, sign(t, hs, secret, jwt.MapClaims{"sub": strings.Repeat("x", 257), "exp": later}), identity.ErrBadUser},
-		{"another issuer", rules{Issuer: "app"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iss": "evil"}), identity.ErrUnknownIssuer},
-		{"no issuer", rules{Issuer: "app"}, sign(t, hs, secret, good), identity.ErrUnknownIssuer},
-		{"another audience", rules{Audience: "us"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "aud": "them"}), identity.ErrWrongAudience},
-		{"no audience", rules{Audience: "us"}, sign(t, hs, secret, good), identity.ErrWrongAudience},
-		{"right issuer, no audience", rules{Issuer: "app", Audience: "us"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iss": "app"}), identity.ErrWrongAudience},
+		{"no token", verifierRules{}, "", identity.ErrEmpty},
+		{"a token beyond 64 KiB", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "x": strings.Repeat("x", 50_000)}), identity.ErrTooLong},
+		{"no JWT at all", verifierRules{}, user, identity.ErrMalformed},
+		{"two parts", verifierRules{}, "eyJhbGciOiJIUzI1NiJ9." + user, identity.ErrMalformed},
+		{"four parts", verifierRules{}, sign(t, hs, secret, good) + ".x", identity.ErrMalformed},
+		{"a header that is no JSON", verifierRules{}, rawToken(`{`, `{}`), identity.ErrBadHeader},
+		{"claims that are no object", verifierRules{}, rawToken(header, `[]`), identity.ErrBadClaims},
+		{"an exp that is a string", verifierRules{}, rawToken(header, `{"sub":"a","exp":"tomorrow"}`), identity.ErrBadExpiry},
+		{"a critical extension", verifierRules{}, rawToken(`{"alg":"HS256","crit":["b64"],"b64":false}`, fmt.Sprintf(`{"sub":%q,"exp":%d}`, user, later)), identity.ErrCritical},
+		{"padding after the signature", verifierRules{}, sign(t, hs, secret, good) + "=", identity.ErrMalformed},
+		{"algorithm none", verifierRules{}, sign(t, jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, good), identity.ErrWrongAlgorithm},
+		{"algorithm none in capitals", verifierRules{}, rawToken(`{"alg":"NONE"}`, fmt.Sprintf(`{"sub":%q,"exp":%d}`, user, later)), identity.ErrWrongAlgorithm},
+		{"no algorithm", verifierRules{}, rawToken(`{}`, fmt.Sprintf(`{"sub":%q,"exp":%d}`, user, later)), identity.ErrWrongAlgorithm},
+		{"HS384 with the right secret", verifierRules{}, sign(t, jwt.SigningMethodHS384, secret, good), identity.ErrWrongAlgorithm},
+		{"HS512 with the right secret", verifierRules{}, sign(t, jwt.SigningMethodHS512, secret, good), identity.ErrWrongAlgorithm},
+		{"another secret", verifierRules{}, sign(t, hs, []byte("ffffffffffffffffffffffffffffffff"), good), identity.ErrWrongSignature},
+		{"another secret and expired: the signature is told first", verifierRules{}, sign(t, hs, []byte("f"), jwt.MapClaims{"sub": user, "exp": before}), identity.ErrWrongSignature},
+		{"an empty signature", verifierRules{}, strings.TrimRight(sign(t, hs, secret, good), "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"), identity.ErrWrongSignature},
+		{"expired", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": before}), identity.ErrExpired},
+		{"the first second of 1970", verifierRules{}, rawToken(header, fmt.Sprintf(`{"sub":%q,"exp":0}`, user)), identity.ErrExpired},
+		{"no exp", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user}), identity.ErrMissingExpiry},
+		{"nbf in an hour", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "nbf": later}), identity.ErrNotYetValid},
+		{"iat in an hour", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iat": later}), identity.ErrNotYetValid},
+		{"no sub", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"exp": later}), identity.ErrMissingUser},
+		{"an empty sub", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": "", "exp": later}), identity.ErrMissingUser},
+		{"a sub with a line break", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user + "\r\nPUB x 0", "exp": later}), identity.ErrBadUser},
+		{"a sub of 257 bytes", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": strings.Repeat("x", 257), "exp": later}), identity.ErrBadUser},
+		{"another issuer", verifierRules{Issuer: "app"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iss": "evil"}), identity.ErrUnknownIssuer},
+		{"no issuer", verifierRules{Issuer: "app"}, sign(t, hs, secret, good), identity.ErrUnknownIssuer},
+		{"another audience", verifierRules{Audience: "us"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "aud": "them"}), identity.ErrWrongAudience},
+		{"no audience", verifierRules{Audience: "us"}, sign(t, hs, secret, good), identity.ErrWrongAudience},
+		{"right issuer, no audience", verifierRules{Issuer: "app", Audience: "us"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iss": "app"}), identity.ErrWrongAudience},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -162,13 +162,13 @@ func TestVerifyRefusesEachFaultWithItsOwnReason(t *testing.T) {
 			if got != (identity.Identity{}) {
 				t.Errorf("a refused token has the identity %+v", got)
 			}
-			checkSilent(t, err, tt.token)
+			checkNoTokenLeak(t, err, tt.token)
 		})
 	}
 }
 
 // checkSilent fails when the error holds the token, a part of it, or what it says inside.
-func checkSilent(t testing.TB, err error, token string) {
+func checkNoTokenLeak(t testing.TB, err error, token string) {
 	t.Helper()
 	text := fmt.Sprintf("%v %+v %#v", err, err, err)
 	parts := append(strings.Split(token, "."), "secret-user-name", "PUB x", "evil", "them", string(secret))
@@ -182,15 +182,15 @@ func checkSilent(t testing.TB, err error, token string) {
 	}
 }
 
-func TestOneOfSeveralAudiencesIsEnough(t *testing.T) {
-	v := verifier(t, rules{Issuer: "app", Audience: "us"})
+func TestVerifyAcceptsAnyListedAudience(t *testing.T) {
+	v := verifier(t, verifierRules{Issuer: "app", Audience: "us"})
 	listed := sign(t, jwt.SigningMethodHS256, secret, jwt.MapClaims{"sub": "a", "exp": time.Now().Add(time.Hour).Unix(), "iss": "app", "aud": []string{"them", "us"}})
 	if got, err := v.Verify(t.Context(), listed); err != nil || got.User != "a" {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
-func TestIssueRefusesWhatVerifyWouldNotAccept(t *testing.T) {
+func TestIssueRejectsInvalidArguments(t *testing.T) {
 	now := time.Now()
 	for name, issue := range map[string]func() (string, error){
 		"a short secret":    func() (string, error) { return identity.Issue(secret[:8], "alice", time.Hour, now) },
@@ -207,36 +207,36 @@ func TestIssueRefusesWhatVerifyWouldNotAccept(t *testing.T) {
 }
 
 // fixedTexts are all errors, the first eight of tokens that nobody has signed.
-var fixedTexts = []*identity.TokenError{
+var allTokenErrors = []*identity.TokenError{
 	identity.ErrEmpty, identity.ErrTooLong, identity.ErrMalformed, identity.ErrBadHeader, identity.ErrCritical,
 	identity.ErrWrongAlgorithm, identity.ErrUnknownIssuer, identity.ErrWrongSignature,
-	identity.ErrBadClaims, identity.ErrTwice, identity.ErrBadExpiry, identity.ErrBadNotBefore, identity.ErrBadIssuedAt,
+	identity.ErrBadClaims, identity.ErrDuplicateClaim, identity.ErrBadExpiry, identity.ErrBadNotBefore, identity.ErrBadIssuedAt,
 	identity.ErrBadIssuer, identity.ErrBadAudience, identity.ErrBadID, identity.ErrWrongType,
 	identity.ErrExpired, identity.ErrNotYetValid, identity.ErrMissingExpiry,
-	identity.ErrMissingUser, identity.ErrUserNoString, identity.ErrBadUser, identity.ErrWrongAudience,
+	identity.ErrMissingUser, identity.ErrUserNotString, identity.ErrBadUser, identity.ErrWrongAudience,
 }
 
-func TestOnlyWhatNobodySignedCountsAsAGuess(t *testing.T) {
-	for i, fault := range fixedTexts {
-		if fault.Signed != (i >= 8) {
-			t.Errorf("%v: signed is %v", fault, fault.Signed)
+func TestTokenErrorSignedFlag(t *testing.T) {
+	for i, tokenErr := range allTokenErrors {
+		if tokenErr.Signed != (i >= 8) {
+			t.Errorf("%v: signed is %v", tokenErr, tokenErr.Signed)
 		}
 	}
 }
 
 func FuzzVerify(f *testing.F) {
-	v := verifier(f, rules{})
+	v := verifier(f, verifierRules{})
 	claims := jwt.MapClaims{"sub": "secret-user-name", "exp": int64(math.MaxInt32)}
 	good := sign(f, jwt.SigningMethodHS256, secret, claims)
 	f.Add(good)
 	f.Add(sign(f, jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, claims))
-	f.Add(raw(`{"alg":"HS256"}`, `{"sub":"a","exp":1e300,"aud":[1]}`))
+	f.Add(rawToken(`{"alg":"HS256"}`, `{"sub":"a","exp":1e300,"aud":[1]}`))
 	for _, claims := range []string{
 		`{"sub":"a","Sub":"b","exp":1e9}`, `{"sub":"a","sub":"b"}`, `{"sub":7}`, `{"sub":"a","exp":2147483647.5,"aud":["x"],"jti":"1","iss":"i","nbf":0,"iat":0}`,
 	} {
-		f.Add(raw(`{"alg":"HS256","typ":"at+jwt"}`, claims))
+		f.Add(rawToken(`{"alg":"HS256","typ":"at+jwt"}`, claims))
 	}
-	f.Add(raw(`{"alg":"HS256","alg":"none"}`, `{}`))
+	f.Add(rawToken(`{"alg":"HS256","alg":"none"}`, `{}`))
 	f.Add("..")
 	f.Add("")
 	f.Fuzz(func(t *testing.T, token string) {
@@ -250,7 +250,7 @@ func FuzzVerify(f *testing.F) {
 			}
 			return
 		}
-		if !slices.ContainsFunc(fixedTexts, func(fixed *identity.TokenError) bool { return err == error(fixed) }) {
+		if !slices.ContainsFunc(allTokenErrors, func(fixed *identity.TokenError) bool { return err == error(fixed) }) {
 			t.Fatalf("error %v is none of the fixed texts", err)
 		}
 	})
@@ -267,11 +267,11 @@ func cutLast(token string) (signed, signature string, ok bool) {
 // BenchmarkVerify is a token that comes again, as with each decision about it, and one
 // that comes first, by how it is signed.
 func BenchmarkVerify(b *testing.B) {
-	verify := func(b *testing.B, v *identity.Verifier, token string, forget bool) {
+	verify := func(b *testing.B, v *identity.Verifier, token string, uncached bool) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if forget {
-				v.Forget()
+			if uncached {
+				v.ClearCache()
 			}
 			if _, err := v.Verify(b.Context(), token); err != nil {
 				b.Fatal(err)
@@ -281,7 +281,7 @@ func BenchmarkVerify(b *testing.B) {
 	for _, a := range jwk.Algorithms() {
 		s := jwktest.New(b, a, "")
 		v := newVerifier(b, identity.Options{Issuers: []identity.Issuer{issuerOf(b, s)}})
-		token := s.Sign(b, good(string(a)), nil)
+		token := s.Sign(b, validClaims(string(a)), nil)
 		b.Run("first/"+string(a), func(b *testing.B) { verify(b, v, token, true) })
 		if a == jwk.HS256 || a == jwk.RS256 {
 			b.Run("again/"+string(a), func(b *testing.B) { verify(b, v, token, false) })

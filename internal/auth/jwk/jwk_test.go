@@ -33,7 +33,7 @@ func signers(t testing.TB) (all []jwktest.Signer) {
 func keyOf(t testing.TB, s jwktest.Signer) *jwk.Key {
 	t.Helper()
 	if secret, ok := s.Private.([]byte); ok {
-		k, err := jwk.Secret(secret, s.Algorithm)
+		k, err := jwk.NewSecretKey(secret, s.Algorithm)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,11 +46,11 @@ func keyOf(t testing.TB, s jwktest.Signer) *jwk.Key {
 	return keys[0]
 }
 
-func TestAKeyVerifiesWhatItsHolderSignedAndNothingElse(t *testing.T) {
+func TestKeyVerifiesOnlyMatchingSignatures(t *testing.T) {
 	all := signers(t)
 	for _, s := range all {
 		token := s.Sign(t, `{}`, nil)
-		signed, signature := cut(t, token)
+		signed, signature := splitSignature(t, token)
 		for _, other := range all {
 			k := keyOf(t, other)
 			for _, a := range jwk.Algorithms() {
@@ -66,7 +66,7 @@ func TestAKeyVerifiesWhatItsHolderSignedAndNothingElse(t *testing.T) {
 	}
 }
 
-func cut(t testing.TB, token string) (signed string, signature []byte) {
+func splitSignature(t testing.TB, token string) (signed string, signature []byte) {
 	t.Helper()
 	i := strings.LastIndexByte(token, '.')
 	signature, err := base64.RawURLEncoding.DecodeString(token[i+1:])
@@ -76,7 +76,7 @@ func cut(t testing.TB, token string) (signed string, signature []byte) {
 	return token[:i], signature
 }
 
-func TestASecretIsAsLongAsEachOfItsAlgorithmsNeeds(t *testing.T) {
+func TestSecretMinimumLength(t *testing.T) {
 	secret := bytes.Repeat([]byte("s"), 48)
 	for _, c := range []struct {
 		algorithms []jwk.Algorithm
@@ -92,7 +92,7 @@ func TestASecretIsAsLongAsEachOfItsAlgorithmsNeeds(t *testing.T) {
 		{[]jwk.Algorithm{jwk.RS256}, 48, false},
 		{nil, 48, false},
 	} {
-		k, err := jwk.Secret(secret[:c.length], c.algorithms...)
+		k, err := jwk.NewSecretKey(secret[:c.length], c.algorithms...)
 		if (err == nil) != c.ok {
 			t.Errorf("%v of %d bytes: %v", c.algorithms, c.length, err)
 		}
@@ -102,7 +102,7 @@ func TestASecretIsAsLongAsEachOfItsAlgorithmsNeeds(t *testing.T) {
 	}
 }
 
-func TestAKeySetGivesItsKeysAndSaysWhatItLeavesOut(t *testing.T) {
+func TestParseSetSkipsUnusableKeys(t *testing.T) {
 	rs, es := jwktest.New(t, jwk.RS256, "rs"), jwktest.New(t, jwk.ES256, "es")
 	with := func(s jwktest.Signer, more map[string]any) map[string]any {
 		k := s.JWK(t)
@@ -121,10 +121,10 @@ func TestAKeySetGivesItsKeysAndSaysWhatItLeavesOut(t *testing.T) {
 	}
 	large := base64.RawURLEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, jwk.MaxRSABits/8+1))
 	for _, c := range []struct {
-		name string
-		key  any
-		algs []jwk.Algorithm // nil: it is left out
-		why  string          // then
+		name    string
+		key     any
+		algs    []jwk.Algorithm // nil: it is left out
+		wantErr string          // then
 	}{
 		{"RSA", with(rs, nil), []jwk.Algorithm{jwk.RS256}, ""},
 		{"RSA without alg", with(rs, map[string]any{"alg": nil}), []jwk.Algorithm{jwk.RS256, jwk.RS384, jwk.RS512, jwk.PS256, jwk.PS384, jwk.PS512}, ""},
@@ -165,14 +165,14 @@ func TestAKeySetGivesItsKeysAndSaysWhatItLeavesOut(t *testing.T) {
 	} {
 		good := jwktest.New(t, jwk.ES384, "good").JWK(t)
 		text := bytes.Replace(jwktest.Set(t, good, map[string]any{"here": 1}), []byte(`{"here":1}`), mustJSON(t, c.key), 1)
-		keys, left, err := jwk.ParseSet(text)
+		keys, skipped, err := jwk.ParseSet(text)
 		switch {
 		case err != nil:
 			t.Errorf("a key %s: %v", c.name, err)
-		case c.algs != nil && (len(keys) != 2 || len(left) != 0 || !slices.Equal(keys[1].Algorithms(), c.algs)):
-			t.Errorf("a key %s: got %d, left out %v", c.name, len(keys), left)
-		case c.algs == nil && (len(keys) != 1 || len(left) != 1 || !strings.Contains(left[0].Error(), c.why)):
-			t.Errorf("a key %s: got %d, left out %v, want %q", c.name, len(keys), left, c.why)
+		case c.algs != nil && (len(keys) != 2 || len(skipped) != 0 || !slices.Equal(keys[1].Algorithms(), c.algs)):
+			t.Errorf("a key %s: got %d, left out %v", c.name, len(keys), skipped)
+		case c.algs == nil && (len(keys) != 1 || len(skipped) != 1 || !strings.Contains(skipped[0].Error(), c.wantErr)):
+			t.Errorf("a key %s: got %d, left out %v, want %q", c.name, len(keys), skipped, c.wantErr)
 		}
 	}
 }
@@ -186,7 +186,7 @@ func mustJSON(t testing.TB, v any) []byte {
 	return bytes.TrimSuffix(bytes.TrimPrefix(text, []byte(`{"keys":[`)), []byte(`]}`))
 }
 
-func TestWhatIsNoKeySetIsRefused(t *testing.T) {
+func TestParseSetRejectsMalformedSets(t *testing.T) {
 	many := slices.Repeat([]map[string]any{{"kty": "x"}}, jwk.MaxSetKeys+1)
 	for name, text := range map[string]string{
 		"nothing":         "",
@@ -224,9 +224,9 @@ func TestPEM(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
-		text []byte
-		want []*jwk.Key // nil: an error
-		why  string     // then
+		text    []byte
+		want    []*jwk.Key // nil: an error
+		wantErr string     // then
 	}{
 		"one of each":        {slices.Concat(rs.PEM(t), []byte("between\n"), es.PEM(t), ed.PEM(t)), []*jwk.Key{keyOf(t, rs), keyOf(t, es), keyOf(t, ed)}, ""},
 		"PKCS 1":             {pkcs1, []*jwk.Key{keyOf(t, rs)}, ""},
@@ -244,8 +244,8 @@ func TestPEM(t *testing.T) {
 	} {
 		got, err := jwk.ParsePEM(c.text)
 		if c.want == nil {
-			if err == nil || !strings.Contains(err.Error(), c.why) {
-				t.Errorf("%s: %v, want %q", name, err, c.why)
+			if err == nil || !strings.Contains(err.Error(), c.wantErr) {
+				t.Errorf("%s: %v, want %q", name, err, c.wantErr)
 			}
 			continue
 		}
@@ -255,7 +255,7 @@ func TestPEM(t *testing.T) {
 	}
 }
 
-func TestKeysAreEqualWhenTheyAcceptTheSame(t *testing.T) {
+func TestKeyEqual(t *testing.T) {
 	var keys []*jwk.Key
 	for _, s := range signers(t) {
 		k, again := keyOf(t, s), keyOf(t, s)
@@ -279,13 +279,13 @@ func TestKeysAreEqualWhenTheyAcceptTheSame(t *testing.T) {
 			}
 		}
 	}
-	if got := jwk.Fitting(keys, []jwk.Algorithm{jwk.ES256, jwk.HS384}); len(got) != 4 {
+	if got := jwk.FilterByAlgorithm(keys, []jwk.Algorithm{jwk.ES256, jwk.HS384}); len(got) != 4 {
 		t.Errorf("%d fit", len(got))
 	}
 }
 
 // usable fails for a key that the package's promises do not hold for.
-func usable(t *testing.T, keys []*jwk.Key) {
+func checkKeyInvariants(t *testing.T, keys []*jwk.Key) {
 	for _, k := range keys {
 		if len(k.Algorithms()) == 0 {
 			t.Fatal("a key for nothing")
@@ -311,7 +311,7 @@ func FuzzParseSet(f *testing.F) {
 		if err != nil && len(keys) > 0 {
 			t.Fatalf("%d keys, %v", len(keys), err)
 		}
-		usable(t, keys)
+		checkKeyInvariants(t, keys)
 	})
 }
 
@@ -324,11 +324,11 @@ func FuzzParsePEM(f *testing.F) {
 		if (err == nil) != (len(keys) > 0) {
 			t.Fatalf("%d keys, %v", len(keys), err)
 		}
-		usable(t, keys)
+		checkKeyInvariants(t, keys)
 	})
 }
 
-func TestAnAlgorithmIsKnownByItsName(t *testing.T) {
+func TestAlgorithmKnown(t *testing.T) {
 	for _, a := range jwk.Algorithms() {
 		if m := jwt.GetSigningMethod(string(a)); m == nil || !a.Known() {
 			t.Errorf("%s is none", a)

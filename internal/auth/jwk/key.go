@@ -32,11 +32,11 @@ func (k *Key) ID() string { return k.id }
 func (k *Key) Algorithms() []Algorithm { return slices.Clone(k.algorithms) }
 
 // Fits says whether the key is for the algorithm.
-func (k *Key) Fits(a Algorithm) bool { return slices.Contains(k.algorithms, a) }
+func (k *Key) Supports(a Algorithm) bool { return slices.Contains(k.algorithms, a) }
 
 // Verify says whether the key's holder has made the signature over signed in this way.
 func (k *Key) Verify(a Algorithm, signed string, signature []byte) bool {
-	return k.Fits(a) && a.method().Verify(signed, signature, k.material) == nil
+	return k.Supports(a) && a.method().Verify(signed, signature, k.material) == nil
 }
 
 // Equal says whether both accept the same signatures under the same id. It does not
@@ -61,13 +61,13 @@ func (k *Key) Equal(other *Key) bool {
 
 // Secret is the key of a shared secret, which is long enough for each of the algorithms.
 // The secret is copied.
-func Secret(secret []byte, algorithms ...Algorithm) (*Key, error) {
+func NewSecretKey(secret []byte, algorithms ...Algorithm) (*Key, error) {
 	var all []Algorithm
 	for _, a := range algorithms {
-		if least := a.MinSecretBytes(); least == 0 {
+		if minBytes := a.MinSecretBytes(); minBytes == 0 {
 			continue
-		} else if len(secret) < least {
-			return nil, fmt.Errorf("secret has %d bytes: %s needs at least %d; generate one with `openssl rand -base64 %d`", len(secret), a, least, 3*least/2)
+		} else if len(secret) < minBytes {
+			return nil, fmt.Errorf("secret has %d bytes: %s needs at least %d; generate one with `openssl rand -base64 %d`", len(secret), a, minBytes, 3*minBytes/2)
 		}
 		all = append(all, a)
 	}
@@ -78,7 +78,7 @@ func Secret(secret []byte, algorithms ...Algorithm) (*Key, error) {
 }
 
 // public is the key of a public key that crypto/x509 or a JWK gives.
-func public(id string, material any) (*Key, error) {
+func newPublicKey(id string, material any) (*Key, error) {
 	k := &Key{id: id, material: material}
 	switch m := material.(type) {
 	case *rsa.PublicKey:
@@ -109,8 +109,8 @@ func public(id string, material any) (*Key, error) {
 }
 
 // Fitting are the keys that fit one of the algorithms.
-func Fitting(keys []*Key, algorithms []Algorithm) []*Key {
+func FilterByAlgorithm(keys []*Key, algorithms []Algorithm) []*Key {
 	return slices.DeleteFunc(slices.Clone(keys), func(k *Key) bool {
-		return !slices.ContainsFunc(algorithms, k.Fits)
+		return !slices.ContainsFunc(algorithms, k.Supports)
 	})
 }

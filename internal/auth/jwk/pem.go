@@ -61,5 +61,5 @@ func blockKey(block *pem.Block) (*Key, error) {
 	if err != nil {
 		return nil, errors.New("it cannot be parsed: check that it is complete") // err may quote numbers of the key
 	}
-	return public("", material)
+	return newPublicKey("", material)
 }

@@ -26,7 +26,7 @@ const (
 //
 // Of what a key says of itself are honoured: use, key_ops, alg, kid. Symmetric and
 // private keys are left out, since whoever can read the set could sign with them.
-func ParseSet(data []byte) (keys []*Key, left []error, err error) {
+func ParseSet(data []byte) (keys []*Key, skipped []error, err error) {
 	if len(data) > MaxSetBytes {
 		return nil, nil, fmt.Errorf("key set has more than %d bytes", MaxSetBytes)
 	}
@@ -44,12 +44,12 @@ func ParseSet(data []byte) (keys []*Key, left []error, err error) {
 	for i, raw := range list {
 		k, err := parseKey(raw)
 		if err != nil {
-			left = append(left, fmt.Errorf("key %d of the set: %w", i+1, err))
+			skipped = append(skipped, fmt.Errorf("key %d of the set: %w", i+1, err))
 			continue
 		}
 		keys = append(keys, k)
 	}
-	return keys, left, nil
+	return keys, skipped, nil
 }
 
 // fields are those of one key.
@@ -72,7 +72,7 @@ func (f fields) key() (*Key, error) {
 	if _, private := f["d"]; private {
 		return nil, errors.New("it is a published private key: replace it")
 	}
-	id, err := f.optional("kid")
+	id, err := f.optionalString("kid")
 	if err != nil || len(id) > maxIDBytes {
 		return nil, fmt.Errorf("its kid is not a string of at most %d bytes", maxIDBytes)
 	}
@@ -87,7 +87,7 @@ func (f fields) key() (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	return public(id, material)
+	return newPublicKey(id, material)
 }
 
 // material decodes the public key. go-jose gets only the members that make it up: it
@@ -112,17 +112,17 @@ func (f fields) material() (any, error) {
 
 // restrict holds the key to what it says it is for.
 func (f fields) restrict(k *Key) error {
-	use, err := f.optional("use")
+	use, err := f.optionalString("use")
 	if err != nil || use != "" && use != "sig" {
 		return errors.New("its use is not sig")
 	}
-	if raw, there := f["key_ops"]; there {
+	if raw, present := f["key_ops"]; present {
 		ops, ok := strictjson.Texts(raw)
 		if !ok || !slices.Contains(ops, "verify") {
 			return errors.New("its key_ops do not include verify")
 		}
 	}
-	alg, err := f.optional("alg")
+	alg, err := f.optionalString("alg")
 	switch {
 	case err != nil:
 		return err
@@ -131,7 +131,7 @@ func (f fields) restrict(k *Key) error {
 	case alg == "Ed25519": // the name of RFC 9864 for what tokens call EdDSA
 		alg = string(EdDSA)
 	}
-	if !k.Fits(Algorithm(alg)) {
+	if !k.Supports(Algorithm(alg)) {
 		return errors.New("its alg is not supported for this key type")
 	}
 	k.algorithms = []Algorithm{Algorithm(alg)}
@@ -139,9 +139,9 @@ func (f fields) restrict(k *Key) error {
 }
 
 // optional is a text, "" when it is not there.
-func (f fields) optional(name string) (string, error) {
-	raw, there := f[name]
-	if !there {
+func (f fields) optionalString(name string) (string, error) {
+	raw, present := f[name]
+	if !present {
 		return "", nil
 	}
 	s, ok := strictjson.Text(raw)

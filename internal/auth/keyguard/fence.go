@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	retryDelay   = 50 * time.Millisecond
-	maxWait      = 5 * time.Second
-	probeEvery   = 200 * time.Millisecond
-	probeTimeout = 700 * time.Millisecond
+	retryDelay    = 50 * time.Millisecond
+	maxWait       = 5 * time.Second
+	probeInterval = 200 * time.Millisecond
+	probeTimeout  = 700 * time.Millisecond
 )
 
 var (
@@ -22,7 +22,7 @@ var (
 )
 
 // doubt is a period in which this node may not know of a revocation.
-type doubt struct {
+type stalePeriod struct {
 	inContact bool
 	ctx       context.Context // ends when the doubt is resolved or replaced
 	cancel    context.CancelFunc
@@ -31,8 +31,8 @@ type doubt struct {
 // Doubt reports that this node may have missed a revocation. If it is in contact with a majority,
 // it catches up in the background. Otherwise it waits for the next call. Doubt does not block.
 func (g *Guard) Doubt(inContact bool) {
-	d := g.newDoubt(inContact)
-	if previous := g.doubt.Swap(d); previous != nil {
+	d := g.newStalePeriod(inContact)
+	if previous := g.stale.Swap(d); previous != nil {
 		previous.cancel()
 	}
 	if inContact {
@@ -40,8 +40,8 @@ func (g *Guard) Doubt(inContact bool) {
 	}
 }
 
-func (g *Guard) newDoubt(inContact bool) *doubt {
-	d := &doubt{inContact: inContact}
+func (g *Guard) newStalePeriod(inContact bool) *stalePeriod {
+	d := &stalePeriod{inContact: inContact}
 	d.ctx, d.cancel = context.WithCancel(g.tasks.Context())
 	return d
 }
@@ -49,14 +49,14 @@ func (g *Guard) newDoubt(inContact bool) *doubt {
 // Watch covers a node that reaches a majority, but not the leader of the keys. partlyCut reports
 // whether a running data node is unreachable. An ordinary election does not stop publishers,
 // because nothing can be revoked during one. Watch returns at once, and works until Stop.
-func (g *Guard) Watch(partlyCut func() bool) {
+func (g *Guard) Watch(peerUnreachable func() bool) {
 	g.tasks.Go(func() {
-		for pause.For(g.tasks.Done(), probeEvery) {
-			if !partlyCut() || g.reachesLeader() || !partlyCut() {
+		for pause.For(g.tasks.Done(), probeInterval) {
+			if !peerUnreachable() || g.reachesLeader() || !peerUnreachable() {
 				continue
 			}
-			d := g.newDoubt(true)
-			if g.doubt.CompareAndSwap(nil, d) {
+			d := g.newStalePeriod(true)
+			if g.stale.CompareAndSwap(nil, d) {
 				g.catchUp(d)
 			}
 			d.cancel()
@@ -70,7 +70,7 @@ func (g *Guard) reachesLeader() bool {
 	return g.deps.Ring.Confirm(ctx) == nil
 }
 
-func (g *Guard) catchUp(d *doubt) {
+func (g *Guard) catchUp(d *stalePeriod) {
 	defer d.cancel()
 	for g.deps.Ring.Confirm(d.ctx) != nil {
 		if !pause.For(d.ctx.Done(), retryDelay) {
@@ -78,13 +78,13 @@ func (g *Guard) catchUp(d *doubt) {
 		}
 	}
 	g.sweep()
-	g.doubt.CompareAndSwap(d, nil)
+	g.stale.CompareAndSwap(d, nil)
 }
 
 // Fault returns an error while a revoked key may still be publishing to this node over NATS.
 // Ordinarily it costs one atomic load.
 func (g *Guard) Fault() error {
-	if g.doubt.Load() != nil && len(*g.publishers.Load()) > 0 {
+	if g.stale.Load() != nil && len(*g.publishers.Load()) > 0 {
 		return errStale
 	}
 	return nil
@@ -93,7 +93,7 @@ func (g *Guard) Fault() error {
 // Await returns nil when this node has missed no revocation. It waits for a node that is catching
 // up, but not for one that is cut off.
 func (g *Guard) Await(ctx context.Context) error {
-	d := g.doubt.Load()
+	d := g.stale.Load()
 	if d == nil {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (g *Guard) Await(ctx context.Context) error {
 		case <-time.After(maxWait):
 		}
 	}
-	if g.doubt.Load() != nil {
+	if g.stale.Load() != nil {
 		return errStale
 	}
 	return nil

@@ -27,7 +27,7 @@ import (
 )
 
 // confirmedFor is how long the writes of one request share a confirmation by the leader.
-const confirmedFor = 100 * time.Millisecond
+const confirmationTTL = 100 * time.Millisecond
 
 // Deps are what a Guard works with. All are required.
 type Deps struct {
@@ -36,7 +36,7 @@ type Deps struct {
 	// Disconnect closes this node's NATS connections of keys that are no longer in Ring.
 	Disconnect func()
 	// ApplyElsewhere returns when every other node has called Apply or is cut off.
-	ApplyElsewhere func(context.Context, keyring.Name)
+	ApplyOnPeers func(context.Context, keyring.Name)
 }
 
 // Guard checks the keys of writes on one node. It is safe for concurrent use.
@@ -45,9 +45,9 @@ type Guard struct {
 
 	tasks lifecycle.Group
 
-	sweeping   sync.Mutex // held by sweep
+	sweepMu    sync.Mutex // held by sweep
 	publishers atomic.Pointer[[]publisher]
-	doubt      atomic.Pointer[doubt] // nil while no revocation can have been missed
+	stale      atomic.Pointer[stalePeriod] // nil while no revocation can have been missed
 
 	mu     sync.Mutex                      // guards logins, and changes of publishers
 	logins map[keyring.Name]credential.Key // the last key that logged in under each name
@@ -112,7 +112,7 @@ func (g *Guard) Confirm(ctx context.Context, keys ...credential.Key) error {
 func (g *Guard) Permit(key credential.Key) func(context.Context) error {
 	var confirmed time.Time
 	return func(ctx context.Context) error {
-		if time.Since(confirmed) > confirmedFor {
+		if time.Since(confirmed) > confirmationTTL {
 			if err := g.Confirm(ctx, key); err != nil {
 				return err
 			}
@@ -142,7 +142,7 @@ func (g *Guard) PermitNamed(name string) func(context.Context) error {
 // Enforce returns when no node accepts a key any more that this node has just revoked or rotated.
 func (g *Guard) Enforce(ctx context.Context, name keyring.Name) {
 	g.sweep()
-	g.deps.ApplyElsewhere(ctx, name)
+	g.deps.ApplyOnPeers(ctx, name)
 }
 
 // Apply is this node's part of another node's Enforce.

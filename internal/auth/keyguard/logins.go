@@ -86,8 +86,8 @@ func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *statu
 
 // sweep disconnects the revoked keys and forgets them as publishers.
 func (g *Guard) sweep() {
-	g.sweeping.Lock()
-	defer g.sweeping.Unlock()
+	g.sweepMu.Lock()
+	defer g.sweepMu.Unlock()
 	revoked := map[credential.Key]bool{}
 	g.mu.Lock() // waits for a login that has just found its key
 	for _, p := range *g.publishers.Load() {

@@ -48,14 +48,14 @@ var namePattern = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
 // reserved are names that mean somebody else: the keys of DIR/keys, and who stands
 // in records beside a key. Adding a name here would hide a stored key of that name.
-var reserved = []Name{"operator", "service", "system", "viewer", "responder", "issuer", "xkey", "token", "server", "statuswire", "unknown"}
+var reservedNames = []Name{"operator", "service", "system", "viewer", "responder", "issuer", "xkey", "token", "server", "statuswire", "unknown"}
 
 // ParseName reads a name.
 func ParseName(s string) (Name, error) {
 	if !namePattern.MatchString(s) {
 		return "", fmt.Errorf("%w: name %s: use 1 to 32 of a-z 0-9 _ -, a letter first", ErrInvalid, status.Quote(s))
 	}
-	if slices.Contains(reserved, Name(s)) {
+	if slices.Contains(reservedNames, Name(s)) {
 		return "", fmt.Errorf("%w: name %q is reserved for a built-in key: choose another", ErrInvalid, s)
 	}
 	return Name(s), nil
@@ -116,15 +116,15 @@ func Patterns() []string {
 func (k Key) Rights() string {
 	text := string(k.Role)
 	if len(k.Categories) > 0 {
-		text += " of " + joined(k.Categories)
+		text += " of " + joinComma(k.Categories)
 	}
 	if len(k.Conversations) > 0 {
-		text += ", for conversations that begin with " + joined(k.Conversations)
+		text += ", for conversations that begin with " + joinComma(k.Conversations)
 	}
 	return text
 }
 
-func joined[T ~string](list []T) string {
+func joinComma[T ~string](list []T) string {
 	words := make([]string, len(list))
 	for i, word := range list {
 		words[i] = string(word)

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestNamesThatCouldBeSomebodyElseAreRefused(t *testing.T) {
+func TestParseNameRejectsInvalidAndReservedNames(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"ci", "a", "indexer-2", "a_b", strings.Repeat("a", 32)} {
 		if _, err := keyring.ParseName(name); err != nil {
@@ -30,7 +30,7 @@ func TestNamesThatCouldBeSomebodyElseAreRefused(t *testing.T) {
 	}
 }
 
-func TestAKeyThatBreaksARuleIsInvalid(t *testing.T) {
+func TestValidateRejectsInvalidKeys(t *testing.T) {
 	t.Parallel()
 	account, err := nkeys.CreateAccount()
 	if err != nil {
@@ -40,7 +40,7 @@ func TestAKeyThatBreaksARuleIsInvalid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := keyring.Key{Name: "ci", Role: keyring.RoleService, Categories: []status.Category{"engine", "tool"}, Conversations: []keyring.Prefix{"acme-", "b"}, Public: public(t), Created: time.Now()}
+	good := keyring.Key{Name: "ci", Role: keyring.RoleService, Categories: []status.Category{"engine", "tool"}, Conversations: []keyring.Prefix{"acme-", "b"}, Public: newPublicKey(t), Created: time.Now()}
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -61,9 +61,9 @@ func TestAKeyThatBreaksARuleIsInvalid(t *testing.T) {
 		"an empty prefix":              func(k *keyring.Key) { k.Conversations = []keyring.Prefix{""} },
 		"a prefix with a wildcard":     func(k *keyring.Key) { k.Conversations = []keyring.Prefix{"acme-*"} },
 		"a prefix of two tokens":       func(k *keyring.Key) { k.Conversations = []keyring.Prefix{"a.b"} },
-		"too many prefixes":            func(k *keyring.Key) { k.Conversations = numbered(keyring.MaxConversations + 1) },
+		"too many prefixes":            func(k *keyring.Key) { k.Conversations = numberedPrefixes(keyring.MaxConversations + 1) },
 		"too many pairs": func(k *keyring.Key) {
-			k.Conversations = numbered(keyring.MaxConversations)
+			k.Conversations = numberedPrefixes(keyring.MaxConversations)
 			for i := range keyring.MaxPairs/keyring.MaxConversations - 1 {
 				k.Categories = append(k.Categories, status.Category(fmt.Sprintf("c%d", i)))
 			}
@@ -80,7 +80,7 @@ func TestAKeyThatBreaksARuleIsInvalid(t *testing.T) {
 }
 
 // numbered are n prefixes, none of which covers another.
-func numbered(n int) []keyring.Prefix {
+func numberedPrefixes(n int) []keyring.Prefix {
 	var all []keyring.Prefix
 	for i := range n {
 		all = append(all, keyring.Prefix(fmt.Sprintf("p%d-", i)))
@@ -88,7 +88,7 @@ func numbered(n int) []keyring.Prefix {
 	return all
 }
 
-func TestAPrefixWithWhichNoConversationBeginsIsTold(t *testing.T) {
+func TestParsePrefix(t *testing.T) {
 	t.Parallel()
 	for _, s := range []string{"a", "acme-", "-", "Acme_1", strings.Repeat("x", status.MaxConversationIDBytes)} {
 		if p, err := keyring.ParsePrefix(s); string(p) != s || err != nil {
@@ -106,7 +106,7 @@ func TestAPrefixWithWhichNoConversationBeginsIsTold(t *testing.T) {
 // twice, or in capitals.
 func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 	t.Parallel()
-	p := public(t)
+	p := newPublicKey(t)
 	const created = `"created":"2024-01-19T12:00:00Z"`
 	good := `{"name":"ci","role":"service","categories":["engine"],"public":"` + p + `",` + created + `}`
 	if k, err := keyring.Decode("ci", []byte(good)); err != nil || k.Conversations != nil {
@@ -116,7 +116,7 @@ func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 	if k, err := keyring.Decode("ci", []byte(limited)); err != nil || len(k.Conversations) != 2 {
 		t.Fatal(k, err)
 	}
-	for what, value := range map[string]string{
+	for desc, value := range map[string]string{
 		"another name":              strings.Replace(good, `"ci"`, `"cd"`, 1),
 		"a role twice":              strings.Replace(good, `"role":"service"`, `"role":"operator","role":"service"`, 1),
 		"a role in capitals":        strings.Replace(good, `"role"`, `"Role"`, 1),
@@ -132,16 +132,16 @@ func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 		"a list":                    "[" + good + "]",
 	} {
 		if k, err := keyring.Decode("ci", []byte(value)); err == nil {
-			t.Errorf("%s: it is read as %+v", what, k)
+			t.Errorf("%s: it is read as %+v", desc, k)
 		} else if strings.Contains(err.Error(), p) {
-			t.Errorf("%s: the error quotes the value: %v", what, err)
+			t.Errorf("%s: the error quotes the value: %v", desc, err)
 		}
 	}
 }
 
-func TestDecodeAcceptsKeysOfOtherVersions(t *testing.T) {
+func TestDecodeAcceptsKeysFromOtherVersions(t *testing.T) {
 	t.Parallel()
-	value := `{"expires":1, "role":"service","name":"ci","categories":["tool","engine"],"conversations":["acme-","acme"],"public":"` + public(t) + `","created":"2024-01-19T13:00:00+01:00"}`
+	value := `{"expires":1, "role":"service","name":"ci","categories":["tool","engine"],"conversations":["acme-","acme"],"public":"` + newPublicKey(t) + `","created":"2024-01-19T13:00:00+01:00"}`
 	k, err := keyring.Decode("ci", []byte(value))
 	if want := "service of engine, tool, for conversations that begin with acme, acme-"; err != nil || k.Rights() != want {
 		t.Errorf("got %q, %v, want %q", k.Rights(), err, want)

@@ -52,7 +52,7 @@ func startRing(t testing.TB, e *engine.Engine, onChange func()) *keyring.Ring {
 }
 
 // public is a new public key of a user.
-func public(t testing.TB) string {
+func newPublicKey(t testing.TB) string {
 	t.Helper()
 	kp, err := nkeys.CreateUser()
 	if err != nil {

@@ -34,28 +34,28 @@ type (
 
 // byPublic are the names under each public key. Two nodes may take the same public
 // key for two names at once: then there are two.
-type byPublic map[string][]string
+type publicKeyIndex map[string][]string
 
 // Put implements kvcache.Index.
-func (b byPublic) Put(name string, k Key) {
+func (b publicKeyIndex) Put(name string, k Key) {
 	if k.Public != "" {
 		b[k.Public] = append(b[k.Public], name)
 	}
 }
 
 // Drop implements kvcache.Index.
-func (b byPublic) Drop(name string, k Key) {
-	left := b[k.Public][:0:0]
+func (b publicKeyIndex) Drop(name string, k Key) {
+	remaining := b[k.Public][:0:0]
 	for _, n := range b[k.Public] {
 		if n != name {
-			left = append(left, n)
+			remaining = append(remaining, n)
 		}
 	}
-	if len(left) == 0 {
+	if len(remaining) == 0 {
 		delete(b, k.Public)
 		return
 	}
-	b[k.Public] = left
+	b[k.Public] = remaining
 }
 
 // New returns the keys in the bucket "keys", which nc may read and write. It starts
@@ -71,7 +71,7 @@ func New(nc *nats.Conn, opts Options) *Ring {
 		},
 		Decode: decode, Encode: encode, Equal: Key.Equal,
 	}
-	return &Ring{kvcache.New(nc, bucketName, values, func() kvcache.Index[Key] { return byPublic{} }, opts)}
+	return &Ring{kvcache.New(nc, bucketName, values, func() kvcache.Index[Key] { return publicKeyIndex{} }, opts)}
 }
 
 // Start loads the bucket and returns when the view is whole. A ring is started once.
@@ -123,7 +123,7 @@ func (r *Ring) OnChange(f func()) { r.bucket.OnChange(func(string) { f() }) }
 // first counts.
 func (r *Ring) ByPublic(public string) (key Key, ok bool) {
 	r.bucket.Read(func(get func(string) *entry, index kvcache.Index[Key]) {
-		for _, name := range index.(byPublic)[public] {
+		for _, name := range index.(publicKeyIndex)[public] {
 			if k := get(name).Value; !ok || k.Name < key.Name {
 				key, ok = k, true
 			}
@@ -155,7 +155,7 @@ func (r *Ring) Create(ctx context.Context, k Key) (Key, error) {
 		if e.State != kvcache.Absent { // also one that cannot be read: it may be somebody's
 			return decision{}, fmt.Errorf("%w: %q: choose another name, or revoke that key first", ErrExists, k.Name)
 		}
-		if other, there := r.ByPublic(k.Public); there {
+		if other, exists := r.ByPublic(k.Public); exists {
 			return decision{}, fmt.Errorf("%w: its public key already belongs to %q", ErrExists, other.Name)
 		}
 		if len(r.Page("", MaxKeys)) >= MaxKeys {

@@ -14,56 +14,56 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestEveryNodeHasAKeyUntilItEnds(t *testing.T) {
+func TestCreateAndRevokeReachAllNodes(t *testing.T) {
 	e := startEngine(t, t.TempDir())
-	var told atomic.Int32
-	here := startRing(t, e, nil)
-	there := startRing(t, e, func() { told.Add(1) })
-	p := public(t)
-	made, err := here.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleService, Categories: []status.Category{"tool", "engine"}, Public: p})
+	var changes atomic.Int32
+	first := startRing(t, e, nil)
+	second := startRing(t, e, func() { changes.Add(1) })
+	p := newPublicKey(t)
+	created, err := first.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleService, Categories: []status.Category{"tool", "engine"}, Public: p})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if time.Since(made.Created) > time.Minute || made.Categories[0] != "engine" {
-		t.Errorf("made %+v: want it of now, with its categories sorted", made)
+	if time.Since(created.Created) > time.Minute || created.Categories[0] != "engine" {
+		t.Errorf("made %+v: want it of now, with its categories sorted", created)
 	}
-	if k, ok := here.ByPublic(p); !ok || !k.Equal(made) {
+	if k, ok := first.ByPublic(p); !ok || !k.Equal(created) {
 		t.Errorf("here: %+v, %v", k, ok)
 	}
-	testkit.Eventually(t, "the other node has the key", func() bool { k, ok := there.ByPublic(p); return ok && k.Equal(made) })
-	testkit.Eventually(t, "the other node is told", func() bool { return told.Load() == 1 })
+	testkit.Eventually(t, "the other node has the key", func() bool { k, ok := second.ByPublic(p); return ok && k.Equal(created) })
+	testkit.Eventually(t, "the other node is told", func() bool { return changes.Load() == 1 })
 
-	ended, err := there.End(t.Context(), "ci")
-	if err != nil || !ended.Equal(made) {
-		t.Fatalf("ended %+v, %v", ended, err)
+	revoked, err := second.End(t.Context(), "ci")
+	if err != nil || !revoked.Equal(created) {
+		t.Fatalf("ended %+v, %v", revoked, err)
 	}
-	if _, ok := there.ByPublic(p); ok {
+	if _, ok := second.ByPublic(p); ok {
 		t.Error("the key is still there where it was ended")
 	}
-	testkit.Eventually(t, "it ends on the other node", func() bool { _, ok := here.ByPublic(p); return !ok })
-	if _, err := here.End(t.Context(), "ci"); !errors.Is(err, keyring.ErrNotFound) {
+	testkit.Eventually(t, "it ends on the other node", func() bool { _, ok := first.ByPublic(p); return !ok })
+	if _, err := first.End(t.Context(), "ci"); !errors.Is(err, keyring.ErrNotFound) {
 		t.Errorf("ended twice: %v", err)
 	}
 }
 
-func TestNamesAndPublicKeysAreTakenOnce(t *testing.T) {
+func TestNamesAndPublicKeysAreUnique(t *testing.T) {
 	t.Parallel()
 	r := startRing(t, startEngine(t, t.TempDir()), nil)
-	first := keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: public(t)}
-	made, err := r.Create(t.Context(), first)
+	first := keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: newPublicKey(t)}
+	created, err := r.Create(t.Context(), first)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := r.Create(t.Context(), first); err != nil || !again.Created.Equal(made.Created) {
+	if again, err := r.Create(t.Context(), first); err != nil || !again.Created.Equal(created.Created) {
 		t.Errorf("the same again: %+v, %v; want what is there", again, err)
 	}
-	for what, k := range map[string]keyring.Key{
-		"the name with another public key": {Name: "ci", Role: keyring.RoleViewer, Public: public(t)},
+	for desc, k := range map[string]keyring.Key{
+		"the name with another public key": {Name: "ci", Role: keyring.RoleViewer, Public: newPublicKey(t)},
 		"the name with another role":       {Name: "ci", Role: keyring.RoleOperator, Public: first.Public},
 		"the public key with another name": {Name: "cd", Role: keyring.RoleViewer, Public: first.Public},
 	} {
 		if _, err := r.Create(t.Context(), k); !errors.Is(err, keyring.ErrExists) {
-			t.Errorf("%s: error %v, want ErrExists", what, err)
+			t.Errorf("%s: error %v, want ErrExists", desc, err)
 		}
 	}
 	if k, ok := r.ByPublic(first.Public); !ok || k.Role != keyring.RoleViewer {
@@ -73,7 +73,7 @@ func TestNamesAndPublicKeysAreTakenOnce(t *testing.T) {
 	if _, err := r.End(t.Context(), "ci"); err != nil {
 		t.Fatal(err)
 	}
-	second, err := r.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleOperator, Public: public(t)})
+	second, err := r.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleOperator, Public: newPublicKey(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,14 +85,14 @@ func TestNamesAndPublicKeysAreTakenOnce(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeReadIsNoKeyAndCanBeEnded(t *testing.T) {
+func TestCorruptEntryIsIgnoredAndRevocable(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := public(t)
+	p := newPublicKey(t)
 	if _, err := js.Publish(t.Context(), "$KV.keys.ci", []byte(`{"name":"ci","role":"operator","role":"viewer","public":"`+p+`","created":"2024-01-19T12:00:00Z"}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -111,10 +111,10 @@ func TestWhatCannotBeReadIsNoKeyAndCanBeEnded(t *testing.T) {
 	}
 }
 
-func TestARestartKeepsTheKeys(t *testing.T) {
+func TestKeysSurviveRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	p := public(t)
+	p := newPublicKey(t)
 	e := startEngine(t, dir)
 	r := startRing(t, e, nil)
 	if _, err := r.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: p}); err != nil {

@@ -17,9 +17,9 @@ var hashPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 func HasBuiltInToken(name Name) bool { return slices.Contains(keys.TokenKeys(), string(name)) }
 
 // Get returns the named key as this node knows it.
-func (r *Ring) Get(name Name) (Key, bool) { return named(r.bucket.Get(string(name))) }
+func (r *Ring) Get(name Name) (Key, bool) { return namedKeyOf(r.bucket.Get(string(name))) }
 
-func named(e *entry) (Key, bool) {
+func namedKeyOf(e *entry) (Key, bool) {
 	return e.Value, e.State == kvcache.Live && !HasBuiltInToken(e.Value.Name)
 }
 
@@ -51,7 +51,7 @@ func (r *Ring) SetTokenHash(ctx context.Context, name Name, hash string) (Key, e
 		return Key{}, err
 	}
 	return r.edit(ctx, name, func(e *entry) (decision, error) {
-		k, ok := named(e)
+		k, ok := namedKeyOf(e)
 		if !ok {
 			return decision{}, fmt.Errorf("%w: %q", ErrNotFound, name)
 		}

@@ -37,9 +37,9 @@ type Entry struct {
 
 // The three kinds, as they begin the keys of the bucket.
 const (
-	blockKey  = "block."  // and the user
-	tokensKey = "tokens." // and the user
-	tokenKey  = "token."  // and the token's id
+	blockKeyPrefix      = "block."  // and the user
+	userTokensKeyPrefix = "tokens." // and the user
+	tokenKeyPrefix      = "token."  // and the token's id
 )
 
 // Blocks is true for a blocked user.
@@ -49,20 +49,22 @@ func (e Entry) Blocks() bool { return e.TokenID == "" && e.Before.IsZero() }
 func (e Entry) key() string {
 	switch {
 	case e.TokenID != "":
-		return tokenKey + status.SafeToken(e.TokenID)
+		return tokenKeyPrefix + status.SafeToken(e.TokenID)
 	case e.Before.IsZero():
-		return blockKey + e.User.Token()
+		return blockKeyPrefix + e.User.Token()
 	}
-	return tokensKey + e.User.Token()
+	return userTokensKeyPrefix + e.User.Token()
 }
 
 // clocks is how much longer an entry counts than its tokens. They are accepted for as long
 // as leeway says, and on each node by its own clock; and one whose clock is ahead must not
 // take out what the others still need.
-const clocks = 24 * time.Hour
+const clockSkewMargin = 24 * time.Hour
 
 // over is true when it is of no effect any more.
-func (e Entry) over(now time.Time) bool { return !e.Until.IsZero() && !now.Before(e.Until.Add(clocks)) }
+func (e Entry) expired(now time.Time) bool {
+	return !e.Until.IsZero() && !now.Before(e.Until.Add(clockSkewMargin))
+}
 
 // Validate checks a new entry. The error wraps ErrInvalid.
 func (e Entry) Validate() error {

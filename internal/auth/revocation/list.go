@@ -21,9 +21,9 @@ const (
 	// bucketName is the name of the bucket, which must exist.
 	bucketName = "revocations"
 	// sweepEvery is how often what is over is looked for.
-	sweepEvery = 10 * time.Minute
+	sweepInterval = 10 * time.Minute
 	// sweepPage is how many are looked at at once.
-	sweepPage = 1000
+	sweepPageSize = 1000
 )
 
 // Options are the settings of a List. Zero means the default.
@@ -41,23 +41,23 @@ type (
 )
 
 // count is how many there are.
-type count struct{ n int }
+type entryCounter struct{ n int }
 
 // Put implements kvcache.Index.
-func (c *count) Put(string, Entry) { c.n++ }
+func (c *entryCounter) Put(string, Entry) { c.n++ }
 
 // Drop implements kvcache.Index.
-func (c *count) Drop(string, Entry) { c.n-- }
+func (c *entryCounter) Drop(string, Entry) { c.n-- }
 
 // New returns the entries in the bucket "revocations", which nc may read and write. It
 // starts nothing. The connection stays the caller's.
 func New(nc *nats.Conn, opts Options) *List {
 	values := kvcache.Codec[Entry]{ValidateKey: checkKey, Decode: decode, Encode: encode, Equal: Entry.equal}
-	return &List{bucket: kvcache.New(nc, bucketName, values, func() kvcache.Index[Entry] { return &count{} }, opts)}
+	return &List{bucket: kvcache.New(nc, bucketName, values, func() kvcache.Index[Entry] { return &entryCounter{} }, opts)}
 }
 
 func checkKey(key string) error {
-	for _, kind := range []string{blockKey, tokensKey, tokenKey} {
+	for _, kind := range []string{blockKeyPrefix, userTokensKeyPrefix, tokenKeyPrefix} {
 		if rest, ok := strings.CutPrefix(key, kind); ok && rest != "" && !strings.Contains(rest, ".") {
 			return nil
 		}
@@ -70,8 +70,8 @@ func (l *List) Start(ctx context.Context) error {
 	if err := l.bucket.Start(ctx); err != nil {
 		return fmt.Errorf("revocations: %w", err)
 	}
-	l.tasks = lifecycle.Group{}                            // a Stop before Start has no effect
-	l.tasks.Go(func() { l.sweepUntil(l.tasks.Context()) }) // ends with Stop
+	l.tasks = lifecycle.Group{}                           // a Stop before Start has no effect
+	l.tasks.Go(func() { l.sweepLoop(l.tasks.Context()) }) // ends with Stop
 	return nil
 }
 
@@ -111,7 +111,7 @@ func (l *List) Current(ctx context.Context) error {
 // Confirm returns when Blocked and Revoked show every acknowledged change for the user and the
 // token id, which may be empty. It needs a quorum.
 func (l *List) Confirm(ctx context.Context, user status.UserID, tokenID string) error {
-	keys := []string{Block(user).key(), tokensOf(user).key()}
+	keys := []string{Block(user).key(), userTokensEntry(user).key()}
 	if tokenID != "" && len(tokenID) <= MaxTokenIDBytes {
 		keys = append(keys, Entry{TokenID: tokenID}.key())
 	}
@@ -124,7 +124,7 @@ func (l *List) Confirm(ctx context.Context, user status.UserID, tokenID string) 
 func (l *List) OnChange(f func(user status.UserID)) {
 	l.bucket.OnChange(func(key string) {
 		var user status.UserID
-		for _, kind := range []string{blockKey, tokensKey} {
+		for _, kind := range []string{blockKeyPrefix, userTokensKeyPrefix} {
 			if token, ok := strings.CutPrefix(key, kind); ok {
 				user, _ = status.UserIDFromToken(token) // checkKey has let it pass
 			}
@@ -134,36 +134,36 @@ func (l *List) OnChange(f func(user status.UserID)) {
 }
 
 // Blocked returns why the user is blocked, if that is so.
-func (l *List) Blocked(user status.UserID) (Entry, bool) { return l.live(Entry{User: user}) }
+func (l *List) Blocked(user status.UserID) (Entry, bool) { return l.lookup(Entry{User: user}) }
 
 // Revoked is true for a token of the user that counts no more, whether the user is
 // blocked or not. id is its claim jti, issued its iat; both may be missing.
 func (l *List) Revoked(user status.UserID, id string, issued time.Time) bool {
 	if id != "" && len(id) <= MaxTokenIDBytes {
-		if _, ok := l.live(Entry{TokenID: id}); ok {
+		if _, ok := l.lookup(Entry{TokenID: id}); ok {
 			return true
 		}
 	}
-	e, ok := l.live(tokensOf(user))
+	e, ok := l.lookup(userTokensEntry(user))
 	// A token that does not say when it was issued counts as issued before.
 	return ok && (e.Before.IsZero() || issued.Before(e.Before))
 }
 
 // TokensSince is when a token of the user must have been issued to count; zero for any
 // time, and for an entry that cannot be read.
-func (l *List) TokensSince(user status.UserID) time.Time {
-	e, _ := l.live(tokensOf(user))
+func (l *List) IssuedAtCutoff(user status.UserID) time.Time {
+	e, _ := l.lookup(userTokensEntry(user))
 	return e.Before
 }
 
 // tokensOf is an entry that has the key of the user's tokens.
-func tokensOf(user status.UserID) Entry { return Entry{User: user, Before: time.Unix(1, 0)} }
+func userTokensEntry(user status.UserID) Entry { return Entry{User: user, Before: time.Unix(1, 0)} }
 
 // live is what is in force under the key of the entry. What cannot be read is: nobody
 // comes back because of it.
-func (l *List) live(of Entry) (Entry, bool) {
-	switch e := l.bucket.Get(of.key()); {
-	case e.State == kvcache.Absent, e.State == kvcache.Live && e.Value.over(time.Now()):
+func (l *List) lookup(target Entry) (Entry, bool) {
+	switch e := l.bucket.Get(target.key()); {
+	case e.State == kvcache.Absent, e.State == kvcache.Live && e.Value.expired(time.Now()):
 		return Entry{}, false
 	default:
 		return e.Value, true
@@ -173,17 +173,17 @@ func (l *List) live(of Entry) (Entry, bool) {
 // Users returns up to limit users who are blocked, those after the given entry; the zero
 // Entry is before the first.
 func (l *List) Users(after Entry, limit int) []Entry {
-	return l.page(after, blockKey, limit, func(e Entry) bool { return e.Blocks() })
+	return l.page(after, blockKeyPrefix, limit, func(e Entry) bool { return e.Blocks() })
 }
 
 // Revocations returns likewise what is revoked of tokens.
 func (l *List) Revocations(after Entry, limit int) []Entry {
-	return l.page(after, tokenKey, limit, func(e Entry) bool { return !e.Blocks() })
+	return l.page(after, tokenKeyPrefix, limit, func(e Entry) bool { return !e.Blocks() })
 }
 
 // page goes on until the page is full or another kind begins: block, token and tokens
 // come in this order.
-func (l *List) page(after Entry, kind string, limit int, is func(Entry) bool) (page []Entry) {
+func (l *List) page(after Entry, kind string, limit int, matches func(Entry) bool) (page []Entry) {
 	from := kind
 	if after != (Entry{}) {
 		from = after.key()
@@ -191,10 +191,10 @@ func (l *List) page(after Entry, kind string, limit int, is func(Entry) bool) (p
 	for len(page) < limit {
 		all := l.bucket.Page(from, limit)
 		for _, e := range all {
-			if from = e.key(); !is(e) {
+			if from = e.key(); !matches(e) {
 				return page
 			}
-			if !e.over(time.Now()) && len(page) < limit {
+			if !e.expired(time.Now()) && len(page) < limit {
 				page = append(page, e)
 			}
 		}
@@ -214,23 +214,23 @@ func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 	if err := e.Validate(); err != nil {
 		return Entry{}, err
 	}
-	return l.edit(ctx, e.key(), func(had *entry) (decision, error) {
+	return l.edit(ctx, e.key(), func(current *entry) (decision, error) {
 		next := e
-		if had.State == kvcache.Live && !e.Blocks() {
-			next.Before = later(e.Before, had.Value.Before)
-			next.Until = later(e.Until, had.Value.Until)
+		if current.State == kvcache.Live && !e.Blocks() {
+			next.Before = maxTime(e.Before, current.Value.Before)
+			next.Until = maxTime(e.Until, current.Value.Until)
 		}
 		switch {
-		case had.State == kvcache.Live && had.Value.equal(next):
-			return decision{Next: had.Value}, nil
-		case had.State == kvcache.Absent && l.count() >= MaxEntries:
+		case current.State == kvcache.Live && current.Value.equal(next):
+			return decision{Next: current.Value}, nil
+		case current.State == kvcache.Absent && l.count() >= MaxEntries:
 			return decision{}, ErrTooMany
 		}
 		return decision{Write: true, Next: next}, nil
 	})
 }
 
-func later(a, b time.Time) time.Time {
+func maxTime(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return b
 	}
@@ -238,7 +238,7 @@ func later(a, b time.Time) time.Time {
 }
 
 func (l *List) count() (n int) {
-	l.bucket.Read(func(_ func(string) *entry, index kvcache.Index[Entry]) { n = index.(*count).n })
+	l.bucket.Read(func(_ func(string) *entry, index kvcache.Index[Entry]) { n = index.(*entryCounter).n })
 	return n
 }
 
@@ -247,13 +247,13 @@ func Block(user status.UserID) Entry { return Entry{User: user} }
 
 // GiveBack ends an entry, one that cannot be read too. It is false when there was none.
 // Errors: ErrUnavailable.
-func (l *List) GiveBack(ctx context.Context, of Entry) (bool, error) {
-	was := false
-	_, err := l.edit(ctx, of.key(), func(had *entry) (decision, error) {
-		was = had.State != kvcache.Absent
-		return decision{Write: was, Delete: was, Next: had.Value}, nil
+func (l *List) GiveBack(ctx context.Context, target Entry) (bool, error) {
+	existed := false
+	_, err := l.edit(ctx, target.key(), func(current *entry) (decision, error) {
+		existed = current.State != kvcache.Absent
+		return decision{Write: existed, Delete: existed, Next: current.Value}, nil
 	})
-	return was, err
+	return existed, err
 }
 
 func (l *List) edit(ctx context.Context, key string, decide func(*entry) (decision, error)) (Entry, error) {
@@ -266,30 +266,30 @@ func (l *List) edit(ctx context.Context, key string, decide func(*entry) (decisi
 
 // sweepUntil takes out what is over, until ctx ends. Each node does; what another has
 // taken out is not there any more.
-func (l *List) sweepUntil(ctx context.Context) {
+func (l *List) sweepLoop(ctx context.Context) {
 	l.sweep(ctx)
-	for range pause.Ticks(ctx.Done(), sweepEvery) {
+	for range pause.Ticks(ctx.Done(), sweepInterval) {
 		l.sweep(ctx)
 	}
 }
 
 func (l *List) sweep(ctx context.Context) {
 	for after := ""; ; {
-		page := l.bucket.Page(after, sweepPage)
+		page := l.bucket.Page(after, sweepPageSize)
 		for _, e := range page {
 			after = e.key()
-			if !e.over(time.Now()) {
+			if !e.expired(time.Now()) {
 				continue
 			}
-			_, err := l.edit(ctx, e.key(), func(had *entry) (decision, error) {
-				over := had.State == kvcache.Live && had.Value.over(time.Now())
-				return decision{Write: over, Delete: over, Next: had.Value, SkipSync: true}, nil
+			_, err := l.edit(ctx, e.key(), func(current *entry) (decision, error) {
+				expired := current.State == kvcache.Live && current.Value.expired(time.Now())
+				return decision{Write: expired, Delete: expired, Next: current.Value, SkipSync: true}, nil
 			})
 			if err != nil {
 				return // the next sweep takes it
 			}
 		}
-		if len(page) < sweepPage {
+		if len(page) < sweepPageSize {
 			return
 		}
 	}

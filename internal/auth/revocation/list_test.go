@@ -15,24 +15,24 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
+func TestRevocationAndRemovalReachAllNodes(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	var mu sync.Mutex
-	var told []string
-	here := startList(t, e, nil)
-	there := startList(t, e, func(u status.UserID) {
+	var notified []string
+	first := startList(t, e, nil)
+	second := startList(t, e, func(u status.UserID) {
 		mu.Lock()
 		defer mu.Unlock()
-		told = append(told, string(u))
+		notified = append(notified, string(u))
 	})
 	now := time.Now()
 	later := now.Add(time.Hour)
 	const ann = status.UserID("ann@example.com") // whose id is none of NATS's tokens
-	take(t, here, revocation.Entry{User: ann, Reason: "left us"})
-	take(t, here, revocation.Entry{User: "bob", Before: now, Until: later})
-	take(t, here, revocation.Entry{TokenID: "a.b*c", Until: later})
-	for name, l := range map[string]*revocation.List{"here": here, "there": there} {
+	mustRevoke(t, first, revocation.Entry{User: ann, Reason: "left us"})
+	mustRevoke(t, first, revocation.Entry{User: "bob", Before: now, Until: later})
+	mustRevoke(t, first, revocation.Entry{TokenID: "a.b*c", Until: later})
+	for name, l := range map[string]*revocation.List{"here": first, "there": second} {
 		testkit.Eventually(t, name+" has all", func() bool { return len(l.Revocations(revocation.Entry{}, 10)) == 2 })
 		if b, blocked := l.Blocked(ann); !blocked || b.Reason != "left us" || b.By != "operator" {
 			t.Errorf("%s: ann: %+v, %v", name, b, blocked)
@@ -40,8 +40,8 @@ func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
 		if _, blocked := l.Blocked("bob"); blocked {
 			t.Errorf("%s: bob is blocked", name)
 		}
-		if since := l.TokensSince("bob"); since.Before(now) || since.After(now.Add(time.Millisecond)) || !l.TokensSince("carol").IsZero() {
-			t.Errorf("%s: bob's tokens count since %v, carol's since %v", name, since, l.TokensSince("carol"))
+		if since := l.IssuedAtCutoff("bob"); since.Before(now) || since.After(now.Add(time.Millisecond)) || !l.IssuedAtCutoff("carol").IsZero() {
+			t.Errorf("%s: bob's tokens count since %v, carol's since %v", name, since, l.IssuedAtCutoff("carol"))
 		}
 		for _, tt := range []struct {
 			name   string
@@ -63,25 +63,25 @@ func TestEveryNodeKnowsWhatIsTakenBackUntilItIsGivenBack(t *testing.T) {
 			}
 		}
 	}
-	for _, of := range []revocation.Entry{revocation.Block(ann), which(t, revocation.Tokens{User: "bob"}), which(t, revocation.Tokens{TokenID: "a.b*c"})} {
-		if was, err := there.GiveBack(t.Context(), of); err != nil || !was {
-			t.Errorf("given back %+v: %v, %v", of, was, err)
+	for _, target := range []revocation.Entry{revocation.Block(ann), entryOf(t, revocation.Tokens{User: "bob"}), entryOf(t, revocation.Tokens{TokenID: "a.b*c"})} {
+		if existed, err := second.GiveBack(t.Context(), target); err != nil || !existed {
+			t.Errorf("given back %+v: %v, %v", target, existed, err)
 		}
-		if was, err := there.GiveBack(t.Context(), of); err != nil || was {
-			t.Errorf("given back again %+v: %v, %v", of, was, err)
+		if existed, err := second.GiveBack(t.Context(), target); err != nil || existed {
+			t.Errorf("given back again %+v: %v, %v", target, existed, err)
 		}
 	}
 	testkit.Eventually(t, "it is given back here too", func() bool {
-		_, blocked := here.Blocked(ann)
-		return !blocked && !here.Revoked("bob", "a.b*c", time.Time{})
+		_, blocked := first.Blocked(ann)
+		return !blocked && !first.Revoked("bob", "a.b*c", time.Time{})
 	})
-	testkit.Eventually(t, "all was told there", func() bool { mu.Lock(); defer mu.Unlock(); return len(told) == 6 })
-	if got, want := strings.Join(told, " "), "ann@example.com bob  ann@example.com bob "; got != want {
+	testkit.Eventually(t, "all was told there", func() bool { mu.Lock(); defer mu.Unlock(); return len(notified) == 6 })
+	if got, want := strings.Join(notified, " "), "ann@example.com bob  ann@example.com bob "; got != want {
 		t.Errorf("told %q, want %q", got, want)
 	}
 }
 
-func which(t *testing.T, w revocation.Tokens) revocation.Entry {
+func entryOf(t *testing.T, w revocation.Tokens) revocation.Entry {
 	t.Helper()
 	e, err := w.Entry()
 	if err != nil {
@@ -90,10 +90,10 @@ func which(t *testing.T, w revocation.Tokens) revocation.Entry {
 	return e
 }
 
-func TestARequestSaysWhichTokensAndUntilWhen(t *testing.T) {
+func TestRequestEntryDefaultsAndValidation(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2024, 1, 19, 12, 0, 0, 0, time.UTC)
-	year := now.Add(revocation.DefaultKept)
+	year := now.Add(revocation.DefaultRetention)
 	ann, one := revocation.Tokens{User: "ann"}, revocation.Tokens{TokenID: "t"}
 	for _, tt := range []struct {
 		r             revocation.Request
@@ -105,7 +105,7 @@ func TestARequestSaysWhichTokensAndUntilWhen(t *testing.T) {
 		{revocation.Request{Tokens: ann, Before: now.Add(time.Hour)}, now.Add(time.Hour), year.Add(time.Hour)},
 		{revocation.Request{Tokens: one, Until: now.Add(time.Hour)}, time.Time{}, now.Add(time.Hour)},
 		{revocation.Request{Tokens: one, Until: now}, time.Time{}, time.Time{}},
-		{revocation.Request{Tokens: one, Until: now.Add(revocation.MaxKept + 1)}, time.Time{}, time.Time{}},
+		{revocation.Request{Tokens: one, Until: now.Add(revocation.MaxRetention + 1)}, time.Time{}, time.Time{}},
 		{revocation.Request{Tokens: ann, Before: now.Add(time.Hour), Until: now.Add(time.Minute)}, time.Time{}, time.Time{}},
 		{revocation.Request{Tokens: one, Before: now}, time.Time{}, time.Time{}},
 		{revocation.Request{}, time.Time{}, time.Time{}},
@@ -123,12 +123,12 @@ func TestARequestSaysWhichTokensAndUntilWhen(t *testing.T) {
 	}
 }
 
-func TestOfTheTokensOfAUserTheLaterTimeCounts(t *testing.T) {
+func TestRepeatedRevocationKeepsLaterCutoff(t *testing.T) {
 	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now().Truncate(time.Second)
-	first := take(t, l, revocation.Entry{User: "bob", Before: now, Until: now.Add(2 * time.Hour)})
-	second := take(t, l, revocation.Entry{User: "bob", Before: now.Add(-time.Hour), Until: now.Add(time.Hour)})
+	first := mustRevoke(t, l, revocation.Entry{User: "bob", Before: now, Until: now.Add(2 * time.Hour)})
+	second := mustRevoke(t, l, revocation.Entry{User: "bob", Before: now.Add(-time.Hour), Until: now.Add(time.Hour)})
 	if !second.Before.Equal(first.Before) || !second.Until.Equal(first.Until) {
 		t.Errorf("an earlier time has won: %+v after %+v", second, first)
 	}
@@ -137,28 +137,28 @@ func TestOfTheTokensOfAUserTheLaterTimeCounts(t *testing.T) {
 	}
 }
 
-const aDay = 24 * time.Hour
+const oneDay = 24 * time.Hour
 
 // token.leeway has tokens accepted after their end, and so has a node whose clock is behind.
-func TestARevokedTokenDoesNotCountAgainWhileClocksMayDiffer(t *testing.T) {
+func TestRevocationOutlastsClockSkew(t *testing.T) {
 	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
-	ended := time.Now().Add(time.Hour - aDay)
-	take(t, l, revocation.Entry{TokenID: "t", Until: ended})
-	take(t, l, revocation.Entry{User: "bob", Before: ended, Until: ended})
-	if !l.Revoked("ann", "t", ended) || !l.Revoked("bob", "", ended.Add(-time.Minute)) {
+	expiry := time.Now().Add(time.Hour - oneDay)
+	mustRevoke(t, l, revocation.Entry{TokenID: "t", Until: expiry})
+	mustRevoke(t, l, revocation.Entry{User: "bob", Before: expiry, Until: expiry})
+	if !l.Revoked("ann", "t", expiry) || !l.Revoked("bob", "", expiry.Add(-time.Minute)) {
 		t.Error("a revoked token counts again")
 	}
 }
 
-func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
+func TestExpiredEntriesAreIgnoredAndSwept(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	l := startList(t, e, nil)
-	soon := time.Now().Add(100*time.Millisecond - aDay)
-	take(t, l, revocation.Entry{TokenID: "t", Until: soon})
-	take(t, l, revocation.Entry{User: "bob", Before: soon, Until: soon})
-	take(t, l, revocation.Entry{User: "ann"})
+	soon := time.Now().Add(100*time.Millisecond - oneDay)
+	mustRevoke(t, l, revocation.Entry{TokenID: "t", Until: soon})
+	mustRevoke(t, l, revocation.Entry{User: "bob", Before: soon, Until: soon})
+	mustRevoke(t, l, revocation.Entry{User: "ann"})
 	testkit.Eventually(t, "both are over", func() bool { return !l.Revoked("bob", "t", time.Time{}) })
 	if list := l.Revocations(revocation.Entry{}, 10); len(list) != 0 {
 		t.Errorf("what is over is listed: %+v", list)
@@ -177,7 +177,7 @@ func TestWhatIsOverIsOfNoEffectAndIsTakenOut(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
+func TestCorruptEntryAppliesUntilRemoved(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -202,7 +202,7 @@ func TestWhatCannotBeReadIsInForceUntilItIsGivenBack(t *testing.T) {
 	}
 }
 
-func TestEntriesOfOtherVersionsLoad(t *testing.T) {
+func TestEntriesFromOtherVersionsLoad(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t, t.TempDir())
 	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -227,14 +227,14 @@ func TestEntriesOfOtherVersionsLoad(t *testing.T) {
 	}
 }
 
-func TestPagesHoldOneKindEach(t *testing.T) {
+func TestPagingSeparatesUsersAndTokens(t *testing.T) {
 	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	until := time.Now().Add(time.Hour)
 	for i := range 7 {
-		take(t, l, revocation.Entry{User: status.UserID(fmt.Sprintf("u%d", i))})
-		take(t, l, revocation.Entry{User: status.UserID(fmt.Sprintf("u%d", i)), Before: time.Now(), Until: until})
-		take(t, l, revocation.Entry{TokenID: fmt.Sprintf("t%d", i), Until: until})
+		mustRevoke(t, l, revocation.Entry{User: status.UserID(fmt.Sprintf("u%d", i))})
+		mustRevoke(t, l, revocation.Entry{User: status.UserID(fmt.Sprintf("u%d", i)), Before: time.Now(), Until: until})
+		mustRevoke(t, l, revocation.Entry{TokenID: fmt.Sprintf("t%d", i), Until: until})
 	}
 	for name, list := range map[string]struct {
 		page func(revocation.Entry, int) []revocation.Entry
@@ -261,7 +261,7 @@ func TestPagesHoldOneKindEach(t *testing.T) {
 	}
 }
 
-func TestWhatMakesNoSenseIsRefused(t *testing.T) {
+func TestInvalidEntriesAreRejected(t *testing.T) {
 	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now()
@@ -285,7 +285,7 @@ func TestWhatMakesNoSenseIsRefused(t *testing.T) {
 	}
 }
 
-func TestWhatIsTakenBackAgainIsAsItWasSaidLast(t *testing.T) {
+func TestRepeatedRevocationUpdatesEntry(t *testing.T) {
 	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now().Truncate(time.Millisecond).UTC()

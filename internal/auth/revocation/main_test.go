@@ -51,12 +51,12 @@ func startList(t testing.TB, e *engine.Engine, onChange func(status.UserID)) *re
 	return l
 }
 
-func take(t testing.TB, l *revocation.List, e revocation.Entry) revocation.Entry {
+func mustRevoke(t testing.TB, l *revocation.List, e revocation.Entry) revocation.Entry {
 	t.Helper()
 	e.By = "operator"
-	taken, err := l.Take(t.Context(), e)
+	stored, err := l.Take(t.Context(), e)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return taken
+	return stored
 }

@@ -10,8 +10,8 @@ import (
 // DefaultKept is how long revoked tokens are remembered where nobody says when they end,
 // MaxKept the longest.
 const (
-	DefaultKept = 365 * 24 * time.Hour
-	MaxKept     = 10 * DefaultKept
+	DefaultRetention = 365 * 24 * time.Hour
+	MaxRetention     = 10 * DefaultRetention
 )
 
 // Tokens says which: those of a user, or the one with an id.
@@ -52,11 +52,11 @@ func (r Request) Entry(now time.Time, by string) (Entry, error) {
 	if e.User != "" && e.Before.IsZero() {
 		e.Before = now
 	}
-	from := later(now, e.Before)
+	from := maxTime(now, e.Before)
 	if e.Until.IsZero() {
-		e.Until = from.Add(DefaultKept)
+		e.Until = from.Add(DefaultRetention)
 	}
-	if !e.Until.After(from) || e.Until.After(now.Add(MaxKept)) {
+	if !e.Until.After(from) || e.Until.After(now.Add(MaxRetention)) {
 		return Entry{}, fmt.Errorf("%w: until is %s: it must be the tokens' expiry time, in the future, later than before, and within ten years",
 			ErrInvalid, e.Until.UTC().Format(time.RFC3339))
 	}

@@ -7,10 +7,10 @@ import (
 )
 
 // HasShape says whether both lists have the shape that our own callout gives them.
-func (g *Grant) HasShape() bool { return g.sub.shape != nil && g.pub.shape != nil }
+func (g *Grant) IsCompact() bool { return g.sub.compact != nil && g.pub.compact != nil }
 
 // RulesOf is GrantOf without the shape, whatever the lists are.
-func RulesOf(claims *jwt.UserClaims) (*Grant, error) {
+func UncompactedGrantOf(claims *jwt.UserClaims) (*Grant, error) {
 	none := func(string) (status.ConversationID, bool) { return "", false }
 	subjects := func(status.ConversationID) []string { return []string{"no such entry"} }
 	g, err := GrantOf(claims)

@@ -41,17 +41,17 @@ type Grant struct {
 	// denied has the last token of each subject that may not be received.
 	denied []string
 
-	withdrawn []status.ConversationID // allowed by sub and pub, and not by the grant: see Without
+	removed []status.ConversationID // allowed by sub and pub, and not by the grant: see Without
 }
 
 // bytesOfGrant is what a grant takes beside its conversations and permissions.
-const bytesOfGrant = 512
+const grantOverheadBytes = 512
 
 // Bytes is about how much memory the grant takes, rather too much than too little.
 // Nothing of the JWT is kept.
 func (g *Grant) Bytes() int {
-	n := bytesOfGrant + len(g.User) + g.sub.bytes() + g.pub.bytes()
-	for _, all := range [][]status.ConversationID{g.Conversations, g.withdrawn} {
+	n := grantOverheadBytes + len(g.User) + g.sub.bytes() + g.pub.bytes()
+	for _, all := range [][]status.ConversationID{g.Conversations, g.removed} {
 		for _, c := range all {
 			n += len(c) + int(unsafe.Sizeof(c))
 		}
@@ -65,7 +65,7 @@ func (g *Grant) Without(lost []status.ConversationID) *Grant {
 	rest := *g
 	isLost := func(c status.ConversationID) bool { return slices.Contains(lost, c) }
 	rest.Conversations = slices.DeleteFunc(slices.Clone(g.Conversations), isLost)
-	rest.withdrawn = slices.Concat(g.withdrawn, lost)
+	rest.removed = slices.Concat(g.removed, lost)
 	return &rest
 }
 
@@ -87,11 +87,11 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 		}
 	}
 	slices.Sort(g.Conversations)
-	g.Conversations = joined(slices.Compact(g.Conversations))
-	if g.sub, err = compile(claims.Sub, g.Conversations, subscriptionsOf, takeSubscription); err != nil {
+	g.Conversations = packIDs(slices.Compact(g.Conversations))
+	if g.sub, err = compile(claims.Sub, g.Conversations, subscriptionSubjects, subscriptionConversation); err != nil {
 		return nil, fmt.Errorf("user JWT, subscribe permissions: %w", err)
 	}
-	if g.pub, err = compile(claims.Pub, g.Conversations, requestsOf, takeRequest); err != nil {
+	if g.pub, err = compile(claims.Pub, g.Conversations, requestSubjects, requestConversation); err != nil {
 		return nil, fmt.Errorf("user JWT, publish permissions: %w", err)
 	}
 	for _, entry := range claims.Sub.Deny {
@@ -122,9 +122,9 @@ func tagNumber(tags jwt.TagList, name string) int {
 // "", as nats-server does with the same JWT, except for latest feeds.
 func (g *Grant) CanSubscribe(subject, queue string) bool {
 	if IsLatest(subject) {
-		return g.canFollowLatest(subject, queue)
+		return g.canSubscribeLatest(subject, queue)
 	}
-	return !g.isWithdrawn(subject, takeSubscription) && g.sub.subscribe(subject, queue)
+	return !g.isRemoved(subject, subscriptionConversation) && g.sub.subscribe(subject, queue)
 }
 
 // Filters is true when a subscription that is allowed may still reach over
@@ -144,16 +144,16 @@ func (g *Grant) CanReceive(subject, queue string) bool { return g.sub.receive(su
 
 // CanPublish decides on a PUB to subject, as nats-server does with the same JWT.
 func (g *Grant) CanPublish(subject string) bool {
-	return !g.isWithdrawn(subject, takeRequest) && g.pub.publish(subject)
+	return !g.isRemoved(subject, requestConversation) && g.pub.publish(subject)
 }
 
 // isWithdrawn is true for a subject of a conversation that the grant is without.
-func (g *Grant) isWithdrawn(subject string, take func(string) (status.ConversationID, bool)) bool {
-	if len(g.withdrawn) == 0 {
+func (g *Grant) isRemoved(subject string, conversationOf func(string) (status.ConversationID, bool)) bool {
+	if len(g.removed) == 0 {
 		return false
 	}
-	c, ok := take(subject)
-	return ok && slices.Contains(g.withdrawn, c)
+	c, ok := conversationOf(subject)
+	return ok && slices.Contains(g.removed, c)
 }
 
 // Covers is true when the conversation is among the granted.

@@ -15,11 +15,11 @@ import (
 
 // issuer signs the tests' user JWTs, and authority reads them.
 var (
-	issuer    = account()
+	issuer    = newAccountKey()
 	authority = session.Authority{Issuer: publicOf(issuer), Account: "STATUS"}
 )
 
-func account() nkeys.KeyPair {
+func newAccountKey() nkeys.KeyPair {
 	kp, err := nkeys.CreateAccount()
 	if err != nil {
 		panic(err)
@@ -58,7 +58,7 @@ func signBy(t *testing.T, issuer nkeys.KeyPair, change func(*jwt.UserClaims)) st
 	return signed
 }
 
-func TestAGrantIsWhatItsJWTSays(t *testing.T) {
+func TestGrantReflectsJWTClaims(t *testing.T) {
 	end := time.Now().Add(time.Hour).Truncate(time.Second)
 	g, err := authority.Grant(sign(t, func(c *jwt.UserClaims) {
 		c.Expires = end.Unix()
@@ -90,7 +90,7 @@ func TestAGrantIsWhatItsJWTSays(t *testing.T) {
 	}
 }
 
-func TestAForgedGrantIsRefused(t *testing.T) {
+func TestForgedGrantIsRejected(t *testing.T) {
 	signed := sign(t, func(*jwt.UserClaims) {})
 	parts := strings.Split(signed, ".")
 	other := strings.Split(sign(t, func(c *jwt.UserClaims) { c.Name = "mallory" }), ".")
@@ -107,7 +107,7 @@ func TestAForgedGrantIsRefused(t *testing.T) {
 }
 
 // What nats-server refuses of its callout is no grant here either, whichever way it came.
-func TestOnlyTheCalloutsJWTIsAGrant(t *testing.T) {
+func TestAuthorityValidatesClaims(t *testing.T) {
 	now := time.Now()
 	for _, c := range []struct {
 		name   string
@@ -117,8 +117,8 @@ func TestOnlyTheCalloutsJWTIsAGrant(t *testing.T) {
 	}{
 		{"as it should be", issuer, func(*jwt.UserClaims) {}, ""},
 		{"an end in the future", issuer, func(c *jwt.UserClaims) { c.Expires = now.Unix() + 1 }, ""},
-		{"signed by another account", account(), func(*jwt.UserClaims) {}, "expected the callout's issuer"},
-		{"on behalf of another account", issuer, func(c *jwt.UserClaims) { c.IssuerAccount = publicOf(account()) }, "expected the callout's issuer"},
+		{"signed by another account", newAccountKey(), func(*jwt.UserClaims) {}, "expected the callout's issuer"},
+		{"on behalf of another account", issuer, func(c *jwt.UserClaims) { c.IssuerAccount = publicOf(newAccountKey()) }, "expected the callout's issuer"},
 		{"for another account", issuer, func(c *jwt.UserClaims) { c.Audience = "SYS" }, `for the account "SYS"`},
 		{"for no account", issuer, func(c *jwt.UserClaims) { c.Audience = "" }, `for the account ""`},
 		{"it ends now", issuer, func(c *jwt.UserClaims) { c.Expires = now.Unix() }, "it expired"},
@@ -140,12 +140,12 @@ func TestOnlyTheCalloutsJWTIsAGrant(t *testing.T) {
 	}
 }
 
-func TestReceivesAllConsidersOnlyTheConversation(t *testing.T) {
+func TestReceivesAllIgnoresUnrelatedDenyRules(t *testing.T) {
 	for deny, want := range map[string]bool{
 		"status.1.tool": true, "presence.>": true, "status.0.tool workers": true,
 		"status.0.tool": false, "status.*.tool": false, "*.0.*": false, "status.>": false,
 	} {
-		claims := ownClaims(3, 1)
+		claims := builtInClaims(3, 1)
 		claims.Sub.Deny.Add(deny)
 		if got := grantOf(t, claims).ReceivesAll("0"); got != want {
 			t.Errorf("with %q denied: %v, want %v", deny, got, want)
@@ -153,29 +153,29 @@ func TestReceivesAllConsidersOnlyTheConversation(t *testing.T) {
 	}
 }
 
-func TestAGrantWithoutAConversationAllowsTheRest(t *testing.T) {
-	rules := ownClaims(3, 1)
+func TestWithoutKeepsOtherConversations(t *testing.T) {
+	rules := builtInClaims(3, 1)
 	rules.Sub.Allow[1] = "status.0.engine" // not the shape of our own callout
-	for name, claims := range map[string]*jwt.UserClaims{"our own shape": ownClaims(3, 1), "rules": rules} {
+	for name, claims := range map[string]*jwt.UserClaims{"our own shape": builtInClaims(3, 1), "rules": rules} {
 		t.Run(name, func(t *testing.T) {
-			whole := grantOf(t, claims)
-			g := whole.Without([]status.ConversationID{"0"}).Without([]status.ConversationID{"1"})
+			original := grantOf(t, claims)
+			g := original.Without([]status.ConversationID{"0"}).Without([]status.ConversationID{"1"})
 			for c, want := range map[status.ConversationID]bool{"0": false, "1": false, "2": true} {
-				for what, got := range map[string]bool{
+				for check, got := range map[string]bool{
 					"covers":   g.Covers(c),
 					"SUB":      g.CanSubscribe("status."+string(c)+".engine", ""),
 					"presence": g.CanSubscribe(status.PresenceSubject(c), ""),
 					"PUB":      g.CanPublish(status.EdgeSubject(c, status.EdgeJoin)),
 				} {
 					if got != want {
-						t.Errorf("%s of %s: %v, want %v", what, c, got, want)
+						t.Errorf("%s of %s: %v, want %v", check, c, got, want)
 					}
 				}
-				if !whole.Covers(c) || !whole.CanSubscribe("status."+string(c)+".engine", "") {
+				if !original.Covers(c) || !original.CanSubscribe("status."+string(c)+".engine", "") {
 					t.Errorf("the grant itself has lost %s", c)
 				}
 			}
-			if !g.CanSubscribe("_INBOX.a", "") || g.User != whole.User {
+			if !g.CanSubscribe("_INBOX.a", "") || g.User != original.User {
 				t.Error("more than the conversations is lost")
 			}
 		})

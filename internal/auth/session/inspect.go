@@ -91,7 +91,7 @@ type Subscription struct {
 }
 
 // Use is who listens in a conversation now.
-type Use struct {
+type Usage struct {
 	Connections int `json:"connections"`
 	Users       int `json:"users"`
 	// Categories is how many connections each category reaches. A wildcard
@@ -127,7 +127,7 @@ type Explanation struct {
 	// Answer is the text of the -ERR that the browser gets; "" when allowed.
 	Answer string `json:"answer,omitempty"`
 	// Sessions is the verdict for each of the user's connections.
-	Sessions []Verdict `json:"sessions,omitempty"`
+	Sessions []Decision `json:"sessions,omitempty"`
 	// Silent are the nodes that did not answer: the user may have connections there.
 	Silent []string `json:"silent,omitempty"`
 }
@@ -142,7 +142,7 @@ type Step struct {
 }
 
 // Verdict is what one connection would get.
-type Verdict struct {
+type Decision struct {
 	ID      ID     `json:"id"`
 	Allowed bool   `json:"allowed"`
 	Answer  string `json:"answer,omitempty"`

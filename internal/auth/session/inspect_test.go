@@ -7,7 +7,7 @@ import (
 )
 
 // What a list shows of a connection is what a kick takes.
-func TestAnIDIsReadAsItIsShown(t *testing.T) {
+func TestIDTextRoundTrip(t *testing.T) {
 	for want, id := range map[string]session.ID{
 		"5":    {Number: 5},
 		"n1/5": {Node: "n1", Number: 5},
@@ -21,9 +21,9 @@ func TestAnIDIsReadAsItIsShown(t *testing.T) {
 			t.Errorf("%q is read as %+v (%v)", text, read, err)
 		}
 	}
-	for _, none := range []string{"", "n1", "n1/", "/x", "n1/-5"} {
-		if err := new(session.ID).UnmarshalText([]byte(none)); err == nil {
-			t.Errorf("%q is taken for an id", none)
+	for _, invalid := range []string{"", "n1", "n1/", "/x", "n1/-5"} {
+		if err := new(session.ID).UnmarshalText([]byte(invalid)); err == nil {
+			t.Errorf("%q is taken for an id", invalid)
 		}
 	}
 }

@@ -34,8 +34,8 @@ func LatestCategories(subject string) ([]status.Category, error) {
 
 // canFollowLatest is CanSubscribe for a latest feed. Only the user's own is ever allowed,
 // even if the JWT has a wildcard, and every form of it needs the permission latest.<user>.
-func (g *Grant) canFollowLatest(subject, queue string) bool {
+func (g *Grant) canSubscribeLatest(subject, queue string) bool {
 	own := status.LatestSubject(g.User)
-	mine := subject == own || strings.HasPrefix(subject, own+".") || strings.HasPrefix(subject, OwnLatest)
-	return mine && queue == "" && !strings.ContainsAny(subject, "*>") && g.sub.subscribe(own, "")
+	isOwn := subject == own || strings.HasPrefix(subject, own+".") || strings.HasPrefix(subject, OwnLatest)
+	return isOwn && queue == "" && !strings.ContainsAny(subject, "*>") && g.sub.subscribe(own, "")
 }

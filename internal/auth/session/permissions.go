@@ -16,19 +16,19 @@ type rules = gsl.GenericSublist[string]
 // permissions decides as nats-server 2.15 does: without an allow list everything is
 // allowed, a deny list overrules.
 type permissions struct {
-	shape       *shape // in place of allow, if the list has one
+	compact     *compactAllowList // in place of allow, if the list has one
 	allow, deny *rules
 	entries     int // of allow and deny
 }
 
 // compile compiles p, whose allow list has the given shape if it has one.
-func compile(p jwt.Permission, conversations []status.ConversationID, subjects func(status.ConversationID) []string, take func(string) (status.ConversationID, bool)) (permissions, error) {
+func compile(p jwt.Permission, conversations []status.ConversationID, subjects func(status.ConversationID) []string, conversationOf func(string) (status.ConversationID, bool)) (permissions, error) {
 	deny, err := compileList(p.Deny)
 	if err != nil {
 		return permissions{}, err
 	}
-	if s, ok := shapeOf(p.Allow, conversations, subjects, take); ok {
-		return permissions{shape: s, deny: deny, entries: len(p.Deny)}, nil
+	if s, ok := newCompactAllowList(p.Allow, conversations, subjects, conversationOf); ok {
+		return permissions{compact: s, deny: deny, entries: len(p.Deny)}, nil
 	}
 	allow, err := compileList(p.Allow)
 	if err != nil {
@@ -40,15 +40,15 @@ func compile(p jwt.Permission, conversations []status.ConversationID, subjects f
 // What compiled permissions take of memory, as TestAGrantTakesNoMoreThanItSays
 // measures it, but for the conversations, which the grant has.
 const (
-	bytesOfEntry = 704 // of rules
-	bytesOfMore  = 64  // of a shape's other subjects
+	bytesPerRule         = 704 // of rules
+	bytesPerExtraSubject = 64  // of a shape's other subjects
 )
 
 func (p permissions) bytes() int {
-	n := p.entries * bytesOfEntry
-	if p.shape != nil {
-		for _, entry := range p.shape.more {
-			n += len(entry) + bytesOfMore
+	n := p.entries * bytesPerRule
+	if p.compact != nil {
+		for _, entry := range p.compact.extra {
+			n += len(entry) + bytesPerExtraSubject
 		}
 	}
 	return n
@@ -71,7 +71,7 @@ func compileList(list jwt.StringList) (*rules, error) {
 // publish decides on a PUB to subject.
 func (p permissions) publish(subject string) bool {
 	switch {
-	case p.shape != nil && !p.shape.covers(subject):
+	case p.compact != nil && !p.compact.covers(subject):
 		return false
 	case p.allow != nil && !covers(p.allow, subject):
 		return false
@@ -85,7 +85,7 @@ func (p permissions) publish(subject string) bool {
 // with both, foo plainly and only in group v1 (nats-server client.go,
 // canSubscribeInternal).
 func (p permissions) subscribe(subject, queue string) bool {
-	if p.shape != nil && !p.shape.covers(subject) {
+	if p.compact != nil && !p.compact.covers(subject) {
 		return false
 	}
 	if p.allow != nil {
@@ -112,10 +112,10 @@ func (p permissions) receive(subject, queue string) bool {
 }
 
 // matched says which kinds of entry cover a subject.
-type matched struct{ plain, queued, sameQueue bool }
+type matchResult struct{ plain, queued, sameQueue bool }
 
-func match(l *rules, subject, queue string) matched {
-	var m matched
+func match(l *rules, subject, queue string) matchResult {
+	var m matchResult
 	l.Match(subject, func(q string) {
 		switch {
 		case q == "":

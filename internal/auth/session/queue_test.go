@@ -9,7 +9,7 @@ import (
 )
 
 // What nats-server says to the same lists is asked in the gateway's tests of permissions.
-func TestAnEntryMayNameAQueueGroup(t *testing.T) {
+func TestQueueGroupPermissions(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
 		allow, deny jwt.StringList

@@ -19,7 +19,7 @@ type Key struct {
 const MaxConversations = 100
 
 // Ask is what the gateway wants of the callout for one login.
-type Ask struct {
+type AccessRequest struct {
 	// Join must be granted, or the connection is denied. Empty: nothing must.
 	Join status.ConversationID
 	// Want is granted as far as the user may see it; the rest is left out
@@ -28,7 +28,7 @@ type Ask struct {
 }
 
 // String is all that is asked for, the one to join first, separated by commas.
-func (a Ask) String() string {
+func (a AccessRequest) String() string {
 	var b strings.Builder
 	b.WriteString(string(a.Join))
 	for _, id := range a.Want {
@@ -61,76 +61,76 @@ type Denial struct {
 func (d *Denial) Error() string { return d.Reason }
 
 // ErrNoVerdict is what Link.Verdict returns when the callout said nothing.
-var ErrNoVerdict = &Denial{Reason: "the authorization service did not answer: try again"}
+var ErrNoDecision = &Denial{Reason: "the authorization service did not answer: try again"}
 
 // Registry is where the gateway and the callout meet: the gateway opens a link
 // under its key before it sends CONNECT, the callout finds the link by the same
 // key and leaves the verdict there before it answers the server. Safe for
 // concurrent use.
 type Registry struct {
-	mu    sync.Mutex // guards links and the verdict of each
-	links map[Key]*Link
+	mu      sync.Mutex // guards links and the verdict of each
+	pending map[Key]*PendingLogin
 }
 
 // Link is one connection to the server that waits for the callout's verdict.
-type Link struct {
+type PendingLogin struct {
 	registry *Registry
 	key      Key
-	ask      Ask
-	settled  chan struct{} // closed with the first verdict
+	request  AccessRequest
+	decided  chan struct{} // closed with the first verdict
 	jwt      string
 	denial   *Denial
 }
 
 // NewRegistry returns an empty registry.
 func NewRegistry() *Registry {
-	return &Registry{links: map[Key]*Link{}}
+	return &Registry{pending: map[Key]*PendingLogin{}}
 }
 
 // Open registers a link. The caller closes it when it has the verdict.
-func (r *Registry) Open(key Key, ask Ask) (*Link, error) {
+func (r *Registry) Open(key Key, request AccessRequest) (*PendingLogin, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.links[key] != nil {
+	if r.pending[key] != nil {
 		return nil, fmt.Errorf("auth callout connection %v is already open", key)
 	}
-	l := &Link{registry: r, key: key, ask: ask, settled: make(chan struct{})}
-	r.links[key] = l
+	l := &PendingLogin{registry: r, key: key, request: request, decided: make(chan struct{})}
+	r.pending[key] = l
 	return l, nil
 }
 
 // Ask returns what the gateway wants for the link, and whether there is such a link.
-func (r *Registry) Ask(key Key) (Ask, bool) {
+func (r *Registry) Ask(key Key) (AccessRequest, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := r.links[key]
+	l := r.pending[key]
 	if l == nil {
-		return Ask{}, false
+		return AccessRequest{}, false
 	}
-	return l.ask, true
+	return l.request, true
 }
 
 // Grant records the signed user JWT as the verdict. It is false when the
 // gateway has given the link up.
 func (r *Registry) Grant(key Key, userJWT string) bool {
-	return r.settle(key, func(l *Link) { l.jwt, l.denial = userJWT, nil })
+	return r.decide(key, func(l *PendingLogin) { l.jwt, l.denial = userJWT, nil })
 }
 
 // Deny records the denial as the verdict. It is false when the gateway has
 // given the link up.
 func (r *Registry) Deny(key Key, d *Denial) bool {
-	return r.settle(key, func(l *Link) { l.jwt, l.denial = "", d })
+	return r.decide(key, func(l *PendingLogin) { l.jwt, l.denial = "", d })
 }
 
-func (r *Registry) settle(key Key, set func(*Link)) bool {
+func (r *Registry) decide(key Key, set func(*PendingLogin)) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := r.links[key]
+	l := r.pending[key]
 	if l == nil {
 		return false
 	}
 	if l.jwt == "" && l.denial == nil {
-		close(l.settled)
+		close(l.decided)
 	}
 	set(l)
 	return true
@@ -138,27 +138,27 @@ func (r *Registry) settle(key Key, set func(*Link)) bool {
 
 // Verdict returns the user JWT or the denial that the callout left.
 // It does not wait: our own callout records its verdict before it answers the server.
-func (l *Link) Verdict() (userJWT string, denial *Denial) {
+func (l *PendingLogin) Verdict() (userJWT string, denial *Denial) {
 	l.registry.mu.Lock()
 	defer l.registry.mu.Unlock()
 	switch {
 	case l.denial != nil:
 		return "", l.denial
 	case l.jwt == "":
-		return "", ErrNoVerdict
+		return "", ErrNoDecision
 	}
 	return l.jwt, nil
 }
 
 // Settled is closed once there is a verdict: that of a service of somebody else's is
 // heard when the server has its answer, a little sooner or later than that.
-func (l *Link) Settled() <-chan struct{} { return l.settled }
+func (l *PendingLogin) Settled() <-chan struct{} { return l.decided }
 
 // Close forgets the link. Closing twice is fine.
-func (l *Link) Close() {
+func (l *PendingLogin) Close() {
 	l.registry.mu.Lock()
 	defer l.registry.mu.Unlock()
-	if l.registry.links[l.key] == l {
-		delete(l.registry.links, l.key)
+	if l.registry.pending[l.key] == l {
+		delete(l.registry.pending, l.key)
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestAVerdictReachesTheLinkThatAskedForIt(t *testing.T) {
+func TestRegistryDeliversDecisionByKey(t *testing.T) {
 	r := session.NewRegistry()
 	key, other := session.Key{ServerID: "S", ClientID: 1}, session.Key{ServerID: "T", ClientID: 1}
-	ask := session.Ask{Join: "c1", Want: []status.ConversationID{"c2"}}
-	l, err := r.Open(key, ask)
+	request := session.AccessRequest{Join: "c1", Want: []status.ConversationID{"c2"}}
+	l, err := r.Open(key, request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestAVerdictReachesTheLinkThatAskedForIt(t *testing.T) {
 	if _, ok := r.Ask(other); ok {
 		t.Fatal("another server's client has the same link")
 	}
-	if _, denial := l.Verdict(); denial != session.ErrNoVerdict {
+	if _, denial := l.Verdict(); denial != session.ErrNoDecision {
 		t.Fatalf("before any verdict: %v", denial)
 	}
 	if !r.Grant(key, "jwt") {
@@ -38,14 +38,14 @@ func TestAVerdictReachesTheLinkThatAskedForIt(t *testing.T) {
 	}
 }
 
-func TestAClosedLinkTakesNoVerdict(t *testing.T) {
+func TestClosedPendingLoginRejectsDecision(t *testing.T) {
 	r := session.NewRegistry()
 	key := session.Key{ServerID: "S", ClientID: 1}
-	l, err := r.Open(key, session.Ask{})
+	l, err := r.Open(key, session.AccessRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Open(key, session.Ask{}); err == nil {
+	if _, err := r.Open(key, session.AccessRequest{}); err == nil {
 		t.Fatal("the same link was opened twice")
 	}
 	l.Close()
@@ -53,7 +53,7 @@ func TestAClosedLinkTakesNoVerdict(t *testing.T) {
 	if r.Grant(key, "jwt") || r.Deny(key, &session.Denial{}) {
 		t.Fatal("a verdict for a closed link was taken")
 	}
-	again, err := r.Open(key, session.Ask{})
+	again, err := r.Open(key, session.AccessRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,10 +65,10 @@ func TestAClosedLinkTakesNoVerdict(t *testing.T) {
 }
 
 // A service whose verdict comes late has its say all the same.
-func TestAVerdictSettlesItsLinkOnce(t *testing.T) {
+func TestSettledClosesOnFirstDecision(t *testing.T) {
 	registry := session.NewRegistry()
 	key := session.Key{ServerID: "N", ClientID: 1}
-	link, err := registry.Open(key, session.Ask{})
+	link, err := registry.Open(key, session.AccessRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,14 +90,14 @@ func TestAVerdictSettlesItsLinkOnce(t *testing.T) {
 	}
 }
 
-func TestAnAskInWords(t *testing.T) {
-	for want, ask := range map[string]session.Ask{
+func TestAccessRequestString(t *testing.T) {
+	for want, request := range map[string]session.AccessRequest{
 		"":         {},
 		"c1":       {Join: "c1", Want: []status.ConversationID{"c1"}},
 		"c2,c1,c3": {Join: "c2", Want: []status.ConversationID{"c1", "c2", "c3"}},
 		"c1,c3":    {Want: []status.ConversationID{"c1", "c3"}},
 	} {
-		if got := ask.String(); got != want {
+		if got := request.String(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

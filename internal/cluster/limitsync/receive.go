@@ -79,7 +79,7 @@ func (t *Syncer) updateRemoteCountLocked(u status.UserID) {
 	for _, o := range t.others {
 		n += o.connections[u]
 	}
-	t.limits.Connections.Elsewhere(u, n)
+	t.limits.Connections.SetRemote(u, n)
 }
 
 // removeNodeLocked drops a node and its connections.

@@ -174,10 +174,10 @@ func (t *Syncer) publish(periodic bool) {
 	// update.
 	connections := map[status.UserID]int{}
 	if all {
-		connections = t.limits.Connections.AllHere()
+		connections = t.limits.Connections.AllLocal()
 	}
 	for u := range dirtyUsers {
-		connections[u] = t.limits.Connections.Here(u)
+		connections[u] = t.limits.Connections.Local(u)
 	}
 	for first := true; first || len(connections)+len(failures)+len(changes) > 0; first = false {
 		t.number++

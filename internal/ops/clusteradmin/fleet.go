@@ -20,7 +20,7 @@ type Node interface {
 	// returns the number closed. by is the actor for the audit record.
 	Kick(user status.UserID, reason, by string) int
 	// ConversationUse returns the subscribers of the conversation.
-	ConversationUse(status.ConversationID) session.Use
+	ConversationUse(status.ConversationID) session.Usage
 	// Explain returns the authorization decision for a hypothetical request, with its reasons.
 	Explain(context.Context, session.Question) (session.Explanation, error)
 	// State returns the node's current state.
@@ -142,7 +142,7 @@ func (f *Fleet) Kick(ctx context.Context, user status.UserID, reason, by string)
 
 // usageReply is the wire form of session.Use.
 type usageReply struct {
-	session.Use
+	session.Usage
 	UserIDs []status.UserID `json:"who,omitempty"`
 }
 
@@ -150,15 +150,15 @@ type usageReply struct {
 // counts twice.
 const maxUserIDs = 10_000
 
-func newUsageReply(u session.Use) usageReply {
+func newUsageReply(u session.Usage) usageReply {
 	if len(u.Who) > maxUserIDs {
-		return usageReply{Use: u}
+		return usageReply{Usage: u}
 	}
 	return usageReply{u, slices.Collect(maps.Keys(u.Who))}
 }
 
 // ConversationUse returns the subscribers of the conversation on all nodes.
-func (f *Fleet) ConversationUse(ctx context.Context, id status.ConversationID) (sum session.Use, silent []string) {
+func (f *Fleet) ConversationUse(ctx context.Context, id status.ConversationID) (sum session.Usage, silent []string) {
 	replies, silent := peers.Request[usageReply](ctx, f.peers, kindUse, id)
 	sum.Categories = map[status.Category]int{}
 	replies = append(replies, peers.Reply[usageReply]{Value: newUsageReply(f.local.ConversationUse(id))})

@@ -46,8 +46,8 @@ func (g *fakeNode) Kick(u status.UserID, _, _ string) int {
 	return g.kicked
 }
 
-func (g *fakeNode) ConversationUse(status.ConversationID) session.Use {
-	use := session.Use{Connections: len(g.users), Categories: map[status.Category]int{"engine": len(g.users)}, Who: map[status.UserID]struct{}{}}
+func (g *fakeNode) ConversationUse(status.ConversationID) session.Usage {
+	use := session.Usage{Connections: len(g.users), Categories: map[status.Category]int{"engine": len(g.users)}, Who: map[status.UserID]struct{}{}}
 	for _, u := range g.users {
 		use.Who[u] = struct{}{}
 	}

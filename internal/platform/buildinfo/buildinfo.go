@@ -15,7 +15,7 @@ import (
 var version, commit string
 
 // archived is replaced with the commit by git archive; see .gitattributes.
-const archived = "$Format:%H$"
+const archiveCommit = "$Format:%H$"
 
 // Info describes a build.
 type Info struct {
@@ -30,7 +30,7 @@ func Read() Info {
 	if !ok {
 		recorded = &debug.BuildInfo{}
 	}
-	return resolve(version, commit, archived, recorded)
+	return resolve(version, commit, archiveCommit, recorded)
 }
 
 func resolve(version, commit, archived string, recorded *debug.BuildInfo) Info {

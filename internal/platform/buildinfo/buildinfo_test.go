@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestEveryKindOfBuildKnowsItsCommit(t *testing.T) {
+func TestResolveForEachBuildKind(t *testing.T) {
 	const pseudo = "v0.0.0-20260102030405-0123456789ab"
 	for _, tt := range []struct {
 		name, version, commit, archived, module string

@@ -14,14 +14,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-func put(t *testing.T, path string, text []byte) {
+func writeFile(t *testing.T, path string, text []byte) {
 	t.Helper()
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestAPairThatIsNoneSaysWhy(t *testing.T) {
+func TestReadRejectsInvalidPairs(t *testing.T) {
 	dir := t.TempDir()
 	ca := certificatetest.New(t, dir)
 	cert, key := ca.Issue(t, time.Now().Add(time.Hour), "a.example")
@@ -44,8 +44,8 @@ func TestAPairThatIsNoneSaysWhy(t *testing.T) {
 		{"a large file", make([]byte, 300<<10), key, 0o600, "is longer than"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			put(t, files.Cert, tt.cert)
-			put(t, files.Key, tt.key)
+			writeFile(t, files.Cert, tt.cert)
+			writeFile(t, files.Key, tt.key)
 			if err := os.Chmod(files.Key, tt.mode); err != nil {
 				t.Fatal(err)
 			}
@@ -65,15 +65,15 @@ func TestAPairThatIsNoneSaysWhy(t *testing.T) {
 	}
 }
 
-func TestACertificateThatBrowsersDoNotTakeIsTold(t *testing.T) {
+func TestProblemReportsUnusableCertificates(t *testing.T) {
 	dir := t.TempDir()
 	ca := certificatetest.New(t, dir)
 	now := time.Now()
 	read := func(until time.Time, names ...string) *certificate.Pair {
 		cert, key := ca.Issue(t, until, names...)
 		files := certificate.Files{Cert: filepath.Join(dir, "c"), Key: filepath.Join(dir, "k")}
-		put(t, files.Cert, cert)
-		put(t, files.Key, key)
+		writeFile(t, files.Cert, cert)
+		writeFile(t, files.Key, key)
 		pair, err := certificate.Read(files)
 		if err != nil {
 			t.Fatal(err)
@@ -105,7 +105,7 @@ func TestACertificateThatBrowsersDoNotTakeIsTold(t *testing.T) {
 }
 
 // follow starts a store on a pair for one.example, in a synctest bubble.
-func follow(t *testing.T, dir string, ca *certificatetest.Authority) (*certificate.Store, *logtest.Log) {
+func startWithNewPair(t *testing.T, dir string, ca *certificatetest.Authority) (*certificate.Store, *logtest.Log) {
 	t.Helper()
 	ca.Write(t, dir, "one.example")
 	return start(t, dir)
@@ -125,7 +125,7 @@ func start(t *testing.T, dir string) (*certificate.Store, *logtest.Log) {
 	return s, log
 }
 
-func inForce(t *testing.T, s *certificate.Store, want string) {
+func wantCurrent(t *testing.T, s *certificate.Store, want string) {
 	t.Helper()
 	time.Sleep(3 * time.Second)
 	synctest.Wait()
@@ -137,35 +137,35 @@ func inForce(t *testing.T, s *certificate.Store, want string) {
 	}
 }
 
-func TestHalfAPairLeavesTheLastGoodOneAndIsToldOnce(t *testing.T) {
+func TestPartialUpdateKeepsCurrentPairAndLogsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		ca := certificatetest.New(t, t.TempDir())
-		s, log := follow(t, dir, ca)
-		inForce(t, s, "one.example")
+		s, log := startWithNewPair(t, dir, ca)
+		wantCurrent(t, s, "one.example")
 		if got := log.String(); got != "" {
 			t.Errorf("nothing has changed, and the log says %s", got)
 		}
 		cert, key := ca.Issue(t, time.Now().Add(time.Hour), "two.example")
-		put(t, filepath.Join(dir, "cert.pem"), cert)
-		inForce(t, s, "one.example")
+		writeFile(t, filepath.Join(dir, "cert.pem"), cert)
+		wantCurrent(t, s, "one.example")
 		if n := strings.Count(log.String(), "keeping the current certificate"); n != 1 {
 			t.Errorf("told %d times: %s", n, log)
 		}
-		put(t, filepath.Join(dir, "key.pem"), key)
-		inForce(t, s, "two.example")
+		writeFile(t, filepath.Join(dir, "key.pem"), key)
+		wantCurrent(t, s, "two.example")
 		if n := strings.Count(log.String(), "reloaded the certificate"); n != 1 {
 			t.Errorf("the new one is told %d times: %s", n, log)
 		}
 		if !strings.Contains(log.String(), "it expires soon") {
 			t.Errorf("an hour is not soon: %s", log)
 		}
-		put(t, filepath.Join(dir, "cert.pem"), nil)
-		inForce(t, s, "two.example")
-		put(t, filepath.Join(dir, "cert.pem"), cert)
-		inForce(t, s, "two.example")
-		put(t, filepath.Join(dir, "cert.pem"), nil)
-		inForce(t, s, "two.example")
+		writeFile(t, filepath.Join(dir, "cert.pem"), nil)
+		wantCurrent(t, s, "two.example")
+		writeFile(t, filepath.Join(dir, "cert.pem"), cert)
+		wantCurrent(t, s, "two.example")
+		writeFile(t, filepath.Join(dir, "cert.pem"), nil)
+		wantCurrent(t, s, "two.example")
 		if n := strings.Count(log.String(), "are not a PEM key pair"); n != 2 {
 			t.Errorf("told %d times of two: %s", n, log)
 		}
@@ -174,7 +174,7 @@ func TestHalfAPairLeavesTheLastGoodOneAndIsToldOnce(t *testing.T) {
 
 // Kubernetes mounts a folder as a symlink to one with the time in its name, and
 // exchanges the symlink.
-func TestAFolderThatIsExchangedIsFollowed(t *testing.T) {
+func TestDirectorySymlinkSwapReloadsPair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		ca := certificatetest.New(t, t.TempDir())
@@ -198,7 +198,7 @@ func TestAFolderThatIsExchangedIsFollowed(t *testing.T) {
 		}
 		s, log := start(t, dir)
 		mount("two")
-		inForce(t, s, "two.example")
+		wantCurrent(t, s, "two.example")
 		if strings.Contains(log.String(), "keeping the current") {
 			t.Errorf("the exchange was seen half: %s", log)
 		}

@@ -77,7 +77,7 @@ func (p *Pair) Names() []string {
 
 // soon is how long before its end a certificate should have been renewed: who renews by
 // ACME does it a month ahead.
-const soon = 14 * 24 * time.Hour
+const expiryWarning = 14 * 24 * time.Hour
 
 // Problem is why browsers do not take the certificate, or soon will not, as far as it says so
 // itself; nil for none.
@@ -90,7 +90,7 @@ func (p *Pair) Problem(now time.Time) error {
 		return fmt.Errorf("it expired at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
 	case len(p.Names()) == 0:
 		return errors.New("it covers no host name or address (subjectAltName is empty): reissue it for the name that clients connect to")
-	case left < soon:
+	case left < expiryWarning:
 		return fmt.Errorf("it expires soon, at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return nil

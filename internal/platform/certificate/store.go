@@ -13,10 +13,10 @@ import (
 
 // Store has the pair of the files that is in force. Safe for concurrent use.
 type Store struct {
-	files Files
-	watch *filewatch.Files
-	log   *slog.Logger
-	now   atomic.Pointer[Pair]
+	files   Files
+	watch   *filewatch.Watcher
+	log     *slog.Logger
+	current atomic.Pointer[Pair]
 
 	tasks lifecycle.Group
 }
@@ -29,32 +29,32 @@ func Open(f Files, log *slog.Logger) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{files: f, watch: watch, log: log}
-	s.now.Store(pair)
+	s.current.Store(pair)
 	return s, nil
 }
 
 // Start follows the files until Stop.
-func (s *Store) Start(context.Context) { s.tasks.Every(filewatch.Every, s.look) }
+func (s *Store) Start(context.Context) { s.tasks.Every(filewatch.PollInterval, s.reloadIfChanged) }
 
 // Stop returns when the files are read no more.
 func (s *Store) Stop() { s.tasks.Stop() }
 
 // look takes the pair of files that have changed. Without one the pair in force stays.
-func (s *Store) look() {
+func (s *Store) reloadIfChanged() {
 	var pair *Pair
 	var err error
 	read := func() { pair, err = Read(s.files) }
-	switch s.watch.Look(read) {
-	case filewatch.None:
+	switch s.watch.Poll(read) {
+	case filewatch.Unchanged:
 		return
-	case filewatch.Gone:
+	case filewatch.Missing:
 		read() // says which
 	}
 	if err != nil {
 		s.log.Warn("cannot load the certificate files; keeping the current certificate", "error", err, "ends", s.Pair().Leaf.NotAfter)
 		return
 	}
-	s.now.Store(pair)
+	s.current.Store(pair)
 	s.log.Info("reloaded the certificate", "file", s.files.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
 	if problem := pair.Problem(time.Now()); problem != nil {
 		s.log.Warn("browsers reject the certificate, or soon will", "file", s.files.Cert, "error", problem)
@@ -62,7 +62,7 @@ func (s *Store) look() {
 }
 
 // Pair is the one in force.
-func (s *Store) Pair() *Pair { return s.now.Load() }
+func (s *Store) Pair() *Pair { return s.current.Load() }
 
 // Get is tls.Config.GetCertificate.
 func (s *Store) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {

@@ -8,13 +8,13 @@ import (
 )
 
 // Place is a position in a file. The zero Place belongs to a built-in value.
-type Place struct {
+type Location struct {
 	File string
 	Line int // from 1; 0 for the file as a whole
 }
 
 // Errorf returns an error at the place.
-func (p Place) Errorf(format string, args ...any) *Error {
+func (p Location) Errorf(format string, args ...any) *Error {
 	return &Error{File: p.File, Line: p.Line, Text: fmt.Sprintf(format, args...)}
 }
 
@@ -35,13 +35,13 @@ func (e *Error) Error() string {
 
 // Join returns the faults as one error, ordered by file and line, without duplicates.
 // It is nil if there are none.
-func Join(faults []*Error) error {
-	slices.SortStableFunc(faults, func(a, b *Error) int {
+func Join(list []*Error) error {
+	slices.SortStableFunc(list, func(a, b *Error) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line))
 	})
 	var errs []error
 	seen := map[Error]bool{}
-	for _, f := range faults {
+	for _, f := range list {
 		if !seen[*f] {
 			seen[*f] = true
 			errs = append(errs, f)

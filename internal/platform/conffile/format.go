@@ -10,37 +10,37 @@ import (
 // Format writes a block in configuration syntax, one value per line. It also returns
 // each line's place; a built-in value has that of the nearest enclosing value of a file.
 // A Variable is written as $NAME.
-func Format(root *Node) (string, []Place) {
+func Format(root *Node) (string, []Location) {
 	w := writer{step: "  "}
-	w.entries(root.Block(), "", root.Place)
-	return w.text.String(), w.places
+	w.entries(root.Block(), "", root.Location)
+	return w.text.String(), w.locations
 }
 
 // FormatForParser is Format for nats-server's parser, which accepts an unknown key only if
 // the text uses it as a variable. The result has a reference to each Referenced key.
 // It is not indented, because the parser allocates for every space (nats-server 2.15.2).
-func FormatForParser(root *Node) (string, []Place) {
+func FormatForParser(root *Node) (string, []Location) {
 	w := writer{references: true}
-	w.entries(root.Block(), "", root.Place)
-	return w.text.String(), w.places
+	w.entries(root.Block(), "", root.Location)
+	return w.text.String(), w.locations
 }
 
 type writer struct {
 	references bool
 	step       string // indentation per level
 	text       strings.Builder
-	places     []Place
+	locations  []Location
 }
 
-func (w *writer) line(text string, at Place) {
+func (w *writer) line(text string, at Location) {
 	w.text.WriteString(text)
 	w.text.WriteByte('\n')
 	for range 1 + strings.Count(text, "\n") {
-		w.places = append(w.places, at)
+		w.locations = append(w.locations, at)
 	}
 }
 
-func (w *writer) entries(block Block, indent string, outer Place) {
+func (w *writer) entries(block Block, indent string, outer Location) {
 	var plain, references []string
 	for _, key := range block.Keys() {
 		if w.references && block[key].Referenced {
@@ -58,9 +58,9 @@ func (w *writer) entries(block Block, indent string, outer Place) {
 	}
 }
 
-func (w *writer) value(label string, n *Node, indent string, at Place) {
+func (w *writer) value(label string, n *Node, indent string, at Location) {
 	if n.File != "" {
-		at = n.Place
+		at = n.Location
 	}
 	switch data := n.Data.(type) {
 	case Block:

@@ -19,18 +19,18 @@ const (
 
 // reader joins a file and its includes into one text. It is a visitor.
 type reader struct {
-	opts   Options
-	flat   strings.Builder
-	places []Place // of each line of flat
+	opts      Options
+	flat      strings.Builder
+	locations []Location // of each line of flat
 
-	fatal  []*Error // the parser must not get the text
-	broken []*Error // syntax errors that the parser may accept
+	fatal        []*Error // the parser must not get the text
+	syntaxErrors []*Error // syntax errors that the parser may accept
 
 	files    []*source // being read; the first is the configuration
 	includes int       // followed so far
 
-	blocks     []map[string]Place // the keys of each open block
-	overriding *Error             // the warning to give if the last key's value is a block
+	blocks          []map[string]Location // the keys of each open block
+	overrideWarning *Error                // the warning to give if the last key's value is a block
 }
 
 // source is a file that is being read.
@@ -45,7 +45,7 @@ type source struct {
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
 func read(data []byte, opts Options) *reader {
-	r := &reader{opts: opts, blocks: []map[string]Place{{}}}
+	r := &reader{opts: opts, blocks: []map[string]Location{{}}}
 	info, _ := os.Stat(opts.Name) // only to recognize a cycle
 	r.inline(&source{name: opts.Name, dir: cmp.Or(opts.Dir, "."), info: info}, data)
 	return r
@@ -55,19 +55,19 @@ func read(data []byte, opts Options) *reader {
 func (r *reader) inline(f *source, data []byte) {
 	data, err := textenc.Decode(data)
 	if err != nil {
-		r.fatal = append(r.fatal, Place{File: f.name}.Errorf("%v", err))
+		r.fatal = append(r.fatal, Location{File: f.name}.Errorf("%v", err))
 		return
 	}
 	f.text, f.line = lineEnds.Replace(string(data)), 1
-	if fault := textenc.Check([]byte(f.text)); fault != nil {
-		r.fatal = append(r.fatal, Place{f.name, fault.Line}.Errorf("%v: save the file as UTF-8", fault))
+	if utf8Err := textenc.Check([]byte(f.text)); utf8Err != nil {
+		r.fatal = append(r.fatal, Location{f.name, utf8Err.Line}.Errorf("%v: save the file as UTF-8", utf8Err))
 		return
 	}
 	if before, _, found := strings.Cut(f.text, "\x00"); found { // the parser takes it for the end of the file
-		r.fatal = append(r.fatal, Place{f.name, 1 + strings.Count(before, "\n")}.Errorf("NUL byte: save the file as UTF-8"))
+		r.fatal = append(r.fatal, Location{f.name, 1 + strings.Count(before, "\n")}.Errorf("NUL byte: save the file as UTF-8"))
 		return
 	}
-	r.warnOfLookalike(f)
+	r.warnAboutLookalike(f)
 	r.files = append(r.files, f)
 	r.startLine()
 	scan(f.text, r)
@@ -80,7 +80,7 @@ var lookalike = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:#|//).*|([\x{a0
 
 // warnOfLookalike names the first such character, which text pasted from a web page often has.
 // It is valid in a value without quotes, where it silently changes a password or a name.
-func (r *reader) warnOfLookalike(f *source) {
+func (r *reader) warnAboutLookalike(f *source) {
 	if !strings.ContainsAny(f.text, "\u00a0“”„‘’") {
 		return
 	}
@@ -95,17 +95,19 @@ func (r *reader) warnOfLookalike(f *source) {
 
 func (r *reader) current() *source { return r.files[len(r.files)-1] }
 
-func (r *reader) at(line int) Place { return Place{r.current().name, line} }
+func (r *reader) at(line int) Location { return Location{r.current().name, line} }
 
 // place is the origin of a line of flat.
-func (r *reader) place(line int) Place { return r.places[min(max(line, 1), len(r.places))-1] }
+func (r *reader) location(line int) Location {
+	return r.locations[min(max(line, 1), len(r.locations))-1]
+}
 
 // startLine starts a line of flat at the current position of the current file.
 func (r *reader) startLine() {
-	if len(r.places) > 0 {
+	if len(r.locations) > 0 {
 		r.flat.WriteByte('\n')
 	}
-	r.places = append(r.places, r.at(r.current().line))
+	r.locations = append(r.locations, r.at(r.current().line))
 }
 
 // copyTo appends the current file to flat, up to the offset.
@@ -200,8 +202,8 @@ func (r *reader) OuterBrace(offset int) {
 }
 
 // Broken implements visitor.
-func (r *reader) Broken(line int, what string) {
-	r.broken = append(r.broken, r.at(line).Errorf("%s", badSyntax(what)))
+func (r *reader) SyntaxError(line int, what string) {
+	r.syntaxErrors = append(r.syntaxErrors, r.at(line).Errorf("%s", badSyntax(what)))
 }
 
 // BadSize implements visitor.
@@ -214,27 +216,27 @@ func (r *reader) BadSize(line int, what string) {
 func (r *reader) Key(name string, line int) {
 	keys, at := r.blocks[len(r.blocks)-1], r.at(line)
 	earlier, found := keys[name]
-	keys[name], r.overriding = at, nil
+	keys[name], r.overrideWarning = at, nil
 	switch {
 	case !found:
 	case earlier.File == at.File:
 		r.warn(at.Errorf("key %q is also in line %d: the last value is used", name, earlier.Line))
 	default:
-		r.overriding = at.Errorf("block %q replaces the whole block at %s:%d: repeat the keys that you want to keep", name, earlier.File, earlier.Line)
+		r.overrideWarning = at.Errorf("block %q replaces the whole block at %s:%d: repeat the keys that you want to keep", name, earlier.File, earlier.Line)
 	}
 }
 
 // Opened warns of a block that replaces one of another file.
-func (r *reader) Opened() {
-	if r.overriding != nil {
-		r.warn(r.overriding)
-		r.overriding = nil
+func (r *reader) EnterBlock() {
+	if r.overrideWarning != nil {
+		r.warn(r.overrideWarning)
+		r.overrideWarning = nil
 	}
-	r.blocks = append(r.blocks, map[string]Place{})
+	r.blocks = append(r.blocks, map[string]Location{})
 }
 
 // Closed implements visitor.
-func (r *reader) Closed() { r.blocks, r.overriding = r.blocks[:len(r.blocks)-1], nil }
+func (r *reader) LeaveBlock() { r.blocks, r.overrideWarning = r.blocks[:len(r.blocks)-1], nil }
 
 func (r *reader) warn(e *Error) {
 	r.opts.Logger.Warn("a key is repeated", "file", e.File, "line", e.Line, "effect", e.Text)

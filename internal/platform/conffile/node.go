@@ -8,7 +8,7 @@ import (
 
 // Node is a value and its origin.
 type Node struct {
-	Place
+	Location
 	// Data is a string, int64, float64, bool, time.Time, Variable, Block or List.
 	Data any
 	// Env names the environment variable that the value came from, if any.

@@ -39,20 +39,20 @@ func Parse(data []byte, opts Options) (*Node, error) {
 	parsed, err := conf.ParseWithChecks(r.prelude() + r.flat.String())
 	if err != nil {
 		// What an included file leaves open, the parser notices only in a later file.
-		if i := slices.IndexFunc(r.broken, func(e *Error) bool { return e.File != opts.Name }); i >= 0 {
-			return nil, r.broken[i]
+		if i := slices.IndexFunc(r.syntaxErrors, func(e *Error) bool { return e.File != opts.Name }); i >= 0 {
+			return nil, r.syntaxErrors[i]
 		}
 		return nil, r.explain(err)
 	}
-	if len(r.broken) > 0 {
-		return nil, Join(r.broken)
+	if len(r.syntaxErrors) > 0 {
+		return nil, Join(r.syntaxErrors)
 	}
 	for key, value := range parsed {
 		if t, ok := value.(token); ok && t.Line() <= preludeLines {
 			delete(parsed, key)
 		}
 	}
-	return r.node(parsed, "", Node{Place: Place{File: opts.Name}}), nil
+	return r.node(parsed, "", Node{Location: Location{File: opts.Name}}), nil
 }
 
 // token is a value as the parser returns it.
@@ -92,10 +92,10 @@ func (r *reader) prelude() string {
 
 // node converts the parsed value of a key. A value that is no token has the origin of outer.
 func (r *reader) node(value any, key string, outer Node) *Node {
-	n := Node{Place: outer.Place, Env: outer.Env, order: outer.order}
+	n := Node{Location: outer.Location, Env: outer.Env, order: outer.order}
 	if t, ok := value.(token); ok {
 		value = t.Value()
-		n.Place, n.Referenced = r.place(t.Line()-preludeLines), t.IsUsedVariable()
+		n.Location, n.Referenced = r.location(t.Line()-preludeLines), t.IsUsedVariable()
 		n.order = int64(t.Line())<<32 + int64(t.Position())
 	}
 	if s, ok := value.(string); ok {

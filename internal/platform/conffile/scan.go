@@ -11,7 +11,7 @@ type visitor interface {
 	Key(name string, line int)
 	// Broken tells what is wrong with the syntax although the parser may take it, and
 	// then drops a key.
-	Broken(line int, what string)
+	SyntaxError(line int, what string)
 	// BadSize tells what is wrong with a number that has a unit, and what to do. The parser
 	// takes it: it drops the key, or makes another number of it. The text is without the
 	// value, which may be a secret.
@@ -22,8 +22,8 @@ type visitor interface {
 	OuterBrace(offset int)
 	// Opened and Closed surround what is in a block, whether that is the value of the
 	// last key or stands in a list.
-	Opened()
-	Closed()
+	EnterBlock()
+	LeaveBlock()
 }
 
 // maxNesting is how deep blocks and lists are scanned.
@@ -39,7 +39,7 @@ type scanner struct {
 }
 
 // end stands for the end of the text. There is no NUL in it.
-const end = 0
+const eof = 0
 
 // scan reports the keys, includes and blocks of text to v. It runs alongside the nats-server
 // parser, which silently keeps the last of two equal keys and follows any include. It knows
@@ -55,7 +55,7 @@ func scan(text string, v visitor) {
 // peek is the next character.
 func (s *scanner) peek() rune {
 	if s.pos >= len(s.text) {
-		return end
+		return eof
 	}
 	r, _ := utf8.DecodeRuneInString(s.text[s.pos:])
 	return r
@@ -64,7 +64,7 @@ func (s *scanner) peek() rune {
 // next takes the next character.
 func (s *scanner) next() rune {
 	if s.pos >= len(s.text) {
-		return end
+		return eof
 	}
 	r, width := utf8.DecodeRuneInString(s.text[s.pos:])
 	s.pos += width
@@ -75,16 +75,16 @@ func (s *scanner) next() rune {
 }
 
 // skip takes characters for as long as they are of the kind.
-func (s *scanner) skip(of func(rune) bool) {
-	for s.pos < len(s.text) && of(s.peek()) {
+func (s *scanner) skip(match func(rune) bool) {
+	for s.pos < len(s.text) && match(s.peek()) {
 		s.next()
 	}
 }
 
 // until takes characters up to one of the kind, and returns what they are.
-func (s *scanner) until(of func(rune) bool) string {
+func (s *scanner) until(match func(rune) bool) string {
 	start := s.pos
-	s.skip(func(r rune) bool { return !of(r) })
+	s.skip(func(r rune) bool { return !match(r) })
 	return s.text[start:s.pos]
 }
 
@@ -98,16 +98,16 @@ func endsValue(r rune) bool {
 }
 
 // surrounds is what a block stands in.
-type surrounds int
+type blockContext int
 
 const (
-	inFile   surrounds = iota
-	inBraces           // around all of a file, where they mean nothing
-	inValue            // of a key, or in a list
+	inFile   blockContext = iota
+	inBraces              // around all of a file, where they mean nothing
+	inValue               // of a key, or in a list
 )
 
 // block scans keys and values up to the brace that ends the block.
-func (s *scanner) block(in surrounds) {
+func (s *scanner) block(in blockContext) {
 	for s.pos < len(s.text) {
 		switch r := s.peek(); {
 		case unicode.IsSpace(r):
@@ -127,15 +127,15 @@ func (s *scanner) block(in surrounds) {
 			s.next()
 			s.nested(func() { s.block(inBraces) })
 			if in == inBraces {
-				s.separateBraces()
+				s.separatorAfterBraces()
 			}
 		default:
 			s.entry(in)
-			s.separate(in)
+			s.separator(in)
 		}
 	}
 	if in == inValue {
-		s.open("block")
+		s.reportUnclosed("block")
 	}
 }
 
@@ -149,7 +149,7 @@ func (s *scanner) comment() bool {
 }
 
 // separate scans what is between a value and the next key, or the end of the block.
-func (s *scanner) separate(in surrounds) {
+func (s *scanner) separator(in blockContext) {
 	for s.pos < len(s.text) {
 		switch r := s.peek(); {
 		case isBlank(r):
@@ -177,7 +177,7 @@ func (s *scanner) separate(in surrounds) {
 }
 
 // separateBraces scans what follows braces that stand in braces.
-func (s *scanner) separateBraces() {
+func (s *scanner) separatorAfterBraces() {
 	for !s.comment() {
 		switch r := s.peek(); {
 		case isBlank(r) || isLineEnd(r) || r == '/':
@@ -192,12 +192,12 @@ func (s *scanner) separateBraces() {
 }
 
 // entry scans a key and its value, or an include.
-func (s *scanner) entry(in surrounds) {
+func (s *scanner) entry(in blockContext) {
 	if quote := s.peek(); quote == '"' || quote == '\'' {
 		s.next()
 		name := s.until(func(r rune) bool { return r == quote })
 		if s.next() != quote {
-			s.open("quote")
+			s.reportUnclosed("quote")
 			return
 		}
 		s.visitor.Key(name, s.line)
@@ -212,16 +212,16 @@ func (s *scanner) entry(in surrounds) {
 	}
 	switch {
 	case in == inValue && s.peek() == '}':
-		s.visitor.Broken(s.line, "the last key of the block has no value")
-	case s.peek() == end:
-		s.visitor.Broken(s.line, "the last key has no value")
+		s.visitor.SyntaxError(s.line, "the last key of the block has no value")
+	case s.peek() == eof:
+		s.visitor.SyntaxError(s.line, "the last key has no value")
 	default:
 		s.value()
 	}
 }
 
 // bareKey scans a key without quotes. It is true for an include.
-func (s *scanner) bareKey(in surrounds) (include bool) {
+func (s *scanner) bareKey(in blockContext) (include bool) {
 	if s.peek() == '/' && in == inValue {
 		s.next() // half a comment
 	}
@@ -230,7 +230,7 @@ func (s *scanner) bareKey(in surrounds) (include bool) {
 	s.until(func(r rune) bool { return unicode.IsSpace(r) || isSeparator(r) })
 	name := s.text[start:s.pos]
 	if unicode.IsSpace(s.peek()) && strings.EqualFold(name, "include") {
-		s.path(start)
+		s.includePath(start)
 		return true
 	}
 	s.visitor.Key(name, s.line)
@@ -238,7 +238,7 @@ func (s *scanner) bareKey(in surrounds) (include bool) {
 }
 
 // path scans what is included.
-func (s *scanner) path(start int) {
+func (s *scanner) includePath(start int) {
 	s.skip(isBlank)
 	line, quote := s.line, s.peek()
 	if quote == '"' || quote == '\'' {
@@ -258,9 +258,9 @@ func (s *scanner) value() {
 	switch r := s.peek(); {
 	case r == '{':
 		s.next()
-		s.visitor.Opened()
+		s.visitor.EnterBlock()
 		s.nested(func() { s.block(inValue) })
-		s.visitor.Closed()
+		s.visitor.LeaveBlock()
 	case r == '[':
 		s.next()
 		s.nested(s.list)
@@ -268,14 +268,14 @@ func (s *scanner) value() {
 		s.next()
 		s.until(func(r rune) bool { return r == '\'' })
 		if s.next() != '\'' {
-			s.open("quote")
+			s.reportUnclosed("quote")
 		}
 	case r == '"':
 		s.next()
 		s.quoted()
 	case r == '(':
 		s.next()
-		s.lines()
+		s.multilineString()
 	case r == '-' || unicode.IsDigit(r):
 		s.number()
 	default:
@@ -309,7 +309,7 @@ func (s *scanner) list() {
 			}
 		}
 	}
-	s.open("list")
+	s.reportUnclosed("list")
 }
 
 // quoted scans up to the quote that ends the text.
@@ -322,20 +322,22 @@ func (s *scanner) quoted() {
 			return
 		}
 	}
-	s.open("quote")
+	s.reportUnclosed("quote")
 }
 
 // open tells that the text ends inside of something.
-func (s *scanner) open(what string) { s.visitor.Broken(s.line, "a "+what+" is not closed") }
+func (s *scanner) reportUnclosed(construct string) {
+	s.visitor.SyntaxError(s.line, "a "+construct+" is not closed")
+}
 
 // lines scans up to a parenthesis that has a line of its own.
-func (s *scanner) lines() {
+func (s *scanner) multilineString() {
 	for s.pos < len(s.text) {
 		if s.next() != '\n' || s.peek() != ')' {
 			continue
 		}
 		s.next()
-		if r := s.peek(); r == '\n' || r == end {
+		if r := s.peek(); r == '\n' || r == eof {
 			return
 		}
 	}

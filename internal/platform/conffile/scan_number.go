@@ -23,11 +23,11 @@ func (s *scanner) number() {
 		if s.peek() == '.' {
 			s.skip(func(r rune) bool { return unicode.IsDigit(r) || r == '.' || r == ':' || r == '-' })
 		}
-	case strings.ContainsRune("kKmMgGtTpPeE", r) && r != end:
+	case strings.ContainsRune("kKmMgGtTpPeE", r) && r != eof:
 		unit := s.pos
 		s.next()
-		s.skip(func(r rune) bool { return strings.ContainsRune("bBiI", r) && r != end })
-		if next := s.peek(); next == end || endsValue(next) {
+		s.skip(func(r rune) bool { return strings.ContainsRune("bBiI", r) && r != eof })
+		if next := s.peek(); next == eof || endsValue(next) {
 			s.size(s.text[start:unit], strings.ToLower(s.text[unit:s.pos]))
 		} else {
 			s.word()

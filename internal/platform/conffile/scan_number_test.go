@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestASizeThatTheParserDropsOrTurnsIntoAnotherIsTold(t *testing.T) {
+func TestScanReportsInvalidSizes(t *testing.T) {
 	for value, bad := range map[string]bool{
 		"1k": false, "1KB": false, "1Mi": false, "1GiB": false, "-1kb": false, "5m": false,
 		"7EB": false, "9e": false, "-8EB": false, "8191PB": false,
@@ -12,10 +12,10 @@ func TestASizeThatTheParserDropsOrTurnsIntoAnotherIsTold(t *testing.T) {
 		"1kBB": true, "1MBi": true, "1gii": true, "-1kbb": true, "[1, 2kbb, 3]": true, "{b: 1kbb}": true,
 		"8EB": true, "16EB": true, "10e": true, "-9EB": true, "8192PB": true,
 	} {
-		for _, behind := range []string{"", "\n", " # so much"} {
-			s := &scanned{open: []node{{}}, last: []string{""}}
-			if scan("a: "+value+behind, s); s.bad != bad {
-				t.Errorf("%q: told %v, want %v", value+behind, s.bad, bad)
+		for _, suffix := range []string{"", "\n", " # so much"} {
+			s := &recordingVisitor{open: []node{{}}, last: []string{""}}
+			if scan("a: "+value+suffix, s); s.bad != bad {
+				t.Errorf("%q: told %v, want %v", value+suffix, s.bad, bad)
 			}
 		}
 	}

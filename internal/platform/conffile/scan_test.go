@@ -23,31 +23,31 @@ type entry struct {
 
 // scanned is the text as the scanner sees it. Of two keys it has the last, as the
 // parser does.
-type scanned struct {
+type recordingVisitor struct {
 	open []node
 	last []string // the last key of each
 	bad  bool     // the syntax is wrong
 }
 
-func (s *scanned) Key(name string, line int) {
+func (s *recordingVisitor) Key(name string, line int) {
 	top := len(s.open) - 1
 	s.last[top] = name
 	s.open[top][name] = entry{line: line}
 }
 
-func (s *scanned) Include(string, int, int, int) {}
+func (s *recordingVisitor) Include(string, int, int, int) {}
 
-func (s *scanned) OuterBrace(int) {}
+func (s *recordingVisitor) OuterBrace(int) {}
 
-func (s *scanned) Broken(int, string) { s.bad = true }
+func (s *recordingVisitor) SyntaxError(int, string) { s.bad = true }
 
-func (s *scanned) BadSize(int, string) { s.bad = true }
+func (s *recordingVisitor) BadSize(int, string) { s.bad = true }
 
-func (s *scanned) Opened() {
+func (s *recordingVisitor) EnterBlock() {
 	s.open, s.last = append(s.open, node{}), append(s.last, "")
 }
 
-func (s *scanned) Closed() {
+func (s *recordingVisitor) LeaveBlock() {
 	top := len(s.open) - 1
 	inner := s.open[top]
 	s.open, s.last = s.open[:top], s.last[:top]
@@ -58,7 +58,7 @@ func (s *scanned) Closed() {
 }
 
 // parsed is the text as the parser sees it.
-func parsed(m map[string]any) node {
+func parserTree(m map[string]any) node {
 	n := node{}
 	for name, raw := range m {
 		t := raw.(interface {
@@ -73,7 +73,7 @@ func parsed(m map[string]any) node {
 func blocksIn(v any) (all []node) {
 	switch v := v.(type) {
 	case map[string]any:
-		return []node{parsed(v)}
+		return []node{parserTree(v)}
 	case []any:
 		for _, one := range v {
 			if t, ok := one.(interface{ Value() any }); ok {
@@ -113,40 +113,40 @@ func FuzzScan(f *testing.F) {
 		if strings.Contains(strings.ToLower(text), "include") || strings.Contains(text, "\x00") {
 			t.Skip("reads files, or is refused before")
 		}
-		agree(t, text)
+		checkScanMatchesParser(t, text)
 	})
 }
 
 var pieces = flag.Int("pieces", 3, "how many pieces of syntax are put together in every way; each one more takes 18 times as long")
 
 // A fuzzer takes minutes to come upon a comma behind a brace.
-func TestEveryShortTextIsScannedAsItIsParsed(t *testing.T) {
-	var grow func(text, behind string, more int)
-	grow = func(text, behind string, more int) {
-		if agree(t, text+behind); more == 0 {
+func TestScanMatchesParserOnAllShortInputs(t *testing.T) {
+	var grow func(text, suffix string, depth int)
+	grow = func(text, suffix string, depth int) {
+		if checkScanMatchesParser(t, text+suffix); depth == 0 {
 			return
 		}
 		for _, piece := range []string{"{", "}", "[", "]", ",", ";", ":", " ", "\n", "/", "#", "'", `"`, `\`, "k", "1", "b 1", "\f"} {
-			grow(text+piece, behind, more-1)
+			grow(text+piece, suffix, depth-1)
 		}
 	}
-	for before, behind := range map[string]string{
+	for prefix, suffix := range map[string]string{
 		"": "", "a ": "\nz 1", "a:": "\nz 1", "a 1": "z 1", "{": "z 1}", "{a 1": "z 1}", "{{}": "z 1}",
 		"a {": "z 1}", "a {b 1": "z 1}", "a [": "{z 1}]", "a [1": "]\nz 1",
 	} {
-		grow(before, behind, *pieces)
+		grow(prefix, suffix, *pieces)
 	}
 }
 
 // agree holds that the scanner finds in the text what the parser does, if both take it.
-func agree(t *testing.T, text string) {
+func checkScanMatchesParser(t *testing.T, text string) {
 	m, err := conf.ParseWithChecks(text)
-	s := &scanned{open: []node{{}}, last: []string{""}}
+	s := &recordingVisitor{open: []node{{}}, last: []string{""}}
 	scan(text, s)
 	if err != nil || s.bad { // what the parser makes of the latter is nonsense
 		return
 	}
-	if want := parsed(m); !reflect.DeepEqual(s.open[0], want) {
+	if want := parserTree(m); !reflect.DeepEqual(s.open[0], want) {
 		t.Errorf("%q\nscanned %+v\nparsed  %+v", text, s.open[0], want)
 	}
 }

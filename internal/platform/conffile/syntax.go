@@ -19,43 +19,43 @@ var (
 // explain gives the parser's error its file and line.
 func (r *reader) explain(err error) *Error {
 	text := err.Error()
-	placeOf := func(digits string) Place {
+	locationOf := func(digits string) Location {
 		line, _ := strconv.Atoi(digits) // the pattern admits only digits
-		return r.place(line - preludeLines)
+		return r.location(line - preludeLines)
 	}
 	if m := syntaxError.FindStringSubmatch(text); m != nil {
-		return placeOf(m[1]).Errorf("%s", badSyntax(m[2]))
+		return locationOf(m[1]).Errorf("%s", badSyntax(m[2]))
 	}
 	if m := unknownVariable.FindStringSubmatch(text); m != nil {
 		if len(r.opts.Variables) == 0 {
-			return placeOf(m[2]).Errorf("variable '%s' can not be found: set it in the environment, or in this file above", m[1])
+			return locationOf(m[2]).Errorf("variable '%s' can not be found: set it in the environment, or in this file above", m[1])
 		}
 		known := strings.Join(slices.Sorted(slices.Values(r.opts.Variables)), ", $")
-		return placeOf(m[2]).Errorf("variable $%s is neither in the environment nor one of $%s", m[1], known)
+		return locationOf(m[2]).Errorf("variable $%s is neither in the environment nor one of $%s", m[1], known)
 	}
 	flat := r.flat.String()
-	lineAt := func(offset int) Place { return r.place(1 + strings.Count(flat[:offset], "\n")) }
+	lineAt := func(offset int) Location { return r.location(1 + strings.Count(flat[:offset], "\n")) }
 	if strings.HasPrefix(text, "config is invalid") {
 		return lineAt(len(strings.TrimRight(flat, " \t\n"))).Errorf("bad syntax: the last key has no value")
 	}
-	at := Place{File: r.opts.Name}
+	at := Location{File: r.opts.Name}
 	if _, quoted, ok := strings.Cut(text, "'"); ok { // integer '99…' is out of the range
 		quoted, _, _ = strings.Cut(quoted, "'")
 		if i := strings.Index(flat, quoted); i >= 0 {
 			at = lineAt(i)
 		}
-		text = fmt.Sprintf("bad value: %s; text of digits goes in quotes", masked(text))
+		text = fmt.Sprintf("bad value: %s; text of digits goes in quotes", maskNumber(text))
 	}
 	return at.Errorf("%s", text)
 }
 
 // badSyntax words what the lexer says.
 func badSyntax(text string) string {
-	return "bad syntax: " + readable(text) + "; look for a missing quote, comma or brace here or above"
+	return "bad syntax: " + humanizeRunes(text) + "; look for a missing quote, comma or brace here or above"
 }
 
 // readable writes the lexer's runes, which it prints as numbers, as characters.
-func readable(s string) string {
+func humanizeRunes(s string) string {
 	s = strings.ReplaceAll(s, "'\x00'", "the end of the file")
 	s = gotRune.ReplaceAllStringFunc(s, func(q string) string {
 		n, err := strconv.Atoi(strings.Trim(q, "'"))
@@ -71,7 +71,7 @@ func readable(s string) string {
 }
 
 // masked leaves the value out of the parser's text: it may be a secret.
-func masked(s string) string {
+func maskNumber(s string) string {
 	return badNumber.ReplaceAllString(s, "the $1 here")
 }
 

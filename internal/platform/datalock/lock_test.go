@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/datalock"
 )
 
-func TestOneServerHasTheFolderUntilItLetsGo(t *testing.T) {
+func TestLockIsExclusiveUntilUnlocked(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	unlock, err := datalock.Lock(dir)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 // Held reports whether a server has locked the directory. It creates nothing: the error wraps
 // fs.ErrNotExist if no server has ever used the directory.
-func Held(dir string) (bool, error) {
+func IsLocked(dir string) (bool, error) {
 	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR, 0)
 	if err != nil {
 		return false, err

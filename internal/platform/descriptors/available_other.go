@@ -3,4 +3,4 @@
 package descriptors
 
 // Available is how many the process may have open now: there is no such limit.
-func Available() int { return most }
+func Available() int { return maxAvailable }

@@ -10,11 +10,11 @@ import "syscall"
 func Available() int {
 	var l syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {
-		return most
+		return maxAvailable
 	}
 	// Cur is signed on some systems, and there -1 is no limit.
-	if n := uint64(l.Cur); n < most {
+	if n := uint64(l.Cur); n < maxAvailable {
 		return int(n)
 	}
-	return most
+	return maxAvailable
 }

@@ -9,45 +9,45 @@ package descriptors
 
 // Budget says who may have how many.
 type Budget struct {
-	Available, Own, Services, Spare, Browsers int
+	Available, Internal, Services, Spare, Clients int
 }
 
 const (
 	// own is what a server has open with all its streams (18), and as much again for
 	// the blocks of a stream that are read and written at a time, of which
 	// nats-server 2.15.2 has 16 at most, and for those who ask for metrics.
-	own = 64
+	internalReserve = 64
 
-	leastServices, mostServices = 32, 4096
-	leastSpare, mostSpare       = 8, 64
+	minServices, maxServices = 32, 4096
+	minSpare, maxSpare       = 8, 64
 
 	// most is what there is to share where the system sets no limit that means
 	// anything.
-	most = 1 << 20
+	maxAvailable = 1 << 20
 )
 
 // Share divides what is available. Browsers is below 1 when it does not reach for
 // any.
-func Share(available int) Budget {
-	return shareOf(min(available, most))
+func Allocate(available int) Budget {
+	return allocate(min(available, maxAvailable))
 }
 
-func shareOf(available int) Budget {
+func allocate(available int) Budget {
 	b := Budget{
 		Available: available,
-		Own:       own,
-		Services:  clamp(available/8, leastServices, mostServices),
-		Spare:     clamp(available/16, leastSpare, mostSpare),
+		Internal:  internalReserve,
+		Services:  clamp(available/8, minServices, maxServices),
+		Spare:     clamp(available/16, minSpare, maxSpare),
 	}
-	b.Browsers = available - b.Own - b.Services - b.Spare
+	b.Clients = available - b.Internal - b.Services - b.Spare
 	return b
 }
 
 // Needed is how many must be available for so many browsers.
-func Needed(browsers int) int {
-	low, high := browsers, 2*browsers+2*most
+func Needed(clients int) int {
+	low, high := clients, 2*clients+2*maxAvailable
 	for low < high {
-		if mid := (low + high) / 2; shareOf(mid).Browsers < browsers {
+		if mid := (low + high) / 2; allocate(mid).Clients < clients {
 			low = mid + 1
 		} else {
 			high = mid
@@ -56,4 +56,4 @@ func Needed(browsers int) int {
 	return low
 }
 
-func clamp(n, least, most int) int { return max(least, min(n, most)) }
+func clamp(n, lower, upper int) int { return max(lower, min(n, upper)) }

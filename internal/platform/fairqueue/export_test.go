@@ -1,7 +1,7 @@
 package fairqueue
 
 // Known is how many users there is anything of.
-func (t *Turns[K]) Known() int {
+func (t *Queue[K]) NumUsers() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.users)

@@ -17,88 +17,88 @@ import (
 )
 
 // Turns are the places of one kind, and who waits for them. Safe for concurrent use.
-type Turns[K comparable] struct {
-	bounds Bounds
+type Queue[K comparable] struct {
+	limits Limits
 
 	mu      sync.Mutex // guards what follows
-	users   map[K]*line[K]
-	next    *list.List // of *line: those who wait and may have a place
-	placed  int        // that are taken
+	users   map[K]*userQueue[K]
+	ready   *list.List // of *line: those who wait and may have a place
+	active  int        // that are taken
 	entered int
 }
 
 // Bounds are how many there may be.
-type Bounds struct {
-	Places, UserPlaces   int // at once: of all together, of one user
-	Entered, UserEntered int // those that wait included
+type Limits struct {
+	Slots, SlotsPerUser       int // at once: of all together, of one user
+	Requests, RequestsPerUser int // those that wait included
 }
 
 // line is one user.
-type line[K comparable] struct {
-	user    K
-	entered int
-	placed  int           // places that the user has, or still rests from
-	waiting []*waiter[K]  // the oldest first
-	at      *list.Element // in Turns.next; nil when not
+type userQueue[K comparable] struct {
+	user      K
+	entered   int
+	active    int           // places that the user has, or still rests from
+	waiting   []*waiter[K]  // the oldest first
+	readyElem *list.Element // in Turns.next; nil when not
 }
 
 // waiter is who waits for a place.
 type waiter[K comparable] struct {
-	line    *line[K]
-	granted func() // called once there is a place; must not block
-	given   bool
+	queue     *userQueue[K]
+	onGranted func() // called once there is a place; must not block
+	granted   bool
 }
 
 // New makes turns in which nobody is.
-func New[K comparable](b Bounds) *Turns[K] {
-	return &Turns[K]{bounds: b, users: map[K]*line[K]{}, next: list.New()}
+func New[K comparable](b Limits) *Queue[K] {
+	return &Queue[K]{limits: b, users: map[K]*userQueue[K]{}, ready: list.New()}
 }
 
 // Bounds are those of New.
-func (t *Turns[K]) Bounds() Bounds { return t.bounds }
+func (t *Queue[K]) Limits() Limits { return t.limits }
 
 // TooMany says of what there is one too many.
-type TooMany int
+type Admission int
 
 // Enter's answers.
 const (
-	Fits   TooMany = iota // nothing: it is in
-	OfUser                // of the user's
-	OfAll                 // of all together
+	Admitted          Admission = iota // nothing: it is in
+	UserLimitReached                   // of the user's
+	TotalLimitReached                  // of all together
 )
 
 // Enter counts one in, unless it is one too many. Who has entered leaves.
-func (t *Turns[K]) Enter(u K) TooMany {
+func (t *Queue[K]) Enter(u K) Admission {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := t.users[u]
 	switch {
-	case l != nil && l.entered >= t.bounds.UserEntered:
-		return OfUser
-	case t.entered >= t.bounds.Entered:
-		return OfAll
+	case l != nil && l.entered >= t.limits.RequestsPerUser:
+		return UserLimitReached
+	case t.entered >= t.limits.Requests:
+		return TotalLimitReached
 	case l == nil:
-		l = &line[K]{user: u}
+		l = &userQueue[K]{user: u}
 		t.users[u] = l
 	}
 	l.entered++
 	t.entered++
-	return Fits
+	return Admitted
 }
 
 // Leave counts out who has entered.
-func (t *Turns[K]) Leave(u K) {
+func (t *Queue[K]) Leave(u K) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := t.users[u]
 	l.entered--
 	t.entered--
-	t.forgetLocked(l)
+	t.removeIfIdleLocked(l)
 }
 
 // forgetLocked forgets a user of whom there is nothing; mu is held.
-func (t *Turns[K]) forgetLocked(l *line[K]) {
-	if l.entered == 0 && l.placed == 0 && len(l.waiting) == 0 {
+func (t *Queue[K]) removeIfIdleLocked(l *userQueue[K]) {
+	if l.entered == 0 && l.active == 0 && len(l.waiting) == 0 {
 		delete(t.users, l.user)
 	}
 }
@@ -106,117 +106,117 @@ func (t *Turns[K]) forgetLocked(l *line[K]) {
 // Await calls granted, perhaps at once, when it is the turn of the user, who has entered,
 // and there is a place. Give that back with End. abandon takes it back; it is false when
 // there is a place already.
-func (t *Turns[K]) Await(u K, granted func()) (abandon func() bool) {
+func (t *Queue[K]) AcquireFunc(u K, onGranted func()) (abandon func() bool) {
 	t.mu.Lock()
 	l := t.users[u]
-	w := &waiter[K]{line: l, granted: granted}
+	w := &waiter[K]{queue: l, onGranted: onGranted}
 	l.waiting = append(l.waiting, w)
-	t.lineUpLocked(l)
-	given := t.giveLocked()
+	t.updateReadyLocked(l)
+	assigned := t.assignSlotsLocked()
 	t.mu.Unlock()
-	tell(given)
+	notify(assigned)
 	return func() bool { return t.abandon(w) }
 }
 
 // ErrNotNow is what Begin returns when the channel was closed.
-var ErrNotNow = errors.New("the queue slot is no longer available")
+var ErrAborted = errors.New("the queue slot is no longer available")
 
 // Begin waits for a place until ctx ends, or the channel never is closed. Give it back
 // with End.
-func (t *Turns[K]) Begin(ctx context.Context, u K, never <-chan struct{}) error {
-	place := make(chan struct{})
-	abandon := t.Await(u, func() { close(place) })
+func (t *Queue[K]) Acquire(ctx context.Context, u K, abort <-chan struct{}) error {
+	acquired := make(chan struct{})
+	abandon := t.AcquireFunc(u, func() { close(acquired) })
 	var err error
 	select {
-	case <-place:
+	case <-acquired:
 		return nil
 	case <-ctx.Done():
 		err = ctx.Err()
-	case <-never:
-		err = ErrNotNow
+	case <-abort:
+		err = ErrAborted
 	}
 	if !abandon() {
-		t.End(u, 0) // it came at the same moment
+		t.Release(u, 0) // it came at the same moment
 	}
 	return err
 }
 
-func (t *Turns[K]) abandon(w *waiter[K]) bool {
+func (t *Queue[K]) abandon(w *waiter[K]) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if w.given {
+	if w.granted {
 		return false
 	}
-	l := w.line
+	l := w.queue
 	l.waiting = slices.DeleteFunc(l.waiting, func(other *waiter[K]) bool { return other == w })
-	t.lineUpLocked(l)
-	t.forgetLocked(l)
+	t.updateReadyLocked(l)
+	t.removeIfIdleLocked(l)
 	return true
 }
 
 // End gives a place back. It is others' at once, and the user's own again after the
 // rest.
-func (t *Turns[K]) End(u K, rest time.Duration) {
+func (t *Queue[K]) Release(u K, cooldown time.Duration) {
 	t.mu.Lock()
-	t.placed--
-	if rest <= 0 {
-		t.restedLocked(u)
+	t.active--
+	if cooldown <= 0 {
+		t.endCooldownLocked(u)
 	}
-	given := t.giveLocked()
+	assigned := t.assignSlotsLocked()
 	t.mu.Unlock()
-	tell(given)
-	if rest > 0 {
-		time.AfterFunc(rest, func() { t.rested(u) })
+	notify(assigned)
+	if cooldown > 0 {
+		time.AfterFunc(cooldown, func() { t.endCooldown(u) })
 	}
 }
 
-func (t *Turns[K]) rested(u K) {
+func (t *Queue[K]) endCooldown(u K) {
 	t.mu.Lock()
-	t.restedLocked(u)
-	given := t.giveLocked()
+	t.endCooldownLocked(u)
+	assigned := t.assignSlotsLocked()
 	t.mu.Unlock()
-	tell(given)
+	notify(assigned)
 }
 
-func (t *Turns[K]) restedLocked(u K) {
+func (t *Queue[K]) endCooldownLocked(u K) {
 	l := t.users[u]
-	l.placed--
-	t.lineUpLocked(l)
-	t.forgetLocked(l)
+	l.active--
+	t.updateReadyLocked(l)
+	t.removeIfIdleLocked(l)
 }
 
 // lineUpLocked has the user stand in next if, and only if, it belongs there; mu is held.
-func (t *Turns[K]) lineUpLocked(l *line[K]) {
-	switch belongs := len(l.waiting) > 0 && l.placed < t.bounds.UserPlaces; {
-	case belongs && l.at == nil:
-		l.at = t.next.PushBack(l)
-	case !belongs && l.at != nil:
-		t.next.Remove(l.at)
-		l.at = nil
+func (t *Queue[K]) updateReadyLocked(l *userQueue[K]) {
+	switch ready := len(l.waiting) > 0 && l.active < t.limits.SlotsPerUser; {
+	case ready && l.readyElem == nil:
+		l.readyElem = t.ready.PushBack(l)
+	case !ready && l.readyElem != nil:
+		t.ready.Remove(l.readyElem)
+		l.readyElem = nil
 	}
 }
 
 // giveLocked gives the free places to who is next, and returns who has one now; mu is
 // held.
-func (t *Turns[K]) giveLocked() (given []*waiter[K]) {
-	for t.placed < t.bounds.Places && t.next.Len() > 0 {
-		l := t.next.Front().Value.(*line[K])
-		t.next.Remove(l.at)
-		l.at = nil
+func (t *Queue[K]) assignSlotsLocked() (assigned []*waiter[K]) {
+	for t.active < t.limits.Slots && t.ready.Len() > 0 {
+		l := t.ready.Front().Value.(*userQueue[K])
+		t.ready.Remove(l.readyElem)
+		l.readyElem = nil
 		w := l.waiting[0]
 		l.waiting[0] = nil
 		l.waiting = l.waiting[1:]
-		w.given = true
-		l.placed++
-		t.placed++
-		t.lineUpLocked(l) // behind the others
-		given = append(given, w)
+		w.granted = true
+		l.active++
+		t.active++
+		t.updateReadyLocked(l) // behind the others
+		assigned = append(assigned, w)
 	}
-	return given
+	return assigned
 }
 
-func tell[K comparable](given []*waiter[K]) {
-	for _, w := range given {
-		w.granted()
+func notify[K comparable](assigned []*waiter[K]) {
+	for _, w := range assigned {
+		w.onGranted()
 	}
 }

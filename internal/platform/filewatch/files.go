@@ -14,10 +14,10 @@ import (
 
 const (
 	// Every is how often to look.
-	Every = 500 * time.Millisecond
+	PollInterval = 500 * time.Millisecond
 	// goneLooks is for how many looks a file must be away: who replaces one may take it
 	// away first.
-	goneLooks = 10
+	missingPolls = 10
 )
 
 // Change is what a look has found.
@@ -25,59 +25,59 @@ type Change int
 
 // What files may have become since they were taken last.
 const (
-	None Change = iota
-	Read        // they are others, and were read
-	Gone        // one of them is not there any more
+	Unchanged Change = iota
+	Reloaded         // they are others, and were read
+	Missing          // one of them is not there any more
 )
 
 // Files are one or more that are read together. Not safe for concurrent use.
-type Files struct {
-	paths []string
-	taken []fs.FileInfo // what was read last, whatever came of it; nil for no file
-	seen  []fs.FileInfo // at the last look
-	looks int           // since they are as they are
+type Watcher struct {
+	paths       []string
+	loaded      []fs.FileInfo // what was read last, whatever came of it; nil for no file
+	seen        []fs.FileInfo // at the last look
+	stablePolls int           // since they are as they are
 }
 
 // New returns the files at the paths. What is there now counts as taken: read it
 // afterwards.
-func New(paths ...string) *Files {
-	f := &Files{paths: paths}
-	f.taken = f.stat()
-	f.seen = f.taken
+func New(paths ...string) *Watcher {
+	f := &Watcher{paths: paths}
+	f.loaded = f.stat()
+	f.seen = f.loaded
 	return f
 }
 
 // Look calls read when the files are others than those that were taken last, and have been
 // the same for two looks: half of a secret is a secret too. If they change while read is
 // busy, the answer is None, and what it has read is to be forgotten.
-func (f *Files) Look(read func()) Change {
-	now := f.stat()
+func (f *Watcher) Poll(read func()) Change {
+	current := f.stat()
 	switch {
-	case !same(now, f.seen):
-		f.seen, f.looks = now, 0
-		return None
-	case same(now, f.taken):
-		return None
+	case !sameFiles(current, f.seen):
+		f.seen, f.stablePolls = current, 0
+		return Unchanged
+	case sameFiles(current, f.loaded):
+		return Unchanged
 	}
-	f.looks++
-	if slices.Contains(now, nil) {
-		if f.looks < goneLooks {
-			return None
+	f.stablePolls++
+	if slices.Contains(current, nil) {
+		if f.stablePolls < missingPolls {
+			return Unchanged
 		}
-		f.taken = now
-		return Gone
+		f.loaded = current
+		return Missing
 	}
 	read()
-	if after := f.stat(); !same(after, now) {
-		f.seen, f.looks = after, 0
-		return None
+	if after := f.stat(); !sameFiles(after, current) {
+		f.seen, f.stablePolls = after, 0
+		return Unchanged
 	}
-	f.taken = now
-	return Read
+	f.loaded = current
+	return Reloaded
 }
 
 // stat has nil for a path that leads to no file.
-func (f *Files) stat() []fs.FileInfo {
+func (f *Watcher) stat() []fs.FileInfo {
 	all := make([]fs.FileInfo, len(f.paths))
 	for i, path := range f.paths {
 		if info, err := os.Stat(path); err == nil {
@@ -87,7 +87,7 @@ func (f *Files) stat() []fs.FileInfo {
 	return all
 }
 
-func same(a, b []fs.FileInfo) bool {
+func sameFiles(a, b []fs.FileInfo) bool {
 	return slices.EqualFunc(a, b, func(a, b fs.FileInfo) bool {
 		if a == nil || b == nil {
 			return a == nil && b == nil

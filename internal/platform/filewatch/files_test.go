@@ -9,29 +9,29 @@ import (
 )
 
 // folder has two files that are watched together.
-type folder struct {
+type fixture struct {
 	t     *testing.T
 	dir   string
-	files *filewatch.Files
+	files *filewatch.Watcher
 	reads int
 }
 
-func newFolder(t *testing.T) *folder {
-	f := &folder{t: t, dir: t.TempDir()}
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, dir: t.TempDir()}
 	f.write("a", "1")
 	f.write("b", "1")
 	f.files = filewatch.New(filepath.Join(f.dir, "a"), filepath.Join(f.dir, "b"))
 	return f
 }
 
-func (f *folder) write(name, text string) {
+func (f *fixture) write(name, text string) {
 	f.t.Helper()
 	if err := os.WriteFile(filepath.Join(f.dir, name), []byte(text), 0o600); err != nil {
 		f.t.Fatal(err)
 	}
 }
 
-func (f *folder) remove(name string) {
+func (f *fixture) remove(name string) {
 	f.t.Helper()
 	if err := os.Remove(filepath.Join(f.dir, name)); err != nil {
 		f.t.Fatal(err)
@@ -39,48 +39,48 @@ func (f *folder) remove(name string) {
 }
 
 // want looks as often as there are changes named.
-func (f *folder) want(changes ...filewatch.Change) {
+func (f *fixture) want(changes ...filewatch.Change) {
 	f.t.Helper()
 	for i, want := range changes {
-		if got := f.files.Look(func() { f.reads++ }); got != want {
+		if got := f.files.Poll(func() { f.reads++ }); got != want {
 			f.t.Fatalf("look %d: %v, want %v", i, got, want)
 		}
 	}
 }
 
-func TestFilesAreReadWhenTheyHaveComeToRest(t *testing.T) {
-	f := newFolder(t)
-	f.want(filewatch.None, filewatch.None)
+func TestPollReloadsAfterFilesSettle(t *testing.T) {
+	f := newFixture(t)
+	f.want(filewatch.Unchanged, filewatch.Unchanged)
 	f.write("a", "22")
-	f.want(filewatch.None)
+	f.want(filewatch.Unchanged)
 	f.write("b", "22") // the other half of the pair
-	f.want(filewatch.None, filewatch.Read, filewatch.None)
+	f.want(filewatch.Unchanged, filewatch.Reloaded, filewatch.Unchanged)
 	if f.reads != 1 {
 		t.Errorf("read %d times", f.reads)
 	}
 }
 
-func TestWhatChangesWhileItIsReadIsReadAgain(t *testing.T) {
-	f := newFolder(t)
+func TestPollRetriesAfterChangeDuringRead(t *testing.T) {
+	f := newFixture(t)
 	f.write("a", "22")
-	f.want(filewatch.None)
-	if got := f.files.Look(func() { f.write("a", "333") }); got != filewatch.None {
+	f.want(filewatch.Unchanged)
+	if got := f.files.Poll(func() { f.write("a", "333") }); got != filewatch.Unchanged {
 		t.Errorf("a half read file is %v", got)
 	}
-	f.want(filewatch.Read, filewatch.None)
+	f.want(filewatch.Reloaded, filewatch.Unchanged)
 }
 
-func TestAFileIsGoneWhenItStaysAwayAndIsReadWhenItComesBack(t *testing.T) {
-	f := newFolder(t)
+func TestPollReportsMissingAndRestoredFile(t *testing.T) {
+	f := newFixture(t)
 	f.remove("a")
-	f.want(filewatch.None, filewatch.None)
+	f.want(filewatch.Unchanged, filewatch.Unchanged)
 	f.write("a", "22") // it was being replaced
-	f.want(filewatch.None, filewatch.Read)
+	f.want(filewatch.Unchanged, filewatch.Reloaded)
 	f.remove("a")
 	for range 10 {
-		f.want(filewatch.None)
+		f.want(filewatch.Unchanged)
 	}
-	f.want(filewatch.Gone, filewatch.None)
+	f.want(filewatch.Missing, filewatch.Unchanged)
 	f.write("a", "1")
-	f.want(filewatch.None, filewatch.Read)
+	f.want(filewatch.Unchanged, filewatch.Reloaded)
 }

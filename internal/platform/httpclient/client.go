@@ -20,13 +20,13 @@ import (
 // NewClient returns a client that trusts the roots; nil are those that the system does.
 // Up to keep connections stay open for the next request. A redirect is an answer like any
 // other.
-func NewClient(roots *x509.CertPool, keep int) *http.Client {
+func NewClient(roots *x509.CertPool, maxIdle int) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
 			Proxy:                  http.ProxyFromEnvironment,
 			TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots},
-			DisableKeepAlives:      keep == 0,
-			MaxIdleConnsPerHost:    keep,
+			DisableKeepAlives:      maxIdle == 0,
+			MaxIdleConnsPerHost:    maxIdle,
 			IdleConnTimeout:        90 * time.Second,
 			DisableCompression:     true,
 			MaxResponseHeaderBytes: 64 << 10,

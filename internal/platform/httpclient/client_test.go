@@ -17,10 +17,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestARedirectIsAnAnswer(t *testing.T) {
-	asked := 0
+func TestClientDoesNotFollowRedirects(t *testing.T) {
+	requests := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked++
+		requests++
 		http.Redirect(w, r, "/elsewhere", http.StatusFound)
 	}))
 	defer server.Close()
@@ -29,12 +29,12 @@ func TestARedirectIsAnAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusFound || asked != 1 {
-		t.Errorf("the answer is %d, after %d requests", resp.StatusCode, asked)
+	if resp.StatusCode != http.StatusFound || requests != 1 {
+		t.Errorf("the answer is %d, after %d requests", resp.StatusCode, requests)
 	}
 }
 
-func TestACauseHasNoAddress(t *testing.T) {
+func TestCauseOmitsURL(t *testing.T) {
 	_, err := httpclient.NewClient(nil, 0).Get("http://127.0.0.1:1/private?key=secret")
 	if cause := httpclient.Cause(err); cause == nil || strings.Contains(cause.Error(), "private") || !strings.Contains(cause.Error(), "refused") {
 		t.Errorf("got %v", cause)
@@ -60,7 +60,7 @@ func TestReadCA(t *testing.T) {
 	}
 }
 
-func TestOnlyThisMachineIsLocal(t *testing.T) {
+func TestIsLocal(t *testing.T) {
 	for address, want := range map[string]bool{
 		"http://localhost:8080/x": true, "http://127.0.0.2": true, "http://[::1]:1": true, "http://[::ffff:127.0.0.1]": true,
 		"http://10.0.0.7": false, "http://localhost.example.com": false, "http://127.0.0.1.example.com": false, "http://0.0.0.0": false,
@@ -75,7 +75,7 @@ func TestOnlyThisMachineIsLocal(t *testing.T) {
 	}
 }
 
-func TestTheHostIsAllThatTheLogHasOfAnAddress(t *testing.T) {
+func TestHostOmitsPathAndQuery(t *testing.T) {
 	for address, want := range map[string]string{
 		"https://id.example.com/private?key=secret": "id.example.com",
 		"http://[::1]:8080/x":                       "[::1]:8080",

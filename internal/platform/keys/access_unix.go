@@ -19,5 +19,5 @@ func checkMode(path string, mode, bits fs.FileMode) error {
 	if mode.Perm()&bits == 0 {
 		return nil
 	}
-	return &OpenError{Path: path, Mode: mode.Perm(), Dir: mode.IsDir()}
+	return &InsecureModeError{Path: path, Mode: mode.Perm(), Dir: mode.IsDir()}
 }

@@ -107,7 +107,7 @@ func TokenFile(keysDir, name string) string { return filepath.Join(keysDir, name
 
 // ReadToken reads TokenFile without its byte order mark and surrounding white space.
 func ReadToken(keysDir, name string) (string, error) {
-	text, err := read(TokenFile(keysDir, name))
+	text, err := readKeyFile(TokenFile(keysDir, name))
 	return string(text), err
 }
 
@@ -116,7 +116,7 @@ func WriteToken(keysDir, name, token string) error {
 	if err := os.MkdirAll(keysDir, 0o700); err != nil {
 		return fmt.Errorf("cannot create the keys directory: %w", err)
 	}
-	return writeThrough(TokenFile(keysDir, name), []byte(token), os.Rename)
+	return writeViaTemp(TokenFile(keysDir, name), []byte(token), os.Rename)
 }
 
 // WriteMissingTokens writes the token files that a keys directory lacks.

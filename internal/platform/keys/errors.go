@@ -22,14 +22,14 @@ func (e *MissingError) Error() string {
 func (e *MissingError) Unwrap() error { return e.err }
 
 // OpenError says that every user of the machine has access to a secret.
-type OpenError struct {
+type InsecureModeError struct {
 	Path string
 	Mode fs.FileMode // the permission bits
 	Dir  bool        // it is the folder of the secret
 }
 
 // Error implements error.
-func (e *OpenError) Error() string {
+func (e *InsecureModeError) Error() string {
 	mode := "600"
 	if e.Dir {
 		mode = "700"

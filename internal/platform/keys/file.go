@@ -18,7 +18,7 @@ import (
 const worldBits fs.FileMode = 0o007
 
 // othersWrite is the permission of those to write.
-const othersWrite fs.FileMode = 0o002
+const worldWriteBit fs.FileMode = 0o002
 
 // MaxSecretFileBytes bounds a file with a secret: what is longer is another file.
 const MaxSecretFileBytes = 64 << 10
@@ -45,9 +45,9 @@ func ReadSharedSecret(path, advice string) ([]byte, error) {
 // ReadSharedSecretBytes is ReadSharedSecret without Decode.
 func ReadSharedSecretBytes(path, advice string) ([]byte, error) {
 	text, err := readFile(path, worldBits)
-	var open *OpenError
+	var modeErr *InsecureModeError
 	switch {
-	case errors.As(err, &open):
+	case errors.As(err, &modeErr):
 		return nil, fmt.Errorf("%w (in Kubernetes: defaultMode: 0440), and replace the secret if others may have seen it", err)
 	case err != nil:
 		return nil, fmt.Errorf("it cannot be read (%w): %s", PathCause(err), advice)
@@ -57,7 +57,7 @@ func ReadSharedSecretBytes(path, advice string) ([]byte, error) {
 
 // ReadTrustedFile is ReadSecretFile for what is no secret, and believed: a public key, a
 // certificate. Every user may read it, none but its owner and group may write it.
-func ReadTrustedFile(path string) ([]byte, error) { return readDecoded(path, othersWrite) }
+func ReadTrustedFile(path string) ([]byte, error) { return readDecoded(path, worldWriteBit) }
 
 // readFile reads a small file of which the mode has none of the bits.
 func readFile(path string, forbidden fs.FileMode) ([]byte, error) {
@@ -96,11 +96,11 @@ func CheckSecretFile(path string) error {
 	return checkMode(path, info.Mode(), worldBits)
 }
 
-func read(path string) ([]byte, error) {
+func readKeyFile(path string) ([]byte, error) {
 	text, err := ReadSecretFile(path)
-	var open *OpenError
+	var modeErr *InsecureModeError
 	switch {
-	case errors.As(err, &open):
+	case errors.As(err, &modeErr):
 		return nil, fmt.Errorf("%w, and replace the key if others may have seen it (in Kubernetes: defaultMode: 0440)", err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot read a key: %w", err)
@@ -118,13 +118,13 @@ func checkDir(dir string) error {
 	if info.Mode()&fs.ModeSticky != 0 { // there only a file's owner may replace it
 		return nil
 	}
-	return checkMode(dir, info.Mode(), othersWrite)
+	return checkMode(dir, info.Mode(), worldWriteBit)
 }
 
 // write makes the file in one step, so that a crash leaves either no key or a
 // whole one. A file that exists is kept.
-func write(path string, text []byte) error {
-	return writeThrough(path, text, func(tmp, path string) error {
+func writeIfAbsent(path string, text []byte) error {
+	return writeViaTemp(path, text, func(tmp, path string) error {
 		if err := os.Link(tmp, path); err == nil || errors.Is(err, fs.ErrExist) {
 			return nil
 		}
@@ -133,7 +133,7 @@ func write(path string, text []byte) error {
 }
 
 // writeThrough writes a temporary file, which place then puts at path.
-func writeThrough(path string, text []byte, place func(tmp, path string) error) error {
+func writeViaTemp(path string, text []byte, install func(tmp, path string) error) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // CreateTemp makes it 0600
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)
@@ -147,7 +147,7 @@ func writeThrough(path string, text []byte, place func(tmp, path string) error) 
 		err = closeErr
 	}
 	if err == nil {
-		err = place(tmp.Name(), path)
+		err = install(tmp.Name(), path)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)

@@ -71,7 +71,7 @@ func Create(dir string) (*Set, error) {
 	return readSet(dir, loadKey, loadSecret)
 }
 
-func readSet(dir string, keyAt func(string, nkeys.PrefixByte) (nkeys.KeyPair, error), secretAt func(string) ([]byte, error)) (*Set, error) {
+func readSet(dir string, keyFn func(string, nkeys.PrefixByte) (nkeys.KeyPair, error), secretFn func(string) ([]byte, error)) (*Set, error) {
 	if err := checkDir(dir); err != nil {
 		return nil, err
 	}
@@ -87,13 +87,13 @@ func readSet(dir string, keyAt func(string, nkeys.PrefixByte) (nkeys.KeyPair, er
 		{issuerFile, nkeys.PrefixByteAccount, &set.Issuer},
 		{xkeyFile, nkeys.PrefixByteCurve, &set.XKey},
 	} {
-		kp, err := keyAt(filepath.Join(dir, f.name), f.prefix)
+		kp, err := keyFn(filepath.Join(dir, f.name), f.prefix)
 		if err != nil {
 			return nil, err
 		}
 		*f.into = kp
 	}
-	secret, err := secretAt(filepath.Join(dir, secretFile))
+	secret, err := secretFn(filepath.Join(dir, secretFile))
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func NamedFile(dataDir, name string) string { return filepath.Join(Dir(dataDir),
 
 // MakeNamed makes a user key, writes its seed to NamedFile, 0600, and returns it. A
 // file that is there is not touched; the error wraps os.ErrExist.
-func MakeNamed(dataDir, name string) (nkeys.KeyPair, error) {
+func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
 	if err := os.MkdirAll(Dir(dataDir), 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
 	}
@@ -163,14 +163,14 @@ func loadKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot generate a key for %s: %w", path, err)
 	}
-	if err := write(path, seed); err != nil {
+	if err := writeIfAbsent(path, seed); err != nil {
 		return nil, err
 	}
 	return readKey(path, prefix) // another process may have been first
 }
 
 func readKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
-	seed, err := read(path)
+	seed, err := readKeyFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -198,14 +198,14 @@ func loadSecret(path string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot generate a secret for %s: %w", path, err)
 	}
 	secret = []byte(base64.RawURLEncoding.EncodeToString(raw))
-	if err := write(path, secret); err != nil {
+	if err := writeIfAbsent(path, secret); err != nil {
 		return nil, err
 	}
 	return readSecret(path) // another process may have been first
 }
 
 func readSecret(path string) ([]byte, error) {
-	secret, err := read(path)
+	secret, err := readKeyFile(path)
 	if err != nil {
 		return nil, err
 	}

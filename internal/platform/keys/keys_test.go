@@ -23,7 +23,7 @@ func load(t *testing.T, dir string) *keys.Set {
 	return set
 }
 
-func public(t *testing.T, kp nkeys.KeyPair) string {
+func publicKey(t *testing.T, kp nkeys.KeyPair) string {
 	t.Helper()
 	pub, err := kp.PublicKey()
 	if err != nil {
@@ -32,7 +32,7 @@ func public(t *testing.T, kp nkeys.KeyPair) string {
 	return pub
 }
 
-func TestLoadMakesEachKeyOfItsKindForItsOwnerOnly(t *testing.T) {
+func TestLoadCreatesKeysWithPrivateModes(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "deep", "data")
 	set := load(t, dir)
 
@@ -46,7 +46,7 @@ func TestLoadMakesEachKeyOfItsKindForItsOwnerOnly(t *testing.T) {
 		"issuer.nk":   {set.Issuer, "A"},
 		"xkey.nk":     {set.XKey, "X"},
 	} {
-		if pub := public(t, kind.pair); !strings.HasPrefix(pub, kind.prefix) {
+		if pub := publicKey(t, kind.pair); !strings.HasPrefix(pub, kind.prefix) {
 			t.Errorf("%s: public key %s, want one that starts with %s", name, pub, kind.prefix)
 		}
 	}
@@ -77,7 +77,7 @@ func wantMode(t *testing.T, path string, want fs.FileMode) {
 	}
 }
 
-func TestLoadAgainGivesTheSameKeys(t *testing.T) {
+func TestLoadIsIdempotent(t *testing.T) {
 	dir := t.TempDir()
 	first, second := load(t, dir), load(t, dir)
 	for name, pair := range map[string][2]nkeys.KeyPair{
@@ -87,7 +87,7 @@ func TestLoadAgainGivesTheSameKeys(t *testing.T) {
 		"issuer":   {first.Issuer, second.Issuer},
 		"xkey":     {first.XKey, second.XKey},
 	} {
-		if public(t, pair[0]) != public(t, pair[1]) {
+		if publicKey(t, pair[0]) != publicKey(t, pair[1]) {
 			t.Errorf("%s changed between two loads", name)
 		}
 	}
@@ -96,7 +96,7 @@ func TestLoadAgainGivesTheSameKeys(t *testing.T) {
 	}
 }
 
-func TestLoadRefusesAndKeepsABadFile(t *testing.T) {
+func TestLoadRejectsAndPreservesInvalidFiles(t *testing.T) {
 	account, err := nkeys.CreateAccount()
 	if err != nil {
 		t.Fatal(err)
@@ -143,14 +143,14 @@ func TestLoadRefusesAndKeepsABadFile(t *testing.T) {
 	}
 }
 
-func TestReadersFindWhatLoadMade(t *testing.T) {
+func TestReadersReturnCreatedKeys(t *testing.T) {
 	dir := t.TempDir()
 	set := load(t, dir)
 	operator, err := keys.ReadOperator(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if public(t, operator) != public(t, set.Operator) {
+	if publicKey(t, operator) != publicKey(t, set.Operator) {
 		t.Error("another operator key")
 	}
 	secret, err := keys.ReadTokenSecret(dir)
@@ -162,7 +162,7 @@ func TestReadersFindWhatLoadMade(t *testing.T) {
 	}
 }
 
-func TestReadersWithoutKeysSayWhatToDo(t *testing.T) {
+func TestReadersReturnMissingError(t *testing.T) {
 	dir := t.TempDir()
 	_, operatorErr := keys.ReadOperator(dir)
 	_, secretErr := keys.ReadTokenSecret(dir)
@@ -183,7 +183,7 @@ func TestReadersWithoutKeysSayWhatToDo(t *testing.T) {
 
 // What is checked must be what is read: the check of a path says nothing of the
 // file that a second look at the path finds.
-func TestAFileThatTakesThePlaceOfTheCheckedOneIsNotRead(t *testing.T) {
+func TestReadSecretFileChecksOpenedFile(t *testing.T) {
 	dir := t.TempDir()
 	good, bad, path := filepath.Join(dir, "good"), filepath.Join(dir, "bad"), filepath.Join(dir, "token.secret")
 	for file, mode := range map[string]fs.FileMode{good: 0o600, bad: 0o644} {
@@ -218,13 +218,13 @@ func TestAFileThatTakesThePlaceOfTheCheckedOneIsNotRead(t *testing.T) {
 	read, refused := 0, 0
 	for read+refused < 20_000 || read == 0 || refused == 0 {
 		text, err := keys.ReadSecretFile(path)
-		var open *keys.OpenError
+		var modeErr *keys.InsecureModeError
 		switch {
 		case err == nil && string(text) != "good":
 			t.Fatalf("read %q, which was not what was checked", text)
 		case err == nil:
 			read++
-		case errors.As(err, &open):
+		case errors.As(err, &modeErr):
 			refused++
 		default:
 			t.Fatal(err)
@@ -232,15 +232,15 @@ func TestAFileThatTakesThePlaceOfTheCheckedOneIsNotRead(t *testing.T) {
 	}
 }
 
-func TestAFolderInWhichEverybodyMayReplaceTheKeysIsRefused(t *testing.T) {
+func TestLoadRejectsWorldWritableDirectory(t *testing.T) {
 	dir := t.TempDir()
 	load(t, dir)
 	if err := os.Chmod(keys.Dir(dir), 0o777); err != nil {
 		t.Fatal(err)
 	}
 	_, err := keys.Load(dir)
-	var open *keys.OpenError
-	if !errors.As(err, &open) || !strings.Contains(err.Error(), "chmod 700 "+keys.Dir(dir)) {
+	var modeErr *keys.InsecureModeError
+	if !errors.As(err, &modeErr) || !strings.Contains(err.Error(), "chmod 700 "+keys.Dir(dir)) {
 		t.Errorf("error %v, want an OpenError that says chmod 700", err)
 	}
 	if err := os.Chmod(keys.Dir(dir), 0o777|fs.ModeSticky); err != nil { // as Kubernetes mounts a secret
@@ -249,7 +249,7 @@ func TestAFolderInWhichEverybodyMayReplaceTheKeysIsRefused(t *testing.T) {
 	load(t, dir)
 }
 
-func TestWhatIsNoFileWithASecretIsRefused(t *testing.T) {
+func TestReadSecretFileRejectsInvalidFiles(t *testing.T) {
 	dir := t.TempDir()
 	long := filepath.Join(dir, "long")
 	if err := os.WriteFile(long, make([]byte, keys.MaxSecretFileBytes+1), 0o600); err != nil {
@@ -266,21 +266,21 @@ func TestWhatIsNoFileWithASecretIsRefused(t *testing.T) {
 	}
 }
 
-func TestAFileThatIsThereIsNotOverwrittenByANewKey(t *testing.T) {
+func TestCreateNamedDoesNotOverwrite(t *testing.T) {
 	dir := t.TempDir()
-	made, err := keys.MakeNamed(dir, "ci")
+	created, err := keys.CreateNamed(dir, "ci")
 	if err != nil {
 		t.Fatal(err)
 	}
 	wantMode(t, keys.NamedFile(dir, "ci"), 0o600)
-	if _, err := keys.MakeNamed(dir, "ci"); !errors.Is(err, os.ErrExist) {
+	if _, err := keys.CreateNamed(dir, "ci"); !errors.Is(err, os.ErrExist) {
 		t.Errorf("made again: %v, want ErrExist", err)
 	}
 	read, err := keys.ReadNamed(dir, "ci")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if public(t, read) != public(t, made) {
+	if publicKey(t, read) != publicKey(t, created) {
 		t.Error("another key than was made")
 	}
 	if err := os.Chmod(keys.NamedFile(dir, "ci"), 0o644); err != nil {

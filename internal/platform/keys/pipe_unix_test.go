@@ -12,7 +12,7 @@ import (
 )
 
 // A start must not wait for somebody who writes into a pipe.
-func TestANamedPipeIsRefusedWithoutWaiting(t *testing.T) {
+func TestReadSecretFileRejectsNamedPipe(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)

@@ -34,7 +34,7 @@ func Load(dataDir string) (*Set, error) {
 // Use makes dir, which must hold all keys, the Location of a locked data directory. Symbolic
 // links stay unresolved, because Kubernetes swaps their targets. An empty dir means DIR/keys,
 // which is refused if Load would then replace separate keys with new ones.
-func Use(dataDir, dir string) error {
+func SetLocation(dataDir, dir string) error {
 	last, record := Location(dataDir), filepath.Join(dataDir, pathFile)
 	if dir == "" {
 		if last == Dir(dataDir) {
@@ -55,7 +55,7 @@ func Use(dataDir, dir string) error {
 	if err := os.Remove(record); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return write(record, []byte(dir))
+	return writeIfAbsent(record, []byte(dir))
 }
 
 // readMounted reads again if Kubernetes swapped the files meanwhile, so that the keys of two

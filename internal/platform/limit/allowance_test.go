@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestAnAllowanceIsAPeakAndThenASteadyRate(t *testing.T) {
-	allowance := limit.NewAllowance[string](limit.Pace{Peak: 10_000, Steady: 1000, Burst: 5000})
+func TestAllowanceAppliesPeakAndSteadyRates(t *testing.T) {
+	allowance := limit.NewAllowance[string](limit.ByteRate{Peak: 10_000, Steady: 1000, Burst: 5000})
 	now := time.Unix(1e9, 0)
 	for i, step := range []struct {
 		after time.Duration
@@ -29,14 +29,14 @@ func TestAnAllowanceIsAPeakAndThenASteadyRate(t *testing.T) {
 			t.Errorf("step %d: rests for %v, want %v", i, got, step.want)
 		}
 	}
-	if got := limit.NewAllowance[string](limit.Pace{Peak: 0, Steady: 0, Burst: 0}).Spend(now, "u", 1<<40); got != 0 {
+	if got := limit.NewAllowance[string](limit.ByteRate{Peak: 0, Steady: 0, Burst: 0}).Spend(now, "u", 1<<40); got != 0 {
 		t.Errorf("without a bound: rests for %v", got)
 	}
 }
 
 // Each user that had asked once would be remembered for good.
-func TestAnAllowanceForgetsWhoHasItAllAgain(t *testing.T) {
-	allowance := limit.NewAllowance[string](limit.Pace{Peak: 10_000, Steady: 1000, Burst: 5000})
+func TestAllowancePrunesIdleUsers(t *testing.T) {
+	allowance := limit.NewAllowance[string](limit.ByteRate{Peak: 10_000, Steady: 1000, Burst: 5000})
 	now := time.Unix(1e9, 0)
 	for i := range 10_000 {
 		allowance.Spend(now, fmt.Sprint("u", i), 1000)

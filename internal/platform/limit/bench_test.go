@@ -82,7 +82,7 @@ func BenchmarkChangesSub(b *testing.B) {
 func BenchmarkChangesSubRefused(b *testing.B) {
 	now := time.Now()
 	m := limit.NewChanges().Open(now, "alice", limit.Rule{Value: 30})
-	for _, subject := range set("c1", 30) {
+	for _, subject := range restorableSet("c1", 30) {
 		m.Sub(now, subject)
 	}
 	b.ReportAllocs()

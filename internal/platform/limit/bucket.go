@@ -10,56 +10,56 @@ import (
 // which it would be full again (the virtual scheduling form of ITU-T I.371's
 // generic cell rate algorithm), so a changed Value holds at once.
 type bucket struct {
-	full time.Time
+	fullAt time.Time
 }
 
-func (b *bucket) take(name Name, now time.Time, r Rule) Verdict {
+func (b *bucket) take(name Name, now time.Time, r Rule) Result {
 	if r.Value < 0 {
-		return Verdict{}
+		return Result{}
 	}
 	if r.Value == 0 {
-		return Verdict{Name: name, Wanted: 1, Dry: r.DryRun}
+		return Result{Name: name, Wanted: 1, Dry: r.DryRun}
 	}
-	step, missing := stepOf(r.Value), b.missing(now)
-	if room := time.Duration(r.Value-1) * step; missing > room {
-		return Verdict{
+	step, missing := tokenInterval(r.Value), b.timeToFull(now)
+	if burst := time.Duration(r.Value-1) * step; missing > burst {
+		return Result{
 			Name: name, Limit: r.Value, Used: r.Value, Wanted: 1,
-			RetryAfter: missing - room, Dry: r.DryRun,
+			RetryAfter: missing - burst, Dry: r.DryRun,
 		}
 	}
-	b.full = now.Add(missing + step)
-	return Verdict{}
+	b.fullAt = now.Add(missing + step)
+	return Result{}
 }
 
 // turn takes a token that may have to come yet, and returns when: behind those of everybody
 // who has asked before.
-func (b *bucket) turn(now time.Time, r Rule) time.Duration {
+func (b *bucket) reserve(now time.Time, r Rule) time.Duration {
 	if r.Value <= 0 || r.DryRun {
 		return 0
 	}
-	step, missing := stepOf(r.Value), b.missing(now)
-	b.full = now.Add(missing + step)
+	step, missing := tokenInterval(r.Value), b.timeToFull(now)
+	b.fullAt = now.Add(missing + step)
 	return max(0, missing-time.Duration(r.Value-1)*step)
 }
 
 // refund returns one token. r.Value must be positive.
-func (b *bucket) refund(r Rule) { b.full = b.full.Add(-stepOf(r.Value)) }
+func (b *bucket) refund(r Rule) { b.fullAt = b.fullAt.Add(-tokenInterval(r.Value)) }
 
 // missing is how long the bucket takes to be full.
-func (b *bucket) missing(now time.Time) time.Duration { return max(0, b.full.Sub(now)) }
+func (b *bucket) timeToFull(now time.Time) time.Duration { return max(0, b.fullAt.Sub(now)) }
 
 // usage counts a token as used until it is wholly back.
 func (b *bucket) usage(name Name, now time.Time, r Rule) Usage {
 	u := Usage{Name: name, Limit: r.Value, DryRun: r.DryRun}
 	if r.Value > 0 {
-		step := stepOf(r.Value)
-		u.Used = min(r.Value, int((b.missing(now)+step-1)/step))
+		step := tokenInterval(r.Value)
+		u.Used = min(r.Value, int((b.timeToFull(now)+step-1)/step))
 	}
 	return u
 }
 
 // stepOf is the time for one token, rounded up so that no more than the value pass.
-func stepOf(value int) time.Duration {
+func tokenInterval(value int) time.Duration {
 	v := time.Duration(value)
 	return (time.Second + v - 1) / v
 }
@@ -78,7 +78,7 @@ type Rate struct {
 func NewRate(name Name, rule Rule) *Rate { return &Rate{name: name, rule: rule} }
 
 // Take asks for one.
-func (r *Rate) Take(now time.Time) Verdict {
+func (r *Rate) Take(now time.Time) Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.b.take(r.name, now, r.rule)

@@ -43,12 +43,12 @@ type user struct {
 
 	start time.Time // moments count from here
 
-	mu     sync.Mutex // guards what follows
-	latest time.Duration
-	keep   int // how many moments the largest limit asked about needs
-	log    recent
-	left   remembered
-	copies int // of all connections
+	mu          sync.Mutex // guards what follows
+	latest      time.Duration
+	logCapacity int // how many moments the largest limit asked about needs
+	log         slidingLog
+	restorable  restorableSets
+	duplicates  int // of all connections
 }
 
 // NewChanges returns Changes that know nobody.
@@ -81,7 +81,7 @@ func (c *Changes) userLocked(now time.Time, name string) *user {
 
 // Elsewhere counts changes that the user has made on another node, where the rule holds. A
 // user who is not connected here is remembered as one who has just left.
-func (c *Changes) Elsewhere(now time.Time, name string, n int, rule Rule) {
+func (c *Changes) AddRemote(now time.Time, name string, n int, rule Rule) {
 	c.mu.Lock()
 	u := c.userLocked(now, name)
 	if u.open == 0 {
@@ -95,10 +95,10 @@ func (c *Changes) Elsewhere(now time.Time, name string, n int, rule Rule) {
 
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	at := u.atLocked(now)
-	u.keep = max(u.keep, rule.Value, 1)
-	for range min(n, u.keep) { // more are not kept
-		u.log.add(at, u.keep)
+	at := u.advanceLocked(now)
+	u.logCapacity = max(u.logCapacity, rule.Value, 1)
+	for range min(n, u.logCapacity) { // more are not kept
+		u.log.add(at, u.logCapacity)
 	}
 }
 
@@ -140,13 +140,13 @@ func (c *Changes) leave(now time.Time, u *user) {
 
 // ChangeMeter is one connection's hold on its user's count. Safe for concurrent use.
 type ChangeMeter struct {
-	changes  *Changes
-	user     *user
-	rule     Rule // guarded by user.mu, as what follows
-	closed   bool
-	together together
-	visited  visited
-	copies   int
+	changes    *Changes
+	user       *user
+	rule       Rule // guarded by user.mu, as what follows
+	closed     bool
+	batches    batchList
+	visited    visitedSet
+	duplicates int
 }
 
 // SetRule has another limit hold for this connection from now on, as a new grant
@@ -162,44 +162,44 @@ func (m *ChangeMeter) SetRule(rule Rule) {
 // and so one change at most: it is counted unless the Verdict is Refused. A subject,
 // status.<c>.<category> or presence.<c>, stands for the subscription: what is restored is
 // compared with it.
-func (m *ChangeMeter) Sub(now time.Time, subjects ...string) Verdict {
+func (m *ChangeMeter) Sub(now time.Time, subjects ...string) Result {
 	u := m.user
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	at := u.atLocked(now)
-	left := u.left
+	at := u.advanceLocked(now)
+	restorable := u.restorable
 	if len(subjects) > 1 {
-		left = left.clone() // what is taken has to come back if the rest is refused
+		restorable = restorable.clone() // what is taken has to come back if the rest is refused
 	}
-	fresh := 0
+	added := 0
 	for _, subject := range subjects {
-		if !left.take(subject) {
-			fresh++
+		if !restorable.take(subject) {
+			added++
 		}
 	}
-	if fresh == 0 {
-		u.left = left
+	if added == 0 {
+		u.restorable = restorable
 		if len(subjects) > 0 {
 			m.visited.add(at, conversationOf(subjects[0]))
 		}
-		return Verdict{Free: true}
+		return Result{Free: true}
 	}
 	conversation := conversationOf(subjects[0])
-	var v Verdict
-	if c := m.together.of(at, conversation); c.takesSubs(fresh) {
-		c.rest -= fresh
+	var v Result
+	if c := m.batches.find(at, conversation); c.acceptsSubs(added) {
+		c.remaining -= added
 	} else if m.visited.add(at, conversation) {
-		m.together.add(change{conversation, at, max(0, MaxTogether-fresh), false})
+		m.batches.add(batch{conversation, at, max(0, MaxBatchSize-added), false})
 	} else {
-		v = u.log.change(m.rule, at)
+		v = u.log.checkChange(m.rule, at)
 		if v.Refused() {
 			return v
 		}
-		m.countLocked(change{conversation, at, max(0, MaxTogether-fresh), v.Hit()})
+		m.countLocked(batch{conversation, at, max(0, MaxBatchSize-added), v.Hit()})
 	}
-	u.left = left
-	for range fresh {
-		u.left.displace()
+	u.restorable = restorable
+	for range added {
+		u.restorable.displace()
 	}
 	return v
 }
@@ -210,30 +210,30 @@ func (m *ChangeMeter) Unsub(now time.Time, subject string) (counted bool) {
 	u := m.user
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	at, conversation := u.atLocked(now), conversationOf(subject)
-	if c := m.together.of(at, conversation); c.takesUnsub() {
-		c.rest--
+	at, conversation := u.advanceLocked(now), conversationOf(subject)
+	if c := m.batches.find(at, conversation); c.acceptsUnsub() {
+		c.remaining--
 		return false
 	}
-	m.countLocked(change{conversation, at, MaxTogether - 1, u.log.change(m.rule, at).Hit()})
+	m.countLocked(batch{conversation, at, MaxBatchSize - 1, u.log.checkChange(m.rule, at).Hit()})
 	return true
 }
 
 // Busy says that the server has been working on an operation of the connection since then,
 // until now(). What was sent with it lay unread meanwhile, so that time is not part of any
 // TogetherPeriod. MaxTogether holds all the same.
-func (m *ChangeMeter) Busy(since time.Time, now func() time.Time) {
+func (m *ChangeMeter) ExcludeBusyTime(since time.Time, now func() time.Time) {
 	u := m.user
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	m.together.standStill(since.Sub(u.start), u.atLocked(now()))
+	m.batches.excludeInterval(since.Sub(u.start), u.advanceLocked(now()))
 }
 
 // countLocked counts a change; user.mu is held.
-func (m *ChangeMeter) countLocked(c change) {
-	m.together.add(c)
-	m.user.keep = max(m.user.keep, m.rule.Value, 1)
-	m.user.log.add(c.began, m.user.keep)
+func (m *ChangeMeter) countLocked(c batch) {
+	m.batches.add(c)
+	m.user.logCapacity = max(m.user.logCapacity, m.rule.Value, 1)
+	m.user.log.add(c.start, m.user.logCapacity)
 }
 
 // Close ends the connection and remembers which subjects it held, one for each
@@ -243,8 +243,8 @@ func (m *ChangeMeter) Close(now time.Time, subjects []string) {
 	u.mu.Lock()
 	closed := m.closed
 	if m.closed = true; !closed {
-		u.copies -= m.copies
-		u.left.add(u.atLocked(now), subjects)
+		u.duplicates -= m.duplicates
+		u.restorable.add(u.advanceLocked(now), subjects)
 	}
 	u.mu.Unlock()
 	if !closed {
@@ -254,12 +254,12 @@ func (m *ChangeMeter) Close(now time.Time, subjects []string) {
 
 // Restores has the subjects be restorable that a connection of the user is known to have had,
 // if this node does not know of them: it was on another one, or this one has begun anew.
-func (m *ChangeMeter) Restores(now time.Time, subjects []string) {
+func (m *ChangeMeter) AddRestorable(now time.Time, subjects []string) {
 	u := m.user
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	at := u.atLocked(now)
-	u.left.add(at, slices.DeleteFunc(slices.Clone(subjects), u.left.has))
+	at := u.advanceLocked(now)
+	u.restorable.add(at, slices.DeleteFunc(slices.Clone(subjects), u.restorable.has))
 }
 
 // Usage says where the user's count stands, as this connection is held to it.
@@ -267,7 +267,7 @@ func (m *ChangeMeter) Restores(now time.Time, subjects []string) {
 func (m *ChangeMeter) Usage(now time.Time) Usage {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
-	m.user.atLocked(now)
+	m.user.advanceLocked(now)
 	return Usage{Name: SubscriptionChanges, Limit: m.rule.Value, Used: m.user.log.count, DryRun: m.rule.DryRun}
 }
 
@@ -275,20 +275,20 @@ func (m *ChangeMeter) Usage(now time.Time) Usage {
 func (m *ChangeMeter) Restorable(now time.Time) int {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
-	m.user.atLocked(now)
-	return m.user.left.free()
+	m.user.advanceLocked(now)
+	return m.user.restorable.credits()
 }
 
 // atLocked is the moment of now, with all forgotten that no longer counts then.
-func (u *user) atLocked(now time.Time) time.Duration {
+func (u *user) advanceLocked(now time.Time) time.Duration {
 	u.latest = max(u.latest, now.Sub(u.start))
 	u.log.expire(u.latest, ChangesPeriod)
-	u.left.expire(u.latest)
+	u.restorable.expire(u.latest)
 	return u.latest
 }
 
 // change asks for one more change. Call expire first.
-func (r *recent) change(rule Rule, at time.Duration) Verdict {
+func (r *slidingLog) checkChange(rule Rule, at time.Duration) Result {
 	v := r.check(SubscriptionChanges, rule, at, ChangesPeriod, 1)
 	v.Counted = !v.Refused()
 	return v

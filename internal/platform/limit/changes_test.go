@@ -11,26 +11,26 @@ import (
 )
 
 // tab is a browser's connection as the gateway keeps it: with what it holds.
-type tab struct {
-	t     *testing.T
-	meter *limit.ChangeMeter
-	held  []string
+type testConn struct {
+	t        *testing.T
+	meter    *limit.ChangeMeter
+	subjects []string
 }
 
-func open(t *testing.T, c *limit.Changes, rule limit.Rule) *tab {
-	return &tab{t: t, meter: c.Open(time.Now(), "alice", rule)}
+func openConn(t *testing.T, c *limit.Changes, rule limit.Rule) *testConn {
+	return &testConn{t: t, meter: c.Open(time.Now(), "alice", rule)}
 }
 
-func (b *tab) sub(subject string) limit.Verdict {
+func (b *testConn) sub(subject string) limit.Result {
 	v := b.meter.Sub(time.Now(), subject)
 	if !v.Refused() {
-		b.held = append(b.held, subject)
+		b.subjects = append(b.subjects, subject)
 	}
 	return v
 }
 
 // counted subscribes, and each must be counted.
-func (b *tab) counted(subjects ...string) {
+func (b *testConn) wantCounted(subjects ...string) {
 	b.t.Helper()
 	for _, s := range subjects {
 		if v := b.sub(s); v.Hit() || v.Free {
@@ -40,7 +40,7 @@ func (b *tab) counted(subjects ...string) {
 }
 
 // free subscribes, and none must be counted.
-func (b *tab) free(subjects ...string) {
+func (b *testConn) wantFree(subjects ...string) {
 	b.t.Helper()
 	for _, s := range subjects {
 		if v := b.sub(s); !v.Free {
@@ -49,7 +49,7 @@ func (b *tab) free(subjects ...string) {
 	}
 }
 
-func (b *tab) refused(subject string, retryAfter time.Duration) {
+func (b *testConn) wantRejected(subject string, retryAfter time.Duration) {
 	b.t.Helper()
 	v := b.sub(subject)
 	if !v.Refused() || v.Name != limit.SubscriptionChanges || v.RetryAfter != retryAfter {
@@ -57,23 +57,23 @@ func (b *tab) refused(subject string, retryAfter time.Duration) {
 	}
 }
 
-func (b *tab) used(want int) {
+func (b *testConn) wantUsed(want int) {
 	b.t.Helper()
 	if got := b.meter.Usage(time.Now()).Used; got != want {
 		b.t.Fatalf("%d changes are counted, want %d", got, want)
 	}
 }
 
-func (b *tab) unsub(subjects ...string) {
+func (b *testConn) unsub(subjects ...string) {
 	for _, s := range subjects {
 		b.meter.Unsub(time.Now(), s)
 	}
 }
 
-func (b *tab) close() { b.meter.Close(time.Now(), b.held) }
+func (b *testConn) close() { b.meter.Close(time.Now(), b.subjects) }
 
 // set is n subjects, each of a conversation of its own: each is a change.
-func set(name string, n int) []string {
+func restorableSet(name string, n int) []string {
 	var s []string
 	for i := range n {
 		s = append(s, fmt.Sprintf("status.%s-%d.engine", name, i))
@@ -81,261 +81,261 @@ func set(name string, n int) []string {
 	return s
 }
 
-var thirty = limit.Rule{Value: 30}
+var thirtyPerMinute = limit.Rule{Value: 30}
 
-func TestThirtyChangesAMinute(t *testing.T) {
+func TestSubscriptionChangeLimit(t *testing.T) {
 	tests := []struct {
 		name string
 		run  func(t *testing.T, c *limit.Changes)
 	}{
 		{"thirty pass, the next waits until the first is a minute old", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 30)...)
-			b.refused("status.c1.more", time.Minute)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 30)...)
+			b.wantRejected("status.c1.more", time.Minute)
 			time.Sleep(time.Minute - 1)
-			b.refused("status.c1.more", 1)
+			b.wantRejected("status.c1.more", 1)
 			time.Sleep(time.Nanosecond)
-			b.counted(set("c2", 30)...)
-			b.refused("status.c1.more", time.Minute)
+			b.wantCounted(restorableSet("c2", 30)...)
+			b.wantRejected("status.c1.more", time.Minute)
 		}},
 		{"the window slides: each change makes room a minute after it was made", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			for _, s := range set("c1", 30) {
-				b.counted(s)
+			b := openConn(t, c, thirtyPerMinute)
+			for _, s := range restorableSet("c1", 30) {
+				b.wantCounted(s)
 				time.Sleep(time.Second)
 			}
-			b.refused("status.c2.a", 30*time.Second)
+			b.wantRejected("status.c2.a", 30*time.Second)
 			time.Sleep(30 * time.Second)
-			b.counted("status.c2.a")
-			b.refused("status.c3.a", time.Second)
+			b.wantCounted("status.c2.a")
+			b.wantRejected("status.c3.a", time.Second)
 			time.Sleep(time.Second)
-			b.counted("status.c3.a")
+			b.wantCounted("status.c3.a")
 		}},
 		{"no two halves of neighbouring minutes add up to more", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
+			b := openConn(t, c, thirtyPerMinute)
 			time.Sleep(59 * time.Second)
-			b.counted(set("c1", 30)...)
+			b.wantCounted(restorableSet("c1", 30)...)
 			time.Sleep(2 * time.Second)
-			b.refused("status.c1.more", 58*time.Second)
+			b.wantRejected("status.c1.more", 58*time.Second)
 		}},
 		{"UNSUB counts and always passes", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 15)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 15)...)
 			time.Sleep(time.Second)
-			b.unsub(set("c1", 15)...)
-			b.refused("status.c2.a", 59*time.Second)
+			b.unsub(restorableSet("c1", 15)...)
+			b.wantRejected("status.c2.a", 59*time.Second)
 			time.Sleep(29 * time.Second)
-			b.unsub(set("c3", 100)...)
-			b.used(30)
+			b.unsub(restorableSet("c3", 100)...)
+			b.wantUsed(30)
 			time.Sleep(30 * time.Second)
-			b.refused("status.c2.a", 30*time.Second)
+			b.wantRejected("status.c2.a", 30*time.Second)
 		}},
 		{"what a connection changes of a conversation at a time is one change", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted("status.c1.engine", "status.c1.tool", "presence.c1")
-			time.Sleep(limit.TogetherPeriod - 1)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted("status.c1.engine", "status.c1.tool", "presence.c1")
+			time.Sleep(limit.BatchPeriod - 1)
 			b.unsub("status.c1.tool")
-			b.counted("status.c1.info")
-			b.used(1)
+			b.wantCounted("status.c1.info")
+			b.wantUsed(1)
 			time.Sleep(time.Nanosecond) // and does not go on for ever
-			b.counted("status.c1.error")
-			b.used(2)
-			open(t, c, thirty).counted("status.c1.error")
-			b.counted("status.c2.error")
-			b.used(4)
+			b.wantCounted("status.c1.error")
+			b.wantUsed(2)
+			openConn(t, c, thirtyPerMinute).wantCounted("status.c1.error")
+			b.wantCounted("status.c2.error")
+			b.wantUsed(4)
 		}},
 		{"the time that the server takes is not the connection's", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			began := time.Now()
+			b := openConn(t, c, thirtyPerMinute)
+			startedAt := time.Now()
 			time.Sleep(time.Second) // before it is counted: that gives no time
-			b.counted("status.c1.engine")
+			b.wantCounted("status.c1.engine")
 			time.Sleep(time.Second)
-			b.meter.Busy(began, time.Now)
-			time.Sleep(limit.TogetherPeriod - 1)
-			b.counted("status.c1.tool")
-			b.used(1)
+			b.meter.ExcludeBusyTime(startedAt, time.Now)
+			time.Sleep(limit.BatchPeriod - 1)
+			b.wantCounted("status.c1.tool")
+			b.wantUsed(1)
 			time.Sleep(time.Nanosecond)
-			began = time.Now()
+			startedAt = time.Now()
 			time.Sleep(time.Second)
-			b.meter.Busy(began, time.Now) // what is over stays so
-			b.counted("status.c1.info")
-			b.used(2)
+			b.meter.ExcludeBusyTime(startedAt, time.Now) // what is over stays so
+			b.wantCounted("status.c1.info")
+			b.wantUsed(2)
 		}},
 		{"at the limit the rest of a change passes", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 29)...)
-			b.counted("status.c2.engine", "status.c2.tool")
-			b.refused("status.c3.engine", time.Minute)
-			b.counted("status.c2.info")
-			b.used(30)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 29)...)
+			b.wantCounted("status.c2.engine", "status.c2.tool")
+			b.wantRejected("status.c3.engine", time.Minute)
+			b.wantCounted("status.c2.info")
+			b.wantUsed(30)
 		}},
 		{"an UNSUB at the limit lets no SUB pass behind it", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 30)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 30)...)
 			time.Sleep(time.Second)
 			for range 5 {
 				b.unsub("status.c1-0.engine") // five of them are one change
-				b.refused("status.c1-0.engine", 59*time.Second)
+				b.wantRejected("status.c1-0.engine", 59*time.Second)
 			}
 			time.Sleep(59 * time.Second)
-			b.used(1)
-			b.counted("status.c1-0.engine")
-			b.used(2)
+			b.wantUsed(1)
+			b.wantCounted("status.c1-0.engine")
+			b.wantUsed(2)
 		}},
 		{"a change is so many SUBs and UNSUBs at most", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			for range 5 * limit.MaxTogether / 2 {
-				b.counted("status.c1.engine")
+			b := openConn(t, c, thirtyPerMinute)
+			for range 5 * limit.MaxBatchSize / 2 {
+				b.wantCounted("status.c1.engine")
 				b.unsub("status.c1.engine")
 			}
-			b.used(5)
-			for range 22 * limit.MaxTogether {
+			b.wantUsed(5)
+			for range 22 * limit.MaxBatchSize {
 				b.unsub("status.c2.engine")
 			}
-			b.used(5 + 22)
+			b.wantUsed(5 + 22)
 		}},
 		{"what was refused does not count", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 30)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 30)...)
 			for i := range 59 {
 				time.Sleep(time.Second)
-				b.refused("status.c1.more", time.Duration(59-i)*time.Second)
+				b.wantRejected("status.c1.more", time.Duration(59-i)*time.Second)
 			}
 			time.Sleep(time.Second)
-			b.used(0)
-			b.counted("status.c1.more")
+			b.wantUsed(0)
+			b.wantCounted("status.c1.more")
 		}},
 		{"several connections of a user count together", func(t *testing.T, c *limit.Changes) {
-			one, two, three := open(t, c, thirty), open(t, c, thirty), open(t, c, thirty)
-			one.counted(set("c1", 10)...)
-			two.counted(set("c1", 10)...)
+			one, two, three := openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
+			one.wantCounted(restorableSet("c1", 10)...)
+			two.wantCounted(restorableSet("c1", 10)...)
 			time.Sleep(10 * time.Second)
-			three.counted(set("c1", 10)...)
-			one.refused("status.c2.a", 50*time.Second)
-			three.refused("status.c2.a", 50*time.Second)
+			three.wantCounted(restorableSet("c1", 10)...)
+			one.wantRejected("status.c2.a", 50*time.Second)
+			three.wantRejected("status.c2.a", 50*time.Second)
 			two.unsub("status.c1-0.engine")
-			three.refused("status.c2.a", 50*time.Second)
+			three.wantRejected("status.c2.a", 50*time.Second)
 		}},
 		{"another user is not touched", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 30)...)
-			bob := &tab{t: t, meter: c.Open(time.Now(), "bob", thirty)}
-			bob.counted(set("c1", 30)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 30)...)
+			bob := &testConn{t: t, meter: c.Open(time.Now(), "bob", thirtyPerMinute)}
+			bob.wantCounted(restorableSet("c1", 30)...)
 		}},
 		{"reconnecting does not forget what was counted", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 20)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 20)...)
 			b.close()
-			b = open(t, c, thirty)
-			b.used(20)
-			b.counted(set("c2", 10)...)
-			b.refused("status.c2.more", time.Minute)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantUsed(20)
+			b.wantCounted(restorableSet("c2", 10)...)
+			b.wantRejected("status.c2.more", time.Minute)
 		}},
 		{"a reconnect with the same set is free, as often as it happens", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 10)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 10)...)
 			for range 100 {
 				b.close()
 				time.Sleep(100 * time.Millisecond)
-				b = open(t, c, thirty)
-				b.free(set("c1", 10)...)
-				b.used(10)
+				b = openConn(t, c, thirtyPerMinute)
+				b.wantFree(restorableSet("c1", 10)...)
+				b.wantUsed(10)
 			}
 		}},
 		{"a reconnect with the same set is free at the limit", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 30)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 30)...)
 			b.close()
-			b = open(t, c, thirty)
-			b.free(set("c1", 30)...)
-			b.refused("status.c1.more", time.Minute)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree(restorableSet("c1", 30)...)
+			b.wantRejected("status.c1.more", time.Minute)
 		}},
 		{"the order of the same set does not matter, nor who of the user's connections restores it", func(t *testing.T, c *limit.Changes) {
-			one, two := open(t, c, thirty), open(t, c, thirty)
-			one.counted(set("c1", 5)...)
-			two.counted(set("c2", 5)...)
+			one, two := openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
+			one.wantCounted(restorableSet("c1", 5)...)
+			two.wantCounted(restorableSet("c2", 5)...)
 			one.close()
 			two.close()
-			one, two = open(t, c, thirty), open(t, c, thirty)
-			s1, s2 := set("c1", 5), set("c2", 5)
+			one, two = openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
+			s1, s2 := restorableSet("c1", 5), restorableSet("c2", 5)
 			for i := range 5 {
-				one.free(s2[4-i])
-				two.free(s1[4-i])
+				one.wantFree(s2[4-i])
+				two.wantFree(s1[4-i])
 			}
-			one.used(10)
+			one.wantUsed(10)
 		}},
 		{"a reconnect with another set counts", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 10)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 10)...)
 			b.close()
-			b = open(t, c, thirty)
-			b.counted(set("c2", 10)...)
-			b.used(20)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c2", 10)...)
+			b.wantUsed(20)
 		}},
 		{"a reconnect with part of the set and something else: the part is free, the rest counts", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 10)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 10)...)
 			b.close()
-			b = open(t, c, thirty)
-			b.free(set("c1", 6)...)
-			b.counted(set("c2", 4)...)
-			b.used(14)
-			b.counted("status.c1-9.engine") // c2 has taken its place
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree(restorableSet("c1", 6)...)
+			b.wantCounted(restorableSet("c2", 4)...)
+			b.wantUsed(14)
+			b.wantCounted("status.c1-9.engine") // c2 has taken its place
 		}},
 		{"restoring is free up to two minutes, and not then", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted("status.c1.a", "status.c2.a")
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted("status.c1.a", "status.c2.a")
 			b.close()
 			time.Sleep(limit.RestorePeriod - 1)
-			b = open(t, c, thirty)
-			b.free("status.c1.a")
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree("status.c1.a")
 			time.Sleep(time.Nanosecond)
-			b.counted("status.c2.a")
-			b.used(1)
+			b.wantCounted("status.c2.a")
+			b.wantUsed(1)
 		}},
 		{"a connection with a higher limit of its own is held to that one", func(t *testing.T, c *limit.Changes) {
-			b, more := open(t, c, thirty), open(t, c, limit.Rule{Value: 50})
-			b.counted(set("c1", 30)...)
-			more.counted(set("c2", 20)...)
-			more.refused("status.c2.more", time.Minute)
+			b, more := openConn(t, c, thirtyPerMinute), openConn(t, c, limit.Rule{Value: 50})
+			b.wantCounted(restorableSet("c1", 30)...)
+			more.wantCounted(restorableSet("c2", 20)...)
+			more.wantRejected("status.c2.more", time.Minute)
 			b.meter.SetRule(limit.Rule{Value: 60})
-			b.counted("status.c1.more")
+			b.wantCounted("status.c1.more")
 			b.meter.SetRule(limit.Rule{Value: limit.Unlimited})
-			b.counted(set("c3", 100)...)
+			b.wantCounted(restorableSet("c3", 100)...)
 		}},
 		{"a connection with a lower limit waits until fewer than that count", func(t *testing.T, c *limit.Changes) {
-			b, less := open(t, c, thirty), open(t, c, limit.Rule{Value: 10})
-			for _, s := range set("c1", 20) {
-				b.counted(s)
+			b, less := openConn(t, c, thirtyPerMinute), openConn(t, c, limit.Rule{Value: 10})
+			for _, s := range restorableSet("c1", 20) {
+				b.wantCounted(s)
 				time.Sleep(time.Second)
 			}
-			less.refused("status.c2.a", 50*time.Second) // when the tenth newest is a minute old
+			less.wantRejected("status.c2.a", 50*time.Second) // when the tenth newest is a minute old
 			time.Sleep(50 * time.Second)
-			less.counted("status.c2.a")
+			less.wantCounted("status.c2.a")
 		}},
 		{"the set that ended first gives way to what is new", func(t *testing.T, c *limit.Changes) {
-			one, two := open(t, c, thirty), open(t, c, thirty)
-			one.counted("status.c1.a")
-			two.counted("status.c2.a")
+			one, two := openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
+			one.wantCounted("status.c1.a")
+			two.wantCounted("status.c2.a")
 			one.close()
 			two.close()
-			b := open(t, c, thirty)
-			b.counted("status.c3.a")
-			b.free("status.c2.a")
-			b.counted("status.c1.a")
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted("status.c3.a")
+			b.wantFree("status.c2.a")
+			b.wantCounted("status.c1.a")
 		}},
 		{"a user who is here is not forgotten, however long", func(t *testing.T, c *limit.Changes) {
-			open(t, c, thirty).close()
-			b := open(t, c, thirty)
+			openConn(t, c, thirtyPerMinute).close()
+			b := openConn(t, c, thirtyPerMinute)
 			time.Sleep(10 * limit.RestorePeriod)
-			b.counted(set("c1", 30)...)
-			open(t, c, thirty).refused("status.c2.a", time.Minute)
+			b.wantCounted(restorableSet("c1", 30)...)
+			openConn(t, c, thirtyPerMinute).wantRejected("status.c2.a", time.Minute)
 		}},
 		{"in dry-run it counts and lets pass", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, limit.Rule{Value: 2, DryRun: true})
-			b.counted("status.c1.a", "status.c2.a")
+			b := openConn(t, c, limit.Rule{Value: 2, DryRun: true})
+			b.wantCounted("status.c1.a", "status.c2.a")
 			time.Sleep(time.Second)
-			want := limit.Verdict{
+			want := limit.Result{
 				Name: limit.SubscriptionChanges, Limit: 2, Used: 2, Wanted: 1,
 				RetryAfter: 59 * time.Second, Dry: true, Counted: true,
 			}
@@ -344,16 +344,16 @@ func TestThirtyChangesAMinute(t *testing.T) {
 			}
 		}},
 		{"a limit of 0 refuses every SUB but not one that restores", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted("status.c1.a")
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted("status.c1.a")
 			b.close()
-			b = open(t, c, limit.Rule{})
-			b.free("status.c1.a")
-			b.refused("status.c1.b", 0)
+			b = openConn(t, c, limit.Rule{})
+			b.wantFree("status.c1.a")
+			b.wantRejected("status.c1.b", 0)
 		}},
 		{"with everything gone nothing is left", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(set("c1", 10)...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(restorableSet("c1", 10)...)
 			b.close()
 			b.close()
 			time.Sleep(limit.RestorePeriod - 1)
@@ -373,45 +373,45 @@ func TestThirtyChangesAMinute(t *testing.T) {
 	}
 }
 
-func TestChangesForgetTheFirstIdleUserAboveTheBound(t *testing.T) {
+func TestChangesEvictsOldestIdleUser(t *testing.T) {
 	c := limit.NewChanges()
 	now := time.Now()
 	for i := range limit.MaxIdleUsers + 10 {
-		m := c.Open(now, fmt.Sprint(i), thirty)
+		m := c.Open(now, fmt.Sprint(i), thirtyPerMinute)
 		m.Sub(now, "status.c1.a")
 		m.Close(now, []string{"status.c1.a"})
 	}
 	if got := c.Users(); got != limit.MaxIdleUsers {
 		t.Fatalf("%d users, want %d", got, limit.MaxIdleUsers)
 	}
-	if u := c.Open(now, "0", thirty).Usage(now); u.Used != 0 {
+	if u := c.Open(now, "0", thirtyPerMinute).Usage(now); u.Used != 0 {
 		t.Errorf("the first is remembered: %+v", u)
 	}
-	if u := c.Open(now, fmt.Sprint(limit.MaxIdleUsers+9), thirty).Usage(now); u.Used != 1 {
+	if u := c.Open(now, fmt.Sprint(limit.MaxIdleUsers+9), thirtyPerMinute).Usage(now); u.Used != 1 {
 		t.Errorf("the last is forgotten: %+v", u)
 	}
 }
 
-func TestChangesRememberABoundedNumber(t *testing.T) {
+func TestChangesLimitsRestorableSubscriptions(t *testing.T) {
 	c := limit.NewChanges()
 	now := time.Now()
-	watch := c.Open(now, "alice", thirty)
+	observer := c.Open(now, "alice", thirtyPerMinute)
 	for i := range 5 {
-		c.Open(now, "alice", thirty).Close(now, set(fmt.Sprint("c", i), 300))
+		c.Open(now, "alice", thirtyPerMinute).Close(now, restorableSet(fmt.Sprint("c", i), 300))
 	}
-	if got := watch.Restorable(now); got != 900 {
+	if got := observer.Restorable(now); got != 900 {
 		t.Fatalf("%d can be restored, want the newest 3 sets", got)
 	}
-	if v := watch.Sub(now, "status.c0-0.engine"); v.Free {
+	if v := observer.Sub(now, "status.c0-0.engine"); v.Free {
 		t.Fatal("the oldest set is remembered")
 	}
-	c.Open(now, "alice", thirty).Close(now, set("c9", 5*limit.MaxRemembered))
-	if got := watch.Restorable(now); got != limit.MaxRemembered {
-		t.Fatalf("%d can be restored, want %d", got, limit.MaxRemembered)
+	c.Open(now, "alice", thirtyPerMinute).Close(now, restorableSet("c9", 5*limit.MaxRestorable))
+	if got := observer.Restorable(now); got != limit.MaxRestorable {
+		t.Fatalf("%d can be restored, want %d", got, limit.MaxRestorable)
 	}
 }
 
-func TestChangesOfManyConnectionsAtOnce(t *testing.T) {
+func TestChangesConcurrentConnections(t *testing.T) {
 	c := limit.NewChanges()
 	now := time.Now()
 	var wg sync.WaitGroup
@@ -420,7 +420,7 @@ func TestChangesOfManyConnectionsAtOnce(t *testing.T) {
 	for i := range 8 {
 		wg.Go(func() {
 			for j := range 50 {
-				m := c.Open(now, "alice", thirty)
+				m := c.Open(now, "alice", thirtyPerMinute)
 				if v := m.Sub(now, fmt.Sprintf("status.c%d.cat%d", i, j)); !v.Refused() {
 					mu.Lock()
 					passed++
@@ -432,7 +432,7 @@ func TestChangesOfManyConnectionsAtOnce(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if passed != thirty.Value {
+	if passed != thirtyPerMinute.Value {
 		t.Fatalf("%d passed", passed)
 	}
 	if c.Prune(now.Add(limit.RestorePeriod)); c.Users() != 0 {
@@ -440,58 +440,58 @@ func TestChangesOfManyConnectionsAtOnce(t *testing.T) {
 	}
 }
 
-func TestWhatIsAskedForAtOnceIsOneChangeHoweverMuch(t *testing.T) {
+func TestMultiSubjectSubCountsAsOneChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := open(t, limit.NewChanges(), thirty)
-		b.counted(set("c1", 29)...)
+		b := openConn(t, limit.NewChanges(), thirtyPerMinute)
+		b.wantCounted(restorableSet("c1", 29)...)
 		var many []string
-		for i := range 2 * limit.MaxTogether {
+		for i := range 2 * limit.MaxBatchSize {
 			many = append(many, fmt.Sprintf("status.c2.x%d", i))
 		}
-		if v := b.meter.Sub(time.Now(), many...); v != (limit.Verdict{Counted: true}) {
+		if v := b.meter.Sub(time.Now(), many...); v != (limit.Result{Counted: true}) {
 			t.Fatalf("%d at once: %+v", len(many), v)
 		}
-		b.used(30)
-		b.refused("status.c2.engine", time.Minute) // it was as much as one change can be
+		b.wantUsed(30)
+		b.wantRejected("status.c2.engine", time.Minute) // it was as much as one change can be
 	})
 }
 
-func TestSeveralAtOnceRestoreWhatWasHeld(t *testing.T) {
+func TestMultiSubjectSubRestoresAtomically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := limit.NewChanges()
 		held := []string{"status.c1.a", "status.c1.b", "status.c1.c"}
-		b := open(t, c, limit.Rule{Value: 2})
-		if v := b.meter.Sub(time.Now(), held...); v != (limit.Verdict{Counted: true}) {
+		b := openConn(t, c, limit.Rule{Value: 2})
+		if v := b.meter.Sub(time.Now(), held...); v != (limit.Result{Counted: true}) {
 			t.Fatalf("three at once: %+v", v)
 		}
 		b.meter.Close(time.Now(), held)
-		b = open(t, c, limit.Rule{Value: 1})
+		b = openConn(t, c, limit.Rule{Value: 1})
 		if v := b.meter.Sub(time.Now(), append(held, "status.c1.d", "status.c1.e")...); !v.Refused() || v.Wanted != 1 {
 			t.Fatalf("three to restore and two more, with no room: %+v", v)
 		}
 		if v := b.meter.Sub(time.Now(), held...); !v.Free {
 			t.Fatalf("what was refused has used up the right to restore: %+v", v)
 		}
-		b.used(1)
+		b.wantUsed(1)
 		if v := b.meter.Sub(time.Now(), held...); !v.Refused() {
 			t.Fatalf("restored twice: %+v", v)
 		}
 	})
 }
 
-func TestChangesOnOtherNodesCount(t *testing.T) {
+func TestChangesIncludesRemoteChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := limit.NewChanges()
-		c.Elsewhere(time.Now(), "alice", 10, thirty) // before she is here
-		b := open(t, c, thirty)
-		b.used(10)
-		b.counted(set("c1", 10)...)
-		c.Elsewhere(time.Now(), "alice", 10, thirty)
-		b.refused("status.c2.engine", time.Minute)
+		c.AddRemote(time.Now(), "alice", 10, thirtyPerMinute) // before she is here
+		b := openConn(t, c, thirtyPerMinute)
+		b.wantUsed(10)
+		b.wantCounted(restorableSet("c1", 10)...)
+		c.AddRemote(time.Now(), "alice", 10, thirtyPerMinute)
+		b.wantRejected("status.c2.engine", time.Minute)
 		time.Sleep(time.Minute)
-		b.counted("status.c2.engine")
+		b.wantCounted("status.c2.engine")
 		b.close()
-		c.Elsewhere(time.Now(), "bob", 1_000_000_000, thirty)
+		c.AddRemote(time.Now(), "bob", 1_000_000_000, thirtyPerMinute)
 		if time.Sleep(limit.RestorePeriod); c.Users() != 2 {
 			t.Errorf("%d users are remembered", c.Users())
 		}

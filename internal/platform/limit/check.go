@@ -6,7 +6,7 @@ import (
 )
 
 // Check says what Sub would say now. Nothing is held or counted.
-func (m *Meter) Check(op SubOp) Verdict {
+func (m *Meter) Check(op SubOp) Result {
 	v := m.Sub(op)
 	if !v.Refused() {
 		m.Unsub(op)
@@ -15,15 +15,15 @@ func (m *Meter) Check(op SubOp) Verdict {
 }
 
 // Check says what Sub would say now. Nothing is counted or restored.
-func (m *ChangeMeter) Check(now time.Time, subject string) Verdict {
+func (m *ChangeMeter) Check(now time.Time, subject string) Result {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
-	return m.user.checkLocked(now, subject, m.rule, m.together, &m.visited)
+	return m.user.checkLocked(now, subject, m.rule, m.batches, &m.visited)
 }
 
 // Check says what Sub would say now on the next connection of the user, and how
 // many changes count by now. Nobody is entered.
-func (c *Changes) Check(now time.Time, name, subject string, rule Rule) (Verdict, Usage) {
+func (c *Changes) Check(now time.Time, name, subject string, rule Rule) (Result, Usage) {
 	c.mu.Lock()
 	u := c.users[name]
 	c.mu.Unlock()
@@ -32,19 +32,19 @@ func (c *Changes) Check(now time.Time, name, subject string, rule Rule) (Verdict
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	v := u.checkLocked(now, subject, rule, nil, &visited{})
+	v := u.checkLocked(now, subject, rule, nil, &visitedSet{})
 	return v, Usage{Name: SubscriptionChanges, Limit: rule.Value, Used: u.log.count, DryRun: rule.DryRun}
 }
 
-func (u *user) checkLocked(now time.Time, subject string, rule Rule, t together, v *visited) Verdict {
-	at := u.atLocked(now)
-	for i := range u.left.sets {
-		if slices.Contains(u.left.sets[i].left, subject) {
-			return Verdict{Free: true}
+func (u *user) checkLocked(now time.Time, subject string, rule Rule, t batchList, v *visitedSet) Result {
+	at := u.advanceLocked(now)
+	for i := range u.restorable.sets {
+		if slices.Contains(u.restorable.sets[i].subjects, subject) {
+			return Result{Free: true}
 		}
 	}
-	if t.of(at, conversationOf(subject)).takesSubs(1) || v.isFirst(at, conversationOf(subject)) {
-		return Verdict{}
+	if t.find(at, conversationOf(subject)).acceptsSubs(1) || v.isFirst(at, conversationOf(subject)) {
+		return Result{}
 	}
-	return u.log.change(rule, at)
+	return u.log.checkChange(rule, at)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestAMeterThatIsAskedHoldsNothing(t *testing.T) {
+func TestMeterCheckHasNoSideEffects(t *testing.T) {
 	rules := limit.MeterRules{Categories: limit.Rule{Value: 3}, Subscriptions: limit.Rule{Value: 4}, Operations: limit.Rule{Value: 10}}
 	m, now := limit.NewMeter(rules), time.Now()
 	literal := func(category string) limit.SubOp { return limit.SubOp{Conversation: "c1", Category: category} }
@@ -25,7 +25,7 @@ func TestAMeterThatIsAskedHoldsNothing(t *testing.T) {
 	}
 }
 
-func TestChangesThatAreAskedCountNothing(t *testing.T) {
+func TestChangesCheckHasNoSideEffects(t *testing.T) {
 	c, now, rule := limit.NewChanges(), time.Now(), limit.Rule{Value: 2}
 	if v, u := c.Check(now, "alice", "status.a.x", rule); v.Hit() || u.Used != 0 || u.Limit != 2 || c.Users() != 0 {
 		t.Fatalf("a user whom nobody knows: %+v, %+v, %d users", v, u, c.Users())
@@ -49,7 +49,7 @@ func TestChangesThatAreAskedCountNothing(t *testing.T) {
 	}
 }
 
-func TestAChangeThatIsAskedAboutMayBelongToOneThatCounted(t *testing.T) {
+func TestCheckConsidersOpenBatch(t *testing.T) {
 	c, now, rule := limit.NewChanges(), time.Now(), limit.Rule{Value: 1}
 	m := c.Open(now, "alice", rule)
 	m.Sub(now, "status.a.x")
@@ -59,7 +59,7 @@ func TestAChangeThatIsAskedAboutMayBelongToOneThatCounted(t *testing.T) {
 	if v, _ := c.Check(now, "alice", "status.a.y", rule); !v.Refused() {
 		t.Errorf("the next one: %+v", v)
 	}
-	if v := m.Check(now.Add(limit.TogetherPeriod), "status.a.y"); !v.Refused() {
+	if v := m.Check(now.Add(limit.BatchPeriod), "status.a.y"); !v.Refused() {
 		t.Errorf("a moment later: %+v", v)
 	}
 }

@@ -9,22 +9,22 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestOnlyTheFirstChangeInAConversationIsFree(t *testing.T) {
+func TestExemptFirstChangesAppliesOncePerConversation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := open(t, limit.NewChanges(), limit.Rule{Value: 1})
+		b := openConn(t, limit.NewChanges(), limit.Rule{Value: 1})
 		b.meter.ExemptFirstChanges()
 		for i := range 256 {
-			b.counted(fmt.Sprintf("status.c%d.engine", i), fmt.Sprintf("status.c%d.tool", i))
+			b.wantCounted(fmt.Sprintf("status.c%d.engine", i), fmt.Sprintf("status.c%d.tool", i))
 		}
-		b.used(0)
+		b.wantUsed(0)
 		time.Sleep(time.Second)
-		b.counted("status.c0.info")
-		b.used(1)
-		b.refused("status.c1.info", time.Minute)
-		b.refused("status.c256.info", time.Minute) // free changes are bounded too
+		b.wantCounted("status.c0.info")
+		b.wantUsed(1)
+		b.wantRejected("status.c1.info", time.Minute)
+		b.wantRejected("status.c256.info", time.Minute) // free changes are bounded too
 		time.Sleep(time.Minute)
-		b.counted("status.c256.info")
-		b.used(0)
+		b.wantCounted("status.c256.info")
+		b.wantUsed(0)
 	})
 }
 

@@ -13,23 +13,23 @@ type Counters[K comparable] struct {
 	name Name
 	rule Rule
 
-	mu        sync.Mutex // guards what follows
-	counts    map[K]int
-	elsewhere map[K]int
+	mu     sync.Mutex // guards what follows
+	counts map[K]int
+	remote map[K]int
 }
 
 // NewCounters returns Counters that let each key have rule.Value.
 func NewCounters[K comparable](name Name, rule Rule) *Counters[K] {
-	return &Counters[K]{name: name, rule: rule, counts: map[K]int{}, elsewhere: map[K]int{}}
+	return &Counters[K]{name: name, rule: rule, counts: map[K]int{}, remote: map[K]int{}}
 }
 
 // Take asks for one and counts it unless the Verdict is Refused. Each that was
 // counted is given back by one Release.
-func (c *Counters[K]) Take(key K) Verdict {
+func (c *Counters[K]) Take(key K) Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.counts[key]
-	v := c.rule.check(c.name, n+c.elsewhere[key], 1)
+	v := c.rule.check(c.name, n+c.remote[key], 1)
 	if !v.Refused() {
 		c.counts[key] = n + 1
 	}
@@ -48,25 +48,25 @@ func (c *Counters[K]) Release(key K) {
 }
 
 // Elsewhere says how many of the key other nodes have, all together.
-func (c *Counters[K]) Elsewhere(key K, n int) {
+func (c *Counters[K]) SetRemote(key K, n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n > 0 {
-		c.elsewhere[key] = n
+		c.remote[key] = n
 		return
 	}
-	delete(c.elsewhere, key)
+	delete(c.remote, key)
 }
 
 // Here is how many of the key this node has.
-func (c *Counters[K]) Here(key K) int {
+func (c *Counters[K]) Local(key K) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.counts[key]
 }
 
 // AllHere is what this node has, by key.
-func (c *Counters[K]) AllHere() map[K]int {
+func (c *Counters[K]) AllLocal() map[K]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.counts)
@@ -76,7 +76,7 @@ func (c *Counters[K]) AllHere() map[K]int {
 func (c *Counters[K]) Usage(key K) Usage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Usage{Name: c.name, Limit: c.rule.Value, Used: c.counts[key] + c.elsewhere[key], DryRun: c.rule.DryRun}
+	return Usage{Name: c.name, Limit: c.rule.Value, Used: c.counts[key] + c.remote[key], DryRun: c.rule.DryRun}
 }
 
 // Len is how many keys have a count here.

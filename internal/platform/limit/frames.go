@@ -9,4 +9,4 @@ import "time"
 type FrameMeter struct{ b bucket }
 
 // Take asks for one.
-func (m *FrameMeter) Take(now time.Time, rule Rule) Verdict { return m.b.take(Frames, now, rule) }
+func (m *FrameMeter) Take(now time.Time, rule Rule) Result { return m.b.take(Frames, now, rule) }

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestNetworkIsWhatOneUserHas(t *testing.T) {
+func TestNetworkGroupsAddresses(t *testing.T) {
 	tests := []struct{ name, address, want string }{
 		{"IPv4 is itself", "192.0.2.7", "192.0.2.7/32"},
 		{"IPv4 in IPv6 is the same", "::ffff:192.0.2.7", "192.0.2.7/32"},
@@ -32,14 +32,14 @@ func TestNetworkIsWhatOneUserHas(t *testing.T) {
 	}
 }
 
-func TestCountersHoldEachKeyToItsLimit(t *testing.T) {
+func TestCountersLimitEachKey(t *testing.T) {
 	c := limit.NewCounters[string](limit.ConnectionsPerUser, limit.Rule{Value: 2})
 	for range 2 {
 		if v := c.Take("alice"); v.Hit() {
 			t.Fatalf("%+v", v)
 		}
 	}
-	want := limit.Verdict{Name: limit.ConnectionsPerUser, Limit: 2, Used: 2, Wanted: 1}
+	want := limit.Result{Name: limit.ConnectionsPerUser, Limit: 2, Used: 2, Wanted: 1}
 	if v := c.Take("alice"); v != want || !v.Refused() {
 		t.Fatalf("got %+v, want %+v", v, want)
 	}
@@ -59,7 +59,7 @@ func TestCountersHoldEachKeyToItsLimit(t *testing.T) {
 	}
 }
 
-func TestCountersInDryRunCountAndLetPass(t *testing.T) {
+func TestCountersDryRun(t *testing.T) {
 	c := limit.NewCounters[string](limit.ConnectionsPerUser, limit.Rule{Value: 1, DryRun: true})
 	c.Take("alice")
 	if v := c.Take("alice"); !v.Dry || !v.Hit() || v.Refused() || v.Used != 1 {
@@ -75,7 +75,7 @@ func TestCountersInDryRunCountAndLetPass(t *testing.T) {
 	}
 }
 
-func TestFailedLoginsOfAnAddress(t *testing.T) {
+func TestWindowsLimitFailedLoginsPerAddress(t *testing.T) {
 	a, b := netip.MustParsePrefix("192.0.2.7/32"), netip.MustParsePrefix("2001:db8::/64")
 	synctest.Test(t, func(t *testing.T) {
 		w := limit.NewWindows[netip.Prefix](limit.FailedLogins, limit.Rule{Value: 20}, limit.FailedLoginsPeriod)
@@ -86,7 +86,7 @@ func TestFailedLoginsOfAnAddress(t *testing.T) {
 			w.Add(time.Now(), a)
 			time.Sleep(time.Second)
 		}
-		want := limit.Verdict{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1, RetryAfter: 40 * time.Second}
+		want := limit.Result{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1, RetryAfter: 40 * time.Second}
 		if v := w.Check(time.Now(), a); v != want {
 			t.Fatalf("got %+v, want %+v", v, want)
 		}
@@ -112,7 +112,7 @@ func TestFailedLoginsOfAnAddress(t *testing.T) {
 	})
 }
 
-func TestWindowsInDryRunCountAndLetPass(t *testing.T) {
+func TestWindowsDryRun(t *testing.T) {
 	w := limit.NewWindows[string](limit.FailedLogins, limit.Rule{Value: 1, DryRun: true}, time.Minute)
 	now := time.Now()
 	w.Add(now, "a")
@@ -121,7 +121,7 @@ func TestWindowsInDryRunCountAndLetPass(t *testing.T) {
 	}
 }
 
-func TestWindowsTakeUpToTheLimitAndCountNothingThatIsRefused(t *testing.T) {
+func TestWindowsDoNotCountRejectedEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := limit.NewWindows[string](limit.GrantChanges, limit.Rule{Value: 3}, limit.GrantChangesPeriod)
 		for i := range 3 {
@@ -152,7 +152,7 @@ func TestWindowsTakeUpToTheLimitAndCountNothingThatIsRefused(t *testing.T) {
 	})
 }
 
-func TestWindowsForgetTheLeastRecentKeyAboveTheBound(t *testing.T) {
+func TestWindowsEvictLeastRecentKey(t *testing.T) {
 	w := limit.NewWindows[int](limit.FailedLogins, limit.Rule{Value: 1}, time.Minute)
 	now := time.Now()
 	for i := range limit.MaxWindowKeys {
@@ -170,7 +170,7 @@ func TestWindowsForgetTheLeastRecentKeyAboveTheBound(t *testing.T) {
 	}
 }
 
-func TestRateLetsASecondsWorthPass(t *testing.T) {
+func TestRateAllowsOneSecondBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := limit.NewRate(limit.Upgrades, limit.Rule{Value: 4})
 		for i := range 4 {
@@ -178,7 +178,7 @@ func TestRateLetsASecondsWorthPass(t *testing.T) {
 				t.Fatalf("%d: %+v", i, v)
 			}
 		}
-		want := limit.Verdict{Name: limit.Upgrades, Limit: 4, Used: 4, Wanted: 1, RetryAfter: 250 * time.Millisecond}
+		want := limit.Result{Name: limit.Upgrades, Limit: 4, Used: 4, Wanted: 1, RetryAfter: 250 * time.Millisecond}
 		if v := r.Take(time.Now()); v != want || v.RetryAfterSeconds() != 1 {
 			t.Fatalf("got %+v, want %+v", v, want)
 		}
@@ -201,7 +201,7 @@ func TestRateLetsASecondsWorthPass(t *testing.T) {
 	})
 }
 
-func TestRateWithoutALimitAndWithNone(t *testing.T) {
+func TestRateZeroAndUnlimited(t *testing.T) {
 	now := time.Now()
 	none := limit.NewRate(limit.Upgrades, limit.Rule{})
 	if v := none.Take(now); !v.Refused() || none.Usage(now).Left() != 0 {
@@ -218,7 +218,7 @@ func TestRateWithoutALimitAndWithNone(t *testing.T) {
 	}
 }
 
-func TestCountersWindowsAndRateFromManyGoroutines(t *testing.T) {
+func TestLimitersAreSafeForConcurrentUse(t *testing.T) {
 	counters := limit.NewCounters[int](limit.ConnectionsPerAddress, limit.Rule{Value: 10})
 	windows := limit.NewWindows[int](limit.FailedLogins, limit.Rule{Value: 10}, time.Minute)
 	rate := limit.NewRate(limit.Upgrades, limit.Rule{Value: 100})
@@ -290,19 +290,19 @@ func TestOptionsHaveDefaultsAndRanges(t *testing.T) {
 	}
 }
 
-func TestWhatOtherNodesHaveCounts(t *testing.T) {
+func TestLimitsIncludeRemoteCounts(t *testing.T) {
 	c := limit.NewCounters[string](limit.ConnectionsPerUser, limit.Rule{Value: 3})
-	c.Elsewhere("alice", 2)
+	c.SetRemote("alice", 2)
 	if v := c.Take("alice"); v.Refused() {
 		t.Fatalf("the third: %+v", v)
 	}
 	if v := c.Take("alice"); !v.Refused() || v.Used != 3 || v.Limit != 3 {
 		t.Errorf("the fourth: %+v", v)
 	}
-	if u := c.Usage("alice"); u.Used != 3 || c.Here("alice") != 1 || c.AllHere()["alice"] != 1 || c.Len() != 1 {
-		t.Errorf("used %+v, here %d", u, c.Here("alice"))
+	if u := c.Usage("alice"); u.Used != 3 || c.Local("alice") != 1 || c.AllLocal()["alice"] != 1 || c.Len() != 1 {
+		t.Errorf("used %+v, here %d", u, c.Local("alice"))
 	}
-	c.Elsewhere("alice", 0)
+	c.SetRemote("alice", 0)
 	if v := c.Take("alice"); v.Refused() {
 		t.Errorf("when the others are gone: %+v", v)
 	}

@@ -30,17 +30,17 @@ type Meter struct {
 	ops   bucket
 	user  *ChangeMeter // where its copies count with those of the user; nil for nowhere
 
-	subs      int // subscriptions of any kind
-	peak      int // most subscriptions that RefundGrowth has seen
-	others    int // of them, those without a category
-	held      map[pair]hold
-	wildcards map[string]wildcard // by conversation
+	subs          int // subscriptions of any kind
+	peak          int // most subscriptions that RefundGrowth has seen
+	uncategorized int // of them, those without a category
+	pairs         map[pair]pairRefs
+	wildcards     map[string]wildcard // by conversation
 }
 
 type pair struct{ conversation, category string }
 
 // hold is why a pair is held: by so many literals, by a wildcard, or both.
-type hold struct {
+type pairRefs struct {
 	literals int
 	wildcard bool
 }
@@ -53,7 +53,7 @@ type wildcard struct {
 
 // NewMeter returns the Meter of a connection that holds nothing.
 func NewMeter(rules MeterRules) *Meter {
-	return &Meter{rules: rules, held: map[pair]hold{}, wildcards: map[string]wildcard{}}
+	return &Meter{rules: rules, pairs: map[pair]pairRefs{}, wildcards: map[string]wildcard{}}
 }
 
 // SetRules has other limits hold from now on, as a new grant may say. What is
@@ -61,28 +61,28 @@ func NewMeter(rules MeterRules) *Meter {
 func (m *Meter) SetRules(rules MeterRules) { m.rules = rules }
 
 // Operation asks for one operation of any kind, whatever it does.
-func (m *Meter) Operation(now time.Time) Verdict {
+func (m *Meter) Operation(now time.Time) Result {
 	return m.ops.take(Operations, now, m.rules.Operations)
 }
 
 // Sub asks for one more subscription and holds it unless the Verdict is Refused.
 // Each that was not refused is ended by one Unsub with the same conversation and
 // category. One more of what the connection has already is a copy: see copies.go.
-func (m *Meter) Sub(op SubOp) Verdict {
+func (m *Meter) Sub(op SubOp) Result {
 	v := m.rules.Subscriptions.check(Subscriptions, m.subs, 1)
 	if v.Refused() {
 		return v
 	}
 	if op.Category == Wildcard {
-		m.Resize(op.Conversation, op.Covered)
+		m.SetCategories(op.Conversation, op.Covered)
 	}
-	before, inConversation := len(m.held), m.heldIn(op)
-	copies := m.take(op)
-	v = v.with(m.rules.Categories.check(Categories, before, len(m.held)-before))
+	before, inConversation := len(m.pairs), m.countInConversation(op)
+	duplicates := m.add(op)
+	v = v.merge(m.rules.Categories.check(Categories, before, len(m.pairs)-before))
 	if r := m.rules.CategoriesPerConversation; r.Value != 0 && !v.Refused() {
-		v = v.with(r.check(CategoriesPerConversation, inConversation, len(m.held)-before))
+		v = v.merge(r.check(CategoriesPerConversation, inConversation, len(m.pairs)-before))
 	}
-	v = v.with(m.rules.checkCopies(copies))
+	v = v.merge(m.rules.checkDuplicates(duplicates))
 	if v.Refused() {
 		m.Unsub(op)
 	}
@@ -90,11 +90,11 @@ func (m *Meter) Sub(op SubOp) Verdict {
 }
 
 // heldIn counts the categories held in the conversation of op.
-func (m *Meter) heldIn(op SubOp) (n int) {
+func (m *Meter) countInConversation(op SubOp) (n int) {
 	if op.Category == "" {
 		return 0
 	}
-	for p := range m.held {
+	for p := range m.pairs {
 		if p.conversation == op.Conversation {
 			n++
 		}
@@ -116,26 +116,26 @@ func (m *Meter) RefundGrowth() {
 }
 
 // take holds a subscription. It returns how many copies the user has if that is one, else 0.
-func (m *Meter) take(op SubOp) (copies int) {
+func (m *Meter) add(op SubOp) (duplicates int) {
 	m.subs++
 	switch op.Category {
 	case "":
-		m.others++
+		m.uncategorized++
 	case Wildcard:
 		w := m.wildcards[op.Conversation]
 		if w.subs == 0 {
 			w.covered = op.Covered
-			m.cover(op.Conversation, w.covered, true)
+			m.setCovered(op.Conversation, w.covered, true)
 		}
 		w.subs++
 		m.wildcards[op.Conversation] = w
-		return m.copied(w.subs, 1)
+		return m.trackDuplicate(w.subs, 1)
 	default:
 		p := pair{op.Conversation, op.Category}
-		h := m.held[p]
+		h := m.pairs[p]
 		h.literals++
-		m.held[p] = h
-		return m.copied(h.literals, 1)
+		m.pairs[p] = h
+		return m.trackDuplicate(h.literals, 1)
 	}
 	return 0
 }
@@ -145,31 +145,31 @@ func (m *Meter) take(op SubOp) (copies int) {
 func (m *Meter) Unsub(op SubOp) {
 	switch op.Category {
 	case "":
-		if m.others == 0 {
+		if m.uncategorized == 0 {
 			return
 		}
-		m.others--
+		m.uncategorized--
 	case Wildcard:
 		w, ok := m.wildcards[op.Conversation]
 		if !ok {
 			return
 		}
-		m.copied(w.subs, -1)
+		m.trackDuplicate(w.subs, -1)
 		if w.subs--; w.subs > 0 {
 			m.wildcards[op.Conversation] = w
 			break
 		}
 		delete(m.wildcards, op.Conversation)
-		m.cover(op.Conversation, w.covered, false)
+		m.setCovered(op.Conversation, w.covered, false)
 	default:
 		p := pair{op.Conversation, op.Category}
-		h := m.held[p]
+		h := m.pairs[p]
 		if h.literals == 0 {
 			return
 		}
-		m.copied(h.literals, -1)
+		m.trackDuplicate(h.literals, -1)
 		h.literals--
-		m.keep(p, h)
+		m.setRefs(p, h)
 	}
 	m.subs--
 }
@@ -179,10 +179,10 @@ func (m *Meter) Unsub(op SubOp) {
 // from now on, so the Usage of Categories that is returned may be Exceeded; then
 // nothing is added until it is below. Without a wildcard nothing changes. The
 // Meter keeps the slice: do not change it afterwards.
-func (m *Meter) Resize(conversation string, covered []string) Usage {
+func (m *Meter) SetCategories(conversation string, covered []string) Usage {
 	if w, ok := m.wildcards[conversation]; ok {
-		m.cover(conversation, w.covered, false)
-		m.cover(conversation, covered, true)
+		m.setCovered(conversation, w.covered, false)
+		m.setCovered(conversation, covered, true)
 		w.covered = covered
 		m.wildcards[conversation] = w
 	}
@@ -190,21 +190,21 @@ func (m *Meter) Resize(conversation string, covered []string) Usage {
 }
 
 // cover has a wildcard hold the categories, or let go of them.
-func (m *Meter) cover(conversation string, categories []string, held bool) {
+func (m *Meter) setCovered(conversation string, categories []string, held bool) {
 	for _, c := range categories {
 		p := pair{conversation, c}
-		h := m.held[p]
+		h := m.pairs[p]
 		h.wildcard = held
-		m.keep(p, h)
+		m.setRefs(p, h)
 	}
 }
 
-func (m *Meter) keep(p pair, h hold) {
-	if h == (hold{}) {
-		delete(m.held, p)
+func (m *Meter) setRefs(p pair, h pairRefs) {
+	if h == (pairRefs{}) {
+		delete(m.pairs, p)
 		return
 	}
-	m.held[p] = h
+	m.pairs[p] = h
 }
 
 // MeterUsage is where the limits of a connection stand.
@@ -220,21 +220,21 @@ func (m *Meter) Usage(now time.Time) MeterUsage {
 	return MeterUsage{
 		Subscriptions:             Usage{Name: Subscriptions, Limit: r.Value, Used: m.subs, DryRun: r.DryRun},
 		Categories:                m.categories(),
-		CategoriesPerConversation: m.fullestConversation(),
+		CategoriesPerConversation: m.maxConversationUsage(),
 		Operations:                m.ops.usage(Operations, now, m.rules.Operations),
 	}
 }
 
 func (m *Meter) categories() Usage {
 	r := m.rules.Categories
-	return Usage{Name: Categories, Limit: r.Value, Used: len(m.held), DryRun: r.DryRun}
+	return Usage{Name: Categories, Limit: r.Value, Used: len(m.pairs), DryRun: r.DryRun}
 }
 
-func (m *Meter) fullestConversation() Usage {
+func (m *Meter) maxConversationUsage() Usage {
 	r := m.rules.CategoriesPerConversation
 	u := Usage{Name: CategoriesPerConversation, Limit: cmp.Or(r.Value, Unlimited), DryRun: r.DryRun}
 	counts := map[string]int{}
-	for p := range m.held {
+	for p := range m.pairs {
 		counts[p.conversation]++
 		u.Used = max(u.Used, counts[p.conversation])
 	}

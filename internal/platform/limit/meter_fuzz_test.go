@@ -77,7 +77,7 @@ func FuzzMeter(f *testing.F) {
 				meter.Unsub(s)
 			case 3:
 				have.covered[s.Conversation] = all[:int(op>>2)%7]
-				meter.Resize(s.Conversation, have.covered[s.Conversation])
+				meter.SetCategories(s.Conversation, have.covered[s.Conversation])
 				grown = true
 			}
 			u := meter.Usage(time.Time{})
@@ -152,9 +152,9 @@ func FuzzOperations(f *testing.F) {
 		}
 		for i := range passed {
 			for j := i; j < len(passed); j++ {
-				most := rule.Value + int(passed[j].Sub(passed[i])*time.Duration(rule.Value)/time.Second)
-				if got := j - i + 1; got > most {
-					t.Fatalf("%d passed within %v, at most %d may", got, passed[j].Sub(passed[i]), most)
+				maxAllowed := rule.Value + int(passed[j].Sub(passed[i])*time.Duration(rule.Value)/time.Second)
+				if got := j - i + 1; got > maxAllowed {
+					t.Fatalf("%d passed within %v, at most %d may", got, passed[j].Sub(passed[i]), maxAllowed)
 				}
 			}
 		}

@@ -9,13 +9,13 @@ import (
 )
 
 // generous are rules that nothing here comes near.
-func generous() limit.MeterRules {
+func highLimits() limit.MeterRules {
 	r := limit.Rule{Value: 1000}
 	return limit.MeterRules{Categories: r, Subscriptions: r, Operations: r}
 }
 
-func categories(value int) limit.MeterRules {
-	r := generous()
+func rulesWithCategoryLimit(value int) limit.MeterRules {
+	r := highLimits()
 	r.Categories = limit.Rule{Value: value}
 	return r
 }
@@ -137,7 +137,7 @@ func TestMeterCountsCategories(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			m := limit.NewMeter(categories(tt.limit))
+			m := limit.NewMeter(rulesWithCategoryLimit(tt.limit))
 			held := 0
 			for i, s := range tt.steps {
 				before := m.Usage(time.Time{}).Categories.Used
@@ -156,7 +156,7 @@ func TestMeterCountsCategories(t *testing.T) {
 				case "unsub":
 					m.Unsub(s.op)
 				case "resize":
-					u := m.Resize(s.op.Conversation, s.op.Covered)
+					u := m.SetCategories(s.op.Conversation, s.op.Covered)
 					if u.Used != s.used || u.Exceeded() != (s.used > tt.limit) {
 						t.Fatalf("step %d: %+v, want %d used", i, u, s.used)
 					}
@@ -173,7 +173,7 @@ func TestMeterCountsCategories(t *testing.T) {
 }
 
 func TestMeterCountsSubscriptionsOfAnyKind(t *testing.T) {
-	rules := generous()
+	rules := highLimits()
 	rules.Subscriptions.Value = 3
 	m := limit.NewMeter(rules)
 	for _, op := range []limit.SubOp{sub("", ""), sub("c1", "a"), sub("c1", "*", "a", "b")} {
@@ -181,7 +181,7 @@ func TestMeterCountsSubscriptionsOfAnyKind(t *testing.T) {
 			t.Fatalf("%+v: %+v", op, v)
 		}
 	}
-	want := limit.Verdict{Name: limit.Subscriptions, Limit: 3, Used: 3, Wanted: 1}
+	want := limit.Result{Name: limit.Subscriptions, Limit: 3, Used: 3, Wanted: 1}
 	for _, op := range []limit.SubOp{sub("", ""), sub("c1", "a"), sub("c1", "*", "a", "b")} {
 		if v := m.Sub(op); v != want {
 			t.Fatalf("%+v: got %+v, want %+v", op, v, want)
@@ -196,8 +196,8 @@ func TestMeterCountsSubscriptionsOfAnyKind(t *testing.T) {
 	}
 }
 
-func TestMeterIgnoresTheUnsubOfWhatIsNotHeld(t *testing.T) {
-	m := limit.NewMeter(generous())
+func TestMeterIgnoresUnknownUnsub(t *testing.T) {
+	m := limit.NewMeter(highLimits())
 	m.Sub(sub("c1", "a"))
 	for _, op := range []limit.SubOp{sub("", ""), sub("c1", "b"), sub("c1", "*")} {
 		m.Unsub(op)
@@ -207,7 +207,7 @@ func TestMeterIgnoresTheUnsubOfWhatIsNotHeld(t *testing.T) {
 	}
 }
 
-func TestMeterInDryRunCountsAndLetsPass(t *testing.T) {
+func TestMeterDryRun(t *testing.T) {
 	rules := limit.MeterRules{
 		Categories:    limit.Rule{Value: 1, DryRun: true},
 		Subscriptions: limit.Rule{Value: 2, DryRun: true},
@@ -215,11 +215,11 @@ func TestMeterInDryRunCountsAndLetsPass(t *testing.T) {
 	}
 	m := limit.NewMeter(rules)
 	now := time.Now()
-	got := []limit.Verdict{
+	got := []limit.Result{
 		m.Sub(sub("c1", "a")), m.Sub(sub("c1", "b")), m.Sub(sub("c1", "b")), m.Sub(sub("c1", "c")),
 		m.Operation(now), m.Operation(now),
 	}
-	want := []limit.Verdict{
+	want := []limit.Result{
 		{},
 		{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1, Dry: true},
 		{Name: limit.Subscriptions, Limit: 2, Used: 2, Wanted: 1, Dry: true},
@@ -240,12 +240,12 @@ func TestMeterInDryRunCountsAndLetsPass(t *testing.T) {
 	}
 }
 
-func TestMeterSaysTheRefusalFirstAndTheDryRunBesides(t *testing.T) {
-	rules := categories(1)
+func TestMeterReportsRejectionBeforeDryRunHit(t *testing.T) {
+	rules := rulesWithCategoryLimit(1)
 	rules.Subscriptions = limit.Rule{Value: 1, DryRun: true}
 	m := limit.NewMeter(rules)
 	m.Sub(sub("c1", "a"))
-	want := limit.Verdict{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1, Also: limit.Subscriptions}
+	want := limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1, Also: limit.Subscriptions}
 	if v := m.Sub(sub("c1", "b")); v != want {
 		t.Fatalf("got %+v, want %+v", v, want)
 	}
@@ -254,21 +254,21 @@ func TestMeterSaysTheRefusalFirstAndTheDryRunBesides(t *testing.T) {
 	}
 }
 
-func TestMeterWithAnotherGrant(t *testing.T) {
-	m := limit.NewMeter(categories(3))
+func TestMeterSetRules(t *testing.T) {
+	m := limit.NewMeter(rulesWithCategoryLimit(3))
 	for _, c := range []string{"a", "b", "c"} {
 		m.Sub(sub("c1", c))
 	}
-	m.SetRules(categories(1))
+	m.SetRules(rulesWithCategoryLimit(1))
 	if v := m.Sub(sub("c1", "d")); !v.Refused() || v.Limit != 1 || v.Used != 3 {
 		t.Fatalf("above the lowered limit: %+v", v)
 	}
 	if v := m.Sub(sub("c1", "a")); v.Hit() {
 		t.Fatalf("what is held already is refused: %+v", v)
 	}
-	m.SetRules(categories(limit.Unlimited))
+	m.SetRules(rulesWithCategoryLimit(limit.Unlimited))
 	for i := range 5000 {
-		rules := generous()
+		rules := highLimits()
 		rules.Categories.Value, rules.Subscriptions.Value = limit.Unlimited, limit.Unlimited
 		m.SetRules(rules)
 		if v := m.Sub(sub("c1", fmt.Sprint("x", i))); v.Hit() {
@@ -280,7 +280,7 @@ func TestMeterWithAnotherGrant(t *testing.T) {
 	}
 }
 
-func TestMeterTakesNoMemoryForWhatRepeats(t *testing.T) {
+func TestMeterDoesNotAllocateInSteadyState(t *testing.T) {
 	m := limit.NewMeter(limit.DefaultOptions().MeterRules)
 	now := time.Now()
 	covered := []string{"engine", "tool", "workflow", "progress", "error", "info"}
@@ -291,7 +291,7 @@ func TestMeterTakesNoMemoryForWhatRepeats(t *testing.T) {
 		}
 		m.Sub(limit.SubOp{Conversation: "c1", Category: "*", Covered: covered})
 		m.Sub(limit.SubOp{Conversation: "c2", Category: "*", Covered: covered}) // refused
-		m.Resize("c1", covered)
+		m.SetCategories("c1", covered)
 		for _, c := range covered {
 			m.Unsub(sub("c1", c))
 		}

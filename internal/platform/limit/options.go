@@ -33,11 +33,11 @@ type Rule struct {
 
 // check asks for wanted more when used are held. What wants nothing passes, even
 // above the limit.
-func (r Rule) check(name Name, used, wanted int) Verdict {
+func (r Rule) check(name Name, used, wanted int) Result {
 	if r.Value < 0 || wanted <= 0 || used+wanted <= r.Value {
-		return Verdict{}
+		return Result{}
 	}
-	return Verdict{Name: name, Limit: r.Value, Used: used, Wanted: wanted, Dry: r.DryRun}
+	return Result{Name: name, Limit: r.Value, Used: used, Wanted: wanted, Dry: r.DryRun}
 }
 
 // Setting describes one limit.
@@ -112,9 +112,9 @@ func (o *Options) Rule(name Name) *Rule {
 
 // PerConversation returns the limit per conversation for someone who sets only the limit per
 // connection (0 if not): all of those categories may be in one conversation.
-func PerConversation(otherwise, perConnection int) int {
-	if otherwise < 0 || perConnection < 0 {
+func PerConversation(fallback, perConnection int) int {
+	if fallback < 0 || perConnection < 0 {
 		return Unlimited
 	}
-	return max(otherwise, perConnection)
+	return max(fallback, perConnection)
 }

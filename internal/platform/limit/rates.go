@@ -31,7 +31,7 @@ func NewRates[K comparable](name Name, rule Rule) *Rates[K] {
 }
 
 // Take asks for one of the key.
-func (r *Rates[K]) Take(now time.Time, key K) Verdict {
+func (r *Rates[K]) Take(now time.Time, key K) Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.bucketLocked(now, key).take(r.name, now, r.rule)
@@ -39,14 +39,14 @@ func (r *Rates[K]) Take(now time.Time, key K) Verdict {
 
 // Turn takes one of the key, and returns how long to wait for it: what is more than pass in
 // a second comes one after the other, and none is refused.
-func (r *Rates[K]) Turn(now time.Time, key K) time.Duration {
+func (r *Rates[K]) Reserve(now time.Time, key K) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.bucketLocked(now, key).turn(now, r.rule)
+	return r.bucketLocked(now, key).reserve(now, r.rule)
 }
 
 func (r *Rates[K]) bucketLocked(now time.Time, key K) *bucket {
-	r.forgetLocked(now)
+	r.pruneLocked(now)
 	e := r.keys[key]
 	if e == nil {
 		if len(r.keys) >= MaxWindowKeys {
@@ -61,8 +61,8 @@ func (r *Rates[K]) bucketLocked(now time.Time, key K) *bucket {
 
 // forgetLocked forgets those in front that are as if nobody had asked. One behind
 // may be too; it comes to the front within a second.
-func (r *Rates[K]) forgetLocked(now time.Time) {
-	for e := r.order.Front(); e != nil && e.Value.(*rate[K]).b.missing(now) == 0; e = r.order.Front() {
+func (r *Rates[K]) pruneLocked(now time.Time) {
+	for e := r.order.Front(); e != nil && e.Value.(*rate[K]).b.timeToFull(now) == 0; e = r.order.Front() {
 		r.dropLocked(e)
 	}
 }

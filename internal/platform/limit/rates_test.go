@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-func TestARateHoldsForEachKeyAlone(t *testing.T) {
+func TestRatesLimitEachKeySeparately(t *testing.T) {
 	r := limit.NewRates[string](limit.UpgradesPerAddress, limit.Rule{Value: 3})
 	now := time.Unix(1000, 0)
 	for range 3 {
@@ -31,7 +31,7 @@ func TestARateHoldsForEachKeyAlone(t *testing.T) {
 	}
 }
 
-func TestKeysOfARateAreForgottenWithinASecond(t *testing.T) {
+func TestRatesPruneIdleKeys(t *testing.T) {
 	r := limit.NewRates[int](limit.UpgradesPerAddress, limit.Rule{Value: 2})
 	now := time.Unix(1000, 0)
 	for i := range 500 {
@@ -45,7 +45,7 @@ func TestKeysOfARateAreForgottenWithinASecond(t *testing.T) {
 	}
 }
 
-func TestKeysOfARateAreBounded(t *testing.T) {
+func TestRatesLimitKeyCount(t *testing.T) {
 	r := limit.NewRates[int](limit.UpgradesPerAddress, limit.Rule{Value: 1})
 	now := time.Unix(1000, 0)
 	for i := range limit.MaxWindowKeys + 100 {
@@ -61,23 +61,23 @@ func TestKeysOfARateAreBounded(t *testing.T) {
 	}
 }
 
-func TestTurnsComeOneAfterTheOther(t *testing.T) {
+func TestReserveDelaysRequestsInOrder(t *testing.T) {
 	r := limit.NewRates[string](limit.UpgradesPerAddress, limit.Rule{Value: 4})
 	now := time.Unix(1000, 0)
 	for i, want := range []time.Duration{0, 0, 0, 0, 250 * time.Millisecond, 500 * time.Millisecond, 750 * time.Millisecond} {
-		if got := r.Turn(now, "mallory"); got != want {
+		if got := r.Reserve(now, "mallory"); got != want {
 			t.Errorf("turn %d comes after %v, want %v", i, got, want)
 		}
 	}
-	if got := r.Turn(now, "alice"); got != 0 {
+	if got := r.Reserve(now, "alice"); got != 0 {
 		t.Errorf("another key waits %v", got)
 	}
-	if got := r.Turn(now.Add(time.Second), "mallory"); got != 0 {
+	if got := r.Reserve(now.Add(time.Second), "mallory"); got != 0 {
 		t.Errorf("behind those who have had theirs: %v", got)
 	}
 	for _, rule := range []limit.Rule{{Value: limit.Unlimited}, {Value: 1, DryRun: true}} {
 		r := limit.NewRates[string](limit.UpgradesPerAddress, rule)
-		if r.Turn(now, "alice"); r.Turn(now, "alice") != 0 {
+		if r.Reserve(now, "alice"); r.Reserve(now, "alice") != 0 {
 			t.Errorf("%+v has somebody wait", rule)
 		}
 	}

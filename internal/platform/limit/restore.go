@@ -11,7 +11,7 @@ const RestorePeriod = 2 * time.Minute
 
 // MaxRemembered is how many subscriptions of one user are remembered for
 // restoring; above it the oldest sets are forgotten, and restoring them counts.
-const MaxRemembered = 1024
+const MaxRestorable = 1024
 
 // remembered are the subscriptions that a user may restore for free: the sets of
 // the connections that ended, oldest first.
@@ -26,67 +26,67 @@ const MaxRemembered = 1024
 // rights together grow only when nothing is left to restore, and are never more
 // than what was held at one time: restoring leads back, never elsewhere.
 // TestRestoringCannotBeFarmed holds both.
-type remembered struct {
-	sets  []set
+type restorableSets struct {
+	sets  []restorableSet
 	total int // subjects in all sets
 }
 
 // set is what one connection held when it ended.
-type set struct {
-	until time.Duration
-	left  []string // those not restored yet
-	free  int      // how many of left may be had for free, from 1 to len(left)
+type restorableSet struct {
+	expires  time.Duration
+	subjects []string // those not restored yet
+	credits  int      // how many of left may be had for free, from 1 to len(left)
 }
 
-func (r *remembered) expire(at time.Duration) {
-	for len(r.sets) > 0 && at >= r.sets[0].until {
+func (r *restorableSets) expire(at time.Duration) {
+	for len(r.sets) > 0 && at >= r.sets[0].expires {
 		r.drop(0)
 	}
 }
 
-func (r *remembered) drop(i int) {
-	r.total -= len(r.sets[i].left)
+func (r *restorableSets) drop(i int) {
+	r.total -= len(r.sets[i].subjects)
 	r.sets = slices.Delete(r.sets, i, i+1)
 }
 
 // add remembers a copy of the subjects. Nothing is too much at once: what does
 // not fit is left out.
-func (r *remembered) add(at time.Duration, subjects []string) {
-	subjects = subjects[:min(len(subjects), MaxRemembered)]
+func (r *restorableSets) add(at time.Duration, subjects []string) {
+	subjects = subjects[:min(len(subjects), MaxRestorable)]
 	if len(subjects) == 0 {
 		return
 	}
-	for r.total+len(subjects) > MaxRemembered {
+	for r.total+len(subjects) > MaxRestorable {
 		r.drop(0)
 	}
-	r.sets = append(r.sets, set{until: at + RestorePeriod, left: slices.Clone(subjects), free: len(subjects)})
+	r.sets = append(r.sets, restorableSet{expires: at + RestorePeriod, subjects: slices.Clone(subjects), credits: len(subjects)})
 	r.total += len(subjects)
 }
 
 // clone is a copy that shares nothing.
-func (r remembered) clone() remembered {
+func (r restorableSets) clone() restorableSets {
 	r.sets = slices.Clone(r.sets)
 	for i := range r.sets {
-		r.sets[i].left = slices.Clone(r.sets[i].left)
+		r.sets[i].subjects = slices.Clone(r.sets[i].subjects)
 	}
 	return r
 }
 
-func (r *remembered) has(subject string) bool {
-	return slices.ContainsFunc(r.sets, func(s set) bool { return slices.Contains(s.left, subject) })
+func (r *restorableSets) has(subject string) bool {
+	return slices.ContainsFunc(r.sets, func(s restorableSet) bool { return slices.Contains(s.subjects, subject) })
 }
 
 // take restores the subject, from the oldest set that has it.
-func (r *remembered) take(subject string) bool {
+func (r *restorableSets) take(subject string) bool {
 	for i := range r.sets {
 		s := &r.sets[i]
-		j := slices.Index(s.left, subject)
+		j := slices.Index(s.subjects, subject)
 		if j < 0 {
 			continue
 		}
-		last := len(s.left) - 1
-		s.left[j], s.left[last] = s.left[last], ""
-		s.left = s.left[:last]
+		last := len(s.subjects) - 1
+		s.subjects[j], s.subjects[last] = s.subjects[last], ""
+		s.subjects = s.subjects[:last]
 		r.total--
 		r.spend(i)
 		return true
@@ -95,23 +95,23 @@ func (r *remembered) take(subject string) bool {
 }
 
 // displace takes one right to restore away, of the oldest set.
-func (r *remembered) displace() {
+func (r *restorableSets) displace() {
 	if len(r.sets) > 0 {
 		r.spend(0)
 	}
 }
 
-func (r *remembered) spend(i int) {
-	if r.sets[i].free--; r.sets[i].free == 0 {
+func (r *restorableSets) spend(i int) {
+	if r.sets[i].credits--; r.sets[i].credits == 0 {
 		r.drop(i)
 	}
 }
 
 // free is how many subscriptions may be restored.
-func (r *remembered) free() int {
+func (r *restorableSets) credits() int {
 	n := 0
 	for i := range r.sets {
-		n += r.sets[i].free
+		n += r.sets[i].credits
 	}
 	return n
 }

@@ -14,86 +14,86 @@ import (
 )
 
 // TestRestoringCannotBeFarmedBy holds attacks that were thought of.
-func TestRestoringCannotBeFarmedBy(t *testing.T) {
-	s, other := set("c1", 5), set("c2", 5)
+func TestRestoreCreditsResistKnownAttacks(t *testing.T) {
+	s, other := restorableSet("c1", 5), restorableSet("c2", 5)
 	tests := []struct {
 		name string
 		run  func(t *testing.T, c *limit.Changes)
 	}{
 		{"taking the same twice", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(s...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
 			b.close()
-			b = open(t, c, thirty)
-			b.free(s...)
-			open(t, c, thirty).counted(s...)
-			b.counted(s...)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree(s...)
+			openConn(t, c, thirtyPerMinute).wantCounted(s...)
+			b.wantCounted(s...)
 		}},
 		{"swapping two sets by reconnecting", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(s...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
 			for _, set := range [][]string{other, s, other, s, other} {
 				b.close()
-				b = open(t, c, thirty)
-				b.counted(set...)
+				b = openConn(t, c, thirtyPerMinute)
+				b.wantCounted(set...)
 			}
-			b.refused(s[0], time.Minute)
+			b.wantRejected(s[0], time.Minute)
 		}},
 		{"swapping two sets with a second connection kept open", func(t *testing.T, c *limit.Changes) {
-			second := open(t, c, thirty)
-			b := open(t, c, thirty)
-			b.counted(s...)
+			second := openConn(t, c, thirtyPerMinute)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
 			b.close()
-			second.counted(other...)
+			second.wantCounted(other...)
 			second.close()
-			b = open(t, c, thirty)
-			b.counted(s...)
-			b.used(15)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
+			b.wantUsed(15)
 		}},
 		{"swapping two sets behind a small one that is restored first", func(t *testing.T, c *limit.Changes) {
-			b, small := open(t, c, thirty), open(t, c, thirty)
-			b.counted(s...)
-			small.counted("status.c3.a")
+			b, small := openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
+			small.wantCounted("status.c3.a")
 			b.close()
 			small.close()
-			small = open(t, c, thirty)
-			small.free("status.c3.a")
-			small.counted(other...)
+			small = openConn(t, c, thirtyPerMinute)
+			small.wantFree("status.c3.a")
+			small.wantCounted(other...)
 			small.close()
-			b = open(t, c, thirty)
-			b.counted(s...)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
 		}},
 		{"unsubscribing and subscribing again", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(s...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
 			b.close()
-			b = open(t, c, thirty)
-			b.free(s...)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree(s...)
 			b.unsub(s[0])
-			b.held = b.held[1:]
+			b.subjects = b.subjects[1:]
 			b.close()
-			b = open(t, c, thirty)
-			b.free(s[1:]...)
-			b.counted(s[0])
-			b.used(7)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree(s[1:]...)
+			b.wantCounted(s[0])
+			b.wantUsed(7)
 		}},
 		{"closing a connection that holds nothing, again and again", func(t *testing.T, c *limit.Changes) {
-			b := open(t, c, thirty)
-			b.counted(s...)
+			b := openConn(t, c, thirtyPerMinute)
+			b.wantCounted(s...)
 			b.close()
 			for range 10 {
 				b.close()
-				open(t, c, thirty).close()
+				openConn(t, c, thirtyPerMinute).close()
 			}
-			b = open(t, c, thirty)
-			b.free(s...)
-			b.counted(s...)
+			b = openConn(t, c, thirtyPerMinute)
+			b.wantFree(s...)
+			b.wantCounted(s...)
 		}},
 		{"waiting for others' sets", func(t *testing.T, c *limit.Changes) {
-			bob := &tab{t: t, meter: c.Open(time.Now(), "bob", thirty)}
-			bob.counted(s...)
+			bob := &testConn{t: t, meter: c.Open(time.Now(), "bob", thirtyPerMinute)}
+			bob.wantCounted(s...)
 			bob.close()
-			open(t, c, thirty).counted(s...)
+			openConn(t, c, thirtyPerMinute).wantCounted(s...)
 		}},
 	}
 	for _, tt := range tests {
@@ -104,50 +104,50 @@ func TestRestoringCannotBeFarmedBy(t *testing.T) {
 }
 
 // TestRestoringCannotBeFarmed lets many random users do whatever they like.
-func TestRestoringCannotBeFarmed(t *testing.T) {
+func TestRestoreCreditsCannotBeAccumulated(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		steps := make([]byte, 600)
 		for i := range steps {
 			steps[i] = byte(r.Uint32())
 		}
-		liveChanges(t, 1+uint8(seed%12), steps)
+		simulateChanges(t, 1+uint8(seed%12), steps)
 	}
 }
 
 // FuzzChanges holds what TestRestoringCannotBeFarmed does.
 func FuzzChanges(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value uint8, steps []byte) {
-		liveChanges(t, value%12+1, steps)
+		simulateChanges(t, value%12+1, steps)
 	})
 }
 
 // life is one user's history and what must hold in it.
-type life struct {
+type simulation struct {
 	t       *testing.T
 	changes *limit.Changes
 	rule    limit.Rule
 	now     time.Time
-	tabs    [4]*tab
+	conns   [4]*testConn
 
-	counted []time.Time        // every change that was counted
-	last    map[string]*change // the last one of a tab and a conversation
-	rights  map[string]int     // SUBs that restored nothing less UNSUBs, by subject
-	most    int                // held at once since nothing was left to restore
+	counted []time.Time       // every change that was counted
+	last    map[string]*batch // the last one of a tab and a conversation
+	netSubs map[string]int    // SUBs that restored nothing less UNSUBs, by subject
+	peak    int               // held at once since nothing was left to restore
 }
 
 // change is one that was counted, and how many SUBs and UNSUBs it has by now.
-type change struct {
-	at   time.Time
-	size int
-	over bool // above the limit
+type batch struct {
+	at        time.Time
+	size      int
+	overLimit bool // above the limit
 }
 
 // liveChanges runs one user with four connections from two bytes a step.
-func liveChanges(t *testing.T, value uint8, steps []byte) {
+func simulateChanges(t *testing.T, value uint8, steps []byte) {
 	t.Helper()
-	l := &life{t: t, changes: limit.NewChanges(), rule: limit.Rule{Value: int(value)}, now: time.Now(), rights: map[string]int{}, last: map[string]*change{}}
-	watch := l.changes.Open(l.now, "alice", l.rule)
+	l := &simulation{t: t, changes: limit.NewChanges(), rule: limit.Rule{Value: int(value)}, now: time.Now(), netSubs: map[string]int{}, last: map[string]*batch{}}
+	observer := l.changes.Open(l.now, "alice", l.rule)
 	for len(steps) >= 2 {
 		op, arg := steps[0], steps[1]
 		steps = steps[2:]
@@ -163,24 +163,24 @@ func liveChanges(t *testing.T, value uint8, steps []byte) {
 		default:
 			l.now = l.now.Add(time.Duration(arg) * time.Duration(op-223) * 20 * time.Millisecond)
 		}
-		l.holds(watch)
+		l.checkInvariants(observer)
 	}
-	for i := range l.tabs {
-		if l.tabs[i] != nil {
+	for i := range l.conns {
+		if l.conns[i] != nil {
 			l.reconnect(i)
 		}
 	}
 	l.now = l.now.Add(limit.RestorePeriod)
-	if n := watch.Restorable(l.now) + watch.Usage(l.now).Used; n != 0 {
+	if n := observer.Restorable(l.now) + observer.Usage(l.now).Used; n != 0 {
 		t.Fatalf("%d are counted or restorable at the end", n)
 	}
-	watch.Close(l.now, nil)
+	observer.Close(l.now, nil)
 	if l.changes.Prune(l.now.Add(limit.RestorePeriod)); l.changes.Users() != 0 {
 		t.Fatal("the user is remembered at the end")
 	}
 }
 
-func (l *life) recent() int {
+func (l *simulation) recentChanges() int {
 	n := 0
 	for _, at := range l.counted {
 		if l.now.Sub(at) < limit.ChangesPeriod {
@@ -190,15 +190,15 @@ func (l *life) recent() int {
 	return n
 }
 
-func (l *life) sub(i int, subject string) {
-	if l.tabs[i] == nil {
-		l.tabs[i] = &tab{meter: l.changes.Open(l.now, "alice", l.rule)}
+func (l *simulation) sub(i int, subject string) {
+	if l.conns[i] == nil {
+		l.conns[i] = &testConn{meter: l.changes.Open(l.now, "alice", l.rule)}
 	}
-	b, before, belongs := l.tabs[i], l.recent(), l.belongs(i, subject, true)
+	b, before, joins := l.conns[i], l.recentChanges(), l.joinsBatch(i, subject, true)
 	v := b.meter.Sub(l.now, subject)
 	switch {
 	case v.Refused():
-		if belongs {
+		if joins {
 			l.t.Fatal("refused, though it belongs to a change that was counted")
 		}
 		if before < l.rule.Value {
@@ -207,88 +207,88 @@ func (l *life) sub(i int, subject string) {
 		if v.RetryAfter <= 0 || v.RetryAfter > limit.ChangesPeriod {
 			l.t.Fatalf("retry after %v", v.RetryAfter)
 		}
-		was := l.now
-		l.now = was.Add(v.RetryAfter - 1)
-		early := l.recent()
-		l.now = was.Add(v.RetryAfter)
-		if late := l.recent(); early < l.rule.Value || late >= l.rule.Value {
+		saved := l.now
+		l.now = saved.Add(v.RetryAfter - 1)
+		early := l.recentChanges()
+		l.now = saved.Add(v.RetryAfter)
+		if late := l.recentChanges(); early < l.rule.Value || late >= l.rule.Value {
 			l.t.Fatalf("retry after %v is wrong: %d count just before, %d then", v.RetryAfter, early, late)
 		}
-		l.now = was
+		l.now = saved
 		return
 	case !v.Free:
-		if before >= l.rule.Value && !belongs {
+		if before >= l.rule.Value && !joins {
 			l.t.Fatalf("let pass with %d of %d", before, l.rule.Value)
 		}
 		l.count(i, subject, true)
-		l.rights[subject]++
+		l.netSubs[subject]++
 	}
-	b.held = append(b.held, subject)
+	b.subjects = append(b.subjects, subject)
 }
 
 // belongs is true for what is of one change with what the tab did a moment ago.
-func (l *life) belongs(i int, subject string, sub bool) bool {
-	last := l.last[changed(i, subject)]
-	return last != nil && l.now.Sub(last.at) < limit.TogetherPeriod && last.size < limit.MaxTogether && !(sub && last.over)
+func (l *simulation) joinsBatch(i int, subject string, sub bool) bool {
+	last := l.last[batchKey(i, subject)]
+	return last != nil && l.now.Sub(last.at) < limit.BatchPeriod && last.size < limit.MaxBatchSize && !(sub && last.overLimit)
 }
 
-func (l *life) count(i int, subject string, sub bool) {
-	if l.belongs(i, subject, sub) {
-		l.last[changed(i, subject)].size++
+func (l *simulation) count(i int, subject string, sub bool) {
+	if l.joinsBatch(i, subject, sub) {
+		l.last[batchKey(i, subject)].size++
 		return
 	}
-	l.last[changed(i, subject)] = &change{l.now, 1, l.recent() >= l.rule.Value}
+	l.last[batchKey(i, subject)] = &batch{l.now, 1, l.recentChanges() >= l.rule.Value}
 	l.counted = append(l.counted, l.now)
 }
 
-func changed(tab int, subject string) string {
-	return fmt.Sprint(tab, subject[:len("status.c0")])
+func batchKey(conn int, subject string) string {
+	return fmt.Sprint(conn, subject[:len("status.c0")])
 }
 
 // unsub always passes: there is nothing that could refuse it.
-func (l *life) unsub(i int) {
-	if b := l.tabs[i]; b != nil && len(b.held) > 0 {
-		b.meter.Unsub(l.now, b.held[0])
-		l.count(i, b.held[0], false)
-		l.rights[b.held[0]]--
-		b.held = slices.Delete(b.held, 0, 1)
+func (l *simulation) unsub(i int) {
+	if b := l.conns[i]; b != nil && len(b.subjects) > 0 {
+		b.meter.Unsub(l.now, b.subjects[0])
+		l.count(i, b.subjects[0], false)
+		l.netSubs[b.subjects[0]]--
+		b.subjects = slices.Delete(b.subjects, 0, 1)
 	}
 }
 
-func (l *life) reconnect(i int) {
-	if b := l.tabs[i]; b != nil {
-		b.meter.Close(l.now, b.held)
-		l.tabs[i] = nil
-		maps.DeleteFunc(l.last, func(of string, _ *change) bool { return strings.HasPrefix(of, fmt.Sprint(i)) })
+func (l *simulation) reconnect(i int) {
+	if b := l.conns[i]; b != nil {
+		b.meter.Close(l.now, b.subjects)
+		l.conns[i] = nil
+		maps.DeleteFunc(l.last, func(of string, _ *batch) bool { return strings.HasPrefix(of, fmt.Sprint(i)) })
 	}
 }
 
 // holds checks the argument in restore.go.
-func (l *life) holds(watch *limit.ChangeMeter) {
+func (l *simulation) checkInvariants(observer *limit.ChangeMeter) {
 	held, bySubject := 0, map[string]int{}
-	for _, b := range l.tabs {
+	for _, b := range l.conns {
 		if b == nil {
 			continue
 		}
-		held += len(b.held)
-		for _, s := range b.held {
+		held += len(b.subjects)
+		for _, s := range b.subjects {
 			bySubject[s]++
 		}
 	}
 	for s, n := range bySubject {
-		if n > l.rights[s] {
-			l.t.Fatalf("%s is held %d times, but was counted %d times", s, n, l.rights[s])
+		if n > l.netSubs[s] {
+			l.t.Fatalf("%s is held %d times, but was counted %d times", s, n, l.netSubs[s])
 		}
 	}
-	free := watch.Restorable(l.now)
+	free := observer.Restorable(l.now)
 	if free == 0 {
-		l.most = held
+		l.peak = held
 	}
-	l.most = max(l.most, held)
-	if held+free > l.most {
-		l.t.Fatalf("%d are held and %d may be restored, but never were more than %d held at once", held, free, l.most)
+	l.peak = max(l.peak, held)
+	if held+free > l.peak {
+		l.t.Fatalf("%d are held and %d may be restored, but never were more than %d held at once", held, free, l.peak)
 	}
-	if used := watch.Usage(l.now).Used; used != min(l.recent(), l.rule.Value) {
-		l.t.Fatalf("%d are counted, want %d", used, l.recent())
+	if used := observer.Usage(l.now).Used; used != min(l.recentChanges(), l.rule.Value) {
+		l.t.Fatalf("%d are counted, want %d", used, l.recentChanges())
 	}
 }

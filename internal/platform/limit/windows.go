@@ -28,7 +28,7 @@ type Windows[K comparable] struct {
 
 type window[K comparable] struct {
 	key K
-	log recent
+	log slidingLog
 }
 
 // NewWindows returns Windows that let rule.Value in any period pass.
@@ -38,13 +38,13 @@ func NewWindows[K comparable](name Name, rule Rule, period time.Duration) *Windo
 
 // Check asks whether one more may be tried. It counts nothing: of many tried at
 // the same time each may pass, so ask again right before the attempt.
-func (w *Windows[K]) Check(now time.Time, key K) Verdict {
+func (w *Windows[K]) Check(now time.Time, key K) Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.checkLocked(w.atLocked(now), key)
+	return w.checkLocked(w.advanceLocked(now), key)
 }
 
-func (w *Windows[K]) checkLocked(at time.Duration, key K) Verdict {
+func (w *Windows[K]) checkLocked(at time.Duration, key K) Result {
 	e := w.keys[key]
 	if e == nil {
 		return w.rule.check(w.name, 0, 1)
@@ -55,10 +55,10 @@ func (w *Windows[K]) checkLocked(at time.Duration, key K) Verdict {
 }
 
 // Take asks for one and counts it unless the Verdict is Refused.
-func (w *Windows[K]) Take(now time.Time, key K) Verdict {
+func (w *Windows[K]) Take(now time.Time, key K) Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at := w.atLocked(now)
+	at := w.advanceLocked(now)
 	v := w.checkLocked(at, key)
 	if !v.Refused() {
 		w.addLocked(at, key)
@@ -71,7 +71,7 @@ func (w *Windows[K]) Usage(now time.Time, key K) Usage {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	u := Usage{Name: w.name, Limit: w.rule.Value, DryRun: w.rule.DryRun}
-	at := w.atLocked(now)
+	at := w.advanceLocked(now)
 	if e := w.keys[key]; e != nil {
 		log := &e.Value.(*window[K]).log
 		log.expire(at, w.period)
@@ -87,7 +87,7 @@ func (w *Windows[K]) Add(now time.Time, key K) { w.AddMany(now, key, 1) }
 func (w *Windows[K]) AddMany(now time.Time, key K, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at := w.atLocked(now)
+	at := w.advanceLocked(now)
 	for range min(n, max(1, w.rule.Value)) { // more are not kept
 		w.addLocked(at, key)
 	}
@@ -113,7 +113,7 @@ func (w *Windows[K]) addLocked(at time.Duration, key K) {
 func (w *Windows[K]) Prune(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.atLocked(now)
+	w.advanceLocked(now)
 }
 
 // Len is how many keys are remembered.
@@ -124,7 +124,7 @@ func (w *Windows[K]) Len() int {
 }
 
 // atLocked is the moment of now, with all forgotten that no longer counts then.
-func (w *Windows[K]) atLocked(now time.Time) time.Duration {
+func (w *Windows[K]) advanceLocked(now time.Time) time.Duration {
 	if w.start.IsZero() {
 		w.start = now
 	}

@@ -21,26 +21,26 @@ const (
 	headroom = 24 << 20
 	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
 	// grows before it is looked at again.
-	usualPercent = 100
-	mostPercent  = 800
+	defaultGCPercent = 100
+	maxGCPercent     = 800
 	// stepPercent is by how much GOGC changes at least, as each change stops the world.
-	stepPercent = 25
+	gcPercentStep = 25
 	// paceEvery is how often the heap is looked at. It gets room after busyLooks in a row,
 	// as a burst is over before new memory has paid, and loses it after calmLooks.
-	paceEvery = time.Second
-	busyLooks = 2
-	calmLooks = 5
+	paceInterval = time.Second
+	busySamples  = 2
+	calmSamples  = 5
 )
 
 // Pace has a small heap collected less often while much is allocated, until the context
 // ends. The bound of Limit holds all the same, and GOGC in the environment goes before.
-func Pace(ctx context.Context) {
+func TuneGC(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	defer debug.SetGCPercent(usualPercent)
-	p, set := &pacer{last: readHeap()}, usualPercent
-	for range pause.Ticks(ctx.Done(), paceEvery) {
+	defer debug.SetGCPercent(defaultGCPercent)
+	p, set := &pacer{last: readHeap()}, defaultGCPercent
+	for range pause.Ticks(ctx.Done(), paceInterval) {
 		if percent := p.percent(readHeap()); percent != set {
 			debug.SetGCPercent(percent)
 			set = percent
@@ -50,15 +50,15 @@ func Pace(ctx context.Context) {
 
 // pacer decides how much room the heap has.
 type pacer struct {
-	last       heap
-	busy, calm int // looks in a row
-	roomy      bool
+	last        heapStats
+	busy, calm  int // looks in a row
+	hasHeadroom bool
 }
 
 // percent is GOGC until the next look. A heap is busy if, without room, it would be collected
 // at every second look or more often, and does not grow: what lives on of browsers that come
 // would be spread over all the room, and keep it.
-func (p *pacer) percent(now heap) int {
+func (p *pacer) percent(now heapStats) int {
 	scanned := max(now.live+now.roots, 1) // what GOGC is a percentage of
 	if now.allocated-p.last.allocated >= scanned/2 && now.live <= p.last.live+scanned/8 {
 		p.busy, p.calm = p.busy+1, 0
@@ -66,9 +66,9 @@ func (p *pacer) percent(now heap) int {
 		p.busy, p.calm = 0, p.calm+1
 	}
 	p.last = now
-	if p.roomy = p.busy >= busyLooks || p.roomy && p.calm < calmLooks; !p.roomy {
-		return usualPercent
+	if p.hasHeadroom = p.busy >= busySamples || p.hasHeadroom && p.calm < calmSamples; !p.hasHeadroom {
+		return defaultGCPercent
 	}
 	percent := 100 * headroom / scanned
-	return int(min(max(percent-percent%stepPercent, usualPercent), mostPercent))
+	return int(min(max(percent-percent%gcPercentStep, defaultGCPercent), maxGCPercent))
 }

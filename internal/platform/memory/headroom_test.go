@@ -11,10 +11,10 @@ import (
 )
 
 // Strangers had a small heap collected twice a second, and good statuses waited each time.
-func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
+func TestSmallHeapGetsHeadroomUnderLoad(t *testing.T) {
 	const mib = 1 << 20
-	p, now := &pacer{}, heap{roots: 2 * mib}
-	for _, look := range []struct {
+	p, now := &pacer{}, heapStats{roots: 2 * mib}
+	for _, step := range []struct {
 		name            string
 		times           int
 		allocated, live uint64 // MiB
@@ -37,35 +37,35 @@ func TestASmallHeapHasRoomWhileMuchIsAllocated(t *testing.T) {
 		{"the end of it", 4, 1, 14, 150},
 		{"for good", 9, 1, 14, 100},
 	} {
-		for i := range look.times {
-			now.allocated, now.live = now.allocated+look.allocated*mib, look.live*mib
-			if got := p.percent(now); got != look.want {
-				t.Fatalf("%s, look %d: %d, want %d", look.name, i+1, got, look.want)
+		for i := range step.times {
+			now.allocated, now.live = now.allocated+step.allocated*mib, step.live*mib
+			if got := p.percent(now); got != step.want {
+				t.Fatalf("%s, look %d: %d, want %d", step.name, i+1, got, step.want)
 			}
 		}
 	}
 }
 
-func TestTheRuntimeIsPacedUnlessGOGCIsSet(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(usualPercent))
-	for gogc, want := range map[string]uint64{"": mostPercent, "100": usualPercent} {
+func TestTuneGCRespectsGOGC(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(defaultGCPercent))
+	for gogc, want := range map[string]uint64{"": maxGCPercent, "100": defaultGCPercent} {
 		t.Setenv("GOGC", gogc)
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			go Pace(ctx)
+			go TuneGC(ctx)
 			synctest.Wait()
-			for range 4 * busyLooks { // the test's own heap grows at first
+			for range 4 * busySamples { // the test's own heap grows at first
 				runtime.KeepAlive(make([]byte, 16<<20))
 				runtime.GC()
-				time.Sleep(paceEvery)
+				time.Sleep(paceInterval)
 				synctest.Wait()
 			}
 			if got := gcPercent(); got != want {
 				t.Errorf("GOGC=%s: %d, want %d", gogc, got, want)
 			}
 		})
-		if got := gcPercent(); got != usualPercent {
+		if got := gcPercent(); got != defaultGCPercent {
 			t.Errorf("GOGC=%s: %d is left behind", gogc, got)
 		}
 	}

@@ -8,24 +8,24 @@ import (
 	"testing"
 )
 
-func TestTheHeapKeepsWithinTheMachine(t *testing.T) {
+func TestSetLimitRespectsGOMEMLIMIT(t *testing.T) {
 	before := debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })
 	logger := slog.New(slog.DiscardHandler)
 
-	const own = 3 << 40
-	debug.SetMemoryLimit(own)
+	const explicit = 3 << 40
+	debug.SetMemoryLimit(explicit)
 	t.Setenv("GOMEMLIMIT", "3TiB")
-	Limit(logger)
-	if got := debug.SetMemoryLimit(-1); got != own {
-		t.Errorf("with GOMEMLIMIT the limit became %d, want %d", got, int64(own))
+	SetLimit(logger)
+	if got := debug.SetMemoryLimit(-1); got != explicit {
+		t.Errorf("with GOMEMLIMIT the limit became %d, want %d", got, int64(explicit))
 	}
 
 	if err := os.Unsetenv("GOMEMLIMIT"); err != nil {
 		t.Fatal(err)
 	}
-	Limit(logger)
-	if got := debug.SetMemoryLimit(-1); got <= 0 || got == own || got == math.MaxInt64 {
+	SetLimit(logger)
+	if got := debug.SetMemoryLimit(-1); got <= 0 || got == explicit || got == math.MaxInt64 {
 		t.Errorf("without GOMEMLIMIT the limit is %d", got)
 	}
 }

@@ -20,9 +20,9 @@ var (
 	// A password may hold any character unescaped, so the match ends at the last @.
 	userInfo = regexp.MustCompile(`://(?:[^"\n]|"[^\s:,])*@`)
 	// A URL that was cleaned as a file path has lost one slash.
-	cleaned  = regexp.MustCompile(`(\w\w:/)[^/\s:]*:.*?@(?:\S*@)?`)
-	query    = regexp.MustCompile(`(:/[^\s"'?]*\?)[^\s"']+`)
-	assigned = regexp.MustCompile(`(?i)((?:pwd|secret|token)=|password *= *)('[^']*'|[^\s"]+)`)
+	cleanedUserInfo  = regexp.MustCompile(`(\w\w:/)[^/\s:]*:.*?@(?:\S*@)?`)
+	query            = regexp.MustCompile(`(:/[^\s"'?]*\?)[^\s"']+`)
+	secretAssignment = regexp.MustCompile(`(?i)((?:pwd|secret|token)=|password *= *)('[^']*'|[^\s"]+)`)
 	// JWTs, nkey seeds, keys' tokens, webhook secrets and private keys in PEM.
 	credential = regexp.MustCompile(`\beyJ[\w-]{8,}\.[\w.-]*|\bS[A-Z2-7]{57}\b|swk_[\w-]{24,}|\bwhsec_[\w+/=]{8,}|` +
 		`-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.*?-----END [A-Z ]*-----|(?:[\w+/=\s]|\\[nr])*)`)
@@ -37,9 +37,9 @@ func Credentials(message string) string {
 		}
 		return "://" + Hidden + "@"
 	})
-	message = cleaned.ReplaceAllString(message, "${1}"+Hidden+"@")
+	message = cleanedUserInfo.ReplaceAllString(message, "${1}"+Hidden+"@")
 	message = query.ReplaceAllString(message, "${1}"+Hidden)
-	message = assigned.ReplaceAllString(message, "${1}"+Hidden)
+	message = secretAssignment.ReplaceAllString(message, "${1}"+Hidden)
 	return credential.ReplaceAllString(message, Hidden)
 }
 

@@ -10,26 +10,26 @@ import (
 )
 
 // parts is into how many parts the members are divided, each called in its turn.
-const parts = 20
+const numBatches = 20
 
 // soon is how long Soon waits for what belongs to it.
-const soon = 100 * time.Millisecond
+const earlyCallDelay = 100 * time.Millisecond
 
 // Rounds calls its members. Safe for concurrent use.
-type Rounds[T comparable] struct {
+type Scheduler[T comparable] struct {
 	interval time.Duration
 	call     func(T)
 	done     chan struct{}
 	once     sync.Once
 
 	mu      sync.Mutex // guards what follows
-	members [parts]map[T]struct{}
+	members [numBatches]map[T]struct{}
 	early   map[T]struct{} // whose turn comes before the round
 }
 
 // New makes rounds of the interval. It starts nothing.
-func New[T comparable](interval time.Duration, call func(T)) *Rounds[T] {
-	r := &Rounds[T]{interval: interval, call: call, done: make(chan struct{}), early: map[T]struct{}{}}
+func New[T comparable](interval time.Duration, call func(T)) *Scheduler[T] {
+	r := &Scheduler[T]{interval: interval, call: call, done: make(chan struct{}), early: map[T]struct{}{}}
 	for i := range r.members {
 		r.members[i] = map[T]struct{}{}
 	}
@@ -37,60 +37,60 @@ func New[T comparable](interval time.Duration, call func(T)) *Rounds[T] {
 }
 
 // Add makes t a member. Those with ids in a row are evenly divided.
-func (r *Rounds[T]) Add(id uint64, t T) {
+func (r *Scheduler[T]) Add(id uint64, t T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.members[id%parts][t] = struct{}{}
+	r.members[id%numBatches][t] = struct{}{}
 }
 
 // Remove takes out what was added with the id. It may be called once more, if it is its
 // turn now.
-func (r *Rounds[T]) Remove(id uint64, t T) {
+func (r *Scheduler[T]) Remove(id uint64, t T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.members[id%parts], t)
+	delete(r.members[id%numBatches], t)
 	delete(r.early, t)
 }
 
 // Soon has a member be called before its turn as well, once for all that ask meanwhile.
-func (r *Rounds[T]) Soon(t T) {
+func (r *Scheduler[T]) CallSoon(t T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, asked := r.early[t]; asked {
+	if _, scheduled := r.early[t]; scheduled {
 		return
 	}
 	r.early[t] = struct{}{}
-	time.AfterFunc(soon, func() {
+	time.AfterFunc(earlyCallDelay, func() {
 		r.mu.Lock()
-		_, still := r.early[t]
+		_, pending := r.early[t]
 		delete(r.early, t)
 		r.mu.Unlock()
-		if still {
+		if pending {
 			r.call(t)
 		}
 	})
 }
 
 // Run calls each member once in an interval until Stop.
-func (r *Rounds[T]) Run() {
-	tick := time.NewTicker(max(time.Millisecond, r.interval/parts))
+func (r *Scheduler[T]) Run() {
+	tick := time.NewTicker(max(time.Millisecond, r.interval/numBatches))
 	defer tick.Stop()
-	var turn []T
-	for i := 0; ; i = (i + 1) % parts {
+	var batch []T
+	for i := 0; ; i = (i + 1) % numBatches {
 		select {
 		case <-r.done:
 			return
 		case <-tick.C:
 		}
 		r.mu.Lock()
-		turn = slices.AppendSeq(turn[:0], maps.Keys(r.members[i]))
+		batch = slices.AppendSeq(batch[:0], maps.Keys(r.members[i]))
 		r.mu.Unlock()
-		for _, t := range turn {
+		for _, t := range batch {
 			r.call(t)
 		}
-		clear(turn) // holds no member that has gone
+		clear(batch) // holds no member that has gone
 	}
 }
 
 // Stop ends Run. Stopping twice, or before it, is fine.
-func (r *Rounds[T]) Stop() { r.once.Do(func() { close(r.done) }) }
+func (r *Scheduler[T]) Stop() { r.once.Do(func() { close(r.done) }) }

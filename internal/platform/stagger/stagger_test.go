@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/stagger"
 )
 
-func TestEachIsCalledOnceInAnIntervalAndNotAllAtOnce(t *testing.T) {
+func TestCallsAreSpreadOverInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const members = 100
 		start := time.Now()
@@ -52,30 +52,30 @@ func TestEachIsCalledOnceInAnIntervalAndNotAllAtOnce(t *testing.T) {
 	})
 }
 
-func TestRoundsThatAreStoppedBeforeTheyRunEndAtOnce(t *testing.T) {
+func TestRunReturnsAfterEarlyStop(t *testing.T) {
 	r := stagger.New(time.Hour, func(int) { t.Error("called") })
 	r.Add(1, 1)
 	r.Stop()
 	r.Run()
 }
 
-func TestWhoIsCalledSoonIsCalledOnceAndNotWhenItHasGone(t *testing.T) {
+func TestCallSoonCoalescesAndSkipsRemovedMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := map[int]int{}
 		r := stagger.New(time.Hour, func(i int) { calls[i]++ })
 		for i := range 3 {
 			r.Add(uint64(i), i)
 		}
-		r.Soon(1)
-		r.Soon(1)
-		r.Soon(2)
+		r.CallSoon(1)
+		r.CallSoon(1)
+		r.CallSoon(2)
 		r.Remove(2, 2)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if calls[0] != 0 || calls[1] != 1 || calls[2] != 0 {
 			t.Errorf("called: %v", calls)
 		}
-		r.Soon(1)
+		r.CallSoon(1)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if calls[1] != 2 {

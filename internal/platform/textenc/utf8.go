@@ -10,19 +10,19 @@ import (
 )
 
 // Fault is the first byte of a text that is not UTF-8.
-type Fault struct {
+type UTF8Error struct {
 	Line, Column int // from 1; a column is a character
 	Byte         byte
 }
 
 // Error implements error. It leaves out the line, which who reports often knows
 // better.
-func (f *Fault) Error() string {
+func (f *UTF8Error) Error() string {
 	return fmt.Sprintf("column %d: byte 0x%02x is not UTF-8", f.Column, f.Byte)
 }
 
 // Check returns the *Fault of a text, nil for one that is UTF-8.
-func Check(data []byte) *Fault {
+func Check(data []byte) *UTF8Error {
 	if utf8.Valid(data) {
 		return nil
 	}
@@ -36,5 +36,5 @@ func Check(data []byte) *Fault {
 	}
 	before := data[:i]
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
-	return &Fault{Line: 1 + bytes.Count(before, []byte{'\n'}), Column: 1 + utf8.RuneCount(line), Byte: data[i]}
+	return &UTF8Error{Line: 1 + bytes.Count(before, []byte{'\n'}), Column: 1 + utf8.RuneCount(line), Byte: data[i]}
 }

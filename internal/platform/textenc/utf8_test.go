@@ -8,18 +8,18 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-func TestTheFirstByteThatIsNotUTF8IsNamed(t *testing.T) {
+func TestCheckReportsFirstInvalidByte(t *testing.T) {
 	for _, tt := range []struct {
 		name, in string
-		want     textenc.Fault
+		want     textenc.UTF8Error
 	}{
-		{"at the beginning", "\xe9", textenc.Fault{Line: 1, Column: 1, Byte: 0xe9}},
-		{"behind characters of several bytes", "é€😀\xff!\xfe", textenc.Fault{Line: 1, Column: 4, Byte: 0xff}},
-		{"in another line", "one\ntwo\r\nü\xc0\xaf\n", textenc.Fault{Line: 3, Column: 2, Byte: 0xc0}},
-		{"at the beginning of a line", "one\n\x80", textenc.Fault{Line: 2, Column: 1, Byte: 0x80}},
-		{"a character that is cut off", "ab\xe2\x82", textenc.Fault{Line: 1, Column: 3, Byte: 0xe2}},
-		{"half of a surrogate pair", "\xed\xa0\x80", textenc.Fault{Line: 1, Column: 1, Byte: 0xed}},
-		{"UTF-16, as some shells write it", "\xff\xfe{\x00", textenc.Fault{Line: 1, Column: 1, Byte: 0xff}},
+		{"at the beginning", "\xe9", textenc.UTF8Error{Line: 1, Column: 1, Byte: 0xe9}},
+		{"behind characters of several bytes", "é€😀\xff!\xfe", textenc.UTF8Error{Line: 1, Column: 4, Byte: 0xff}},
+		{"in another line", "one\ntwo\r\nü\xc0\xaf\n", textenc.UTF8Error{Line: 3, Column: 2, Byte: 0xc0}},
+		{"at the beginning of a line", "one\n\x80", textenc.UTF8Error{Line: 2, Column: 1, Byte: 0x80}},
+		{"a character that is cut off", "ab\xe2\x82", textenc.UTF8Error{Line: 1, Column: 3, Byte: 0xe2}},
+		{"half of a surrogate pair", "\xed\xa0\x80", textenc.UTF8Error{Line: 1, Column: 1, Byte: 0xed}},
+		{"UTF-16, as some shells write it", "\xff\xfe{\x00", textenc.UTF8Error{Line: 1, Column: 1, Byte: 0xff}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := textenc.Check([]byte(tt.in)); got == nil || *got != tt.want {
@@ -39,17 +39,17 @@ func FuzzCheck(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		fault := textenc.Check(data)
-		if (fault == nil) != utf8.Valid(data) {
-			t.Fatalf("%q: %v", data, fault)
+		utf8Err := textenc.Check(data)
+		if (utf8Err == nil) != utf8.Valid(data) {
+			t.Fatalf("%q: %v", data, utf8Err)
 		}
-		if fault == nil {
+		if utf8Err == nil {
 			return
 		}
 		lines := strings.Split(string(data), "\n")
-		before := strings.Join(append(lines[:fault.Line-1:fault.Line-1], string([]rune(lines[fault.Line-1])[:fault.Column-1])), "\n")
-		if !utf8.ValidString(before) || data[len(before)] != fault.Byte {
-			t.Fatalf("%q: %+v", data, fault)
+		before := strings.Join(append(lines[:utf8Err.Line-1:utf8Err.Line-1], string([]rune(lines[utf8Err.Line-1])[:utf8Err.Column-1])), "\n")
+		if !utf8.ValidString(before) || data[len(before)] != utf8Err.Byte {
+			t.Fatalf("%q: %+v", data, utf8Err)
 		}
 	})
 }

@@ -53,7 +53,7 @@ func TestEveryReasonHasACode(t *testing.T) {
 }
 
 func TestWhereTheCodeIsPlaced(t *testing.T) {
-	changes := clienterr.By(limit.Verdict{Name: limit.GrantChanges, Limit: 9, RetryAfter: 12e9})
+	changes := clienterr.By(limit.Result{Name: limit.GrantChanges, Limit: 9, RetryAfter: 12e9})
 	long := strings.Repeat("a", maxReasonBytes)
 	for _, c := range []struct{ got, want string }{
 		{changes.Tagged(), changes.Reason + " [too_many_grant_changes retry_after=12]"},

@@ -33,7 +33,7 @@ func withLimits(table []CodeInfo) []CodeInfo {
 }
 
 // ReasonLimited says which limit was hit, and what to do.
-func ReasonLimited(v limit.Verdict) string {
+func ReasonLimited(v limit.Result) string {
 	switch {
 	case v.Name == limit.Categories && v.Wanted > 1:
 		return fmt.Sprintf(reasonWildcard, v.Wanted, v.Used, v.Limit)
@@ -56,12 +56,12 @@ func ReasonLimited(v limit.Verdict) string {
 }
 
 // By is a refusal by a limit.
-func By(v limit.Verdict) Refusal {
+func By(v limit.Result) Refusal {
 	return Refusal{Why: metrics.Refusal(v.Name), Limit: v.Name, Reason: ReasonLimited(v), RetryAfter: v.RetryAfterSeconds()}
 }
 
 // UpgradeLimited is the answer to one that a limit refuses.
-func UpgradeLimited(v limit.Verdict) *Upgrade {
+func UpgradeLimited(v limit.Result) *Upgrade {
 	u, s := &Upgrade{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()), ReasonLimited(v)}, limit.Lookup(v.Name)
 	if Code(s.Code) == codeOverloaded {
 		u.Code = http.StatusServiceUnavailable
@@ -73,7 +73,7 @@ func UpgradeLimited(v limit.Verdict) *Upgrade {
 }
 
 // CloseOverLimit ends a socket that has exceeded a limit, such as that on operations.
-func CloseOverLimit(v limit.Verdict) Closing {
+func CloseOverLimit(v limit.Result) Closing {
 	text := ReasonLimited(v)
 	reason, _, _ := strings.Cut(text, ":")
 	return Closing{Err: text, Code: ws.StatusPolicyViolation, Reason: reason,

@@ -17,8 +17,8 @@ import (
 const maxReasonBytes = 123
 
 // verdict is by a limit, with figures of many digits.
-func verdict(name limit.Name) limit.Verdict {
-	return limit.Verdict{Name: name, Limit: 1_000_000, Used: 1_000_000, Wanted: 1_000_000}
+func verdict(name limit.Name) limit.Result {
+	return limit.Result{Name: name, Limit: 1_000_000, Used: 1_000_000, Wanted: 1_000_000}
 }
 
 func TestEachCloseFitsIntoItsFrame(t *testing.T) {
@@ -41,8 +41,8 @@ func TestEachCloseFitsIntoItsFrame(t *testing.T) {
 		"too large":       clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 1<<20),
 		"not UTF-8":       clienterr.CloseNotUTF8(),
 		"long frame":      clienterr.CloseLongFrame(1 << 40),
-		"too fast":        clienterr.CloseOverLimit(limit.Verdict{Name: limit.Operations, Limit: 1_000_000}),
-		"too many frames": clienterr.CloseOverLimit(limit.Verdict{Name: limit.Frames, Limit: 1_000_000}),
+		"too fast":        clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 1_000_000}),
+		"too many frames": clienterr.CloseOverLimit(limit.Result{Name: limit.Frames, Limit: 1_000_000}),
 		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(verdict(limit.FailedLogins)), 60),
 		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(verdict(limit.ConnectionsPerUser)), 60),
 	} {
@@ -93,7 +93,7 @@ func TestAClientFindsTheSubscriptionThatIsRefused(t *testing.T) {
 
 func TestEveryLimitHasAMessageThatYieldsItsCode(t *testing.T) {
 	for _, s := range limit.Settings() {
-		for _, v := range []limit.Verdict{verdict(s.Name), {Name: s.Name, Wanted: 1}, {Name: s.Name, Copies: true}} {
+		for _, v := range []limit.Result{verdict(s.Name), {Name: s.Name, Wanted: 1}, {Name: s.Name, Copies: true}} {
 			r := clienterr.By(v)
 			if clienterr.CodeOf(r.Reason) != clienterr.Code(s.Code) || strings.Contains(r.Reason, "$") || r.Limit != s.Name || !r.Is() {
 				t.Errorf("%s: %+v has the code %q", s.Name, r, clienterr.CodeOf(r.Reason))

@@ -311,11 +311,11 @@ func (c *checker) warnAboutPasswordlessUsers() {
 
 // lookUp follows a key path through the configuration. It returns the value, or nil, and the
 // location of the deepest key on the path that is not built in.
-func lookUp(n *conffile.Node, path ...string) (any, conffile.Place) {
-	place := n.Place
+func lookUp(n *conffile.Node, path ...string) (any, conffile.Location) {
+	place := n.Location
 	for _, key := range path {
 		if n = n.Get(key); n != nil && n.File != "" {
-			place = n.Place
+			place = n.Location
 		}
 	}
 	return n.Value(), place

@@ -13,9 +13,9 @@ var position = regexp.MustCompile(`^:(\d+):-?\d+: `)
 
 // fieldErrors converts nats-server's errors about the merged text to Errors at their original
 // file locations. Warnings are logged.
-func fieldErrors(opts Options, places []conffile.Place, err error) error {
+func fieldErrors(opts Options, places []conffile.Location, err error) error {
 	locate := func(err error) *Error {
-		text, place := err.Error(), conffile.Place{File: opts.Name}
+		text, place := err.Error(), conffile.Location{File: opts.Name}
 		if m := position.FindStringSubmatch(text); m != nil {
 			text = text[len(m[0]):]
 			if line, err := strconv.Atoi(m[1]); err == nil && line >= 1 && line <= len(places) {

@@ -57,7 +57,7 @@ func parseOnce(text []byte) func() *conffile.Node {
 // withoutPlaces copies an embedded file without source locations, because errors in a merge
 // must point at the operator's file.
 func withoutPlaces(tree *conffile.Node) *conffile.Node {
-	return tree.Map(func(n *conffile.Node) { n.Place = conffile.Place{} })
+	return tree.Map(func(n *conffile.Node) { n.Location = conffile.Location{} })
 }
 
 // Effective returns the built-in configuration with the file of opts applied to it. The

@@ -11,7 +11,7 @@ import (
 // is only a warning, because Kubernetes mounts secrets that way by default.
 func (c *checker) warnAboutReadableKeyFiles() {
 	for _, path := range keyFiles(c.raw) {
-		var open *keys.OpenError
+		var open *keys.InsecureModeError
 		if err := keys.CheckSecretFile(path); errors.As(err, &open) {
 			c.opts.Logger.Warn("a private key file in nats.conf is accessible to all users of this machine", "error", err)
 		}

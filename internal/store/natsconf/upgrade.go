@@ -238,7 +238,7 @@ func (u *upgrader) warn(at *conffile.Node, text string) {
 func blockAt(n *conffile.Node, path ...string) conffile.Block {
 	for _, key := range path {
 		if n.Get(key).Block() == nil {
-			n.Block()[key] = &conffile.Node{Place: n.Place, Data: conffile.Block{}}
+			n.Block()[key] = &conffile.Node{Location: n.Location, Data: conffile.Block{}}
 		}
 		n = n.Get(key)
 	}
@@ -248,9 +248,9 @@ func blockAt(n *conffile.Node, path ...string) conffile.Block {
 func listOf(at *conffile.Node, texts []string) *conffile.Node {
 	list := conffile.List{}
 	for _, text := range texts {
-		list = append(list, &conffile.Node{Place: at.Place, Data: text})
+		list = append(list, &conffile.Node{Location: at.Location, Data: text})
 	}
-	return &conffile.Node{Place: at.Place, Data: list}
+	return &conffile.Node{Location: at.Location, Data: list}
 }
 
 // allowed returns a user's allow list for publish or subscribe.

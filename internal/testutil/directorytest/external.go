@@ -15,7 +15,7 @@ import (
 // Source is the server's client for an external directory.
 type Source interface {
 	cache.Source
-	Start(context.Context, directory.Heard) error
+	Start(context.Context, directory.ChangeListener) error
 	Stop(context.Context) error
 }
 

@@ -134,7 +134,7 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			_, err = change(t.Context(), "nope", "deploy")
 			wantErr(t, err, directory.ErrNotFound)
 		}
-		for i := 1; i < directory.MaxOwnCategories; i++ {
+		for i := 1; i < directory.MaxCustomCategories; i++ {
 			_, err := d.AddCategory(t.Context(), "c1", status.Category(fmt.Sprintf("more%d", i)))
 			testkit.Must(t, err)
 		}

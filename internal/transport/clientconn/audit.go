@@ -25,10 +25,10 @@ func (b *Browser) Note(subject string, r clienterr.Refusal) {
 }
 
 // Counted implements access.Browser.
-func (b *Browser) Counted(v limit.Verdict) { b.Limited(v, "", "") }
+func (b *Browser) RecordDryRunHit(v limit.Result) { b.Limited(v, "", "") }
 
 // Limited notes a hit of a limit that names no subscription, or that only counts.
-func (b *Browser) Limited(v limit.Verdict, subject, reason string) {
+func (b *Browser) Limited(v limit.Result, subject, reason string) {
 	for _, name := range []limit.Name{v.Name, v.Also} {
 		if name == "" {
 			continue

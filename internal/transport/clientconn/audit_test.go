@@ -54,7 +54,7 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 	r.set(func() { r.denied = nil })
 
 	waits := r.connect(true)
-	waits.fails = limit.Verdict{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // who counts them notes it
+	waits.fails = limit.Result{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // who counts them notes it
 	if err := waits.LogIn(session.Login{Token: "x"}, ""); err == nil {
 		t.Error("a bad token too many is looked at")
 	}
@@ -62,8 +62,8 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 
 	s := r.in("alice")
 	s.Note("status.c9.engine", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"})
-	s.Note("status.c1.tool", clienterr.By(limit.Verdict{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
-	s.Limited(limit.Verdict{Name: limit.Operations, Also: limit.Categories}, "", "too fast")
+	s.Note("status.c1.tool", clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
+	s.Limited(limit.Result{Name: limit.Operations, Also: limit.Categories}, "", "too fast")
 	s.hearing("status.c1.engine", "1")
 	s.hearing("status.c1.tool", "2")
 	s.hearing("status.c2.engine", "3")
@@ -77,13 +77,13 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 	}
 	plain := r.in("bob")
 	plain.Close(clienterr.CloseDone()) // is no event
-	why := clienterr.CloseOverLimit(limit.Verdict{Name: limit.Operations, Limit: 100})
+	why := clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100})
 	fast := r.in("carol")
 	fast.Close(why)
 	for _, s := range []*speaker{denied, s, plain, fast} {
 		testkit.Eventually(t, "it has left", s.hasLeft)
 	}
-	limited := clienterr.By(limit.Verdict{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
+	limited := clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
 	want := []string{
 		fmt.Sprintf("denied 1 mallory  []  %s %d ", clienterr.CloseDenied("expired").Reason, clienterr.CloseDenied("expired").Code),
 		"kicked 1 alice  []  go away 1001 operator",

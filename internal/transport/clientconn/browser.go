@@ -81,9 +81,9 @@ type Dialect interface {
 
 // Slot is a connection's share of the per-address and per-user connection limits.
 type Slot interface {
-	access.Tries
+	access.FailureLimiter
 	// LoggedIn asks for one more connection of the user.
-	LoggedIn(u status.UserID) limit.Verdict
+	LoggedIn(u status.UserID) limit.Result
 	// LogOut gives back what the user has taken, Leave all.
 	LogOut()
 	Leave()

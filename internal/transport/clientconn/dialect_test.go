@@ -45,17 +45,17 @@ type speaker struct {
 // place notes what the browser takes and gives back.
 type place struct {
 	mu      sync.Mutex // guards what follows
-	refuses limit.Verdict
-	fails   limit.Verdict // what MayFail says; is set before the login
+	refuses limit.Result
+	fails   limit.Result // what MayFail says; is set before the login
 	users   []status.UserID
 	left    int
 }
 
-func (p *place) MayFail() limit.Verdict { return p.fails }
-func (p *place) Failed()                {}
-func (p *place) LogOut()                {}
+func (p *place) CheckFailures() limit.Result { return p.fails }
+func (p *place) RecordFailure()              {}
+func (p *place) LogOut()                     {}
 
-func (p *place) LoggedIn(u status.UserID) limit.Verdict {
+func (p *place) LoggedIn(u status.UserID) limit.Result {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.users = append(p.users, u)

@@ -65,8 +65,8 @@ type Hub struct {
 	deps Deps
 	opts Options
 
-	changes  *limit.Changes            // subscription changes of each user
-	receipts *stagger.Rounds[*Browser] // of those that are resumable
+	changes  *limit.Changes               // subscription changes of each user
+	receipts *stagger.Scheduler[*Browser] // of those that are resumable
 
 	mu       sync.Mutex // guards what follows
 	browsers map[*Browser]struct{}

@@ -151,8 +151,8 @@ func (h *Hub) Kick(user status.UserID, reason, by string) int {
 }
 
 // Use returns who listens in the conversation.
-func (h *Hub) Use(c status.ConversationID) session.Use {
-	use := session.Use{Categories: map[status.Category]int{}}
+func (h *Hub) Use(c status.ConversationID) session.Usage {
+	use := session.Usage{Categories: map[status.Category]int{}}
 	users := map[status.UserID]struct{}{}
 	var covered []string // by a wildcard; read when the first one is met
 	for _, b := range h.first(session.Filter{Conversation: c}) {

@@ -17,7 +17,7 @@ const maxFeeds = 16
 // SubscribeLatest subscribes to a latest feed; see session.IsLatest. Unless it is refused, the
 // caller starts the feed, which ends with the subscription.
 func (b *Browser) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Feed, clienterr.Refusal) {
-	defer b.changes.Busy(time.Now(), time.Now)
+	defer b.changes.ExcludeBusyTime(time.Now(), time.Now)
 	if b.hub.deps.Latest == nil {
 		return nil, clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
@@ -28,7 +28,7 @@ func (b *Browser) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Fe
 		return nil, r
 	}
 	categories, _ := session.LatestCategories(sub.subject) // Admit has checked them
-	ctx, cancel := b.hub.deps.Access.Patience(b.ctx)
+	ctx, cancel := b.hub.deps.Access.WithLoginTimeout(b.ctx)
 	defer cancel()
 	feed, err := b.hub.deps.Latest.Open(ctx, latest.Request{User: b.Grant().User, Categories: categories, Limit: b.hub.opts.MaxLatest}, to)
 	if err != nil {

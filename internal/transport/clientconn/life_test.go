@@ -118,7 +118,7 @@ func TestALoginThatIsRefusedSaysWhy(t *testing.T) {
 	}
 	r.set(func() { r.denied = nil })
 	s := r.connect(true)
-	s.refuses = limit.Verdict{Name: limit.ConnectionsPerUser, Limit: 1, Used: 1, Wanted: 1}
+	s.refuses = limit.Result{Name: limit.ConnectionsPerUser, Limit: 1, Used: 1, Wanted: 1}
 	if why := ended(s.LogIn(session.Login{Token: "alice"}, "")); why.RetryAfter <= 0 || !slices.Contains(s.users, "alice") {
 		t.Errorf("too many of the user: %+v", why)
 	}

@@ -38,7 +38,7 @@ func (b *Browser) attach(cred *access.Credential) bool {
 	b.mu.Lock()
 	b.credential = cred
 	b.mu.Unlock()
-	return b.TakeGrant()
+	return b.ApplyGrant()
 }
 
 // refusedLogin ends the connection with why its login failed.
@@ -75,7 +75,7 @@ func (b *Browser) Login() session.Login {
 func (b *Browser) Switch(token string) (*session.Grant, error) {
 	login, old := b.Login(), b.credentialOf()
 	login.Token, login.User = strings.TrimRight(token, "\r\n"), ""
-	fresh, err := b.hub.deps.Access.Switch(b.ctx, b, b.id, b.slot, old, b.Grant().User, login)
+	fresh, err := b.hub.deps.Access.SwitchToken(b.ctx, b, b.id, b.slot, old, b.Grant().User, login)
 	if err != nil {
 		b.noteLimited(status.GatewayToken, access.Refusal(err))
 		return nil, err

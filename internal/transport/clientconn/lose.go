@@ -10,7 +10,7 @@ import (
 // TakeGrant implements access.Browser: it takes the credential's grant of now: it is in force at once for all that
 // the browser does from here on. Subscriptions that it does not cover any more end
 // once they have what was stored until now. It is false when there is no grant.
-func (b *Browser) TakeGrant() bool {
+func (b *Browser) ApplyGrant() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.credential == nil {

@@ -82,8 +82,8 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	r.ingest = connect(natsconf.ComponentBroadcaster)
 	logger := slog.New(slog.NewTextHandler(r.log, nil))
 
-	r.access = access.New(access.Deps{Verdicts: r, Directory: r}, access.Options{
-		MaxTokenBytes: 100, VerdictTimeout: testkit.WaitLimit, LoginTimeout: testkit.WaitLimit, MaxVerdicts: 4,
+	r.access = access.New(access.Deps{Authorizer: r, Directory: r}, access.Options{
+		MaxTokenBytes: 100, DecisionTimeout: testkit.WaitLimit, LoginTimeout: testkit.WaitLimit, MaxConcurrentDecisions: 4,
 		GrantChanges: limit.Rule{Value: 1000}, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
 	r.access.Start()
@@ -185,7 +185,7 @@ func (r *rig) Categories(context.Context, status.ConversationID) ([]status.Categ
 }
 
 // Decide implements access.Verdicts.
-func (r *rig) Decide(_ context.Context, login session.Login, ask session.Ask) (*session.Grant, error) {
+func (r *rig) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.verdicts++

@@ -31,7 +31,7 @@ func (b *Browser) startMeters() {
 	meter, changes := b.hub.rules(b.grant)
 	b.changes = b.hub.changes.Open(time.Now(), string(b.grant.User), changes)
 	b.changes.ExemptFirstChanges()
-	b.meter = b.changes.Meter(meter)
+	b.meter = b.changes.NewMeter(meter)
 }
 
 // setRulesLocked has the limits of another grant hold; mu is held.
@@ -47,7 +47,7 @@ func (b *Browser) setRulesLocked(grant *session.Grant) {
 // count asks the limits for more subscriptions of one conversation, all or none of them,
 // and counts them. What the verdict refuses is not counted. A limit in dry-run that was hit
 // is reported here; a refusal is the caller's to report.
-func (b *Browser) count(subs []*Subscription) limit.Verdict {
+func (b *Browser) count(subs []*Subscription) limit.Result {
 	var changes []string
 	for i, sub := range subs {
 		b.mu.Lock()
@@ -66,7 +66,7 @@ func (b *Browser) count(subs []*Subscription) limit.Verdict {
 		}
 	}
 	if len(changes) == 0 {
-		return limit.Verdict{}
+		return limit.Result{}
 	}
 	now := time.Now()
 	v := b.changes.Sub(now, changes...)
@@ -80,7 +80,7 @@ func (b *Browser) count(subs []*Subscription) limit.Verdict {
 	if v.Counted {
 		b.changed(now)
 	}
-	return limit.Verdict{}
+	return limit.Result{}
 }
 
 // uncount gives back what count took for subscriptions that did not come about.
@@ -128,7 +128,7 @@ func (b *Browser) changed(now time.Time) {
 
 // ChangedElsewhere counts subscription changes that the user has made on another node.
 func (h *Hub) ChangedElsewhere(u status.UserID, n int) {
-	h.changes.Elsewhere(time.Now(), string(u), n, h.opts.Limits.SubscriptionChanges)
+	h.changes.AddRemote(time.Now(), string(u), n, h.opts.Limits.SubscriptionChanges)
 }
 
 // closeMeters ends the counting and remembers which subscriptions the user may
@@ -147,11 +147,11 @@ func (b *Browser) closeMeters(subs map[string]*Subscription) {
 }
 
 // Resize implements access.Browser: the meter counts what a wildcard covers.
-func (b *Browser) Resize(c status.ConversationID, covered []string) {
+func (b *Browser) SetCategories(c status.ConversationID, covered []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.meter != nil {
-		b.meter.Resize(string(c), covered)
+		b.meter.SetCategories(string(c), covered)
 	}
 }
 
@@ -163,7 +163,7 @@ func (b *Browser) recount(subs []*Subscription, changes uint64) {
 		changes = b.hub.deps.Access.Changes()
 		for _, sub := range subs {
 			if sub.op.Category == limit.Wildcard {
-				b.Resize(sub.conversation, b.hub.deps.Access.Categories(b.ctx, sub.conversation))
+				b.SetCategories(sub.conversation, b.hub.deps.Access.Categories(b.ctx, sub.conversation))
 			}
 		}
 	}
@@ -185,7 +185,7 @@ func (h *Hub) subOp(ctx context.Context, subject string) limit.SubOp {
 }
 
 // AddUsed implements access.Browser.
-func (b *Browser) AddUsed(used map[status.ConversationID]struct{}) {
+func (b *Browser) AddActiveConversations(used map[status.ConversationID]struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, sub := range b.subs {
@@ -218,7 +218,7 @@ func (b *Browser) UserUsage(now time.Time) []limit.Usage {
 }
 
 // Operation counts one operation of the browser's.
-func (b *Browser) Operation() limit.Verdict {
+func (b *Browser) Operation() limit.Result {
 	b.mu.Lock()
 	v := b.meter.Operation(time.Now())
 	b.mu.Unlock()

@@ -44,7 +44,7 @@ func TestARequestGoesOutInTheUsersNameAndItsAnswerComesBack(t *testing.T) {
 		t.Errorf("the third one: %+v", refused)
 	}
 	used := map[status.ConversationID]struct{}{}
-	if s.AddUsed(used); len(used) != 1 {
+	if s.AddActiveConversations(used); len(used) != 1 {
 		t.Errorf("while it waits it uses %v", used)
 	}
 	m := <-asked
@@ -61,12 +61,12 @@ func TestARequestGoesOutInTheUsersNameAndItsAnswerComesBack(t *testing.T) {
 	testkit.Must(t, (<-asked).Respond([]byte("again")))
 	got.next(t)
 	clear(used)
-	if s.AddUsed(used); len(used) != 0 {
+	if s.AddActiveConversations(used); len(used) != 0 {
 		t.Errorf("when nothing waits it uses %v", used)
 	}
 	s.hearing("status.c1.*", "1")
 	s.hearing("_INBOX.x", "2")
-	if s.AddUsed(used); len(used) != 1 {
+	if s.AddActiveConversations(used); len(used) != 1 {
 		t.Errorf("it uses %v", used)
 	}
 }
@@ -77,7 +77,7 @@ func TestWhatWouldBeDecidedIsWhatIsDecided(t *testing.T) {
 	s := r.in("alice")
 	s.useFirstChanges("c1")
 	s.hearing("status.c1.engine", "1")
-	sign := func(_ context.Context, u status.UserID, ask session.Ask) (*session.Grant, error) {
+	sign := func(_ context.Context, u status.UserID, ask session.AccessRequest) (*session.Grant, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		return r.grantLocked(string(u), ask.Want...)
@@ -146,7 +146,9 @@ func TestWhatWouldBeDecidedIsWhatIsDecided(t *testing.T) {
 	_, err := r.hub.Would(t.Context(), session.Question{User: "alice", Subject: "status.c2.engine", Action: session.Publish}, s.Grant(), nil, nil)
 	testkit.Must(t, err)
 	_, err = r.hub.Would(t.Context(), session.Question{User: "alice", Subject: "edge.c2.join", Action: session.Publish}, s.Grant(), nil,
-		func(context.Context, status.UserID, session.Ask) (*session.Grant, error) { return nil, broken })
+		func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {
+			return nil, broken
+		})
 	if !errors.Is(err, broken) {
 		t.Errorf("the callout's error is %v", err)
 	}

@@ -34,7 +34,7 @@ func (b *Browser) BeginResumption(ping func()) {
 	if h == nil {
 		return // no room
 	}
-	b.changes.Restores(time.Now(), h.Subjects()) // another node may have had them
+	b.changes.AddRestorable(time.Now(), h.Subjects()) // another node may have had them
 	b.mu.Lock()
 	b.resumption = &resumption{holder: h, ping: ping, refreshed: time.Now()}
 	b.mu.Unlock()
@@ -43,7 +43,7 @@ func (b *Browser) BeginResumption(ping func()) {
 
 // Likely implements access.Browser: where a browser of that name will go on, the verdict
 // at its login is to cover.
-func (b *Browser) Likely(u status.UserID) (all []status.ConversationID) {
+func (b *Browser) LikelyConversations(u status.UserID) (all []status.ConversationID) {
 	name := b.Login().Name
 	if b.hub.deps.Marks == nil || !checkpoint.Resumable(name) {
 		return nil

@@ -159,13 +159,13 @@ func TestWhereItWillGoOnIsKnownAtTheLogin(t *testing.T) {
 	s.hearing("presence.c2", "2")
 	s.hangUp()
 	s = r.named("alice", tab)
-	if likely := s.Likely("alice"); len(likely) != 1 || likely[0] != "c1" {
+	if likely := s.LikelyConversations("alice"); len(likely) != 1 || likely[0] != "c1" {
 		t.Errorf("alice goes on in %v", likely)
 	}
-	if likely := s.Likely("bob"); likely != nil {
+	if likely := s.LikelyConversations("bob"); likely != nil {
 		t.Errorf("bob goes on in %v", likely)
 	}
-	if likely := r.in("alice").Likely("alice"); likely != nil {
+	if likely := r.in("alice").LikelyConversations("alice"); likely != nil {
 		t.Errorf("without a name it goes on in %v", likely)
 	}
 }
@@ -176,7 +176,7 @@ func TestWithoutMarksNoConnectionIsResumable(t *testing.T) {
 	s := r.named("alice", tab)
 	s.hearing("status.c1.*", "1")
 	s.Heard()
-	if s.Likely("alice") != nil || s.Receipted() {
+	if s.LikelyConversations("alice") != nil || s.Receipted() {
 		t.Error("it is resumable")
 	}
 	r.store("c1", "engine", "a")

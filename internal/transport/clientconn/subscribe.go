@@ -20,7 +20,7 @@ import (
 // because the fan-out has ended it already, which the dialect was told, or because the browser is
 // closed: what is passing must not end a subscription for good, as nobody sends a SUB a second time.
 func (b *Browser) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.Refusal, kept bool) {
-	defer b.changes.Busy(time.Now(), time.Now)
+	defer b.changes.ExcludeBusyTime(time.Now(), time.Now)
 	switch r := b.admit(b.persist, sub); {
 	case r.Passing():
 		b.Close(clienterr.ClosePassing(clienterr.ReasonUnavailable))
@@ -43,7 +43,7 @@ func (b *Browser) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 	}
 	if b.Keep(sub) {
 		if resumed { // it may move on at once, and would have again all that it had missed
-			sub.upstream.WhenCaughtUp(func() { b.hub.receipts.Soon(b) })
+			sub.upstream.WhenCaughtUp(func() { b.hub.receipts.CallSoon(b) })
 		}
 		return clienterr.Refusal{}, true
 	}
@@ -115,7 +115,7 @@ func (b *Browser) admit(join joiner, subs ...*Subscription) clienterr.Refusal {
 
 // persist is join that waits while no decision is to be had.
 func (b *Browser) persist(subject string, g *session.Grant, before func() clienterr.Refusal) (*session.Grant, clienterr.Refusal) {
-	return b.hub.deps.Access.Persist(b.ctx, func() (*session.Grant, clienterr.Refusal) { return b.join(subject, g, before) })
+	return b.hub.deps.Access.RetryDecision(b.ctx, func() (*session.Grant, clienterr.Refusal) { return b.join(subject, g, before) })
 }
 
 // join tries to have the grant cover the conversation that the subject reaches
@@ -127,10 +127,10 @@ func (b *Browser) join(subject string, g *session.Grant, before func() clienterr
 	if !ok || g.Covers(c) {
 		return g, clienterr.Refusal{}
 	}
-	ctx, cancel := b.hub.deps.Access.Patience(b.ctx)
+	ctx, cancel := b.hub.deps.Access.WithLoginTimeout(b.ctx)
 	defer cancel()
 	cred, restored := b.credentialOf(), b.restores(subject)
-	if r := b.hub.deps.Access.AskToJoin(ctx, b, c, g.User, cred, restored); r.Is() {
+	if r := b.hub.deps.Access.RequestJoin(ctx, b, c, g.User, cred, restored); r.Is() {
 		return g, r
 	}
 	if r := before(); r.Is() {
@@ -139,7 +139,7 @@ func (b *Browser) join(subject string, g *session.Grant, before func() clienterr
 	if err := cred.Join(ctx, b, c, restored); err != nil {
 		return g, b.joinFailed(err)
 	}
-	b.TakeGrant() // the grant may have grown for another browser before
+	b.ApplyGrant() // the grant may have grown for another browser before
 	g = b.Grant()
 	if !g.Covers(c) {
 		return g, clienterr.Refusal{Why: metrics.RefusalConversation, Reason: status.NotTheirs(string(c))}

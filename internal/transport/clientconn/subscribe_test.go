@@ -142,7 +142,7 @@ func (s *speaker) useFirstChanges(conversations ...string) {
 	for _, c := range conversations {
 		s.hearing("presence."+c, "first").Drop() // not an UNSUB, which could be a change
 	}
-	time.Sleep(limit.TogetherPeriod) // until then, more would belong to the same change
+	time.Sleep(limit.BatchPeriod) // until then, more would belong to the same change
 }
 
 func TestALimitLetsAllPassOrNone(t *testing.T) {

@@ -20,13 +20,13 @@ type Outcome struct {
 }
 
 // Sign is what the callout would grant the user now. A denial is a *session.Denial.
-type Sign func(context.Context, status.UserID, session.Ask) (*session.Grant, error)
+type Sign func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error)
 
 // Would decides as for a browser with the grant, without doing it. b is nil for a
 // connection that is not there yet. The error is of sign.
 func (h *Hub) Would(ctx context.Context, q session.Question, held *session.Grant, b *Browser, sign Sign) (o Outcome, failed error) {
 	o.Grant = held
-	var v limit.Verdict
+	var v limit.Result
 	v, o.Usage = h.wouldCount(ctx, q, held, b)
 	counted := func() clienterr.Refusal {
 		if q.Action == session.Publish || !v.Refused() {
@@ -65,7 +65,7 @@ func (h *Hub) wouldJoin(ctx context.Context, subject string, g *session.Grant, b
 	if b != nil {
 		cred = b.credentialOf()
 	}
-	if r := h.deps.Access.MayJoin(ctx, c, g.User, cred, restored); r.Is() {
+	if r := h.deps.Access.CheckJoin(ctx, c, g.User, cred, restored); r.Is() {
 		return g, r, nil
 	}
 	if r := before(); r.Is() {
@@ -74,11 +74,11 @@ func (h *Hub) wouldJoin(ctx context.Context, subject string, g *session.Grant, b
 	want := []status.ConversationID{c}
 	if cred != nil {
 		var err error
-		if want, err = cred.Wanted(c); err != nil {
+		if want, err = cred.PlanGrant(c); err != nil {
 			return g, access.Refusal(err), nil
 		}
 	}
-	next, err := sign(ctx, g.User, session.Ask{Want: want})
+	next, err := sign(ctx, g.User, session.AccessRequest{Want: want})
 	if err != nil {
 		return g, clienterr.Refusal{}, err
 	}
@@ -86,10 +86,10 @@ func (h *Hub) wouldJoin(ctx context.Context, subject string, g *session.Grant, b
 }
 
 // wouldCount says what the limits would say of the SUB, and where they stand.
-func (h *Hub) wouldCount(ctx context.Context, q session.Question, grant *session.Grant, b *Browser) (limit.Verdict, []limit.Usage) {
+func (h *Hub) wouldCount(ctx context.Context, q session.Question, grant *session.Grant, b *Browser) (limit.Result, []limit.Usage) {
 	op, now := h.subOp(ctx, q.Subject), time.Now()
 	meterRules, changeRule := h.rules(grant)
-	var v, c limit.Verdict
+	var v, c limit.Result
 	var usage limit.MeterUsage
 	var changes limit.Usage
 	counting := false
@@ -105,7 +105,7 @@ func (h *Hub) wouldCount(ctx context.Context, q session.Question, grant *session
 		meter := limit.NewMeter(meterRules)
 		v, usage = meter.Check(op), meter.Usage(now)
 		c, changes = h.changes.Check(now, string(q.User), changeSubject(q.Subject), changeRule)
-		c = limit.Verdict{Free: c.Free} // a new connection's first change always passes
+		c = limit.Result{Free: c.Free} // a new connection's first change always passes
 	}
 	if !v.Refused() && countsAsChange(q.Subject) {
 		v = c

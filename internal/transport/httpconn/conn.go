@@ -28,9 +28,9 @@ type Conn struct {
 
 // Room says whether there is room for it among all. The Verdict is Refused for every
 // connection while there are too many.
-func (c *Conn) Room() limit.Verdict {
+func (c *Conn) Room() limit.Result {
 	if c == nil {
-		return limit.Verdict{}
+		return limit.Result{}
 	}
 	c.counter.mu.Lock()
 	defer c.counter.mu.Unlock()
@@ -111,7 +111,7 @@ func (c *Conn) busyLocked() {
 
 // countLocked counts it for its address, if there is room. The idle one that has
 // given way for it, if any, is the caller's to close.
-func (c *Conn) countLocked() (idle *Conn, v limit.Verdict) {
+func (c *Conn) countLocked() (idle *Conn, v limit.Result) {
 	v = c.counter.opts.Addresses.Take(c.network)
 	if n := c.counter.networks[c.network]; v.Refused() && n != nil {
 		if idle = oldest(n.idle); idle != nil {

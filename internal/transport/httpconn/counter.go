@@ -42,7 +42,7 @@ type Options struct {
 
 	// OnHit hears of a limit at which a connection is closed, or would be in
 	// dry-run. It must not block. Default: nobody hears.
-	OnHit func(limit.Verdict, netip.AddrPort)
+	OnHit func(limit.Result, netip.AddrPort)
 }
 
 func (o Options) withDefaults() Options {
@@ -53,7 +53,7 @@ func (o Options) withDefaults() Options {
 		Spare:     DefaultSpare,
 		Turns:     limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, unlimited),
 		Exempt:    func(netip.Addr) bool { return false },
-		OnHit:     func(limit.Verdict, netip.AddrPort) {},
+		OnHit:     func(limit.Result, netip.AddrPort) {},
 	})
 }
 
@@ -243,12 +243,12 @@ func (c *Counter) locate(conn net.Conn, from netip.AddrPort) (closed bool) {
 }
 
 // roomLocked says whether there are more than there may be together.
-func (c *Counter) roomLocked() limit.Verdict {
+func (c *Counter) roomLocked() limit.Result {
 	rule := c.opts.Together
 	if rule.Value < 0 || c.together <= rule.Value {
-		return limit.Verdict{}
+		return limit.Result{}
 	}
-	return limit.Verdict{Name: limit.Connections, Limit: rule.Value, Used: c.together - 1, Wanted: 1, Dry: rule.DryRun}
+	return limit.Result{Name: limit.Connections, Limit: rule.Value, Used: c.together - 1, Wanted: 1, Dry: rule.DryRun}
 }
 
 // Handler has requests wait for their turn, and the answers of next end a connection that

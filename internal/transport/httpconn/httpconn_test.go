@@ -37,7 +37,7 @@ type rig struct {
 	taken     chan func()  // ends one that was taken over
 
 	mu   sync.Mutex // guards hits
-	hits []limit.Verdict
+	hits []limit.Result
 }
 
 type options struct {
@@ -63,7 +63,7 @@ func newRig(t *testing.T, o options) *rig {
 	r.counter = httpconn.New(httpconn.Options{
 		Turns:     limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, limit.Rule{Value: o.turns}),
 		Addresses: r.addresses, Together: limit.Rule{Value: o.together, DryRun: o.dry}, Spare: o.spare, Exempt: o.exempt,
-		OnHit: func(v limit.Verdict, _ netip.AddrPort) {
+		OnHit: func(v limit.Result, _ netip.AddrPort) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.hits = append(r.hits, v)

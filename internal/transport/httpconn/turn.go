@@ -23,7 +23,7 @@ func (c *Conn) awaitTurn(done <-chan struct{}) {
 	if refused || !network.IsValid() {
 		return
 	}
-	if wait := c.counter.opts.Turns.Turn(time.Now(), network); wait > 0 {
+	if wait := c.counter.opts.Turns.Reserve(time.Now(), network); wait > 0 {
 		c.counter.waits.Add(1)
 		pause.For(done, wait)
 	}

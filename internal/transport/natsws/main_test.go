@@ -30,7 +30,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // judge grants everybody the same, who may see nothing else.
 type judge struct{ sub jwt.Permission }
 
-func (j judge) Decide(context.Context, session.Login, session.Ask) (*session.Grant, error) {
+func (j judge) Decide(context.Context, session.Login, session.AccessRequest) (*session.Grant, error) {
 	claims := jwt.NewUserClaims("of a test")
 	claims.Name = "alice"
 	claims.Sub = j.sub
@@ -48,15 +48,15 @@ func (judge) Categories(context.Context, status.ConversationID) ([]status.Catego
 // noSlot takes nothing of any limit.
 type noSlot struct{}
 
-func (noSlot) MayFail() limit.Verdict               { return limit.Verdict{} }
-func (noSlot) Failed()                              {}
-func (noSlot) LoggedIn(status.UserID) limit.Verdict { return limit.Verdict{} }
-func (noSlot) LogOut()                              {}
-func (noSlot) Leave()                               {}
+func (noSlot) CheckFailures() limit.Result         { return limit.Result{} }
+func (noSlot) RecordFailure()                      {}
+func (noSlot) LoggedIn(status.UserID) limit.Result { return limit.Result{} }
+func (noSlot) LogOut()                             {}
+func (noSlot) Leave()                              {}
 
 // newEndpoint is one without anything behind it.
 func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
-	e, _ := newEndpointWith(tb, access.Deps{Verdicts: j, Directory: j})
+	e, _ := newEndpointWith(tb, access.Deps{Authorizer: j, Directory: j})
 	return e
 }
 
@@ -70,7 +70,7 @@ func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *client
 	limits := limit.DefaultOptions()
 	logger := slog.New(slog.DiscardHandler)
 	a := access.New(deps, access.Options{
-		MaxTokenBytes: 4096, VerdictTimeout: testkit.WaitLimit, LoginTimeout: loginTimeout, MaxVerdicts: 1,
+		MaxTokenBytes: 4096, DecisionTimeout: testkit.WaitLimit, LoginTimeout: loginTimeout, MaxConcurrentDecisions: 1,
 		GrantChanges: limits.GrantChanges, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
 	hub := clientconn.NewHub(clientconn.Deps{Access: a, Relay: new(relay.Relay)}, clientconn.Options{

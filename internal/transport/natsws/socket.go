@@ -94,7 +94,7 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 	}
 	return &Endpoint{
 		hub: hub, opts: opts, ws: opts.websocket(), info: linesFrame(natsproto.AppendInfo(nil, info)),
-		answers: limit.NewAllowance[status.UserID](limit.Pace{Peak: 64 << 20, Steady: 256 << 10, Burst: 1 << 20}),
+		answers: limit.NewAllowance[status.UserID](limit.ByteRate{Peak: 64 << 20, Steady: 256 << 10, Burst: 1 << 20}),
 	}, nil
 }
 

@@ -40,7 +40,7 @@ func (expiring) Admits(context.Context, status.ConversationID, status.UserID) (b
 	return true, nil
 }
 
-func (e expiring) Decide(ctx context.Context, login session.Login, ask session.Ask) (*session.Grant, error) {
+func (e expiring) Decide(ctx context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	if ask.Join != "" || len(ask.Want) > 0 {
 		return nil, e.lookUp(ctx)
 	}
@@ -69,7 +69,7 @@ func dialPipe(t *testing.T, lookUp func(context.Context) error) *pipeClient {
 	client, server := net.Pipe()
 	c := &pipeClient{t: t, conn: client, start: time.Now(), closed: make(chan []byte, 1)}
 	decider := expiring{start: c.start, lookUp: lookUp}
-	e, hub := newEndpointWith(t, access.Deps{Verdicts: decider, Directory: decider})
+	e, hub := newEndpointWith(t, access.Deps{Authorizer: decider, Directory: decider})
 	s := e.Socket(server, readbuf.New(nil, server), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 	if !hub.Serve(&s.Browser) {
 		t.Fatal("the hub rejects the socket")

@@ -22,68 +22,68 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var errDown = errors.New("dial 10.0.0.7: connection refused")
 
 // table is a team's directory that a test holds.
-type table struct {
-	mu    sync.Mutex
-	asked int
-	rows  map[directory.Question]directory.Answer
-	err   error
-	takes time.Duration
+type fakeSource struct {
+	mu      sync.Mutex
+	lookups int
+	rows    map[directory.Query]directory.Reply
+	err     error
+	latency time.Duration
 }
 
-func newTable() *table { return &table{rows: map[directory.Question]directory.Answer{}} }
+func newFakeSource() *fakeSource { return &fakeSource{rows: map[directory.Query]directory.Reply{}} }
 
-func (s *table) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+func (s *fakeSource) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	s.mu.Lock()
-	s.asked++
-	a, err, takes := s.rows[q], s.err, s.takes
+	s.lookups++
+	a, err, latency := s.rows[q], s.err, s.latency
 	s.mu.Unlock()
 	select {
-	case <-time.After(takes):
+	case <-time.After(latency):
 		return a, err
 	case <-ctx.Done():
-		return directory.Answer{}, ctx.Err()
+		return directory.Reply{}, ctx.Err()
 	}
 }
 
-func (s *table) OfUser(context.Context, status.UserID, int) ([]status.ConversationID, error) {
+func (s *fakeSource) OfUser(context.Context, status.UserID, int) ([]status.ConversationID, error) {
 	return nil, s.err
 }
 
-func (s *table) set(change func(*table)) {
+func (s *fakeSource) set(change func(*fakeSource)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(s)
 }
 
-func (s *table) put(q directory.Question, a directory.Answer) {
-	s.set(func(s *table) { s.rows[q] = a })
+func (s *fakeSource) put(q directory.Query, a directory.Reply) {
+	s.set(func(s *fakeSource) { s.rows[q] = a })
 }
 
 // wantAsked says how often the table was asked since it was last looked at.
-func (s *table) wantAsked(t *testing.T, want int) {
+func (s *fakeSource) wantLookups(t *testing.T, want int) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.asked != want {
-		t.Errorf("the table was asked %d times, want %d", s.asked, want)
+	if s.lookups != want {
+		t.Errorf("the table was asked %d times, want %d", s.lookups, want)
 	}
-	s.asked = 0
+	s.lookups = 0
 }
 
 var (
-	c1      = directory.Question{Conversation: "c1"}
-	aliceC1 = directory.Question{Conversation: "c1", User: "alice"}
-	bobC1   = directory.Question{Conversation: "c1", User: "bob"}
-	aliceC2 = directory.Question{Conversation: "c2", User: "alice"}
+	c1      = directory.Query{Conversation: "c1"}
+	aliceC1 = directory.Query{Conversation: "c1", User: "alice"}
+	bobC1   = directory.Query{Conversation: "c1", User: "bob"}
+	aliceC2 = directory.Query{Conversation: "c2", User: "alice"}
 )
 
 // with runs the test on a clock of its own, with alice in c1 and c2 and bob in c1.
-func with(t *testing.T, opts cache.Options, test func(*testing.T, *table, *cache.Directory)) {
+func withCache(t *testing.T, opts cache.Options, test func(*testing.T, *fakeSource, *cache.Directory)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := newTable()
-		for _, q := range []directory.Question{c1, aliceC1, bobC1, aliceC2} {
-			s.put(q, directory.Answer{Yes: true})
+		s := newFakeSource()
+		for _, q := range []directory.Query{c1, aliceC1, bobC1, aliceC2} {
+			s.put(q, directory.Reply{OK: true})
 		}
 		d, err := cache.New(s, opts)
 		if err != nil {
@@ -98,7 +98,7 @@ func with(t *testing.T, opts cache.Options, test func(*testing.T, *table, *cache
 	})
 }
 
-func wantAdmits(t *testing.T, d *cache.Directory, q directory.Question, want bool) {
+func wantAdmits(t *testing.T, d *cache.Directory, q directory.Query, want bool) {
 	t.Helper()
 	got, err := d.Admits(t.Context(), q.Conversation, q.User)
 	if err != nil || got != want {
@@ -106,28 +106,28 @@ func wantAdmits(t *testing.T, d *cache.Directory, q directory.Question, want boo
 	}
 }
 
-func wantUnavailable(t *testing.T, d *cache.Directory, q directory.Question) {
+func wantUnavailable(t *testing.T, d *cache.Directory, q directory.Query) {
 	t.Helper()
 	if got, err := d.Admits(t.Context(), q.Conversation, q.User); got || !errors.Is(err, directory.ErrUnavailable) {
 		t.Errorf("Admits %v is %v, %v, want that it is unavailable", q, got, err)
 	}
 }
 
-func TestAYesIsBelievedUntilAChangeIsHeard(t *testing.T) {
+func TestPositiveReplyIsCachedUntilChange(t *testing.T) {
 	for name, change := range map[string]directory.Change{
 		"of the conversation": {Conversation: "c1"}, "of the user": {User: "alice"}, "of everything": {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			with(t, cache.Options{Heard: time.Minute}, func(t *testing.T, s *table, d *cache.Directory) {
-				d.Hearing(true)
+			withCache(t, cache.Options{Heard: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+				d.SetWatching(true)
 				for range 3 {
 					wantAdmits(t, d, aliceC1, true)
 					time.Sleep(20 * time.Second)
 				}
-				s.wantAsked(t, 1)
+				s.wantLookups(t, 1)
 				wantAdmits(t, d, aliceC1, true) // a minute later it is asked again
-				s.wantAsked(t, 1)
-				s.put(aliceC1, directory.Answer{})
+				s.wantLookups(t, 1)
+				s.put(aliceC1, directory.Reply{})
 				d.Changed(change)
 				wantAdmits(t, d, aliceC1, false)
 			})
@@ -135,122 +135,122 @@ func TestAYesIsBelievedUntilAChangeIsHeard(t *testing.T) {
 	}
 }
 
-func TestAChangeLeavesTheRestAlone(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
-		for _, q := range []directory.Question{aliceC1, bobC1, aliceC2} {
+func TestChangeKeepsUnrelatedEntries(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
+		for _, q := range []directory.Query{aliceC1, bobC1, aliceC2} {
 			wantAdmits(t, d, q, true)
 		}
-		s.wantAsked(t, 3)
+		s.wantLookups(t, 3)
 		d.Changed(directory.Change{Conversation: "c1"})
 		wantAdmits(t, d, aliceC2, true)
-		s.wantAsked(t, 0)
+		s.wantLookups(t, 0)
 		wantAdmits(t, d, aliceC1, true)
 		wantAdmits(t, d, bobC1, true)
-		s.wantAsked(t, 2)
+		s.wantLookups(t, 2)
 		d.Changed(directory.Change{User: "bob"})
 		wantAdmits(t, d, aliceC1, true)
-		s.wantAsked(t, 0)
+		s.wantLookups(t, 0)
 		wantAdmits(t, d, bobC1, true)
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 	})
 }
 
-func TestUnheardChangesMakeAYesShort(t *testing.T) {
-	with(t, cache.Options{Unheard: 5 * time.Second}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
+func TestShorterTTLAppliesWithoutNotifications(t *testing.T) {
+	withCache(t, cache.Options{Unheard: 5 * time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
 		wantAdmits(t, d, aliceC1, true)
 		time.Sleep(5 * time.Second)
 		wantAdmits(t, d, aliceC1, true)
-		s.wantAsked(t, 1)
-		d.Hearing(false)
+		s.wantLookups(t, 1)
+		d.SetWatching(false)
 		wantAdmits(t, d, aliceC1, true)
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 	})
 }
 
-func TestTheSourceMaySayHowLongItIsBelieved(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-		s.put(aliceC1, directory.Answer{Yes: true, TTL: 30 * time.Second})
+func TestCacheHonorsSourceTTL(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		s.put(aliceC1, directory.Reply{OK: true, TTL: 30 * time.Second})
 		wantAdmits(t, d, aliceC1, true)
 		time.Sleep(29 * time.Second)
 		wantAdmits(t, d, aliceC1, true)
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 		time.Sleep(time.Second)
 		wantAdmits(t, d, aliceC1, true)
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 	})
 }
 
-func TestANoIsBelievedBriefly(t *testing.T) {
-	with(t, cache.Options{Negative: time.Second}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
-		mallory := directory.Question{Conversation: "c1", User: "mallory"}
+func TestNegativeEntryExpires(t *testing.T) {
+	withCache(t, cache.Options{Negative: time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
+		mallory := directory.Query{Conversation: "c1", User: "mallory"}
 		wantAdmits(t, d, mallory, false)
-		s.put(mallory, directory.Answer{Yes: true})
+		s.put(mallory, directory.Reply{OK: true})
 		wantAdmits(t, d, mallory, false)
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 		time.Sleep(time.Second)
 		wantAdmits(t, d, mallory, true)
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 	})
 }
 
 // Nobody can fill the memory by asking for what is not theirs, nor push out what is.
-func TestNoesAreBoundedOnTheirOwn(t *testing.T) {
-	with(t, cache.Options{MaxNegatives: 10, MaxAnswers: 10}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
+func TestCacheLimitsNegativeEntries(t *testing.T) {
+	withCache(t, cache.Options{MaxNegatives: 10, MaxAnswers: 10}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
 		wantAdmits(t, d, aliceC1, true)
-		ask := func() {
+		lookUpMany := func() {
 			for i := range 1000 {
-				wantAdmits(t, d, directory.Question{Conversation: status.ConversationID(fmt.Sprintf("x%d", i)), User: "mallory"}, false)
+				wantAdmits(t, d, directory.Query{Conversation: status.ConversationID(fmt.Sprintf("x%d", i)), User: "mallory"}, false)
 			}
 		}
-		ask()
-		s.wantAsked(t, 1001)
+		lookUpMany()
+		s.wantLookups(t, 1001)
 		wantAdmits(t, d, aliceC1, true)
-		s.wantAsked(t, 0)
-		ask()
-		if s.asked < 990 {
-			t.Errorf("more than ten are remembered: %d asked", s.asked)
+		s.wantLookups(t, 0)
+		lookUpMany()
+		if s.lookups < 990 {
+			t.Errorf("more than ten are remembered: %d asked", s.lookups)
 		}
 	})
 }
 
-func TestOneQuestionIsAskedOnceForManyWhoWait(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-		s.set(func(s *table) { s.takes = time.Second })
-		var asks sync.WaitGroup
+func TestConcurrentLookupsShareOneRequest(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		s.set(func(s *fakeSource) { s.latency = time.Second })
+		var wg sync.WaitGroup
 		for range 50 {
-			asks.Go(func() { wantAdmits(t, d, aliceC1, true) })
+			wg.Go(func() { wantAdmits(t, d, aliceC1, true) })
 		}
-		asks.Wait()
-		s.wantAsked(t, 1)
+		wg.Wait()
+		s.wantLookups(t, 1)
 	})
 }
 
 // What was asked before a change tells nothing of the time after it, though its answer
 // comes later.
-func TestAnAnswerThatWasOvertakenByAChangeIsNotRemembered(t *testing.T) {
-	with(t, cache.Options{Negative: time.Minute}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
-		s.set(func(s *table) { s.takes = time.Second })
+func TestReplyInFlightDuringChangeIsNotCached(t *testing.T) {
+	withCache(t, cache.Options{Negative: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
+		s.set(func(s *fakeSource) { s.latency = time.Second })
 		var before sync.WaitGroup
 		before.Go(func() { wantAdmits(t, d, aliceC1, true) })
 		synctest.Wait() // it is asked
-		s.put(aliceC1, directory.Answer{})
+		s.put(aliceC1, directory.Reply{})
 		d.Changed(directory.Change{Conversation: "c1"})
 		wantAdmits(t, d, aliceC1, false)
 		before.Wait()
 		wantAdmits(t, d, aliceC1, false)
-		s.wantAsked(t, 2)
+		s.wantLookups(t, 2)
 	})
 }
 
-func TestOnlyAChangeThatConcernsItOvertakesAnAnswer(t *testing.T) {
+func TestUnrelatedChangeKeepsInFlightReply(t *testing.T) {
 	for _, c := range []struct {
-		change directory.Change
-		asked  int // once more if it was overtaken
+		change  directory.Change
+		lookups int // once more if it was overtaken
 	}{
 		{directory.Change{}, 2},
 		{directory.Change{Conversation: "c1"}, 2},
@@ -259,84 +259,84 @@ func TestOnlyAChangeThatConcernsItOvertakesAnAnswer(t *testing.T) {
 		{directory.Change{Conversation: "c2"}, 1},
 		{directory.Change{User: "bob"}, 1},
 	} {
-		with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-			s.set(func(s *table) { s.takes = time.Second })
+		withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+			s.set(func(s *fakeSource) { s.latency = time.Second })
 			go func() { _, _ = d.Admits(t.Context(), "c1", "alice") }()
 			synctest.Wait()
 			d.Changed(c.change)
 			time.Sleep(2 * time.Second)
 			wantAdmits(t, d, aliceC1, true)
-			s.wantAsked(t, c.asked)
+			s.wantLookups(t, c.lookups)
 		})
 	}
 }
 
-func TestAsManyAnswersAreKeptAsIsSaid(t *testing.T) {
-	with(t, cache.Options{MaxAnswers: 2}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestCacheLimitsPositiveEntries(t *testing.T) {
+	withCache(t, cache.Options{MaxAnswers: 2}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		for range 2 { // the second time from memory
 			wantAdmits(t, d, aliceC1, true)
 			wantAdmits(t, d, bobC1, true)
 		}
-		s.wantAsked(t, 2)
+		s.wantLookups(t, 2)
 		wantAdmits(t, d, aliceC2, true) // one of them makes room
-		s.wantAsked(t, 1)
+		s.wantLookups(t, 1)
 		wantAdmits(t, d, aliceC1, true)
 		wantAdmits(t, d, bobC1, true)
-		if s.asked == 0 {
+		if s.lookups == 0 {
 			t.Error("three answers are remembered")
 		}
 	})
 }
 
-func TestAListThatFailsIsPassingUnlessTheSourceCannotTell(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestOfUserErrorsAreTransientExceptErrExternal(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		for _, c := range []struct {
-			err     error
-			passing bool
-		}{{nil, false}, {errDown, true}, {directory.ErrElsewhere, false}} {
-			s.set(func(s *table) { s.err = c.err })
-			if _, err := d.OfUser(t.Context(), "alice", 10); !errors.Is(err, c.err) || errors.Is(err, directory.ErrUnavailable) != c.passing {
+			err       error
+			transient bool
+		}{{nil, false}, {errDown, true}, {directory.ErrExternal, false}} {
+			s.set(func(s *fakeSource) { s.err = c.err })
+			if _, err := d.OfUser(t.Context(), "alice", 10); !errors.Is(err, c.err) || errors.Is(err, directory.ErrUnavailable) != c.transient {
 				t.Errorf("%v is told as %v", c.err, err)
 			}
 		}
 	})
 }
 
-func TestListenersHearWhenTheOldAnswerIsForgotten(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
-		heard := 0
+func TestOnChangeRunsAfterInvalidation(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
+		calls := 0
 		d.OnChange(func(c directory.Change) {
-			heard++
+			calls++
 			wantAdmits(t, d, aliceC1, false)
 		})
 		wantAdmits(t, d, aliceC1, true)
-		s.put(aliceC1, directory.Answer{})
+		s.put(aliceC1, directory.Reply{})
 		d.Changed(directory.Change{User: "alice"})
-		if heard != 1 {
-			t.Errorf("heard %d", heard)
+		if calls != 1 {
+			t.Errorf("heard %d", calls)
 		}
 	})
 }
 
-func TestASourceThatIsAwayIsPassing(t *testing.T) {
-	with(t, cache.Options{Unheard: time.Second}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestSourceFailureReturnsErrUnavailable(t *testing.T) {
+	withCache(t, cache.Options{Unheard: time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		wantAdmits(t, d, aliceC1, true)
 		time.Sleep(time.Second)
-		s.set(func(s *table) { s.err = errDown })
+		s.set(func(s *fakeSource) { s.err = errDown })
 		wantUnavailable(t, d, aliceC1)
 		wantUnavailable(t, d, aliceC2)
-		s.set(func(s *table) { s.err = nil })
+		s.set(func(s *fakeSource) { s.err = nil })
 		wantAdmits(t, d, aliceC1, true)
 	})
 }
 
-func TestTheLastGoodAnswerHoldsForAsLongAsIsSaid(t *testing.T) {
-	with(t, cache.Options{LastGood: time.Minute}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
+func TestExpiredEntryIsServedWhileSourceFails(t *testing.T) {
+	withCache(t, cache.Options{LastGood: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
 		wantAdmits(t, d, aliceC1, true)
 		wantAdmits(t, d, bobC1, true)
-		s.set(func(s *table) { s.err = errDown })
+		s.set(func(s *fakeSource) { s.err = errDown })
 		d.Changed(directory.Change{}) // something may have been missed
 		wantAdmits(t, d, aliceC1, true)
 		wantUnavailable(t, d, aliceC2) // never was good
@@ -347,9 +347,9 @@ func TestTheLastGoodAnswerHoldsForAsLongAsIsSaid(t *testing.T) {
 	})
 }
 
-func TestASlowSourceIsGivenUp(t *testing.T) {
-	with(t, cache.Options{Timeout: time.Second}, func(t *testing.T, s *table, d *cache.Directory) {
-		s.set(func(s *table) { s.takes = time.Hour })
+func TestSlowSourceTimesOut(t *testing.T) {
+	withCache(t, cache.Options{Timeout: time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		s.set(func(s *fakeSource) { s.latency = time.Hour })
 		begin := time.Now()
 		wantUnavailable(t, d, aliceC1)
 		if took := time.Since(begin); took != time.Second {
@@ -365,8 +365,8 @@ func TestASlowSourceIsGivenUp(t *testing.T) {
 }
 
 // A conversation that was there a moment ago waits for nobody when a status is published.
-func TestWhatExistedLatelyIsToldAtOnceAndAskedBehind(t *testing.T) {
-	with(t, cache.Options{Unheard: time.Second, Known: time.Hour}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestCategoriesServesStaleWhileRefreshing(t *testing.T) {
+	withCache(t, cache.Options{Unheard: time.Second, Known: time.Hour}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		categories := func() []status.Category {
 			t.Helper()
 			all, err := d.Categories(t.Context(), "c1")
@@ -380,8 +380,8 @@ func TestWhatExistedLatelyIsToldAtOnceAndAskedBehind(t *testing.T) {
 		}
 		categories()
 		time.Sleep(time.Second)
-		s.set(func(s *table) { s.takes = time.Second })
-		s.put(c1, directory.Answer{Yes: true, Categories: []status.Category{"render", "engine", "render"}})
+		s.set(func(s *fakeSource) { s.latency = time.Second })
+		s.put(c1, directory.Reply{OK: true, Categories: []status.Category{"render", "engine", "render"}})
 		begin := time.Now()
 		if !d.Remembers("c1") || !slices.Equal(categories(), status.DefaultCategories()) || time.Since(begin) != 0 {
 			t.Errorf("it took %v", time.Since(begin))
@@ -390,7 +390,7 @@ func TestWhatExistedLatelyIsToldAtOnceAndAskedBehind(t *testing.T) {
 		if want := append(status.DefaultCategories(), "render"); !slices.Equal(categories(), want) {
 			t.Errorf("got %v, want %v", categories(), want)
 		}
-		s.set(func(s *table) { s.err = errDown })
+		s.set(func(s *fakeSource) { s.err = errDown })
 		time.Sleep(time.Hour)
 		if _, err := d.Categories(t.Context(), "c1"); d.Remembers("c1") || !errors.Is(err, directory.ErrUnavailable) {
 			t.Errorf("got %v", err)
@@ -398,13 +398,13 @@ func TestWhatExistedLatelyIsToldAtOnceAndAskedBehind(t *testing.T) {
 	})
 }
 
-func TestADeletedConversationIsUnknownAtOnce(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-		d.Hearing(true)
+func TestDeletedConversationIsNotFoundImmediately(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		d.SetWatching(true)
 		if _, err := d.Categories(t.Context(), "c1"); err != nil {
 			t.Fatal(err)
 		}
-		s.put(c1, directory.Answer{})
+		s.put(c1, directory.Reply{})
 		d.Changed(directory.Change{Conversation: "c1"})
 		if _, err := d.Categories(t.Context(), "c1"); !errors.Is(err, directory.ErrNotFound) {
 			t.Errorf("got %v", err)
@@ -412,28 +412,28 @@ func TestADeletedConversationIsUnknownAtOnce(t *testing.T) {
 	})
 }
 
-func TestUnknownConversationsAreAcceptedOnlyWhenTold(t *testing.T) {
-	with(t, cache.Options{AcceptUnknown: true}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestAcceptUnknownDoesNotGrantAccess(t *testing.T) {
+	withCache(t, cache.Options{AcceptUnknown: true}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		for _, down := range []error{nil, errDown} {
-			s.set(func(s *table) { s.err = down })
+			s.set(func(s *fakeSource) { s.err = down })
 			if all, err := d.Categories(t.Context(), "nope"); err != nil || !slices.Equal(all, status.DefaultCategories()) {
 				t.Errorf("got %v, %v", all, err)
 			}
 			time.Sleep(time.Minute)
 		}
-		wantUnavailable(t, d, directory.Question{Conversation: "nope", User: "alice"}) // may not be seen for that
+		wantUnavailable(t, d, directory.Query{Conversation: "nope", User: "alice"}) // may not be seen for that
 	})
 }
 
-func TestBadCategoriesAreNotTaken(t *testing.T) {
-	many := make([]status.Category, directory.MaxOwnCategories+1)
+func TestInvalidCategoriesAreRejected(t *testing.T) {
+	many := make([]status.Category, directory.MaxCustomCategories+1)
 	for i := range many {
 		many[i] = status.Category(fmt.Sprintf("c%d", i))
 	}
-	for name, said := range map[string][]status.Category{"a bad name": {"Render!"}, "too many": many} {
+	for name, categories := range map[string][]status.Category{"a bad name": {"Render!"}, "too many": many} {
 		t.Run(name, func(t *testing.T) {
-			with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
-				s.put(c1, directory.Answer{Yes: true, Categories: said})
+			withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+				s.put(c1, directory.Reply{OK: true, Categories: categories})
 				if all, err := d.Categories(t.Context(), "c1"); !errors.Is(err, directory.ErrUnavailable) {
 					t.Errorf("got %v, %v", all, err)
 				}
@@ -442,26 +442,26 @@ func TestBadCategoriesAreNotTaken(t *testing.T) {
 	}
 }
 
-func TestNobodyIsAdmittedWithoutAName(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestAdmitsRejectsEmptyUser(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		wantAdmits(t, d, c1, false) // the question whether there is a c1 has a yes
-		s.wantAsked(t, 0)
+		s.wantLookups(t, 0)
 	})
 }
 
-func TestAfterStopNothingIsAsked(t *testing.T) {
-	with(t, cache.Options{}, func(t *testing.T, s *table, d *cache.Directory) {
+func TestNoLookupsAfterStop(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		if err := d.Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		wantUnavailable(t, d, aliceC1)
-		s.wantAsked(t, 0)
+		s.wantLookups(t, 0)
 	})
 }
 
-func TestOptionsAreChecked(t *testing.T) {
+func TestNewValidatesOptions(t *testing.T) {
 	for _, o := range []cache.Options{{Heard: -1}, {MaxNegatives: -1}} {
-		if _, err := cache.New(newTable(), o); err == nil {
+		if _, err := cache.New(newFakeSource(), o); err == nil {
 			t.Errorf("%+v was taken", o)
 		}
 	}

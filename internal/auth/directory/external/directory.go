@@ -23,7 +23,7 @@ type Source interface {
 	Check(ctx context.Context) error
 	// Start begins to tell to of changes. A directory that cannot be reached is no
 	// error: it is tried again. One that refuses the settings is.
-	Start(ctx context.Context, to directory.Heard) error
+	Start(ctx context.Context, listener directory.ChangeListener) error
 	// Stop ends what is under way. Stopping twice, or without Start, is fine.
 	Stop(ctx context.Context) error
 }
@@ -37,16 +37,16 @@ type Directory struct {
 
 // New returns the directory of the kind, which must not be KV. It asks nothing.
 func New(opts Options, log *slog.Logger) (*Directory, error) {
-	source, err := opts.source(log)
+	source, err := opts.newSource(log)
 	if err != nil {
 		return nil, err
 	}
-	opts.Cache.Timeout = cmp.Or(opts.Cache.Timeout, opts.patience())
-	answers, err := cache.New(source, opts.Cache)
+	opts.Cache.Timeout = cmp.Or(opts.Cache.Timeout, opts.lookupTimeout())
+	cached, err := cache.New(source, opts.Cache)
 	if err != nil {
 		return nil, errors.Join(err, source.Stop(context.Background()))
 	}
-	return &Directory{answers, opts.Kind, source}, nil
+	return &Directory{cached, opts.Kind, source}, nil
 }
 
 // Check reaches the directory and returns what is wrong with the settings.
@@ -54,16 +54,16 @@ func (d *Directory) Check(ctx context.Context) error { return d.source.Check(ctx
 
 // Hear is what takes in a change that somebody has posted, as httpsource.Source.Hear does. It
 // is nil when changes come in another way, and for a Directory that is nil.
-func (d *Directory) Hear() func(http.Header, []byte) error {
-	if s := d.backEnd(); s != nil {
-		return s.Hear
+func (d *Directory) WebhookHandler() func(http.Header, []byte) error {
+	if s := d.httpSource(); s != nil {
+		return s.HandleWebhook
 	}
 	return nil
 }
 
 // Stats are those of a back end that is asked over HTTP; false when there is none.
 func (d *Directory) Stats() (httpsource.Stats, bool) {
-	if s := d.backEnd(); s != nil {
+	if s := d.httpSource(); s != nil {
 		return s.Stats(), true
 	}
 	return httpsource.Stats{}, false
@@ -79,7 +79,7 @@ func (d *Directory) Polling() (polling, ok bool) {
 	return false, false
 }
 
-func (d *Directory) backEnd() *httpsource.Source {
+func (d *Directory) httpSource() *httpsource.Source {
 	if d == nil {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestOperatorsLookAndDoNotChange(t *testing.T) {
+func TestAdminViewIsReadOnly(t *testing.T) {
 	server := pgtest.Start(t)
 	url := server.Database(t, "team")
 	server.Exec(t, "team", "create table members (c text, u text)")
@@ -52,13 +52,13 @@ func TestOperatorsLookAndDoNotChange(t *testing.T) {
 	_, all := d.Page(t.Context(), "", "", 2)
 	_, added := d.AddMember(t.Context(), "c1", "bob")
 	_, removed := d.RemoveMember(t.Context(), "c1", "alice")
-	_, more := d.AddCategory(t.Context(), "c1", "audio")
-	_, less := d.RetireCategory(t.Context(), "c1", "render")
+	_, addCategoryErr := d.AddCategory(t.Context(), "c1", "audio")
+	_, retireCategoryErr := d.RetireCategory(t.Context(), "c1", "render")
 	created, deleted := d.Create(t.Context(), directory.Conversation{ID: "c9", Owner: "alice"}), d.Delete(t.Context(), "c1")
-	for what, err := range map[string]error{"a list of all": all, "a member more": added, "a member less": removed, "a category more": more,
-		"a category less": less, "a conversation more": created, "a conversation less": deleted, "an import": d.Import(t.Context(), make([]directory.Conversation, 1))[0].Err} {
+	for op, err := range map[string]error{"a list of all": all, "a member more": added, "a member less": removed, "a category more": addCategoryErr,
+		"a category less": retireCategoryErr, "a conversation more": created, "a conversation less": deleted, "an import": d.Import(t.Context(), make([]directory.Conversation, 1))[0].Err} {
 		if !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), "directory { kind: postgres }") {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v", op, err)
 		}
 	}
 	server.Exec(t, "team", "delete from members where c = 'c1'")
@@ -67,12 +67,12 @@ func TestOperatorsLookAndDoNotChange(t *testing.T) {
 	if err := d.Delete(t.Context(), "c2"); !errors.Is(err, directory.ErrUnavailable) {
 		t.Errorf("nobody can say whether c2 is there: %v", err)
 	}
-	if gone, err := d.WasDeleted(t.Context(), "c1"); gone || err != nil {
-		t.Errorf("got %v, %v", gone, err)
+	if wasDeleted, err := d.WasDeleted(t.Context(), "c1"); wasDeleted || err != nil {
+		t.Errorf("got %v, %v", wasDeleted, err)
 	}
 }
 
-func TestWithoutItsQueryAListSaysWhatIsMissing(t *testing.T) {
+func TestPageReportsMissingQuery(t *testing.T) {
 	d, err := external.New(external.Options{Kind: external.Postgres, Postgres: postgres.Options{URL: "postgres://x@127.0.0.1:1/x", Access: "select 1"}}, nil)
 	testkit.Must(t, err)
 	defer func() { testkit.Must(t, d.Stop(t.Context())) }()
@@ -81,7 +81,7 @@ func TestWithoutItsQueryAListSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestAnUnknownKindIsRefused(t *testing.T) {
+func TestNewRejectsUnknownKind(t *testing.T) {
 	opts := external.Options{Kind: "mongo"}
 	if _, err := external.New(opts, nil); !opts.Elsewhere() || err == nil || !strings.Contains(err.Error(), `"mongo"`) {
 		t.Errorf("got %v", err)

@@ -10,10 +10,10 @@ import (
 )
 
 // maxOfUser bounds what is read of a user's conversations for a list.
-const maxOfUser = 10_000
+const maxListedConversations = 10_000
 
 // refused says where to do what cannot be done from here.
-func (d *Directory) refused() error {
+func (d *Directory) readOnlyError() error {
 	return status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
 }
 
@@ -22,8 +22,8 @@ func (d *Directory) refused() error {
 func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
 	all, err := d.Categories(ctx, id)
 	defaults := status.DefaultCategories()
-	own := slices.DeleteFunc(all, func(c status.Category) bool { return slices.Contains(defaults, c) })
-	return directory.Conversation{ID: id, Categories: own}, err
+	custom := slices.DeleteFunc(all, func(c status.Category) bool { return slices.Contains(defaults, c) })
+	return directory.Conversation{ID: id, Categories: custom}, err
 }
 
 // Page returns the conversations of a user, in the order of the team's query.
@@ -31,8 +31,8 @@ func (d *Directory) Page(ctx context.Context, user status.UserID, after status.C
 	if user == "" {
 		return nil, status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): list them for one user at a time", d.kind)
 	}
-	ids, err := d.OfUser(ctx, user, maxOfUser)
-	if errors.Is(err, directory.ErrElsewhere) {
+	ids, err := d.OfUser(ctx, user, maxListedConversations)
+	if errors.Is(err, directory.ErrExternal) {
 		return nil, status.ErrBadRequest.Withf("%v", err)
 	}
 	if err != nil {
@@ -54,14 +54,14 @@ func (d *Directory) WasDeleted(context.Context, status.ConversationID) (bool, er
 }
 
 // Create implements admin.Directory.
-func (d *Directory) Create(context.Context, directory.Conversation) error { return d.refused() }
+func (d *Directory) Create(context.Context, directory.Conversation) error { return d.readOnlyError() }
 
 // Delete implements admin.Directory, for the statuses of a conversation that the team has
 // deleted. As long as the team's own place says that there is one, it is refused. That is
 // asked anew, and what was remembered is forgotten.
 func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
-	there, err := d.Exists(ctx, id)
-	if err == nil && there {
+	exists, err := d.Exists(ctx, id)
+	if err == nil && exists {
 		err = status.ErrBadRequest.Withf("conversation %q still exists in the external directory (directory { kind: %s }): delete it there first, then delete its statuses here", id, d.kind)
 	}
 	return err
@@ -69,29 +69,29 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 
 // AddMember implements admin.Directory.
 func (d *Directory) AddMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
-	return directory.Conversation{}, d.refused()
+	return directory.Conversation{}, d.readOnlyError()
 }
 
 // RemoveMember implements admin.Directory.
 func (d *Directory) RemoveMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
-	return directory.Conversation{}, d.refused()
+	return directory.Conversation{}, d.readOnlyError()
 }
 
 // AddCategory implements admin.Directory.
 func (d *Directory) AddCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
-	return directory.Conversation{}, d.refused()
+	return directory.Conversation{}, d.readOnlyError()
 }
 
 // RetireCategory implements admin.Directory.
 func (d *Directory) RetireCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
-	return directory.Conversation{}, d.refused()
+	return directory.Conversation{}, d.readOnlyError()
 }
 
 // Import implements admin.Directory.
 func (d *Directory) Import(_ context.Context, list []directory.Conversation) []directory.Outcome {
 	outcomes := make([]directory.Outcome, len(list))
 	for i := range outcomes {
-		outcomes[i].Err = d.refused()
+		outcomes[i].Err = d.readOnlyError()
 	}
 	return outcomes
 }

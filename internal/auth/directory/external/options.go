@@ -58,19 +58,19 @@ func (o Options) Answers() string {
 
 // patience is how long a question may take: up to two queries, or one question with the
 // wait for its turn. They give up by themselves.
-func (o Options) patience() time.Duration {
-	own := cmp.Or(o.Postgres.Timeout, postgres.DefaultOptions().Timeout)
+func (o Options) lookupTimeout() time.Duration {
+	timeout := cmp.Or(o.Postgres.Timeout, postgres.DefaultOptions().Timeout)
 	switch o.Kind {
 	case HTTP:
-		own = cmp.Or(o.HTTP.Timeout, httpsource.DefaultOptions().Timeout)
+		timeout = cmp.Or(o.HTTP.Timeout, httpsource.DefaultOptions().Timeout)
 	case NATS:
-		own = cmp.Or(o.NATS.Timeout, natssource.DefaultOptions().Timeout)
+		timeout = cmp.Or(o.NATS.Timeout, natssource.DefaultOptions().Timeout)
 	}
-	return 2*own + time.Second
+	return 2*timeout + time.Second
 }
 
 // source returns what the kind asks.
-func (o Options) source(log *slog.Logger) (Source, error) {
+func (o Options) newSource(log *slog.Logger) (Source, error) {
 	switch o.Kind {
 	case Postgres:
 		o.Postgres.Logger = log

@@ -16,8 +16,8 @@ var errDown = errors.New("the backend is not responding; retrying every second")
 // downAfter is how many questions and trials in a row have no answer when the back end
 // counts as down; maxRetry bounds the time between two trials.
 const (
-	downAfter = 5
-	maxRetry  = time.Second
+	downThreshold    = 5
+	maxProbeInterval = time.Second
 )
 
 // backEnd is what is known of the team's back end. A question without an answer puts it on
@@ -29,45 +29,45 @@ const (
 //	up ───────────▶ trial ────────────▶ away ─────────────────────────────▶ down: trials only
 //	▲                 │ an answer         │ an answer                         │ an answer
 //	└─────────────────┴───────────────────┴──────── look at everything ───────┘
-type backEnd struct {
-	mu       sync.Mutex // guards what follows
-	failures int        // in a row
-	onTrial  bool
-	away     bool // no answer in this trial so far
-	missed   bool // changes may have been, since everything was looked at
-	looks    looks
-	stats    Stats
-	good     directory.Question // was answered last
-	wanted   directory.Question // is for when that has no answer any more: was refused last
-	suspect  directory.Question // has failed since the trial asked last; or none
+type backendHealth struct {
+	mu            sync.Mutex // guards what follows
+	failures      int        // in a row
+	probing       bool
+	unreachable   bool // no answer in this trial so far
+	missedChanges bool // changes may have been, since everything was looked at
+	rechecks      recheckBackoff
+	stats         Stats
+	lastSuccess   directory.Query // was answered last
+	fallback      directory.Query // is for when that has no answer any more: was refused last
+	lastFailure   directory.Query // has failed since the trial asked last; or none
 }
 
 // begin has it be down unless the first trial has an answer. What it had to tell before is
 // lost in any case.
-func (b *backEnd) begin() {
+func (b *backendHealth) markStarting() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failures, b.missed = downAfter, true
+	b.failures, b.missedChanges = downThreshold, true
 }
 
 // isDown is true when the question need not be asked.
-func (b *backEnd) isDown(q directory.Question) bool {
+func (b *backendHealth) isDown(q directory.Query) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.stats.Down {
-		b.wanted = q
+		b.fallback = q
 	}
 	return b.stats.Down
 }
 
-func (b *backEnd) answered(q directory.Question) {
+func (b *backendHealth) recordSuccess(q directory.Query) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failures, b.good = 0, q
+	b.failures, b.lastSuccess = 0, q
 	b.stats.Answered++
 }
 
-func (b *backEnd) failed() {
+func (b *backendHealth) recordFailure() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.failures++
@@ -75,12 +75,12 @@ func (b *backEnd) failed() {
 }
 
 // silent notes a trial without an answer, and is true when the back end is down from now on.
-func (b *backEnd) silent() bool {
+func (b *backendHealth) recordProbeFailure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.away, b.missed = true, true
+	b.unreachable, b.missedChanges = true, true
 	b.failures++
-	if b.stats.Down || b.failures < downAfter {
+	if b.stats.Down || b.failures < downThreshold {
 		return false
 	}
 	b.stats.Down = true
@@ -89,12 +89,12 @@ func (b *backEnd) silent() bool {
 
 // acquit ends the trial with an answer, and tells whether the back end was down, and which
 // question has failed since it was asked for that answer, if any.
-func (b *backEnd) acquit() (wasDown bool, suspect directory.Question) {
+func (b *backendHealth) recordProbeSuccess() (wasDown bool, lastFailure directory.Query) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	wasDown, suspect = b.stats.Down, b.suspect
-	b.stats.Down, b.onTrial, b.away, b.failures = false, false, false, 0
-	return wasDown, suspect
+	wasDown, lastFailure = b.stats.Down, b.lastFailure
+	b.stats.Down, b.probing, b.unreachable, b.failures = false, false, false, 0
+	return wasDown, lastFailure
 }
 
 // Stats is what the back end did since New.
@@ -105,70 +105,70 @@ type Stats struct {
 
 // Stats returns the counts of now.
 func (s *Source) Stats() Stats {
-	s.back.mu.Lock()
-	defer s.back.mu.Unlock()
-	return s.back.stats
+	s.health.mu.Lock()
+	defer s.health.mu.Unlock()
+	return s.health.stats
 }
 
 // watch has the back end on trial now and then, until Stop: it may be away while nobody asks.
-func (s *Source) watch() {
+func (s *Source) healthCheckLoop() {
 	for more := true; more; more = pause.For(s.tasks.Done(), s.opts.Alive) {
-		s.doubt(directory.Question{Conversation: checked})
+		s.startProbing(directory.Query{Conversation: probeConversation})
 	}
 }
 
 // doubt puts the back end on trial, unless it is. The question is for when what was
 // answered before has no answer any more.
-func (s *Source) doubt(q directory.Question) {
-	b := &s.back
+func (s *Source) startProbing(q directory.Query) {
+	b := &s.health
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.wanted, b.suspect = q, q
-	if !b.onTrial {
-		b.onTrial = s.tasks.Go(s.try) // ends with an answer, or with Stop
+	b.fallback, b.lastFailure = q, q
+	if !b.probing {
+		b.probing = s.tasks.Go(s.probeUntilHealthy) // ends with an answer, or with Stop
 	}
 }
 
 // try asks until there is an answer.
-func (s *Source) try() {
-	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetry}
+func (s *Source) probeUntilHealthy() {
+	backoff := pause.Backoff{First: s.opts.Retry, Max: maxProbeInterval}
 	for {
-		err := s.triedOnce()
+		err := s.probe()
 		if err == nil {
 			break
 		}
-		if s.back.silent() {
+		if s.health.recordProbeFailure() {
 			s.opts.Logger.Warn("directory backend is not responding; no new access is granted until it recovers", "host", httpclient.Host(s.opts.URL), "error", err)
 		}
 		if !backoff.Wait(s.tasks.Done()) {
 			return
 		}
 	}
-	wasDown, suspect := s.back.acquit()
+	wasDown, lastFailure := s.health.recordProbeSuccess()
 	if wasDown {
 		s.opts.Logger.Info("directory backend recovered", "host", httpclient.Host(s.opts.URL))
 	}
-	s.lookAgain()
-	if suspect.Conversation != "" {
-		s.doubt(suspect)
+	s.scheduleRecheck()
+	if lastFailure.Conversation != "" {
+		s.startProbing(lastFailure)
 	}
 }
 
 // triedOnce asks what was answered last, and else what somebody wants to know: either may
 // be the one question on which the back end fails.
-func (s *Source) triedOnce() (err error) {
-	b := &s.back
+func (s *Source) probe() (err error) {
+	b := &s.health
 	b.mu.Lock()
-	b.suspect = directory.Question{}
-	questions := []directory.Question{b.good, b.wanted}
+	b.lastFailure = directory.Query{}
+	queries := []directory.Query{b.lastSuccess, b.fallback}
 	b.mu.Unlock()
-	for _, q := range questions {
+	for _, q := range queries {
 		if q.Conversation == "" {
 			continue // there was none yet
 		}
-		if _, err = s.ask(s.tasks.Context(), q); err == nil {
+		if _, err = s.query(s.tasks.Context(), q); err == nil {
 			b.mu.Lock()
-			b.good = q
+			b.lastSuccess = q
 			b.mu.Unlock()
 			return nil
 		}

@@ -10,33 +10,35 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func fails(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }
+func respond500(w http.ResponseWriter, _ *http.Request) {
+	w.WriteHeader(http.StatusInternalServerError)
+}
 
-func TestABackEndThatIsDownIsLeftAloneAndEverythingLookedAtWhenItIsBack(t *testing.T) {
+func TestDownBackendFailsFastAndRechecksOnRecovery(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s, heard := b.started()
-	if _, err := s.Ask(t.Context(), aliceC1); err != nil {
+	b := newFakeBackend(t)
+	s, received := b.startSource()
+	if _, err := s.Lookup(t.Context(), aliceC1); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		b.answers(fails)
-		testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Ask(t.Context(), bobC1); return s.Stats().Down })
+		b.setHandler(respond500)
+		testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Lookup(t.Context(), bobC1); return s.Stats().Down })
 		before := 0
-		b.set(func() { before = strings.Count(strings.Join(b.asked, " "), "carol") })
+		b.set(func() { before = strings.Count(strings.Join(b.requests, " "), "carol") })
 		for range 1000 {
-			if a, err := s.Ask(t.Context(), directory.Question{Conversation: "c1", User: "carol"}); err == nil || a.Yes {
+			if a, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "carol"}); err == nil || a.OK {
 				t.Fatalf("got %+v, %v", a, err)
 			}
 		}
 		b.set(func() {
-			if n := strings.Count(strings.Join(b.asked, " "), "carol") - before; n > 100 { // those of the trials
+			if n := strings.Count(strings.Join(b.requests, " "), "carol") - before; n > 100 { // those of the trials
 				t.Errorf("of 1000 questions %d were asked", n)
 			}
 		})
-		b.answers(nil)
-		heard.want(t, directory.Change{})
-		if a, err := s.Ask(t.Context(), aliceC1); err != nil || !a.Yes {
+		b.setHandler(nil)
+		received.want(t, directory.Change{})
+		if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {
 			t.Errorf("when it is back: %+v, %v", a, err)
 		}
 	}
@@ -48,67 +50,67 @@ func TestABackEndThatIsDownIsLeftAloneAndEverythingLookedAtWhenItIsBack(t *testi
 }
 
 // Who finds a question on which the back end fails has nobody else refused.
-func TestOneQuestionThatFailsTakesNothingFromOthers(t *testing.T) {
+func TestFailingQueryDoesNotMarkBackendDown(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s, heard := b.started()
-	if _, err := s.Ask(t.Context(), aliceC1); err != nil {
+	b := newFakeBackend(t)
+	s, received := b.startSource()
+	if _, err := s.Lookup(t.Context(), aliceC1); err != nil {
 		t.Fatal(err)
 	}
-	b.answers(func(w http.ResponseWriter, r *http.Request) {
+	b.setHandler(func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "poison") {
-			fails(w, r)
+			respond500(w, r)
 			return
 		}
 		_, _ = io.WriteString(w, `{"allowed":true}`)
 	})
 	for range 100 {
-		if _, err := s.Ask(t.Context(), directory.Question{Conversation: "poison", User: "mallory"}); err == nil {
+		if _, err := s.Lookup(t.Context(), directory.Query{Conversation: "poison", User: "mallory"}); err == nil {
 			t.Fatal("it has an answer")
 		}
 		if s.Stats().Down {
 			t.Fatal("the back end is taken for down")
 		}
 	}
-	if a, err := s.Ask(t.Context(), aliceC1); err != nil || !a.Yes || len(heard) > 0 {
-		t.Errorf("got %+v, %v, and %d changes", a, err, len(heard))
+	if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK || len(received) > 0 {
+		t.Errorf("got %+v, %v, and %d changes", a, err, len(received))
 	}
 }
 
 // What was answered last need not have an answer for ever.
-func TestABackEndIsUpAgainWhenItAnswersWhatSomebodyAsks(t *testing.T) {
+func TestProbeFallsBackToLatestQuery(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s, heard := b.started()
-	if _, err := s.Ask(t.Context(), aliceC1); err != nil {
+	b := newFakeBackend(t)
+	s, received := b.startSource()
+	if _, err := s.Lookup(t.Context(), aliceC1); err != nil {
 		t.Fatal(err)
 	}
-	b.answers(fails)
-	testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Ask(t.Context(), aliceC1); return s.Stats().Down })
-	b.answers(func(w http.ResponseWriter, r *http.Request) {
+	b.setHandler(respond500)
+	testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Lookup(t.Context(), aliceC1); return s.Stats().Down })
+	b.setHandler(func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "carol") {
-			fails(w, r)
+			respond500(w, r)
 			return
 		}
 		_, _ = io.WriteString(w, `{"allowed":true}`)
 	})
 	testkit.Eventually(t, "carol is let in", func() bool {
-		a, err := s.Ask(t.Context(), directory.Question{Conversation: "c1", User: "carol"})
-		return err == nil && a.Yes
+		a, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "carol"})
+		return err == nil && a.OK
 	})
-	heard.want(t, directory.Change{})
+	received.want(t, directory.Change{})
 }
 
-func TestABackEndThatIsAwayAtTheStartIsWaitedFor(t *testing.T) {
+func TestStartRetriesUnreachableBackend(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	b.answers(fails)
-	s, heard := b.source(), make(changes, 100)
-	testkit.Must(t, s.Start(t.Context(), heard))
+	b := newFakeBackend(t)
+	b.setHandler(respond500)
+	s, received := b.newSource(), make(changeRecorder, 100)
+	testkit.Must(t, s.Start(t.Context(), received))
 	testkit.Eventually(t, "it is taken for down", func() bool { return s.Stats().Down })
-	b.answers(nil)
-	heard.want(t, directory.Change{})
-	if a, err := s.Ask(t.Context(), aliceC1); err != nil || !a.Yes {
+	b.setHandler(nil)
+	received.want(t, directory.Change{})
+	if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {
 		t.Errorf("got %+v, %v", a, err)
 	}
 }

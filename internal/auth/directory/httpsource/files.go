@@ -13,7 +13,7 @@ import (
 )
 
 // trust is what the files say: who signs, and whose certificates count.
-type trust struct {
+type credentials struct {
 	secrets webhook.Secrets
 	roots   *x509.CertPool // nil for those of the system
 	client  *http.Client   // its connections are of these roots
@@ -28,20 +28,20 @@ func ReadSecrets(path string) (webhook.Secrets, error) {
 	return webhook.ParseSecrets(text)
 }
 
-func (o Options) readTrust() (trust, error) {
+func (o Options) readCredentials() (credentials, error) {
 	secrets, err := ReadSecrets(o.SecretFile)
 	if err != nil {
-		return trust{}, fmt.Errorf("secret_file %s: %w", o.SecretFile, err)
+		return credentials{}, fmt.Errorf("secret_file %s: %w", o.SecretFile, err)
 	}
 	roots, err := httpclient.ReadCA(o.CAFile)
 	if err != nil {
-		return trust{}, fmt.Errorf("ca_file: %w", err)
+		return credentials{}, fmt.Errorf("ca_file: %w", err)
 	}
-	return trust{secrets: secrets, roots: roots}, nil
+	return credentials{secrets: secrets, roots: roots}, nil
 }
 
 // watched are the files that there are.
-func (o Options) watched() *filewatch.Files {
+func (o Options) watchedFiles() *filewatch.Watcher {
 	if o.CAFile == "" {
 		return filewatch.New(o.SecretFile)
 	}
@@ -49,34 +49,34 @@ func (o Options) watched() *filewatch.Files {
 }
 
 // follow reads the files again when one has changed, until Stop.
-func (s *Source) follow() {
-	for pause.For(s.tasks.Done(), filewatch.Every) {
-		var now trust
+func (s *Source) reloadLoop() {
+	for pause.For(s.tasks.Done(), filewatch.PollInterval) {
+		var creds credentials
 		var err error
-		found := s.files.Look(func() { now, err = s.opts.readTrust() })
+		found := s.files.Poll(func() { creds, err = s.opts.readCredentials() })
 		switch {
-		case found == filewatch.None:
-		case found == filewatch.Gone:
+		case found == filewatch.Unchanged:
+		case found == filewatch.Missing:
 			s.opts.Logger.Error("directory backend secret or CA file is missing; keeping its last contents until restart")
 		case err != nil:
 			s.opts.Logger.Error("changed directory backend secret or CA file is invalid; keeping its last contents", "error", err)
 		default:
-			s.take(now)
-			s.opts.Logger.Info("reloaded the directory backend secret and CA files", "secrets", len(now.secrets))
+			s.setCredentials(creds)
+			s.opts.Logger.Info("reloaded the directory backend secret and CA files", "secrets", len(creds.secrets))
 		}
 	}
 }
 
 // take has the next question be asked, and the next change be believed, by this trust.
-func (s *Source) take(now trust) {
-	was := s.trust.Load()
-	if was != nil && now.roots.Equal(was.roots) {
-		now.client = was.client
+func (s *Source) setCredentials(creds credentials) {
+	old := s.creds.Load()
+	if old != nil && creds.roots.Equal(old.roots) {
+		creds.client = old.client
 	} else {
-		now.client = httpclient.NewClient(now.roots, s.opts.Connections)
+		creds.client = httpclient.NewClient(creds.roots, s.opts.Connections)
 	}
-	s.trust.Store(&now)
-	if was != nil && was.client != now.client {
-		was.client.CloseIdleConnections()
+	s.creds.Store(&creds)
+	if old != nil && old.client != creds.client {
+		old.client.CloseIdleConnections()
 	}
 }

@@ -17,11 +17,11 @@ import (
 
 // questionID is how the ids of questions begin. One that comes back as a change, from
 // whoever has seen it, is known by that: the bodies are alike.
-const questionID = "ask_"
+const requestIDPrefix = "ask_"
 
 // maxDiscarded is how much of an answer that is none is read, for the connection to serve
 // the next question.
-const maxDiscarded = 16 << 10
+const maxDrainBytes = 16 << 10
 
 // statusError says that an answer had another status than 200.
 type statusError struct{ code int }
@@ -51,17 +51,17 @@ func (s *Source) post(ctx context.Context, body []byte, secrets webhook.Secrets)
 	// A question may come twice. Go sends it again when a connection that was kept proves
 	// to be closed; without a value the header itself is not sent.
 	req.Header["Idempotency-Key"] = nil
-	secrets.Sign(req.Header, questionID+rand.Text(), time.Now(), body)
-	resp, err := s.trust.Load().client.Do(req)
+	secrets.Sign(req.Header, requestIDPrefix+rand.Text(), time.Now(), body)
+	resp, err := s.creds.Load().client.Do(req)
 	if err != nil {
 		return nil, httpclient.Cause(err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		_, _ = io.CopyN(io.Discard, resp.Body, maxDiscarded)
+		_, _ = io.CopyN(io.Discard, resp.Body, maxDrainBytes)
 		return nil, &statusError{resp.StatusCode}
 	}
-	data, err := io.ReadAll(io.LimitReader(resp.Body, wire.MaxAnswerBytes+1))
+	data, err := io.ReadAll(io.LimitReader(resp.Body, wire.MaxReplyBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("incomplete response: %w", err)
 	}

@@ -19,17 +19,17 @@ import (
 
 // Source asks the back end. Safe for concurrent use.
 type Source struct {
-	opts  Options
-	trust atomic.Pointer[trust]
-	slots chan struct{}    // holds a value for each question under way
-	files *filewatch.Files // of the goroutine that follows them
-	back  backEnd
-	inbox webhook.Inbox
+	opts   Options
+	creds  atomic.Pointer[credentials]
+	slots  chan struct{}      // holds a value for each question under way
+	files  *filewatch.Watcher // of the goroutine that follows them
+	health backendHealth
+	inbox  webhook.Inbox
 
 	tasks lifecycle.Group
 
-	telling sync.Mutex // held while a change is told; guards to
-	to      directory.Heard
+	listenerMu sync.Mutex // held while a change is told; guards to
+	listener   directory.ChangeListener
 }
 
 // New checks the options, reads the files and connects to nothing.
@@ -38,27 +38,27 @@ func New(opts Options) (*Source, error) {
 		return nil, fmt.Errorf("directory by HTTP: %w", err)
 	}
 	opts = options.Fill(opts, DefaultOptions())
-	files := opts.watched()
-	held, err := opts.readTrust()
+	files := opts.watchedFiles()
+	creds, err := opts.readCredentials()
 	if err != nil {
 		return nil, fmt.Errorf("directory by HTTP: %w", err)
 	}
 	s := &Source{opts: opts, files: files, slots: make(chan struct{}, opts.Connections)}
-	s.take(held)
+	s.setCredentials(creds)
 	return s, nil
 }
 
 // checked is the conversation that a question is about when nobody has asked one yet.
 // There need not be any of this name.
-const checked status.ConversationID = "statuswire_check"
+const probeConversation status.ConversationID = "statuswire_check"
 
 // Check asks the back end a question, and another one that nobody has signed, which it
 // must not answer. The error wraps directory.ErrUnavailable when there is no answer.
 func (s *Source) Check(ctx context.Context) error {
-	body := wire.Question(directory.Question{Conversation: checked})
-	data, err := s.post(ctx, body, s.trust.Load().secrets)
+	body := wire.EncodeQuery(directory.Query{Conversation: probeConversation})
+	data, err := s.post(ctx, body, s.creds.Load().secrets)
 	if err == nil {
-		_, err = wire.ParseAnswer(data)
+		_, err = wire.ParseReply(data)
 	}
 	if err != nil {
 		return fmt.Errorf("directory by HTTP: %w: %w", directory.ErrUnavailable, err)
@@ -72,13 +72,13 @@ func (s *Source) Check(ctx context.Context) error {
 // Start begins to follow the files, and to tell to of changes. The first answer of the back
 // end brings one of everything. A back end that does not answer is no error: it is tried
 // again.
-func (s *Source) Start(_ context.Context, to directory.Heard) error {
-	s.telling.Lock()
-	s.to = to
-	s.telling.Unlock()
-	s.tasks.Go(s.follow) // ends with Stop
-	s.back.begin()
-	s.tasks.Go(s.watch) // likewise
+func (s *Source) Start(_ context.Context, listener directory.ChangeListener) error {
+	s.listenerMu.Lock()
+	s.listener = listener
+	s.listenerMu.Unlock()
+	s.tasks.Go(s.reloadLoop) // ends with Stop
+	s.health.markStarting()
+	s.tasks.Go(s.healthCheckLoop) // likewise
 	return nil
 }
 
@@ -86,26 +86,26 @@ func (s *Source) Start(_ context.Context, to directory.Heard) error {
 // Start, is fine.
 func (s *Source) Stop(context.Context) error {
 	s.tasks.Stop()
-	s.trust.Load().client.CloseIdleConnections()
+	s.creds.Load().client.CloseIdleConnections()
 	return nil
 }
 
 // Ask implements cached.Source.
-func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
-	if s.back.isDown(q) {
-		return directory.Answer{}, errDown
+func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	if s.health.isDown(q) {
+		return directory.Reply{}, errDown
 	}
-	leave, err := s.enter(ctx)
+	release, err := s.acquireSlot(ctx)
 	if err != nil {
-		return directory.Answer{}, err
+		return directory.Reply{}, err
 	}
-	defer leave()
-	a, err := s.ask(ctx, q)
+	defer release()
+	a, err := s.query(ctx, q)
 	if err == nil {
-		s.back.answered(q)
+		s.health.recordSuccess(q)
 	} else {
-		s.back.failed()
-		s.doubt(q)
+		s.health.recordFailure()
+		s.startProbing(q)
 	}
 	return a, err
 }
@@ -113,15 +113,15 @@ func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answe
 // OfUser implements cached.Source. What becomes of it says nothing about other questions:
 // a back end need not have lists.
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
-	leave, err := s.enter(ctx)
+	release, err := s.acquireSlot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer leave()
-	data, err := s.post(ctx, wire.QuestionOfUser(user, limit), s.trust.Load().secrets)
-	var refused *statusError
-	if errors.As(err, &refused) && refused.code == http.StatusNotImplemented {
-		return nil, fmt.Errorf("%w: the backend does not list a user's conversations", directory.ErrElsewhere)
+	defer release()
+	data, err := s.post(ctx, wire.EncodeListRequest(user, limit), s.creds.Load().secrets)
+	var statusErr *statusError
+	if errors.As(err, &statusErr) && statusErr.code == http.StatusNotImplemented {
+		return nil, fmt.Errorf("%w: the backend does not list a user's conversations", directory.ErrExternal)
 	}
 	if err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 }
 
 // enter waits for a slot, which leave gives back.
-func (s *Source) enter(ctx context.Context) (leave func(), err error) {
+func (s *Source) acquireSlot(ctx context.Context) (release func(), err error) {
 	select {
 	case s.slots <- struct{}{}:
 		return func() { <-s.slots }, nil
@@ -139,10 +139,10 @@ func (s *Source) enter(ctx context.Context) (leave func(), err error) {
 	}
 }
 
-func (s *Source) ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
-	data, err := s.post(ctx, wire.Question(q), s.trust.Load().secrets)
+func (s *Source) query(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	data, err := s.post(ctx, wire.EncodeQuery(q), s.creds.Load().secrets)
 	if err != nil {
-		return directory.Answer{}, err
+		return directory.Reply{}, err
 	}
-	return wire.ParseAnswer(data)
+	return wire.ParseReply(data)
 }

@@ -21,21 +21,21 @@ import (
 )
 
 var (
-	aliceC1 = directory.Question{Conversation: "c1", User: "alice"}
-	bobC1   = directory.Question{Conversation: "c1", User: "bob"}
+	aliceC1 = directory.Query{Conversation: "c1", User: "alice"}
+	bobC1   = directory.Query{Conversation: "c1", User: "bob"}
 )
 
-func TestTheBackEndDecides(t *testing.T) {
+func TestLookupReturnsBackendReply(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s := b.source()
-	for q, want := range map[directory.Question]directory.Answer{
-		aliceC1:              {Yes: true, TTL: 10 * time.Minute},
+	b := newFakeBackend(t)
+	s := b.newSource()
+	for q, want := range map[directory.Query]directory.Reply{
+		aliceC1:              {OK: true, TTL: 10 * time.Minute},
 		bobC1:                {},
-		{Conversation: "c1"}: {Yes: true, Categories: []status.Category{"render"}},
+		{Conversation: "c1"}: {OK: true, Categories: []status.Category{"render"}},
 		{Conversation: "c2"}: {},
 	} {
-		if got, err := s.Ask(t.Context(), q); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := s.Lookup(t.Context(), q); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v is %+v, %v, want %+v", q, got, err, want)
 		}
 	}
@@ -43,54 +43,54 @@ func TestTheBackEndDecides(t *testing.T) {
 		t.Errorf("alice has %v, %v", ids, err)
 	}
 	testkit.Must(t, s.Check(t.Context()))
-	if b.opened != 1 {
-		t.Errorf("it took %d connections", b.opened)
+	if b.connections != 1 {
+		t.Errorf("it took %d connections", b.connections)
 	}
 }
 
-func TestABackEndNeedNotHaveLists(t *testing.T) {
+func TestOfUserMaps501ToErrExternal(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	b.answers(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotImplemented) })
-	if _, err := b.source().OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) {
+	b := newFakeBackend(t)
+	b.setHandler(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotImplemented) })
+	if _, err := b.newSource().OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrExternal) {
 		t.Errorf("got %v", err)
 	}
 }
 
 // Whatever goes wrong is an error, which is passing: nobody is let in, or out, for it.
-func TestWhatIsNoAnswerIsPassing(t *testing.T) {
+func TestInvalidResponsesAreTransientErrors(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	patient := b.source(func(o *httpsource.Options) { o.Retry = time.Hour }) // one trial, and it never counts as down
-	hasty := b.source(func(o *httpsource.Options) { o.Retry, o.Timeout = time.Hour, 100*time.Millisecond })
-	say := func(text string) http.HandlerFunc {
+	b := newFakeBackend(t)
+	longTimeout := b.newSource(func(o *httpsource.Options) { o.Retry = time.Hour }) // one trial, and it never counts as down
+	shortTimeout := b.newSource(func(o *httpsource.Options) { o.Retry, o.Timeout = time.Hour, 100*time.Millisecond })
+	withBody := func(text string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }
 	}
 	stall := func(_ http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		panic(http.ErrAbortHandler) // else the answer ends in good order
 	}
-	with := func(code int) http.HandlerFunc {
+	withStatus := func(code int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(code)
 			_, _ = io.WriteString(w, `{"allowed":true}`)
 		}
 	}
 	for name, tt := range map[string]struct {
-		answer http.HandlerFunc
-		want   string
+		handler http.HandlerFunc
+		want    string
 	}{
 		"a slow one":        {stall, "deadline"},
 		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
-		"an error":          {with(http.StatusInternalServerError), "HTTP status 500"},
-		"no such page":      {with(http.StatusNotFound), "HTTP status 404"},
-		"created":           {with(http.StatusCreated), "HTTP status 201"},
-		"a wrong signature": {with(http.StatusUnauthorized), "check the backend's secret"},
+		"an error":          {withStatus(http.StatusInternalServerError), "HTTP status 500"},
+		"no such page":      {withStatus(http.StatusNotFound), "HTTP status 404"},
+		"created":           {withStatus(http.StatusCreated), "HTTP status 201"},
+		"a wrong signature": {withStatus(http.StatusUnauthorized), "check the backend's secret"},
 		"a redirect":        {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "redirects are not followed"},
-		"a page":            {say("<!doctype html><title>Log in</title>"), "does not have the form"},
-		"nothing":           {say(""), "does not have the form"},
-		"a slip":            {say(`{"allowed":"true"}`), "allowed cannot be read"},
-		"too much":          {say(`{"allowed":true}` + strings.Repeat(" ", wire.MaxAnswerBytes)), "longer than"},
+		"a page":            {withBody("<!doctype html><title>Log in</title>"), "does not have the form"},
+		"nothing":           {withBody(""), "does not have the form"},
+		"a slip":            {withBody(`{"allowed":"true"}`), "allowed cannot be read"},
+		"too much":          {withBody(`{"allowed":true}` + strings.Repeat(" ", wire.MaxReplyBytes)), "longer than"},
 		"a cut connection":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF"},
 		"half a body": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100")
@@ -99,107 +99,107 @@ func TestWhatIsNoAnswerIsPassing(t *testing.T) {
 		"a head without end": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X", strings.Repeat("x", 1<<20)) }, "exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := patient
+			s := longTimeout
 			if strings.HasPrefix(name, "a slow") {
-				s = hasty
+				s = shortTimeout
 			}
-			b.answers(tt.answer)
-			got, err := s.Ask(t.Context(), aliceC1)
-			if err == nil || got.Yes || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hidden") {
+			b.setHandler(tt.handler)
+			got, err := s.Lookup(t.Context(), aliceC1)
+			if err == nil || got.OK || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "hidden") {
 				t.Errorf("got %+v, %v, want %q", got, err, tt.want)
 			}
 			if err := s.Check(t.Context()); !errors.Is(err, directory.ErrUnavailable) {
 				t.Errorf("the check says %v", err)
 			}
-			b.answers(nil)
-			if got, err := patient.Ask(t.Context(), aliceC1); err != nil || !got.Yes {
+			b.setHandler(nil)
+			if got, err := longTimeout.Lookup(t.Context(), aliceC1); err != nil || !got.OK {
 				t.Errorf("after it: %+v, %v", got, err)
 			}
 		})
 	}
 }
 
-func TestACertificateOfNobodyKnownIsNotBelieved(t *testing.T) {
+func TestUntrustedCertificateIsRejected(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s := b.source(func(o *httpsource.Options) { o.CAFile = "" })
-	if got, err := s.Ask(t.Context(), aliceC1); err == nil || got.Yes || !strings.Contains(err.Error(), "certificate") {
+	b := newFakeBackend(t)
+	s := b.newSource(func(o *httpsource.Options) { o.CAFile = "" })
+	if got, err := s.Lookup(t.Context(), aliceC1); err == nil || got.OK || !strings.Contains(err.Error(), "certificate") {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if b.questions() != 0 {
+	if b.lookupCount() != 0 {
 		t.Error("it was asked all the same")
 	}
 }
 
-func TestABackEndThatAnswersEverybodyIsToldByTheCheck(t *testing.T) {
+func TestCheckDetectsMissingSignatureVerification(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	b.answers(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"allowed":false}`) })
-	if err := b.source().Check(t.Context()); err == nil || errors.Is(err, directory.ErrUnavailable) || !strings.Contains(err.Error(), "verify webhook-signature") {
+	b := newFakeBackend(t)
+	b.setHandler(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"allowed":false}`) })
+	if err := b.newSource().Check(t.Context()); err == nil || errors.Is(err, directory.ErrUnavailable) || !strings.Contains(err.Error(), "verify webhook-signature") {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestNoMoreQuestionsAreUnderWayThanIsSaid(t *testing.T) {
+func TestConnectionsLimitsConcurrentRequests(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s := b.source(func(o *httpsource.Options) { o.Connections = 3 })
+	b := newFakeBackend(t)
+	s := b.newSource(func(o *httpsource.Options) { o.Connections = 3 })
 	var mu sync.Mutex
-	now, most := 0, 0
-	b.answers(func(w http.ResponseWriter, _ *http.Request) {
+	inFlight, peak := 0, 0
+	b.setHandler(func(w http.ResponseWriter, _ *http.Request) {
 		mu.Lock()
-		now++
-		most = max(most, now)
+		inFlight++
+		peak = max(peak, inFlight)
 		mu.Unlock()
 		time.Sleep(5 * time.Millisecond)
 		mu.Lock()
-		now--
+		inFlight--
 		mu.Unlock()
 		_, _ = io.WriteString(w, `{"allowed":true}`)
 	})
-	var asks sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := range 50 {
-		asks.Go(func() {
-			if _, err := s.Ask(t.Context(), directory.Question{Conversation: "c1", User: status.UserID(fmt.Sprint("u", i))}); err != nil {
+		wg.Go(func() {
+			if _, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: status.UserID(fmt.Sprint("u", i))}); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	asks.Wait()
-	if most != 3 {
-		t.Errorf("%d at the same time", most)
+	wg.Wait()
+	if peak != 3 {
+		t.Errorf("%d at the same time", peak)
 	}
 	block := make(chan struct{})
-	b.answers(func(http.ResponseWriter, *http.Request) { <-block })
+	b.setHandler(func(http.ResponseWriter, *http.Request) { <-block })
 	for range 3 {
-		asks.Go(func() { _, _ = s.Ask(t.Context(), aliceC1) })
+		wg.Go(func() { _, _ = s.Lookup(t.Context(), aliceC1) })
 	}
-	testkit.Eventually(t, "three wait", func() bool { return b.questions() == 53 })
+	testkit.Eventually(t, "three wait", func() bool { return b.lookupCount() == 53 })
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	if _, err := s.Ask(ctx, bobC1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "3 requests are already in flight") {
+	if _, err := s.Lookup(ctx, bobC1); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "3 requests are already in flight") {
 		t.Errorf("got %v", err)
 	}
 	close(block)
-	asks.Wait()
+	wg.Wait()
 }
 
 // A back end closes what is idle when it likes, and so at the very moment of a question.
-func TestAConnectionThatWasClosedMeanwhileCostsNoQuestion(t *testing.T) {
+func TestLookupRetriesOnClosedIdleConnection(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
-	s := b.source()
+	b := newFakeBackend(t)
+	s := b.newSource()
 	for range 20 {
-		if _, err := s.Ask(t.Context(), aliceC1); err != nil {
+		if _, err := s.Lookup(t.Context(), aliceC1); err != nil {
 			t.Fatal(err)
 		}
 		b.server.CloseClientConnections()
 	}
 }
 
-func TestBadOptionsAreRefused(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
-	b := newTeam(t)
+	b := newFakeBackend(t)
 	for want, change := range map[string]func(*httpsource.Options){
 		"the backend url is missing":               func(o *httpsource.Options) { o.URL = "" },
 		"the url is invalid":                       func(o *httpsource.Options) { o.URL = "app.example.com/hidden" },

@@ -13,13 +13,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-const many = 100_000
+const benchConversations = 100_000
 
 func manyConversations() []directory.Conversation {
-	list := make([]directory.Conversation, many)
+	list := make([]directory.Conversation, benchConversations)
 	for i := range list {
 		list[i] = directory.Conversation{
-			ID:      status.ConversationID(fmt.Sprintf("conversation-%06d", i*7919%many)),
+			ID:      status.ConversationID(fmt.Sprintf("conversation-%06d", i*7919%benchConversations)),
 			Owner:   status.UserID(fmt.Sprintf("user%d@example.com", i%20_000)),
 			Members: []status.UserID{status.UserID(fmt.Sprintf("user%d@example.com", (i+1)%20_000))},
 		}
@@ -27,7 +27,7 @@ func manyConversations() []directory.Conversation {
 	return list
 }
 
-func imported(b *testing.B, d *kv.Directory, list []directory.Conversation, want directory.Result) {
+func mustImport(b *testing.B, d *kv.Directory, list []directory.Conversation, want directory.Result) {
 	b.Helper()
 	for i, o := range d.Import(b.Context(), list) {
 		if o.Result != want {
@@ -47,26 +47,26 @@ func BenchmarkImportAndLoad(b *testing.B) {
 		d := startDirectory(b, e, kv.Options{})
 		b.StartTimer()
 		begin := time.Now()
-		imported(b, d, list, directory.Created)
+		mustImport(b, d, list, directory.Created)
 		b.ReportMetric(float64(time.Since(begin).Milliseconds()), "ms/create")
 		begin = time.Now()
-		imported(b, d, list, directory.Unchanged)
+		mustImport(b, d, list, directory.Unchanged)
 		b.ReportMetric(float64(time.Since(begin).Milliseconds()), "ms/again")
 		other := kv.New(connect(b, e, natsconf.ComponentDirectory), kv.Options{})
-		before := heap()
+		before := heapAlloc()
 		begin = time.Now()
 		if err := other.Start(b.Context()); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric(float64(time.Since(begin).Milliseconds()), "ms/load")
-		b.ReportMetric(float64(heap()-before)/many, "heap-B/conversation")
+		b.ReportMetric(float64(heapAlloc()-before)/benchConversations, "heap-B/conversation")
 		if err := other.Stop(context.Background()); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
-func heap() uint64 {
+func heapAlloc() uint64 {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -75,7 +75,7 @@ func heap() uint64 {
 
 func BenchmarkConversation(b *testing.B) {
 	d := startDirectory(b, startEngine(b), kv.Options{})
-	imported(b, d, manyConversations()[:10_000], directory.Created)
+	mustImport(b, d, manyConversations()[:10_000], directory.Created)
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := d.Conversation(b.Context(), "conversation-007919"); err != nil {
@@ -98,7 +98,7 @@ func BenchmarkCreate(b *testing.B) {
 
 func BenchmarkListPages(b *testing.B) {
 	d := startDirectory(b, startEngine(b), kv.Options{})
-	imported(b, d, manyConversations(), directory.Created)
+	mustImport(b, d, manyConversations(), directory.Created)
 	for b.Loop() {
 		n := 0
 		for after := status.ConversationID(""); ; {
@@ -111,7 +111,7 @@ func BenchmarkListPages(b *testing.B) {
 			}
 			n, after = n+len(page), page[len(page)-1].ID
 		}
-		if n != many {
+		if n != benchConversations {
 			b.Fatal(n)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 
 // A consumer that is paused goes on to send heartbeats: only a write can tell
 // that the view no longer moves.
-func TestAWriteNoticesThatTheWatchStandsStill(t *testing.T) {
+func TestWriteDetectsStalledWatch(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
@@ -31,23 +31,23 @@ func TestAWriteNoticesThatTheWatchStandsStill(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range consumers(t, e) {
-		api(t, e, "CONSUMER.PAUSE.KV_directory."+name, pause)
+		jetStreamAPI(t, e, "CONSUMER.PAUSE.KV_directory."+name, pause)
 	}
 	create(t, d, "c2")
-	if !knows(d, "c1") || !knows(d, "c2") {
+	if !hasConversation(d, "c1") || !hasConversation(d, "c2") {
 		t.Error("the write is not seen")
 	}
 }
 
 // follower keeps what a gateway would keep: what the directory said when it told
 // of a change.
-type follower struct {
+type changeMirror struct {
 	mu    sync.Mutex
 	known map[status.ConversationID]directory.Conversation
 }
 
-func follow(d *kv.Directory) *follower {
-	f := &follower{known: map[status.ConversationID]directory.Conversation{}}
+func newChangeMirror(d *kv.Directory) *changeMirror {
+	f := &changeMirror{known: map[status.ConversationID]directory.Conversation{}}
 	d.OnChange(func(change directory.Change) {
 		c, err := d.Conversation(context.Background(), change.Conversation)
 		f.mu.Lock()
@@ -60,7 +60,7 @@ func follow(d *kv.Directory) *follower {
 	return f
 }
 
-func (f *follower) agrees(list []directory.Conversation) bool {
+func (f *changeMirror) matches(list []directory.Conversation) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.known) == len(list) && !slices.ContainsFunc(list, func(c directory.Conversation) bool { return !f.known[c.ID].Equal(c) })
@@ -69,17 +69,17 @@ func (f *follower) agrees(list []directory.Conversation) bool {
 // Two nodes write at random while connections and consumers are torn away.
 // Whatever was said to be done must stand in the end, on both nodes and with
 // everybody who was told.
-func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
+func TestNodesConvergeDespiteInterruptedWatches(t *testing.T) {
 	t.Parallel()
-	const conversations, tears = 40, 25
+	const conversations, interruptions = 40, 25
 	e := startEngine(t)
 	var nodes []*kv.Directory
 	var conns []*nats.Conn
-	var followers []*follower
+	var mirrors []*changeMirror
 	for range 2 {
 		nc := connect(t, e, natsconf.ComponentDirectory)
 		d := kv.New(nc, kv.Options{Heartbeat: 500 * time.Millisecond})
-		followers = append(followers, follow(d))
+		mirrors = append(mirrors, newChangeMirror(d))
 		if err := d.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +103,7 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 	}
 	r := rand.New(rand.NewPCG(1, 1))
 	root := superuser(t, e)
-	for range tears {
+	for range interruptions {
 		<-time.After(time.Duration(20+r.IntN(80)) * time.Millisecond)
 		if r.IntN(2) == 0 {
 			if err := conns[r.IntN(2)].ForceReconnect(); err != nil {
@@ -132,7 +132,7 @@ func TestNothingIsMissedWhileWatchesAreTornAway(t *testing.T) {
 				ids, _ := d.OfUser(t.Context(), c.Owner, conversations)
 				return !slices.Contains(ids, c.ID)
 			})
-			return slices.EqualFunc(got, want, directory.Conversation.Equal) && !unindexed && followers[i].agrees(want)
+			return slices.EqualFunc(got, want, directory.Conversation.Equal) && !unindexed && mirrors[i].matches(want)
 		})
 		testkit.Eventually(t, "the nodes are ready", func() bool { return d.Ready() == nil })
 	}
@@ -158,8 +158,8 @@ func randomWrite(t *testing.T, r *rand.Rand, d *kv.Directory, id status.Conversa
 	case 4:
 		err = d.Import(context.Background(), []directory.Conversation{{ID: id, Owner: "alice", Members: []status.UserID{user}}})[0].Err
 	}
-	for _, fine := range []error{nil, directory.ErrNotFound, directory.ErrExists, directory.ErrConflict, directory.ErrUnavailable} {
-		if errors.Is(err, fine) {
+	for _, allowed := range []error{nil, directory.ErrNotFound, directory.ErrExists, directory.ErrConflict, directory.ErrUnavailable} {
+		if errors.Is(err, allowed) {
 			return
 		}
 	}

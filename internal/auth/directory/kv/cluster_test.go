@@ -79,16 +79,16 @@ func inProcess(t *testing.T, s *server.Server) *nats.Conn {
 	return nc
 }
 
-func TestInAClusterNothingIsLostWhenAnyNodeGoes(t *testing.T) {
+func TestClusterSurvivesLossOfAnyNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("three servers")
 	}
-	for gone := range 3 {
-		t.Run(fmt.Sprintf("node %d", gone), func(t *testing.T) {
+	for stopped := range 3 {
+		t.Run(fmt.Sprintf("node %d", stopped), func(t *testing.T) {
 			servers := startCluster(t)
 			var nodes []*kv.Directory
 			for _, s := range servers {
-				d := kv.New(inProcess(t, s), kv.Options{Peers: silent})
+				d := kv.New(inProcess(t, s), kv.Options{Peers: noPeerNotifications})
 				if err := d.Start(t.Context()); err != nil {
 					t.Fatal(err)
 				}
@@ -99,25 +99,25 @@ func TestInAClusterNothingIsLostWhenAnyNodeGoes(t *testing.T) {
 				})
 				nodes = append(nodes, d)
 			}
-			holdsEverywhereAtOnce(t, nodes)
+			checkReadAfterWrite(t, nodes)
 			create(t, nodes[0], "c1")
-			addFromAll(t, nodes, "c1", 10)
+			addMembersConcurrently(t, nodes, "c1", 10)
 
-			if err := nodes[gone].Stop(t.Context()); err != nil {
+			if err := nodes[stopped].Stop(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			servers[gone].Shutdown()
-			servers[gone].WaitForShutdown()
-			left := append(nodes[:gone:gone], nodes[gone+1:]...)
+			servers[stopped].Shutdown()
+			servers[stopped].WaitForShutdown()
+			remaining := append(nodes[:stopped:stopped], nodes[stopped+1:]...)
 			begin := time.Now()
-			if err := left[0].Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}); err != nil {
+			if err := remaining[0].Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}); err != nil {
 				t.Fatal(err)
 			}
 			t.Logf("the first write took %v", time.Since(begin))
-			testkit.Eventually(t, "the other node sees it", func() bool { return knows(left[1], "c2") })
+			testkit.Eventually(t, "the other node sees it", func() bool { return hasConversation(remaining[1], "c2") })
 			t.Logf("the other node saw it after %v", time.Since(begin))
-			addFromAll(t, left, "c2", 10)
-			for _, d := range left {
+			addMembersConcurrently(t, remaining, "c2", 10)
+			for _, d := range remaining {
 				testkit.Eventually(t, "it is ready", func() bool { return d.Ready() == nil })
 			}
 		})
@@ -125,35 +125,35 @@ func TestInAClusterNothingIsLostWhenAnyNodeGoes(t *testing.T) {
 }
 
 // silent are others who never say what they write.
-func silent(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
+func noPeerNotifications(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
 
 // holdsEverywhereAtOnce changes conversations on one node, and asks another one as soon as
 // that is done.
-func holdsEverywhereAtOnce(t *testing.T, nodes []*kv.Directory) {
+func checkReadAfterWrite(t *testing.T, nodes []*kv.Directory) {
 	t.Helper()
 	for i := range 300 {
-		id, here, there := status.ConversationID(fmt.Sprint("at-once-", i)), nodes[i%len(nodes)], nodes[(i+1)%len(nodes)]
-		create(t, here, id)
-		if _, err := there.AddMember(t.Context(), id, "bob"); err != nil {
+		id, first, second := status.ConversationID(fmt.Sprint("at-once-", i)), nodes[i%len(nodes)], nodes[(i+1)%len(nodes)]
+		create(t, first, id)
+		if _, err := second.AddMember(t.Context(), id, "bob"); err != nil {
 			t.Fatal(err)
 		}
-		if ok, err := here.Admits(t.Context(), id, "bob"); !ok || err != nil {
+		if ok, err := first.Admits(t.Context(), id, "bob"); !ok || err != nil {
 			t.Fatalf("bob is not admitted to %s: %v", id, err)
 		}
 		if i%10 != 0 {
 			continue
 		}
-		if _, err := there.AddCategory(t.Context(), id, "late"); err != nil {
+		if _, err := second.AddCategory(t.Context(), id, "late"); err != nil {
 			t.Fatal(err)
 		}
-		if !here.FindCategory(t.Context(), id, "late") || !here.KnowsCategory(id, "late") || here.FindCategory(t.Context(), id, "never") {
+		if !first.FindCategory(t.Context(), id, "late") || !first.KnowsCategory(id, "late") || first.FindCategory(t.Context(), id, "never") {
 			t.Fatalf("%s lacks the category that was just added, or has another one", id)
 		}
 	}
 }
 
 // addFromAll has every node add n members at the same time and all see all.
-func addFromAll(t *testing.T, nodes []*kv.Directory, id status.ConversationID, n int) {
+func addMembersConcurrently(t *testing.T, nodes []*kv.Directory, id status.ConversationID, n int) {
 	t.Helper()
 	var writers sync.WaitGroup
 	for node, d := range nodes {

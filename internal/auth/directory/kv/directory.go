@@ -18,14 +18,14 @@ import (
 // Directory is the directory in a JetStream key-value bucket. Safe for
 // concurrent use.
 type Directory struct {
-	bucket *kvcache.Bucket[directory.Conversation]
-	alone  bool // nobody else writes to the bucket: all conversations are in memory
+	bucket       *kvcache.Bucket[directory.Conversation]
+	singleWriter bool // nobody else writes to the bucket: all conversations are in memory
 }
 
 // New returns a directory on the bucket "directory", which nc may read and write.
 // It starts nothing. The connection stays the caller's.
 func New(nc *nats.Conn, opts Options) *Directory {
-	return &Directory{kvcache.New(nc, bucketName, values(), newUsers, opts), opts.Peers == nil}
+	return &Directory{kvcache.New(nc, bucketName, codec(), newUserIndex, opts), opts.Peers == nil}
 }
 
 // Start loads the bucket and returns when the view is whole. It tries for as
@@ -102,12 +102,12 @@ func (d *Directory) Admits(ctx context.Context, id status.ConversationID, user s
 // find returns what the view holds, if there is a conversation that will do. Otherwise
 // somebody may have written one a moment ago on another server of the cluster. While
 // nobody can tell, what was seen last holds, and what was never seen is unavailable.
-func (d *Directory) find(ctx context.Context, id status.ConversationID, willDo func(directory.Conversation) bool) (*entry, error) {
+func (d *Directory) find(ctx context.Context, id status.ConversationID, accept func(directory.Conversation) bool) (*entry, error) {
 	if err := d.bucket.Current(ctx); err != nil {
-		return nil, translated(id, err)
+		return nil, translateError(id, err)
 	}
 	e := d.bucket.Get(string(id))
-	if e.State == kvcache.Live && willDo(e.Value) {
+	if e.State == kvcache.Live && accept(e.Value) {
 		return e, nil
 	}
 	newer, err := d.bucket.Lookup(ctx, string(id))
@@ -117,7 +117,7 @@ func (d *Directory) find(ctx context.Context, id status.ConversationID, willDo f
 	case e.Revision > 0:
 		return e, nil
 	}
-	return nil, translated(id, err)
+	return nil, translateError(id, err)
 }
 
 // Categories returns the categories that the conversation has: the default ones, then
@@ -142,7 +142,7 @@ func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category)
 
 // MayFindCategory reports whether FindCategory could find a category that is not in memory.
 func (d *Directory) MayFindCategory(id status.ConversationID, cat status.Category) bool {
-	return !d.alone && !d.KnowsCategory(id, cat)
+	return !d.singleWriter && !d.KnowsCategory(id, cat)
 }
 
 // FindCategory reports whether the conversation has the category, even if another node added it a
@@ -154,15 +154,15 @@ func (d *Directory) FindCategory(ctx context.Context, id status.ConversationID, 
 
 // Remembers tells whether Categories answers from memory.
 func (d *Directory) Remembers(id status.ConversationID) bool {
-	return d.alone || d.bucket.Get(string(id)).State == kvcache.Live
+	return d.singleWriter || d.bucket.Get(string(id)).State == kvcache.Live
 }
 
 // OfUser returns the first limit conversations, by id, that the user owns or is
 // a member of. A limit of 0 or less means none.
 func (d *Directory) OfUser(_ context.Context, user status.UserID, limit int) (ids []status.ConversationID, err error) {
 	d.bucket.Read(func(_ func(string) *entry, index kvcache.Index[directory.Conversation]) {
-		theirs := index.(users)[user]
-		ids = slices.Clone(theirs[:min(max(limit, 0), len(theirs))])
+		all := index.(userIndex)[user]
+		ids = slices.Clone(all[:min(max(limit, 0), len(all))])
 	})
 	return ids, nil
 }
@@ -185,7 +185,7 @@ func (d *Directory) Search(_ context.Context, s directory.Search, after status.C
 	}
 	list := []directory.Conversation{}
 	d.bucket.Read(func(get func(string) *entry, index kvcache.Index[directory.Conversation]) {
-		ids := index.(users)[user]
+		ids := index.(userIndex)[user]
 		start, found := slices.BinarySearch(ids, after)
 		if found {
 			start++
@@ -214,7 +214,7 @@ func notFound(id status.ConversationID) error {
 }
 
 // translated says what the bucket's errors are to a directory.
-func translated(id status.ConversationID, err error) error {
+func translateError(id status.ConversationID, err error) error {
 	switch {
 	case errors.Is(err, kvcache.ErrConflict):
 		return fmt.Errorf("%w: %q", directory.ErrConflict, id)

@@ -14,7 +14,7 @@ import (
 type entry = kvcache.Entry[directory.Conversation]
 
 // values are the conversations in the bucket.
-func values() kvcache.Codec[directory.Conversation] {
+func codec() kvcache.Codec[directory.Conversation] {
 	return kvcache.Codec[directory.Conversation]{
 		ValidateKey: func(key string) error {
 			_, err := status.ParseConversationID(key)

@@ -11,13 +11,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestTheLargestConversationFitsIntoOneMessage(t *testing.T) {
+func TestLargestConversationFitsInOneMessage(t *testing.T) {
 	t.Parallel()
 	c := directory.Conversation{ID: status.ConversationID(strings.Repeat("c", 128)), Owner: status.UserID(strings.Repeat(`"`, 256)), Created: time.Now()}
 	for i := range directory.MaxMembers {
 		c.Members = append(c.Members, status.UserID(fmt.Sprintf("%04d%s", i, strings.Repeat(`\`, 252))))
 	}
-	for i := range directory.MaxOwnCategories {
+	for i := range directory.MaxCustomCategories {
 		c.Categories = append(c.Categories, status.Category(fmt.Sprintf("c%031d", i)))
 	}
 	if err := c.Validate(); err != nil {
@@ -36,7 +36,7 @@ func TestTheLargestConversationFitsIntoOneMessage(t *testing.T) {
 }
 
 // A status or any other message that ends up in the bucket grants nobody access.
-func TestDecodeRejectsWhatIsNoConversation(t *testing.T) {
+func TestDecodeRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	const good = `{"id":"c1","owner":"alice","members":["bob"],"created":"2024-01-19T12:00:00Z"}`
 	if _, err := kv.Decode("c1", []byte(good)); err != nil {

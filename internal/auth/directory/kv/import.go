@@ -17,13 +17,13 @@ func (d *Directory) Import(ctx context.Context, list []directory.Conversation) [
 	for i, c := range list {
 		keys[i] = string(c.ID)
 	}
-	errs := d.bucket.EditMany(ctx, keys, func(i int, e *entry) (what decision, err error) {
-		what, outcomes[i].Result, err = importDecision(list[i], e)
-		return what, err
+	errs := d.bucket.EditMany(ctx, keys, func(i int, e *entry) (action decision, err error) {
+		action, outcomes[i].Result, err = importDecision(list[i], e)
+		return action, err
 	})
 	for i, err := range errs {
 		if err != nil {
-			outcomes[i] = directory.Outcome{Err: translated(list[i].ID, err)}
+			outcomes[i] = directory.Outcome{Err: translateError(list[i].ID, err)}
 		}
 	}
 	return outcomes
@@ -34,11 +34,11 @@ func importDecision(c directory.Conversation, e *entry) (decision, directory.Res
 	if err := c.ValidateChange(e.Value); err != nil {
 		return decision{}, directory.Failed, err
 	}
-	if err := unbroken(c.ID, e); err != nil {
+	if err := checkNotCorrupt(c.ID, e); err != nil {
 		return decision{}, directory.Failed, err
 	}
 	if e.State != kvcache.Live {
-		return decision{Write: true, Next: stamped(c), SkipSync: true}, directory.Created, nil
+		return decision{Write: true, Next: withCreatedTime(c), SkipSync: true}, directory.Created, nil
 	}
 	if c.Created.IsZero() {
 		c.Created = e.Value.Created

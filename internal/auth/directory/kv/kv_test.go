@@ -42,12 +42,12 @@ func create(t testing.TB, d *kv.Directory, id status.ConversationID) {
 	}
 }
 
-func knows(d *kv.Directory, id status.ConversationID) bool {
+func hasConversation(d *kv.Directory, id status.ConversationID) bool {
 	_, err := d.Conversation(context.Background(), id)
 	return err == nil
 }
 
-func TestBrokenValuesAreUnknownAndLoggedByKeyOnly(t *testing.T) {
+func TestCorruptEntriesAreIgnoredAndLoggedByKey(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{
 		"not-json":   `secret-text`,
@@ -63,7 +63,7 @@ func TestBrokenValuesAreUnknownAndLoggedByKeyOnly(t *testing.T) {
 	nc := connect(t, e, natsconf.ComponentDirectory)
 	check := func(t *testing.T, log *logtest.Log, d *kv.Directory) {
 		for key := range values {
-			if knows(d, status.ConversationID(key)) || knows(d, "other") {
+			if hasConversation(d, status.ConversationID(key)) || hasConversation(d, "other") {
 				t.Errorf("%s: the broken conversation is known", key)
 			}
 			if !strings.Contains(log.String(), key) {
@@ -92,23 +92,23 @@ func TestBrokenValuesAreUnknownAndLoggedByKeyOnly(t *testing.T) {
 	})
 }
 
-func TestABrokenEntryIsMendedByDeletingIt(t *testing.T) {
+func TestDeleteClearsCorruptEntry(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
 	put(t, connect(t, e, natsconf.ComponentDirectory), "c1", `{"id":"c1","owner":""}`)
-	testkit.Eventually(t, "a broken value takes the conversation away", func() bool { return !knows(d, "c1") })
+	testkit.Eventually(t, "a broken value takes the conversation away", func() bool { return !hasConversation(d, "c1") })
 	if ids, _ := d.OfUser(t.Context(), "alice", 10); len(ids) != 0 {
 		t.Errorf("alice still has %v", ids)
 	}
-	if err := d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "bob"}); !errors.Is(err, directory.ErrBroken) {
+	if err := d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "bob"}); !errors.Is(err, directory.ErrCorrupt) {
 		t.Errorf("create: %v", err)
 	}
-	if _, err := d.AddMember(t.Context(), "c1", "bob"); !errors.Is(err, directory.ErrBroken) {
+	if _, err := d.AddMember(t.Context(), "c1", "bob"); !errors.Is(err, directory.ErrCorrupt) {
 		t.Errorf("add: %v", err)
 	}
-	if o := d.Import(t.Context(), []directory.Conversation{{ID: "c1", Owner: "bob"}}); !errors.Is(o[0].Err, directory.ErrBroken) {
+	if o := d.Import(t.Context(), []directory.Conversation{{ID: "c1", Owner: "bob"}}); !errors.Is(o[0].Err, directory.ErrCorrupt) {
 		t.Errorf("import: %+v", o)
 	}
 	if err := d.Delete(t.Context(), "c1"); err != nil {
@@ -117,7 +117,7 @@ func TestABrokenEntryIsMendedByDeletingIt(t *testing.T) {
 	create(t, d, "c1")
 }
 
-func TestAConversationWhoseDeletionMarkerWasClearedAwayCanBeCreatedAgain(t *testing.T) {
+func TestCreateAfterDeleteMarkerIsPurged(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})
@@ -127,7 +127,7 @@ func TestAConversationWhoseDeletionMarkerWasClearedAwayCanBeCreatedAgain(t *test
 	}
 	purge(t, e, "c1")
 	create(t, d, "c1")
-	if !knows(d, "c1") {
+	if !hasConversation(d, "c1") {
 		t.Error("it is not known")
 	}
 }
@@ -139,12 +139,12 @@ func purge(t testing.TB, e *engine.Engine, key string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api(t, e, "STREAM.PURGE.KV_directory", request)
+	jetStreamAPI(t, e, "STREAM.PURGE.KV_directory", request)
 }
 
 // api asks the JetStream API for what no part may do, with the rights of the
 // account's own client inside the server.
-func api(t testing.TB, e *engine.Engine, verb string, request []byte) {
+func jetStreamAPI(t testing.TB, e *engine.Engine, verb string, request []byte) {
 	t.Helper()
 	nc := superuser(t, e)
 	m, err := nc.Request("$JS.API."+verb, request, testkit.WaitLimit)
@@ -169,17 +169,17 @@ func consumers(t testing.TB, e *engine.Engine) []string {
 	return answer.Consumers
 }
 
-func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
+func TestWatchRecoversAfterConsumerDeletion(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	var log logtest.Log
 	d := kv.New(connect(t, e, natsconf.ComponentDirectory), kv.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Heartbeat: 500 * time.Millisecond})
 	var mu sync.Mutex
-	told := map[status.ConversationID]int{}
+	changes := map[status.ConversationID]int{}
 	d.OnChange(func(c directory.Change) {
 		mu.Lock()
 		defer mu.Unlock()
-		told[c.Conversation]++
+		changes[c.Conversation]++
 	})
 	if err := d.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -188,31 +188,31 @@ func TestAWatchWhoseConsumerIsDeletedComesBackWithNothingMissed(t *testing.T) {
 	other := startDirectory(t, e, kv.Options{})
 	create(t, other, "kept")
 	create(t, other, "gone")
-	testkit.Eventually(t, "both are seen", func() bool { return knows(d, "gone") })
+	testkit.Eventually(t, "both are seen", func() bool { return hasConversation(d, "gone") })
 	for _, name := range consumers(t, e) {
-		api(t, e, "CONSUMER.DELETE.KV_directory."+name, nil)
+		jetStreamAPI(t, e, "CONSUMER.DELETE.KV_directory."+name, nil)
 	}
 	// other notices by its own write, d by the server's word or the heartbeats.
 	create(t, other, "new")
 	if err := other.Delete(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
 	}
-	if !knows(other, "new") || knows(other, "gone") {
+	if !hasConversation(other, "new") || hasConversation(other, "gone") {
 		t.Error("the writer does not see its own writes")
 	}
-	testkit.Eventually(t, "the new one is seen", func() bool { return knows(d, "new") })
-	testkit.Eventually(t, "the deleted one is gone", func() bool { return !knows(d, "gone") })
+	testkit.Eventually(t, "the new one is seen", func() bool { return hasConversation(d, "new") })
+	testkit.Eventually(t, "the deleted one is gone", func() bool { return !hasConversation(d, "gone") })
 	testkit.Eventually(t, "all of it is told", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return told["new"] >= 1 && told["gone"] >= 2 && told["kept"] == 1
+		return changes["new"] >= 1 && changes["gone"] >= 2 && changes["kept"] == 1
 	})
 	if err := d.Ready(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
+func TestRecreatedBucketIsReloaded(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{Heartbeat: 500 * time.Millisecond})
@@ -227,7 +227,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "it says that it is not up to date", func() bool { return d.Ready() != nil })
-	if !knows(d, "old0") {
+	if !hasConversation(d, "old0") {
 		t.Error("the old view no longer serves")
 	}
 	bucket, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "directory"})
@@ -239,7 +239,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 	}
 	testkit.Eventually(t, "the new content is seen", func() bool {
 		c, err := d.Conversation(t.Context(), "old1")
-		return err == nil && c.Owner == "carol" && !knows(d, "old0")
+		return err == nil && c.Owner == "carol" && !hasConversation(d, "old0")
 	})
 	create(t, d, "fresh")
 	if err := d.Ready(); err != nil {
@@ -249,7 +249,7 @@ func TestABucketMadeAnewIsLoadedAnew(t *testing.T) {
 
 // The folder of the streams was removed under the server: nothing can be stored until
 // the engine has made everything anew.
-func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
+func TestLostBucketIsRestoredFromMemory(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	var failing atomic.Bool
@@ -269,26 +269,26 @@ func TestABucketThatBeganAnewIsWrittenFromMemory(t *testing.T) {
 	if err := os.RemoveAll(e.StoreDir()); err != nil {
 		t.Fatal(err)
 	}
-	if anew, err := e.Restart(t.Context()); err != nil || len(anew) == 0 {
-		t.Fatalf("began anew: %v, %v", anew, err)
+	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) == 0 {
+		t.Fatalf("began anew: %v, %v", recreated, err)
 	}
 	testkit.Eventually(t, "it is up to date", func() bool { return d.Ready() == nil })
 	failing.Store(false)
 	other := startDirectory(t, e, kv.Options{}) // reads what is stored
 	list, err := other.List(t.Context(), "")
-	if err != nil || len(list) != 1499 || knows(other, "c7") || !knows(d, "c0") {
-		t.Errorf("%d of 1499 are stored, the deleted one %v, the view knows the others %v, %v", len(list), knows(other, "c7"), knows(d, "c0"), err)
+	if err != nil || len(list) != 1499 || hasConversation(other, "c7") || !hasConversation(d, "c0") {
+		t.Errorf("%d of 1499 are stored, the deleted one %v, the view knows the others %v, %v", len(list), hasConversation(other, "c7"), hasConversation(d, "c0"), err)
 	}
 	create(t, d, "fresh")
 }
 
-func TestAChangeIsRefusedAtOnceWhileNothingCanBeStored(t *testing.T) {
+func TestWritesFailFastWhileStorageIsUnavailable(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{CheckWritable: func() error { return errors.New("stream KV_directory cannot store: no space left on device") }})
 	err := d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"})
-	var told *status.Error
-	if !errors.Is(err, directory.ErrUnavailable) || !errors.As(err, &told) || told.ErrCode != status.ErrUnavailable.ErrCode || !strings.Contains(told.Description, "no space left on device") {
+	var statusErr *status.Error
+	if !errors.Is(err, directory.ErrUnavailable) || !errors.As(err, &statusErr) || statusErr.ErrCode != status.ErrUnavailable.ErrCode || !strings.Contains(statusErr.Description, "no space left on device") {
 		t.Errorf("got %v", err)
 	}
 	if o := d.Import(t.Context(), []directory.Conversation{{ID: "c2", Owner: "alice"}}); !errors.Is(o[0].Err, directory.ErrUnavailable) {
@@ -296,7 +296,7 @@ func TestAChangeIsRefusedAtOnceWhileNothingCanBeStored(t *testing.T) {
 	}
 }
 
-func TestAConnectionThatWasLostIsFollowedByAWholeLoad(t *testing.T) {
+func TestReconnectTriggersFullReload(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	nc := connect(t, e, natsconf.ComponentDirectory)
@@ -321,10 +321,10 @@ func TestAConnectionThatWasLostIsFollowedByAWholeLoad(t *testing.T) {
 	create(t, d, "own")
 }
 
-func TestStartFailsWithItsContextWhenThereIsNoBucket(t *testing.T) {
+func TestStartTimesOutWithoutBucket(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
-	api(t, e, "STREAM.DELETE.KV_directory", nil)
+	jetStreamAPI(t, e, "STREAM.DELETE.KV_directory", nil)
 	d := kv.New(connect(t, e, natsconf.ComponentDirectory), kv.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
@@ -340,7 +340,7 @@ func TestStartFailsWithItsContextWhenThereIsNoBucket(t *testing.T) {
 	}
 }
 
-func TestStopLeavesNoConsumerBehind(t *testing.T) {
+func TestStopDeletesConsumer(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
 	d := startDirectory(t, e, kv.Options{})

@@ -14,7 +14,7 @@ import (
 func (d *Directory) RecentOfUser(user status.UserID, limit int) []status.ConversationID {
 	var all []*entry
 	d.bucket.Read(func(get func(string) *entry, index kvcache.Index[directory.Conversation]) {
-		for _, id := range index.(users)[user] {
+		for _, id := range index.(userIndex)[user] {
 			all = append(all, get(string(id)))
 		}
 	})

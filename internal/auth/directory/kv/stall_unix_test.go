@@ -20,7 +20,7 @@ import (
 
 // A server that had stood still held up each status that was published to it for five
 // seconds, until another one led the bucket.
-func TestWhoPublishesNeedNotWaitUntilAServerThatStoodStillIsCurrent(t *testing.T) {
+func TestCategoriesDoesNotBlockAfterStall(t *testing.T) {
 	srv := startServer(t)
 	d := kv.New(inProcess(t, srv), kv.Options{Peers: func(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }})
 	if err := d.Start(t.Context()); err != nil {
@@ -31,20 +31,20 @@ func TestWhoPublishesNeedNotWaitUntilAServerThatStoodStillIsCurrent(t *testing.T
 	if err := srv.DisableJetStream(); err != nil { // nobody can load the bucket
 		t.Fatal(err)
 	}
-	standStill(t, 4*time.Second)
+	stallProcess(t, 4*time.Second)
 
-	soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := d.Admits(soon, "c1", "alice"); !errors.Is(err, directory.ErrUnavailable) {
+	if _, err := d.Admits(ctx, "c1", "alice"); !errors.Is(err, directory.ErrUnavailable) {
 		t.Errorf("a browser is let in by what was true a while ago: %v", err)
 	}
-	if all, err := d.Categories(soon, "c1"); err != nil || len(all) == 0 {
+	if all, err := d.Categories(ctx, "c1"); err != nil || len(all) == 0 {
 		t.Errorf("a status waits: %v, %v", all, err)
 	}
 }
 
 // standStill stops this process, which another one wakes.
-func standStill(t *testing.T, d time.Duration) {
+func stallProcess(t *testing.T, d time.Duration) {
 	t.Helper()
 	script := fmt.Sprintf("kill -STOP %[1]d; sleep %.1[2]f; kill -CONT %[1]d", os.Getpid(), d.Seconds())
 	if out, err := exec.Command("sh", "-c", script).CombinedOutput(); err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestEntriesOfOtherVersionsStayUsable(t *testing.T) {
+func TestEntriesFromOtherVersionsRemainUsable(t *testing.T) {
 	t.Parallel()
 	const (
 		odd     = status.UserID("Jos\uFFFD")
@@ -25,13 +25,13 @@ func TestEntriesOfOtherVersionsStayUsable(t *testing.T) {
 	)
 	e := startEngine(t)
 	nc := connect(t, e, natsconf.ComponentDirectory)
-	var crowd []string
+	var members []string
 	for i := range directory.MaxMembers + 2 {
-		crowd = append(crowd, fmt.Sprintf(`"u%d"`, i))
+		members = append(members, fmt.Sprintf(`"u%d"`, i))
 	}
 	put(t, nc, "member", `{"id":"member","owner":"alice","members":["`+string(odd)+`"],`+created+`}`)
 	put(t, nc, "owner", `{"id":"owner","owner":"`+string(odd)+`",`+created+`}`)
-	put(t, nc, "crowd", `{"id":"crowd","owner":"alice","members":[`+strings.Join(crowd, ",")+`],`+created+`}`)
+	put(t, nc, "crowd", `{"id":"crowd","owner":"alice","members":[`+strings.Join(members, ",")+`],`+created+`}`)
 	put(t, nc, "later", `{"labels":{"team": "a"}, "owner":"alice","id":"later","members":["z","a","z"],"categories":["info","render"],`+created+`}`)
 	d := startDirectory(t, e, kv.Options{})
 	ctx := t.Context()

@@ -23,21 +23,21 @@ func TestSuite(t *testing.T) {
 	})
 }
 
-func TestTheServersOwnAnswersAsATeamsDoes(t *testing.T) {
+func TestLookupConformance(t *testing.T) {
 	t.Parallel()
 	directorytest.RunReader(t, func(t *testing.T) (directorytest.Reader, directorytest.Content) {
 		d := startDirectory(t, startEngine(t), kv.Options{})
-		return d, content{d, t}
+		return d, directoryEditor{d, t}
 	})
 }
 
 // content is changed as the command line does it.
-type content struct {
+type directoryEditor struct {
 	*kv.Directory
 	t *testing.T
 }
 
-func (c content) Put(id status.ConversationID, categories ...string) {
+func (c directoryEditor) Put(id status.ConversationID, categories ...string) {
 	testkit.Must(c.t, c.Create(c.t.Context(), directory.Conversation{ID: id, Owner: "nobody"}))
 	for _, name := range categories {
 		_, err := c.AddCategory(c.t.Context(), id, status.Category(name))
@@ -45,16 +45,16 @@ func (c content) Put(id status.ConversationID, categories ...string) {
 	}
 }
 
-func (c content) Delete(id status.ConversationID) {
+func (c directoryEditor) Delete(id status.ConversationID) {
 	testkit.Must(c.t, c.Directory.Delete(c.t.Context(), id))
 }
 
-func (c content) Grant(id status.ConversationID, user status.UserID) {
+func (c directoryEditor) Grant(id status.ConversationID, user status.UserID) {
 	_, err := c.AddMember(c.t.Context(), id, user)
 	testkit.Must(c.t, err)
 }
 
-func (c content) Revoke(id status.ConversationID, user status.UserID) {
+func (c directoryEditor) Revoke(id status.ConversationID, user status.UserID) {
 	_, err := c.RemoveMember(c.t.Context(), id, user)
 	testkit.Must(c.t, err)
 }

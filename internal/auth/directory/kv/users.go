@@ -9,36 +9,36 @@ import (
 )
 
 // users are the conversations that admit each user, ascending.
-type users map[status.UserID][]status.ConversationID
+type userIndex map[status.UserID][]status.ConversationID
 
-func newUsers() kvcache.Index[directory.Conversation] { return users{} }
+func newUserIndex() kvcache.Index[directory.Conversation] { return userIndex{} }
 
 // Put implements kvcache.Index.
-func (u users) Put(_ string, c directory.Conversation) {
-	for _, who := range admitted(c) {
-		ids := u[who]
-		if i, there := slices.BinarySearch(ids, c.ID); !there {
-			u[who] = slices.Insert(ids, i, c.ID)
+func (u userIndex) Put(_ string, c directory.Conversation) {
+	for _, user := range ownerAndMembers(c) {
+		ids := u[user]
+		if i, exists := slices.BinarySearch(ids, c.ID); !exists {
+			u[user] = slices.Insert(ids, i, c.ID)
 		}
 	}
 }
 
 // Drop implements kvcache.Index.
-func (u users) Drop(_ string, c directory.Conversation) {
-	for _, who := range admitted(c) {
-		ids := u[who]
-		i, there := slices.BinarySearch(ids, c.ID)
+func (u userIndex) Drop(_ string, c directory.Conversation) {
+	for _, user := range ownerAndMembers(c) {
+		ids := u[user]
+		i, exists := slices.BinarySearch(ids, c.ID)
 		switch {
-		case !there:
+		case !exists:
 		case len(ids) == 1:
-			delete(u, who)
+			delete(u, user)
 		default:
-			u[who] = slices.Delete(ids, i, i+1)
+			u[user] = slices.Delete(ids, i, i+1)
 		}
 	}
 }
 
 // admitted lists the owner and the members; the owner may be there twice.
-func admitted(c directory.Conversation) []status.UserID {
+func ownerAndMembers(c directory.Conversation) []status.UserID {
 	return append([]status.UserID{c.Owner}, c.Members...)
 }

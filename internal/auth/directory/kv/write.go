@@ -20,12 +20,12 @@ func (d *Directory) Create(ctx context.Context, c directory.Conversation) error 
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	c = stamped(c)
+	c = withCreatedTime(c)
 	_, err := d.edit(ctx, c.ID, func(e *entry) (decision, error) {
 		if e.State == kvcache.Live {
 			return decision{}, fmt.Errorf("%w: %q", directory.ErrExists, c.ID)
 		}
-		return decision{Write: true, Next: c, SkipSync: true}, unbroken(c.ID, e)
+		return decision{Write: true, Next: c, SkipSync: true}, checkNotCorrupt(c.ID, e)
 	})
 	return err
 }
@@ -37,7 +37,7 @@ func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, use
 	if err := validate(users, status.ParseUserID); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, addsAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+	return d.update(ctx, id, addsAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		return c.WithMember(user), nil
 	}))
 }
@@ -46,7 +46,7 @@ func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, use
 // changes nothing; the owner cannot be removed (directory.ErrOwner). A stored member can
 // be removed even if its id is invalid as new input. Errors otherwise as AddMember.
 func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
-	return d.amend(ctx, id, removesAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+	return d.update(ctx, id, removesAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		if _, err := status.ParseUserID(string(user)); err != nil && !c.Admits(user) {
 			return c, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
 		}
@@ -63,7 +63,7 @@ func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, n
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, addsAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+	return d.update(ctx, id, addsAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
 		return c.WithCategory(name), nil
 	}))
 }
@@ -75,7 +75,7 @@ func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.amend(ctx, id, removesAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+	return d.update(ctx, id, removesAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
 		if slices.Contains(status.DefaultCategories(), name) {
 			return c, fmt.Errorf("%w: %q is a default category that every conversation has: it cannot be retired", directory.ErrInvalid, name)
 		}
@@ -121,20 +121,20 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 }
 
 // effect says whether a change can take access away, and so has to be synced.
-type effect int
+type accessEffect int
 
 const (
-	addsAccess effect = iota
+	addsAccess accessEffect = iota
 	removesAccess
 )
 
 // amend changes a conversation that is there.
-func (d *Directory) amend(ctx context.Context, id status.ConversationID, does effect, change func(directory.Conversation) (directory.Conversation, error)) (directory.Conversation, error) {
+func (d *Directory) update(ctx context.Context, id status.ConversationID, effect accessEffect, change func(directory.Conversation) (directory.Conversation, error)) (directory.Conversation, error) {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
 	}
 	return d.edit(ctx, id, func(e *entry) (decision, error) {
-		if err := unbroken(id, e); err != nil {
+		if err := checkNotCorrupt(id, e); err != nil {
 			return decision{}, err
 		}
 		if e.State != kvcache.Live {
@@ -142,28 +142,28 @@ func (d *Directory) amend(ctx context.Context, id status.ConversationID, does ef
 		}
 		next, err := change(e.Value)
 		if err != nil || next.Equal(e.Value) {
-			return decision{Next: next, SkipSync: does == addsAccess}, err
+			return decision{Next: next, SkipSync: effect == addsAccess}, err
 		}
-		return decision{Write: true, Next: next, SkipSync: does == addsAccess}, next.ValidateChange(e.Value)
+		return decision{Write: true, Next: next, SkipSync: effect == addsAccess}, next.ValidateChange(e.Value)
 	})
 }
 
 // edit writes what decide makes of what is there, and returns when the view shows it.
 func (d *Directory) edit(ctx context.Context, id status.ConversationID, decide func(*entry) (decision, error)) (directory.Conversation, error) {
 	c, err := d.bucket.Edit(ctx, string(id), decide)
-	return c, translated(id, err)
+	return c, translateError(id, err)
 }
 
-func stamped(c directory.Conversation) directory.Conversation {
+func withCreatedTime(c directory.Conversation) directory.Conversation {
 	if c.Created.IsZero() {
 		c.Created = time.Now()
 	}
 	return c.Normalized()
 }
 
-func unbroken(id status.ConversationID, e *entry) error {
+func checkNotCorrupt(id status.ConversationID, e *entry) error {
 	if e.State == kvcache.Broken {
-		return fmt.Errorf("%w: %q", directory.ErrBroken, id)
+		return fmt.Errorf("%w: %q", directory.ErrCorrupt, id)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // connections returns two to a server of their own: that of the source and the team's.
-func connections(t *testing.T) (ours, theirs *nats.Conn) {
+func connections(t *testing.T) (sourceConn, serviceConn *nats.Conn) {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	testkit.Must(t, err)
@@ -43,15 +43,15 @@ func connections(t *testing.T) (ours, theirs *nats.Conn) {
 
 // service is a team's, with its rows in memory. It says every few milliseconds that it
 // tells of changes.
-type service struct {
-	t            *testing.T
-	ours, theirs *nats.Conn
-	slow         sync.RWMutex // write-locked to block the checks for directorytest.Slow
+type fakeService struct {
+	t                       *testing.T
+	sourceConn, serviceConn *nats.Conn
+	slow                    sync.RWMutex // write-locked to block the checks for directorytest.Slow
 
-	mu      sync.Mutex // guards what follows
-	rows    map[status.ConversationID]*row
-	answers []*nats.Subscription // nil while it is down
-	stop    func()               // ends the empty messages
+	mu   sync.Mutex // guards what follows
+	rows map[status.ConversationID]*row
+	subs []*nats.Subscription // nil while it is down
+	stop func()               // ends the empty messages
 }
 
 type row struct {
@@ -59,77 +59,77 @@ type row struct {
 	members    []status.UserID
 }
 
-func newService(t *testing.T) *service {
-	s := &service{t: t, rows: map[status.ConversationID]*row{}}
-	s.ours, s.theirs = connections(t)
+func newFakeService(t *testing.T) *fakeService {
+	s := &fakeService{t: t, rows: map[status.ConversationID]*row{}}
+	s.sourceConn, s.serviceConn = connections(t)
 	s.Up(func() {})
 	t.Cleanup(s.Down)
 	return s
 }
 
-func (s *service) Source(t *testing.T) directorytest.Source {
+func (s *fakeService) Source(t *testing.T) directorytest.Source {
 	timeout := testkit.WaitLimit
 	if strings.Contains(t.Name(), "away") { // these cases wait out the timeout
 		timeout = 3 * time.Second
 	}
-	source, err := natssource.New(natssource.Options{Conn: s.ours, Timeout: timeout, Silence: 100 * time.Millisecond})
+	source, err := natssource.New(natssource.Options{Conn: s.sourceConn, Timeout: timeout, Silence: 100 * time.Millisecond})
 	testkit.Must(t, err)
 	return source
 }
 
-func (s *service) Up(meanwhile func()) {
-	meanwhile()
+func (s *fakeService) Up(whileDown func()) {
+	whileDown()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for subject, answer := range map[string]func([]byte) any{"directory.check": s.check, "directory.conversations": s.conversations} {
-		sub, err := s.theirs.Subscribe(subject, func(m *nats.Msg) {
+	for subject, handler := range map[string]func([]byte) any{"directory.check": s.check, "directory.conversations": s.conversations} {
+		sub, err := s.serviceConn.Subscribe(subject, func(m *nats.Msg) {
 			go func() { // a slow one holds up nobody
-				data, _ := json.Marshal(answer(m.Data))
+				data, _ := json.Marshal(handler(m.Data))
 				_ = m.Respond(data) // or the test has ended
 			}()
 		})
 		testkit.Must(s.t, err)
-		s.answers = append(s.answers, sub)
+		s.subs = append(s.subs, sub)
 	}
-	testkit.Must(s.t, s.theirs.Flush())
+	testkit.Must(s.t, s.serviceConn.Flush())
 	ctx, cancel := context.WithCancel(context.Background())
-	var beating sync.WaitGroup
-	beating.Go(func() {
+	var heartbeats sync.WaitGroup
+	heartbeats.Go(func() {
 		for ctx.Err() == nil {
-			_ = s.theirs.Publish("directory.changed", nil)
+			_ = s.serviceConn.Publish("directory.changed", nil)
 			time.Sleep(10 * time.Millisecond)
 		}
 	})
-	s.stop = func() { cancel(); beating.Wait() }
+	s.stop = func() { cancel(); heartbeats.Wait() }
 }
 
-func (s *service) HoldSlow() func() {
+func (s *fakeService) HoldSlow() func() {
 	s.slow.Lock()
 	return s.slow.Unlock
 }
 
-func (s *service) Down() {
+func (s *fakeService) Down() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.answers == nil {
+	if s.subs == nil {
 		return
 	}
 	s.stop()
-	for _, sub := range s.answers {
+	for _, sub := range s.subs {
 		testkit.Must(s.t, sub.Unsubscribe())
 	}
-	testkit.Must(s.t, s.theirs.Flush())
-	s.answers = nil
+	testkit.Must(s.t, s.serviceConn.Flush())
+	s.subs = nil
 }
 
-type question struct {
+type lookupRequest struct {
 	Conversation status.ConversationID
 	User         status.UserID
 	Limit        int
 }
 
-func (s *service) check(data []byte) any {
-	var q question
+func (s *fakeService) check(data []byte) any {
+	var q lookupRequest
 	if err := json.Unmarshal(data, &q); err != nil {
 		return err.Error()
 	}
@@ -149,8 +149,8 @@ func (s *service) check(data []byte) any {
 	return map[string]any{"allowed": slices.Contains(r.members, q.User)}
 }
 
-func (s *service) conversations(data []byte) any {
-	var q question
+func (s *fakeService) conversations(data []byte) any {
+	var q lookupRequest
 	if err := json.Unmarshal(data, &q); err != nil {
 		return err.Error()
 	}
@@ -166,59 +166,59 @@ func (s *service) conversations(data []byte) any {
 }
 
 // change changes the rows, and tells of it unless the service is down.
-func (s *service) change(id status.ConversationID, change func()) {
+func (s *fakeService) change(id status.ConversationID, change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()
-	if s.answers != nil {
-		testkit.Must(s.t, s.theirs.Publish("directory.changed", []byte(`{"conversation":"`+string(id)+`"}`)))
+	if s.subs != nil {
+		testkit.Must(s.t, s.serviceConn.Publish("directory.changed", []byte(`{"conversation":"`+string(id)+`"}`)))
 	}
 }
 
-func (s *service) Put(id status.ConversationID, categories ...string) {
+func (s *fakeService) Put(id status.ConversationID, categories ...string) {
 	s.change(id, func() { s.rows[id] = &row{categories: categories} })
 }
 
-func (s *service) Delete(id status.ConversationID) { s.change(id, func() { delete(s.rows, id) }) }
+func (s *fakeService) Delete(id status.ConversationID) { s.change(id, func() { delete(s.rows, id) }) }
 
-func (s *service) Grant(id status.ConversationID, user status.UserID) {
+func (s *fakeService) Grant(id status.ConversationID, user status.UserID) {
 	s.change(id, func() { s.rows[id].members = append(s.rows[id].members, user) })
 }
 
-func (s *service) Revoke(id status.ConversationID, user status.UserID) {
+func (s *fakeService) Revoke(id status.ConversationID, user status.UserID) {
 	s.change(id, func() {
 		s.rows[id].members = slices.DeleteFunc(s.rows[id].members, func(u status.UserID) bool { return u == user })
 	})
 }
 
-func (s *service) Notify(text string) error {
-	testkit.Must(s.t, s.theirs.Publish("directory.changed", []byte(text)))
+func (s *fakeService) Notify(text string) error {
+	testkit.Must(s.t, s.serviceConn.Publish("directory.changed", []byte(text)))
 	return nil
 }
 
-func TestATeamsServiceIsADirectory(t *testing.T) {
+func TestDirectoryConformance(t *testing.T) {
 	t.Parallel()
-	directorytest.RunExternal(t, directorytest.Unacknowledged, func(t *testing.T) directorytest.Backend { return newService(t) })
+	directorytest.RunExternal(t, directorytest.Unacknowledged, func(t *testing.T) directorytest.Backend { return newFakeService(t) })
 }
 
 // answering has the service say the same to every question.
-func answering(t *testing.T, timeout time.Duration, say func(*nats.Msg)) *natssource.Source {
+func sourceWithHandler(t *testing.T, timeout time.Duration, handler func(*nats.Msg)) *natssource.Source {
 	t.Helper()
-	ours, theirs := connections(t)
-	_, err := theirs.Subscribe("directory.check", say)
+	sourceConn, serviceConn := connections(t)
+	_, err := serviceConn.Subscribe("directory.check", handler)
 	testkit.Must(t, err)
-	testkit.Must(t, theirs.Flush())
-	source, err := natssource.New(natssource.Options{Conn: ours, Timeout: timeout})
+	testkit.Must(t, serviceConn.Flush())
+	source, err := natssource.New(natssource.Options{Conn: sourceConn, Timeout: timeout})
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, source.Stop(context.Background())) })
 	return source
 }
 
-func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
+func TestInvalidReplyDoesNotGrantAccess(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		say  func(*nats.Msg)
-		want string
+		handler func(*nats.Msg)
+		want    string
 	}{
 		"garbage":    {func(m *nats.Msg) { _ = m.Respond([]byte("yes")) }, "does not have the form"},
 		"nothing":    {func(m *nats.Msg) { _ = m.Respond(nil) }, "does not have the form"},
@@ -233,9 +233,9 @@ func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
 			if name == "silence" {
 				timeout = 100 * time.Millisecond // waited out
 			}
-			source := answering(t, timeout, c.say)
-			a, err := source.Ask(t.Context(), directory.Question{Conversation: "c1", User: "alice"})
-			if a.Yes || err == nil || !strings.Contains(err.Error(), c.want) {
+			source := sourceWithHandler(t, timeout, c.handler)
+			a, err := source.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "alice"})
+			if a.OK || err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %+v, %v, want %q", a, err, c.want)
 			}
 			if err := source.Check(t.Context()); !errors.Is(err, directory.ErrUnavailable) {
@@ -245,75 +245,77 @@ func TestWhatIsNoAnswerLetsNobodyIn(t *testing.T) {
 	}
 }
 
-func TestAServiceThatStartsAnewIsWaitedForAMoment(t *testing.T) {
+func TestLookupRetriesDuringServiceRestart(t *testing.T) {
 	t.Parallel()
-	s := newService(t)
+	s := newFakeService(t)
 	s.Put("c1")
 	s.Grant("c1", "alice")
 	source := s.Source(t)
 	defer func() { testkit.Must(t, source.Stop(t.Context())) }()
 	s.Down()
-	answered := make(chan error, 1)
+	done := make(chan error, 1)
 	go func() {
-		a, err := source.Ask(context.Background(), directory.Question{Conversation: "c1", User: "alice"})
-		if err == nil && !a.Yes {
+		a, err := source.Lookup(context.Background(), directory.Query{Conversation: "c1", User: "alice"})
+		if err == nil && !a.OK {
 			err = errors.New("it is a no")
 		}
-		answered <- err
+		done <- err
 	}()
-	for s.ours.Stats().OutMsgs == 0 {
+	for s.sourceConn.Stats().OutMsgs == 0 {
 		time.Sleep(time.Millisecond) // nobody is there yet when it is asked
 	}
 	s.Up(func() {})
-	testkit.Must(t, <-answered)
+	testkit.Must(t, <-done)
 }
 
-func TestWithoutThatSubjectNobodyKnowsTheConversationsOfAUser(t *testing.T) {
+func TestOfUserWithoutResponderReturnsErrExternal(t *testing.T) {
 	t.Parallel()
-	source := answering(t, testkit.WaitLimit, func(*nats.Msg) {})
-	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrElsewhere) || !strings.Contains(err.Error(), "no responder on directory.conversations") {
+	source := sourceWithHandler(t, testkit.WaitLimit, func(*nats.Msg) {})
+	if ids, err := source.OfUser(t.Context(), "alice", 10); !errors.Is(err, directory.ErrExternal) || !strings.Contains(err.Error(), "no responder on directory.conversations") {
 		t.Errorf("got %v, %v", ids, err)
 	}
 }
 
-func TestASubjectOfOnesOwnIsAsked(t *testing.T) {
+func TestCustomSubject(t *testing.T) {
 	t.Parallel()
 	if _, err := natssource.New(natssource.Options{Conn: new(nats.Conn), Subject: "a.*"}); err == nil || !strings.Contains(err.Error(), `"a.*"`) {
 		t.Errorf("got %v", err)
 	}
-	ours, theirs := connections(t)
-	_, err := theirs.Subscribe("acl.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"allowed":true}`)) })
+	sourceConn, serviceConn := connections(t)
+	_, err := serviceConn.Subscribe("acl.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"allowed":true}`)) })
 	testkit.Must(t, err)
-	testkit.Must(t, theirs.Flush())
-	source, err := natssource.New(natssource.Options{Conn: ours, Subject: "acl"})
+	testkit.Must(t, serviceConn.Flush())
+	source, err := natssource.New(natssource.Options{Conn: sourceConn, Subject: "acl"})
 	testkit.Must(t, err)
-	if a, err := source.Ask(t.Context(), directory.Question{Conversation: "c1", User: "alice"}); err != nil || !a.Yes {
+	if a, err := source.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "alice"}); err != nil || !a.OK {
 		t.Errorf("got %+v, %v", a, err)
 	}
-	told := make(heard, 10)
-	testkit.Must(t, source.Start(t.Context(), told))
-	testkit.Must(t, ours.Flush())
-	testkit.Must(t, theirs.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
-	if got := <-told; got != "changed c1" {
+	events := make(eventRecorder, 10)
+	testkit.Must(t, source.Start(t.Context(), events))
+	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, serviceConn.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
+	if got := <-events; got != "changed c1" {
 		t.Errorf("told %q", got)
 	}
 	testkit.Must(t, source.Stop(t.Context()))
 }
 
 // heard is what a source tells.
-type heard chan string
+type eventRecorder chan string
 
-func (h heard) Hearing(yes bool) {
-	if yes {
+func (h eventRecorder) SetWatching(watching bool) {
+	if watching {
 		h <- "hearing"
 	} else {
 		h <- "not hearing"
 	}
 }
 
-func (h heard) Changed(c directory.Change) { h <- "changed " + string(c.Conversation) + string(c.User) }
+func (h eventRecorder) Changed(c directory.Change) {
+	h <- "changed " + string(c.Conversation) + string(c.User)
+}
 
-func (h heard) want(t *testing.T, want ...string) {
+func (h eventRecorder) want(t *testing.T, want ...string) {
 	t.Helper()
 	for _, w := range want {
 		select {
@@ -329,25 +331,25 @@ func (h heard) want(t *testing.T, want ...string) {
 
 // Changes that are told by somebody who does not say that he goes on telling are taken,
 // and count for nothing more than that.
-func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
+func TestWatchingRequiresHeartbeats(t *testing.T) {
 	t.Parallel()
-	ours, theirs := connections(t)
+	sourceConn, serviceConn := connections(t)
 	var log bytes.Buffer
-	source, err := natssource.New(natssource.Options{Conn: ours, Silence: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	source, err := natssource.New(natssource.Options{Conn: sourceConn, Silence: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	testkit.Must(t, err)
-	h := make(heard, 100)
+	h := make(eventRecorder, 100)
 	testkit.Must(t, source.Start(t.Context(), h))
-	testkit.Must(t, ours.Flush())
-	tell := func(text string) { t.Helper(); testkit.Must(t, theirs.Publish("directory.changed", []byte(text))) }
+	testkit.Must(t, sourceConn.Flush())
+	publish := func(text string) { t.Helper(); testkit.Must(t, serviceConn.Publish("directory.changed", []byte(text))) }
 
-	tell(`{"conversation":"c1"}`)
+	publish(`{"conversation":"c1"}`)
 	h.want(t, "changed c1", "not hearing")
 	for range 2 {
-		tell("")
+		publish("")
 		h.want(t, "hearing", "changed ")
-		tell(`{"user":"bob"}`)
-		tell("")
-		tell(`{"user":"carol"}`)
+		publish(`{"user":"bob"}`)
+		publish("")
+		publish(`{"user":"carol"}`)
 		h.want(t, "changed bob", "changed carol", "not hearing")
 	}
 	testkit.Must(t, source.Stop(t.Context()))
@@ -358,27 +360,27 @@ func TestChangesCountAsHeardWhileSomebodySaysThatTheyAreTold(t *testing.T) {
 
 // A connection that was cut for a moment has missed what was said then, though nobody was
 // silent for long.
-func TestACutConnectionHasEverythingLookedAtAgain(t *testing.T) {
+func TestReconnectTriggersFullRecheck(t *testing.T) {
 	t.Parallel()
-	ours, theirs := connections(t)
-	source, err := natssource.New(natssource.Options{Conn: ours, Silence: time.Hour})
+	sourceConn, serviceConn := connections(t)
+	source, err := natssource.New(natssource.Options{Conn: sourceConn, Silence: time.Hour})
 	testkit.Must(t, err)
-	h := make(heard, 100)
+	h := make(eventRecorder, 100)
 	testkit.Must(t, source.Start(t.Context(), h))
 	defer func() { testkit.Must(t, source.Stop(context.Background())) }()
-	testkit.Must(t, ours.Flush())
-	testkit.Must(t, theirs.Publish("directory.changed", nil))
+	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, serviceConn.Publish("directory.changed", nil))
 	h.want(t, "hearing", "changed ")
-	testkit.Must(t, ours.ForceReconnect())
-	for !ours.IsConnected() || ours.Stats().Reconnects == 0 {
+	testkit.Must(t, sourceConn.ForceReconnect())
+	for !sourceConn.IsConnected() || sourceConn.Stats().Reconnects == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	testkit.Must(t, ours.Flush())
-	testkit.Must(t, theirs.Publish("directory.changed", nil))
+	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, serviceConn.Publish("directory.changed", nil))
 	h.want(t, "changed ")
 }
 
-func TestOptionsAreChecked(t *testing.T) {
+func TestNewValidatesOptions(t *testing.T) {
 	t.Parallel()
 	for _, o := range []natssource.Options{{}, {Conn: &nats.Conn{}, Timeout: -1}, {Conn: &nats.Conn{}, Silence: -1}} {
 		if _, err := natssource.New(o); err == nil {

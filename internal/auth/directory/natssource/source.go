@@ -19,14 +19,14 @@ import (
 
 // What follows Options.Subject, in account STATUS.
 const (
-	check         = ".check"
-	conversations = ".conversations"
-	changed       = ".changed"
+	checkSuffix         = ".check"
+	conversationsSuffix = ".conversations"
+	changedSuffix       = ".changed"
 )
 
 // askAgain is how long after nobody was there to answer the question is put again. A
 // service that starts anew is away for a moment, and browsers need not notice.
-const askAgain = 100 * time.Millisecond
+const noRespondersRetryDelay = 100 * time.Millisecond
 
 // Source asks the service. Safe for concurrent use.
 type Source struct {
@@ -45,7 +45,7 @@ func New(opts Options) (*Source, error) {
 
 // Check has the service answer a question. The error wraps directory.ErrUnavailable.
 func (s *Source) Check(ctx context.Context) error {
-	if _, err := s.Ask(ctx, directory.Question{Conversation: "check"}); err != nil {
+	if _, err := s.Lookup(ctx, directory.Query{Conversation: "check"}); err != nil {
 		return fmt.Errorf("directory over NATS: %w: %w", directory.ErrUnavailable, err)
 	}
 	return nil
@@ -53,12 +53,12 @@ func (s *Source) Check(ctx context.Context) error {
 
 // Start begins to tell to of changes. The service need not be there: it connects to this
 // server, and so comes after it.
-func (s *Source) Start(_ context.Context, to directory.Heard) error {
-	sub, err := s.opts.Conn.SubscribeSync(s.opts.Subject + changed)
+func (s *Source) Start(_ context.Context, listener directory.ChangeListener) error {
+	sub, err := s.opts.Conn.SubscribeSync(s.opts.Subject + changedSuffix)
 	if err != nil {
 		return fmt.Errorf("directory over NATS: %w", err)
 	}
-	s.tasks.Go(func() { s.listen(sub, to) }) // ends with Stop
+	s.tasks.Go(func() { s.listen(sub, listener) }) // ends with Stop
 	return nil
 }
 
@@ -69,20 +69,20 @@ func (s *Source) Stop(context.Context) error {
 }
 
 // Ask implements cached.Source.
-func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
 	for {
-		data, err := s.request(ctx, s.opts.Subject+check, wire.Question(q))
-		if errors.Is(err, nats.ErrNoResponders) && pause.For(ctx.Done(), askAgain) {
+		data, err := s.request(ctx, s.opts.Subject+checkSuffix, wire.EncodeQuery(q))
+		if errors.Is(err, nats.ErrNoResponders) && pause.For(ctx.Done(), noRespondersRetryDelay) {
 			continue
 		}
 		if err != nil {
-			return directory.Answer{}, err
+			return directory.Reply{}, err
 		}
-		a, err := wire.ParseAnswer(data)
+		a, err := wire.ParseReply(data)
 		if err != nil {
-			return directory.Answer{}, fmt.Errorf("%s%s: %w", s.opts.Subject, check, err)
+			return directory.Reply{}, fmt.Errorf("%s%s: %w", s.opts.Subject, checkSuffix, err)
 		}
 		return a, nil
 	}
@@ -92,9 +92,9 @@ func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answe
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
-	data, err := s.request(ctx, s.opts.Subject+conversations, wire.QuestionOfUser(user, limit))
+	data, err := s.request(ctx, s.opts.Subject+conversationsSuffix, wire.EncodeListRequest(user, limit))
 	if errors.Is(err, nats.ErrNoResponders) {
-		return nil, fmt.Errorf("%w: no responder on %s%s", directory.ErrElsewhere, s.opts.Subject, conversations)
+		return nil, fmt.Errorf("%w: no responder on %s%s", directory.ErrExternal, s.opts.Subject, conversationsSuffix)
 	}
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func (s *Source) Check(ctx context.Context) error {
 		s.unsubscribe(conn)
 		return err
 	case errors.Is(listenErr, errNoNotifications):
-		return errors.Join(err, fmt.Errorf("directory.listen: %w; until then the server polls every %v", listenErr, pollEvery))
+		return errors.Join(err, fmt.Errorf("directory.listen: %w; until then the server polls every %v", listenErr, pollInterval))
 	}
 	return errors.Join(err, fmt.Errorf("directory.listen: %w", connectionError(listenErr)))
 }
@@ -55,21 +55,21 @@ func connectionError(err error) error {
 func (s *Source) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*s.opts.Timeout)
 	defer cancel()
-	var wrong []error
+	var errs []error
 	for _, q := range s.opts.queries() {
 		described, err := s.describe(ctx, q.sql)
 		switch {
 		case isPermanent(err):
-			wrong = append(wrong, q.rejected(err))
+			errs = append(errs, q.wrapError(err))
 		case err != nil:
 			return fmt.Errorf("directory in PostgreSQL: %w", connectionError(err))
 		case len(described.ParamOIDs) != len(q.parameters):
-			wrong = append(wrong, fmt.Errorf("directory.%s has %d parameters: it must have %s", q.name, len(described.ParamOIDs), numbered(q.parameters)))
+			errs = append(errs, fmt.Errorf("directory.%s has %d parameters: it must have %s", q.name, len(described.ParamOIDs), formatParameters(q.parameters)))
 		case len(described.Fields) == 0:
-			wrong = append(wrong, fmt.Errorf("directory.%s returns no rows: it must be a select", q.name))
+			errs = append(errs, fmt.Errorf("directory.%s returns no rows: it must be a select", q.name))
 		}
 	}
-	return errors.Join(wrong...)
+	return errors.Join(errs...)
 }
 
 func (s *Source) describe(ctx context.Context, sql string) (*pgconn.StatementDescription, error) {
@@ -88,8 +88,8 @@ func (s *Source) describe(ctx context.Context, sql string) (*pgconn.StatementDes
 	return conn.Prepare(ctx, "", sql, nil)
 }
 
-func (q query) rejected(err error) error {
-	e, advice := rejection(err), ""
+func (q query) wrapError(err error) error {
+	e, advice := statementError(err), ""
 	switch e.Code {
 	case "42501":
 		advice = ": grant the role SELECT on the tables, and USAGE on their schema"
@@ -100,7 +100,7 @@ func (q query) rejected(err error) error {
 }
 
 // numbered is "$1 (the user) and $2 (the conversation)".
-func numbered(parameters []string) string {
+func formatParameters(parameters []string) string {
 	words := make([]string, len(parameters))
 	for i, p := range parameters {
 		words[i] = fmt.Sprintf("$%d (%s)", i+1, p)
@@ -110,7 +110,7 @@ func numbered(parameters []string) string {
 
 // tablesRead lists the tables that the transaction has read, with their row-level security
 // and the events on which no trigger fires. The numbers are the bits of pg_trigger.tgtype.
-const tablesRead = `select c.oid::regclass::text,
+const tablesReadSQL = `select c.oid::regclass::text,
 	row_security_active(c.oid) and has_any_column_privilege(c.oid, 'select'),
 	exists(select from pg_policy p, unnest(p.polroles) r where p.polrelid = c.oid and p.polpermissive and p.polcmd in ('r', '*')
 		and case when r = 0 then true else pg_has_role(r, 'usage') end) and pg_relation_size(c.oid) = 0,
@@ -122,60 +122,60 @@ where c.relkind in ('r', 'p') and not c.relispartition and c.relnamespace <> 'pg
 order by 1`
 
 // table is a row of tablesRead.
-type table struct {
-	name        string
-	secured     bool   // row-level security applies to the role
-	empty       bool   // a policy applies, and there are no rows to try it on
-	untriggered string // events
+type tableInfo struct {
+	name            string
+	rowSecurity     bool   // row-level security applies to the role
+	empty           bool   // a policy applies, and there are no rows to try it on
+	missingTriggers string // events
 }
 
 // inspect runs each query with unknown ids, and examines the tables that it reads.
 func (s *Source) inspect(ctx context.Context) error {
-	var wrong []error
+	var errs []error
 	seen := map[string]bool{}
 	for _, q := range s.opts.queries() {
 		args := arguments(unknownID, unknownID)[:len(q.parameters)]
 		tables, err := s.tablesOf(ctx, q.sql, args)
-		if isForeign(err) {
+		if isTypeMismatch(err) {
 			tables, err = s.tablesOf(ctx, q.sql, make([][]byte, len(args)))
 		}
-		switch e := rejection(err); {
-		case e != nil && (e.Code == "P0001" || e.Code == "P0002" || isForeign(err)): // raised by the team's function
-			s.opts.Logger.Warn("a directory query fails for unknown ids, so their clients are told to retry: return false or no row instead", "error", q.rejected(err))
+		switch e := statementError(err); {
+		case e != nil && (e.Code == "P0001" || e.Code == "P0002" || isTypeMismatch(err)): // raised by the team's function
+			s.opts.Logger.Warn("a directory query fails for unknown ids, so their clients are told to retry: return false or no row instead", "error", q.wrapError(err))
 		case e != nil:
-			wrong = append(wrong, q.rejected(err))
+			errs = append(errs, q.wrapError(err))
 		case err != nil:
 			return fmt.Errorf("directory in PostgreSQL: %w", connectionError(err))
 		}
 		for _, t := range tables {
 			if !seen[t.name] {
 				seen[t.name] = true
-				wrong = append(wrong, s.inspectTable(ctx, q, t))
+				errs = append(errs, s.inspectTable(ctx, q, t))
 			}
 		}
 	}
-	if yes, _ := s.decide(ctx, s.opts.Access, unknownID, unknownID); yes { // an error is reported above
+	if ok, _ := s.decide(ctx, s.opts.Access, unknownID, unknownID); ok { // an error is reported above
 		s.opts.Logger.Warn("directory.access admits a made-up user to a made-up conversation: it may admit everyone")
 	}
 	if s.onReplica() {
 		s.opts.Logger.Warn("the directory's queries go to a read replica, which may lag: changes of access take effect late, and with directory.listen the server polls for them")
 	}
-	return errors.Join(wrong...)
+	return errors.Join(errs...)
 }
 
-func (s *Source) tablesOf(ctx context.Context, sql string, args [][]byte) (tables []table, err error) {
-	err = s.run(ctx, statement{sql: sql, args: args}, statement{sql: tablesRead, each: func(row [][]byte, _ []pgconn.FieldDescription) bool {
-		tables = append(tables, table{string(row[0]), string(row[1]) == "t", string(row[2]) == "t", string(row[3])})
+func (s *Source) tablesOf(ctx context.Context, sql string, args [][]byte) (tables []tableInfo, err error) {
+	err = s.run(ctx, statement{sql: sql, args: args}, statement{sql: tablesReadSQL, each: func(row [][]byte, _ []pgconn.FieldDescription) bool {
+		tables = append(tables, tableInfo{string(row[0]), string(row[1]) == "t", string(row[2]) == "t", string(row[3])})
 		return true
 	}})
 	return tables, err
 }
 
-func (s *Source) inspectTable(ctx context.Context, q query, t table) error {
-	if s.opts.Listen != "" && t.untriggered != "" {
-		s.opts.Logger.Warn("a table that the directory reads lacks a trigger, so such a change does not end open subscriptions at once: see docs/how-to/external-directory.md", "table", t.name, "events", t.untriggered)
+func (s *Source) inspectTable(ctx context.Context, q query, t tableInfo) error {
+	if s.opts.Listen != "" && t.missingTriggers != "" {
+		s.opts.Logger.Warn("a table that the directory reads lacks a trigger, so such a change does not end open subscriptions at once: see docs/how-to/external-directory.md", "table", t.name, "events", t.missingTriggers)
 	}
-	if !t.secured {
+	if !t.rowSecurity {
 		return nil
 	}
 	visible, err := s.evaluate(ctx, "select 1 from "+t.name+" limit 1", nil) // regclass has quoted the name

@@ -19,7 +19,7 @@ const (
 // say no, or else of its last row.
 type outcome struct {
 	row     bool // there was one
-	no      bool // saysNo holds for all rows
+	falsy   bool // saysNo holds for all rows
 	value   string
 	boolean bool // the column's type
 	failed  bool // of a probe: the query cannot take NULL
@@ -31,19 +31,19 @@ func (s *Source) evaluate(ctx context.Context, sql string, args [][]byte) (o out
 		if len(row) > 0 {
 			o.value = strings.ToLower(strings.TrimSpace(string(row[0])))
 			o.boolean = fields[0].DataTypeOID == boolType
-			o.no = fields[0].DataTypeOID != voidType && saysNo(o.value)
+			o.falsy = fields[0].DataTypeOID != voidType && isFalsy(o.value)
 		}
-		return o.no
+		return o.falsy
 	}})
 	return o, err
 }
 
-func saysNo(value string) bool {
+func isFalsy(value string) bool {
 	n, err := strconv.ParseFloat(value, 64)
 	return err == nil && n == 0 || slices.Contains([]string{"", "f", "false", "n", "no", "off", "null", "none", "deny", "denied", "{}", "[]"}, value)
 }
 
-func saysYes(value string) bool {
+func isTruthy(value string) bool {
 	return slices.Contains([]string{"1", "t", "true", "y", "yes", "on"}, value)
 }
 
@@ -58,13 +58,13 @@ func (s *Source) probe(ctx context.Context, sql string, args [][]byte) (outcome,
 
 // baseline is the probe with NULL for all ids. It runs once for each database.
 func (s *Source) baseline(ctx context.Context, sql string, parameters int) (outcome, error) {
-	at := s.queries.Load()
-	if o, ok := at.baselines.Load(sql); ok {
+	ep := s.queries.Load()
+	if o, ok := ep.baselines.Load(sql); ok {
 		return o.(outcome), nil
 	}
 	o, err := s.probe(ctx, sql, make([][]byte, parameters))
 	if err == nil {
-		at.baselines.Store(sql, o)
+		ep.baselines.Store(sql, o)
 	}
 	return o, err
 }
@@ -77,30 +77,30 @@ func (s *Source) decide(ctx context.Context, sql string, ids ...string) (bool, e
 	args := arguments(ids...)
 	got, err := s.evaluate(ctx, sql, args)
 	switch {
-	case isForeign(err):
+	case isTypeMismatch(err):
 		return false, nil
 	case err != nil || !got.row:
 		return false, err
-	case saysYes(got.value):
+	case isTruthy(got.value):
 		return true, nil
 	}
 	unknown, err := s.baseline(ctx, sql, len(args))
 	switch {
 	case err != nil:
 		return false, err
-	case !got.no: // but "guest" or -1 is no yes if an unknown user gets the same
+	case !got.falsy: // but "guest" or -1 is no yes if an unknown user gets the same
 		return !unknown.row || unknown.value != got.value, nil
 	case unknown.row || unknown.failed:
 		return false, nil
 	}
 	for i := 0; len(args) > 1 && i < len(args); i++ {
-		partly := slices.Clone(args)
-		partly[i] = nil
-		if unknown, err = s.probe(ctx, sql, partly); err != nil || unknown.row || unknown.failed {
+		partial := slices.Clone(args)
+		partial[i] = nil
+		if unknown, err = s.probe(ctx, sql, partial); err != nil || unknown.row || unknown.failed {
 			return false, err
 		}
 	}
-	if got.boolean && !s.warnedOfFalse.Swap(true) {
+	if got.boolean && !s.warnedFalseRow.Swap(true) {
 		s.opts.Logger.Warn("a directory query returned a row with false, which counts as yes because it returns no row for unknown ids: if false should deny, move the condition into the where clause", "query", sql)
 	}
 	return true, nil

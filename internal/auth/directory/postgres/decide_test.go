@@ -13,9 +13,9 @@ import (
 )
 
 // open returns a source that is not started, and its log.
-func open(t *testing.T, opts postgres.Options) (*postgres.Source, *lines) {
+func newSource(t *testing.T, opts postgres.Options) (*postgres.Source, *logBuffer) {
 	t.Helper()
-	log := &lines{}
+	log := &logBuffer{}
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
 	source, err := postgres.New(opts)
 	testkit.Must(t, err)
@@ -65,13 +65,13 @@ func TestQueriesAdmitMembersOnly(t *testing.T) {
 		} {
 			opts := options(url)
 			opts.Access = access
-			source, _ := open(t, opts)
-			for q, want := range map[directory.Question]bool{
+			source, _ := newSource(t, opts)
+			for q, want := range map[directory.Query]bool{
 				{Conversation: "c2", User: "alice"}: true, {Conversation: "c1", User: "alice"}: true,
 				{Conversation: "c2", User: "bob"}: false, {Conversation: "c2", User: "mallory"}: false, {Conversation: "c9", User: "alice"}: false,
 			} {
-				if got, err := source.Ask(t.Context(), q); err != nil || got.Yes != want {
-					t.Errorf("%s: %+v: got %v, %v", access, q, got.Yes, err)
+				if got, err := source.Lookup(t.Context(), q); err != nil || got.OK != want {
+					t.Errorf("%s: %+v: got %v, %v", access, q, got.OK, err)
 				}
 			}
 			testkit.Must(t, source.Stop(t.Context()))
@@ -81,16 +81,16 @@ func TestQueriesAdmitMembersOnly(t *testing.T) {
 	for _, conversation := range []string{"select exists(select 1" + exists + ")", "select count(*)" + exists, "select max(id)" + exists, "select false" + exists} {
 		opts := options(direct)
 		opts.Conversation, opts.Categories = conversation, "select name from conversations left join categories on conversation = id where id = $1"
-		source, _ := open(t, opts)
-		for q, want := range map[directory.Question]bool{{Conversation: "c2"}: true, {Conversation: "c9"}: false} {
-			if got, err := source.Ask(t.Context(), q); err != nil || got.Yes != want || len(got.Categories) > 0 {
+		source, _ := newSource(t, opts)
+		for q, want := range map[directory.Query]bool{{Conversation: "c2"}: true, {Conversation: "c9"}: false} {
+			if got, err := source.Lookup(t.Context(), q); err != nil || got.OK != want || len(got.Categories) > 0 {
 				t.Errorf("%s: %+v: got %+v, %v", conversation, q, got, err)
 			}
 		}
 	}
 }
 
-func TestCheckNamesTheCause(t *testing.T) {
+func TestCheckReportsMisconfiguration(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	url := server.Database(t, "team")
@@ -133,7 +133,7 @@ func TestCheckNamesTheCause(t *testing.T) {
 			if c.listenURL != "" {
 				opts.ListenURLFile = urlFile(t, c.listenURL)
 			}
-			source, log := open(t, opts)
+			source, log := newSource(t, opts)
 			got := ""
 			if err := source.Check(t.Context()); err != nil {
 				got = err.Error()

@@ -19,13 +19,13 @@ import (
 const (
 	// aliveEvery is how often a silent listening connection is tested: a network that drops
 	// packets closes nothing.
-	aliveEvery = 2 * time.Second
+	pingInterval = 2 * time.Second
 	// maxRetry bounds the time between two attempts, and unsuitedRetry is that time for an
 	// address that cannot deliver notifications.
-	maxRetry      = 5 * time.Second
-	unsuitedRetry = 30 * time.Second
+	maxRetryDelay         = 5 * time.Second
+	unsupportedRetryDelay = 30 * time.Second
 	// poolerRounds is how often two connections compare their server processes.
-	poolerRounds = 8
+	poolerCheckRounds = 8
 )
 
 // errNoNotifications is wrapped by the reasons why a database that answers delivers none.
@@ -34,23 +34,23 @@ var errNoNotifications = errors.New("notifications do not arrive")
 const useListenURL = "set directory.listen_url_file to a direct connection to the primary"
 
 var (
-	errPooler  = fmt.Errorf("%w: the URL leads to a connection pooler in transaction mode, such as PgBouncer, where LISTEN does not work: %s", errNoNotifications, useListenURL)
-	errReplica = fmt.Errorf("%w: the URL leads to a read replica (hot standby), where LISTEN does not work: use the primary", errNoNotifications)
-	errLost    = fmt.Errorf("%w: a test notification was sent and not received, so LISTEN goes through a pooler or to another database than the queries: %s", errNoNotifications, useListenURL)
+	errPooler               = fmt.Errorf("%w: the URL leads to a connection pooler in transaction mode, such as PgBouncer, where LISTEN does not work: %s", errNoNotifications, useListenURL)
+	errReplica              = fmt.Errorf("%w: the URL leads to a read replica (hot standby), where LISTEN does not work: use the primary", errNoNotifications)
+	errTestNotificationLost = fmt.Errorf("%w: a test notification was sent and not received, so LISTEN goes through a pooler or to another database than the queries: %s", errNoNotifications, useListenURL)
 )
 
 // listen receives changes until Stop, over as many connections as it takes.
-func (s *Source) listen(to directory.Heard) {
-	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetry}
+func (s *Source) listen(listener directory.ChangeListener) {
+	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetryDelay}
 	var warned error
 	for s.tasks.Context().Err() == nil {
-		at := s.notifications.Load()
+		ep := s.notifications.Load()
 		// A new URL for the queries may lead to another database, so it needs a new test too.
-		ctx, cancel := context.WithCancel(at.ctx)
+		ctx, cancel := context.WithCancel(ep.ctx)
 		stop := context.AfterFunc(s.queries.Load().ctx, cancel)
-		worked, err := s.receive(ctx, at, to)
+		worked, err := s.receive(ctx, ep, listener)
 		s.listening.Store(false)
-		to.Hearing(false)
+		listener.SetWatching(false)
 		if worked {
 			backoff.Reset()
 			warned = nil
@@ -59,10 +59,10 @@ func (s *Source) listen(to directory.Heard) {
 		case ctx.Err() != nil: // stopped, or a URL has changed
 		case errors.Is(err, errNoNotifications):
 			if err != warned {
-				s.opts.Logger.Warn("the directory's database delivers no notifications: open subscriptions are checked by polling", "every", pollEvery, "error", err)
+				s.opts.Logger.Warn("the directory's database delivers no notifications: open subscriptions are checked by polling", "every", pollInterval, "error", err)
 			}
 			warned = err
-			pause.For(ctx.Done(), unsuitedRetry)
+			pause.For(ctx.Done(), unsupportedRetryDelay)
 		default:
 			s.opts.Logger.Warn("cannot listen for changes in the directory's database: polling, and retrying", "error", err)
 			backoff.Wait(ctx.Done())
@@ -74,21 +74,21 @@ func (s *Source) listen(to directory.Heard) {
 
 // receive listens on one connection until it breaks or ctx ends. worked is true if
 // notifications arrived on it.
-func (s *Source) receive(ctx context.Context, at *place, to directory.Heard) (worked bool, err error) {
-	conn, err := s.subscribe(ctx, at, func(payload string) { to.Changed(s.change(payload)) })
+func (s *Source) receive(ctx context.Context, ep *endpoint, listener directory.ChangeListener) (worked bool, err error) {
+	conn, err := s.subscribe(ctx, ep, func(payload string) { listener.Changed(s.parseChange(payload)) })
 	if err != nil {
 		return false, err
 	}
 	defer s.unsubscribe(conn)
 	s.listening.Store(true)
-	to.Hearing(true)
-	to.Changed(directory.Change{}) // whatever was missed before
+	listener.SetWatching(true)
+	listener.Changed(directory.Change{}) // whatever was missed before
 	for {
-		waiting, cancel := context.WithTimeout(ctx, aliveEvery)
+		waiting, cancel := context.WithTimeout(ctx, pingInterval)
 		err := conn.WaitForNotification(waiting)
-		silent := errors.Is(waiting.Err(), context.DeadlineExceeded)
+		timedOut := errors.Is(waiting.Err(), context.DeadlineExceeded)
 		cancel()
-		if err != nil && silent && !conn.IsClosed() {
+		if err != nil && timedOut && !conn.IsClosed() {
 			ctx, cancel := context.WithTimeout(ctx, 2*s.opts.Timeout)
 			err = conn.Ping(ctx)
 			cancel()
@@ -101,21 +101,21 @@ func (s *Source) receive(ctx context.Context, at *place, to directory.Heard) (wo
 
 // subscribe returns a connection that listens, and on which a test notification has arrived.
 // Payloads go to notified while the connection is read.
-func (s *Source) subscribe(ctx context.Context, at *place, notified func(payload string)) (_ *pgconn.PgConn, err error) {
+func (s *Source) subscribe(ctx context.Context, ep *endpoint, onNotification func(payload string)) (_ *pgconn.PgConn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*s.opts.Timeout)
 	defer cancel()
 	test, arrived := "statuswire_test_"+rand.Text(), false
-	conn, err := at.connect(ctx, func(_ *pgconn.PgConn, n *pgconn.Notification) {
+	conn, err := ep.connect(ctx, func(_ *pgconn.PgConn, n *pgconn.Notification) {
 		if n.Channel == test {
 			arrived = true
 			return
 		}
-		notified(n.Payload)
+		onNotification(n.Payload)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkSession(ctx, at, conn); err != nil {
+	if err := s.checkSession(ctx, ep, conn); err != nil {
 		s.disconnect(conn)
 		return nil, err
 	}
@@ -127,15 +127,15 @@ func (s *Source) subscribe(ctx context.Context, at *place, notified func(payload
 	if err := conn.Exec(ctx, "listen "+pgx.Identifier{s.opts.Listen}.Sanitize()+"; listen "+pgx.Identifier{test}.Sanitize()).Close(); err != nil {
 		return nil, err
 	}
-	if err := s.notify(ctx, at, test); err != nil {
+	if err := s.notify(ctx, ep, test); err != nil {
 		return nil, err
 	}
-	waiting, cancel := context.WithTimeout(ctx, min(2*s.opts.Timeout, maxRetry))
+	waiting, cancel := context.WithTimeout(ctx, min(2*s.opts.Timeout, maxRetryDelay))
 	defer cancel()
 	for !arrived {
 		if err := conn.WaitForNotification(waiting); err != nil {
 			if waiting.Err() != nil && ctx.Err() == nil {
-				err = errLost
+				err = errTestNotificationLost
 			}
 			return nil, err
 		}
@@ -145,8 +145,8 @@ func (s *Source) subscribe(ctx context.Context, at *place, notified func(payload
 
 // notify sends the test notification to the database of the queries. A replica cannot send
 // one, so then it goes to the place that is listened to.
-func (s *Source) notify(ctx context.Context, at *place, channel string) error {
-	send := func(from *place) error {
+func (s *Source) notify(ctx context.Context, ep *endpoint, channel string) error {
+	send := func(from *endpoint) error {
 		conn, err := from.connect(ctx, nil)
 		if err != nil {
 			return err
@@ -155,8 +155,8 @@ func (s *Source) notify(ctx context.Context, at *place, channel string) error {
 		return conn.Exec(ctx, "notify "+pgx.Identifier{channel}.Sanitize()).Close()
 	}
 	err := send(s.queries.Load())
-	if e := rejection(err); e != nil && e.Code == "25006" { // not during recovery
-		return send(at)
+	if e := statementError(err); e != nil && e.Code == "25006" { // not during recovery
+		return send(ep)
 	}
 	return err
 }
@@ -164,24 +164,24 @@ func (s *Source) notify(ctx context.Context, at *place, channel string) error {
 // checkSession returns an error unless the connection has a session of its own on a primary.
 // It must know before LISTEN, which would otherwise stay on a server connection that the
 // pooler lends to the team's application.
-func (s *Source) checkSession(ctx context.Context, at *place, conn *pgconn.PgConn) error {
+func (s *Source) checkSession(ctx context.Context, ep *endpoint, conn *pgconn.PgConn) error {
 	pid, err := serverProcess(ctx, conn)
 	if err != nil || pid == strconv.FormatUint(uint64(conn.PID()), 10) { // a pooler makes up the id that it announces
 		return err
 	}
 	// In session mode the connection keeps its process, and no other connection gets it.
-	other, err := at.connect(ctx, nil)
+	other, err := ep.connect(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer s.disconnect(other)
-	for range poolerRounds {
+	for range poolerCheckRounds {
 		for _, c := range []*pgconn.PgConn{conn, other, conn} { // uneven, or a round robin could keep step
-			now, err := serverProcess(ctx, c)
+			current, err := serverProcess(ctx, c)
 			if err != nil {
 				return err
 			}
-			if (now == pid) != (c == conn) {
+			if (current == pid) != (c == conn) {
 				return errPooler
 			}
 		}
@@ -216,7 +216,7 @@ func (s *Source) disconnect(conn *pgconn.PgConn) {
 }
 
 // change parses a notification. One that cannot be read may be about anything.
-func (s *Source) change(payload string) directory.Change {
+func (s *Source) parseChange(payload string) directory.Change {
 	c, err := wire.ParseChange([]byte(payload))
 	if err != nil {
 		s.opts.Logger.Warn("invalid notification from the directory's database; rechecking all access", "error", err)

@@ -9,10 +9,10 @@ import (
 
 const (
 	// pollEvery is how often open subscriptions are checked without notifications.
-	pollEvery = 4 * time.Second
+	pollInterval = 4 * time.Second
 	// replicaMemory is how long after a query on a replica polling goes on. One address may
 	// lead to the primary and to replicas in turn.
-	replicaMemory = time.Minute
+	replicaPollWindow = time.Minute
 )
 
 // Polling reports whether access is checked by polling: notifications do not arrive, or the
@@ -24,17 +24,17 @@ func (s *Source) Polling() (polling, ok bool) {
 
 func (s *Source) onReplica() bool {
 	seen := s.replicaSeen.Load()
-	return seen != nil && time.Since(*seen) < replicaMemory
+	return seen != nil && time.Since(*seen) < replicaPollWindow
 }
 
 // poll reports a change of everything at intervals while that is needed, until Stop.
-func (s *Source) poll(to directory.Heard) {
-	for pause.For(s.tasks.Done(), pollEvery) {
+func (s *Source) poll(listener directory.ChangeListener) {
+	for pause.For(s.tasks.Done(), pollInterval) {
 		if polling, _ := s.Polling(); !polling {
 			continue
 		}
 		if s.run(s.tasks.Context()) == nil { // a database that is down cannot answer the checks
-			to.Changed(directory.Change{})
+			listener.Changed(directory.Change{})
 		}
 	}
 }

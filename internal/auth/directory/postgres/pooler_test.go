@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func (r *rig) wantPolling(want bool) {
+func (r *fixture) wantPolling(want bool) {
 	r.t.Helper()
 	if got, _ := r.source.Polling(); got != want {
 		r.t.Errorf("polling is %v, want %v\n%s", got, want, r.log)
@@ -34,11 +34,11 @@ func TestPoolersAndReplicas(t *testing.T) {
 			o.URL = url + "&schema=other"
 			o.Access = "select 1 from members where set_config('app.user', $1, false) = user_id and conversation = $2"
 		})
-		var asking sync.WaitGroup
+		var wg sync.WaitGroup
 		for i := range 32 {
-			asking.Go(func() { r.wantAdmits("c1", status.UserID(fmt.Sprint("u", i)), false) })
+			wg.Go(func() { r.wantAdmits("c1", status.UserID(fmt.Sprint("u", i)), false) })
 		}
-		asking.Wait()
+		wg.Wait()
 		r.wantAdmits("c1", "bob", true)
 		testkit.Eventually(t, "the pooler is named", func() bool { return strings.Contains(r.log.String(), "pooler in transaction mode") })
 		r.wantPolling(true)

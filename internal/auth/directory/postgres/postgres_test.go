@@ -67,34 +67,34 @@ func holdSlow(t *testing.T, server *pgtest.Server, database string) (release fun
 }
 
 // rig is a directory in a database of the test's.
-type rig struct {
+type fixture struct {
 	*cache.Directory
 	t       *testing.T
 	server  *pgtest.Server
 	name    string
 	source  *postgres.Source
-	log     *lines
+	log     *logBuffer
 	changes chan directory.Change
 }
 
-type lines struct {
+type logBuffer struct {
 	mu  sync.Mutex
-	all bytes.Buffer
+	buf bytes.Buffer
 }
 
-func (l *lines) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.all.Write(p)
+	return l.buf.Write(p)
 }
 
-func (l *lines) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.all.String()
+	return l.buf.String()
 }
 
-func start(t *testing.T, change ...func(*postgres.Options, *cache.Options)) *rig {
+func start(t *testing.T, change ...func(*postgres.Options, *cache.Options)) *fixture {
 	t.Helper()
 	r := startOn(t, pgtest.Start(t), "team", change...)
 	if _, listens := r.source.Polling(); listens {
@@ -104,9 +104,9 @@ func start(t *testing.T, change ...func(*postgres.Options, *cache.Options)) *rig
 }
 
 // startOn makes a database on the server, and does not wait until it is listened to.
-func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*postgres.Options, *cache.Options)) *rig {
+func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*postgres.Options, *cache.Options)) *fixture {
 	t.Helper()
-	r := &rig{t: t, server: server, name: name, log: &lines{}, changes: make(chan directory.Change, 1000)}
+	r := &fixture{t: t, server: server, name: name, log: &logBuffer{}, changes: make(chan directory.Change, 1000)}
 	opts, cacheOpts := options(server.Database(t, r.name)), cache.Options{Negative: time.Hour}
 	opts.Logger = slog.New(slog.NewTextHandler(r.log, nil))
 	server.Exec(t, r.name, schema)
@@ -130,12 +130,12 @@ func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*p
 	return r
 }
 
-func (r *rig) exec(sql string, args ...any) {
+func (r *fixture) exec(sql string, args ...any) {
 	r.t.Helper()
 	r.server.Exec(r.t, r.name, sql, args...)
 }
 
-func (r *rig) wantChange(want directory.Change) {
+func (r *fixture) wantChange(want directory.Change) {
 	r.t.Helper()
 	for deadline := time.After(30 * time.Second); ; {
 		select {
@@ -149,7 +149,7 @@ func (r *rig) wantChange(want directory.Change) {
 	}
 }
 
-func (r *rig) wantAdmits(c status.ConversationID, u status.UserID, want bool) {
+func (r *fixture) wantAdmits(c status.ConversationID, u status.UserID, want bool) {
 	r.t.Helper()
 	if got, err := r.Admits(r.t.Context(), c, u); err != nil || got != want {
 		r.t.Errorf("Admits(%s, %s) is %v, %v, want %v", c, u, got, err, want)
@@ -157,24 +157,24 @@ func (r *rig) wantAdmits(c status.ConversationID, u status.UserID, want bool) {
 }
 
 // 200 rows come and go; the times are told.
-func TestAChangeOfARowIsFelt(t *testing.T) {
+func TestRowChangesInvalidateCache(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	r.wantAdmits("c1", "carol", false)
-	var felt []time.Duration
+	var latencies []time.Duration
 	change := func(sql string, want bool) {
 		r.exec(sql)
 		committed := time.Now()
 		r.wantChange(directory.Change{Conversation: "c1"})
 		r.wantAdmits("c1", "carol", want)
-		felt = append(felt, time.Since(committed))
+		latencies = append(latencies, time.Since(committed))
 	}
 	for range 100 {
 		change("insert into members values ('c1', 'carol')", true)
 		change("delete from members where user_id = 'carol'", false)
 	}
-	slices.Sort(felt)
-	t.Logf("a change was felt %v (p50), %v (p99) after the commit was told", felt[len(felt)/2], felt[len(felt)*99/100])
+	slices.Sort(latencies)
+	t.Logf("a change was felt %v (p50), %v (p99) after the commit was told", latencies[len(latencies)/2], latencies[len(latencies)*99/100])
 
 	r.exec("update members set user_id = 'dave' where user_id = 'bob'")
 	r.wantChange(directory.Change{Conversation: "c1"})
@@ -190,43 +190,43 @@ func TestAChangeOfARowIsFelt(t *testing.T) {
 	}
 }
 
-func TestANotificationThatCannotBeReadIsAboutEverything(t *testing.T) {
+func TestInvalidNotificationTriggersFullRecheck(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	r.exec("insert into members values ('c2', 'bob')")
 	r.wantChange(directory.Change{Conversation: "c2"})
-	const said = "invalid notification from the directory's database"
-	if strings.Contains(r.log.String(), said) {
+	const warning = "invalid notification from the directory's database"
+	if strings.Contains(r.log.String(), warning) {
 		t.Errorf("a good one is told as a bad one: %s", r.log)
 	}
 	r.exec("notify statuswire, 'c2'")
 	r.wantChange(directory.Change{})
-	if !strings.Contains(r.log.String(), said) {
+	if !strings.Contains(r.log.String(), warning) {
 		t.Errorf("nobody is told: %s", r.log)
 	}
 }
 
-func TestMoreSlowQueriesThanConnectionsArePassing(t *testing.T) {
+func TestPoolExhaustionIsTransient(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cache.Options) { o.Connections, o.Timeout = 2, time.Second })
 	defer holdSlow(t, r.server, r.name)()
-	answers := make(chan error, 3)
+	errs := make(chan error, 3)
 	for i := range 3 { // one more than there are connections
 		r.exec("insert into members values ('slow', $1)", fmt.Sprint("s", i))
 		go func() {
 			_, err := r.Admits(context.Background(), "slow", status.UserID(fmt.Sprint("s", i)))
-			answers <- err
+			errs <- err
 		}()
 	}
 	for range 3 {
-		if err := <-answers; !errors.Is(err, directory.ErrUnavailable) {
+		if err := <-errs; !errors.Is(err, directory.ErrUnavailable) {
 			t.Errorf("got %v", err)
 		}
 	}
 	r.wantAdmits("c1", "bob", true) // and goes on
 }
 
-func TestQueriesAreCheckedAtTheStart(t *testing.T) {
+func TestCheckRejectsInvalidQueries(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	url := server.Database(t, "team")
@@ -257,7 +257,7 @@ func TestQueriesAreCheckedAtTheStart(t *testing.T) {
 }
 
 // What a query compares with an id of another type is no error: such a user is nobody.
-func TestIdsOfOtherTypesAreNobody(t *testing.T) {
+func TestIDTypeMismatchDeniesAccess(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cache.Options) {
 		o.Listen = ""
@@ -271,7 +271,7 @@ func TestIdsOfOtherTypesAreNobody(t *testing.T) {
 	r.wantAdmits("c1", "42", false)
 }
 
-func TestAQueryCannotWrite(t *testing.T) {
+func TestQueriesAreReadOnly(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cache.Options) {
 		o.Access = "with gone as (delete from members where user_id = $1 and conversation = $2 returning 1) select * from gone"
@@ -281,7 +281,7 @@ func TestAQueryCannotWrite(t *testing.T) {
 	}
 }
 
-func TestBadOptionsAreRefusedWithoutThePassword(t *testing.T) {
+func TestOptionErrorsOmitPassword(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		change func(*postgres.Options)

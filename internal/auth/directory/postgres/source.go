@@ -22,11 +22,11 @@ type Source struct {
 	opts Options
 	pool *pgxpool.Pool
 	// The two are the same without Options.ListenURLFile.
-	queries, notifications *address
+	queries, notifications *urlSetting
 
-	listening     atomic.Bool               // notifications arrive
-	replicaSeen   atomic.Pointer[time.Time] // when a query last ran on a replica
-	warnedOfFalse atomic.Bool
+	listening      atomic.Bool               // notifications arrive
+	replicaSeen    atomic.Pointer[time.Time] // when a query last ran on a replica
+	warnedFalseRow atomic.Bool
 
 	tasks lifecycle.Group
 }
@@ -43,7 +43,7 @@ func New(opts Options) (_ *Source, err error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	all := opts.addresses()
+	all := opts.urlSettings()
 	for _, a := range all {
 		if a.path != "" {
 			a.file = filewatch.New(a.path)
@@ -66,7 +66,7 @@ func New(opts Options) (_ *Source, err error) {
 
 // Start checks the queries and begins to report changes. A database that cannot be reached
 // is no error: it is retried. What else Check would find is logged.
-func (s *Source) Start(ctx context.Context, to directory.Heard) error {
+func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) error {
 	switch err := s.prepare(ctx); {
 	case errors.Is(err, directory.ErrUnavailable), errors.Is(err, errRejected):
 		s.opts.Logger.Warn("the directory's database cannot be reached: no new access is granted until it can", "error", err)
@@ -79,14 +79,14 @@ func (s *Source) Start(ctx context.Context, to directory.Heard) error {
 	}
 	// The goroutines end with Stop.
 	if s.queries.file != nil {
-		s.tasks.Go(func() { s.follow(s.queries) })
+		s.tasks.Go(func() { s.reloadLoop(s.queries) })
 	}
 	if s.notifications != s.queries {
-		s.tasks.Go(func() { s.follow(s.notifications) })
+		s.tasks.Go(func() { s.reloadLoop(s.notifications) })
 	}
 	if s.opts.Listen != "" {
-		s.tasks.Go(func() { s.listen(to) })
-		s.tasks.Go(func() { s.poll(to) })
+		s.tasks.Go(func() { s.listen(listener) })
+		s.tasks.Go(func() { s.poll(listener) })
 	}
 	return nil
 }
@@ -100,34 +100,34 @@ func (s *Source) Stop(context.Context) error {
 }
 
 // Ask implements cached.Source.
-func (s *Source) Ask(ctx context.Context, q directory.Question) (directory.Answer, error) {
+func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	if q.User != "" {
-		yes, err := s.decide(ctx, s.opts.Access, string(q.User), string(q.Conversation))
-		return directory.Answer{Yes: yes}, err
+		ok, err := s.decide(ctx, s.opts.Access, string(q.User), string(q.Conversation))
+		return directory.Reply{OK: ok}, err
 	}
-	answer := directory.Answer{Yes: true}
+	reply := directory.Reply{OK: true}
 	if s.opts.Conversation != "" {
-		yes, err := s.decide(ctx, s.opts.Conversation, string(q.Conversation))
-		if err != nil || !yes {
-			return directory.Answer{}, err
+		ok, err := s.decide(ctx, s.opts.Conversation, string(q.Conversation))
+		if err != nil || !ok {
+			return directory.Reply{}, err
 		}
 	}
 	if s.opts.Categories == "" {
-		return answer, nil
+		return reply, nil
 	}
-	names, err := s.texts(ctx, s.opts.Categories, 4*directory.MaxOwnCategories, string(q.Conversation))
+	names, err := s.queryStrings(ctx, s.opts.Categories, 4*directory.MaxCustomCategories, string(q.Conversation))
 	for _, name := range names {
-		answer.Categories = append(answer.Categories, status.Category(name))
+		reply.Categories = append(reply.Categories, status.Category(name))
 	}
-	return answer, err
+	return reply, err
 }
 
 // OfUser implements cached.Source. Ids that no conversation can have are left out.
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
 	if s.opts.ConversationsOf == "" {
-		return nil, fmt.Errorf("%w: directory.conversations_of is not set", directory.ErrElsewhere)
+		return nil, fmt.Errorf("%w: directory.conversations_of is not set", directory.ErrExternal)
 	}
-	names, err := s.texts(ctx, s.opts.ConversationsOf, limit, string(user))
+	names, err := s.queryStrings(ctx, s.opts.ConversationsOf, limit, string(user))
 	var ids []status.ConversationID
 	for _, name := range names {
 		if id, err := status.ParseConversationID(name); err == nil {
@@ -138,7 +138,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 }
 
 // texts returns the first column of the first limit rows, without NULLs.
-func (s *Source) texts(ctx context.Context, sql string, limit int, id string) ([]string, error) {
+func (s *Source) queryStrings(ctx context.Context, sql string, limit int, id string) ([]string, error) {
 	var all []string
 	err := s.run(ctx, statement{sql, arguments(id), func(row [][]byte, _ []pgconn.FieldDescription) bool {
 		if len(all) < limit && len(row) > 0 && row[0] != nil {
@@ -146,7 +146,7 @@ func (s *Source) texts(ctx context.Context, sql string, limit int, id string) ([
 		}
 		return len(all) < limit
 	}})
-	if isForeign(err) {
+	if isTypeMismatch(err) {
 		return nil, nil
 	}
 	return all, err

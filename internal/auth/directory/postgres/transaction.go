@@ -28,7 +28,7 @@ func arguments(values ...string) [][]byte {
 }
 
 // setUp applies the settings of one transaction, and reports whether this is a replica.
-const setUp = `select pg_is_in_recovery(), set_config('statement_timeout', $1, true),
+const setUpSQL = `select pg_is_in_recovery(), set_config('statement_timeout', $1, true),
 	set_config('search_path', coalesce(nullif($2, ''), current_setting('search_path')), true)`
 
 // run executes the statements in one read-only transaction. If the connection fails before
@@ -37,7 +37,7 @@ func (s *Source) run(ctx context.Context, statements ...statement) error {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout+500*time.Millisecond) // the database gives up first
 	defer cancel()
 	read, err := s.runOnce(ctx, statements)
-	if err != nil && !read && ctx.Err() == nil && rejection(err) == nil {
+	if err != nil && !read && ctx.Err() == nil && statementError(err) == nil {
 		_, err = s.runOnce(ctx, statements)
 	}
 	return err
@@ -83,7 +83,7 @@ func (s *Source) runOnce(ctx context.Context, statements []statement) (read bool
 // begin is how each transaction starts.
 func (s *Source) begin() []statement {
 	return []statement{{sql: "begin read only"}, {
-		sql:  setUp,
+		sql:  setUpSQL,
 		args: arguments(strconv.FormatInt(s.opts.Timeout.Milliseconds(), 10), s.queries.Load().searchPath),
 		each: func(row [][]byte, _ []pgconn.FieldDescription) bool {
 			if string(row[0]) == "t" {
@@ -97,7 +97,7 @@ func (s *Source) begin() []statement {
 
 // rejection returns the database's error about a statement. It is nil for a failure of the
 // connection.
-func rejection(err error) *pgconn.PgError {
+func statementError(err error) *pgconn.PgError {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) ||
 		e.SeverityUnlocalized == "FATAL" || strings.HasPrefix(e.Code, "57P") || strings.HasPrefix(e.Code, "08") {
@@ -109,13 +109,13 @@ func rejection(err error) *pgconn.PgError {
 // isPermanent reports whether the statement would fail in the same way again, as opposed to
 // a timeout, a conflict or a lack of resources.
 func isPermanent(err error) bool {
-	e := rejection(err)
+	e := statementError(err)
 	return e != nil && !slices.ContainsFunc([]string{"40", "53", "55", "57", "58"}, func(class string) bool { return strings.HasPrefix(e.Code, class) })
 }
 
 // isForeign reports whether an id is no value of the type that the query compares it with:
 // "alice" is no uuid, so there is no such user.
-func isForeign(err error) bool {
-	e := rejection(err)
+func isTypeMismatch(err error) bool {
+	e := statementError(err)
 	return e != nil && slices.Contains([]string{"22P02", "22003", "22007", "22008", "22021"}, e.Code) // invalid text, number, time, character
 }

@@ -80,7 +80,7 @@ func parseURL(text string, variables []string) (target, error) {
 	return t, nil
 }
 
-const encodePassword = "percent-encode special characters in the password, such as # (%23), / (%2F), ? (%3F) and % (%25)"
+const encodePasswordHint = "percent-encode special characters in the password, such as # (%23), / (%2F), ? (%3F) and % (%25)"
 
 // parseCause names the cause without the text of pgx's error, which may hold the password.
 func parseCause(err error) string {
@@ -91,8 +91,8 @@ func parseCause(err error) string {
 	for _, c := range [][2]string{
 		{"sslmode is invalid", "sslmode must be disable, allow, prefer, require, verify-ca or verify-full"},
 		{"failed to configure TLS", "the files that sslrootcert, sslcert and sslkey name must exist and hold PEM"},
-		{"invalid port", "the port is not a number from 1 to 65535; if it looks right, " + encodePassword},
-		{"failed to parse as URL", encodePassword},
+		{"invalid port", "the port is not a number from 1 to 65535; if it looks right, " + encodePasswordHint},
+		{"failed to parse as URL", encodePasswordHint},
 		{"connect_timeout", "connect_timeout must be a number of seconds"},
 		{"failed to read service", "the service that it names is not in the service file"},
 	} {
@@ -100,7 +100,7 @@ func parseCause(err error) string {
 			return c[1]
 		}
 	}
-	return writeURL
+	return urlFormatHint
 }
 
 // driverParameters configure other drivers and their pools. PostgreSQL would reject them.
@@ -120,15 +120,15 @@ func libpqURL(rest string) (string, error) {
 	given, err := url.ParseQuery(query)
 	// An unescaped / ? or # ends the password early. The rest of it would be taken for the name
 	// of a database or a parameter, which errors quote.
-	cut := !strings.Contains(host, "@") && strings.Contains(host, ":") && strings.Contains(query, "@") && path == ""
+	truncated := !strings.Contains(host, "@") && strings.Contains(host, ":") && strings.Contains(query, "@") && path == ""
 	for name := range given {
-		cut = cut || strings.Contains(name, "@")
+		truncated = truncated || strings.Contains(name, "@")
 	}
 	switch {
-	case cut || strings.Contains(path, "@") || strings.Contains(rest, "#"):
-		return "", errors.New("the URL cannot be read: " + encodePassword)
+	case truncated || strings.Contains(path, "@") || strings.Contains(rest, "#"):
+		return "", errors.New("the URL cannot be read: " + encodePasswordHint)
 	case err != nil:
-		return "", errors.New("the URL cannot be read: separate its parameters with &, and " + encodePassword)
+		return "", errors.New("the URL cannot be read: separate its parameters with &, and " + encodePasswordHint)
 	}
 	kept, implied := url.Values{}, url.Values{}
 	for name, values := range given {
@@ -165,8 +165,8 @@ func libpqURL(rest string) (string, error) {
 // IPv6 address without a port needs no brackets.
 func libpqAuthority(authority string) string {
 	user := ""
-	if at := strings.LastIndex(authority, "@"); at >= 0 {
-		user, authority = strings.ReplaceAll(authority[:at], "@", "%40")+"@", authority[at+1:]
+	if ep := strings.LastIndex(authority, "@"); ep >= 0 {
+		user, authority = strings.ReplaceAll(authority[:ep], "@", "%40")+"@", authority[ep+1:]
 	}
 	hosts := strings.Split(authority, ",")
 	var ports []string

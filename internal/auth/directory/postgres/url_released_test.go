@@ -3,7 +3,7 @@ package postgres
 import "testing"
 
 // pgx 5.10, which db59649 uses, parsed URLs with net/url. Later versions follow libpq.
-func TestURLKeepsItsReleasedMeaning(t *testing.T) {
+func TestURLParsingIsBackwardCompatible(t *testing.T) {
 	t.Parallel()
 	got, err := parseURL("postgres://app@corp:p@s+s@h1,h2:6543/shop?sslmode=disable&application_name=a+b%20c%2Bd", queryVariables)
 	if err != nil {

@@ -20,7 +20,7 @@ func parseSaved(t *testing.T, content string) (target, error) {
 	return readURL(path, queryVariables)
 }
 
-func TestURLsWorkAsPeopleSaveThem(t *testing.T) {
+func TestURLFileAcceptsCommonFormats(t *testing.T) {
 	var wide []byte
 	for _, unit := range utf16.Encode([]rune("\ufeff" + cleanURL + "\r\n")) {
 		wide = append(wide, byte(unit), byte(unit>>8))
@@ -51,7 +51,7 @@ func TestURLsWorkAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-func TestBadURLsNameTheCauseAndNoSecret(t *testing.T) {
+func TestURLErrorsExplainCauseAndOmitPassword(t *testing.T) {
 	for content, want := range map[string]string{
 		"\n# nothing\n": "empty",
 		"hunter2":       "no PostgreSQL URL",
@@ -79,7 +79,7 @@ func TestBadURLsNameTheCauseAndNoSecret(t *testing.T) {
 	}
 }
 
-func TestRemoteHostWithoutVerifiedTLSIsWarnedOf(t *testing.T) {
+func TestWarnsAboutRemoteHostWithoutVerifiedTLS(t *testing.T) {
 	for url, want := range map[string]int{
 		cleanURL: 1, cleanURL + "?sslmode=disable": 1, cleanURL + "?sslmode=require": 1, cleanURL + "?sslmode=no-verify": 1,
 		"postgres://localhost:5432,db.example.com:5432/shop": 1,

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-const writeURL = `write a URL like "postgres://user:password@host:5432/name"`
+const urlFormatHint = `write a URL like "postgres://user:password@host:5432/name"`
 
 // The variables of a .env file that are looked for, in this order.
 var (
@@ -24,9 +24,9 @@ var (
 	// assignment matches the start of a line of a .env file, a shell script, a properties file or YAML.
 	assignment = regexp.MustCompile(`^(?:export\s+|set\s+|\$env:)?([A-Za-z_][\w.-]*)(?:\s*=\s*|:\s+)`)
 	// keywords matches libpq's form "host=db user=app".
-	keywords       = regexp.MustCompile(`(^|\s)(host|port|dbname|database|user|service)\s*=`)
-	semicolonPairs = regexp.MustCompile(`(?i)^(host|server|user id|username|database)=[^;\s]*;\s*[\w ]+=`)
-	trailingNote   = regexp.MustCompile(`\s+#.*$`)
+	keywords        = regexp.MustCompile(`(^|\s)(host|port|dbname|database|user|service)\s*=`)
+	semicolonPairs  = regexp.MustCompile(`(?i)^(host|server|user id|username|database)=[^;\s]*;\s*[\w ]+=`)
+	trailingComment = regexp.MustCompile(`\s+#.*$`)
 )
 
 // findURL returns the connection string in a text as people save it: alone or as a variable,
@@ -52,7 +52,7 @@ func findURL(text string, preferred []string) (string, error) {
 		}
 	}
 	if len(lines) == 0 {
-		return "", errors.New("it is empty: " + writeURL)
+		return "", errors.New("it is empty: " + urlFormatHint)
 	}
 	for _, name := range preferred {
 		if value, ok := found[name]; ok {
@@ -77,7 +77,7 @@ func unquote(value string) string {
 		}
 	}
 	if postgresScheme.MatchString(value) {
-		return trailingNote.ReplaceAllString(value, "")
+		return trailingComment.ReplaceAllString(value, "")
 	}
 	return value
 }
@@ -91,12 +91,12 @@ func connectionString(value, variable string) (string, error) {
 	case isURL:
 		return value, nil
 	case semicolonPairs.MatchString(value):
-		return "", errors.New("it is a .NET connection string with semicolons: " + writeURL)
+		return "", errors.New("it is a .NET connection string with semicolons: " + urlFormatHint)
 	case keywords.MatchString(value):
 		return value, nil
 	}
 	if m := otherScheme.FindStringSubmatch(value); m != nil {
-		return "", fmt.Errorf("it holds a %s URL, not one of PostgreSQL: %s", strings.ToLower(m[1]), writeURL)
+		return "", fmt.Errorf("it holds a %s URL, not one of PostgreSQL: %s", strings.ToLower(m[1]), urlFormatHint)
 	}
-	return "", errors.New("it holds no PostgreSQL URL (separate settings for host, user and password are not read): " + writeURL)
+	return "", errors.New("it holds no PostgreSQL URL (separate settings for host, user and password are not read): " + urlFormatHint)
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestQuestionsAreWrittenAsTheyAreDocumented(t *testing.T) {
+func TestRequestsMatchDocumentedFormat(t *testing.T) {
 	for want, got := range map[string][]byte{
-		`{"conversation":"c1","user":"alice"}`: wire.Question(directory.Question{Conversation: "c1", User: "alice"}),
-		`{"conversation":"c1"}`:                wire.Question(directory.Question{Conversation: "c1"}),
-		`{"user":"a \"b\"","limit":100}`:       wire.QuestionOfUser(`a "b"`, 100),
+		`{"conversation":"c1","user":"alice"}`: wire.EncodeQuery(directory.Query{Conversation: "c1", User: "alice"}),
+		`{"conversation":"c1"}`:                wire.EncodeQuery(directory.Query{Conversation: "c1"}),
+		`{"user":"a \"b\"","limit":100}`:       wire.EncodeListRequest(`a "b"`, 100),
 	} {
 		if string(got) != want {
 			t.Errorf("got %s, want %s", got, want)
@@ -24,25 +24,25 @@ func TestQuestionsAreWrittenAsTheyAreDocumented(t *testing.T) {
 	}
 }
 
-func TestParseAnswer(t *testing.T) {
-	for text, want := range map[string]directory.Answer{
-		`{"allowed":true}`: {Yes: true},
-		"\ufeff" + `{"allowed":true,"ttl":null,"categories":null}`: {Yes: true},
+func TestParseReply(t *testing.T) {
+	for text, want := range map[string]directory.Reply{
+		`{"allowed":true}`: {OK: true},
+		"\ufeff" + `{"allowed":true,"ttl":null,"categories":null}`: {OK: true},
 		`{"allowed":false}`:                           {},
-		`{"allowed":true,"ttl":"1m30s"}`:              {Yes: true, TTL: 90 * time.Second},
-		`{"allowed":true,"ttl":30}`:                   {Yes: true, TTL: 30 * time.Second},
-		`{"allowed":true,"ttl":"0s"}`:                 {Yes: true, TTL: 1}, // not the zero that says nothing
-		`{"allowed":true,"ttl":0}`:                    {Yes: true, TTL: 1},
-		` {"categories":["render"], "allowed":true} `: {Yes: true, Categories: []status.Category{"render"}},
-		`{"allowed":true,"categories":[]}`:            {Yes: true, Categories: []status.Category{}},
+		`{"allowed":true,"ttl":"1m30s"}`:              {OK: true, TTL: 90 * time.Second},
+		`{"allowed":true,"ttl":30}`:                   {OK: true, TTL: 30 * time.Second},
+		`{"allowed":true,"ttl":"0s"}`:                 {OK: true, TTL: 1}, // not the zero that says nothing
+		`{"allowed":true,"ttl":0}`:                    {OK: true, TTL: 1},
+		` {"categories":["render"], "allowed":true} `: {OK: true, Categories: []status.Category{"render"}},
+		`{"allowed":true,"categories":[]}`:            {OK: true, Categories: []status.Category{}},
 	} {
-		if got, err := wire.ParseAnswer([]byte(text)); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := wire.ParseReply([]byte(text)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s is %+v, %v, want %+v", text, got, err, want)
 		}
 	}
 }
 
-func TestAnAnswerWithASlipLetsNobodyIn(t *testing.T) {
+func TestParseReplyRejectsMalformedReplies(t *testing.T) {
 	for text, want := range map[string]string{
 		``:                                  "does not have the form",
 		`true`:                              "does not have the form",
@@ -61,10 +61,10 @@ func TestAnAnswerWithASlipLetsNobodyIn(t *testing.T) {
 		`{"allowed":true,"ttl":"9999999h"}`: "ttl cannot be read",
 		`{"allowed":true,"categories":"a"}`: "categories cannot be read",
 		`{"allowed":true,"categories":[1]}`: "categories cannot be read",
-		`{"allowed":true}` + strings.Repeat(" ", wire.MaxAnswerBytes): "longer than",
+		`{"allowed":true}` + strings.Repeat(" ", wire.MaxReplyBytes): "longer than",
 	} {
-		got, err := wire.ParseAnswer([]byte(text))
-		if err == nil || !strings.Contains(err.Error(), want) || got.Yes {
+		got, err := wire.ParseReply([]byte(text))
+		if err == nil || !strings.Contains(err.Error(), want) || got.OK {
 			t.Errorf("%.60s is %+v, %v, want %q", text, got, err, want)
 		}
 	}
@@ -110,7 +110,7 @@ func TestParseChange(t *testing.T) {
 
 // Whatever a team's directory sends: what is taken is well-formed, and beside an error
 // there is nothing that lets anybody in.
-func FuzzWhatATeamsDirectorySays(f *testing.F) {
+func FuzzParseMessages(f *testing.F) {
 	for _, text := range []string{
 		`{"allowed":true,"ttl":"30s","categories":["render"]}`, `{"allowed":true,"ttl":0.5}`, `{"conversations":["c1",7]}`,
 		`{"conversation":"c1"}`, `{"user":42}`, `{}`, `{"user":"\u0000"}`,
@@ -118,7 +118,7 @@ func FuzzWhatATeamsDirectorySays(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if a, err := wire.ParseAnswer(data); a.TTL < 0 || err != nil && !reflect.DeepEqual(a, directory.Answer{}) {
+		if a, err := wire.ParseReply(data); a.TTL < 0 || err != nil && !reflect.DeepEqual(a, directory.Reply{}) {
 			t.Fatalf("%q is the answer %+v, %v", data, a, err)
 		}
 		ids, err := wire.ParseConversations(data, 10)

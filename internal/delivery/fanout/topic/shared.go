@@ -39,7 +39,7 @@ type Shared struct {
 	Tails   *replaycache.Store // nil: nothing is remembered
 	Counts  Counts
 	// Replays are the users for whom the stream is read.
-	Replays *fairqueue.Turns[status.UserID]
+	Replays *fairqueue.Queue[status.UserID]
 	// Begin runs do beside, unless the fan-out has stopped: then it is false.
 	Begin func(do func()) bool
 	// State is the stream's of a second ago at most; false: what is remembered is not to

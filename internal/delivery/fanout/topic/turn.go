@@ -23,10 +23,10 @@ const (
 )
 
 // NewReplays makes the turns of those for whom the stream is read.
-func NewReplays() *fairqueue.Turns[status.UserID] {
-	return fairqueue.New[status.UserID](fairqueue.Bounds{
-		Places: replaysAtOnce, UserPlaces: userReplaysAtOnce,
-		Entered: math.MaxInt, UserEntered: math.MaxInt, // subscriptions have bounds elsewhere
+func NewReplays() *fairqueue.Queue[status.UserID] {
+	return fairqueue.New[status.UserID](fairqueue.Limits{
+		Slots: replaysAtOnce, SlotsPerUser: userReplaysAtOnce,
+		Requests: math.MaxInt, RequestsPerUser: math.MaxInt, // subscriptions have bounds elsewhere
 	})
 }
 
@@ -35,13 +35,13 @@ func NewReplays() *fairqueue.Turns[status.UserID] {
 func (c *catchUp) turn() (done func(), err error) {
 	u, replays := c.pacer.User(), c.topic.shared.Replays
 	replays.Enter(u)
-	if err := replays.Begin(c.ctx, u, nil); err != nil {
+	if err := replays.Acquire(c.ctx, u, nil); err != nil {
 		replays.Leave(u)
 		return nil, err
 	}
 	begun := time.Now()
 	return func() {
-		replays.End(u, min(time.Since(begun), longestReplayRest))
+		replays.Release(u, min(time.Since(begun), longestReplayRest))
 		replays.Leave(u)
 	}, nil
 }

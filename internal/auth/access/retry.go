@@ -1,0 +1,35 @@
+package access
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+)
+
+// Patience is ctx for what a login, a join or a renewal may take in all.
+func (a *Access) WithLoginTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, a.opts.LoginTimeout)
+}
+
+// Between two tries to decide.
+const (
+	initialBackoff = 250 * time.Millisecond
+	maxBackoff     = 4 * time.Second
+)
+
+// Persist decides again, for as long as Patience allows, while no decision is to be had.
+func (a *Access) RetryDecision(ctx context.Context, decide func() (*session.Grant, clienterr.Refusal)) (*session.Grant, clienterr.Refusal) {
+	ctx, cancel := a.WithLoginTimeout(ctx)
+	defer cancel()
+	backoff := pause.Backoff{First: initialBackoff, Max: maxBackoff}
+	for {
+		g, r := decide()
+		if wait := backoff.Next(); !r.Passing() || !pause.For(ctx.Done(), wait/2+rand.N(wait)) {
+			return g, r
+		}
+	}
+}

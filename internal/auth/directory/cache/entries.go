@@ -1,0 +1,130 @@
+package cache
+
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+)
+
+// answers are what the source has said, bounded in number. They are not safe for
+// concurrent use.
+type replyCache struct {
+	positive, negative entrySet
+}
+
+// remembered is one answer.
+type entry struct {
+	reply       directory.Reply
+	requestedAt time.Time // when it was asked for
+	stale       bool      // changes of anything may have been missed since
+}
+
+func newReplyCache(o Options) replyCache {
+	return replyCache{positive: newEntrySet(o.MaxAnswers), negative: newEntrySet(o.MaxNegatives)}
+}
+
+func (a replyCache) get(q directory.Query) (entry, bool) {
+	if m, ok := a.positive.entries[q]; ok {
+		return m, true
+	}
+	m, ok := a.negative.entries[q]
+	return m, ok
+}
+
+func (a replyCache) put(q directory.Query, m entry) {
+	to, from := a.positive, a.negative
+	if !m.reply.OK {
+		to, from = from, to
+	}
+	from.drop(q)
+	to.put(q, m)
+}
+
+// forget drops what the change is about. After a change of everything a yes stays, as
+// old: it may be the last that is known for a while.
+func (a replyCache) invalidate(c directory.Change) {
+	if c.Everything() {
+		for q, m := range a.positive.entries {
+			m.stale = true
+			a.positive.entries[q] = m
+		}
+		for q := range a.negative.entries {
+			a.negative.drop(q)
+		}
+		return
+	}
+	changed := keysOf(directory.Query(c))
+	for _, s := range []entrySet{a.positive, a.negative} {
+		if c.Conversation != "" {
+			for q := range s.byConversation[changed.conversation] {
+				s.drop(q)
+			}
+		}
+		if c.User != "" {
+			for q := range s.byUser[changed.user] {
+				s.drop(q)
+			}
+		}
+	}
+}
+
+// keys match a question with the changes that concern it, however either spells the ids.
+type indexKeys struct{ conversation, user string }
+
+func keysOf(q directory.Query) indexKeys {
+	return indexKeys{directory.SpellingKey(string(q.Conversation)), directory.SpellingKey(string(q.User))}
+}
+
+// set holds answers, to be found by conversation and by user as well.
+type entrySet struct {
+	maxSize                int
+	entries                map[directory.Query]entry
+	byConversation, byUser index
+}
+
+func newEntrySet(maxSize int) entrySet {
+	return entrySet{maxSize: maxSize, entries: map[directory.Query]entry{}, byConversation: index{}, byUser: index{}}
+}
+
+func (s entrySet) put(q directory.Query, m entry) {
+	_, exists := s.entries[q]
+	if !exists && len(s.entries) >= s.maxSize {
+		for any := range s.entries {
+			s.drop(any)
+			break
+		}
+	}
+	s.entries[q] = m
+	if !exists {
+		k := keysOf(q)
+		s.byConversation.add(k.conversation, q)
+		s.byUser.add(k.user, q)
+	}
+}
+
+func (s entrySet) drop(q directory.Query) {
+	if _, exists := s.entries[q]; !exists {
+		return
+	}
+	delete(s.entries, q)
+	k := keysOf(q)
+	s.byConversation.remove(k.conversation, q)
+	s.byUser.remove(k.user, q)
+}
+
+// index finds questions by a directory.SpellingKey.
+type index map[string]map[directory.Query]struct{}
+
+func (i index) add(key string, q directory.Query) {
+	if i[key] == nil {
+		i[key] = map[directory.Query]struct{}{}
+	}
+	i[key][q] = struct{}{}
+}
+
+func (i index) remove(key string, q directory.Query) {
+	delete(i[key], q)
+	if len(i[key]) == 0 {
+		delete(i, key)
+	}
+}
