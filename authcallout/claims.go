@@ -10,11 +10,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// privateInbox is where a browser hears answers. Behind the gateway it never
-// leaves its socket, so that clients' default inboxes do. On the server's own
-// WebSocket listener all inboxes are shared: there each user has a prefix of their
-// own, or one could hear the answers to another's requests. The user is not part of
-// its first token: a user called "edge" must not hear what the edge is answered.
+// privateInbox returns the subjects on which the client may receive replies. Behind the
+// gateway, inboxes are local to the socket, so the default inbox prefix is safe. On
+// nats-server's own WebSocket listener inboxes are shared, so each user gets a separate prefix
+// to keep replies private. The user id is not part of the first token, so that a user named
+// "edge" cannot receive the edge service's replies.
 func (g grant) privateInbox() string {
 	if g.connectionType == jwt.ConnectionTypeWebsocket {
 		return status.ReplyUser + "." + g.user.Token() + ".>"
@@ -22,22 +22,23 @@ func (g grant) privateInbox() string {
 	return status.ReplyDefault + ".>"
 }
 
-// browsersQueues limits the queue groups of an entry to those that are browsers' alone.
-// The gateway names them so by itself (internal/delivery/fanout/group.go); on the server's own
-// listener a browser has to, or it would take part in a group of services.
+// clientQueueGroups is a permission suffix that allows only the queue groups reserved for
+// browsers. The gateway adds this prefix itself (internal/delivery/fanout/group.go). On
+// nats-server's own listener the client must use it, which keeps it out of the queue groups of
+// services.
 const clientQueueGroups = " browsers.>"
 
-// grant is what one connection gets.
+// grant is the access given to one connection.
 type grant struct {
 	user          status.UserID
 	expires       time.Time
 	conversations []status.ConversationID
-	// connection is the only type of connection that the grant is good for.
+	// connectionType is the only connection type for which the grant is valid.
 	connectionType string
 }
 
-// expiry is the earlier of the token's end and the grant's lifetime, in whole
-// seconds as JWTs have them, never later than the token's end.
+// expiry returns the earlier of the token's expiry and the end of the grant's lifetime, rounded
+// down to whole seconds as JWTs require.
 func expiry(now time.Time, tokenExpiry time.Time, lifetime time.Duration) (time.Time, error) {
 	end := now.Add(lifetime)
 	if !tokenExpiry.IsZero() && tokenExpiry.Before(end) {
@@ -49,8 +50,8 @@ func expiry(now time.Time, tokenExpiry time.Time, lifetime time.Duration) (time.
 	return end, nil
 }
 
-// claims writes the grant as the user JWT's claims (jwt/v2). userNkey is the key
-// that the server made for this one connection.
+// claims converts the grant to user JWT claims (jwt/v2). userNkey is the key that nats-server
+// generated for this connection.
 func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	c := jwt.NewUserClaims(userNkey)
 	c.Name = string(g.user)
@@ -67,7 +68,7 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	// An empty allow list would allow everything; these are never empty.
 	c.Sub.Allow = jwt.StringList{g.privateInbox()}
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
-	if g.connectionType != jwt.ConnectionTypeWebsocket { // only the gateway serves it
+	if g.connectionType != jwt.ConnectionTypeWebsocket { // only the gateway serves the latest feed
 		c.Sub.Allow = append(c.Sub.Allow, status.LatestSubject(g.user))
 	}
 	for _, id := range g.conversations {

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// startCluster starts the servers of one.
+// startCluster starts a three-server cluster.
 func startCluster(t *testing.T) []*fixture {
 	t.Helper()
 	if testing.Short() {
@@ -33,8 +33,8 @@ func startCluster(t *testing.T) []*fixture {
 	return nodes
 }
 
-// TestInAClusterEachCalloutAnswersItsOwnServer: with a queue group half of the
-// grants would be recorded in the process that has no link for them.
+// With a queue group, half of the grants would be recorded in a process that does not own the
+// connection.
 func TestClusterCalloutServesOnlyOwnServer(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t)
@@ -50,7 +50,7 @@ func TestClusterCalloutServesOnlyOwnServer(t *testing.T) {
 		n.service = n.serve(t, nc, fixtureOptions{opts: authcallout.Options{}})
 		defer stop(t, n.service.Stop)
 	}
-	// The other callout hears a request once the servers know its subscription.
+	// The other callout receives requests only after its subscription has propagated.
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
 	testkit.Eventually(t, "the servers to know both callouts", func() bool {
 		nodes[0].connect(t, session.AccessRequest{}, fields)
@@ -70,14 +70,14 @@ func TestClusterCalloutServesOnlyOwnServer(t *testing.T) {
 	}
 	clients.Wait()
 	for _, n := range nodes {
-		testkit.Eventually(t, "the other's requests to be passed over", func() bool { return n.service.Stats().Foreign >= 20 })
+		testkit.Eventually(t, "the other server's requests to be ignored", func() bool { return n.service.Stats().Foreign >= 20 })
 		if s := n.service.Stats(); len(s.Denied) != 0 {
 			t.Errorf("stats %+v: want grants only", s)
 		}
 	}
 }
 
-// Who ends a key does not know where its clients are.
+// The node that revokes a key does not know which nodes its clients are connected to.
 func TestClusterKeyRevocationReachesAllNodes(t *testing.T) {
 	t.Parallel()
 	var nodes []*keyFixture
@@ -102,7 +102,7 @@ func TestClusterKeyRevocationReachesAllNodes(t *testing.T) {
 	for i, n := range nodes {
 		testkit.Eventually(t, "its connections to be closed", closed[i].Load)
 		if _, err := n.login(t, kp); err == nil {
-			t.Errorf("node %d: the ended key logs in", i)
+			t.Errorf("node %d: login with the revoked key succeeded", i)
 		}
 	}
 }

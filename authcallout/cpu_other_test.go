@@ -4,5 +4,5 @@ package authcallout_test
 
 import "time"
 
-// cpu is not told here.
+// processCPUTime is not implemented on this platform.
 func processCPUTime() time.Duration { return 0 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// cpu is the processor time of the process so far.
+// processCPUTime returns the CPU time used by the process so far.
 func processCPUTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

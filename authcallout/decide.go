@@ -14,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// decide says what the connection gets. The grant's user is set as soon as it is
-// known, also when there is an error.
+// decide computes the grant for a connection. The grant's user is set once it is known, even if
+// an error is returned.
 func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaims) (grant, error) {
 	g := grant{connectionType: jwt.ConnectionTypeInProcess}
 	request, registered := s.deps.Sessions.Ask(registryKey(req))
@@ -37,8 +37,8 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 	return s.completeGrant(ctx, g, id.Expires, request)
 }
 
-// entitled fills in what the grant's user gets of what is asked for. tokenEnd is
-// when the user's token ends.
+// completeGrant sets the grant's expiry and the requested conversations that its user may
+// access.
 func (s *Service) completeGrant(ctx context.Context, g grant, tokenExpiry time.Time, request session.AccessRequest) (grant, error) {
 	var err error
 	if g.expires, err = expiry(time.Now(), tokenExpiry, s.opts.GrantLifetime); err != nil {
@@ -48,8 +48,8 @@ func (s *Service) completeGrant(ctx context.Context, g grant, tokenExpiry time.T
 	return g, err
 }
 
-// identify says whose token it is. The workers are hurried: who waits for keys waits
-// where the token is screened.
+// identify verifies the token and returns its identity. Workers pass a context that does not
+// wait for signing keys to be fetched; that wait happens in Screen instead.
 func (s *Service) identify(ctx context.Context, token string) (identity.Identity, error) {
 	if token == "" {
 		return identity.Identity{}, identity.ErrEmpty
@@ -61,8 +61,8 @@ func (s *Service) identify(ctx context.Context, token string) (identity.Identity
 	return id, s.checkRevocation(ctx, id)
 }
 
-// stands is an error when what the token says has been taken back. It is asked for each
-// login, whoever has verified the token before.
+// checkRevocation returns an error if the user is blocked or the token is revoked. It runs for
+// every login, even if the token was verified before.
 func (s *Service) checkRevocation(ctx context.Context, id identity.Identity) error {
 	if s.deps.Revocations == nil {
 		return nil
@@ -79,8 +79,9 @@ func (s *Service) checkRevocation(ctx context.Context, id identity.Identity) err
 	return nil
 }
 
-// nativeAsk is what a client without a gateway gets at CONNECT, because it can
-// get nothing later: the conversation that it names as its user, else its first.
+// nativeAccessRequest returns the access to request for a client that bypasses the gateway and
+// so cannot extend its grant after CONNECT: the conversation given as its user name or, if
+// there is none, the user's first MaxConversations conversations.
 func (s *Service) nativeAccessRequest(ctx context.Context, user status.UserID, join string) (session.AccessRequest, error) {
 	if join != "" {
 		return session.AccessRequest{Join: status.ConversationID(join)}, nil
@@ -92,8 +93,8 @@ func (s *Service) nativeAccessRequest(ctx context.Context, user status.UserID, j
 	return session.AccessRequest{Want: conversations}, nil
 }
 
-// admitted returns the conversations that the user gets of those asked for,
-// sorted: the one to join for certain, the wanted as far as they are theirs.
+// allowedConversations returns the requested conversations that the user may access, sorted. It
+// fails if request.Join is not allowed, and skips entries of request.Want that are not.
 func (s *Service) allowedConversations(ctx context.Context, user status.UserID, request session.AccessRequest) ([]status.ConversationID, error) {
 	var granted []status.ConversationID
 	if request.Join != "" {
@@ -126,7 +127,7 @@ func (s *Service) allowedConversations(ctx context.Context, user status.UserID, 
 }
 
 func (s *Service) isAllowed(ctx context.Context, user status.UserID, id status.ConversationID) (bool, error) {
-	// The id becomes part of a permission: a wildcard must never get there.
+	// The id becomes part of a permission, so it must not contain a wildcard.
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return false, nil
 	}

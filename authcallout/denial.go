@@ -14,25 +14,24 @@ import (
 // Cause is the kind of a denial, for counting and audit. Its values are stable.
 type Cause string
 
-// The causes.
+// Denial causes.
 const (
-	CauseToken        Cause = "token"            // the token is missing, expired, forged
-	CauseRevoked      Cause = "revoked"          // the user is blocked, or the token counts no more
-	CauseConversation Cause = "conversation"     // the conversation to join is not theirs
-	CauseNoLink       Cause = "no_link"          // not a browser that came through the gateway
-	CauseKey          Cause = "key"              // the nkey is not known, or it did not sign
+	CauseToken        Cause = "token"            // the token is missing, expired or forged
+	CauseRevoked      Cause = "revoked"          // the user is blocked or the token is revoked
+	CauseConversation Cause = "conversation"     // the user may not join the conversation
+	CauseNoLink       Cause = "no_link"          // the connection did not come through the gateway
+	CauseKey          Cause = "key"              // the nkey is unknown or its signature is invalid
 	CauseIdentity     Cause = "identity_failed"  // the token could not be checked
-	CauseDirectory    Cause = "directory_failed" // the directory did not answer
-	CauseTimeout      Cause = "timeout"          // one of both took too long
-	CauseQueueFull    Cause = "queue_full"       // too many at once
-	CauseGivenUp      Cause = "given_up"         // the gateway did not wait for the verdict
-	CauseInternal     Cause = "internal"         // our own fault
-	CauseRefused      Cause = "refused"          // by a service of somebody else's
+	CauseDirectory    Cause = "directory_failed" // the directory did not respond
+	CauseTimeout      Cause = "timeout"          // the verifier or the directory timed out
+	CauseQueueFull    Cause = "queue_full"       // too many concurrent logins
+	CauseGivenUp      Cause = "given_up"         // the gateway stopped waiting for the decision
+	CauseInternal     Cause = "internal"         // an internal error
+	CauseRefused      Cause = "refused"          // denied by an external auth callout
 )
 
-// denialOf maps each error of a request to what the browser is told. Only texts
-// of this function and of identity.TokenError leave the service; the error itself
-// goes to the log.
+// denialOf maps a request's error to the denial sent to the client. Clients see only the texts
+// in this function and those of identity.TokenError; the error itself is only logged.
 func denialOf(err error) (session.Denial, Cause) {
 	var token *identity.TokenError
 	var accessDenied *accessDeniedError
@@ -40,58 +39,58 @@ func denialOf(err error) (session.Denial, Cause) {
 	var revoked *revokedError
 	switch {
 	case errors.As(err, &token):
-		// Hides nothing: the reason is a fixed text, and whoever holds the
-		// token can read it themselves. Final: the same token stays wrong.
+		// The reason is safe to reveal: it is a fixed text about a token that the client can
+		// read anyway. Permanent, because the same token will fail again.
 		return session.Denial{Reason: token.Reason, Final: true, BadToken: !token.Signed}, CauseToken
 
 	case errors.As(err, &blocked):
-		// Hides nothing: the operator has written it for the user. Final.
+		// The operator wrote the reason for the user, so it is safe to reveal.
 		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.reason), Final: true, User: blocked.user}, CauseRevoked
 
 	case errors.As(err, &revoked):
-		// Hides why, and by what. Final: this token counts no more.
+		// Does not reveal why or how the token was revoked.
 		return session.Denial{Reason: clienterr.ReasonRevoked, Final: true, User: revoked.user}, CauseRevoked
 
 	case errors.As(err, &accessDenied):
-		// Hides whether the conversation exists. Final, also for one that is
-		// about to be created: the browser can ask for it by SUB.
+		// Does not reveal whether the conversation exists. Permanent even if the conversation
+		// is about to be created, because the client can request it later with SUB.
 		return session.Denial{Reason: status.NotTheirs(string(accessDenied.id)), Final: true}, CauseConversation
 
 	case errors.Is(err, errNotFromGateway):
-		// Hides whether the token is good: it was not looked at.
+		// The token was not checked, so this reveals nothing about its validity.
 		return session.Denial{Reason: "this token is for browsers: connect through the WebSocket endpoint", Final: true}, CauseNoLink
 
 	case errors.Is(err, errUnknownKey), errors.Is(err, errBadSignature), errors.Is(err, errKeyWrongListener):
-		// Only for the audit: the server tells a NATS client nothing. Does not tell
-		// which of them it was.
+		// This text reaches only the audit log, because nats-server gives NATS clients no
+		// reason. It does not distinguish the three errors.
 		return session.Denial{Reason: "this key is unknown, was revoked, or did not sign the server's nonce", Final: true}, CauseKey
 
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		// Hides which of the services behind is slow, or that we are stopping.
+		// Does not reveal which dependency is slow, or that the service is stopping.
 		return session.Denial{Reason: "the authorization took too long: try again"}, CauseTimeout
 
 	case errors.Is(err, errVerifier):
-		// Hides the verifier's address and its error.
+		// Does not reveal the verifier's address or error.
 		return session.Denial{Reason: "the token cannot be checked at the moment: try again"}, CauseIdentity
 
 	case errors.Is(err, errDirectory):
-		// Hides the directory's address and its error.
+		// Does not reveal the directory's address or error.
 		return session.Denial{Reason: "access cannot be checked at the moment: try again"}, CauseDirectory
 
 	case errors.Is(err, errQueueFull):
-		// Hides how many there are.
+		// Does not reveal the queue length.
 		return session.Denial{Reason: "too many logins at the moment: try again"}, CauseQueueFull
 
 	case errors.Is(err, errAbandoned):
-		// Nobody is left to read it.
+		// The client is gone and never sees this text.
 		return session.Denial{Reason: "the connection was given up"}, CauseGivenUp
 	}
-	// Hides everything else: a panic, a key that does not sign, a request that
-	// makes no sense. Not final, so that a client outlives our faults.
+	// All other errors, such as a panic, a signing failure or a malformed request, get a
+	// generic reason. The denial is retryable so that clients survive internal errors.
 	return session.Denial{Reason: "the authorization failed: try again"}, CauseInternal
 }
 
-// notTheirsError names the conversation that had to be granted and was not.
+// accessDeniedError reports a required conversation that the user may not access.
 type accessDeniedError struct{ id status.ConversationID }
 
 func (e *accessDeniedError) Error() string {
@@ -99,7 +98,7 @@ func (e *accessDeniedError) Error() string {
 }
 func (e *accessDeniedError) Unwrap() error { return errAccessDenied }
 
-// blockedError is of a user who is blocked, with what the operator has to say.
+// blockedError reports a blocked user, with the operator's reason.
 type blockedError struct {
 	user   status.UserID
 	reason string
@@ -107,7 +106,7 @@ type blockedError struct {
 
 func (e *blockedError) Error() string { return "the user is blocked" }
 
-// revokedError is of a token that was taken back.
+// revokedError reports a revoked token.
 type revokedError struct{ user status.UserID }
 
 func (e *revokedError) Error() string { return "the token is revoked" }

@@ -24,16 +24,16 @@ func TestDenialOf(t *testing.T) {
 		cause authcallout.Cause
 		final bool
 	}{
-		{"the token's fault", fmt.Errorf("%w: %w", authcallout.ErrVerifier, identity.ErrExpired), "token expired: get a fresh one", authcallout.CauseToken, true},
+		{"invalid token", fmt.Errorf("%w: %w", authcallout.ErrVerifier, identity.ErrExpired), "token expired: get a fresh one", authcallout.CauseToken, true},
 		{"not theirs", authcallout.ErrAccessDenied("c1"), `conversation "c1" is not found or not yours`, authcallout.CauseConversation, true},
 		{"no link", authcallout.ErrNotFromGateway, "this token is for browsers: connect through the WebSocket endpoint", authcallout.CauseNoLink, true},
-		{"a verifier that is down", fmt.Errorf("%w: %w", authcallout.ErrVerifier, hidden), "the token cannot be checked at the moment: try again", authcallout.CauseIdentity, false},
-		{"a directory that is down", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, directory.ErrUnavailable), "access cannot be checked at the moment: try again", authcallout.CauseDirectory, false},
-		{"a directory that is slow", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
-		{"a verifier that is slow", fmt.Errorf("%w: %w", authcallout.ErrVerifier, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
+		{"verifier down", fmt.Errorf("%w: %w", authcallout.ErrVerifier, hidden), "the token cannot be checked at the moment: try again", authcallout.CauseIdentity, false},
+		{"directory down", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, directory.ErrUnavailable), "access cannot be checked at the moment: try again", authcallout.CauseDirectory, false},
+		{"directory timeout", fmt.Errorf("%w: %w: %w", authcallout.ErrDirectory, hidden, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
+		{"verifier timeout", fmt.Errorf("%w: %w", authcallout.ErrVerifier, context.DeadlineExceeded), "the authorization took too long: try again", authcallout.CauseTimeout, false},
 		{"stopping", context.Canceled, "the authorization took too long: try again", authcallout.CauseTimeout, false},
-		{"a full queue", authcallout.ErrQueueFull, "too many logins at the moment: try again", authcallout.CauseQueueFull, false},
-		{"a link given up", authcallout.ErrAbandoned, "the connection was given up", authcallout.CauseGivenUp, false},
+		{"queue full", authcallout.ErrQueueFull, "too many logins at the moment: try again", authcallout.CauseQueueFull, false},
+		{"abandoned connection", authcallout.ErrAbandoned, "the connection was given up", authcallout.CauseGivenUp, false},
 		{"anything else", hidden, "the authorization failed: try again", authcallout.CauseInternal, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -42,9 +42,9 @@ func TestDenialOf(t *testing.T) {
 				t.Errorf("denial %q, final %v, cause %s; want %q, %v, %s", d.Reason, d.Final, cause, c.want, c.final, c.cause)
 			}
 			if strings.Contains(d.Reason, secret) {
-				t.Errorf("%q shows what is inside", d.Reason)
+				t.Errorf("%q leaks internal details", d.Reason)
 			}
-			// nats.js takes a text with these for the refusal of a subscription.
+			// nats.js interprets errors with these phrases as subscription errors.
 			if strings.Contains(d.Reason, `Subscription to "`) || strings.Contains(d.Reason, `using queue "`) {
 				t.Errorf("%q would be read as a refused subscription", d.Reason)
 			}
@@ -86,11 +86,11 @@ func TestGrantExpiryIsCappedByTokenExpiry(t *testing.T) {
 		want  time.Time
 		err   error
 	}{
-		{"a token without an end", time.Time{}, time.Unix(1060, 0), nil},
-		{"a later token", time.Unix(5000, 0), time.Unix(1060, 0), nil},
-		{"an earlier token, cut to the second", time.Unix(1030, 900e6), time.Unix(1030, 0), nil},
-		{"a token that ends within this second", time.Unix(1000, 900e6), time.Time{}, identity.ErrExpired},
-		{"a token that has ended", time.Unix(999, 0), time.Time{}, identity.ErrExpired},
+		{"token without expiry", time.Time{}, time.Unix(1060, 0), nil},
+		{"token expires later", time.Unix(5000, 0), time.Unix(1060, 0), nil},
+		{"token expires earlier, rounded down", time.Unix(1030, 900e6), time.Unix(1030, 0), nil},
+		{"token expires within this second", time.Unix(1000, 900e6), time.Time{}, identity.ErrExpired},
+		{"expired token", time.Unix(999, 0), time.Time{}, identity.ErrExpired},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := authcallout.Expiry(now, c.token, time.Minute)

@@ -12,54 +12,53 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Verifier says whom an application's token speaks for. An *identity.TokenError
-// is the token's fault and final; any other error counts as passing, and is
-// logged, so it must not hold the token. Verify must give up when the context
-// ends.
+// Verifier verifies an application's token and returns its identity. An *identity.TokenError
+// means that the token is invalid and causes a permanent denial. Any other error is treated as
+// transient and is logged, so it must not contain the token. Verify must return when the
+// context is done.
 type Verifier interface {
 	Verify(ctx context.Context, token string) (identity.Identity, error)
 }
 
-// Directory says who may see a conversation. An error counts as passing. Both must
-// give up when the context ends.
+// Directory decides which users may access a conversation. Errors are treated as transient.
+// Both methods must return when the context is done.
 type Directory interface {
-	// Admits is true when the user may see the conversation, false when not or when
-	// there is none.
+	// Admits reports whether the user may access the conversation. It returns false if the
+	// conversation does not exist.
 	Admits(ctx context.Context, c status.ConversationID, u status.UserID) (bool, error)
-	// OfUser is asked for connections to the server's own WebSocket listener only.
+	// OfUser lists the user's conversations. It is called only for connections to nats-server's
+	// own WebSocket listener.
 	OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error)
 }
 
-// Revocations are what administrators have taken back.
+// Revocations reports the users and tokens that administrators have blocked or revoked.
 type Revocations interface {
-	// Current returns when what follows is not older than a moment, or with an error that
-	// passes.
+	// Current waits until Blocked and Revoked are up to date. Its errors are transient.
 	Current(ctx context.Context) error
-	// Blocked returns why the user is blocked, if that is so.
+	// Blocked reports whether the user is blocked, and returns the entry with the reason.
 	Blocked(user status.UserID) (revocation.Entry, bool)
-	// Revoked is true for a token of the user that counts no more. id is its claim jti,
-	// issued its iat; both may be missing.
+	// Revoked reports whether the user's token is revoked. id and issued are its jti and iat
+	// claims; either may be zero.
 	Revoked(user status.UserID, id string, issued time.Time) bool
 }
 
-// Deps is what the service works with. All but XKey and Named are
-// required.
+// Deps holds the dependencies of a Service. XKey, Revocations and Named are optional.
 type Deps struct {
-	// ServerID is the public key of the server whose requests are answered. It is
-	// asked with each request: another server may have taken the place of the first.
+	// ServerID returns the public key of the server whose requests are handled. It is called
+	// for every request, because the key changes when the server is restarted.
 	ServerID func() string
 	// Issuer is the account key that signs grants: auth_callout's issuer.
 	Issuer nkeys.KeyPair
-	// XKey is the curve key that requests are encrypted to: auth_callout's
-	// xkey. Nil: requests are not encrypted, and one that is is not read.
+	// XKey is the curve key that requests are encrypted to: auth_callout's xkey. If nil,
+	// requests must be unencrypted, and encrypted ones are ignored.
 	XKey nkeys.KeyPair
-	// Sessions is where the gateway opens its links.
+	// Sessions is where the gateway registers its callout connections.
 	Sessions  *session.Registry
 	Verifier  Verifier
 	Directory Directory
-	// Revocations say which good tokens count no more. Nil: all count.
+	// Revocations rejects tokens that are valid but revoked. If nil, no token is revoked.
 	Revocations Revocations
-	// Named decides about clients with an nkey that nats.conf does not know. Nil:
-	// there are no such keys.
+	// Named authorizes clients whose nkey is not listed in nats.conf. If nil, named keys are
+	// disabled.
 	Named *NamedKeys
 }

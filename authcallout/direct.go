@@ -11,33 +11,33 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// question is a request of the gateway's in the same process. It waits in the same
-// queue as nats-server's requests, and the same workers answer it.
+// directRequest is an in-process request from the gateway. It shares the queue and the workers
+// with requests from nats-server.
 type directRequest struct {
 	ctx     context.Context
 	login   session.Login
 	request session.AccessRequest
-	result  chan directResult // has room for the one answer
+	result  chan directResult // buffered, capacity 1
 }
 
-// answer is the claims of the signed user JWT, or the denial.
+// directResult holds either the claims of the signed user JWT or the denial.
 type directResult struct {
 	claims *jwt.UserClaims
 	denial *session.Denial
 }
 
-// Decide has the callout decide about a login without nats-server in between: the same
-// decision, signed into the same user JWT, which is all that the grant is read from. A
-// denial is a *session.Denial; any other error is passing. It gives up when ctx ends.
+// Decide authorizes a login without going through nats-server. It makes the same decision and
+// signs the same user JWT, and derives the grant from that JWT alone. A denial is returned as a
+// *session.Denial; any other error is transient. Decide returns early when ctx is done.
 func (s *Service) Decide(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error) {
 	if s.deps.ServerID() == "" {
-		return nil, errNoServer // nothing that is granted could be served
+		return nil, errNoServer // a grant would be unusable
 	}
 	q := &directRequest{ctx: ctx, login: login, request: request, result: make(chan directResult, 1)}
 	s.enqueue(job{direct: q, arrived: time.Now()})
 	select {
 	case a := <-q.result:
-		if ctx.Err() == nil { // else what it says is that the asking was given up
+		if ctx.Err() == nil { // otherwise the result only reports the cancellation
 			return s.grantFromResult(a)
 		}
 	case <-ctx.Done():
@@ -61,7 +61,7 @@ func (s *Service) grantFromResult(a directResult) (*session.Grant, error) {
 	return s.authority.GrantSigned(a.claims, time.Now())
 }
 
-// replyHere decides about a login of the gateway's, and answers.
+// handleDirect decides an in-process request and delivers the result.
 func (s *Service) handleDirect(ctx context.Context, j job) {
 	q := j.direct
 	ctx, cancel := context.WithCancel(ctx)
@@ -99,7 +99,7 @@ func (s *Service) decideDirect(ctx context.Context, q *directRequest) (grant, er
 	return s.completeGrant(ctx, g, id.Expires, q.request)
 }
 
-// turnAwayHere denies a question that was not looked at.
+// rejectDirect denies an in-process request without evaluating it.
 func (s *Service) rejectDirect(j job, reason error) {
 	v := Verdict{Address: j.direct.address()}
 	s.deny(&v, reason)

@@ -13,7 +13,6 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What the gateway is granted in the process is what a link would be.
 func TestDecideMatchesCalloutConnection(t *testing.T) {
 	t.Parallel()
 	r := start(t, fixtureOptions{opts: authcallout.Options{GrantLifetime: time.Minute, MaxSubscriptions: 7, MaxCategories: 3, MaxConversations: 2}})
@@ -24,15 +23,15 @@ func TestDecideMatchesCalloutConnection(t *testing.T) {
 	}{
 		{"nothing asked", token(t, "alice", time.Hour), session.AccessRequest{}},
 		{"joined and wanted", token(t, "alice", time.Hour), session.AccessRequest{Join: "c2", Want: ids("c1")}},
-		{"what is not theirs is left out", token(t, "bob", time.Hour), session.AccessRequest{Want: ids("c1", "c2", "nope", "*", "c3")}},
-		{"more than a grant holds", token(t, "alice", time.Hour), session.AccessRequest{Want: ids("many1", "many2", "many3")}},
-		{"a token that ends first", token(t, "alice", 20*time.Second), session.AccessRequest{}},
+		{"inaccessible conversations are omitted", token(t, "bob", time.Hour), session.AccessRequest{Want: ids("c1", "c2", "nope", "*", "c3")}},
+		{"more than MaxConversations", token(t, "alice", time.Hour), session.AccessRequest{Want: ids("many1", "many2", "many3")}},
+		{"token expires first", token(t, "alice", 20*time.Second), session.AccessRequest{}},
 		{"a stranger's", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3"}},
-		{"no conversation at all", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3.>"}},
+		{"invalid conversation id", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3.>"}},
 		{"no token", "", session.AccessRequest{}},
 		{"no JWT", "letmein", session.AccessRequest{}},
-		{"a directory that is down", token(t, "alice", time.Hour), session.AccessRequest{Join: "broken"}},
-		{"one that panics", token(t, "alice", time.Hour), session.AccessRequest{Join: "panic"}},
+		{"directory down", token(t, "alice", time.Hour), session.AccessRequest{Join: "broken"}},
+		{"directory panics", token(t, "alice", time.Hour), session.AccessRequest{Join: "panic"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			login := session.Login{Token: c.token, Remote: clientAddr}
@@ -45,13 +44,13 @@ func TestDecideMatchesCalloutConnection(t *testing.T) {
 				if l.denial != nil {
 					var denial *session.Denial
 					if !errors.As(err, &denial) || *denial != *l.denial {
-						t.Errorf("screened %v: %v, by a link %+v", screened, err, l.denial)
+						t.Errorf("screened %v: got %v, callout connection got %+v", screened, err, l.denial)
 					}
 					continue
 				}
 				want, err2 := r.parseGrant(l.jwt)
 				if err != nil || err2 != nil {
-					t.Fatalf("screened %v: %v, by a link %v", screened, err, err2)
+					t.Fatalf("screened %v: got %v, callout connection got %v", screened, err, err2)
 				}
 				if d := got.Expires.Sub(want.Expires).Abs(); d > 30*time.Second {
 					t.Errorf("it ends %v apart", d)
@@ -59,15 +58,15 @@ func TestDecideMatchesCalloutConnection(t *testing.T) {
 				got.Expires = want.Expires
 				got, want = comparableGrant(got), comparableGrant(want)
 				if !reflect.DeepEqual(got, want) {
-					t.Errorf("screened %v: %+v, by a link %+v", screened, got, want)
+					t.Errorf("screened %v: got %+v, callout connection got %+v", screened, got, want)
 				}
 			}
 		})
 	}
 }
 
-// bare is what can be compared of a grant: what it lets its holder do is the
-// conversations' and the limits'.
+// comparableGrant returns a copy of g with only its exported fields. The omitted permissions
+// follow from the conversations and limits.
 func comparableGrant(g *session.Grant) *session.Grant {
 	return &session.Grant{
 		User: g.User, Expires: g.Expires, Conversations: g.Conversations,
@@ -86,7 +85,7 @@ func TestDecideCallsOnVerdict(t *testing.T) {
 		if (err != nil) != denied {
 			t.Errorf("%s: %v", join, err)
 		}
-		testkit.Eventually(t, "it to be told", func() bool { return len(decisions.all()) > before })
+		testkit.Eventually(t, "the decision to be reported", func() bool { return len(decisions.all()) > before })
 		v := decisions.all()[before]
 		if v.User != "alice" || v.Address != "203.0.113.9" || (v.Denial != nil) != denied || (v.Cause == authcallout.CauseConversation) != denied ||
 			denied == (len(v.Conversations) == 1) || denied != v.Expires.IsZero() {
@@ -101,7 +100,7 @@ func TestDecideStopsOnCancel(t *testing.T) {
 	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1}})
 	ctx, cancel := context.WithCancel(t.Context())
 	outcome := make(chan error, 1)
-	go func() { // ends with cancel
+	go func() { // exits on cancel
 		_, err := r.service.Decide(ctx, session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{Join: "c1"})
 		outcome <- err
 	}()
@@ -110,10 +109,10 @@ func TestDecideStopsOnCancel(t *testing.T) {
 	if err := <-outcome; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
-	testkit.Eventually(t, "it to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseGivenUp] == 1 })
-	close(g.open) // and the worker is free
+	testkit.Eventually(t, "the denial to be counted", func() bool { return r.service.Stats().Denied[authcallout.CauseGivenUp] == 1 })
+	close(g.open) // unblock the directory
 	if _, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{}); err != nil {
-		t.Errorf("the next one: %v", err)
+		t.Errorf("next login: %v", err)
 	}
 }
 
@@ -124,7 +123,7 @@ func TestDecideFailsImmediatelyAfterStop(t *testing.T) {
 	_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{})
 	var denial *session.Denial
 	if err == nil || errors.As(err, &denial) {
-		t.Errorf("got %v, want an error that is passing", err)
+		t.Errorf("got %v, want a transient error", err)
 	}
 }
 
@@ -133,13 +132,13 @@ func TestStopCompletesPendingDecideCalls(t *testing.T) {
 	g := newBlockingDirectory()
 	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1}})
 	outcome := make(chan error, 1)
-	go func() { // ends when the gate opens
+	go func() { // exits after g.open is closed
 		_, err := r.service.Decide(t.Context(), session.Login{Token: token(t, "alice", time.Hour)}, session.AccessRequest{Join: "c1"})
 		outcome <- err
 	}()
 	<-g.entered
 	stopped := make(chan error, 1)
-	go func() { stopped <- r.service.Stop(context.Background()) }() // ends when the gate opens
+	go func() { stopped <- r.service.Stop(context.Background()) }() // exits after g.open is closed
 	close(g.open)
 	if err := <-stopped; err != nil {
 		t.Error(err)

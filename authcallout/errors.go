@@ -2,16 +2,16 @@ package authcallout
 
 import "errors"
 
-// What Start returns when the service is not in the right part of its life.
+// ErrStarted is returned by Start if the service was already started or stopped.
 var ErrStarted = errors.New("the authorization service was already started or stopped: create a new one")
 
-// Why the gateway gets no verdict at all just now.
+// Errors that Decide returns when it cannot make a decision.
 var (
 	errNoServer = errors.New("the NATS server is not running")
 	errStopped  = errors.New("the authorization service has stopped")
 )
 
-// Why a request is denied. denialOf says what each becomes.
+// Reasons for denying a request. denialOf maps them to denials.
 var (
 	errNotFromGateway   = errors.New("the connection does not come from the gateway")
 	errAccessDenied     = errors.New("the conversation is unknown or the user has no access")

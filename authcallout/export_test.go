@@ -2,10 +2,10 @@ package authcallout
 
 import "github.com/statuswire/statuswire/status"
 
-// DenialOf is what the browser is told of an error.
+// DenialOf exports denialOf for tests.
 var DenialOf = denialOf
 
-// Errors of the stages of a request, as denialOf meets them.
+// Errors that denialOf handles, exported for tests.
 var (
 	ErrNotFromGateway = errNotFromGateway
 	ErrVerifier       = errVerifier
@@ -14,8 +14,8 @@ var (
 	ErrAbandoned      = errAbandoned
 )
 
-// ErrNotTheirs names the conversation that had to be granted.
+// ErrAccessDenied returns the error for a required conversation that was denied.
 func ErrAccessDenied(id string) error { return &accessDeniedError{status.ConversationID(id)} }
 
-// Expiry is the end of a grant.
+// Expiry exports expiry for tests.
 var Expiry = expiry

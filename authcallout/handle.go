@@ -13,14 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// job is a request with the time of its arrival.
+// job is a queued request with its arrival time.
 type job struct {
-	msg     *nats.Msg      // nats-server's request; nil for one of the gateway's
-	direct  *directRequest // the gateway's; nil for one of nats-server's
+	msg     *nats.Msg      // request from nats-server, or nil
+	direct  *directRequest // in-process request from the gateway, or nil
 	arrived time.Time
 }
 
-// receive runs in the subscription's goroutine: it must not wait.
+// receive runs on the subscription's goroutine and must not block.
 func (s *Service) receive(m *nats.Msg) {
 	if m.Reply == "" {
 		return
@@ -28,7 +28,7 @@ func (s *Service) receive(m *nats.Msg) {
 	s.enqueue(job{msg: m, arrived: time.Now()})
 }
 
-// enqueue does not wait: who finds the queue full is denied.
+// enqueue never blocks. If the queue is full, it denies the request.
 func (s *Service) enqueue(j job) {
 	select {
 	case s.queue <- j:
@@ -37,9 +37,8 @@ func (s *Service) enqueue(j job) {
 	}
 }
 
-// turnAway denies a request that was not verified, so that the link has its
-// answer at once instead of after the server's timeout. Other servers' requests
-// stay unanswered.
+// reject denies a request without verifying it, so that the connection fails immediately
+// instead of after the server's timeout. Requests from other servers get no response.
 func (s *Service) reject(j job, reason error) {
 	if j.direct != nil {
 		s.rejectDirect(j, reason)
@@ -65,7 +64,7 @@ func (s *Service) reject(j job, reason error) {
 	s.notifyDecision(v)
 }
 
-// work decides one request after the other until Stop and until the queue is empty.
+// work handles queued requests until Stop has been called and the queue is empty.
 func (s *Service) work(ctx context.Context) {
 	for {
 		select {
@@ -79,7 +78,7 @@ func (s *Service) work(ctx context.Context) {
 	}
 }
 
-// handle answers one request. A panic in what it calls ends that request only.
+// handle processes one request. A panic fails only that request.
 func (s *Service) handle(ctx context.Context, j job) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -89,7 +88,7 @@ func (s *Service) handle(ctx context.Context, j job) {
 	}()
 	ctx, cancel := context.WithDeadline(ctx, j.arrived.Add(s.opts.Timeout))
 	defer cancel()
-	if err := ctx.Err(); err != nil { // it waited too long in the queue: nothing more is spent on it
+	if err := ctx.Err(); err != nil { // timed out in the queue
 		s.reject(j, err)
 		return
 	}
@@ -125,7 +124,7 @@ func (s *Service) handle(ctx context.Context, j job) {
 	}
 }
 
-// knocks is true for a client with an nkey that is no browser of the gateway's.
+// isKeyLogin reports whether the client presents an nkey and did not come through the gateway.
 func (s *Service) isKeyLogin(key session.Key, nkey string) bool {
 	if nkey == "" || s.deps.Named == nil {
 		return false
@@ -134,8 +133,8 @@ func (s *Service) isKeyLogin(key session.Key, nkey string) bool {
 	return !registered
 }
 
-// keepOut denies a key before anything is spent on the request: it was not
-// verified, and the answer is not signed.
+// rejectKeyLogin denies a named key login cheaply, without verifying the request or signing the
+// response.
 func (s *Service) rejectKeyLogin(j job, c unverifiedRequest, reason error) {
 	v := Verdict{Key: c.key(), Address: c.Request.Client.Host}
 	s.deny(&v, reason)
@@ -144,7 +143,7 @@ func (s *Service) rejectKeyLogin(j job, c unverifiedRequest, reason error) {
 	s.notifyDecision(v)
 }
 
-// replyKey decides about a client with a named key.
+// handleKeyLogin decides and responds to a named key login.
 func (s *Service) handleKeyLogin(ctx context.Context, j job, req *jwt.AuthorizationRequestClaims) {
 	key, userJWT, err := s.decideKey(ctx, req)
 	v := Verdict{Key: registryKey(req), Address: req.ClientInformation.Host, Named: key.Name}
@@ -162,7 +161,8 @@ func (s *Service) handleKeyLogin(ctx context.Context, j job, req *jwt.Authorizat
 	s.notifyDecision(v)
 }
 
-// reply decides, leaves the verdict for the gateway, and only then answers.
+// handleTokenLogin decides a token login. It stores the decision for the gateway before it
+// responds to nats-server.
 func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.AuthorizationRequestClaims) {
 	g, err := s.decide(ctx, req)
 	v := Verdict{Key: registryKey(req), Address: req.ClientInformation.Host, User: g.user}
@@ -187,7 +187,7 @@ func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.Authoriz
 	s.notifyDecision(v)
 }
 
-// deny turns an error into the verdict's denial and leaves it for the gateway.
+// deny sets the denial in v from err and stores it for the gateway.
 func (s *Service) deny(v *Verdict, err error) {
 	d, cause := denialOf(err)
 	d.User = v.User
@@ -197,13 +197,14 @@ func (s *Service) deny(v *Verdict, err error) {
 		"user", string(v.User), "cause", string(cause), "error", err)
 }
 
-// count counts a verdict, before it is answered: whoever has the answer finds it counted.
+// recordDecision updates the counters. It is called before the response is sent, so that Stats
+// already includes the decision when the response arrives.
 func (s *Service) recordDecision(v *Verdict, j job) {
 	v.Duration = time.Since(j.arrived)
 	s.counters.addDecision(*v)
 }
 
-// tell tells a verdict on.
+// notifyDecision calls OnVerdict and recovers from a panic in it.
 func (s *Service) notifyDecision(v Verdict) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Each test here is an attack, or a misfortune that looks like one.
+// Each test in this file covers an attack, or a failure that resembles one.
 
 const authViolation = "-ERR 'Authorization Violation'"
 
@@ -32,12 +32,12 @@ func TestUserTokenIsRejectedOnTCPPort(t *testing.T) {
 			t.Errorf("%s: server says %q", field, reply)
 		}
 		if took := time.Since(startedAt); took > testkit.WaitLimit {
-			t.Errorf("%s: denied after %v, want at once", field, took)
+			t.Errorf("%s: denied after %v, want an immediate denial", field, took)
 		}
 	}
 	for _, v := range decisions.all() {
 		if v.Denial == nil || v.Cause != authcallout.CauseNoLink || v.User != "" {
-			t.Errorf("verdict %+v: want no_link, and the token not looked at", v)
+			t.Errorf("decision %+v: want no_link without a token check", v)
 		}
 	}
 }
@@ -135,8 +135,8 @@ func TestServerEnforcesGrantPermissions(t *testing.T) {
 	}
 }
 
-// callouts runs a callout service on a server where the test can send requests
-// of its own to it, with its own account keys and no server in between.
+// calloutFixture runs a callout service with its own keys on a plain server, so that a test can
+// send it handcrafted requests.
 type calloutFixture struct {
 	nc       *nats.Conn
 	serverID string
@@ -178,7 +178,7 @@ func startCalloutFixture(t testing.TB, xkey nkeys.KeyPair) *calloutFixture {
 	return c
 }
 
-// request is what the service's own server would send for client 7.
+// request returns the request that the local server would send for client 7.
 func (c *calloutFixture) request(t testing.TB) *jwt.AuthorizationRequestClaims {
 	t.Helper()
 	user, err := nkeys.CreateUser()
@@ -196,11 +196,11 @@ func (c *calloutFixture) request(t testing.TB) *jwt.AuthorizationRequestClaims {
 	return req
 }
 
-// brief is how long a test listens to silence.
+// noReplyWait is how long a test waits to confirm that no reply arrives.
 const noReplyWait = 300 * time.Millisecond
 
-// ask sends the request, signed by kp, and returns the answer: a response, or
-// "empty", or "silence" when there is none in time.
+// sendRequest sends req signed by kp. It returns the response, "empty" for an empty response,
+// or "silence" on timeout.
 func (c *calloutFixture) sendRequest(t *testing.T, req *jwt.AuthorizationRequestClaims, kp nkeys.KeyPair, wait time.Duration) string {
 	t.Helper()
 	data, err := req.Encode(kp)
@@ -234,16 +234,16 @@ func TestServiceAcceptsOnlyLocalServerRequests(t *testing.T) {
 	unknown, otherServerID := serverKey(t)
 
 	if got := c.sendRequest(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
-		t.Fatalf("a good request: %s", got)
+		t.Fatalf("valid request: %s", got)
 	}
 	foreign := c.request(t)
 	foreign.Server.ID = otherServerID
 	if got := c.sendRequest(t, foreign, unknown, noReplyWait); got != "silence" {
-		t.Errorf("another server's request: %s, want silence", got)
+		t.Errorf("another server's request: %s, want no reply", got)
 	}
-	testkit.Eventually(t, "the request to be passed over", func() bool { return c.service.Stats().Foreign == 1 })
+	testkit.Eventually(t, "the request to be ignored", func() bool { return c.service.Stats().Foreign == 1 })
 	if got := c.sendRequest(t, c.request(t), unknown, testkit.WaitLimit); got != "empty" {
-		t.Errorf("our server's id, signed by another: %s, want an empty denial", got)
+		t.Errorf("local server id signed with another key: %s, want an empty denial", got)
 	}
 	audience := c.request(t)
 	audience.Audience = "something-else"
@@ -253,20 +253,20 @@ func TestServiceAcceptsOnlyLocalServerRequests(t *testing.T) {
 	user := c.request(t)
 	user.UserNkey = otherServerID
 	if got := c.sendRequest(t, user, c.server, testkit.WaitLimit); got != "empty" {
-		t.Errorf("a user key that is none: %s, want an empty denial", got)
+		t.Errorf("invalid user key: %s, want an empty denial", got)
 	}
 	for _, junk := range []string{"", "x", "a.b.c", "eyJhbGciOiJub25lIn0.e30."} {
 		if got := c.send(t, nats.NewMsg("$SYS.REQ.USER.AUTH"), []byte(junk), noReplyWait); got != "silence" {
-			t.Errorf("%q: %s, want silence", junk, got)
+			t.Errorf("%q: %s, want no reply", junk, got)
 		}
 	}
 	encrypted := nats.NewMsg("$SYS.REQ.USER.AUTH")
 	encrypted.Header.Set("Nats-Server-Xkey", "XABC")
 	if got := c.send(t, encrypted, []byte("x"), noReplyWait); got != "silence" {
-		t.Errorf("an encrypted request without an xkey: %s, want silence", got)
+		t.Errorf("encrypted request without an xkey: %s, want no reply", got)
 	}
 	if got := c.sendRequest(t, c.request(t), c.server, testkit.WaitLimit); got == "silence" || got == "empty" {
-		t.Errorf("a good request after all that: %s", got)
+		t.Errorf("valid request after the invalid ones: %s", got)
 	}
 }
 
@@ -314,14 +314,14 @@ func TestXKeyRejectsUnencryptedAndForeignRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := c.sendRequest(t, c.request(t), c.server, noReplyWait); got != "silence" {
-		t.Errorf("a request that is not encrypted: %s, want silence", got)
+		t.Errorf("unencrypted request: %s, want no reply", got)
 	}
 	if got := sealedBy(other, ownPublic, testkit.WaitLimit); got != "empty" {
-		t.Errorf("encrypted by somebody else than the server: %s, want an empty denial", got)
+		t.Errorf("encrypted with another key: %s, want an empty denial", got)
 	}
 	got := sealedBy(own, ownPublic, testkit.WaitLimit)
 	if got == "silence" || got == "empty" || strings.HasPrefix(got, "eyJ") {
-		t.Errorf("a good request: %q, want an encrypted answer", got)
+		t.Errorf("valid request: %q, want an encrypted response", got)
 	}
 	plain, err := own.Open([]byte(got), public)
 	if err != nil {
@@ -329,11 +329,11 @@ func TestXKeyRejectsUnencryptedAndForeignRequests(t *testing.T) {
 	}
 	response, err := jwt.DecodeAuthorizationResponseClaims(string(plain))
 	if err != nil || response.Error == "" || response.Jwt != "" {
-		t.Errorf("response %+v, %v: want a denial, there is no link", response, err)
+		t.Errorf("response %+v, %v: want a denial for an unregistered connection", response, err)
 	}
-	// From now on the server's key is known, and others are passed over unread.
+	// The service now knows the server's key and ignores other senders without decrypting.
 	if got := sealedBy(other, ownPublic, noReplyWait); got != "silence" {
-		t.Errorf("encrypted by somebody else, later: %s, want silence", got)
+		t.Errorf("encrypted with another key after a valid request: %s, want no reply", got)
 	}
 }
 
@@ -373,11 +373,11 @@ func TestNativeWebSocketRequiresOption(t *testing.T) {
 					nc.Close()
 				}
 				if want := open && user != "c1"; (err == nil) != want {
-					t.Errorf("user %q: %v, want in: %v", user, err, want)
+					t.Errorf("user %q: %v, want accepted: %v", user, err, want)
 				}
 			}
 			if list := decisions.all(); open && fmt.Sprint(list[0].Conversations, list[1].Conversations) != "[c2 c3] [c2]" {
-				t.Errorf("granted %v and %v, want all of theirs, then the named one", list[0].Conversations, list[1].Conversations)
+				t.Errorf("granted %v and %v, want all of the user's conversations, then only the requested one", list[0].Conversations, list[1].Conversations)
 			}
 		})
 	}
@@ -385,7 +385,7 @@ func TestNativeWebSocketRequiresOption(t *testing.T) {
 
 func TestNativeListenerIsolatesInboxes(t *testing.T) {
 	t.Parallel()
-	// Ids of users are the application's to choose: also those of our own parts.
+	// The application chooses user ids, so they may equal the names of internal components.
 	for _, user := range []status.UserID{"bob", "edge", "operator", "key", "user"} {
 		t.Run(string(user), func(t *testing.T) { testOwnInbox(t, user) })
 	}
@@ -414,7 +414,7 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 		var got error
 		select {
 		case got = <-denied:
-		case <-time.After(200 * time.Millisecond): // nothing is refused
+		case <-time.After(200 * time.Millisecond): // no permission error
 		}
 		if want := subject != "_INBOX_user."+string(user)+".1"; (got != nil) != want {
 			t.Errorf("%s: %v, want refused: %v", subject, got, want)
@@ -422,8 +422,8 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 	}
 }
 
-// Behind the gateway a browser's queue group gets a name that is browsers' alone; on the
-// server's own listener it has to bring one.
+// The gateway prefixes a client's queue group with "browsers.". On nats-server's own listener
+// the client must use that prefix itself.
 func TestNativeListenerDeniesServiceQueueGroups(t *testing.T) {
 	t.Parallel()
 	addr := addresstest.Free(t)
@@ -439,7 +439,7 @@ func TestNativeListenerDeniesServiceQueueGroups(t *testing.T) {
 			if _, err := nc.QueueSubscribeSync(subject, queue); err != nil {
 				t.Fatal(err)
 			}
-			if err := nc.Flush(); err != nil { // a refusal comes before the PONG
+			if err := nc.Flush(); err != nil { // a permission error arrives before the PONG
 				t.Fatal(err)
 			}
 			if got := nc.LastError() == before; got != allowed {

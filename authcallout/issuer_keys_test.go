@@ -17,8 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// Strangers' tokens could have held every worker, each waiting for an issuer that does
-// not answer.
+// Otherwise unauthenticated clients could block every worker on an unresponsive issuer.
 func TestWorkersDoNotWaitForIssuerKeys(t *testing.T) {
 	t.Parallel()
 	requested, end := make(chan struct{}, 1), make(chan struct{})
@@ -41,9 +40,9 @@ func TestWorkersDoNotWaitForIssuerKeys(t *testing.T) {
 	_, err = r.service.Decide(t.Context(), session.Login{Token: token}, session.AccessRequest{})
 	var denial *session.Denial
 	if !errors.As(err, &denial) || denial.Final {
-		t.Errorf("got %v, want a passing denial", err)
+		t.Errorf("got %v, want a retryable denial", err)
 	}
-	// Had it waited, the set could not have been fetched.
+	// If the worker had waited, the log would report a failed key set fetch instead.
 	if reason := "the token's key is not in the cached key set of its issuer"; log.Count(reason) != 1 {
 		t.Errorf("the log does not say %q:\n%s", reason, log.String())
 	}

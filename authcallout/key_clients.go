@@ -7,23 +7,23 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// live is which clients hold permissions of which named key. nats-server tells
-// nobody here when one leaves: who has left is forgotten when there are twice as
-// many as were alive the last time. A client is named with its server: another server
-// in the same process counts its clients from the beginning. Safe for concurrent use.
+// keyClientTracker records which clients are logged in with each named key. nats-server does
+// not report disconnects here, so closed clients are swept when a key's client count has
+// doubled since the last sweep. Clients are identified by server id and client id, because
+// client ids start over when the server restarts. It is safe for concurrent use.
 type keyClientTracker struct {
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards the fields below
 	keys map[string]*keyClients
 }
 
-// holders are the clients of one key.
+// keyClients is the set of clients logged in with one key.
 type keyClients struct {
 	key            keyring.Key
 	clients        map[session.Key]struct{}
-	sweepThreshold int // this many clients are looked through
+	sweepThreshold int // client count that triggers the next sweep
 }
 
-// ended is a key that is no longer, and who held it.
+// revokedKey is a key that is no longer valid, with the clients that used it.
 type revokedKey struct {
 	key     keyring.Key
 	clients []session.Key
@@ -31,14 +31,15 @@ type revokedKey struct {
 
 const minSweepThreshold = 16
 
-// add notes that the client gets the key's permissions.
+// add records that the client is logging in with the key.
 func (l *keyClientTracker) add(key keyring.Key, client session.Key, isConnected func(session.Key) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.keys == nil {
 		l.keys = map[string]*keyClients{}
 	}
-	// By everything that the key is: the same seed may come back as another.
+	// Include the name, role and categories, because the same seed may be registered again as a
+	// different key.
 	id := string(key.Name) + " " + string(key.Role) + " " + key.Public + " " + joinCategories(key)
 	h := l.keys[id]
 	if h == nil {
@@ -64,7 +65,7 @@ func joinCategories(key keyring.Key) string {
 	return all
 }
 
-// take removes and returns the keys that holds says no longer hold.
+// removeInvalid removes and returns the keys for which isValid returns false.
 func (l *keyClientTracker) removeInvalid(isValid func(keyring.Key) bool) []revokedKey {
 	l.mu.Lock()
 	defer l.mu.Unlock()

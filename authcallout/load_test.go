@@ -16,10 +16,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// gate is a directory that answers when it is opened.
+// blockingDirectory is a directory whose Admits blocks until open is closed.
 type blockingDirectory struct {
 	fakeDirectory
-	entered chan struct{} // one for each request that waits
+	entered chan struct{} // receives one value per blocked call
 	open    chan struct{}
 }
 
@@ -50,9 +50,9 @@ func TestFullQueueReturnsRetryableDenial(t *testing.T) {
 		}
 		outcomes <- l
 	}
-	go connect() // the worker's; ends when the gate opens
+	go connect() // occupies the worker until g.open is closed
 	<-g.entered
-	go connect() // the queue's; the same
+	go connect() // fills the queue
 	testkit.Eventually(t, "one in the queue", func() bool { return r.service.Stats().Queued == 1 })
 
 	l := r.connect(t, session.AccessRequest{Join: "c1"}, fields)
@@ -60,12 +60,12 @@ func TestFullQueueReturnsRetryableDenial(t *testing.T) {
 		t.Errorf("server says %q, %+v", l.reply, l.denial)
 	}
 	if l.elapsed > testkit.WaitLimit {
-		t.Errorf("denied after %v, want at once", l.elapsed)
+		t.Errorf("denied after %v, want an immediate denial", l.elapsed)
 	}
 	close(g.open)
 	for range 2 {
 		if l := <-outcomes; l.reply != "PONG" {
-			t.Errorf("one who waited: server says %q, %v", l.reply, l.denial)
+			t.Errorf("queued login: server says %q, %v", l.reply, l.denial)
 		}
 	}
 	if n := r.service.Stats().Denied[authcallout.CauseQueueFull]; n != 1 {
@@ -75,7 +75,7 @@ func TestFullQueueReturnsRetryableDenial(t *testing.T) {
 
 func TestTimeoutIncludesQueueTime(t *testing.T) {
 	t.Parallel()
-	g := newBlockingDirectory() // stays shut: the only worker is held for the whole timeout
+	g := newBlockingDirectory() // never opened, so the only worker blocks until the timeout
 	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1, Timeout: 200 * time.Millisecond}})
 	fields := map[string]string{"auth_token": token(t, "alice", time.Hour)}
 	var clients sync.WaitGroup
@@ -83,7 +83,7 @@ func TestTimeoutIncludesQueueTime(t *testing.T) {
 		clients.Go(func() {
 			l, err := r.dial(session.AccessRequest{Join: "c1"}, fields)
 			if err != nil || l.denial == nil || l.denial.Final || l.elapsed > testkit.WaitLimit {
-				t.Errorf("%v, denial %v after %v: want a passing one, soon", err, l.denial, l.elapsed)
+				t.Errorf("%v, denial %v after %v: want a prompt, retryable denial", err, l.denial, l.elapsed)
 			}
 		})
 	}
@@ -93,7 +93,7 @@ func TestTimeoutIncludesQueueTime(t *testing.T) {
 	}
 }
 
-// failing is a verifier that is down or slow.
+// failingVerifier returns err, or blocks until the context is done if err is nil.
 type failingVerifier struct{ err error }
 
 func (f failingVerifier) Verify(ctx context.Context, _ string) (identity.Identity, error) {
@@ -117,7 +117,7 @@ func TestVerifierFailureIsRetryable(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := fixtureOptions{verifier: failingVerifier{c.err}}
 			if c.err == nil {
-				s.opts.Timeout = time.Second // waited out
+				s.opts.Timeout = time.Second // the test waits for this timeout
 			}
 			r := start(t, s)
 			l := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": "x"})
@@ -178,7 +178,7 @@ func TestStopCompletesPendingRequests(t *testing.T) {
 	g := newBlockingDirectory()
 	r := start(t, fixtureOptions{directory: g, opts: authcallout.Options{Workers: 1}})
 	outcome := make(chan loginResult, 1)
-	go func() { // ends when the gate opens
+	go func() { // exits after g.open is closed
 		l, err := r.dial(session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 		if err != nil {
 			t.Error(err)
@@ -187,7 +187,7 @@ func TestStopCompletesPendingRequests(t *testing.T) {
 	}()
 	<-g.entered
 	stopped := make(chan error, 1)
-	go func() { stopped <- r.service.Stop(context.Background()) }() // ends when the gate opens
+	go func() { stopped <- r.service.Stop(context.Background()) }() // exits after g.open is closed
 	select {
 	case err := <-stopped:
 		t.Fatalf("Stop returned %v while a request waited", err)
@@ -210,10 +210,10 @@ func TestStopCompletesPendingRequests(t *testing.T) {
 
 func TestStopTimeoutDeniesPendingRequests(t *testing.T) {
 	t.Parallel()
-	g := newBlockingDirectory() // stays shut
+	g := newBlockingDirectory() // never opened
 	r := start(t, fixtureOptions{directory: g})
 	outcome := make(chan loginResult, 1)
-	go func() { // ends with the verdict
+	go func() { // exits after the denial
 		l, err := r.dial(session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 		if err != nil {
 			t.Error(err)
@@ -227,13 +227,13 @@ func TestStopTimeoutDeniesPendingRequests(t *testing.T) {
 		t.Errorf("Stop: %v, want the context's error", err)
 	}
 	if l := <-outcome; l.denial == nil || l.denial.Final {
-		t.Errorf("denial %+v, want a passing one", l.denial)
+		t.Errorf("denial %+v, want a retryable one", l.denial)
 	}
 }
 
-// BenchmarkConnect is a browser's whole way in: link, CONNECT, callout, verdict.
-// Its CPU is the process's, the server's and the link's share included; the
-// floor is BenchmarkConnectFloor.
+// BenchmarkConnect measures a full login: callout connection, CONNECT, callout request and
+// decision. The CPU time covers the whole process, including the server. Compare with
+// BenchmarkConnectBaseline.
 func BenchmarkConnect(b *testing.B) {
 	var callouts atomic.Int64 // nanoseconds
 	r := start(b, fixtureOptions{opts: authcallout.Options{OnVerdict: func(v authcallout.Verdict) { callouts.Add(int64(v.Duration)) }}})
@@ -241,8 +241,8 @@ func BenchmarkConnect(b *testing.B) {
 	b.ReportMetric(time.Duration(callouts.Load()).Seconds()*1e6/float64(b.N), "µs-callout/connect")
 }
 
-// BenchmarkDecide is what BenchmarkConnect is without the server and the link, the
-// reading of the grant included.
+// BenchmarkDecide measures an in-process login, including parsing the grant, without
+// nats-server or a callout connection.
 func BenchmarkDecide(b *testing.B) {
 	r := start(b, fixtureOptions{})
 	login := session.Login{Token: token(b, "alice", time.Hour), Remote: clientAddr}
@@ -260,21 +260,20 @@ func BenchmarkDecide(b *testing.B) {
 	b.ReportMetric(float64((processCPUTime()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
 }
 
-// BenchmarkConnectSealed is the same with encrypted requests.
+// BenchmarkConnectEncrypted is BenchmarkConnect with encrypted requests.
 func BenchmarkConnectEncrypted(b *testing.B) {
 	r := start(b, fixtureOptions{encrypted: true})
 	benchmarkConnect(b, r, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(b, "alice", time.Hour)}, "PONG")
 }
 
-// BenchmarkConnectDenied is a browser with a bad token.
+// BenchmarkConnectDenied measures a login with an invalid token.
 func BenchmarkConnectDenied(b *testing.B) {
 	r := start(b, fixtureOptions{})
 	benchmarkConnect(b, r, session.AccessRequest{}, map[string]string{"auth_token": "bad"}, authViolation)
 }
 
-// BenchmarkCallout is the callout's own share: one request after the other over
-// NATS, without a server's work before and after. All of its CPU but one round
-// trip is the service's.
+// BenchmarkCallout measures the service alone by sending it sequential requests over NATS.
+// Apart from one round trip, all CPU time is the service's.
 func BenchmarkCallout(b *testing.B) {
 	c := startCalloutFixture(b, nil)
 	link, err := c.sessions.Open(session.Key{ServerID: c.serverID, ClientID: 7}, session.AccessRequest{Join: "c1"})
@@ -296,8 +295,8 @@ func BenchmarkCallout(b *testing.B) {
 	b.ReportMetric(float64((processCPUTime()-before).Microseconds())/float64(b.N), "µs-cpu/connect")
 }
 
-// BenchmarkConnectFloor opens links and is denied without a callout's work: a
-// service that answers nothing but an empty message.
+// BenchmarkConnectBaseline measures a login without any callout work: a stub denies every
+// request with an empty response.
 func BenchmarkConnectBaseline(b *testing.B) {
 	e, set := startEngine(b, fixtureOptions{})
 	r := &fixture{engine: e, keys: set, sessions: session.NewRegistry()}

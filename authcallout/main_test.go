@@ -34,7 +34,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // tokenSecret signs the tests' tokens.
 var tokenSecret = []byte("a secret of tests, 32 bytes long")
 
-// rig is a real server with the callout, as app wires them.
+// fixture is a real server and a callout service, wired as in package app.
 type fixture struct {
 	engine   *engine.Engine
 	keys     *keys.Set
@@ -42,13 +42,13 @@ type fixture struct {
 	service  *authcallout.Service
 }
 
-// setup is what a test changes of the rig.
+// fixtureOptions customizes a fixture.
 type fixtureOptions struct {
 	verifier  authcallout.Verifier
 	directory authcallout.Directory
 	revoked   authcallout.Revocations
 	opts      authcallout.Options
-	encrypted bool   // requests are encrypted
+	encrypted bool   // encrypt callout requests
 	native    string // host:port of the server's own WebSocket listener
 	named     *authcallout.NamedKeys
 }
@@ -97,9 +97,9 @@ func start(tb testing.TB, s fixtureOptions) *fixture {
 	return r
 }
 
-// On a busy machine two seconds are little. The server of the tests waits
-// serverTimeout for the callout, which takes calloutTimeout unless a test says
-// otherwise; what has to be at once is done within testkit.WaitLimit.
+// The default 2 s authorization timeout is too short on a busy machine. The test server waits
+// serverTimeout for the callout, whose own timeout defaults to calloutTimeout. Operations that
+// should be immediate must finish within testkit.WaitLimit.
 const (
 	serverTimeout  = 3 * testkit.WaitLimit
 	calloutTimeout = 2 * testkit.WaitLimit
@@ -158,8 +158,8 @@ func stop(tb testing.TB, stop func(context.Context) error) {
 	}
 }
 
-// conversations is a directory: alice owns c1 and c2, bob owns c3 and is a
-// member of c2. What a conversation is called decides how it answers.
+// fakeDirectory is a directory in which alice owns c1 and c2, and bob owns c3 and is a member
+// of c2. The ids "broken", "slow" and "panic" trigger failures.
 type fakeDirectory struct{}
 
 func (fakeDirectory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
@@ -186,7 +186,7 @@ func (fakeDirectory) OfUser(_ context.Context, user status.UserID, limit int) ([
 	return ids[:min(limit, len(ids))], nil
 }
 
-// token is the application's own token for a user.
+// token issues an application token for the user.
 func token(tb testing.TB, user status.UserID, ttl time.Duration) string {
 	tb.Helper()
 	t, err := identity.Issue(tokenSecret, user, ttl, time.Now())
@@ -196,7 +196,7 @@ func token(tb testing.TB, user status.UserID, ttl time.Duration) string {
 	return t
 }
 
-// read reads a user JWT as the gateway does.
+// parseGrant converts a user JWT to a grant as the gateway does.
 func (r *fixture) parseGrant(userJWT string) (*session.Grant, error) {
 	issuer, err := r.keys.Issuer.PublicKey()
 	if err != nil {
@@ -205,9 +205,9 @@ func (r *fixture) parseGrant(userJWT string) (*session.Grant, error) {
 	return session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}.Grant(userJWT, time.Now())
 }
 
-// link is one connection as the gateway makes it for a browser's CONNECT.
+// loginResult is the outcome of a login over a callout connection.
 type loginResult struct {
-	reply   string // what the server said to CONNECT and PING: "PONG" or its -ERR
+	reply   string // reply to CONNECT and PING: "PONG" or an -ERR line
 	jwt     string
 	denial  *session.Denial
 	elapsed time.Duration
@@ -215,7 +215,7 @@ type loginResult struct {
 
 var clientAddr = netip.MustParseAddrPort("203.0.113.9:5555")
 
-// connect opens a link, sends CONNECT with the fields and returns the outcome.
+// connect opens a callout connection, sends CONNECT with the fields and returns the outcome.
 func (r *fixture) connect(tb testing.TB, request session.AccessRequest, fields map[string]string) loginResult {
 	tb.Helper()
 	l, err := r.dial(request, fields)
@@ -250,7 +250,7 @@ func (r *fixture) dial(request session.AccessRequest, fields map[string]string) 
 	return out, nil
 }
 
-// linkKey reads the link's key out of the server's INFO.
+// linkKey extracts the registry key from the server's INFO.
 func registryKey(preamble []byte) (session.Key, error) {
 	var info struct {
 		ServerID string `json:"server_id"`
@@ -260,7 +260,7 @@ func registryKey(preamble []byte) (session.Key, error) {
 	return session.Key{ServerID: info.ServerID, ClientID: info.ClientID}, err
 }
 
-// handshake sends CONNECT and PING and returns the server's word on it.
+// handshake sends CONNECT and PING and returns the server's reply.
 func handshake(conn net.Conn, fields map[string]string) (string, error) {
 	replies, err := runCommands(conn, fields, nil)
 	if err != nil {
@@ -269,8 +269,8 @@ func handshake(conn net.Conn, fields map[string]string) (string, error) {
 	return replies[0], nil
 }
 
-// converse sends CONNECT, the commands, each followed by PING, and returns what
-// the server says to each, CONNECT first: "PONG", an -ERR, or "closed".
+// runCommands sends CONNECT and then the commands, each followed by PING. It returns the
+// server's reply to each: "PONG", an -ERR line or "closed".
 func runCommands(conn net.Conn, fields map[string]string, commands []string) ([]string, error) {
 	connect := map[string]any{"verbose": false, "pedantic": false, "lang": "test", "version": "1", "protocol": 1, "headers": true, "no_responders": true}
 	for name, value := range fields {
@@ -288,7 +288,7 @@ func runCommands(conn net.Conn, fields map[string]string, commands []string) ([]
 	var replies []string
 	for _, command := range append([]string{"CONNECT " + string(body)}, commands...) {
 		var written sync.WaitGroup
-		written.Go(func() { fmt.Fprintf(conn, "%s\r\nPING\r\n", command) }) // the pipe is synchronous: we read meanwhile
+		written.Go(func() { fmt.Fprintf(conn, "%s\r\nPING\r\n", command) }) // the pipe is synchronous, so read concurrently
 		reply, err := readReply(lines)
 		if err != nil {
 			conn.Close()
@@ -301,8 +301,8 @@ func runCommands(conn net.Conn, fields map[string]string, commands []string) ([]
 	return replies, nil
 }
 
-// hear reads up to the PONG and returns the error before it, if there is one.
-// After a closing error there is no PONG but the end.
+// readReply reads up to the next PONG or EOF. It returns the preceding -ERR line if there is
+// one, and otherwise "PONG" or "closed".
 func readReply(lines *bufio.Reader) (reply string, err error) {
 	reply = "closed"
 	for {
@@ -322,7 +322,7 @@ func readReply(lines *bufio.Reader) (reply string, err error) {
 	}
 }
 
-// tcp connects to the NATS port and returns the server's word on it.
+// connectTCP logs in on the NATS port and returns the server's reply.
 func (r *fixture) connectTCP(tb testing.TB, fields map[string]string) string {
 	tb.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.engine.ClientURL(), "nats://"))
@@ -337,7 +337,7 @@ func (r *fixture) connectTCP(tb testing.TB, fields map[string]string) string {
 	return reply
 }
 
-// verdicts collects what OnVerdict hears.
+// decisionRecorder collects the decisions passed to OnVerdict.
 type decisionRecorder struct {
 	mu   sync.Mutex // guards list
 	list []authcallout.Verdict
@@ -355,7 +355,7 @@ func (v *decisionRecorder) all() []authcallout.Verdict {
 	return slices.Clone(v.list)
 }
 
-// serverKey makes a key like a server's.
+// serverKey generates a server key pair and returns it with its public key.
 func serverKey(tb testing.TB) (nkeys.KeyPair, string) {
 	tb.Helper()
 	kp, err := nkeys.CreateServer()

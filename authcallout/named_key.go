@@ -19,32 +19,31 @@ import (
 
 // Keyring finds named keys by their public key.
 type Keyring interface {
-	// Current returns when what follows is not older than a moment, or with an error that
-	// passes.
+	// Current waits until ByPublic is up to date. Its errors are transient.
 	Current(ctx context.Context) error
 	ByPublic(public string) (keyring.Key, bool)
 }
 
-// Connections are those of our own server to its clients.
+// Connections gives access to the client connections of the local server.
 type Connections interface {
-	// Alive is true while the client of that id is connected to that server.
+	// Alive reports whether the client is connected to the server.
 	Alive(serverID string, clientID uint64) bool
 	// Disconnect closes the client's connection, whether it has logged in or not.
 	Disconnect(serverID string, clientID uint64)
 }
 
-// Pattern is what nats.conf gives to keys of one kind.
+// Pattern is the account and permissions that nats.conf assigns to one kind of key.
 type Pattern struct {
 	Account     string
 	Permissions jwt.Permissions
 }
 
-// NamedKeys is what is needed to decide about them.
+// NamedKeys holds the dependencies for authorizing named keys.
 type NamedKeys struct {
 	Keyring     Keyring
 	Connections Connections
-	// Patterns are what keys may do, by keyring.Key.Pattern. One that is missing: its
-	// keys are denied.
+	// Patterns holds the permissions for each kind of key, indexed by keyring.Key.Pattern. A
+	// key whose pattern is missing is denied.
 	Patterns map[string]Pattern
 }
 
@@ -63,10 +62,10 @@ func (n *NamedKeys) validate() error {
 	return nil
 }
 
-// knock is what a client with an nkey says of itself in a request, verified or not.
+// keyLogin holds the nkey credentials from a request, which may be unverified.
 type keyLogin struct {
-	public, signature string // of CONNECT
-	nonce             string // of the server's INFO
+	public, signature string // from CONNECT
+	nonce             string // from the server's INFO
 }
 
 func keyLoginOf(req *jwt.AuthorizationRequestClaims) keyLogin {
@@ -76,11 +75,11 @@ func keyLoginOf(req *jwt.AuthorizationRequestClaims) keyLogin {
 	}
 }
 
-// knownKey is the named key that the knock is of: the key is there, and whoever
-// knocks has signed this connection's nonce with its seed.
+// authenticateKey returns the named key for a login if the key exists and the client has signed
+// this connection's nonce with it.
 //
-// The look-up comes first: a stranger's key costs no verification. That a public
-// key is known may be learned from it; it is public.
+// The lookup comes first, so that unknown keys cost no signature check. The timing may reveal
+// whether a public key is known, which is not a secret.
 func (s *Service) authenticateKey(k keyLogin) (keyring.Key, error) {
 	if s.deps.Named == nil {
 		return keyring.Key{}, errUnknownKey
@@ -95,7 +94,8 @@ func (s *Service) authenticateKey(k keyLogin) (keyring.Key, error) {
 	return key, nil
 }
 
-// signed verifies the signature of the nonce as nats-server does (2.15.2, auth.go).
+// hasValidSignature verifies the nonce signature in the same way as nats-server (2.15.2,
+// auth.go).
 func hasValidSignature(k keyLogin) bool {
 	if len(k.signature) > base64.StdEncoding.EncodedLen(ed25519.SignatureSize) {
 		return false
@@ -113,7 +113,7 @@ func hasValidSignature(k keyLogin) bool {
 	return public.Verify([]byte(k.nonce), signature) == nil
 }
 
-// decideKey is the user JWT for the client that knocks, or an error.
+// decideKey authorizes a named key login and returns the key and its user JWT.
 func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestClaims) (keyring.Key, string, error) {
 	k := keyLoginOf(req)
 	if err := s.deps.Named.Keyring.Current(ctx); err != nil {
@@ -123,8 +123,8 @@ func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestCl
 	if err != nil {
 		return keyring.Key{}, "", err
 	}
-	// The JWT says so too, and the server keeps to it: no signature is spent on what
-	// it would refuse.
+	// nats-server would also enforce the JWT's connection type. Checking here avoids signing a
+	// JWT that it would reject.
 	if req.ClientInformation.Kind != "Client" || req.ClientInformation.Type != "nats" {
 		return key, "", errKeyWrongListener
 	}
@@ -133,8 +133,8 @@ func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestCl
 		return key, "", errUnknownKey
 	}
 	s.keyClients.add(key, registryKey(req), s.isConnected)
-	// Who ends the key looks at the live ones afterwards: either it sees this one,
-	// or this look sees that the key has ended.
+	// Check the key again after registering the client. KeysChanged runs after a key is
+	// revoked, so either it sees this client or this lookup sees the revocation.
 	if current, ok := s.deps.Named.Keyring.ByPublic(k.public); !ok || !current.Equal(key) {
 		return key, "", errUnknownKey
 	}
@@ -145,8 +145,8 @@ func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestCl
 	return key, userJWT, nil
 }
 
-// keyClaims are the claims of the key's user JWT: what its role may, with an inbox
-// of its own, in the role's account, and on plain NATS connections only.
+// keyClaims returns the user JWT claims for a key: its role's permissions and account, a
+// private inbox, and plain NATS connections only.
 func (o Options) keyClaims(userNkey string, key keyring.Key, pattern Pattern) *jwt.UserClaims {
 	c := jwt.NewUserClaims(userNkey)
 	c.Name = string(key.Name)
@@ -157,8 +157,9 @@ func (o Options) keyClaims(userNkey string, key keyring.Key, pattern Pattern) *j
 	return c
 }
 
-// inTheNameOf is a subject that the role may publish as the key may: a request of
-// administration ends with who asks. It is false for one that would not end so.
+// subjectForKey adapts one of the role's publish subjects to the key. Admin subjects end with
+// the caller's name, so the role name is replaced by the key name. It returns false for an
+// admin subject that does not end with the role name.
 func subjectForKey(key keyring.Key, subject string) (string, bool) {
 	if !strings.HasPrefix(subject, "admin.") {
 		return subject, true
@@ -167,9 +168,8 @@ func subjectForKey(key keyring.Key, subject string) (string, bool) {
 	return before + "." + string(key.Name), ok
 }
 
-// permissionsOf are the permissions of the key: its role's, with the role's inboxes
-// and name replaced by the key's, and narrowed to the key's categories and
-// conversations.
+// permissionsOf returns the key's permissions: those of its role, with the role's inboxes and
+// name replaced by the key's, and restricted to the key's categories and conversations.
 func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 	p := jwt.Permissions{
 		Pub:  jwt.Permission{Deny: slices.Clone(role.Pub.Deny)},
@@ -203,13 +203,14 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 	return p
 }
 
-// submission is what a service publishes, on any node: submit.<node>.<conversation>.<category>.
+// submitPattern matches the subjects that services publish to on any node:
+// submit.<node>.<conversation>.<category>.
 const submitPattern = "submit.*.*.*"
 
-// published are the submissions of its role that the limited key may publish, and
-// nothing else.
+// limitedPublishSubjects returns the role's submit subjects, restricted to the key's categories
+// and conversations. All other subjects are dropped.
 func limitedPublishSubjects(role jwt.StringList, key keyring.Key) jwt.StringList {
-	if slices.Contains(key.Categories, "workflow") { // the events of runs have this category
+	if slices.Contains(key.Categories, "workflow") { // run events use this category
 		key.Categories = append(slices.Clone(key.Categories), status.RunRequests)
 	}
 	var list jwt.StringList
@@ -218,22 +219,23 @@ func limitedPublishSubjects(role jwt.StringList, key keyring.Key) jwt.StringList
 			list = append(list, restrictToCategories(subject, submitPattern, key.Categories)...)
 			continue
 		}
-		base, ok := strings.CutSuffix(subject, ".>") // the letters of the conversation
+		base, ok := strings.CutSuffix(subject, ".>") // ">" matches the conversation id, one token per character
 		if !ok {
 			continue
 		}
 		for _, allowed := range restrictToCategories(base, submitPattern, key.Categories) {
 			for _, prefix := range key.Conversations {
 				exact := allowed + "." + status.Letters(string(prefix))
-				list = append(list, exact, exact+".>") // the id that ends there, and those that go on
+				list = append(list, exact, exact+".>") // the prefix itself, and longer ids
 			}
 		}
 	}
 	return list
 }
 
-// heard are the statuses that the limited key may hear: none if it is limited to
-// conversations, for there is no mapping of what is heard.
+// limitedSubscribeSubjects returns the status subjects that a limited key may subscribe to. A
+// key limited to conversations gets none, because subject mappings do not apply to
+// subscriptions.
 func limitedSubscribeSubjects(role jwt.StringList, key keyring.Key) jwt.StringList {
 	var list jwt.StringList
 	for _, subject := range role {
@@ -242,8 +244,9 @@ func limitedSubscribeSubjects(role jwt.StringList, key keyring.Key) jwt.StringLi
 	return list
 }
 
-// ofCategories is what a subject has of the categories, with none the subject itself.
-// It is of the kind of all, which ends with the category; any other has nothing.
+// restrictToCategories narrows subject to the given categories, or returns it unchanged if
+// there are none. It returns nil unless subject has the same root and token count as pattern,
+// whose last token is the category.
 func restrictToCategories(subject, pattern string, categories []status.Category) []string {
 	root, _, _ := strings.Cut(pattern, ".")
 	if !strings.HasPrefix(subject, root+".") || strings.Count(subject, ".") != strings.Count(pattern, ".") {
@@ -266,8 +269,8 @@ func (s *Service) isConnected(client session.Key) bool {
 	return s.deps.Named.Connections.Alive(client.ServerID, client.ClientID)
 }
 
-// KeysChanged closes the connections of keys that have ended. It is for the
-// keyring's OnChange. Safe for concurrent use.
+// KeysChanged closes the connections of revoked keys. Use it as the keyring's OnChange
+// callback. It is safe for concurrent use.
 func (s *Service) KeysChanged() {
 	if s.deps.Named == nil {
 		return

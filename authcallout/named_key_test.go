@@ -23,7 +23,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// keyRig is a rig with named keys.
+// keyFixture is a fixture with named keys.
 type keyFixture struct {
 	*fixture
 	ring      *keyring.Ring
@@ -37,7 +37,7 @@ func startWithKeys(t testing.TB, s fixtureOptions) *keyFixture {
 	return withKeys(t, r, s)
 }
 
-// withKeys starts the keyring and the callout of a server that runs.
+// withKeys starts the keyring and the callout service on a running server.
 func withKeys(t testing.TB, base *fixture, s fixtureOptions) *keyFixture {
 	t.Helper()
 	r := &keyFixture{fixture: base, decisions: &decisionRecorder{}}
@@ -76,7 +76,7 @@ func withKeys(t testing.TB, base *fixture, s fixtureOptions) *keyFixture {
 	return r
 }
 
-// seed is a new pair of keys of a user.
+// newUserKey generates a user key pair and returns it with its public key.
 func newUserKey(t testing.TB) (nkeys.KeyPair, string) {
 	t.Helper()
 	kp, err := nkeys.CreateUser()
@@ -90,7 +90,7 @@ func newUserKey(t testing.TB) (nkeys.KeyPair, string) {
 	return kp, public
 }
 
-// create makes a named key and returns its seed.
+// create registers a named key and returns its key pair.
 func (r *keyFixture) create(t testing.TB, name keyring.Name, role keyring.Role, categories ...status.Category) nkeys.KeyPair {
 	t.Helper()
 	kp, public := newUserKey(t)
@@ -111,8 +111,8 @@ func (r *keyFixture) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) 
 		nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
 	}, opts...)
 	nc, err := nats.Connect(r.engine.ClientURL(), opts...)
-	// Who waits for more than 2 s is pinged (nats-server 2.15.2), which nats.go takes for the
-	// answer. It happens on a machine that is busy with other tests.
+	// nats-server (2.15.2) pings a client whose login takes more than 2 s, and nats.go treats
+	// that as a failed handshake. This happens on a busy machine, so retry.
 	for startedAt := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(startedAt) < testkit.WaitLimit; {
 		nc, err = nats.Connect(r.engine.ClientURL(), opts...)
 	}
@@ -130,7 +130,7 @@ func TestNamedKeyLogsInUntilRevoked(t *testing.T) {
 			kp := r.create(t, "ci", keyring.RoleService)
 			other := r.create(t, "other", keyring.RoleService)
 			var closed atomic.Bool
-			for range 20 { // more than are looked through at once
+			for range 20 { // enough to trigger a sweep
 				nc, err := r.login(t, kp)
 				if err != nil {
 					t.Fatal(err)
@@ -148,26 +148,26 @@ func TestNamedKeyLogsInUntilRevoked(t *testing.T) {
 			if _, err := r.ring.End(t.Context(), "ci"); err != nil {
 				t.Fatal(err)
 			}
-			testkit.Eventually(t, "the connection of the ended key to be closed", closed.Load)
+			testkit.Eventually(t, "the revoked key's connection to be closed", closed.Load)
 			if nc.IsConnected() {
-				t.Error("it is connected")
+				t.Error("still connected")
 			}
 			if _, err := r.login(t, kp); err == nil {
-				t.Error("the ended key logs in")
+				t.Error("login with the revoked key succeeded")
 			}
 			if err := survivor.Flush(); err != nil {
 				t.Errorf("the other key's connection: %v", err)
 			}
 			for _, v := range r.decisions.all() {
 				if v.Named == "" && v.Cause != authcallout.CauseKey {
-					t.Errorf("verdict %+v: want a name, or that the key is not known", v)
+					t.Errorf("decision %+v: want a key name or an unknown-key denial", v)
 				}
 			}
 		})
 	}
 }
 
-// Its permissions go to the server in one message, which has a bound.
+// The key's permissions are sent to the server in one message, whose size is limited.
 func TestKeyWithMaxRestrictionsLogsIn(t *testing.T) {
 	t.Parallel()
 	r := startWithKeys(t, fixtureOptions{})
@@ -187,7 +187,7 @@ func TestKeyWithMaxRestrictionsLogsIn(t *testing.T) {
 	}
 }
 
-// The name of an ended key, with another seed, is another key.
+// A revoked key's name with a new seed is a different key.
 func TestReusedKeyNameRejectsOldSeed(t *testing.T) {
 	t.Parallel()
 	r := startWithKeys(t, fixtureOptions{})
@@ -202,12 +202,12 @@ func TestReusedKeyNameRejectsOldSeed(t *testing.T) {
 		t.Errorf("the new seed: %v", err)
 	}
 	if _, err := r.login(t, old); err == nil {
-		t.Error("the old seed logs in")
+		t.Error("login with the old seed succeeded")
 	}
 }
 
-// The same seed may come back as a viewer: who holds its old permissions must not
-// keep them.
+// If an operator's seed is registered again as a viewer, existing connections must not keep the
+// operator's permissions.
 func TestReusedSeedWithLowerRoleClosesOldConnections(t *testing.T) {
 	t.Parallel()
 	r := startWithKeys(t, fixtureOptions{})
@@ -229,8 +229,8 @@ func TestReusedSeedWithLowerRoleClosesOldConnections(t *testing.T) {
 	testkit.Eventually(t, "the operator's connection to be closed", closed.Load)
 }
 
-// The next server in the process counts its clients from the beginning: the number
-// of one who had the key may be a stranger's now.
+// Client ids start over after a server restart, so an id recorded for one key may now belong to
+// another client.
 func TestKeyRevocationAfterRestartKeepsOtherClients(t *testing.T) {
 	t.Parallel()
 	r := startWithKeys(t, fixtureOptions{})
@@ -256,13 +256,13 @@ func TestKeyRevocationAfterRestartKeepsOtherClients(t *testing.T) {
 		conns = append(conns, nc)
 	}
 	if _, err := r.login(t, first); err != nil {
-		t.Errorf("the key does not log in to the next server: %v", err)
+		t.Errorf("login after the restart failed: %v", err)
 	}
 	testkit.Eventually(t, "the keyring to be back", func() bool { return r.ring.Ready() == nil })
 	if _, err := r.ring.End(t.Context(), "first"); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the end of the key to be seen", func() bool { _, err := r.login(t, first); return err != nil })
+	testkit.Eventually(t, "the revocation to take effect", func() bool { _, err := r.login(t, first); return err != nil })
 	for _, nc := range conns {
 		if err := nc.Flush(); err != nil {
 			t.Fatalf("another key's connection: %v", err)
@@ -270,7 +270,7 @@ func TestKeyRevocationAfterRestartKeepsOtherClients(t *testing.T) {
 	}
 }
 
-// rawInfo opens a TCP connection and returns the nonce of its INFO.
+// dialRaw opens a TCP connection and returns it with the nonce from its INFO.
 func (r *keyFixture) dialRaw(t testing.TB) (conn net.Conn, lines *bufio.Reader, nonce string) {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.engine.ClientURL(), "nats://"))
@@ -295,14 +295,14 @@ func (r *keyFixture) dialRaw(t testing.TB) (conn net.Conn, lines *bufio.Reader, 
 	return conn, lines, info.Nonce
 }
 
-// say sends CONNECT and returns the server's word.
+// sendConnect sends CONNECT and returns the server's reply.
 func sendConnect(t testing.TB, conn net.Conn, lines *bufio.Reader, fields map[string]any) string {
 	t.Helper()
 	body, err := json.Marshal(fields)
 	if err != nil {
 		t.Fatal(err)
 	}
-	fmt.Fprintf(conn, "CONNECT %s\r\nPING\r\n", body) // an error shows below
+	fmt.Fprintf(conn, "CONNECT %s\r\nPING\r\n", body) // a write error surfaces in the read below
 	reply, _ := readReply(lines)
 	return reply
 }
@@ -329,26 +329,26 @@ func TestKeyLoginRequiresSignedConnectionNonce(t *testing.T) {
 		fields   func(nonce string) map[string]any
 		accepted bool
 	}{
-		{"the key's own signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(kp, n)} }, true},
-		{"beside a token", func(n string) map[string]any {
+		{"valid signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(kp, n)} }, true},
+		{"valid signature with a token", func(n string) map[string]any {
 			return map[string]any{"nkey": public, "sig": sign(kp, n), "auth_token": token(t, "alice", time.Hour)}
 		}, true},
 		{"replayed from another connection", func(string) map[string]any { return map[string]any{"nkey": public, "sig": replayed} }, false},
-		{"of a nonce that CONNECT names", func(string) map[string]any {
+		{"signature of a client-supplied nonce", func(string) map[string]any {
 			return map[string]any{"nkey": public, "sig": replayed, "nonce": oldNonce}
 		}, false},
-		{"a stranger's signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(unknown, n)} }, false},
-		{"a stranger's key", func(n string) map[string]any {
+		{"signed with another key", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(unknown, n)} }, false},
+		{"unknown key", func(n string) map[string]any {
 			return map[string]any{"nkey": unknownPublic, "sig": sign(unknown, n)}
 		}, false},
 		{"no signature", func(string) map[string]any { return map[string]any{"nkey": public} }, false},
 		{"an empty signature", func(string) map[string]any { return map[string]any{"nkey": public, "sig": ""} }, false},
-		{"a signature that is cut", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(kp, n)[:40]} }, false},
-		{"a signature that is long", func(n string) map[string]any {
+		{"truncated signature", func(n string) map[string]any { return map[string]any{"nkey": public, "sig": sign(kp, n)[:40]} }, false},
+		{"oversized signature", func(n string) map[string]any {
 			return map[string]any{"nkey": public, "sig": sign(kp, n) + strings.Repeat("A", 2000)}
 		}, false},
 		{"no base64", func(string) map[string]any { return map[string]any{"nkey": public, "sig": "§§§"} }, false},
-		{"the name for the key", func(n string) map[string]any { return map[string]any{"nkey": "ci", "sig": sign(kp, n)} }, false},
+		{"key name as nkey", func(n string) map[string]any { return map[string]any{"nkey": "ci", "sig": sign(kp, n)} }, false},
 		{"the name as the user", func(n string) map[string]any { return map[string]any{"user": "ci", "sig": sign(kp, n)} }, false},
 		{"the key as the token", func(string) map[string]any { return map[string]any{"auth_token": public} }, false},
 	} {
@@ -360,13 +360,13 @@ func TestKeyLoginRequiresSignedConnectionNonce(t *testing.T) {
 				t.Errorf("server says %q", reply)
 			}
 			if time.Since(startedAt) > testkit.WaitLimit {
-				t.Errorf("answered after %v, want at once", time.Since(startedAt))
+				t.Errorf("replied after %v, want an immediate reply", time.Since(startedAt))
 			}
 		})
 	}
 }
 
-// A named key is for NATS clients: not through the gateway, not on the WebSocket
+// Named keys work only on the NATS listener, not through the gateway or on the WebSocket
 // listener.
 func TestNamedKeyIsRejectedOutsideNATSListener(t *testing.T) {
 	t.Parallel()
@@ -382,17 +382,17 @@ func TestNamedKeyIsRejectedOutsideNATSListener(t *testing.T) {
 	}
 	if nc, err := nats.Connect("ws://"+listen, nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit)); err == nil {
 		nc.Close()
-		t.Error("it logs in on the WebSocket listener")
+		t.Error("login on the WebSocket listener succeeded")
 	}
-	// A browser's CONNECT with an nkey is a browser's: its token decides.
+	// Through the gateway, the nkey is ignored and only the token counts.
 	l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"nkey": public, "sig": "x", "auth_token": "junk"})
 	if l.reply == "PONG" || l.denial == nil {
-		t.Errorf("through a link: server says %q, %v", l.reply, l.denial)
+		t.Errorf("through the gateway: server says %q, %v", l.reply, l.denial)
 	}
 }
 
-// What a stranger's key costs, all that the server does for it included, beside a
-// good one's.
+// BenchmarkKeyLogin compares logins with a valid and an unknown key, including the server's
+// work.
 func BenchmarkKeyLogin(b *testing.B) {
 	r := startWithKeys(b, fixtureOptions{})
 	good := r.create(b, "ci", keyring.RoleService)
@@ -413,7 +413,7 @@ func BenchmarkKeyLogin(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			var total time.Duration // without what the server and the client do
+			var total time.Duration // callout time only, excluding server and client
 			decisions := r.decisions.all()[before:]
 			for _, v := range decisions {
 				total += v.Duration

@@ -11,22 +11,22 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options of a Service. Zero means the default everywhere.
+// Options configures a Service. A zero field selects its default.
 type Options struct {
-	// Account is the NATS account that browsers are put in. Default "STATUS".
+	// Account is the NATS account for browser clients. Default "STATUS".
 	Account string
-	// Workers is how many requests are decided at the same time. Default: four
-	// for each processor, at least 8, since a worker may wait for a directory.
+	// Workers is the number of requests decided concurrently. Default: four per processor and
+	// at least 8, because a worker may block on the directory.
 	Workers int
-	// QueueLength is how many requests may wait for a worker; one more is
-	// denied at once, not finally. Default 1024.
+	// QueueLength is the number of requests that may wait for a worker. Further requests get an
+	// immediate, retryable denial. Default 1024.
 	QueueLength int
-	// Timeout bounds a request from its arrival. It has to be below the
-	// server's authorization timeout (2 s), so that a slow directory ends in
-	// an answer. Default 1.5 s.
+	// Timeout limits a request, measured from its arrival. It must be less than the server's
+	// authorization timeout (2 s), so that the client gets a denial when the directory is slow.
+	// Default 1.5 s.
 	Timeout time.Duration
-	// GrantLifetime bounds a grant whose token lives longer. Default 1 h, at
-	// least 1 s.
+	// GrantLifetime is the maximum lifetime of a grant, even if its token is valid for longer.
+	// Default 1 h, minimum 1 s.
 	GrantLifetime time.Duration
 	// MaxSubscriptions and MaxPayloadBytes go into each grant, for the gateway
 	// to enforce. Default 256 and 65536.
@@ -40,19 +40,20 @@ type Options struct {
 	// "categories_per_conversation:10". Default: 10, or MaxCategories if that was
 	// changed to more than 10.
 	MaxCategoriesPerConversation int
-	// MaxConversations bounds what one grant covers. Default 100.
+	// MaxConversations is the maximum number of conversations in a grant. Default 100.
 	MaxConversations int
-	// NativeWebSocket lets clients of nats-server's own WebSocket listener in,
-	// without a gateway and its limits. Default: they are denied.
+	// NativeWebSocket allows clients of nats-server's own WebSocket listener, which bypass the
+	// gateway and its limits. By default they are denied.
 	NativeWebSocket bool
-	// OnVerdict hears of each verdict, for audit and metrics, from the worker
-	// that reached it: it must not block. Default: nobody hears.
+	// OnVerdict, if set, is called with each authorization decision, for audit and metrics. It
+	// runs on a worker goroutine and must not block.
 	OnVerdict func(Verdict)
-	// Logger gets what the browser is not told. Never a token. Default: discard.
+	// Logger receives the details that are hidden from clients. Tokens are never logged.
+	// Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions are the options with every default filled in.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Account:          "STATUS",
@@ -70,7 +71,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate reports all invalid values.
 func (o Options) Validate() error {
 	errs := []error{
 		options.NotNegative("authcallout: workers", o.Workers),

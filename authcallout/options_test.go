@@ -48,14 +48,14 @@ func TestNewRejectsInvalidDeps(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, mutate := range map[string]func(*authcallout.Deps){
-		"nobody who knows the server id": func(d *authcallout.Deps) { d.ServerID = nil },
-		"no server id":                   func(d *authcallout.Deps) { d.ServerID = func() string { return "" } },
-		"a server id of no use":          func(d *authcallout.Deps) { d.ServerID = func() string { return "server-1" } },
-		"no issuer":                      func(d *authcallout.Deps) { d.Issuer = nil },
-		"a user as issuer":               func(d *authcallout.Deps) { d.Issuer = user },
-		"no sessions":                    func(d *authcallout.Deps) { d.Sessions = nil },
-		"no verifier":                    func(d *authcallout.Deps) { d.Verifier = nil },
-		"no directory":                   func(d *authcallout.Deps) { d.Directory = nil },
+		"nil ServerID":      func(d *authcallout.Deps) { d.ServerID = nil },
+		"no server id":      func(d *authcallout.Deps) { d.ServerID = func() string { return "" } },
+		"invalid server id": func(d *authcallout.Deps) { d.ServerID = func() string { return "server-1" } },
+		"no issuer":         func(d *authcallout.Deps) { d.Issuer = nil },
+		"a user as issuer":  func(d *authcallout.Deps) { d.Issuer = user },
+		"no sessions":       func(d *authcallout.Deps) { d.Sessions = nil },
+		"no verifier":       func(d *authcallout.Deps) { d.Verifier = nil },
+		"no directory":      func(d *authcallout.Deps) { d.Directory = nil },
 	} {
 		deps := good
 		mutate(&deps)
@@ -64,6 +64,6 @@ func TestNewRejectsInvalidDeps(t *testing.T) {
 		}
 	}
 	if _, err := authcallout.New(nil, good, authcallout.Options{}); err == nil {
-		t.Error("no connection was accepted")
+		t.Error("a nil connection was accepted")
 	}
 }

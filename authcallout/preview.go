@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Preview returns the grant that a browser of the user would get now for what is
-// asked, decided and written as for one that logs in, and not signed: it opens
-// nothing. It is for explaining decisions. A denial is a *session.Denial. A token
-// is not looked at, so the end of one is not in the grant.
+// Preview returns the grant that the user would get now for the request, in order to explain
+// decisions. The grant is computed as for a login but is not signed, so it gives no access. A
+// denial is returned as a *session.Denial. No token is involved, so the expiry is not capped by
+// a token's.
 func (s *Service) Preview(ctx context.Context, user status.UserID, request session.AccessRequest) (*session.Grant, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()

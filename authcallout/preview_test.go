@@ -21,7 +21,7 @@ func TestPreviewMatchesLoginGrant(t *testing.T) {
 	}{
 		{"nothing asked", "alice", session.AccessRequest{}},
 		{"joined and wanted", "alice", session.AccessRequest{Join: "c2", Want: ids("c1")}},
-		{"what is not theirs is left out", "bob", session.AccessRequest{Want: ids("c1", "c2", "nope", "*")}},
+		{"inaccessible conversations are omitted", "bob", session.AccessRequest{Want: ids("c1", "c2", "nope", "*")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := r.connect(t, c.ask, map[string]string{"auth_token": token(t, c.user, time.Hour)})
@@ -43,7 +43,7 @@ func TestPreviewMatchesLoginGrant(t *testing.T) {
 			}
 			for _, subject := range []string{"status.c1.engine", "status.c2.*", "status.*.*", "presence.c2", "_INBOX.a", "edge.c2.join", "edge.c1.presence", "gateway.token", "status.nope.info", ">"} {
 				if got.CanSubscribe(subject, "") != want.CanSubscribe(subject, "") || got.CanPublish(subject) != want.CanPublish(subject) {
-					t.Errorf("they differ in %q", subject)
+					t.Errorf("preview and login differ on %q", subject)
 				}
 			}
 		})
@@ -51,6 +51,6 @@ func TestPreviewMatchesLoginGrant(t *testing.T) {
 	_, err := r.service.Preview(t.Context(), "bob", session.AccessRequest{Join: "c1"})
 	var denial *session.Denial
 	if !errors.As(err, &denial) || !denial.Final {
-		t.Errorf("a stranger's conversation: %v", err)
+		t.Errorf("another user's conversation: %v", err)
 	}
 }

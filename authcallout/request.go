@@ -14,21 +14,22 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// Names of the auth callout, as nats-server has them.
+// Auth callout protocol constants, as defined by nats-server.
 const (
 	requestSubject  = "$SYS.REQ.USER.AUTH"
 	requestAudience = "nats-authorization-request"
-	serverXKey      = "Nats-Server-Xkey" // header: the key that the answer is encrypted to
+	serverXKey      = "Nats-Server-Xkey" // header with the key to encrypt the response to
 )
 
-// errForeign: the request is another server's, whose callout will answer it.
+// errOtherServer marks a request from another server, whose own callout will respond to it.
 var errOtherServer = errors.New("the request is from another server")
 
-// seal is the key that a server encrypts its requests with; the next server has
-// another.
+// serverEncryptionKey is the key that a server encrypts its requests with. It changes when the
+// server restarts.
 type serverEncryptionKey struct{ server, xkey string }
 
-// claim is what a request says of its origin before anything is verified.
+// unverifiedRequest holds the origin fields of a request, decoded before its signature is
+// checked.
 type unverifiedRequest struct {
 	Request struct {
 		Server struct {
@@ -56,9 +57,8 @@ func (c unverifiedRequest) keyLogin() keyLogin {
 	return keyLogin{public: r.Connect.Nkey, signature: r.Connect.Signature, nonce: r.Client.Nonce}
 }
 
-// open returns the request's JWT, decrypted when we have an xkey. A request has
-// to be encrypted if and only if we have one. It is errForeign when the header
-// names the key of another server.
+// decrypt returns the request's JWT. Requests must be encrypted if and only if an xkey is
+// configured. It returns errOtherServer if the header names another server's key.
 func (s *Service) decrypt(m *nats.Msg) (token, sender string, err error) {
 	sender = m.Header.Get(serverXKey)
 	switch {
@@ -79,8 +79,8 @@ func (s *Service) decrypt(m *nats.Msg) (token, sender string, err error) {
 	return string(plain), sender, nil
 }
 
-// peek reads a request's origin without verifying it: to pass over other
-// servers' requests, and to turn requests away, at little cost.
+// peek decodes a request's origin without verifying it, so that requests can be skipped or
+// rejected cheaply.
 func (s *Service) peek(token string) (unverifiedRequest, error) {
 	return peek(token, s.deps.ServerID())
 }
@@ -104,15 +104,15 @@ func peek(token, serverID string) (unverifiedRequest, error) {
 	return c, nil
 }
 
-// verify decodes the request and checks that it is our server's: signed by the
-// key that the server's id is, made for a callout, about a user key, and sent by
-// the server that it was encrypted by.
+// verify decodes the request and checks that it comes from the local server: it must be signed
+// with the server's key, have the callout audience, name a user key, and be encrypted with the
+// server's xkey.
 func (s *Service) verify(token, sender string) (*jwt.AuthorizationRequestClaims, error) {
-	req, err := jwt.DecodeAuthorizationRequestClaims(token) // verifies against the issuer it names
+	req, err := jwt.DecodeAuthorizationRequestClaims(token) // checks the signature against the stated issuer
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnreadable, err)
 	}
-	// Its expiry is not looked at: our own timeout is shorter, and exact.
+	// The request's expiry is not checked, because Options.Timeout is shorter and more precise.
 	switch {
 	case !strings.HasPrefix(req.Issuer, "N") || req.Issuer != req.Server.ID:
 		return nil, fmt.Errorf("%w: its issuer is not the server", errUnreadable)

@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// sign makes the user JWT of a grant.
+// sign builds and signs the user JWT for a grant.
 func (s *Service) sign(userNkey string, g grant) (claims *jwt.UserClaims, userJWT string, err error) {
 	claims = s.opts.claims(userNkey, g)
 	if userJWT, err = claims.Encode(s.signer); err != nil {
@@ -16,8 +16,8 @@ func (s *Service) sign(userNkey string, g grant) (claims *jwt.UserClaims, userJW
 	return claims, userJWT, nil
 }
 
-// answer sends the server its answer: the user JWT, or why there is none, which
-// the server logs and keeps from the client.
+// sendResponse sends nats-server either the user JWT or the reason for the denial. The server
+// logs the reason but does not pass it to the client.
 func (s *Service) sendResponse(m *nats.Msg, req *jwt.AuthorizationRequestClaims, userJWT, reason string) error {
 	c := jwt.NewAuthorizationResponseClaims(req.UserNkey)
 	c.Audience = req.Server.ID
@@ -38,8 +38,8 @@ func (s *Service) sendResponse(m *nats.Msg, req *jwt.AuthorizationRequestClaims,
 	return nil
 }
 
-// refuse denies without the cost of a signature: nats-server takes an empty
-// answer for a denial (2.15.2).
+// sendEmptyDenial denies a request without the cost of signing: nats-server (2.15.2) treats an
+// empty response as a denial.
 func (s *Service) sendEmptyDenial(m *nats.Msg) {
 	if err := m.Respond(nil); err != nil {
 		s.opts.Logger.Warn("authorization: cannot send the response", "error", err)

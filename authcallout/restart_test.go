@@ -11,8 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Another server takes the place of the first in the process: it has another id, and
-// another key to seal its requests with.
+// A restarted server has a new id and a new key for encrypting its requests.
 func TestServiceSurvivesServerRestart(t *testing.T) {
 	t.Parallel()
 	for name, encrypted := range map[string]bool{"plain requests": false, "sealed requests": true} {
@@ -28,19 +27,19 @@ func TestServiceSurvivesServerRestart(t *testing.T) {
 				}
 			}
 			if stats := r.service.Stats(); stats.Foreign != 0 {
-				t.Errorf("%d requests were taken for another server's", stats.Foreign)
+				t.Errorf("%d requests were misclassified as another server's", stats.Foreign)
 			}
 		})
 	}
 }
 
-// The clients of the next server have the numbers of those of the one before.
+// A restarted server reuses the client ids of its predecessor.
 func TestKeyRevocationIgnoresReusedClientIDs(t *testing.T) {
 	t.Parallel()
 	r := startWithKeys(t, fixtureOptions{})
 	ci, other := r.create(t, "ci", keyring.RoleService), r.create(t, "other", keyring.RoleService)
 	var oldID uint64
-	for range 20 { // more than there are connections of our own
+	for range 20 { // more than the number of internal connections
 		nc, err := r.login(t, ci)
 		if err != nil {
 			t.Fatal(err)
@@ -66,7 +65,7 @@ func TestKeyRevocationIgnoresReusedClientIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if newID > oldID {
-			t.Fatalf("nobody got the number %d, now it is %d", oldID, newID)
+			t.Fatalf("client id %d was not reused; the latest is %d", oldID, newID)
 		}
 	}
 	for _, name := range []keyring.Name{"ci", "last"} {
@@ -74,8 +73,8 @@ func TestKeyRevocationIgnoresReusedClientIDs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	testkit.Eventually(t, "the connection of the key that ended last to be closed", revoked.IsClosed)
+	testkit.Eventually(t, "the last revoked key's connection to be closed", revoked.IsClosed)
 	if err := survivor.Flush(); err != nil || !survivor.IsConnected() {
-		t.Errorf("the connection of another key with the number %d was closed: %v", oldID, err)
+		t.Errorf("another key's connection with id %d was closed: %v", oldID, err)
 	}
 }

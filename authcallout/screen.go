@@ -9,9 +9,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Screen looks at a token alone, before anybody asks for a verdict on it: it returns
-// the proof that the token is good, or the denial that a login with it would get
-// whatever it asks for. What it denies is counted as a denial.
+// Screen pre-validates a token before a login is decided. It returns a proof that the token is
+// valid, or the denial that any login with it would get. Denials are counted in Stats.
 func (s *Service) Screen(ctx context.Context, token string) (verified session.Proof, denial *session.Denial) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -28,7 +27,7 @@ func (s *Service) Screen(ctx context.Context, token string) (verified session.Pr
 	return &proof{service: s, token: token, identity: id}, nil
 }
 
-// proof is a token that Screen found good.
+// proof records that Screen verified a token.
 type proof struct {
 	service  *Service
 	token    string
@@ -38,7 +37,8 @@ type proof struct {
 // User implements session.Proof.
 func (p *proof) User() status.UserID { return p.identity.User }
 
-// proven is what a login has proven already: its own token, to this service.
+// verifiedIdentity returns the identity from the login's proof, if this service issued the
+// proof for the same token.
 func (s *Service) verifiedIdentity(login session.Login) (identity.Identity, bool) {
 	p, ok := login.Proof.(*proof)
 	if !ok || p.service != s || p.token != login.Token {

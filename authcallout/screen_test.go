@@ -12,7 +12,6 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// What the gateway is told before a link is what it would be told by one.
 func TestScreenDenialsMatchLogin(t *testing.T) {
 	t.Parallel()
 	r := start(t, fixtureOptions{})
@@ -36,7 +35,7 @@ func TestScreenDenialsMatchLogin(t *testing.T) {
 			}
 			link := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": token})
 			if (screened == nil) != (link.denial == nil) || screened != nil && *screened != *link.denial {
-				t.Fatalf("screened %+v, by a link %+v", screened, link.denial)
+				t.Fatalf("Screen returned %+v, login returned %+v", screened, link.denial)
 			}
 			want := uint64(0)
 			if screened != nil {
@@ -49,7 +48,7 @@ func TestScreenDenialsMatchLogin(t *testing.T) {
 	}
 }
 
-// verify is a verifier of the test's own.
+// verifierFunc adapts a function to the Verifier interface.
 type verifierFunc func(context.Context, string) (identity.Identity, error)
 
 func (v verifierFunc) Verify(ctx context.Context, token string) (identity.Identity, error) {

@@ -17,35 +17,35 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Service answers the authorization requests of one server. New makes it, Start
-// and Stop are its one life. Safe for concurrent use.
+// Service handles the authorization requests of one server. Create it with New; it can be
+// started and stopped once. It is safe for concurrent use.
 //
-// A server has one at a time: it may apply a second answer to a client that the first has
-// let in already (nats-server 2.15.2, processClientOrLeafCallout).
+// Run only one Service per server. Otherwise the server may apply a second response to a client
+// that the first has already authorized (nats-server 2.15.2, processClientOrLeafCallout).
 type Service struct {
 	nc     *nats.Conn
 	deps   Deps
 	opts   Options
 	signer *signer
-	// Of the user JWTs that the gateway gets in the process: the user key that they
-	// name, which nobody has the seed of, and how they are read back.
+	// subject is the user key named in the JWTs that Decide signs; its seed is discarded.
+	// authority converts those JWTs to grants.
 	subject   string
 	authority session.Authority
 
 	queue      chan job
 	tasks      lifecycle.Group // the workers; closed when nothing more comes into the queue
-	done       chan struct{}   // closed when no worker is left
+	done       chan struct{}   // closed when all workers have exited
 	counters   counters
-	serverKey  atomic.Pointer[serverEncryptionKey] // our server's, once seen in a verified request
+	serverKey  atomic.Pointer[serverEncryptionKey] // the local server's, learned from a verified request
 	keyClients keyClientTracker                    // clients with a named key
 
-	mu      sync.Mutex         // guards what follows
+	mu      sync.Mutex         // guards the fields below
 	sub     *nats.Subscription // nil before Start
-	drained chan struct{}      // closed when the subscription has handed over its last request
+	drained chan struct{}      // closed after the subscription delivers its last request
 }
 
-// New checks the dependencies and starts nothing. nc must be allowed to
-// subscribe to $SYS.REQ.USER.AUTH in the callout's account and to respond.
+// New validates the dependencies and returns a Service that is not yet started. nc must be
+// allowed to subscribe to $SYS.REQ.USER.AUTH in the callout's account and to respond.
 func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -83,10 +83,10 @@ func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 	}, nil
 }
 
-// flushTimeout bounds Start's wait for the server to know the subscription.
+// flushTimeout limits how long Start waits for the server to register the subscription.
 const flushTimeout = 5 * time.Second
 
-// Start returns when requests are answered. The context is for starting only.
+// Start returns once the service is handling requests. ctx applies only to startup.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,9 +110,9 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop takes no more requests, answers those that it has, and returns when every
-// worker has ended. When the context ends first, what is left is denied as
-// passing, and Stop returns the context's error once the workers have ended.
+// Stop stops accepting requests, finishes the queued ones and waits for the workers to exit. If
+// ctx is done first, the remaining requests get retryable denials, and Stop returns the
+// context's error after the workers have exited.
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +135,7 @@ func (s *Service) drain(ctx context.Context, sub *nats.Subscription) error {
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
-	} // else the connection is closed and hands over nothing
+	} // otherwise the connection is closed and delivers nothing
 	if err = cmp.Or(err, s.tasks.Drain(ctx)); err != nil {
 		return fmt.Errorf("authcallout: stop: %w", err)
 	}

@@ -25,14 +25,14 @@ func TestGrantCoversOnlyAllowedConversations(t *testing.T) {
 		ask  session.AccessRequest
 		want []status.ConversationID
 	}{
-		{"nothing asked, nothing granted", "alice", session.AccessRequest{}, nil},
-		{"the own conversation joined", "alice", session.AccessRequest{Join: "c1"}, ids("c1")},
+		{"nothing requested", "alice", session.AccessRequest{}, nil},
+		{"owner joins", "alice", session.AccessRequest{Join: "c1"}, ids("c1")},
 		{"a member joins", "bob", session.AccessRequest{Join: "c2"}, ids("c2")},
 		{"joined and wanted", "alice", session.AccessRequest{Join: "c2", Want: ids("c1")}, ids("c1", "c2")},
 		{"wanted twice", "alice", session.AccessRequest{Join: "c1", Want: ids("c1", "c1")}, ids("c1")},
-		{"a stranger's wanted is left out", "bob", session.AccessRequest{Want: ids("c1", "c2", "c3")}, ids("c2", "c3")},
-		{"an unknown one wanted is left out", "bob", session.AccessRequest{Join: "c3", Want: ids("nope")}, ids("c3")},
-		{"a wildcard wanted is left out", "alice", session.AccessRequest{Want: ids("*", ">", "c1.>", "")}, nil},
+		{"another user's conversation is omitted", "bob", session.AccessRequest{Want: ids("c1", "c2", "c3")}, ids("c2", "c3")},
+		{"unknown conversation is omitted", "bob", session.AccessRequest{Join: "c3", Want: ids("nope")}, ids("c3")},
+		{"wildcards are omitted", "alice", session.AccessRequest{Want: ids("*", ">", "c1.>", "")}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := r.connect(t, c.ask, map[string]string{"auth_token": token(t, c.user, time.Hour)})
@@ -94,8 +94,8 @@ func TestGrantExpiryIsMinOfTokenAndLifetime(t *testing.T) {
 		ttl  time.Duration
 		want time.Duration
 	}{
-		{"a token that ends first", 20 * time.Second, 20 * time.Second},
-		{"a lifetime that ends first", time.Hour, time.Minute},
+		{"token expires first", 20 * time.Second, 20 * time.Second},
+		{"lifetime ends first", time.Hour, time.Minute},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			now := time.Now()
@@ -134,14 +134,14 @@ func TestDenials(t *testing.T) {
 		{"an expired token", expired, session.AccessRequest{}, "token expired: get a fresh one", true},
 		{"a forged token", forged, session.AccessRequest{}, identity.ErrWrongSignature.Reason, true},
 		{"no JWT at all", "letmein", session.AccessRequest{}, identity.ErrMalformed.Reason, true},
-		{"a stranger's conversation", good, session.AccessRequest{Join: "c3"}, `conversation "c3" is not found or not yours`, true},
+		{"another user's conversation", good, session.AccessRequest{Join: "c3"}, `conversation "c3" is not found or not yours`, true},
 		{"an unknown conversation", good, session.AccessRequest{Join: "c4"}, `conversation "c4" is not found or not yours`, true},
 		{"a wildcard as conversation", good, session.AccessRequest{Join: "*"}, `conversation "*" is not found or not yours`, true},
-		{"a stranger's although others are theirs", good, session.AccessRequest{Join: "c3", Want: ids("c1")}, `conversation "c3" is not found or not yours`, true},
-		{"a directory that fails", good, session.AccessRequest{Join: "broken"}, "access cannot be checked at the moment: try again", false},
-		{"a directory that fails on the wanted", good, session.AccessRequest{Join: "c1", Want: ids("broken")}, "access cannot be checked at the moment: try again", false},
-		{"a directory that is slow", good, session.AccessRequest{Join: "slow"}, "the authorization took too long: try again", false},
-		{"a directory that panics", good, session.AccessRequest{Join: "panic"}, "the authorization failed: try again", false},
+		{"denied join with allowed extras", good, session.AccessRequest{Join: "c3", Want: ids("c1")}, `conversation "c3" is not found or not yours`, true},
+		{"directory error", good, session.AccessRequest{Join: "broken"}, "access cannot be checked at the moment: try again", false},
+		{"directory error on an optional conversation", good, session.AccessRequest{Join: "c1", Want: ids("broken")}, "access cannot be checked at the moment: try again", false},
+		{"directory timeout", good, session.AccessRequest{Join: "slow"}, "the authorization took too long: try again", false},
+		{"directory panic", good, session.AccessRequest{Join: "panic"}, "the authorization failed: try again", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := r
@@ -162,11 +162,11 @@ func TestDenials(t *testing.T) {
 				t.Errorf("denial %q final %v, want %q final %v", l.denial.Reason, l.denial.Final, c.reason, c.final)
 			}
 			if l.elapsed > testkit.WaitLimit {
-				t.Errorf("took %v: the link must not wait for the server's timeout", l.elapsed)
+				t.Errorf("took %v: the login must not wait for the server's timeout", l.elapsed)
 			}
 		})
 	}
-	// After the panic and all else the service still works.
+	// The service still works after the panic and the other failures.
 	if l := r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": good}); l.reply != "PONG" {
 		t.Errorf("after the denials the server says %q, %v", l.reply, l.denial)
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// signer is the issuer's key pair with both keys at hand. nkeys derives them from
-// the seed anew for each signature and each look at the public key, four times
-// in a request, which costs more than the signatures themselves.
+// signer caches the issuer's public and private keys. nkeys derives them from the seed for
+// every Sign and PublicKey call, four times per request, which costs more than the signatures
+// themselves.
 type signer struct {
 	nkeys.KeyPair
 	public  string

@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// stale is what a server that stood still knows of who is blocked: that bob is, it knows
-// when it has looked.
+// staleRevocations simulates the revocation data of a stalled node: it reports bob as blocked
+// only after Current has succeeded.
 type staleRevocations struct {
 	reloaded bool
 	err      error
@@ -33,14 +33,14 @@ func TestUserBlockedDuringStallIsDenied(t *testing.T) {
 	t.Parallel()
 	r := start(t, fixtureOptions{revoked: &staleRevocations{}})
 	if _, denied := r.service.Screen(t.Context(), token(t, "bob", time.Hour)); denied == nil || !denied.Final {
-		t.Errorf("bob is blocked, and is told %+v", denied)
+		t.Errorf("blocked user: got %+v, want a permanent denial", denied)
 	}
 	if link := r.connect(t, session.AccessRequest{}, map[string]string{"auth_token": token(t, "alice", time.Hour)}); link.denial != nil {
-		t.Errorf("alice is told %+v", link.denial)
+		t.Errorf("alice was denied: %+v", link.denial)
 	}
 
 	r = start(t, fixtureOptions{revoked: &staleRevocations{err: errors.New("nobody leads")}})
 	if _, denied := r.service.Screen(t.Context(), token(t, "alice", time.Hour)); denied == nil || denied.Final {
-		t.Errorf("while nobody knows who is blocked, alice is told %+v", denied)
+		t.Errorf("revocations unavailable: got %+v, want a retryable denial", denied)
 	}
 }

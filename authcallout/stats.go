@@ -9,9 +9,9 @@ import (
 type Stats struct {
 	Granted uint64
 	Denied  map[Cause]uint64
-	// Foreign requests are other servers', passed over in silence.
+	// Foreign counts requests from other servers, which are ignored.
 	Foreign uint64
-	// Queued is how many wait for a worker now.
+	// Queued is the number of requests currently waiting for a worker.
 	Queued int
 }
 

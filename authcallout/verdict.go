@@ -8,23 +8,24 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Verdict is what was decided about one connection.
+// Verdict is the authorization decision for one connection.
 type Verdict struct {
-	// Key is the link's, also when there is none.
+	// Key identifies the connection by server and client id, even if it did not come through
+	// the gateway.
 	Key session.Key
-	// Address is the client's, without the port; "" if the server knows none.
+	// Address is the client's address without the port, or "" if unknown.
 	Address string
-	// User is empty when the token was not good or not looked at.
+	// User is empty if the token was invalid or was not checked.
 	User status.UserID
-	// Named is the named key of a client that is no browser.
+	// Named is the key's name if the client logged in with a named key.
 	Named keyring.Name
-	// Conversations are the granted ones, sorted.
+	// Conversations lists the granted conversations, sorted.
 	Conversations []status.ConversationID
-	// Expires is the grant's end.
+	// Expires is when the grant expires.
 	Expires time.Time
-	// Denial is nil for a grant; Cause is its kind.
+	// Denial is nil if access was granted. Cause classifies the denial.
 	Denial *session.Denial
 	Cause  Cause
-	// Duration is from the arrival of the request, with its time in the queue.
+	// Duration is measured from the request's arrival and includes time in the queue.
 	Duration time.Duration
 }

@@ -13,17 +13,17 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// Witness hears what a callout service of somebody else's answers to our server, and
-// leaves it where the gateway's links look for a verdict: nats-server keeps the user
-// JWT to itself. It answers nobody. Its one life is Start and Stop.
+// Witness observes an external auth callout's responses to the local server and stores each
+// decision in the session registry, because nats-server does not pass the user JWT on to the
+// gateway. It never responds itself. It can be started and stopped once.
 //
-//	nats-server ── request JWT ──▶ the service
-//	     │              └────────▶ Witness: which link?
-//	     ◀── response JWT ──────── the service
-//	                └────────────▶ Witness: the user JWT, or a refusal: internal/auth/session
+//	nats-server ── request JWT ──▶ external callout
+//	     │       └────────▶ Witness: identifies the connection
+//	     ◀── response JWT ──────── external callout
+//	         └────────────▶ Witness: stores the user JWT or denial
 //
-// What it leaves is a user JWT that the service has signed, which is verified by whoever
-// takes it for a grant.
+// The stored user JWT is signed by the external callout. It is verified when it is converted to
+// a grant.
 type Witness struct {
 	nc       *nats.Conn
 	deps     WitnessDeps
@@ -34,24 +34,24 @@ type Witness struct {
 	mu   sync.Mutex // guards subs
 	subs []*nats.Subscription
 
-	pending map[string]pendingRequest // by the reply subject; the goroutine's own
+	pending map[string]pendingRequest // by reply subject; used only by run
 }
 
-// WitnessDeps is what a Witness works with. All are required.
+// WitnessDeps holds the dependencies of a Witness. All are required.
 type WitnessDeps struct {
-	// ServerID is the public key of the server whose requests matter.
+	// ServerID returns the public key of the server to observe.
 	ServerID func() string
-	// Issuer is the public account key that signs answers: auth_callout's issuer.
+	// Issuer is the public account key that signs responses: auth_callout's issuer.
 	Issuer string
-	// Answers are the subjects where the server hears answers.
+	// Answers matches the subjects on which the server receives responses.
 	Answers string
-	// Sessions is where links are opened.
+	// Sessions is where the gateway registers its callout connections.
 	Sessions *session.Registry
-	// OnVerdict hears of each verdict. It must not block.
+	// OnVerdict is called with each authorization decision. It must not block.
 	OnVerdict func(Verdict)
 }
 
-// witnessed is a request that waits for its answer.
+// pendingRequest is an observed request that has no response yet.
 type pendingRequest struct {
 	key        session.Key
 	address    string
@@ -59,27 +59,27 @@ type pendingRequest struct {
 	receivedAt time.Time
 }
 
-// Bounds of a Witness.
+// Limits of a Witness.
 const (
-	// witnessQueue is how many requests and answers may wait to be looked at.
+	// witnessQueueSize is the number of requests and responses that can be buffered.
 	witnessQueueSize = 8192
-	// A request is forgotten after witnessFor, when there are more than witnessMany:
-	// no server waits so long for its answer.
+	// Once pendingSweepThreshold requests are pending, those older than pendingTTL are dropped.
+	// No server waits that long for a response.
 	pendingSweepThreshold = 4096
 	pendingTTL            = time.Minute
 )
 
-// NewWitness starts nothing. nc must be allowed to subscribe to $SYS.REQ.USER.AUTH and
-// to the answers, in the callout's account.
+// NewWitness returns a Witness that is not yet started. nc must be allowed to subscribe to
+// $SYS.REQ.USER.AUTH and to the response subjects in the callout's account.
 func NewWitness(nc *nats.Conn, deps WitnessDeps) *Witness {
 	return &Witness{nc: nc, deps: deps, messages: make(chan *nats.Msg, witnessQueueSize), pending: map[string]pendingRequest{}}
 }
 
-// Start returns when nothing is missed any more.
+// Start returns once the subscriptions are active.
 func (w *Witness) Start(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// One channel for both: a request is looked at before its answer.
+	// Sharing one channel ensures that a request is handled before its response.
 	for _, subject := range []string{requestSubject, w.deps.Answers} {
 		sub, err := w.nc.ChanSubscribe(subject, w.messages)
 		if err != nil {
@@ -92,11 +92,11 @@ func (w *Witness) Start(ctx context.Context) error {
 	if err := w.nc.FlushWithContext(flush); err != nil {
 		return fmt.Errorf("authcallout: subscribe: %w", err)
 	}
-	w.running.Go(w.run) // ends when Stop closes the channel
+	w.running.Go(w.run) // exits when Stop closes the channel
 	return nil
 }
 
-// Stop ends the watch. Stopping twice, or without Start, is fine.
+// Stop stops observing. It is safe to call twice, or without Start.
 func (w *Witness) Stop(context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -127,15 +127,16 @@ func (w *Witness) run() {
 	}
 }
 
-// request notes a request that is about a link. Nothing of it is verified: only our own
-// server can send there, and what it is good for is to find the answer's link.
+// handleRequest records a request for one of the gateway's callout connections. The request is
+// not verified: only the local server can publish to that subject, and the record serves only
+// to match the response to its connection.
 func (w *Witness) handleRequest(m *nats.Msg) {
 	c, err := peek(string(m.Data), w.deps.ServerID())
 	if err != nil {
-		return // another server's
+		return // from another server
 	}
 	if _, ok := w.deps.Sessions.Ask(c.key()); !ok {
-		return // not a browser of the gateway's
+		return // not from the gateway
 	}
 	now := time.Now()
 	if len(w.pending) >= pendingSweepThreshold {
@@ -155,12 +156,13 @@ func (w *Witness) handleResponse(m *nats.Msg) {
 	}
 	userJWT, err := w.parseResponse(m, a)
 	if err != nil {
-		return // the server does not take it either, and waits on
+		return // the server ignores it too and keeps waiting
 	}
 	delete(w.pending, m.Subject)
 	v := Verdict{Key: a.key, Address: a.address, Duration: time.Since(a.receivedAt)}
 	if userJWT == "" {
-		// What the service says of it may be meant for its operator alone.
+		// The external callout's reason may be meant only for its operator, so use a generic
+		// one.
 		v.Denial = &session.Denial{Reason: "the authorization service refused this login", Final: true, BadToken: true}
 		v.Cause = CauseRefused
 		w.counters.addDecision(v)
@@ -172,8 +174,8 @@ func (w *Witness) handleResponse(m *nats.Msg) {
 	w.deps.OnVerdict(v)
 }
 
-// read returns the user JWT of the answer, "" for a refusal, and an error for what is
-// no answer to the request. An empty message is a refusal.
+// parseResponse returns the response's user JWT, "" for a denial, or an error if the message is
+// not a valid response to the request. An empty message is a denial.
 func (w *Witness) parseResponse(m *nats.Msg, a pendingRequest) (userJWT string, err error) {
 	if len(m.Data) == 0 {
 		return "", nil

@@ -12,10 +12,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A witness leaves what the server would take, and passes over all else.
+// The Witness records the responses that the server would accept and ignores all others.
 func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 	t.Parallel()
-	c := startCalloutFixture(t, nil) // its own service has nothing to say in this
+	c := startCalloutFixture(t, nil) // the built-in service is not needed here
 	stop(t, c.service.Stop)
 	issuer, public := accountKey(t)
 	other, _ := accountKey(t)
@@ -33,12 +33,12 @@ func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 		by     nkeys.KeyPair
 		change func(*jwt.AuthorizationResponseClaims)
 		empty  bool
-		want   string // the user JWT, "refused", or "" for nothing
+		want   string // the user JWT, "refused", or "" if ignored
 	}{
 		{"a grant", issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false, "the JWT"},
 		{"a refusal", issuer, func(r *jwt.AuthorizationResponseClaims) { r.Error = "db.internal is down" }, false, "refused"},
-		{"an empty answer", nil, nil, true, "refused"},
-		{"signed by another", other, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false, ""},
+		{"empty response", nil, nil, true, "refused"},
+		{"signed with another key", other, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false, ""},
 		{"to another server", issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt, r.Audience = "the JWT", otherServerID }, false, ""},
 		{"for another connection", issuer, func(r *jwt.AuthorizationResponseClaims) {
 			r.Jwt, r.Subject = "the JWT", c.request(t).UserNkey
@@ -53,7 +53,7 @@ func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 			before := len(decisions.all())
 			req := c.request(t)
 			c.publishExchange(t, req, c.server, v.by, v.change, v.empty)
-			// What is a verdict comes after all that is none.
+			// To show that a response was ignored, follow it with a valid one.
 			last := c.request(t)
 			if v.want == "" {
 				c.publishExchange(t, last, c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the last" }, false)
@@ -71,7 +71,7 @@ func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 			}
 		})
 	}
-	// Nobody waits for it, or it is another server's.
+	// A response for an unregistered connection is ignored.
 	before := len(decisions.all())
 	c.publishExchange(t, c.request(t), c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false)
 	if st := w.Stats(); st.Granted != 4 || st.Denied[authcallout.CauseRefused] != 2 || len(decisions.all()) != before {
@@ -81,7 +81,7 @@ func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 	stop(t, w.Stop)
 }
 
-// witnessed sends a request and its answer.
+// publishExchange publishes a request and its response.
 func (c *calloutFixture) publishExchange(t *testing.T, req *jwt.AuthorizationRequestClaims, server, signer nkeys.KeyPair, change func(*jwt.AuthorizationResponseClaims), empty bool) {
 	t.Helper()
 	data, err := req.Encode(server)

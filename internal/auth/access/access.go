@@ -14,99 +14,101 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Browser is a browser's connection, whose grant a Credential holds. The methods may be
-// called from any goroutine, and must not wait.
+// Client is a client connection that uses a Credential's grant. Its methods may be called from
+// any goroutine and must not block.
 type Client interface {
-	// TakeGrant has the credential's grant of now be in force. It is false when there
-	// is none.
+	// ApplyGrant puts the credential's current grant into effect. It returns false if there is
+	// no grant.
 	ApplyGrant() bool
-	// Close ends the connection.
+	// Close closes the connection.
 	Close(reason clienterr.Closing)
-	// AddUsed adds the conversations that it has subscriptions or requests in.
+	// AddActiveConversations adds to used the conversations in which the client has
+	// subscriptions or requests.
 	AddActiveConversations(used map[status.ConversationID]struct{})
-	// Likely are the conversations in which it will probably go on, if it is the user's.
+	// LikelyConversations returns the conversations that the client will probably resume if it
+	// logs in as u.
 	LikelyConversations(u status.UserID) []status.ConversationID
-	// Resize tells which categories a conversation has now.
+	// SetCategories updates the categories of a conversation.
 	SetCategories(c status.ConversationID, categories []string)
-	// Login is the browser as it has logged in.
+	// Login returns the client's login details.
 	Login() session.Login
-	// Context ends with the connection.
+	// Context returns a context that is canceled when the connection closes.
 	Context() context.Context
-	// Counted hears of a limit that was hit and does not refuse, in dry-run.
+	// RecordDryRunHit records that a limit in dry-run mode was exceeded.
 	RecordDryRunHit(v limit.Result)
 }
 
-// Directory says who may see a conversation.
+// Directory decides which users may access a conversation.
 type Directory interface {
-	// Admits is true when the user may see the conversation, false when not or
-	// when there is none; an error when that cannot be said just now.
+	// Admits reports whether the user may access the conversation. It returns false if the
+	// conversation does not exist, and an error if access cannot be checked right now.
 	Admits(ctx context.Context, c status.ConversationID, u status.UserID) (bool, error)
-	// Categories are the categories that the conversation has now.
+	// Categories returns the conversation's current categories.
 	Categories(ctx context.Context, c status.ConversationID) ([]status.Category, error)
 }
 
-// Screen looks at a token before a verdict is asked for.
+// TokenScreener pre-validates a token before an authorization decision is requested.
 type TokenScreener interface {
-	// Screen returns the proof that the token is good, or the denial that a login with
-	// it would get whatever it asks for. It gives up when ctx ends.
+	// Screen returns a proof that the token is valid, or the denial that any login with it
+	// would get. It returns early when ctx is done.
 	Screen(ctx context.Context, token string) (session.Proof, *session.Denial)
 }
 
-// Deps are the parts that it works with.
+// Deps holds the dependencies of an Access.
 type Deps struct {
-	// Verdicts decide about logins; with Options.KeepLinks Links do. The other may be
-	// nil.
+	// Authorizer decides logins. With Options.KeepCalloutConns, Dialer is used instead. The
+	// unused field may be nil.
 	Authorizer Authorizer
 	Dialer     CalloutDialer
 	Directory  Directory
-	// Screen may be nil: then a verdict is asked for each token, and an address that
-	// has failed too often has to wait with all its tokens.
+	// Screener is optional. Without it, every token needs an authorization decision, and an
+	// address with too many failed logins is throttled even for valid tokens.
 	Screener TokenScreener
-	// Blocked is the denial of a user who is blocked, whoever has decided that the
-	// token is good; nil for any other. It answers from memory. Nil: nobody is.
+	// Blocked returns the denial for a blocked user, or nil. It applies whichever callout
+	// accepted the token, and must not do I/O. If Blocked is nil, no user is blocked.
 	Blocked func(status.UserID) *session.Denial
 }
 
-// Options are its settings. All are required.
+// Options configures an Access. All fields are required.
 type Options struct {
-	KeepCalloutConns       bool          // each browser has a link of its own, and its grant alone
-	MaxTokenBytes          int           // longer tokens are refused
-	DecisionTimeout        time.Duration // for one verdict
-	LoginTimeout           time.Duration // for a login, a join or a renewal, with the wait for its turn
-	MaxConcurrentDecisions int           // that are waited for at the same time
-	GrantChanges           limit.Rule    // login decisions that a user may cause a minute
-	Idle                   IdleOptions   // bounds of what is kept without a browser
+	KeepCalloutConns       bool          // each client has its own callout connection and grant
+	MaxTokenBytes          int           // longer tokens are rejected
+	DecisionTimeout        time.Duration // for one authorization decision
+	LoginTimeout           time.Duration // for a login, join or renewal, including queueing
+	MaxConcurrentDecisions int           // maximum decisions in flight
+	GrantChanges           limit.Rule    // decisions that a user may cause per minute
+	Idle                   IdleOptions   // limits on cached grants without clients
 	Logger                 *slog.Logger
 }
 
-// Access holds the credentials of a node. Safe for concurrent use.
+// Access holds the credentials of a node. It is safe for concurrent use.
 type Access struct {
 	deps Deps
 	opts Options
 
-	slots        chan struct{}                 // holds a value for each verdict that is waited for
-	grantChanges *limit.Windows[status.UserID] // login decisions that each user causes
+	slots        chan struct{}                 // semaphore for decisions in flight
+	grantChanges *limit.Windows[status.UserID] // rate-limits decisions per user
 	reviews      *reviews
 	revocations  *revocationChecker
-	decisions    atomic.Uint64 // verdicts
+	decisions    atomic.Uint64 // number of decisions requested
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	credentials map[credentialKey]*Credential
 	idle        *idleGrants
 
-	tasks lifecycle.Group // reviews, and links that are kept
+	tasks lifecycle.Group // reviews and kept callout connections
 
 }
 
-// Stats counts what is held now, and what was asked for so far.
+// Stats holds current counts and totals.
 type Stats struct {
-	Credentials int    // tokens whose grant is held
-	IdleGrants  int    // of them, those without a browser
-	IdleBytes   int    // that these take
-	Verdicts    uint64 // asked for
+	Credentials int    // tokens with a cached grant
+	IdleGrants  int    // credentials without clients
+	IdleBytes   int    // memory used by idle grants
+	Verdicts    uint64 // total authorization decisions requested
 }
 
-// New makes one. It starts nothing.
+// New returns an Access that is not yet started.
 func New(deps Deps, opts Options) *Access {
 	a := &Access{
 		deps:         deps,
@@ -121,21 +123,21 @@ func New(deps Deps, opts Options) *Access {
 	return a
 }
 
-// Start begins to review, and to recall.
+// Start starts the background access reviews and revocation checks.
 func (a *Access) Start() {
 	a.tasks.Go(a.reviews.run)
 	a.tasks.Go(a.revocations.run)
 }
 
-// Stop forgets all that is held, when nothing is under way any more, at the latest when
-// ctx ends. The browsers must have gone, or be about to. Stopping twice, or without
-// Start, is fine.
+// Stop waits for background work to finish, canceling it when ctx is done, and then drops all
+// credentials. All clients must be closed or closing. It is safe to call twice, or without
+// Start.
 func (a *Access) Stop(ctx context.Context) {
 	_ = a.tasks.Drain(ctx)
 	a.dropAll()
 }
 
-// Stats returns the counts of now.
+// Stats returns the current counts.
 func (a *Access) Stats() Stats {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -147,8 +149,8 @@ func (a *Access) Stats() Stats {
 	}
 }
 
-// Categories are those of the conversation; for one that the directory cannot
-// tell of, as with grants of another callout, the default ones.
+// Categories returns the conversation's categories, or the default categories if the directory
+// lookup fails, as it can for grants from an external callout.
 func (a *Access) Categories(ctx context.Context, c status.ConversationID) []string {
 	return categoryNames(a.deps.Directory.Categories(ctx, c))
 }
@@ -164,7 +166,7 @@ func categoryNames(all []status.Category, err error) []string {
 	return names
 }
 
-// GrantChanges is where the user's login decisions stand.
+// GrantChanges returns the user's usage of the grant change limit.
 func (a *Access) GrantChanges(now time.Time, u status.UserID) limit.Usage {
 	return a.grantChanges.Usage(now, u)
 }

@@ -34,14 +34,14 @@ func TestClientsWithSameTokenShareGrant(t *testing.T) {
 	}
 	all.Wait()
 	if n := r.decisions(); n != 1 {
-		t.Fatalf("%d verdicts for one token", n)
+		t.Fatalf("got %d decisions for one token, want 1", n)
 	}
 	testkit.Must(t, clients[0].join("c1"))
 	if !clients[7].covers("c1") {
-		t.Error("the grant has grown for the one that asked alone")
+		t.Error("the grant was extended only for the requesting client")
 	}
 	if testkit.Must(t, r.mustLogin(9, "alice/other").join("c1")); r.decisions() != 4 {
-		t.Errorf("%d verdicts, want one for each login and join of another token", r.decisions())
+		t.Errorf("got %d decisions, want one for each login and join of each token", r.decisions())
 	}
 }
 
@@ -52,7 +52,7 @@ func TestIdleGrantIsCachedUntilExpiry(t *testing.T) {
 		b := r.mustLogin(1, "alice")
 		b.cred.Detach(b)
 		if st := r.Stats(); st.Credentials != 1 || st.IdleGrants != 1 || st.IdleBytes == 0 {
-			t.Fatalf("after the last browser has gone: %+v", st)
+			t.Fatalf("after the last client detached: %+v", st)
 		}
 		b = r.mustLogin(2, "alice")
 		if st := r.Stats(); r.decisions() != 1 || st.IdleGrants != 0 {
@@ -62,7 +62,7 @@ func TestIdleGrantIsCachedUntilExpiry(t *testing.T) {
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		if st := r.Stats(); st.Credentials != 0 || st.IdleGrants != 0 || st.IdleBytes != 0 {
-			t.Errorf("after its end: %+v", st)
+			t.Errorf("after expiry: %+v", st)
 		}
 		r.Stop(context.Background())
 	})
@@ -79,23 +79,23 @@ func TestGrantRenewalAndExpiry(t *testing.T) {
 		time.Sleep(54 * time.Second)
 		synctest.Wait()
 		if r.decisions() != before {
-			t.Fatal("renewed long before its end")
+			t.Fatal("renewed too early")
 		}
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 		if r.decisions() != before+1 || !b.covers("c1") || b.closeReason() != "" {
-			t.Fatalf("%d verdicts more, closed: %q", r.decisions()-before, b.closeReason())
+			t.Fatalf("%d additional decisions, closed: %q", r.decisions()-before, b.closeReason())
 		}
 		r.update(func() { r.err = errors.New("nobody there") })
 		time.Sleep(57 * time.Second)
 		synctest.Wait()
 		if b.closeReason() != "" {
-			t.Fatalf("closed while the grant holds: %q", b.closeReason())
+			t.Fatalf("closed while the grant was valid: %q", b.closeReason())
 		}
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		if b.closeReason() != clienterr.CloseExpired().Reason {
-			t.Errorf("at the end of the grant: %q", b.closeReason())
+			t.Errorf("after the grant expired: %q", b.closeReason())
 		}
 		r.Stop(context.Background())
 	})
@@ -112,10 +112,10 @@ func TestAccessLossRemovesOnlyAffectedConversation(t *testing.T) {
 			testkit.Must(t, other.join(c))
 		}
 		before := r.decisions()
-		r.Changed("c1") // nobody loses anything
+		r.Changed("c1") // no access is lost
 		synctest.Wait()
 		if r.decisions() != before || len(b.categoryUpdates) == 0 {
-			t.Fatalf("%d verdicts; told of the categories: %v", r.decisions()-before, b.categoryUpdates)
+			t.Fatalf("%d decisions; category updates: %v", r.decisions()-before, b.categoryUpdates)
 		}
 		r.setMember("c1", "alice", false)
 		r.Changed("c1")
@@ -136,14 +136,14 @@ func TestUserChangedAndAllChangedTriggerReview(t *testing.T) {
 		notify      func(*fixture)
 		includesBob bool
 	}{
-		"of one user": {func(r *fixture) { r.UserChanged("alice") }, false},
-		"of all":      {func(r *fixture) { r.AllChanged() }, true},
+		"one user": {func(r *fixture) { r.UserChanged("alice") }, false},
+		"of all":   {func(r *fixture) { r.AllChanged() }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newFixture(t)
 				b, other := r.mustLogin(1, "alice"), r.mustLogin(2, "bob")
-				for i := range 100 { // more than are looked at at once
+				for i := range 100 { // more than maxConcurrentReviews
 					id := status.ConversationID(fmt.Sprintf("c%d", i))
 					r.setMember(id, "alice", true)
 					testkit.Must(t, b.join(id))
@@ -169,7 +169,6 @@ func TestUserChangedAndAllChangedTriggerReview(t *testing.T) {
 	}
 }
 
-// A directory that is slow about one conversation lets another be taken away in time.
 func TestSlowReviewDoesNotBlockOtherReviews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
@@ -193,16 +192,17 @@ func TestSlowReviewDoesNotBlockOtherReviews(t *testing.T) {
 	})
 }
 
-// Who has certainly lost access loses it, and nothing else, whoever does not answer.
+// Confirmed losses of access take effect, and other access is kept, even if the authorizer or
+// the directory fails.
 func TestReviewRemovesLostAccessWhenRegrantFails(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		set  func(*fixture)
 		why  string
 	}{
-		{"the login is denied", func(r *fixture) { r.denied = &session.Denial{Reason: "blocked", Final: true} }, clienterr.CloseDenied("blocked").Reason},
-		{"the denial is passing", func(r *fixture) { r.denied = &session.Denial{Reason: "busy"} }, ""},
-		{"the directory does not answer about another", func(r *fixture) { r.unavailable = "c2" }, ""},
+		{"permanent denial", func(r *fixture) { r.denied = &session.Denial{Reason: "blocked", Final: true} }, clienterr.CloseDenied("blocked").Reason},
+		{"retryable denial", func(r *fixture) { r.denied = &session.Denial{Reason: "busy"} }, ""},
+		{"lookup of another conversation fails", func(r *fixture) { r.unavailable = "c2" }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -225,12 +225,12 @@ func TestReviewRemovesLostAccessWhenRegrantFails(t *testing.T) {
 					r.Stop(context.Background())
 					return
 				}
-				time.Sleep(56 * time.Second) // the renewal finds nobody
+				time.Sleep(56 * time.Second) // the renewal fails
 				r.update(func() { r.denied, r.unavailable = nil, "" })
 				time.Sleep(time.Minute)
 				synctest.Wait()
 				if b.closeReason() != "" || b.covers("c1") || !b.covers("c2") {
-					t.Errorf("with an answer: closed %q, c1 %v, c2 %v", b.closeReason(), b.covers("c1"), b.covers("c2"))
+					t.Errorf("after recovery: closed %q, c1 %v, c2 %v", b.closeReason(), b.covers("c1"), b.covers("c2"))
 				}
 				r.Stop(context.Background())
 			})
@@ -256,23 +256,23 @@ func TestDirectoryOutageKeepsClientsOpen(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if b.closeReason() != "" || !b.covers("c1") || r.decisions() != before || len(b.categoryUpdates) > 0 {
-			t.Fatalf("closed %q, %d verdicts, resized %v", b.closeReason(), r.decisions()-before, b.categoryUpdates)
+			t.Fatalf("closed %q, %d decisions, category updates %v", b.closeReason(), r.decisions()-before, b.categoryUpdates)
 		}
 		if n := r.Stats().IdleGrants; n != 0 {
-			t.Errorf("%d grants wait for who comes back, and nobody knows whether they hold", n)
+			t.Errorf("%d unverified idle grants remain, want 0", n)
 		}
-		r.setMember("c1", "alice", false) // and nobody tells
+		r.setMember("c1", "alice", false) // without a change notification
 		r.update(func() { r.err = nil })
 		time.Sleep(20 * time.Second)
 		synctest.Wait()
 		if b.closeReason() != "" || b.covers("c1") || !b.covers("c2") || len(b.categoryUpdates) != 2 {
-			t.Errorf("with an answer: closed %q, c1 %v, c2 %v, resized %v", b.closeReason(), b.covers("c1"), b.covers("c2"), b.categoryUpdates)
+			t.Errorf("after recovery: closed %q, c1 %v, c2 %v, category updates %v", b.closeReason(), b.covers("c1"), b.covers("c2"), b.categoryUpdates)
 		}
 		r.Stop(context.Background())
 	})
 }
 
-// A user's conversations are looked at without asking who else is in them.
+// UserChanged reviews only that user's grants, not those of other members.
 func TestAccessLostDuringOutageIsRemovedAfterRecovery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
@@ -328,13 +328,13 @@ func TestFailedRenewalIsRetried(t *testing.T) {
 	})
 }
 
-// The callout had seen the directory of before, and its grant came after the review.
+// The callout may have read the old directory state and delivered its grant after the review.
 func TestAccessChangeDuringDecisionTriggersReview(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
 		r.setMember("c1", "alice", true)
 		b := r.mustLogin(1, "alice")
-		r.setLatency("c1", time.Millisecond) // the review that follows the grant is answered after the loss
+		r.setLatency("c1", time.Millisecond) // the review after the grant sees the loss
 		var once sync.Once
 		r.update(func() {
 			r.beforeDecision = func() { once.Do(func() { r.Changed("c1"); synctest.Wait() }) }
@@ -344,13 +344,13 @@ func TestAccessChangeDuringDecisionTriggersReview(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if b.covers("c1") {
-			t.Error("what was lost meanwhile is granted for good")
+			t.Error("access lost during the decision is still granted")
 		}
 		r.Stop(context.Background())
 	})
 }
 
-// Its browser has no grant yet, so nobody is there for whom another one could be asked.
+// No client is attached yet, so there is none on whose behalf to request a new grant.
 func TestAccessLossDuringLoginInvalidatesGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
@@ -363,11 +363,11 @@ func TestAccessLossDuringLoginInvalidatesGrant(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if cred.Grant() != nil {
-			t.Error("the next login gets the same grant")
+			t.Error("the stale grant is still cached")
 		}
 		b.attach(cred)
 		if b.covers("c1") {
-			t.Error("the browser sees what its user has lost")
+			t.Error("the client can access a lost conversation")
 		}
 		r.Stop(context.Background())
 	})
@@ -395,10 +395,10 @@ func TestFullGrantEvictsLeastRecentlyUsedConversation(t *testing.T) {
 	}
 	last := name(session.MaxConversations + 1)
 	if err := b.join(last); err == nil || err.Error() != clienterr.GrantFull(session.MaxConversations).Reason {
-		t.Errorf("one more, and all are in use: %v", err)
+		t.Errorf("join with a full, active grant: %v", err)
 	}
 	if err := b.cred.Join(b.ctx, b, last, false); !errors.Is(err, access.ErrGrantFull) || !access.Refusal(err).Is() {
-		t.Errorf("asked all the same: %v", err)
+		t.Errorf("Join without a check: %v", err)
 	}
 	if _, err := b.cred.PlanGrant(last); !errors.Is(err, access.ErrGrantFull) {
 		t.Errorf("wanted: %v", err)
@@ -418,13 +418,13 @@ func TestGrantChangesAreLimitedPerUser(t *testing.T) {
 				var limited *access.LimitedError
 				switch exceeded := i == 2 && !dry; {
 				case exceeded && (refused.Limit != limit.GrantChanges || !errors.As(err, &limited)):
-					t.Errorf("the third one: %+v, %v", refused, err)
+					t.Errorf("third join: %+v, %v", refused, err)
 				case !exceeded && (refused.Is() || err != nil):
 					t.Errorf("join %d: %+v, %v", i, refused, err)
 				}
 			}
 			if exempt := r.CheckJoin(b.ctx, "c2", "alice", b.cred, true); exempt.Is() {
-				t.Errorf("what is free is refused: %+v", exempt)
+				t.Errorf("exempt join was rejected: %+v", exempt)
 			}
 			if dry != (len(b.dryRunHits) == 1) {
 				t.Errorf("told %d times", len(b.dryRunHits))
@@ -448,23 +448,23 @@ func TestDeniedJoinsCountAgainstGrantChangeLimit(t *testing.T) {
 	} {
 		for i := range 20 {
 			if request(i) == nil {
-				t.Fatalf("%s: a stranger's conversation is let in", name)
+				t.Fatalf("%s: access to another user's conversation was granted", name)
 			}
 		}
 	}
-	if r.queries != 5 { // one was c1
-		t.Errorf("the directory was asked %d times", r.queries)
+	if r.queries != 5 { // including the lookup for c1
+		t.Errorf("got %d directory lookups", r.queries)
 	}
 	again := r.newClient(3, "alice")
 	if err := again.login("c1"); err != nil {
-		t.Errorf("who comes back to what the token's grant covers: %v", err)
+		t.Errorf("reconnect with a cached grant: %v", err)
 	}
 	if err := r.newClient(4, "bob").login("c1"); err == nil || err.Error() != status.NotTheirs("c1") {
 		t.Errorf("another user: %v", err)
 	}
 }
 
-// screener knows what is wrong with tokens by how they begin.
+// fakeScreener rejects tokens that start with "forged" or "expired".
 type fakeScreener struct{}
 
 func (fakeScreener) Screen(_ context.Context, token string) (session.Proof, *session.Denial) {
@@ -486,13 +486,13 @@ func TestInvalidTokenSkipsAuthorizer(t *testing.T) {
 		want        string
 		counted     int
 	}{
-		{"a forged one is counted", "forged", "", limit.Result{}, "forged", 1},
-		{"a forged one too many has to wait", "forged", "", full, clienterr.ReasonLimited(full), 0},
-		{"an expired one is not counted", "expired", "", full, "expired", 0},
-		{"one that is too long", strings.Repeat("x", 101), "", limit.Result{}, clienterr.ReasonTokenTooLong(100), 1},
-		{"one with control characters", "alice\n", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
-		{"one that is not UTF-8", "alice\xff", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
-		{"a good one with a stranger's conversation", "alice", "c9", full, status.NotTheirs("c9"), 0},
+		{"forged token is counted", "forged", "", limit.Result{}, "forged", 1},
+		{"forged token over the limit is throttled", "forged", "", full, clienterr.ReasonLimited(full), 0},
+		{"expired token is not counted", "expired", "", full, "expired", 0},
+		{"too long", strings.Repeat("x", 101), "", limit.Result{}, clienterr.ReasonTokenTooLong(100), 1},
+		{"control characters", "alice\n", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
+		{"invalid UTF-8", "alice\xff", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
+		{"valid token, another user's conversation", "alice", "c9", full, status.NotTheirs("c9"), 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newFixture(t, func(_ *access.Options, d *access.Deps) { d.Screener = fakeScreener{} })
@@ -519,25 +519,25 @@ func TestSwitchTokenKeepsActiveConversations(t *testing.T) {
 		return r.SwitchToken(b.ctx, b, 1, b, b.cred, "alice", session.Login{Token: token})
 	}
 	if _, err := fresh(""); err == nil {
-		t.Error("no token will do")
+		t.Error("an empty token was accepted")
 	}
 	var denial *session.Denial
 	if _, err := fresh("bob"); !errors.As(err, &denial) || denial.Reason != clienterr.ReasonOtherUser {
 		t.Errorf("another user's: %v", err)
 	}
 	if same, err := fresh("alice/old"); err != nil || same != b.cred {
-		t.Errorf("the same one: %v, %v", same == b.cred, err)
+		t.Errorf("same token: %v, %v", same == b.cred, err)
 	}
 	next, err := fresh("alice/new")
 	testkit.Must(t, err)
 	if want := r.lastRequest().Want; len(want) != 1 || want[0] != "c1" {
-		t.Errorf("asked for %v, want what is in use", want)
+		t.Errorf("requested %v, want the active conversations", want)
 	}
 	old := b.cred
 	b.attach(next)
 	old.Detach(b)
 	if !b.covers("c1") {
-		t.Error("what was in use is lost")
+		t.Error("an active conversation was lost")
 	}
 	if st := r.Stats(); st.Credentials != 2 || st.IdleGrants != 1 {
 		t.Errorf("%+v: want the old one idle, and bob's gone", st)
@@ -548,7 +548,7 @@ func TestLoginEnforcesMaxTokenBytes(t *testing.T) {
 	r := newFixture(t)
 	testkit.Must(t, r.newClient(1, strings.Repeat("x", 100)).login(""))
 	if err := r.newClient(2, strings.Repeat("x", 101)).login(""); err == nil {
-		t.Error("a longer one may as well")
+		t.Error("an oversized token was accepted")
 	}
 }
 
@@ -559,8 +559,8 @@ func TestIdleGrantLimits(t *testing.T) {
 	}{
 		{"by number", func(o *access.IdleOptions, _ int) { o.PerUser = 2 }},
 		{"by bytes", func(o *access.IdleOptions, bytes int) { o.BytesPerUser = 2 * bytes }},
-		{"all together, by number", func(o *access.IdleOptions, _ int) { o.Grants = 2 }},
-		{"all together, by bytes", func(o *access.IdleOptions, bytes int) { o.Bytes = 2 * bytes }},
+		{"total, by number", func(o *access.IdleOptions, _ int) { o.Grants = 2 }},
+		{"total, by bytes", func(o *access.IdleOptions, bytes int) { o.Bytes = 2 * bytes }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			probe := newFixture(t)
@@ -568,7 +568,7 @@ func TestIdleGrantLimits(t *testing.T) {
 			b.cred.Detach(b)
 			r := newFixture(t, func(o *access.Options, _ *access.Deps) { c.set(&o.Idle, probe.Stats().IdleBytes) })
 			var id uint64
-			// visit is one browser of the token, and whether it costs a verdict.
+			// visit logs a client in and out, and reports whether that needed a decision.
 			visit := func(token string) bool {
 				before := r.decisions()
 				id++
@@ -578,15 +578,15 @@ func TestIdleGrantLimits(t *testing.T) {
 			}
 			visit("alice/a")
 			visit("alice/b")
-			if visit("alice/a") { // now b is the one least recently used
-				t.Error("two are too many")
+			if visit("alice/a") { // b is now the least recently used
+				t.Error("a grant was evicted within the limit")
 			}
 			visit("alice/c")
 			if st := r.Stats(); st.IdleGrants != 2 || st.Credentials != 2 {
-				t.Errorf("after a third one: %+v", st)
+				t.Errorf("after a third token: %+v", st)
 			}
 			if visit("alice/a") || visit("alice/c") || !visit("alice/b") {
-				t.Error("not the one least recently used has gone")
+				t.Error("the wrong grant was evicted")
 			}
 		})
 	}
@@ -597,17 +597,17 @@ func TestInvalidateGrantsForcesNewDecision(t *testing.T) {
 	a, b := r.mustLogin(1, "alice"), r.mustLogin(2, "bob")
 	r.InvalidateGrants("alice")
 	if r.mustLogin(3, "alice"); r.decisions() != 3 {
-		t.Error("alice was not decided anew")
+		t.Error("alice's login did not need a new decision")
 	}
 	if r.mustLogin(4, "bob"); r.decisions() != 3 {
 		t.Error("bob was")
 	}
 	if a.closeReason() != "" || b.closeReason() != "" {
-		t.Error("a browser was closed")
+		t.Error("a client was closed")
 	}
 }
 
-// proof is that a token is this user's.
+// proof implements session.Proof for a user.
 type proof status.UserID
 
 func (p proof) User() status.UserID { return status.UserID(p) }
@@ -626,6 +626,6 @@ func TestLoginGrantIncludesLikelyConversations(t *testing.T) {
 	again := r.newClient(2, "alice")
 	again.likely = []status.ConversationID{"c3"}
 	if testkit.Must(t, again.login("")); r.decisions() != 1 {
-		t.Error("what is only likely costs a verdict")
+		t.Error("a likely conversation alone caused a decision")
 	}
 }

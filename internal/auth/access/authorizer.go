@@ -9,21 +9,22 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// Verdicts is where the grant of a login comes from.
+// Authorizer decides logins and issues grants.
 type Authorizer interface {
-	// Decide returns the grant of a signed user JWT. A denial is a *session.Denial;
-	// any other error is passing. It gives up at the deadline of ctx.
+	// Decide returns the grant from a signed user JWT. A denial is returned as a
+	// *session.Denial; any other error is transient. It returns early when ctx is done.
 	Decide(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error)
 }
 
-// Links is where it comes from with Options.KeepLinks: by a link to the server, which
-// lives as long as the browser.
+// CalloutDialer replaces Authorizer when Options.KeepCalloutConns is set. It obtains the grant
+// over a connection to nats-server that stays open as long as the client.
 type CalloutDialer interface {
 	Keep(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *calloutconn.Conn, error)
 }
 
-// verdict asks for a grant when it is the login's turn. The link is nil unless links
-// are kept; then it is open, and the caller's. A denial is a *session.Denial.
+// requestGrant waits for a free slot and requests a grant. If callout connections are kept, it
+// also returns the open connection, which the caller then owns. A denial is returned as a
+// *session.Denial.
 func (a *Access) requestGrant(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *calloutconn.Conn, error) {
 	select {
 	case a.slots <- struct{}{}:
@@ -41,8 +42,8 @@ func (a *Access) requestGrant(ctx context.Context, login session.Login, request 
 	return grant, nil, err
 }
 
-// keepLink makes l the credential's link, in place of an earlier one. Its end ends the
-// browsers.
+// setCalloutConn replaces the credential's callout connection with l. If l closes unexpectedly,
+// the clients are closed too.
 func (c *Credential) setCalloutConn(l *calloutconn.Conn) {
 	c.mu.Lock()
 	old := c.calloutConn
@@ -51,15 +52,15 @@ func (c *Credential) setCalloutConn(l *calloutconn.Conn) {
 	if old != nil {
 		old.Close()
 	}
-	c.access.tasks.Go(func() { // ends with the link, which ends with the credential
+	c.access.tasks.Go(func() { // exits when the connection or the credential is closed
 		if end := l.Serve(); !end.Ours {
 			c.onCalloutConnClosed(clienterr.CloseLinkEnded(end.Last, end.ServerRuns))
 		}
 	})
 }
 
-// linkEnded has the browsers of a link that has ended by itself end; the one that is
-// still on its way in, too.
+// onCalloutConnClosed closes the clients after their callout connection closed unexpectedly,
+// including a client that is still logging in.
 func (c *Credential) onCalloutConnClosed(reason clienterr.Closing) {
 	c.mu.Lock()
 	c.connCloseReason = &reason

@@ -15,58 +15,57 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// key names a credential: the hash of the token, and the browser if that holds its
-// grant alone. Of the token itself nothing is kept.
+// credentialKey identifies a credential by the hash of its token, plus the client id if the
+// grant is not shared. The token itself is not stored.
 type credentialKey struct {
 	hash     [sha256.Size]byte
 	clientID uint64
 }
 
-// Credential is a token that browsers have presented, and the one grant that it
-// holds on this node: its browsers share the grant, and a further one needs
-// no verdict for it.
+// Credential represents a token and its grant on this node. All clients with that token share
+// the grant, so additional clients need no authorization decision.
 //
-// A regrant (access grows, shrinks or renews) is a fresh verdict; one at a time,
-// each asking for what the grant before it had, so that none undoes another.
+// Extending, shrinking or renewing the grant (a regrant) requires a new decision. Regrants run
+// one at a time and each starts from the previous grant, so that none undoes another.
 type Credential struct {
 	access      *Access
 	key         credentialKey
-	regrantLock chan struct{} // holds one value while a regrant is under way
+	regrantLock chan struct{} // holds a value during a regrant
 
-	refs int // browsers, and decisions under way; guarded by Access.mu
+	refs int // clients and decisions in flight; guarded by Access.mu
 
-	checkedGeneration atomic.Uint64 // how much had been taken back when its token was last found good
+	checkedGeneration atomic.Uint64 // revocation generation at the last successful token check
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	grant           *session.Grant
-	lru             lruState  // of the grant's conversations
-	shrunkAt        time.Time // when a grant took the place of one that covered more
+	lru             lruState  // usage of the grant's conversations
+	shrunkAt        time.Time // when the grant last lost a conversation
 	clients         map[Client]struct{}
 	timer           *time.Timer
-	calloutConn     *calloutconn.Conn  // nil unless links are kept
-	connCloseReason *clienterr.Closing // the link has ended by itself
+	calloutConn     *calloutconn.Conn  // nil unless Options.KeepCalloutConns is set
+	connCloseReason *clienterr.Closing // set if the callout connection closed unexpectedly
 
-	// Reviews, see review.go.
-	pendingReview map[status.ConversationID]struct{} // to be reviewed; empty when none is scheduled
-	lastReview    time.Time                          // when the last one began
+	// Review state; see review.go.
+	pendingReview map[status.ConversationID]struct{} // empty if no review is scheduled
+	lastReview    time.Time                          // when the last review started
 }
 
-// need is what a caller of ensure wants of the grant.
+// requirement describes the grant that a caller of ensure needs.
 type requirement struct {
-	proof         session.Proof           // of the token; nil for none
-	user          status.UserID           // whose it must be; "" for anybody's
-	join          status.ConversationID   // else the callout denies all; "" for none
-	conversations []status.ConversationID // to be covered, as far as they are the user's
-	likely        []status.ConversationID // to be covered as well if a verdict is asked for, as far as there is room
-	force         bool                    // ask again even if the grant held covers all
-	rateLimited   bool                    // a decision counts as a change of the grant, if the user is known
+	proof         session.Proof           // proof that the token is valid, or nil
+	user          status.UserID           // required user, or "" for any
+	join          status.ConversationID   // must be granted or the request is denied; "" for none
+	conversations []status.ConversationID // granted if the user has access
+	likely        []status.ConversationID // also requested if a decision is needed and there is capacity
+	force         bool                    // request a decision even if the current grant suffices
+	rateLimited   bool                    // count the decision against the user's grant change limit
 }
 
-// renewLead is how long before its end a grant is renewed, if the token still holds.
+// renewBefore is how long before its expiry a grant is renewed, if the token is still valid.
 const renewBefore = 5 * time.Second
 
-// credential finds or makes the credential of the token and counts the caller in. id is
-// the browser's, which counts when it holds its grant alone.
+// credential finds or creates the token's credential and takes a reference to it. The client id
+// is used only if grants are not shared.
 func (a *Access) credential(token string, id uint64) *Credential {
 	k := credentialKey{hash: sha256.Sum256([]byte(token))}
 	if a.opts.KeepCalloutConns {
@@ -84,7 +83,7 @@ func (a *Access) credential(token string, id uint64) *Credential {
 	return c
 }
 
-// holds is true when the token has a grant here that covers the conversation.
+// hasGrantFor reports whether the token has a cached grant that covers the conversation.
 func (a *Access) hasGrantFor(token string, id status.ConversationID) bool {
 	a.mu.Lock()
 	c := a.credentials[credentialKey{hash: sha256.Sum256([]byte(token))}]
@@ -96,8 +95,8 @@ func (a *Access) hasGrantFor(token string, id status.ConversationID) bool {
 	return g != nil && g.Covers(id)
 }
 
-// hold counts one more user in. It is false when there is none, and what the credential is
-// given then nobody would take back.
+// tryRetain takes another reference. It returns false if no references remain, because nothing
+// would then release resources added to the credential.
 func (c *Credential) tryRetain() bool {
 	c.access.mu.Lock()
 	defer c.access.mu.Unlock()
@@ -108,7 +107,8 @@ func (c *Credential) tryRetain() bool {
 	return true
 }
 
-// release counts one user out. What holds a grant is remembered for a while.
+// release drops a reference. After the last one, a credential with a valid shared grant moves
+// to the idle cache.
 func (c *Credential) release() {
 	a := c.access
 	grant := c.Grant()
@@ -129,7 +129,7 @@ func (c *Credential) release() {
 	}
 }
 
-// dropLocked forgets an idle credential; mu is held.
+// dropLocked removes an idle credential. a.mu must be held.
 func (a *Access) dropLocked(c *Credential) {
 	a.idle.remove(c)
 	if a.credentials[c.key] == c {
@@ -145,7 +145,7 @@ func (a *Access) dropLocked(c *Credential) {
 	}
 }
 
-// dropIfIdle forgets the credential unless somebody uses it.
+// dropIfIdle removes the credential if it has no references, and reports whether it did.
 func (a *Access) dropIfIdle(c *Credential) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -156,7 +156,7 @@ func (a *Access) dropIfIdle(c *Credential) bool {
 	return true
 }
 
-// forgetAll ends what is left after the last browser.
+// dropAll removes the credentials that remain after the last client has left.
 func (a *Access) dropAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -165,23 +165,23 @@ func (a *Access) dropAll() {
 	}
 }
 
-// holders returns the credentials of now.
+// allCredentials returns a snapshot of the credentials.
 func (a *Access) allCredentials() []*Credential {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Collect(maps.Values(a.credentials))
 }
 
-// Grant is the one held now, nil for none.
+// Grant returns the current grant, or nil.
 func (c *Credential) Grant() *session.Grant {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.grant
 }
 
-// Attach makes b one of the browsers that share the grant, which b takes after it, and
-// whenever it changes. Each browser that a credential was given for is attached, and
-// detached once, when it ends.
+// Attach adds b to the clients that share the grant. The client must apply the grant
+// afterwards, and is notified when it changes. Every client that receives a credential must
+// call Attach, and call Detach exactly once when it closes.
 func (c *Credential) Attach(b Client) {
 	c.mu.Lock()
 	c.clients[b] = struct{}{}
@@ -191,12 +191,12 @@ func (c *Credential) Attach(b Client) {
 		b.Close(*closeReason)
 	}
 	if c.access.revocations.generation.Load() != c.checkedGeneration.Load() {
-		// Something was taken back while it logged in.
-		c.access.tasks.Go(c.closeIfRevoked) // ends with the look
+		// A revocation happened during the login.
+		c.access.tasks.Go(c.closeIfRevoked) // exits after one check
 	}
 }
 
-// Detach takes b out.
+// Detach removes b and releases its reference.
 func (c *Credential) Detach(b Client) {
 	c.mu.Lock()
 	delete(c.clients, b)
@@ -210,15 +210,14 @@ func (c *Credential) attachedClients() []Client {
 	return slices.Collect(maps.Keys(c.clients))
 }
 
-// ensure makes the grant cover what the caller needs, by a verdict if it does not
-// yet. A denial is a *session.Denial; beside it there are *LimitedError and
-// ErrGrantFull. The caller checks the grant afterwards: what the callout leaves out
-// is no error here.
+// ensure makes the grant satisfy n, requesting an authorization decision if necessary. Errors
+// include *session.Denial, *LimitedError and ErrGrantFull. The caller must check the grant
+// afterwards, because it is not an error if the callout omits an optional conversation.
 func (c *Credential) ensure(ctx context.Context, b Client, login session.Login, n requirement) error {
 	if !c.tryRetain() {
 		return errNoClient
 	}
-	defer c.release() // the last browser may leave meanwhile
+	defer c.release() // the last client may detach during the call
 	select {
 	case c.regrantLock <- struct{}{}:
 	case <-ctx.Done():
@@ -278,7 +277,7 @@ func (n requirement) satisfiedBy(g *session.Grant) bool {
 		!slices.ContainsFunc(n.conversations, func(id status.ConversationID) bool { return !g.Covers(id) })
 }
 
-// adopt replaces the grant, for every browser that shares it.
+// setGrant replaces the grant and applies it to all attached clients.
 func (c *Credential) setGrant(g *session.Grant) {
 	c.mu.Lock()
 	c.replaceLocked(g)
@@ -303,7 +302,7 @@ func (c *Credential) closeAll(reason clienterr.Closing) {
 	}
 }
 
-// forget drops the grant: whoever logs in or asks for more is decided anew.
+// invalidate drops the grant, so that the next login or join needs a new decision.
 func (c *Credential) invalidate() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -315,8 +314,8 @@ func (c *Credential) invalidateLocked() {
 	c.stopTimerLocked()
 }
 
-// Forget drops the grants that the user's tokens hold here, so that the next login is
-// decided anew. It ends no browser.
+// InvalidateGrants drops the cached grants of the user's tokens, so that the next login needs a
+// new decision. It does not close any client.
 func (a *Access) InvalidateGrants(user status.UserID) {
 	for _, c := range a.allCredentials() {
 		if current := c.Grant(); current != nil && current.User == user {

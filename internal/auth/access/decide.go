@@ -10,13 +10,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Grow is asked for a grant that covers more, when the one held does not cover
-// the subject. It returns the grant of then, and why that does not cover the
-// subject's conversation if it does not.
+// ExtendFunc tries to extend a grant that does not cover a subject. It returns the resulting
+// grant and, if that still does not cover the subject's conversation, the reason.
 type ExtendFunc func(g *session.Grant) (*session.Grant, clienterr.Refusal)
 
-// Subscribe decides on a SUB: it returns a refusal, none when the grant covers the SUB, if need be
-// after it has grown.
+// Subscribe authorizes a SUB, extending the grant if necessary. It returns the zero value if
+// the SUB is allowed.
 func Subscribe(g *session.Grant, subject, queue string, extend ExtendFunc) clienterr.Refusal {
 	if queue == systemQueue {
 		return clienterr.Refusal{Why: metrics.RefusalPermission}
@@ -42,7 +41,7 @@ func Subscribe(g *session.Grant, subject, queue string, extend ExtendFunc) clien
 	return clienterr.Refusal{}
 }
 
-// Publish is Subscribe for a PUB: a browser publishes nothing but requests.
+// Publish authorizes a PUB in the same way as Subscribe. Clients may publish only requests.
 func Publish(g *session.Grant, subject string, extend ExtendFunc) clienterr.Refusal {
 	if !canPublish(g, subject) {
 		var r clienterr.Refusal
@@ -59,8 +58,8 @@ func Publish(g *session.Grant, subject string, extend ExtendFunc) clienterr.Refu
 	return clienterr.Refusal{}
 }
 
-// canPublish allows a request about runs, whose text may come from any category, only to a grant
-// that can read all of the conversation's history.
+// canPublish reports whether the grant allows publishing to subject. Run requests require
+// access to the conversation's entire history, because a run's text may come from any category.
 func canPublish(g *session.Grant, subject string) bool {
 	if c, ok := status.ConversationOf(subject); ok && subject == status.EdgeSubject(c, status.EdgeRun) {
 		return g.ReceivesAll(c) && g.CanPublish(status.EdgeSubject(c, status.EdgeHistory))
@@ -68,27 +67,27 @@ func canPublish(g *session.Grant, subject string) bool {
 	return g.CanPublish(subject)
 }
 
-// MayJoin returns why the user's grant is not to grow by the conversation; none when it
-// is. c is nil for a connection that is not there yet; free says that it would not count
-// for the user.
+// CheckJoin reports why the user's grant may not be extended to the conversation, or returns
+// the zero value if it may. c is nil if the client has not logged in yet. If exempt is set, the
+// grant change limit does not apply.
 func (a *Access) CheckJoin(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
 	if v := a.checkGrantChange(user); v.Refused() && !exempt {
-		return clienterr.By(v) // and the directory is not asked
+		return clienterr.By(v) // skip the directory lookup
 	}
 	return a.checkAccess(ctx, id, user, c)
 }
 
-// AskToJoin is MayJoin for a browser that asks. A conversation that is not the user's
-// counts as a change of the grant: the directory was asked for it, which may be a query.
+// RequestJoin is CheckJoin for a client's request. A denied conversation counts against the
+// grant change limit, because the directory lookup may have cost a database query.
 func (a *Access) RequestJoin(ctx context.Context, b Client, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
 	r := a.CheckJoin(ctx, id, user, c, exempt)
 	if r.Why == metrics.RefusalConversation {
-		_ = a.countGrantChange(b, user) // refused it is already
+		_ = a.countGrantChange(b, user) // the join is already rejected
 	}
 	return r
 }
 
-// admits is MayJoin for one who need not pay.
+// checkAccess is CheckJoin without the grant change limit.
 func (a *Access) checkAccess(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential) clienterr.Refusal {
 	admitted, err := a.deps.Directory.Admits(ctx, id, user)
 	switch {
@@ -103,15 +102,15 @@ func (a *Access) checkAccess(ctx context.Context, id status.ConversationID, user
 	return clienterr.Refusal{}
 }
 
-// systemQueue is the queue group that nats-server keeps for itself.
+// systemQueue is the queue group reserved by nats-server.
 const systemQueue = "_sys_"
 
-// maxQueueBytes bounds the name of a queue group.
+// maxQueueBytes is the maximum length of a queue group name.
 const maxQueueBytes = 128
 
-// unusable says why nothing can come by the subscription, whoever asks; "" if
-// it can. What passes is also short: the server ends the connection of the
-// fan-out, which all browsers share, for a line beyond its own limit.
+// invalidSubscriptionReason returns why a subscription can never receive messages, regardless
+// of the user, or "" if it is valid. It also bounds the length: nats-server closes a connection
+// that sends an overlong line, and all clients share the fan-out's connection.
 func invalidSubscriptionReason(subject, queue string) string {
 	if len(queue) > maxQueueBytes {
 		return clienterr.ReasonLongQueue
@@ -130,7 +129,7 @@ func invalidSubscriptionReason(subject, queue string) string {
 	return ""
 }
 
-// IsRequest is true for the subject of a request to the edge.
+// IsRequest reports whether subject is a request to the edge service.
 func IsRequest(subject string) bool { return strings.HasPrefix(subject, "edge.") }
 
 func isInbox(subject string) bool { return strings.HasPrefix(subject, "_INBOX.") }

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// grant is one of these permissions; none for publish means none.
+// grant returns a grant with the given permissions. An empty pub denies all publishing.
 func grant(t *testing.T, sub, pub []string) *session.Grant {
 	t.Helper()
 	claims := jwt.NewUserClaims("U")
@@ -25,13 +25,13 @@ func grant(t *testing.T, sub, pub []string) *session.Grant {
 	return g
 }
 
-// stays is a grant that does not grow, and why.
+// noExtend returns an ExtendFunc that leaves the grant unchanged and returns reason.
 func noExtend(reason clienterr.Refusal) access.ExtendFunc {
 	return func(g *session.Grant) (*session.Grant, clienterr.Refusal) { return g, reason }
 }
 
 func TestSubscribeAllowsOnlySupportedSubjects(t *testing.T) {
-	g := grant(t, []string{">"}, nil) // a callout of a team's own may allow too much
+	g := grant(t, []string{">"}, nil) // an external callout may grant too much
 	longest := strings.Repeat("q", 128)
 	for _, c := range []struct{ subject, queue, reason string }{
 		{"status.c1.engine", "", ""},
@@ -55,7 +55,7 @@ func TestSubscribeAllowsOnlySupportedSubjects(t *testing.T) {
 		}
 	}
 	if r := access.Subscribe(g, "status.c1.engine", "_sys_", noExtend(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
-		t.Errorf("the server's own queue group: %+v", r)
+		t.Errorf("reserved queue group: %+v", r)
 	}
 }
 
@@ -80,27 +80,27 @@ func TestGrantExtendsOnlyForUncoveredSubjects(t *testing.T) {
 		r    clienterr.Refusal
 		more int
 	}{
-		{"a SUB that is covered", access.Subscribe(small, "status.c1.engine", "", extend), 0},
-		{"a PUB that is covered", access.Publish(small, "edge.c1.join", extend), 0},
+		{"covered SUB", access.Subscribe(small, "status.c1.engine", "", extend), 0},
+		{"covered PUB", access.Publish(small, "edge.c1.join", extend), 0},
 	} {
 		if c.r.Is() || calls != c.more {
 			t.Errorf("%d, %s: %+v, asked %d times", i, c.name, c.r, calls)
 		}
 	}
 	if r := access.Subscribe(small, "status.c2.engine", "", extend); r.Is() || calls != 1 {
-		t.Errorf("a SUB that it grows by: %+v, asked %d times", r, calls)
+		t.Errorf("SUB that extends the grant: %+v, %d calls", r, calls)
 	}
 	if r := access.Publish(small, "edge.c2.join", extend); r.Is() || calls != 2 {
-		t.Errorf("a PUB that it grows by: %+v, asked %d times", r, calls)
+		t.Errorf("PUB that extends the grant: %+v, %d calls", r, calls)
 	}
 	if r := access.Publish(small, "status.c2.engine", extend); r.Why != metrics.RefusalPermission || calls != 2 {
-		t.Errorf("a PUB that is no request: %+v, asked %d times", r, calls)
+		t.Errorf("PUB that is not a request: %+v, %d calls", r, calls)
 	}
 	reason := clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"}
 	if r := access.Subscribe(small, "status.c2.engine", "", noExtend(reason)); r != reason {
-		t.Errorf("a SUB that it does not grow by: %+v", r)
+		t.Errorf("SUB with a rejected extension: %+v", r)
 	}
 	if r := access.Publish(small, "edge.c2.join", noExtend(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
-		t.Errorf("a PUB that it does not grow by: %+v", r)
+		t.Errorf("PUB with a rejected extension: %+v", r)
 	}
 }

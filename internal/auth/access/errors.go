@@ -8,17 +8,18 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// ErrGrantFull says that what is needed and in use is more than a grant may cover.
+// ErrGrantFull is returned when the required and active conversations together exceed what one
+// grant may cover.
 var ErrGrantFull = errors.New("the requested and active conversations exceed what one grant may cover")
 
-// LimitedError is a limit that does not let a login, a join or a fresh token pass now:
-// limit.FailedLogins, which is noted already, or limit.GrantChanges.
+// LimitedError reports that a rate limit rejected a login, a join or a token switch. The limit
+// is either limit.FailedLogins, whose hit has already been recorded, or limit.GrantChanges.
 type LimitedError struct{ limit.Result }
 
 func (l *LimitedError) Error() string { return clienterr.ReasonLimited(l.Result) }
 
-// Refusal is the refusal that an error of this package is; none for a denial, and for
-// what is passing.
+// Refusal converts an error from this package to a client error. It returns the zero value for
+// denials and transient errors.
 func Refusal(err error) clienterr.Refusal {
 	var limited *LimitedError
 	switch {

@@ -22,22 +22,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// rig is an Access whose verdicts and whose directory the test steers. A token is the
-// user's name, with anything behind a slash.
+// fixture is an Access with a fake authorizer and directory. A token is a user name, optionally
+// followed by a slash and any suffix.
 type fixture struct {
 	t *testing.T
 	*access.Access
 
-	mu             sync.Mutex      // guards what follows
-	members        map[string]bool // "c1 alice"
-	err            error           // what the directory and the verdicts say instead
-	denied         *session.Denial // what a verdict says instead
-	lifetime       time.Duration   // of a grant; 0 for no end
+	mu             sync.Mutex      // guards the fields below
+	members        map[string]bool // keyed by "<conversation> <user>"
+	err            error           // if set, returned by the directory and the authorizer
+	denied         *session.Denial // if set, returned by the authorizer
+	lifetime       time.Duration   // grant lifetime; 0 for no expiry
 	requests       []session.AccessRequest
-	queries        int                                     // that the directory was asked whether somebody may see a conversation
-	beforeDecision func()                                  // called before a verdict is given
-	latency        map[status.ConversationID]time.Duration // for the directory to answer
-	unavailable    status.ConversationID                   // about which it does not
+	queries        int                                     // number of Admits calls
+	beforeDecision func()                                  // called before each decision
+	latency        map[status.ConversationID]time.Duration // directory latency per conversation
+	unavailable    status.ConversationID                   // lookups of this conversation fail
 }
 
 func newFixture(t *testing.T, change ...func(*access.Options, *access.Deps)) *fixture {
@@ -62,7 +62,7 @@ func userOf(token string) status.UserID {
 	return status.UserID(user)
 }
 
-// member sets whether the user may see the conversation.
+// setMember sets whether the user may access the conversation.
 func (r *fixture) setMember(c status.ConversationID, user string, member bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,7 +87,7 @@ func (r *fixture) lastRequest() session.AccessRequest {
 	return r.requests[len(r.requests)-1]
 }
 
-// slow has the directory take its time about a conversation.
+// setLatency delays directory lookups for a conversation.
 func (r *fixture) setLatency(c status.ConversationID, latency time.Duration) {
 	r.update(func() { r.latency[c] = latency })
 }
@@ -119,7 +119,7 @@ func (r *fixture) Categories(_ context.Context, c status.ConversationID) ([]stat
 	return []status.Category{"engine", "tool"}, r.err
 }
 
-// Decide implements access.Verdicts.
+// Decide implements access.Authorizer.
 func (r *fixture) Decide(_ context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error) {
 	r.mu.Lock()
 	before := r.beforeDecision
@@ -153,17 +153,17 @@ func (r *fixture) Decide(_ context.Context, login session.Login, request session
 	return session.GrantOf(claims)
 }
 
-// browser is a connection, and what became of it.
+// fakeClient is an access.Client that records the calls it receives.
 type fakeClient struct {
 	fixture       *fixture
 	id            uint64
 	token         string
 	cred          *access.Credential
 	ctx           context.Context
-	failureResult limit.Result // what MayFail says
+	failureResult limit.Result // returned by CheckFailures
 	likely        []status.ConversationID
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	grant           *session.Grant
 	closed          []clienterr.Closing
 	used            map[status.ConversationID]struct{}
@@ -194,7 +194,7 @@ func (b *fakeClient) attach(cred *access.Credential) {
 	b.ApplyGrant()
 }
 
-// in logs a browser in, which must succeed.
+// mustLogin logs in a new client and fails the test on error.
 func (r *fixture) mustLogin(id uint64, token string) *fakeClient {
 	r.t.Helper()
 	b := r.newClient(id, token)
@@ -222,7 +222,7 @@ func (b *fakeClient) covers(c status.ConversationID) bool {
 	return b.grant != nil && b.grant.Covers(c)
 }
 
-// why is the first reason that it was closed for; "" when it is open.
+// closeReason returns the reason for the first Close call, or "" if the client is open.
 func (b *fakeClient) closeReason() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -232,7 +232,7 @@ func (b *fakeClient) closeReason() string {
 	return b.closed[0].Reason
 }
 
-// TakeGrant implements access.Browser.
+// ApplyGrant implements access.Client.
 func (b *fakeClient) ApplyGrant() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -273,8 +273,8 @@ func (b *fakeClient) RecordDryRunHit(v limit.Result) {
 	b.dryRunHits = append(b.dryRunHits, v)
 }
 
-// MayFail implements access.Tries.
+// CheckFailures implements access.FailureLimiter.
 func (b *fakeClient) CheckFailures() limit.Result { return b.failureResult }
 
-// Failed implements access.Tries.
+// RecordFailure implements access.FailureLimiter.
 func (b *fakeClient) RecordFailure() { b.failed++ }

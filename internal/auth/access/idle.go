@@ -7,31 +7,32 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// IdleOptions bound the grants that are kept without a browser, so that a reload of the
-// page costs no login decision. Above a bound the least recently used go first: of the
-// user's, then of all. Zero means the default everywhere.
+// IdleOptions limits the cache of grants without clients, which lets a page reload skip the
+// authorization decision. When a limit is exceeded, the least recently used grants are evicted,
+// first by the per-user limits and then by the totals. A zero field selects its default.
 type IdleOptions struct {
-	Grants int // of all together. Default 10,000.
-	Bytes  int // that they take. Default 32 MiB.
-	// PerUser and BytesPerUser are the same of each user, who may have as many tokens
-	// as the application gives. Default 20, and 1 MiB.
+	Grants int // total number. Default 10,000.
+	Bytes  int // total size. Default 32 MiB.
+	// PerUser and BytesPerUser are the same limits for each user, who may have any number of
+	// tokens. Default 20 and 1 MiB.
 	PerUser      int
 	BytesPerUser int
 }
 
-// WithDefaults fills the zero fields.
+// WithDefaults returns o with defaults in its zero fields.
 func (o IdleOptions) WithDefaults() IdleOptions {
 	return options.Fill(o, IdleOptions{Grants: 10_000, Bytes: 32 << 20, PerUser: 20, BytesPerUser: 1 << 20})
 }
 
-// bytesOfCredential is what a credential takes beside its grant: its table entries and
-// its timer.
+// credentialOverheadBytes estimates a credential's memory apart from its grant: its map entries
+// and its timer.
 const credentialOverheadBytes = 1 << 10
 
-// idleGrants are the credentials without a browser. Access.mu guards it.
+// idleGrants is an LRU cache of the credentials that have no clients. It is guarded by
+// Access.mu.
 type idleGrants struct {
 	limits   IdleOptions
-	order    *list.List // of *idleGrant, the least recently used in front
+	order    *list.List // of *idleGrant, least recently used first
 	bytes    int
 	users    map[status.UserID]*userIdleGrants
 	elements map[*Credential]*list.Element
@@ -43,7 +44,7 @@ type idleGrant struct {
 	bytes      int
 }
 
-// idleOfUser is the user's part of order.
+// userIdleGrants holds one user's idle grants, least recently used first.
 type userIdleGrants struct {
 	grants []*idleGrant
 	bytes  int
@@ -53,8 +54,8 @@ func newIdleGrants(limits IdleOptions) *idleGrants {
 	return &idleGrants{limits: limits, order: list.New(), users: map[status.UserID]*userIdleGrants{}, elements: map[*Credential]*list.Element{}}
 }
 
-// add enters the credential, as used now, and returns those that are too many then. The
-// credential itself may be among them.
+// add inserts the credential as the most recently used and returns the evicted credentials,
+// which may include c itself.
 func (l *idleGrants) add(c *Credential, u status.UserID, bytes int) (evicted []*Credential) {
 	l.remove(c)
 	g := &idleGrant{c, u, bytes + credentialOverheadBytes}
@@ -75,7 +76,7 @@ func (l *idleGrants) add(c *Credential, u status.UserID, bytes int) (evicted []*
 	return evicted
 }
 
-// remove takes the credential out, if it is in.
+// remove deletes the credential if it is present.
 func (l *idleGrants) remove(c *Credential) {
 	if e := l.elements[c]; e != nil {
 		l.drop(e.Value.(*idleGrant))

@@ -12,18 +12,18 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Tries is how often an address may still hand in a bad token.
+// FailureLimiter limits the failed logins of one client address.
 type FailureLimiter interface {
-	// MayFail asks whether one more may be tried. It counts nothing.
+	// CheckFailures reports whether another failure is within the limit, without counting one.
 	CheckFailures() limit.Result
-	// Failed counts a bad token.
+	// RecordFailure counts an invalid token.
 	RecordFailure()
 }
 
-// Login returns the credential of a browser that comes, with a grant that covers join,
-// if that is not "". The caller attaches the browser to it. id is the browser's on this
-// node. A denial is a *session.Denial; Refusal tells of some other errors; the rest is
-// passing.
+// Login returns the credential for a new client, with a grant that covers join unless join is
+// "". The caller must attach the client to it. id identifies the client on this node. A denial
+// is returned as a *session.Denial, and limit errors can be converted with Refusal. All other
+// errors are transient.
 func (a *Access) Login(ctx context.Context, b Client, id uint64, failures FailureLimiter, login session.Login, join status.ConversationID) (*Credential, error) {
 	ctx, cancel := a.WithLoginTimeout(ctx)
 	defer cancel()
@@ -45,9 +45,9 @@ func (a *Access) Login(ctx context.Context, b Client, id uint64, failures Failur
 	return c, nil
 }
 
-// Switch returns the credential of a fresh token of a browser that has logged in, or
-// the one that it has, if it is the same token's. Its grant covers what the browser uses.
-// Errors are as of Login.
+// SwitchToken returns the credential for a logged-in client's new token, or old if the token is
+// unchanged. The grant covers the client's active conversations. Errors are the same as for
+// Login.
 func (a *Access) SwitchToken(ctx context.Context, b Client, id uint64, failures FailureLimiter, old *Credential, user status.UserID, login session.Login) (*Credential, error) {
 	if login.Token == "" {
 		return nil, &session.Denial{Reason: clienterr.ReasonNoToken, Final: true}
@@ -65,7 +65,7 @@ func (a *Access) SwitchToken(ctx context.Context, b Client, id uint64, failures 
 		c.release()
 		return c, nil
 	}
-	// What the browser uses now it goes on using: the new grant is asked for it.
+	// Request the active conversations so that the client can keep using them.
 	used := map[status.ConversationID]struct{}{}
 	b.AddActiveConversations(used)
 	n := requirement{proof: proof, user: user, conversations: slices.Collect(maps.Keys(used)), rateLimited: true}
@@ -76,14 +76,15 @@ func (a *Access) SwitchToken(ctx context.Context, b Client, id uint64, failures 
 	return c, nil
 }
 
-// Join has the grant cover one more conversation, for a browser that MayJoin has let.
-// free says that it does not count for the user. Errors are as of Login; whether the
-// grant covers it then, the caller sees.
+// Join extends the grant to one more conversation after CheckJoin has allowed it. If exempt is
+// set, the join does not count against the grant change limit. Errors are the same as for
+// Login. The caller must check whether the resulting grant covers the conversation.
 func (c *Credential) Join(ctx context.Context, b Client, id status.ConversationID, exempt bool) error {
 	return c.ensure(ctx, b, b.Login(), requirement{conversations: []status.ConversationID{id}, rateLimited: !exempt})
 }
 
-// failed counts a final denial if it is of a bad token.
+// recordIfBadToken counts a failed login if err is a permanent denial of an invalid token. It
+// returns err.
 func recordIfBadToken(failures FailureLimiter, err error) error {
 	var denial *session.Denial
 	if errors.As(err, &denial) && denial.Final && denial.BadToken {

@@ -6,11 +6,13 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// LookAgain looks at everybody who is here, when changes may have been missed since then: at
-// their tokens and, with conversations, at what they may see. It returns when nobody is given
-// anything any more who may not have it. Who has lost something comes back without it: what
-// was published before that, nobody can tell now. That is so as well if a review has found
-// out before, which leaves to a browser what came until then.
+// RecheckAll rechecks every token, and if conversations is set every granted conversation, when
+// changes after the given time may have been missed. When it returns, no client can receive
+// data without being authorized.
+//
+// Clients that lost access are closed and must reconnect, because it is unknown which pending
+// messages were published before the loss. This includes clients whose grant a review has
+// shrunk since that time, because a review still lets earlier messages through.
 func (a *Access) RecheckAll(since time.Time, conversations bool) {
 	for _, c := range a.allCredentials() {
 		c.closeIfRevoked()

@@ -35,8 +35,8 @@ func TestRecheckAllClosesClientsThatLostAccess(t *testing.T) {
 	})
 }
 
-// The review leaves to a browser what came until then, and that waits here for everybody to be
-// looked at: it was published when access had ended.
+// A review lets earlier messages through, but messages held back until RecheckAll may have been
+// published after access was lost.
 func TestRecheckAllClosesClientsWithRecentlyShrunkGrant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newFixture(t)
@@ -57,7 +57,7 @@ func TestRecheckAllClosesClientsWithRecentlyShrunkGrant(t *testing.T) {
 		revoke("bob")
 		r.RecheckAll(startedAt, true)
 		if alice.closeReason() != "" || bob.closeReason() == "" || carol.closeReason() != "" {
-			t.Errorf("alice was closed %q, bob %q, and carol, who lost it before, %q", alice.closeReason(), bob.closeReason(), carol.closeReason())
+			t.Errorf("close reasons: alice %q, bob %q, carol (lost access earlier) %q", alice.closeReason(), bob.closeReason(), carol.closeReason())
 		}
 		r.Stop(context.Background())
 	})

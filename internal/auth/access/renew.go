@@ -8,10 +8,11 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// expiresIn is how long until the time t, at least nothing.
+// expiresIn returns the time until t, or 0 if t has passed.
 func expiresIn(t, now time.Time) time.Duration { return max(0, t.Sub(now)) }
 
-// armLocked sets the clock for a new grant's renewal, or its end; mu is held.
+// scheduleLocked sets the timer to renew a new grant, or to expire it if it is too short to
+// renew. c.mu must be held.
 func (c *Credential) scheduleLocked() {
 	g := c.grant
 	left := expiresIn(g.Expires, time.Now())
@@ -23,7 +24,7 @@ func (c *Credential) scheduleLocked() {
 	c.timer = time.AfterFunc(left, func() { c.expire(g) })
 }
 
-// armRenewalLocked sets the clock for the renewal of the grant, if that has an end; mu is
+// scheduleRenewalLocked sets the timer to renew the grant if it has an expiry. c.mu must be
 // held.
 func (c *Credential) scheduleRenewalLocked() {
 	c.stopTimerLocked()
@@ -40,11 +41,11 @@ func (c *Credential) stopTimerLocked() {
 	}
 }
 
-// renewRetry is how long after a renewal that failed in passing the next one is tried.
+// renewRetryDelay is the delay before retrying a renewal that failed transiently.
 const renewRetryDelay = time.Second
 
-// renew asks for a later end. If the token itself ends then, the answer is no
-// later, and the clock runs on to the end.
+// renew requests a grant with a later expiry. If the token itself is about to expire, the new
+// grant expires at the same time and is not renewed again.
 func (c *Credential) renew(old *session.Grant) {
 	if c.access.dropIfIdle(c) || c.Grant() != old {
 		return
@@ -64,7 +65,7 @@ func (c *Credential) renew(old *session.Grant) {
 	c.timer = time.AfterFunc(left, func() { c.expire(old) })
 }
 
-// expire ends the browsers whose grant is over.
+// expire closes the clients of an expired grant.
 func (c *Credential) expire(old *session.Grant) {
 	if c.access.dropIfIdle(c) || c.Grant() != old {
 		return
@@ -74,8 +75,7 @@ func (c *Credential) expire(old *session.Grant) {
 
 var errNoClient = errors.New("no client is connected")
 
-// regrant asks the callout again with what the grant has now, on behalf of any
-// of the browsers.
+// regrant requests a new grant for the current conversations, on behalf of any attached client.
 func (c *Credential) regrant() error {
 	clients := c.attachedClients()
 	if len(clients) == 0 {

@@ -10,18 +10,18 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// Patience is ctx for what a login, a join or a renewal may take in all.
+// WithLoginTimeout limits ctx to the total time allowed for a login, join or renewal.
 func (a *Access) WithLoginTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, a.opts.LoginTimeout)
 }
 
-// Between two tries to decide.
+// Backoff between attempts in RetryDecision.
 const (
 	initialBackoff = 250 * time.Millisecond
 	maxBackoff     = 4 * time.Second
 )
 
-// Persist decides again, for as long as Patience allows, while no decision is to be had.
+// RetryDecision calls decide repeatedly while it fails transiently, until the login timeout.
 func (a *Access) RetryDecision(ctx context.Context, decide func() (*session.Grant, clienterr.Refusal)) (*session.Grant, clienterr.Refusal) {
 	ctx, cancel := a.WithLoginTimeout(ctx)
 	defer cancel()

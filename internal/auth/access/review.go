@@ -16,22 +16,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// reviews looks again at the grants that cover a conversation whose access has
-// changed. Changes that come while it is busy with a conversation are taken together;
-// a conversation about which the directory is slow holds up no other.
+// reviews rechecks the grants that cover a conversation whose access has changed. Changes that
+// arrive during a conversation's review are batched into the next one. A slow directory lookup
+// for one conversation does not delay the others.
 type reviews struct {
 	access  *Access
 	wake    chan struct{}
-	slots   chan struct{} // holds a value for each regrant under way
-	changes atomic.Uint64 // counts what Access.Changes counts
+	slots   chan struct{} // semaphore for regrants in flight
+	changes atomic.Uint64 // returned by Access.Changes
 
 	spellings spellingChanges
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	pending  map[status.ConversationID]struct{}
-	inReview map[status.ConversationID]struct{} // that are looked at now
-	failed   map[status.ConversationID]struct{} // about which the directory has not answered
-	backoff  pause.Backoff                      // until those are looked at again
+	inReview map[status.ConversationID]struct{}
+	failed   map[status.ConversationID]struct{} // directory lookup failed; to be retried
+	backoff  pause.Backoff                      // delay before the next retry
 }
 
 func newReviews(a *Access) *reviews {
@@ -46,15 +46,15 @@ func newReviews(a *Access) *reviews {
 	}
 }
 
-// Changed tells that the owner or the members of a conversation have changed, or that it
-// is gone. It does not wait: within a second, the grants of those who lost access are
-// replaced.
+// Changed reports that a conversation's owner or members have changed, or that it was deleted.
+// It does not block. The grants of users who lost access are replaced within a second.
 func (a *Access) Changed(c status.ConversationID) {
 	a.reviews.spellings.record(&a.reviews.spellings.conversations, string(c))
 	a.reviews.add(c)
 }
 
-// ChangedOf is Changed for all conversations of one user, as far as that user goes.
+// UserChanged is like Changed for all of a user's conversations, but reviews only that user's
+// grants.
 func (a *Access) UserChanged(u status.UserID) {
 	a.reviews.changes.Add(1)
 	a.reviews.spellings.record(&a.reviews.spellings.users, string(u))
@@ -66,7 +66,7 @@ func (a *Access) UserChanged(u status.UserID) {
 	}
 }
 
-// ChangedAll is Changed for every conversation that a grant covers.
+// AllChanged is like Changed for every conversation that a grant covers.
 func (a *Access) AllChanged() {
 	a.reviews.changes.Add(1)
 	for _, c := range a.allCredentials() {
@@ -76,7 +76,8 @@ func (a *Access) AllChanged() {
 	}
 }
 
-// Changes counts the calls of Changed, ChangedOf and ChangedAll, or more.
+// Changes returns a counter that increases with every call of Changed, UserChanged and
+// AllChanged, possibly by more than one.
 func (a *Access) Changes() uint64 { return a.reviews.changes.Load() }
 
 func (r *reviews) add(changed ...status.ConversationID) {
@@ -93,8 +94,8 @@ func (r *reviews) signal() {
 	pause.Wake(r.wake)
 }
 
-// take returns what is to be looked at now, and says that it is: nothing that is
-// looked at already, and no more than lookedAtOnce in all.
+// claimPending marks pending conversations as in review and returns them. It skips those
+// already in review, and at most maxConcurrentReviews are in review at once.
 func (r *reviews) claimPending() (claimed []status.ConversationID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,7 +112,6 @@ func (r *reviews) claimPending() (claimed []status.ConversationID) {
 	return claimed
 }
 
-// looked tells that the conversation has been looked at.
 func (r *reviews) finishReview(id status.ConversationID) {
 	r.mu.Lock()
 	delete(r.inReview, id)
@@ -122,14 +122,14 @@ func (r *reviews) finishReview(id status.ConversationID) {
 	}
 }
 
-// While the directory does not answer, it is asked again after a pause that doubles. What
-// is open goes on, until the grants end: nobody knows that access was lost.
+// Failed directory lookups are retried with exponential backoff. Access is not known to be
+// lost, so it continues until the grants expire.
 const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 15 * time.Second
 )
 
-// again has the conversations looked at once more, as there was no answer.
+// scheduleRetry schedules another review of conversations whose directory lookup failed.
 func (r *reviews) scheduleRetry(failed []status.ConversationID) {
 	if len(failed) == 0 {
 		return
@@ -152,29 +152,28 @@ func (r *reviews) retryFailed() {
 	r.signal()
 }
 
-// answered tells that the directory answers.
+// resetRetryDelay resets the backoff after a successful lookup.
 func (r *reviews) resetRetryDelay() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.backoff.Reset()
 }
 
-// lookedAtOnce bounds the conversations that are looked at, asksAtOnce what the
-// directory is asked about each at a time.
+// maxConcurrentReviews limits the conversations in review, and maxLookupsPerReview the
+// concurrent directory lookups for each of them.
 const (
 	maxConcurrentReviews = 64
 	maxLookupsPerReview  = 8
 )
 
-// reviewsAtOnce bounds the regrants that reviews have under way.
+// maxConcurrentRegrants limits the regrants that reviews have in flight.
 const maxConcurrentRegrants = 16
 
-// reviewEvery is how far apart the regrants are that reviews ask for on behalf of
-// one login, whatever changes: a user whose access changes all the time costs no
-// more, and is late by no more than this.
+// minReviewInterval is the minimum time between reviews of one credential. It bounds the cost
+// of a user whose access changes constantly, and delays a change by at most this long.
 const minReviewInterval = 250 * time.Millisecond
 
-// run reviews until stop.
+// run processes reviews until stop is called.
 func (r *reviews) run() {
 	for {
 		select {
@@ -183,7 +182,7 @@ func (r *reviews) run() {
 		case <-r.wake:
 		}
 		for _, id := range r.claimPending() {
-			r.access.tasks.Go(func() { // ends when the directory has answered, or with stop
+			r.access.tasks.Go(func() { // exits when the lookups finish, or on Stop
 				defer r.finishReview(id)
 				r.reviewConversation(id)
 			})
@@ -192,7 +191,7 @@ func (r *reviews) run() {
 	}
 }
 
-// look asks who may still see the conversation, of those whose grant covers it.
+// reviewConversation rechecks access for every credential whose grant covers the conversation.
 func (r *reviews) reviewConversation(id status.ConversationID) {
 	var covering []*Credential
 	for _, c := range r.access.allCredentials() {
@@ -232,8 +231,8 @@ func (r *reviews) reviewConversation(id status.ConversationID) {
 	}
 }
 
-// reviewSoon reviews the conversations at once, or when the last review of the
-// credential is reviewEvery ago; what comes until then is reviewed together.
+// scheduleReview reviews the conversations as soon as minReviewInterval has passed since the
+// credential's last review. Conversations added in the meantime join the same review.
 func (c *Credential) scheduleReview(ids []status.ConversationID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -248,10 +247,10 @@ func (c *Credential) scheduleReview(ids []status.ConversationID) {
 		return
 	}
 	wait := max(0, minReviewInterval-time.Since(c.lastReview))
-	c.access.tasks.Go(func() { c.runPendingReview(wait) }) // ends with the review, or with stop
+	c.access.tasks.Go(func() { c.runPendingReview(wait) }) // exits after the review, or on Stop
 }
 
-// reviewDue waits, and reviews what is due then.
+// runPendingReview waits and then reviews the pending conversations.
 func (c *Credential) runPendingReview(wait time.Duration) {
 	r := c.access.reviews
 	if !pause.For(r.access.tasks.Closing(), wait) {
@@ -270,15 +269,15 @@ func (c *Credential) runPendingReview(wait time.Duration) {
 	c.review(ids)
 }
 
-// resize tells the browsers which categories a conversation has now.
+// setCategories passes a conversation's current categories to the attached clients.
 func (c *Credential) setCategories(id status.ConversationID, categories []string) {
 	for _, b := range c.attachedClients() {
 		b.SetCategories(id, categories)
 	}
 }
 
-// review takes from the grant what its user has lost of the conversations, and asks for
-// another one. If there is none just now, what is left goes on.
+// review removes from the grant any of the given conversations that the user has lost, and then
+// requests a new grant. If that fails transiently, the reduced grant stays in effect.
 func (c *Credential) review(covered []status.ConversationID) {
 	lost, failed := c.removeLostAccess(covered)
 	if !lost && len(failed) == 0 || c.access.dropIfIdle(c) {
@@ -293,7 +292,7 @@ func (c *Credential) review(covered []status.ConversationID) {
 	switch {
 	case err == nil:
 	case errors.Is(err, errNoClient):
-		c.invalidateIfUnattached() // a login under way asks again
+		c.invalidateIfUnattached() // a login in progress requests a new grant
 	case errors.As(err, &denial) && denial.Final:
 		c.closeAll(clienterr.CloseDenied(denial.Reason))
 	default:
@@ -301,7 +300,7 @@ func (c *Credential) review(covered []status.ConversationID) {
 	}
 }
 
-// takeBack forgets the grant, unless a browser holds it already.
+// invalidateIfUnattached drops the grant unless a client is attached.
 func (c *Credential) invalidateIfUnattached() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -310,15 +309,15 @@ func (c *Credential) invalidateIfUnattached() {
 	}
 }
 
-// lost is true when the user may not see one of the conversations any more: the grant is
-// without it then, whoever else does not answer. About those that are unanswered nobody
-// can tell just now.
+// removeLostAccess checks the conversations against the directory and removes those that the
+// user may no longer access from the grant, even if other lookups fail. It reports whether any
+// access was lost, and which lookups failed.
 func (c *Credential) removeLostAccess(covered []status.ConversationID) (lost bool, failed []status.ConversationID) {
 	ctx, cancel := context.WithTimeout(c.access.tasks.Context(), c.access.opts.DecisionTimeout)
 	defer cancel()
 	g := c.Grant()
 	if g == nil {
-		return false, nil // nothing is held
+		return false, nil
 	}
 	var revoked []status.ConversationID
 	for _, id := range covered {
@@ -334,13 +333,13 @@ func (c *Credential) removeLostAccess(covered []status.ConversationID) (lost boo
 		}
 	}
 	if len(revoked) > 0 && !c.removeConversations(g, revoked) {
-		c.scheduleReview(revoked) // there is another grant by now
+		c.scheduleReview(revoked) // the grant was replaced concurrently
 	}
 	return lost, failed
 }
 
-// withdraw takes the conversations from the grant g, for every browser that shares it. It
-// is false when g is not in force any more.
+// removeConversations removes the conversations from grant g for all attached clients. It
+// returns false if g is no longer the current grant.
 func (c *Credential) removeConversations(g *session.Grant, lost []status.ConversationID) bool {
 	c.mu.Lock()
 	if c.grant != g {

@@ -12,26 +12,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// recalls looks again at the tokens of browsers when some have been taken back. What is
-// taken back while it is busy is taken together.
+// revocationChecker rechecks the tokens of connected clients after a revocation. Revocations
+// that arrive during a check are batched into the next one.
 type revocationChecker struct {
 	access     *Access
 	wake       chan struct{}
-	generation atomic.Uint64 // calls of add
+	generation atomic.Uint64 // incremented by add
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	users    map[status.UserID]struct{}
-	allUsers bool // a token of somebody's
+	allUsers bool // a token of an unknown user was revoked
 }
 
 func newRevocationChecker(a *Access) *revocationChecker {
 	return &revocationChecker{access: a, wake: make(chan struct{}, 1), users: map[status.UserID]struct{}{}}
 }
 
-// Recall tells that the user is blocked, or tokens of the user count no more; "" is for a
-// token of which nobody knows whose it is. It does not wait: within a second, the
-// browsers that it concerns are closed with the reason. Who is about to log in is
-// concerned as well.
+// NotifyRevoked reports that the user was blocked or that some of the user's tokens were
+// revoked. Pass "" if the token's user is unknown. It does not block. Affected clients,
+// including those still logging in, are closed with the reason within a second.
 func (a *Access) NotifyRevoked(user status.UserID) { a.revocations.add(user) }
 
 func (r *revocationChecker) add(user status.UserID) {
@@ -54,11 +53,11 @@ func (r *revocationChecker) takePending() (users map[status.UserID]struct{}, all
 	return users, allUsers
 }
 
-// recallEvery is how far apart the looks at everybody's tokens are: who takes back one
-// token after the other has them looked at together.
+// fullCheckInterval is the minimum time between checks of all tokens, so that a series of
+// revocations is handled in batches.
 const fullCheckInterval = 250 * time.Millisecond
 
-// run looks again until stop.
+// run processes revocations until stop is called.
 func (r *revocationChecker) run() {
 	for {
 		select {
@@ -70,7 +69,7 @@ func (r *revocationChecker) run() {
 		for _, c := range r.access.allCredentials() {
 			g := c.Grant()
 			if g == nil {
-				continue // a login under way, which is looked at when it is there
+				continue // login in progress; Attach checks it
 			}
 			if _, affected := users[g.User]; affected || allUsers {
 				c.closeIfRevoked()
@@ -82,7 +81,7 @@ func (r *revocationChecker) run() {
 	}
 }
 
-// screened notes that the token was good at a moment when so much had been taken back.
+// markChecked records that the token was valid at the given revocation generation.
 func (c *Credential) markChecked(generation uint64) {
 	for {
 		previous := c.checkedGeneration.Load()
@@ -92,13 +91,14 @@ func (c *Credential) markChecked(generation uint64) {
 	}
 }
 
-// recall closes the browsers of the credential if its token has been taken back.
+// closeIfRevoked closes the credential's clients if its token is revoked or its user is
+// blocked.
 func (c *Credential) closeIfRevoked() {
 	a := c.access
 	generation := a.revocations.generation.Load()
 	clients := c.attachedClients()
 	if len(clients) == 0 {
-		return // who comes is screened
+		return // new clients are checked at login
 	}
 	denial := a.blockedDenial(c.Grant())
 	if denial == nil && a.deps.Screener != nil {
@@ -114,14 +114,14 @@ func (c *Credential) closeIfRevoked() {
 		reason := clienterr.CloseDenied(denial.Reason)
 		reason.User = denial.User
 		c.closeAll(reason)
-	default: // it cannot be told just now
+	default: // transient failure
 		a.opts.Logger.Warn("cannot check a token against new revocations; closing its connections", "error", denial)
 		c.invalidate()
 		c.closeAll(clienterr.CloseAccessLost())
 	}
 }
 
-// blocked is the denial of the grant's user, if that is blocked.
+// blockedDenial returns a denial if the grant's user is blocked, and nil otherwise.
 func (a *Access) blockedDenial(g *session.Grant) *session.Denial {
 	if a.deps.Blocked == nil || g == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// revoked is a screen for which the tokens of one user count no more.
+// revokingScreener is a TokenScreener that rejects the tokens of one user.
 type revokingScreener struct {
 	user  atomic.Value // a status.UserID
 	calls atomic.Int32
@@ -34,8 +34,8 @@ func TestRevokedTokenClosesClients(t *testing.T) {
 		alice, bob, carol := r.mustLogin(1, "alice"), r.mustLogin(2, "bob"), r.mustLogin(3, "carol")
 		for _, c := range []struct {
 			client    *fakeClient
-			user      status.UserID // as far as is known
-			maxChecks int32         // at how many tokens
+			user      status.UserID // passed to NotifyRevoked; "" for unknown
+			maxChecks int32         // maximum number of tokens checked
 		}{{alice, "alice", 1}, {bob, "", 3}, {carol, "", 3}} {
 			screen.user.Store(userOf(c.client.token))
 			screen.calls.Store(0)
@@ -46,7 +46,7 @@ func TestRevokedTokenClosesClients(t *testing.T) {
 				t.Errorf("%s: closed %q", c.client.token, c.client.closeReason())
 			}
 			if n := screen.calls.Load(); n > c.maxChecks {
-				t.Errorf("%s: %d tokens were looked at", c.client.token, n)
+				t.Errorf("%s: %d tokens were checked", c.client.token, n)
 			}
 		}
 		if len(alice.closed) != 1 || len(bob.closed) != 1 {
@@ -57,7 +57,7 @@ func TestRevokedTokenClosesClients(t *testing.T) {
 }
 
 func TestBlockedUserIsClosedDespiteValidToken(t *testing.T) {
-	for name, screen := range map[string]access.TokenScreener{"with a screen": &revokingScreener{}, "without one": nil} {
+	for name, screen := range map[string]access.TokenScreener{"with a screener": &revokingScreener{}, "without one": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var blocked atomic.Bool

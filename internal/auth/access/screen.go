@@ -12,13 +12,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// screen refuses a login that can only be refused, before anything is spent on it:
-// no credential, no verdict. The callout looks at all of it again; what it
-// signs is the one authority.
+// screen rejects a login that cannot succeed before a credential is created or a decision is
+// requested. The callout repeats all checks, and its signed JWT remains the sole authority.
 //
-// An address that has handed in too many bad tokens has to wait with further bad
-// ones; whoever else is behind it, with a good token, passes. A *session.Denial is
-// the login's, a *LimitedError says to wait. The proof is nil when nobody screens.
+// An address with too many failed logins is throttled only for invalid tokens; valid tokens
+// from the same address pass. The error is a *session.Denial, or a *LimitedError if the client
+// must wait. The proof is nil if there is no screener.
 func (a *Access) screen(ctx context.Context, b Client, failures FailureLimiter, token string, join status.ConversationID) (session.Proof, error) {
 	denial := checkTokenFormat(token, a.opts.MaxTokenBytes)
 	var proof session.Proof
@@ -40,7 +39,7 @@ func (a *Access) screen(ctx context.Context, b Client, failures FailureLimiter, 
 	return nil, denial
 }
 
-// screenJoin refuses a login that names a conversation which is not its user's.
+// screenJoin rejects a login that requests a conversation that the user may not access.
 func (a *Access) screenJoin(ctx context.Context, b Client, token string, user status.UserID, join status.ConversationID) error {
 	if join == "" {
 		return nil
@@ -62,15 +61,14 @@ func checkFailureLimit(failures FailureLimiter) error {
 	return nil
 }
 
-// misshapen refuses a token that cannot go to the server, by whichever way it has
-// come: in CONNECT, in a cookie, in the header of a request, in a request to
-// gateway.token.
+// checkTokenFormat rejects a token that cannot be sent to nats-server. It applies to tokens
+// from all sources: CONNECT, cookies, HTTP headers and gateway.token requests.
 func checkTokenFormat(token string, maxBytes int) *session.Denial {
 	switch {
 	case len(token) > maxBytes:
 		return &session.Denial{Reason: clienterr.ReasonTokenTooLong(maxBytes), Final: true, BadToken: true}
 	case !utf8.ValidString(token) || strings.ContainsFunc(token, unicode.IsControl):
-		// JSON would make other bytes of it.
+		// JSON encoding would alter these bytes.
 		return &session.Denial{Reason: clienterr.ReasonTokenBytes, Final: true, BadToken: true}
 	}
 	return nil

@@ -6,16 +6,16 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 )
 
-// spellings collects changed ids until the grants are searched for other spellings of them.
-// A database that admitted a client to "007" or to an upper-case UUID reports the change
-// under its own spelling. One search serves all changes since the last.
+// spellingChanges collects changed ids so that grants can be searched for equivalent spellings.
+// A database that matches "007" or an upper-case UUID reports changes in its own canonical
+// form. One search covers all changes since the previous one.
 type spellingChanges struct {
 	mu                   sync.Mutex // guards the maps
 	conversations, users changedIDs
 }
 
-// changedIDs maps a directory.SpellingKey to the one spelling that is reviewed already, or
-// to "" if changes came in several.
+// changedIDs maps a directory.SpellingKey to the spelling that has already been reviewed, or to
+// "" if changes arrived with several spellings.
 type changedIDs map[string]string
 
 func (s *spellingChanges) record(in *changedIDs, id string) {
@@ -31,7 +31,7 @@ func (s *spellingChanges) record(in *changedIDs, id string) {
 	(*in)[key] = id
 }
 
-// respells reports whether id is another spelling of a changed id.
+// isAlternateSpelling reports whether id is another spelling of a changed id.
 func (ids changedIDs) isAlternateSpelling(id string) bool {
 	if len(ids) == 0 {
 		return false
@@ -40,7 +40,8 @@ func (ids changedIDs) isAlternateSpelling(id string) bool {
 	return changed && reviewed != id
 }
 
-// reviewSpellings schedules a review of the grants that spell a changed id differently.
+// reviewSpellings schedules a review of the grants that contain an equivalent spelling of a
+// changed id.
 func (r *reviews) reviewSpellings() {
 	s := &r.spellings
 	s.mu.Lock()

@@ -10,19 +10,19 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A grant covers at most session.MaxConversations. When it is full, the conversation that
-// was least recently used makes room for the next one: with any other rule a user of
-// a few more would have each request decided anew, at the price of a login.
+// A grant covers at most session.MaxConversations. When it is full, the least recently used
+// conversation is evicted. With other policies, a user with slightly more conversations could
+// need a new decision, as costly as a login, for every request.
 
-// uses says when each of the grant's conversations was last used, by a count of uses;
-// as long as grant.Conversations and in its order.
+// lruState records when each of the grant's conversations was last used, as a logical counter.
+// last is parallel to grant.Conversations.
 type lruState struct {
 	last  []uint32
 	count uint32
 }
 
-// renewed is the uses of the next grant: what both cover is as it was, what is new
-// has been used last.
+// carryOver returns the state for a new grant. Conversations in both grants keep their value,
+// and new ones become the most recently used.
 func (u lruState) carryOver(before, after *session.Grant) lruState {
 	next := lruState{last: make([]uint32, len(after.Conversations)), count: u.count + 1}
 	for i, c := range after.Conversations {
@@ -37,7 +37,7 @@ func (u lruState) carryOver(before, after *session.Grant) lruState {
 	return next
 }
 
-// Touch notes that the conversation is used now.
+// Touch marks the conversation as most recently used.
 func (c *Credential) Touch(id status.ConversationID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -50,16 +50,16 @@ func (c *Credential) Touch(id status.ConversationID) {
 	}
 }
 
-// Wanted is what the next grant would cover if it had to cover id as well; ErrGrantFull
-// when there is no room for that.
+// PlanGrant returns the conversations that the grant would cover if id were added, or
+// ErrGrantFull if there is no capacity.
 func (c *Credential) PlanGrant(id status.ConversationID) ([]status.ConversationID, error) {
 	return c.planGrant(requirement{conversations: []status.ConversationID{id}})
 }
 
-// wanted is what the next grant should cover: what is needed, what browsers use, and as
-// much as there is room for of what is likely needed next and of the rest that the
-// present one covers, the most recently used first. It is ErrGrantFull when what is
-// needed and used is too much by itself.
+// planGrant returns the conversations to request for the next grant. It includes all required
+// and active conversations, and fills the remaining capacity with likely ones and then those of
+// the current grant, most recently used first. It returns ErrGrantFull if the required and
+// active ones alone exceed the limit.
 func (c *Credential) planGrant(n requirement) ([]status.ConversationID, error) {
 	used := c.activeConversations()
 	want := map[status.ConversationID]struct{}{}
@@ -86,7 +86,7 @@ func (c *Credential) planGrant(n requirement) ([]status.ConversationID, error) {
 	return slices.Sorted(maps.Keys(want)), nil
 }
 
-// byUse is the conversations of the grant, the most recently used first.
+// conversationsByRecency returns the grant's conversations, most recently used first.
 func (c *Credential) conversationsByRecency() []status.ConversationID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,12 +105,11 @@ func (c *Credential) conversationsByRecency() []status.ConversationID {
 	return ids
 }
 
-// isFull is true when the grant has no room for one more conversation, as browsers use
-// all that it may cover.
+// isFull reports whether active conversations take up the grant's entire capacity.
 func (c *Credential) isFull() bool { return len(c.activeConversations()) >= session.MaxConversations }
 
-// inUse is the conversations in which a browser of the credential has a subscription,
-// or a request that waits for its answer.
+// activeConversations returns the conversations in which an attached client has a subscription
+// or a pending request.
 func (c *Credential) activeConversations() map[status.ConversationID]struct{} {
 	used := map[status.ConversationID]struct{}{}
 	for _, b := range c.attachedClients() {
@@ -119,13 +118,13 @@ func (c *Credential) activeConversations() map[status.ConversationID]struct{} {
 	return used
 }
 
-// mayPay asks whether the user may cause one more login decision. It counts nothing.
+// checkGrantChange checks the user's grant change limit without counting a change.
 func (a *Access) checkGrantChange(u status.UserID) limit.Result {
 	return a.grantChanges.Check(time.Now(), u)
 }
 
-// pay counts one login decision that the user causes, unless it is one too many: then
-// the error is a *LimitedError. b is who asks.
+// countGrantChange counts one grant change for the user, or returns a *LimitedError if the
+// limit is exceeded. b is the requesting client.
 func (a *Access) countGrantChange(b Client, u status.UserID) error {
 	v := a.grantChanges.Take(time.Now(), u)
 	if v.Refused() {

@@ -37,14 +37,14 @@ var (
 	errUnknown   = status.ErrUnauthorized.Withf("the key token is unknown, revoked or rotated")
 )
 
-// confirmTimeout outlasts an election.
+// confirmTimeout is longer than a leader election.
 const confirmTimeout = 10 * time.Second
 
 // Failures counts and audits rejected requests by client address.
 type Failures interface {
-	// MayFail asks whether the address is within limits.failed_logins.
+	// MayFail reports whether the request's address is within limits.failed_logins.
 	MayFail(*http.Request) limit.Result
-	// Denied records a 401. An attempt counts against limits.failed_logins.
+	// Denied records a 401. If attempt is set, it counts against limits.failed_logins.
 	Denied(r *http.Request, reason string, attempt bool)
 	// Forbidden records a 403.
 	Forbidden(r *http.Request, key, reason string)
@@ -59,7 +59,7 @@ type Options struct {
 	// ReadOnlyDir is a keys directory that is never written. While its token file is
 	// current, none is created in Dir. Default: none.
 	ReadOnlyDir string
-	// Failures is told of rejected requests. Default: they are not counted.
+	// Failures is notified of rejected requests. By default they are not counted.
 	Failures Failures
 	// Logger defaults to discarding.
 	Logger *slog.Logger
@@ -143,7 +143,7 @@ func (a *Authenticator) Authenticate(r *http.Request) (Identity, *httpapi.Error)
 		return id, nil
 	}
 	if refusal := a.limited(r); refusal != nil {
-		return Identity{}, refusal // before it costs a request to the leader
+		return Identity{}, refusal // avoid the request to the leader
 	}
 	if a.ring.Refresh(r.Context(), keyring.Name(name)) != nil {
 		return Identity{}, undecided
@@ -180,7 +180,8 @@ func (a *Authenticator) deny(r *http.Request, reason *status.Error) *httpapi.Err
 	return &httpapi.Error{Err: reason}
 }
 
-// Forbid audits that a valid key lacks the right to a request, and returns the 403.
+// Forbid records in the audit log that a valid key lacks permission for a request, and returns
+// the 403.
 func (a *Authenticator) Forbid(r *http.Request, id Identity, reason string) *httpapi.Error {
 	a.opts.Failures.Forbidden(r, string(id.Key.Name), reason)
 	return &httpapi.Error{Err: status.ErrNotGranted.Withf("%s", reason)}
@@ -200,8 +201,8 @@ func (a *Authenticator) Check(ctx context.Context, id Identity) error {
 	return nil
 }
 
-// Confirm is Check that also sees a revocation which has not reached this node yet. In a cluster it
-// needs a quorum.
+// Confirm is like Check but also detects a revocation that has not reached this node yet. In a
+// cluster it needs a quorum.
 func (a *Authenticator) Confirm(ctx context.Context, id Identity) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
@@ -230,7 +231,7 @@ func (a *Authenticator) WhileValid(ctx context.Context, id Identity) (context.Co
 	a.watchesMu.Lock()
 	a.watches[w] = struct{}{}
 	a.watchesMu.Unlock()
-	a.cancelIfRevoked(w) // since Authenticate
+	a.cancelIfRevoked(w) // in case it was revoked after Authenticate
 	return ctx, func() {
 		a.watchesMu.Lock()
 		delete(a.watches, w)

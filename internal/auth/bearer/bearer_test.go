@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// store is what the nodes of a cluster share.
+// store holds the state that the nodes of a cluster share.
 type store struct {
 	engine *engine.Engine
 	keys   *keys.Set
@@ -64,11 +64,11 @@ func (n node) accepts(token string) bool {
 	return refusal == nil
 }
 
-// watch returns a function that waits until the token's open streams are ended.
+// watch returns a function that waits until the token's WhileValid context is canceled.
 func (n node) watch(t *testing.T, token string) (wantRevoked func()) {
 	t.Helper()
 	id, refusal := n.authenticate("Bearer " + token)
-	// A ring outside a cluster has no leader to ask for what another one has just written.
+	// Without a cluster, a ring cannot ask a leader for another ring's recent writes, so poll.
 	for deadline := time.Now().Add(15 * time.Second); refusal != nil; id, refusal = n.authenticate("Bearer " + token) {
 		if time.Now().After(deadline) {
 			t.Fatal(refusal.Err)

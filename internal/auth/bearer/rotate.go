@@ -11,9 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// builtIn is the state of a built-in key's token. Its generation is the higher of two: the
-// one in the bucket, which all nodes share, and the one in this node's token file. The file
-// counts so that an empty store, or an older backup, does not revive a rotated token.
+// builtInToken is the state of a built-in key's token. Its generation is the higher of the one
+// in the shared bucket and the one in this node's token file. Including the file keeps an empty
+// store or an old backup from reviving a rotated token.
 type builtInToken struct {
 	minGeneration atomic.Uint64                // the highest generation seen
 	derived       atomic.Pointer[derivedToken] // cache
@@ -47,7 +47,7 @@ func (a *Authenticator) current(name keyring.Name) (*derivedToken, error) {
 	return d, nil
 }
 
-// raise notes a generation and returns the highest one seen.
+// raiseGeneration records a generation and returns the highest one seen.
 func (b *builtInToken) raiseGeneration(generation uint64) uint64 {
 	for {
 		floor := b.minGeneration.Load()
@@ -139,7 +139,8 @@ func (a *Authenticator) Rotate(ctx context.Context, name keyring.Name) (keyring.
 		key, err := a.ring.SetTokenHash(ctx, name, keys.HashToken(token))
 		return key, token, err
 	}
-	// By the clock, so that no generation is issued twice even if all state was lost.
+	// Base the generation on the clock, so that none is issued twice even if all state was
+	// lost.
 	generation, err := a.ring.RaiseGeneration(ctx, name, func(stored uint64) uint64 {
 		return max(b.raiseGeneration(stored)+1, uint64(time.Now().UnixMilli()))
 	})

@@ -7,25 +7,25 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// Kept is a link that lives on after its verdict.
+// Conn is a callout connection that stays open after the authorization decision.
 type Conn struct {
 	wire     *wireConn
 	dialer   *Dialer
-	closed   atomic.Bool // by Close
-	released atomic.Bool // counted out
+	closed   atomic.Bool // set by Close
+	released atomic.Bool // removed from the dialer's count
 }
 
-// End is how a kept link has ended.
+// CloseInfo describes why a Conn closed.
 type CloseInfo struct {
-	// Ours is true when Close has ended it.
+	// Ours is true if the connection was closed locally, by Close.
 	Ours bool
-	// Last is the server's last word, its -ERR; "" if it had none.
+	// Last is the server's final -ERR line, or "" if there was none.
 	Last string
-	// ServerRuns is true when the server that the link led to is there still.
+	// ServerRuns is true if the connection's server is still running.
 	ServerRuns bool
 }
 
-// Serve answers the server's pings until the link ends.
+// Serve replies to the server's pings until the connection closes.
 func (k *Conn) Serve() CloseInfo {
 	defer k.release()
 	last := k.serve()
@@ -51,14 +51,14 @@ func (k *Conn) serve() (last string) {
 	}
 }
 
-// Close ends the link. Closing twice is fine.
+// Close closes the connection. It is safe to call twice.
 func (k *Conn) Close() {
 	k.closed.Store(true)
 	_ = k.wire.conn.Close()
 	k.release()
 }
 
-// leave counts the link out, once.
+// release decrements the dialer's count of open connections, at most once.
 func (k *Conn) release() {
 	if k.released.CompareAndSwap(false, true) {
 		k.dialer.active.Add(-1)

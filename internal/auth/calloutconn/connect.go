@@ -9,31 +9,31 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxShownBytes bounds what the server is told of a browser for its reports alone.
+// maxInfoFieldBytes limits the CONNECT fields that the server uses only in its monitoring
+// reports.
 const maxInfoFieldBytes = 256
 
-// LineBytes is the longest CONNECT that goes to the server by a link, for tokens of
-// that many bytes: as JSON one has twice the bytes at most, if it has no control
-// characters; the rest is what the server's reports show. The server must take such a
-// line.
+// MaxConnectLineBytes returns the maximum length of the CONNECT line on a callout connection,
+// which the server must be configured to accept. JSON encoding at most doubles a token without
+// control characters; the rest is for the informational fields.
 func MaxConnectLineBytes(maxTokenBytes int, external bool) int {
-	const escaped = 6 // bytes of one in JSON, at worst
+	const escaped = 6 // worst-case JSON size of one byte
 	const rest = 3*escaped*maxInfoFieldBytes + 1024
 	line := 2*maxTokenBytes + rest
-	if external { // `user` names all the conversations of a grant
+	if external { // `user` lists all requested conversations
 		line += session.MaxConversations * (status.MaxConversationIDBytes + 1)
 	}
 	return line
 }
 
-// connectLine is the CONNECT that goes to the server on the browser's behalf, and the
-// PING that has it answer.
+// connectLine returns the CONNECT line sent on the client's behalf, followed by a PING to
+// elicit a reply.
 func connectLine(login session.Login) ([]byte, error) {
 	var b bytes.Buffer
 	b.WriteString("CONNECT ")
 	enc := json.NewEncoder(&b)
-	// HTML escapes would make a line longer than the one that the browser sent, and
-	// so perhaps too long.
+	// HTML escaping could make the line longer than the client's original, and so exceed the
+	// limit.
 	enc.SetEscapeHTML(false)
 	err := enc.Encode(struct {
 		Verbose   bool   `json:"verbose"`
@@ -56,7 +56,7 @@ func connectLine(login session.Login) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// shown cuts what is only shown.
+// truncateInfoField cuts an informational field to maxInfoFieldBytes.
 func truncateInfoField(s string) string {
 	if len(s) <= maxInfoFieldBytes {
 		return s

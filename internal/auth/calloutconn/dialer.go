@@ -14,15 +14,15 @@ import (
 
 // Engine is the embedded server.
 type Engine interface {
-	// ServerID is the id of the server that runs now: another may take its place,
-	// and "" is none meanwhile.
+	// ServerID returns the id of the running server. It changes on a restart, and is "" while
+	// no server is running.
 	ServerID() string
-	// DialLink opens an in-process connection that the server takes for the
-	// browser's, and returns the server's INFO line. It is a synchronous pipe.
+	// DialLink opens an in-process connection that appears to come from the client's address,
+	// and returns it with the server's INFO line. The connection is a synchronous pipe.
 	DialLink(client netip.AddrPort) (conn net.Conn, info []byte, err error)
 }
 
-// Links opens links. Safe for concurrent use.
+// Dialer opens callout connections. It is safe for concurrent use.
 type Dialer struct {
 	engine   Engine
 	sessions *session.Registry
@@ -31,33 +31,33 @@ type Dialer struct {
 	active   atomic.Int64
 }
 
-// Options of Links.
+// Options configures a Dialer.
 type Options struct {
-	// From is whose user JWTs are grants. Required.
+	// Authority identifies the trusted issuer of user JWTs. Required.
 	Authority session.Authority
-	// External is for a callout of somebody else's, which sees nothing but CONNECT:
-	// there `user` names all that is asked for, separated by commas. Its verdict may
-	// come a little later than the server's answer.
+	// External must be set for an external auth callout, which sees only the CONNECT line. The
+	// `user` field then lists the requested conversations, separated by commas. The decision
+	// may arrive slightly after the server's reply.
 	External bool
 }
 
-// New makes Links to the engine's server; our callout finds in sessions what is asked
-// for, and there the verdict is left.
+// New returns a Dialer for the engine's server. The callout reads the requested access from
+// sessions and stores its decision there.
 func New(engine Engine, sessions *session.Registry, opts Options) *Dialer {
 	return &Dialer{engine: engine, sessions: sessions, opts: opts}
 }
 
-// Stats counts links.
+// Stats counts callout connections.
 type Stats struct {
-	Opened uint64 // since New
-	Kept   int64  // open now, beyond their verdict
+	Opened uint64 // total since New
+	Kept   int64  // currently open after their decision
 }
 
-// Stats returns the counts of now.
+// Stats returns the current counts.
 func (l *Dialer) Stats() Stats { return Stats{Opened: l.opened.Load(), Kept: l.active.Load()} }
 
-// Decide has the server decide about the login and returns the grant. A denial is a
-// *session.Denial; any other error is passing. It gives up at the deadline of ctx.
+// Decide authorizes the login through the server and returns the grant. A denial is returned as
+// a *session.Denial; any other error is transient. It respects the deadline of ctx.
 func (l *Dialer) Decide(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error) {
 	grant, k, err := l.open(ctx, login, request)
 	if err != nil {
@@ -67,8 +67,8 @@ func (l *Dialer) Decide(ctx context.Context, login session.Login, request sessio
 	return grant, nil
 }
 
-// Keep is Decide with a link that stays open: the server's reports show the browser,
-// and a kick by the server ends it. The caller has it served, and closes it.
+// Keep is like Decide but leaves the connection open, so that the client appears in the
+// server's reports and the server can disconnect it. The caller must call Serve and Close.
 func (l *Dialer) Keep(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *Conn, error) {
 	grant, k, err := l.open(ctx, login, request)
 	if err != nil {
@@ -94,7 +94,7 @@ func (l *Dialer) open(ctx context.Context, login session.Login, request session.
 }
 
 func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login session.Login, request session.AccessRequest) (*session.Grant, error) {
-	deadline, _ := ctx.Deadline() // without one, none
+	deadline, _ := ctx.Deadline() // zero means no deadline
 	if err := k.conn.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
@@ -115,8 +115,8 @@ func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login 
 	if err != nil {
 		return nil, err
 	}
-	// The pipe is synchronous and the server may write before it has read all,
-	// so writing has a goroutine; it ends with the write or the deadline.
+	// The pipe is synchronous, and the server may write before it has read everything, so write
+	// in a goroutine. It exits when the write completes or the deadline passes.
 	go func() { _, _ = k.conn.Write(connect) }()
 
 	replyErr := k.readLoginReply()
@@ -142,11 +142,11 @@ func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login 
 	return grant, err
 }
 
-// lateDenial is how long the reason of a refusal is waited for. Without it the refusal
-// counts as passing.
+// denialWait is how long to wait for the reason after the server rejects a login. If none
+// arrives, the failure is treated as transient.
 const denialWait = 250 * time.Millisecond
 
-// wait waits for the verdict that belongs to the server's answer.
+// waitForDecision waits for the callout's decision after the server has replied.
 func waitForDecision(ctx context.Context, entry *session.PendingLogin, granted bool) {
 	if !granted {
 		var cancel context.CancelFunc

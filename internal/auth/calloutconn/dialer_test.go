@@ -21,13 +21,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// engine is a server of the test's own: it says info, reads CONNECT and PING, and then
-// does what the test says.
+// fakeEngine is a server that sends info, reads CONNECT and PING, and then calls handle.
 type fakeEngine struct {
 	info       string
 	handle     func(conn net.Conn, connect string)
 	dialErr    error
-	closeAfter bool // when it has done that; else it waits for the other side to
+	closeAfter bool // close after handle instead of waiting for the client
 }
 
 const id = "NSERVER"
@@ -39,7 +38,7 @@ func (e fakeEngine) DialLink(netip.AddrPort) (net.Conn, []byte, error) {
 		return nil, nil, e.dialErr
 	}
 	client, server := net.Pipe()
-	go func() { // ends with what the test does, or with the link
+	go func() { // exits after handle, or when the connection closes
 		defer server.Close()
 		in := bufio.NewReader(server)
 		connect, err := in.ReadString('\n')
@@ -47,7 +46,7 @@ func (e fakeEngine) DialLink(netip.AddrPort) (net.Conn, []byte, error) {
 			return
 		}
 		ended := make(chan struct{})
-		go func() { // ends with the link
+		go func() { // exits when the connection closes
 			defer close(ended)
 			_, _ = io.Copy(io.Discard, in)
 		}()
@@ -67,7 +66,7 @@ func replyWith(text string) func(net.Conn, string) {
 
 var key = session.Key{ServerID: id, ClientID: 7}
 
-// signed is a user JWT, and who has signed it.
+// newSignedJWT returns a user JWT and the authority that signed it.
 func newSignedJWT(t *testing.T) (string, session.Authority) {
 	t.Helper()
 	issuer, err := nkeys.CreateAccount()
@@ -100,19 +99,19 @@ func TestDecideReportsServerAndCalloutOutcomes(t *testing.T) {
 		name    string
 		engine  fakeEngine
 		callout func(*session.Registry)
-		want    string // of the error; "" for a grant
+		want    string // error substring; "" for a grant
 	}{
 		{"let in", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, good) }, ""},
 		{"denied with a reason", fakeEngine{info: goodInfo, handle: replyWith("-ERR 'Authorization Violation'\r\n")}, func(r *session.Registry) { r.Deny(key, denial) }, "token expired"},
-		{"a denial counts whatever the server says", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Deny(key, denial) }, "token expired"},
-		{"a verdict that the server does not follow", fakeEngine{info: goodInfo, handle: replyWith("-ERR 'maximum connections exceeded'\r\n")}, func(r *session.Registry) { r.Grant(key, good) }, "maximum connections exceeded"},
-		{"let in without a verdict", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(*session.Registry) {}, session.ErrNoDecision.Reason},
+		{"denial overrides the server's PONG", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Deny(key, denial) }, "token expired"},
+		{"granted but rejected by the server", fakeEngine{info: goodInfo, handle: replyWith("-ERR 'maximum connections exceeded'\r\n")}, func(r *session.Registry) { r.Grant(key, good) }, "maximum connections exceeded"},
+		{"accepted without a decision", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(*session.Registry) {}, session.ErrNoDecision.Reason},
 		{"the server hangs up", fakeEngine{info: goodInfo, handle: replyWith(""), closeAfter: true}, func(r *session.Registry) { r.Grant(key, good) }, "closed without a decision"},
-		{"a line without an end", fakeEngine{info: goodInfo, handle: replyWith(strings.Repeat("x", 64<<10))}, func(*session.Registry) {}, "line is longer than"},
-		{"a verdict that is no JWT", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, "letmein") }, "user JWT"},
-		{"a verdict of somebody else", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, foreign) }, "expected the callout's issuer"},
-		{"an INFO that is none", fakeEngine{info: "HELLO\r\n", handle: replyWith("")}, func(*session.Registry) {}, "did not start with an INFO"},
-		{"another line than INFO", fakeEngine{info: "OFNI" + goodInfo[4:], handle: replyWith("")}, func(*session.Registry) {}, "did not start with an INFO"},
+		{"overlong line", fakeEngine{info: goodInfo, handle: replyWith(strings.Repeat("x", 64<<10))}, func(*session.Registry) {}, "line is longer than"},
+		{"grant is not a JWT", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, "letmein") }, "user JWT"},
+		{"grant from another issuer", fakeEngine{info: goodInfo, handle: replyWith("PONG\r\n")}, func(r *session.Registry) { r.Grant(key, foreign) }, "expected the callout's issuer"},
+		{"malformed INFO", fakeEngine{info: "HELLO\r\n", handle: replyWith("")}, func(*session.Registry) {}, "did not start with an INFO"},
+		{"first line is not INFO", fakeEngine{info: "OFNI" + goodInfo[4:], handle: replyWith("")}, func(*session.Registry) {}, "did not start with an INFO"},
 		{"an INFO without a client id", fakeEngine{info: `INFO {"server_id":"NSERVER"}`, handle: replyWith("")}, func(*session.Registry) {}, "did not start with an INFO"},
 		{"an INFO without a server id", fakeEngine{info: `INFO {"client_id":7}`, handle: replyWith("")}, func(*session.Registry) {}, "did not start with an INFO"},
 		{"no server", fakeEngine{dialErr: errors.New("it does not run")}, func(*session.Registry) {}, "it does not run"},
@@ -132,7 +131,7 @@ func TestDecideReportsServerAndCalloutOutcomes(t *testing.T) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 			if _, open := registry.Ask(key); open {
-				t.Error("the link is in the registry still")
+				t.Error("the connection is still registered")
 			}
 			if got := dialer.Stats(); got.Opened != 1 || got.Kept != 0 {
 				t.Errorf("%+v", got)
@@ -174,7 +173,7 @@ func TestServeReportsCloseReason(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := dialer.Stats().Kept; got != 1 {
-				t.Errorf("%d are kept", got)
+				t.Errorf("got %d open connections, want 1", got)
 			}
 			close(in)
 			if got := kept.Serve(); got != c.want {
@@ -182,7 +181,7 @@ func TestServeReportsCloseReason(t *testing.T) {
 			}
 			kept.Close()
 			if got := dialer.Stats().Kept; got != 0 {
-				t.Errorf("%d are kept", got)
+				t.Errorf("got %d open connections, want 0", got)
 			}
 		})
 	}
@@ -205,7 +204,7 @@ func TestLongestConnectFitsLineLimit(t *testing.T) {
 	}
 }
 
-// A service of somebody else's is heard a little later than the server's answer.
+// The decision of an external callout can arrive slightly after the server's reply.
 func TestDecideWaitsForLateExternalDecision(t *testing.T) {
 	good, authority := newSignedJWT(t)
 	for _, c := range []struct {
@@ -213,13 +212,13 @@ func TestDecideWaitsForLateExternalDecision(t *testing.T) {
 		server string
 		after  time.Duration
 		settle func(*session.Registry)
-		want   string        // of the error; "" for a grant
-		within time.Duration // at most
+		want   string        // error substring; "" for a grant
+		within time.Duration // maximum duration
 	}{
 		{"a grant", "PONG\r\n", 2 * time.Second, func(r *session.Registry) { r.Grant(key, good) }, "", 2 * time.Second},
 		{"a denial", "-ERR 'Authorization Violation'\r\n", 100 * time.Millisecond, func(r *session.Registry) { r.Deny(key, &session.Denial{Reason: "no"}) }, "no", 100 * time.Millisecond},
-		{"a grant that nobody hears of", "PONG\r\n", time.Hour, func(*session.Registry) {}, session.ErrNoDecision.Reason, 4 * time.Second},
-		{"a refusal without a reason", "-ERR 'Authorization Violation'\r\n", time.Hour, func(*session.Registry) {}, "rejected an auth callout connection", time.Second},
+		{"accepted but no decision observed", "PONG\r\n", time.Hour, func(*session.Registry) {}, session.ErrNoDecision.Reason, 4 * time.Second},
+		{"rejected without a reason", "-ERR 'Authorization Violation'\r\n", time.Hour, func(*session.Registry) {}, "rejected an auth callout connection", time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -232,7 +231,7 @@ func TestDecideWaitsForLateExternalDecision(t *testing.T) {
 				startedAt := time.Now()
 				g, err := dialer.Decide(ctx, session.Login{}, session.AccessRequest{})
 				if took := time.Since(startedAt); took > c.within {
-					t.Errorf("it took %v, at most %v", took, c.within)
+					t.Errorf("took %v, want at most %v", took, c.within)
 				}
 				if c.want == "" && (err != nil || g.User != "alice") || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 					t.Errorf("got %+v, %v, want %q", g, err, c.want)
@@ -243,11 +242,11 @@ func TestDecideWaitsForLateExternalDecision(t *testing.T) {
 }
 
 func TestDecideDeniesGrantWithoutRequiredConversation(t *testing.T) {
-	good, authority := newSignedJWT(t) // it covers none
+	good, authority := newSignedJWT(t) // covers no conversations
 	registry := session.NewRegistry()
 	dialer := calloutconn.New(fakeEngine{info: goodInfo, handle: func(conn net.Conn, connect string) {
 		if !strings.Contains(connect, `"user":"c1,c2"`) {
-			t.Errorf("the service is asked %s", connect)
+			t.Errorf("unexpected CONNECT: %s", connect)
 		}
 		registry.Grant(key, good)
 		fmt.Fprint(conn, "PONG\r\n")

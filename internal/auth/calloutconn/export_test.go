@@ -1,4 +1,4 @@
 package calloutconn
 
-// ConnectLine is what goes out on a link.
+// ConnectLine exports connectLine for tests.
 var ConnectLine = connectLine

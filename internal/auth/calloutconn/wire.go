@@ -11,22 +11,22 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// link is one connection to the server.
+// wireConn is a buffered connection to the server.
 type wireConn struct {
 	conn     net.Conn
 	in       *bufio.Reader
-	serverID string // the id of the server that it leads to
+	serverID string
 }
 
 func newWireConn(conn net.Conn) *wireConn {
 	return &wireConn{conn: conn, in: bufio.NewReaderSize(conn, 2048)}
 }
 
-// maxLineBytes bounds a line that the server sends on a link; INFO is the longest.
+// maxLineBytes limits the length of a line from the server. INFO is the longest.
 const maxLineBytes = 32 << 10
 
-// readInfo returns what the server calls the link, in its INFO. Another server may
-// take its place at any time: what was asked of the engine may be of the next one.
+// readInfo parses the server id and client id from an INFO line. The engine's ServerID cannot
+// be used instead, because the server may restart at any time.
 func readInfo(line []byte) (session.Key, error) {
 	body, ok := bytes.CutPrefix(line, []byte("INFO "))
 	var info struct {
@@ -39,7 +39,7 @@ func readInfo(line []byte) (session.Key, error) {
 	return session.Key{ServerID: info.ServerID, ClientID: info.ClientID}, nil
 }
 
-// readVerdict returns nil when the server let the link in.
+// readLoginReply returns nil if the server accepted the login.
 func (k *wireConn) readLoginReply() error {
 	for {
 		line, err := k.readLine()
@@ -54,7 +54,7 @@ func (k *wireConn) readLoginReply() error {
 	}
 }
 
-// readLine reads one line, bounded.
+// readLine reads one line, limited to about maxLineBytes.
 func (k *wireConn) readLine() ([]byte, error) {
 	var line []byte
 	for {

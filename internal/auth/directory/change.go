@@ -2,23 +2,23 @@ package directory
 
 import "github.com/statuswire/statuswire/status"
 
-// Change tells what may be otherwise from now on: one conversation, all
-// conversations of a user, or, when both are empty, everything, as after a time in
-// which changes were not heard. Ask the directory what holds now: it shows the
-// change, or a later one, already.
+// Change identifies what may have changed: one conversation, all conversations of a user or, if
+// both fields are empty, everything (for example after notifications were missed). When a
+// Change is delivered, lookups already reflect it or a later change.
 type Change struct {
 	Conversation status.ConversationID
 	User         status.UserID
 }
 
-// Everything is true when the change does not say what it is about.
+// Everything reports whether the change names neither a conversation nor a user, and so affects
+// all of them.
 func (c Change) Everything() bool { return c.Conversation == "" && c.User == "" }
 
-// Heard receives the changes that a source detects. It is safe for concurrent use.
+// ChangeListener receives the changes that a source detects. It is safe for concurrent use.
 type ChangeListener interface {
-	// Hearing says whether changes are told from now on. When they begin to be, a change
-	// of everything follows: some may have been missed.
+	// SetWatching reports whether the source is delivering changes. When delivery starts, an
+	// empty Change follows, because changes may have been missed.
 	SetWatching(watching bool)
-	// Changed tells one.
+	// Changed reports a change.
 	Changed(Change)
 }

@@ -8,34 +8,34 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Bounds of a conversation.
+// Limits on a conversation.
 const (
 	MaxMembers          = 1000
 	MaxCustomCategories = 32
 )
 
-// Conversation is who may see what. What a directory hands out is shared with
-// everybody who asks: treat the slices as read-only.
+// Conversation holds a conversation's users and categories. Values returned by a directory are
+// shared between callers, so treat the slices as read-only.
 type Conversation struct {
 	ID status.ConversationID `json:"id"`
-	// Owner is "", and Created zero, only where the conversations are kept elsewhere.
+	// Owner is empty, and Created is zero, only with an external directory.
 	Owner status.UserID `json:"owner,omitempty"`
-	// Members may see the conversation as the owner does. At most MaxMembers,
-	// each once, in ascending order when they come from a directory.
+	// Members have the same access as the owner. There are at most MaxMembers, without
+	// duplicates. A directory returns them in ascending order.
 	Members []status.UserID `json:"members,omitempty"`
-	// Categories are the conversation's own, beside the default ones. At most
-	// MaxOwnCategories, each once, in the order in which they were given.
+	// Categories lists the custom categories, which supplement the default ones. There are at
+	// most MaxCustomCategories, without duplicates, in their original order.
 	Categories []status.Category `json:"categories,omitempty"`
 	// Created is in UTC and whole milliseconds. The directory sets it when it is zero.
 	Created time.Time `json:"created,omitzero"`
 }
 
-// Admits tells whether u is the owner or a member.
+// Admits reports whether u is the owner or a member.
 func (c Conversation) Admits(u status.UserID) bool {
 	return u != "" && (u == c.Owner || slices.Contains(c.Members, u))
 }
 
-// AllCategories are the default categories and then the conversation's own.
+// AllCategories returns the default categories followed by the custom ones.
 func (c Conversation) AllCategories() []status.Category {
 	return append(status.DefaultCategories(), c.Categories...)
 }
@@ -50,17 +50,17 @@ func (c Conversation) Equal(d Conversation) bool {
 	return c.ID == d.ID && c.Owner == d.Owner && slices.Equal(c.Members, d.Members) && slices.Equal(c.Categories, d.Categories)
 }
 
-// Normalized returns a copy in the form in which directories keep it: members
-// in ascending order, Created in UTC and whole milliseconds.
+// Normalized returns a copy in canonical form: members in ascending order, and Created in UTC
+// and whole milliseconds.
 func (c Conversation) Normalized() Conversation {
-	c.Members = slices.Clip(slices.Clone(c.Members)) // clipped: an append must not reach what is shared
+	c.Members = slices.Clip(slices.Clone(c.Members)) // clip so that append cannot modify shared memory
 	slices.Sort(c.Members)
 	c.Categories = slices.Clip(slices.Clone(c.Categories))
 	c.Created = c.Created.UTC().Truncate(time.Millisecond)
 	return c
 }
 
-// WithMember returns a copy that admits u. It is c itself when u is admitted already.
+// WithMember returns a copy with u as a member, or c itself if u already has access.
 func (c Conversation) WithMember(u status.UserID) Conversation {
 	if c.Admits(u) {
 		return c
@@ -70,14 +70,14 @@ func (c Conversation) WithMember(u status.UserID) Conversation {
 	return c
 }
 
-// WithoutMember returns a copy in which u is no member. The owner stays the owner.
+// WithoutMember returns a copy without the member u. It does not affect the owner.
 func (c Conversation) WithoutMember(u status.UserID) Conversation {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m status.UserID) bool { return m == u })
 	return c
 }
 
-// WithCategory returns a copy that has the category as its own. It is c itself
-// when c has the category already.
+// WithCategory returns a copy with the custom category added, or c itself if it already has the
+// category.
 func (c Conversation) WithCategory(name status.Category) Conversation {
 	if slices.Contains(c.AllCategories(), name) {
 		return c
@@ -86,19 +86,19 @@ func (c Conversation) WithCategory(name status.Category) Conversation {
 	return c
 }
 
-// WithoutCategory returns a copy that does not have the category as its own.
+// WithoutCategory returns a copy without the custom category.
 func (c Conversation) WithoutCategory(name status.Category) Conversation {
 	c.Categories = slices.DeleteFunc(slices.Clone(c.Categories), func(own status.Category) bool { return own == name })
 	return c
 }
 
-// Validate checks a new conversation. The error wraps ErrInvalid and, where an
-// identifier is at fault, the error of package status.
+// Validate checks a new conversation. The error wraps ErrInvalid and, for an invalid
+// identifier, the error from package status.
 func (c Conversation) Validate() error { return c.ValidateChange(Conversation{}) }
 
-// ValidateChange is Validate for a conversation that replaces a stored one. The rules
-// apply only to what is new: users that stored has already may stay, and a list that is
-// over its limit is accepted unless it grows.
+// ValidateChange is like Validate for a conversation that replaces a stored one. The rules
+// apply only to what is new: existing users may stay, and a list that is over its limit is
+// accepted unless it grows.
 func (c Conversation) ValidateChange(stored Conversation) error {
 	if err := c.ValidateStored(); err != nil {
 		return err

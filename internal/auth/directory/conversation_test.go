@@ -33,11 +33,11 @@ func TestValidate(t *testing.T) {
 	tests := []struct {
 		name string
 		c    directory.Conversation
-		want string // part of the error; "" = valid
+		want string // error substring; "" if valid
 	}{
-		{"an owner is enough", directory.Conversation{ID: "c1", Owner: "alice"}, ""},
-		{"the fullest one", directory.Conversation{ID: "c1", Owner: "alice", Members: users(1000), Categories: categories(32)}, ""},
-		{"an owner who is a member too", directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"alice"}}, ""},
+		{"owner only", directory.Conversation{ID: "c1", Owner: "alice"}, ""},
+		{"maximum size", directory.Conversation{ID: "c1", Owner: "alice", Members: users(1000), Categories: categories(32)}, ""},
+		{"owner is also a member", directory.Conversation{ID: "c1", Owner: "alice", Members: []status.UserID{"alice"}}, ""},
 		{"no id", directory.Conversation{Owner: "alice"}, "bad conversation id"},
 		{"an id with a dot", directory.Conversation{ID: "a.b", Owner: "alice"}, `bad conversation id "a.b"`},
 		{"no owner", directory.Conversation{ID: "c1"}, `"c1" has no owner`},
@@ -82,7 +82,7 @@ func TestAdmitsOnlyOwnerAndMembers(t *testing.T) {
 		}
 	}
 	if (directory.Conversation{}).Admits("") {
-		t.Error("a conversation without an owner admits the user without a name")
+		t.Error("a conversation without an owner admits an empty user id")
 	}
 }
 
@@ -106,7 +106,7 @@ func TestMemberChangesDoNotMutateOriginal(t *testing.T) {
 		t.Errorf("without bob: %v", got)
 	}
 	if !slices.Equal(c.Members, []status.UserID{"bob", "dave"}) {
-		t.Errorf("the original has now %v", c.Members)
+		t.Errorf("the original was modified: %v", c.Members)
 	}
 }
 

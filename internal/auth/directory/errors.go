@@ -2,25 +2,26 @@ package directory
 
 import "errors"
 
-// What callers test for. Errors of the adapters wrap these and quote the id.
+// Sentinel errors. Implementations wrap them and add the conversation id.
 var (
-	// ErrNotFound: there is no such conversation, or its entry cannot be read.
+	// ErrNotFound means that the conversation does not exist or its entry is unreadable.
 	ErrNotFound = errors.New("conversation not found")
-	// ErrExists: the id is taken.
+	// ErrExists means that the id is already in use.
 	ErrExists = errors.New("conversation exists already")
-	// ErrInvalid: the conversation breaks a rule of Validate, or would.
+	// ErrInvalid means that the conversation fails Validate, or would after the change.
 	ErrInvalid = errors.New("conversation is invalid")
-	// ErrOwner: the owner cannot be taken out of the own conversation.
+	// ErrOwner is returned for an attempt to remove a conversation's owner.
 	ErrOwner = errors.New("the owner cannot be removed from the conversation")
-	// ErrBroken: the entry is there but cannot be read. Look-ups say
-	// ErrNotFound; only writes say this. Deleting the conversation mends it.
+	// ErrCorrupt means that the entry exists but is unreadable. Only writes return it; lookups
+	// return ErrNotFound. Deleting the conversation clears the error.
 	ErrCorrupt = errors.New("the stored conversation cannot be read: delete it and create it again")
-	// ErrConflict: others kept changing the conversation; nothing was written.
+	// ErrConflict means that a write failed because of repeated concurrent changes. Nothing was
+	// written.
 	ErrConflict = errors.New("the conversation is being changed concurrently: try again")
-	// ErrElsewhere: the conversations are kept in a place of the team's own, which is not
-	// set up to tell this.
+	// ErrExternal means that conversations are managed in an external directory that does not
+	// support the operation.
 	ErrExternal = errors.New("conversations are managed in an external directory")
-	// ErrUnavailable: the directory does not work at the moment. For a write it
-	// is open whether it took place.
+	// ErrUnavailable means that the directory is temporarily unavailable. A write that returns
+	// it may or may not have been applied.
 	ErrUnavailable = errors.New("the directory is not available: try again")
 )

@@ -1,17 +1,17 @@
 package directory
 
-// Result says what an import did with one conversation.
+// Result is the effect of an import on one conversation.
 type Result int
 
-// What an import does with a conversation.
+// Import results.
 const (
 	Failed    Result = iota // see Outcome.Err
-	Created                 // it was not there
-	Updated                 // it was there and differed
-	Unchanged               // it was there and the same
+	Created                 // did not exist
+	Updated                 // existed with different content
+	Unchanged               // existed with the same content
 )
 
-// String is the result in one lower-case word.
+// String returns the result as a lower-case word.
 func (r Result) String() string {
 	switch r {
 	case Created:
@@ -25,8 +25,8 @@ func (r Result) String() string {
 	}
 }
 
-// Outcome is what became of one conversation of an import.
+// Outcome is the result of importing one conversation.
 type Outcome struct {
 	Result Result
-	Err    error // why it failed, else nil
+	Err    error // nil unless Result is Failed
 }

@@ -6,18 +6,19 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Question is what is asked of a team's own directory: may the user see the
-// conversation, or, without a user, is there such a conversation.
+// Query is a lookup in an external directory. It asks whether the user may access the
+// conversation or, if User is empty, whether the conversation exists.
 type Query struct {
 	Conversation status.ConversationID
 	User         status.UserID
 }
 
-// Answer is what the directory says to a Question.
+// Reply is the directory's response to a Query.
 type Reply struct {
 	OK bool
-	// Categories are the conversation's own; only without a user, and when Yes.
+	// Categories lists the custom categories. It is set only if OK is true and the query has no
+	// user.
 	Categories []status.Category
-	// TTL is how long the answer may be believed. Zero: the directory does not say.
+	// TTL is how long the reply may be cached, or zero if the directory does not specify it.
 	TTL time.Duration
 }

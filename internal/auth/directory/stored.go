@@ -7,10 +7,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ValidateStored checks a conversation that was read from storage. Another version may
-// have stored it under other rules, so the rules for user ids and the limits of Validate
-// do not apply. Only what is needed to use it safely is checked: it has an owner, and its
-// id and categories are subject tokens. The error wraps ErrInvalid.
+// ValidateStored checks a conversation that was read from storage. Another version may have
+// stored it under different rules, so the user id rules and the limits of Validate do not
+// apply. It checks only what is needed for safe use: the conversation has an owner, and its id
+// and categories are valid subject tokens. The error wraps ErrInvalid.
 func (c Conversation) ValidateStored() error {
 	if _, err := status.ParseConversationID(string(c.ID)); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -29,8 +29,8 @@ func (c Conversation) ValidateStored() error {
 	return nil
 }
 
-// Deduplicated returns a normalized copy in which no member or category occurs twice, and
-// no own category is a default one.
+// Deduplicated returns a normalized copy without duplicate members or categories, and without
+// custom categories that equal a default one.
 func (c Conversation) Deduplicated() Conversation {
 	c = c.Normalized()
 	c.Members = slices.Clip(slices.Compact(c.Members))

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// entryBytes is about what a verified token takes beside its user's id and its own: the key of the
-// map, the entry, and the room that a map leaves.
+// entryBytes estimates the size of a cache entry apart from its user id and token id: the map
+// key, the entry and the map's overhead.
 const entryBytes = 256
 
-// verified remembers which tokens were found good, by their hash. A token is verified
-// when it logs in, and again for each decision about it.
+// tokenCache caches verified tokens by their hash, because a token is verified at login and
+// again for every authorization decision.
 //
-// When the memory is full, what was not asked for since it was half full is dropped:
-// two generations, without a list to keep in order.
+// It approximates LRU with two generations instead of a list. When the young generation reaches
+// half of the size limit, the old one is dropped.
 type tokenCache struct {
-	generationBytes int // bytes of one generation
+	generationBytes int // size limit of one generation
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	young, old map[[sha256.Size]byte]cacheEntry
-	bytes      int // of young
+	bytes      int // size of young
 }
 
 type cacheEntry struct {
@@ -32,7 +32,7 @@ func newTokenCache(bytes int) *tokenCache {
 	return &tokenCache{generationBytes: bytes / 2, young: map[[sha256.Size]byte]cacheEntry{}}
 }
 
-// get is what the token was found to be, if that still holds.
+// get returns a token's cached identity, unless the token has expired or its key was retired.
 func (v *tokenCache) get(token [sha256.Size]byte, now time.Time) (Identity, bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -34,7 +34,7 @@ func TestTokenCacheRespectsCacheBytes(t *testing.T) {
 		}
 	}
 	if tokens, _ := v.CacheSize(); tokens < 100 {
-		t.Errorf("only %d tokens are remembered", tokens)
+		t.Errorf("only %d tokens are cached", tokens)
 	}
 	for i := range 1000 {
 		if _, err := v.Verify(t.Context(), rawToken(`{"alg":"HS256"}`, fmt.Sprintf(`{"sub":"a","exp":%d}`, i))); !errors.Is(err, identity.ErrExpired) {
@@ -46,7 +46,7 @@ func TestTokenCacheRespectsCacheBytes(t *testing.T) {
 		_, _ = v.Verify(t.Context(), fmt.Sprintf("%s%d", frequent, i))
 	}
 	if after, _ := v.CacheSize(); after != before {
-		t.Errorf("what is refused is remembered: %d, then %d", before, after)
+		t.Errorf("rejected tokens were cached: %d entries before, %d after", before, after)
 	}
 }
 
@@ -69,7 +69,7 @@ func TestTokenCacheDropsExpiredTokens(t *testing.T) {
 			}
 		}
 		if tokens, _ := v.CacheSize(); tokens != 0 {
-			t.Errorf("%d are remembered", tokens)
+			t.Errorf("got %d cached tokens, want 0", tokens)
 		}
 	})
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// claims are the registered claims of a token (RFC 7519 section 4.1). A time that
-// is not there is zero.
+// claims holds the registered claims of a token (RFC 7519 section 4.1). Absent times are zero.
 type claims struct {
 	user                       status.UserID
 	id                         string
@@ -23,25 +22,24 @@ type claims struct {
 	expires, notBefore, issued time.Time
 }
 
-// claimRules are what a token must say, whoever signed it and however.
+// claimRules are the requirements on a token's claims, independent of its signature.
 type claimRules struct {
-	audiences        []string      // of which the token must name one; none is not checked
-	audienceClaim    string        // the claim that names it
-	leeway           time.Duration // after exp
-	maxClockAhead    time.Duration // before nbf and iat
+	audiences        []string      // the token must name one; if empty, not checked
+	audienceClaim    string        // the claim that holds the audience
+	leeway           time.Duration // tolerance after exp
+	maxClockAhead    time.Duration // tolerance before nbf and iat
 	userClaim        string        // the claim that holds the user id
-	allowNumericUser bool          // which may be a whole number
+	allowNumericUser bool          // the user id may be an integer
 }
 
-// names are the claims that the rules read.
+// names returns the claims that the rules read.
 func (r claimRules) names() []string {
 	return []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.userClaim}
 }
 
-// identify reads the claims of a token whose signature is good and says for whom
-// it speaks now. The claims exp and the user's are required; the other registered ones
-// are honoured where they are, and what they are must fit in any case. All others
-// are the application's own.
+// identify validates the claims of a token with a valid signature and returns its identity. The
+// exp and user claims are required. Other registered claims are enforced if present and must
+// have the right type. All remaining claims are ignored.
 func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (Identity, *TokenError) {
 	c, err := r.readClaims(fields)
 	if err != nil {
@@ -79,7 +77,7 @@ func readObject(segment string, names []string) (map[string]json.RawMessage, *To
 	return fields, nil
 }
 
-// readClaims reads what is registered, and the user.
+// readClaims parses the registered claims and the user.
 func (r claimRules) readClaims(fields map[string]json.RawMessage) (c claims, tokenErr *TokenError) {
 	if c.user, tokenErr = r.readUser(fields); tokenErr != nil {
 		return c, tokenErr
@@ -94,7 +92,7 @@ func (r claimRules) readClaims(fields map[string]json.RawMessage) (c claims, tok
 	return c, nil
 }
 
-// wholeNumber is a number whose digits are its one form.
+// wholeNumber matches an integer in canonical form.
 var wholeNumber = regexp.MustCompile(`^(0|-?[1-9][0-9]*)$`)
 
 func (r claimRules) readUser(fields map[string]json.RawMessage) (status.UserID, *TokenError) {
@@ -112,12 +110,12 @@ func (r claimRules) readUser(fields map[string]json.RawMessage) (status.UserID, 
 	case name == "":
 		return "", nil
 	case strings.ContainsRune(name, utf8.RuneError):
-		// Half of a surrogate pair is read as U+FFFD: two users would be one.
+		// An unpaired surrogate decodes to U+FFFD, which would make distinct users equal.
 		return "", ErrBadUser
 	}
 	user, err := status.ParseUserID(name)
 	if err != nil {
-		return "", ErrBadUser // err quotes the claim
+		return "", ErrBadUser // err would quote the claim
 	}
 	return user, nil
 }
@@ -183,16 +181,15 @@ func (c *claims) readID(fields map[string]json.RawMessage) *TokenError {
 	return nil
 }
 
-// maxTokenIDBytes bounds what is kept of a token.
+// maxTokenIDBytes is the maximum length of a jti. A longer one is ignored.
 const maxTokenIDBytes = 256
 
-// lastSecond is the end of the year 9999, the last that RFC 3339 can write.
+// maxUnixSeconds is the end of the year 9999, the latest time that RFC 3339 can represent.
 const maxUnixSeconds = 253402300799
 
-// numericDate reads a NumericDate (RFC 7519 section 2): seconds since 1970, as a number
-// or as a string that holds one. A time after the year 9999 is rejected: an exp in
-// milliseconds would never end. A time before 1970, such as the zero time of Go or .NET,
-// counts as 1970.
+// numericDate parses a NumericDate (RFC 7519 section 2): seconds since 1970, as a number or a
+// numeric string. A time after the year 9999 is rejected, because an exp in milliseconds would
+// never expire. A time before 1970, such as the zero time of Go or .NET, counts as 1970.
 func numericDate(raw json.RawMessage) (time.Time, bool) {
 	var number json.Number
 	if json.Unmarshal(raw, &number) != nil {

@@ -12,51 +12,51 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The clock of synctest begins at 946684800, the year 2000.
+// The synctest clock starts at 946684800, the year 2000.
 const (
 	synctestEpoch = 946684800
-	validExp      = `"exp":946688400` // in an hour
+	validExp      = `"exp":946688400` // one hour later
 )
 
-// {"sub":"mallory","Sub":"alice"} was alice, 1e19 seconds passed as a time, and a
-// numeric sub was called no signed JWT.
+// Guards against case-insensitive claim names, out-of-range times and misleading errors for
+// wrong types.
 func TestStrictClaimParsing(t *testing.T) {
 	const header = `{"alg":"HS256","typ":"JWT"}`
 	tests := []struct {
 		name, header, claims string
-		want                 error         // nil: it is valid
-		user                 status.UserID // then
+		want                 error         // nil if the token is valid
+		user                 status.UserID // expected user of a valid token
 	}{
-		{"a name in other case is another claim", header, `{"sub":"mallory","Sub":"alice",` + validExp + `}`, nil, "mallory"},
-		{"the other way round too", header, `{"SUB":"alice","sub":"mallory",` + validExp + `}`, nil, "mallory"},
-		{"a user in capitals is none", header, `{"Sub":"alice",` + validExp + `}`, identity.ErrMissingUser, ""},
-		{"an EXP does not prolong", header, `{"sub":"a","exp":946684799,"EXP":946688400}`, identity.ErrExpired, ""},
-		{"an Exp alone is none", header, `{"sub":"a","Exp":946688400}`, identity.ErrMissingExpiry, ""},
-		{"an Iss does not make up for one", header, `{"sub":"a","Iss":7,"Aud":7,"Jti":7,` + validExp + `}`, nil, "a"},
-		{"a sub twice", header, `{"sub":"mallory","sub":"alice",` + validExp + `}`, identity.ErrDuplicateClaim, ""},
-		{"a sub twice, one in escapes", header, `{"sub":"mallory","s\u0075b":"alice",` + validExp + `}`, identity.ErrDuplicateClaim, ""},
-		{"an unknown claim twice", header, `{"x":1,"x":1,"sub":"a",` + validExp + `}`, nil, "a"},
+		{"claim names are case-sensitive", header, `{"sub":"mallory","Sub":"alice",` + validExp + `}`, nil, "mallory"},
+		{"upper-case name first", header, `{"SUB":"alice","sub":"mallory",` + validExp + `}`, nil, "mallory"},
+		{"Sub is not sub", header, `{"Sub":"alice",` + validExp + `}`, identity.ErrMissingUser, ""},
+		{"EXP does not extend exp", header, `{"sub":"a","exp":946684799,"EXP":946688400}`, identity.ErrExpired, ""},
+		{"Exp is not exp", header, `{"sub":"a","Exp":946688400}`, identity.ErrMissingExpiry, ""},
+		{"Iss, Aud and Jti are ignored", header, `{"sub":"a","Iss":7,"Aud":7,"Jti":7,` + validExp + `}`, nil, "a"},
+		{"duplicate sub", header, `{"sub":"mallory","sub":"alice",` + validExp + `}`, identity.ErrDuplicateClaim, ""},
+		{"duplicate sub, one escaped", header, `{"sub":"mallory","s\u0075b":"alice",` + validExp + `}`, identity.ErrDuplicateClaim, ""},
+		{"duplicate unknown claim", header, `{"x":1,"x":1,"sub":"a",` + validExp + `}`, nil, "a"},
 		{"names that differ in half a surrogate pair", header, `{"\ud800":1,"\ud801":1,"sub":"a",` + validExp + `}`, nil, "a"},
 		{"a name twice inside an unknown claim", header, `{"x":{"y":1,"y":2},"sub":"a",` + validExp + `}`, nil, "a"},
-		{"a sub in escapes", header, `{"s\u0075b":"\u0061lice",` + validExp + `}`, nil, "alice"},
+		{"escaped sub", header, `{"s\u0075b":"\u0061lice",` + validExp + `}`, nil, "alice"},
 
 		{"a sub that is a number", header, `{"sub":42,` + validExp + `}`, identity.ErrUserNotString, ""},
 		{"a sub that is null", header, `{"sub":null,` + validExp + `}`, identity.ErrMissingUser, ""},
 		{"a sub that is a list", header, `{"sub":["a"],` + validExp + `}`, identity.ErrUserNotString, ""},
 		{"a sub with half a surrogate pair", header, `{"sub":"\ud800",` + validExp + `}`, identity.ErrBadUser, ""},
-		{"a sub with a whole one", header, `{"sub":"\ud83d\ude00",` + validExp + `}`, nil, "😀"},
-		{"a sub with bytes that are no UTF-8", header, "{\"sub\":\"\xff\"," + validExp + "}", identity.ErrBadClaims, ""},
+		{"sub with a surrogate pair", header, `{"sub":"\ud83d\ude00",` + validExp + `}`, nil, "😀"},
+		{"sub with invalid UTF-8", header, "{\"sub\":\"\xff\"," + validExp + "}", identity.ErrBadClaims, ""},
 
 		{"an exp of 1e19", header, `{"sub":"a","exp":1e19}`, identity.ErrBadExpiry, ""},
 		{"an exp of 20 digits", header, `{"sub":"a","exp":10000000000000000000}`, identity.ErrBadExpiry, ""},
-		{"an exp beyond a float", header, `{"sub":"a","exp":1e400}`, identity.ErrBadExpiry, ""},
+		{"exp overflows float64", header, `{"sub":"a","exp":1e400}`, identity.ErrBadExpiry, ""},
 		{"an exp in milliseconds", header, `{"sub":"a","exp":946688400000}`, identity.ErrBadExpiry, ""},
 		{"an exp below zero", header, `{"sub":"a","exp":-1}`, identity.ErrExpired, ""},
 		{"an exp at the end of 9999", header, `{"sub":"a","exp":253402300799}`, nil, "a"},
-		{"an exp a second later", header, `{"sub":"a","exp":253402300800}`, identity.ErrBadExpiry, ""},
+		{"exp after 9999", header, `{"sub":"a","exp":253402300800}`, identity.ErrBadExpiry, ""},
 		{"an exp that is null", header, `{"sub":"a","exp":null}`, identity.ErrMissingExpiry, ""},
 		{"an exp that is true", header, `{"sub":"a","exp":true}`, identity.ErrBadExpiry, ""},
-		{"an exp that is NaN is no JSON", header, `{"sub":"a","exp":NaN}`, identity.ErrBadClaims, ""},
+		{"exp NaN is invalid JSON", header, `{"sub":"a","exp":NaN}`, identity.ErrBadClaims, ""},
 		{"an nbf of 1e19", header, `{"sub":"a","nbf":1e19,` + validExp + `}`, identity.ErrBadNotBefore, ""},
 		{"an iat of 1e19", header, `{"sub":"a","iat":1e19,` + validExp + `}`, identity.ErrBadIssuedAt, ""},
 		{"an nbf that is text", header, `{"sub":"a","nbf":"946684800",` + validExp + `}`, nil, "a"},
@@ -73,8 +73,8 @@ func TestStrictClaimParsing(t *testing.T) {
 		{"an aud that is a list", header, `{"aud":["us","them"],"sub":"a",` + validExp + `}`, nil, "a"},
 		{"a jti that is a number", header, `{"jti":7,"sub":"a",` + validExp + `}`, identity.ErrBadID, ""},
 		{"a jti that is text", header, `{"jti":"7","sub":"a",` + validExp + `}`, nil, "a"},
-		{"claims with something behind", header, `{"sub":"a",` + validExp + `}{}`, identity.ErrBadClaims, ""},
-		{"claims with a comma too many", header, `{"sub":"a",` + validExp + `,}`, identity.ErrBadClaims, ""},
+		{"trailing data after the claims", header, `{"sub":"a",` + validExp + `}{}`, identity.ErrBadClaims, ""},
+		{"trailing comma in the claims", header, `{"sub":"a",` + validExp + `,}`, identity.ErrBadClaims, ""},
 
 		{"optional claims that are null", header, `{"sub":"a","nbf":null,"iat":null,"iss":null,"aud":null,"jti":null,` + validExp + `}`, nil, "a"},
 		{"an exp that is null, then a number", header, `{"sub":"a","exp":null,` + validExp + `}`, identity.ErrDuplicateClaim, ""},
@@ -93,13 +93,13 @@ func TestStrictClaimParsing(t *testing.T) {
 
 		{"no typ", `{"alg":"HS256"}`, `{"sub":"a",` + validExp + `}`, nil, "a"},
 		{"the typ of RFC 9068, as a media type", `{"alg":"HS256","typ":"application/AT+JWT"}`, `{"sub":"a",` + validExp + `}`, nil, "a"},
-		{"a token of a logout", `{"alg":"HS256","typ":"logout+jwt"}`, `{"sub":"a",` + validExp + `}`, identity.ErrWrongType, ""},
+		{"logout token", `{"alg":"HS256","typ":"logout+jwt"}`, `{"sub":"a",` + validExp + `}`, identity.ErrWrongType, ""},
 		{"a typ that is a number", `{"alg":"HS256","typ":1}`, `{"sub":"a",` + validExp + `}`, identity.ErrWrongType, ""},
 		{"an Alg", `{"Alg":"HS256"}`, `{"sub":"a",` + validExp + `}`, identity.ErrWrongAlgorithm, ""},
 		{"an alg that is a list", `{"alg":["HS256"]}`, `{"sub":"a",` + validExp + `}`, identity.ErrWrongAlgorithm, ""},
-		{"an alg twice", `{"alg":"none","alg":"HS256"}`, `{"sub":"a",` + validExp + `}`, identity.ErrBadHeader, ""},
+		{"duplicate alg", `{"alg":"none","alg":"HS256"}`, `{"sub":"a",` + validExp + `}`, identity.ErrBadHeader, ""},
 		{"a crit that is empty", `{"alg":"HS256","crit":[]}`, `{"sub":"a",` + validExp + `}`, identity.ErrCritical, ""},
-		{"a Crit is none", `{"alg":"HS256","Crit":["x"]}`, `{"sub":"a",` + validExp + `}`, nil, "a"},
+		{"Crit is not crit", `{"alg":"HS256","Crit":["x"]}`, `{"sub":"a",` + validExp + `}`, nil, "a"},
 		{"a header beyond 8 KiB", `{"alg":"HS256","x":"` + strings.Repeat("x", 8192) + `"}`, `{"sub":"a",` + validExp + `}`, identity.ErrBadHeader, ""},
 	}
 	for _, tt := range tests {
@@ -144,7 +144,7 @@ func TestVerifyRejectsNonCanonicalEncoding(t *testing.T) {
 		"a line break in the header":    token[:3] + "\n" + token[3:],
 		"a space in front":              " " + token,
 		"padding":                       token + "=",
-		"the other alphabet":            strings.Replace(token, ".", "+.", 1),
+		"standard base64 alphabet":      strings.Replace(token, ".", "+.", 1),
 	} {
 		if got, err := v.Verify(t.Context(), other); !errors.Is(err, identity.ErrMalformed) {
 			t.Errorf("%s: got %+v, %v", name, got, err)

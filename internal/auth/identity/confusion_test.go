@@ -19,12 +19,12 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
-// good are claims that hold for an hour.
+// validClaims returns claims that are valid for an hour.
 func validClaims(issuer string) string {
 	return fmt.Sprintf(`{"iss":%q,"sub":"alice","exp":%d}`, issuer, time.Now().Add(time.Hour).Unix())
 }
 
-// file writes text into a file that only its owner may read.
+// writeTempFile writes text to a file that only its owner can read.
 func writeTempFile(t testing.TB, name string, text []byte) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
@@ -34,7 +34,8 @@ func writeTempFile(t testing.TB, name string, text []byte) string {
 	return path
 }
 
-// issuerOf has the signer's key in a file, where its issuer is called like its algorithm.
+// issuerOf returns an issuer named after the signer's algorithm, with the signer's key in a
+// file.
 func issuerOf(t testing.TB, s jwktest.Signer) identity.Issuer {
 	t.Helper()
 	is := identity.Issuer{Name: string(s.Algorithm), Algorithms: []jwk.Algorithm{s.Algorithm}}
@@ -63,7 +64,7 @@ func TestVerifyRejectsAlgorithmConfusion(t *testing.T) {
 			issuer, claims := string(s.Algorithm), validClaims(string(s.Algorithm))
 			token := s.Sign(t, claims, nil)
 			if ident, err := v.Verify(t.Context(), token); err != nil || ident.User != "alice" {
-				t.Fatalf("a good one: %+v, %v", ident, err)
+				t.Fatalf("valid token: %+v, %v", ident, err)
 			}
 			signed, signature, _ := cutLast(token)
 			head, _, _ := strings.Cut(token, ".")
@@ -89,19 +90,19 @@ func TestVerifyRejectsAlgorithmConfusion(t *testing.T) {
 				if other.Algorithm == s.Algorithm {
 					continue
 				}
-				// Its own key, for an issuer that signs in another way.
+				// The right key, but an issuer with another algorithm.
 				wantRejected("signed as "+issuer+" for "+string(other.Algorithm), s.Sign(t, validClaims(string(other.Algorithm)), nil), identity.ErrWrongAlgorithm)
-				// Its own algorithm, by a key of another kind.
+				// The right algorithm in the header, but another type of key.
 				wantRejected("named as "+issuer+", signed with "+string(other.Algorithm), other.SignRaw(t, headerFor(s.Algorithm), claims), identity.ErrWrongSignature)
 			}
 			if !s.Algorithm.Symmetric() {
-				// The public key, which everybody has, as the secret of an HMAC.
+				// The public key used as an HMAC secret.
 				for _, a := range []jwk.Algorithm{jwk.HS256, jwk.HS384, jwk.HS512} {
 					forged := jwktest.Signer{Algorithm: a, Private: s.PEM(t)}
 					wantRejected("the public key as a secret of "+string(a), forged.Sign(t, claims, nil), identity.ErrWrongAlgorithm)
 					wantRejected("the same for an issuer with a secret", forged.Sign(t, validClaims(string(a)), nil), identity.ErrWrongSignature)
 				}
-				// Keys that the token brings along.
+				// Keys supplied by the token itself.
 				evil := jwktest.New(t, s.Algorithm, "evil")
 				for name, value := range map[string]any{
 					"jwk": evil.JWK(t), "jku": "https://evil.example.com/keys", "x5u": "https://evil.example.com/chain",
@@ -127,10 +128,10 @@ func TestVerifyRejectsAlgorithmConfusion(t *testing.T) {
 			wantRejected("an unknown issuer", s.Sign(t, validClaims("evil"), nil), identity.ErrUnknownIssuer)
 			wantRejected("claims that are no object", s.Sign(t, `[]`, nil), identity.ErrUnknownIssuer)
 
-			// What only passes by: keys that it names and that are its own.
+			// Key hints in the header are ignored if the signature is valid.
 			for name, value := range map[string]any{"jku": "https://x.example.com", "x5t": "x", "jwk": map[string]any{}, "kid": "of the issuer's own"} {
 				if _, err := v.Verify(t.Context(), s.Sign(t, claims, map[string]any{name: value})); err != nil {
-					t.Errorf("well signed, with %s: %v", name, err)
+					t.Errorf("valid signature with %s: %v", name, err)
 				}
 			}
 		})
@@ -142,9 +143,9 @@ func TestVerifyRejectsReencodedECDSASignature(t *testing.T) {
 	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{issuerOf(t, s)}})
 	signed, signature, _ := cutLast(s.Sign(t, validClaims("ES256"), nil))
 	for name, other := range map[string]string{
-		"in DER":        base64.RawURLEncoding.EncodeToString(append([]byte{0x30, 0x44}, make([]byte, 68)...)),
-		"a byte longer": base64.RawURLEncoding.EncodeToString(append(decode(t, signature), 0)),
-		"a byte less":   base64.RawURLEncoding.EncodeToString(decode(t, signature)[:63]),
+		"in DER":         base64.RawURLEncoding.EncodeToString(append([]byte{0x30, 0x44}, make([]byte, 68)...)),
+		"a byte longer":  base64.RawURLEncoding.EncodeToString(append(decode(t, signature), 0)),
+		"a byte shorter": base64.RawURLEncoding.EncodeToString(decode(t, signature)[:63]),
 	} {
 		if _, err := v.Verify(t.Context(), signed+"."+other); !errors.Is(err, identity.ErrWrongSignature) {
 			t.Errorf("%s: %v", name, err)
@@ -161,7 +162,7 @@ func decode(t testing.TB, s string) []byte {
 	return b
 }
 
-// An issuer that moves from a secret to keys has both for a while.
+// An issuer that migrates from a secret to public keys uses both for a while.
 func TestIssuerWithSecretAndPublicKeys(t *testing.T) {
 	hs, es := jwktest.New(t, jwk.HS256, ""), jwktest.New(t, jwk.ES256, "")
 	is := issuerOf(t, hs)
@@ -240,9 +241,9 @@ func FuzzVerifyMultipleIssuers(f *testing.F) {
 	v := newVerifier(f, opts)
 	f.Fuzz(func(t *testing.T, token string) {
 		if ident, err := v.Verify(t.Context(), token); err == nil && !signed[token] {
-			t.Fatalf("nobody signed %q, which is %+v", token, ident)
+			t.Fatalf("unsigned token %q was accepted as %+v", token, ident)
 		} else if err != nil && !slices.ContainsFunc(allTokenErrors, func(fixed *identity.TokenError) bool { return err == error(fixed) }) {
-			t.Fatalf("error %v is none of the fixed texts", err)
+			t.Fatalf("error %v is not one of the fixed errors", err)
 		}
 	})
 }

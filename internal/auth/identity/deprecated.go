@@ -25,7 +25,7 @@ func (o Options) FillDeprecated() Options {
 	is := o.Issuers[0]
 	o.Secret, o.Issuer, o.Audience = slices.Clone(is.Secret), is.Name, is.Audience
 	if len(is.Secret) == 0 && len(is.SecretFiles) > 0 {
-		// New reports a file that cannot be read.
+		// An unreadable file is reported later, by New.
 		if text, err := keys.ReadSharedSecret(is.SecretFiles[0], ""); err == nil {
 			o.Secret = []byte(strings.TrimRight(string(text), " \t\r\n"))
 		}
@@ -34,8 +34,8 @@ func (o Options) FillDeprecated() Options {
 	return o
 }
 
-// ApplyDeprecated returns the options with Issuers changed as the deprecated fields ask.
-// With several issuers it changes nothing, and Validate reports the conflict.
+// ApplyDeprecated returns the options with the deprecated fields applied to Issuers. With
+// several issuers it changes nothing, and Validate reports the conflict.
 func (o Options) ApplyDeprecated() Options {
 	set := o.deprecated()
 	if set == o.filledDeprecated || len(o.Issuers) > 1 {

@@ -14,8 +14,8 @@ import (
 // Finding compares one part of a token with the settings.
 type Finding struct{ Name, Text string }
 
-// Describe compares a token's header and claims with the settings, for the operator who
-// holds the token. It does not verify the signature, and a finding never contains it.
+// Describe compares a token's header and claims with the settings, to help an operator debug
+// it. It does not verify the signature, and findings never contain the signature.
 func (v *Verifier) Describe(token string, now time.Time) []Finding {
 	if strings.Count(token, ".") == 4 {
 		return []Finding{{"form", "five parts: an encrypted token (JWE), such as a session cookie; a signed JWT has three"}}

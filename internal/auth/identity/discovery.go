@@ -11,16 +11,16 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
-// discoveryPath follows the issuer's URL (OpenID Connect Discovery 1.0, section 4).
+// discoveryPath is appended to the issuer's URL (OpenID Connect Discovery 1.0, section 4).
 const discoveryPath = "/.well-known/openid-configuration"
 
 // discovery finds an issuer's key set through its discovery document.
 type discovery struct {
 	issuer Issuer
-	setURL string // from the last good document
+	setURL string // from the last valid document
 }
 
-// checkDiscovery says why the issuer's name cannot be used for discovery.
+// checkDiscovery returns an error if the issuer's name cannot be used for discovery.
 func (is Issuer) checkDiscovery() error {
 	if _, err := is.JWKS.checkURL("with discovery, the issuer", is.Name, "https://id.example.com"); err != nil {
 		return err

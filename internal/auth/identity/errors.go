@@ -1,20 +1,20 @@
 package identity
 
-// TokenError says why a token was refused. Each of this package's is one of the
-// variables below: compare with errors.Is, or show Reason, which is a fixed text
-// and holds nothing of the token.
+// TokenError reports why a token was rejected. This package returns only the variables below,
+// so errors.Is works. Reason is a fixed text that contains no part of the token and is safe to
+// show.
 type TokenError struct {
-	// Reason is what was wrong and what to do, in lower case.
+	// Reason says what was wrong and how to fix it, in lower case.
 	Reason string
-	// Signed is true when the signature was good and what it signs was not: the
-	// token is the application's, so nobody has guessed it.
+	// Signed is true if the signature was valid but the content was not. The application issued
+	// such a token, so it is not a guessing attempt.
 	Signed bool
 }
 
 // Error implements error.
 func (e *TokenError) Error() string { return e.Reason }
 
-// Why a token is refused before its signature is known to be good.
+// Errors for tokens whose signature has not been verified.
 var (
 	ErrEmpty          = &TokenError{Reason: "no token given: connect with the application's token as auth_token or pass"}
 	ErrTooLong        = &TokenError{Reason: "token too long: at most 65536 bytes are allowed"}
@@ -26,7 +26,7 @@ var (
 	ErrWrongSignature = &TokenError{Reason: "token has a wrong signature: it was not signed with a configured key"}
 )
 
-// Why a token is refused although its signature is good.
+// Errors for tokens with a valid signature.
 var (
 	ErrBadClaims      = &TokenError{Signed: true, Reason: "token malformed: its claims must be one JSON object in UTF-8"}
 	ErrDuplicateClaim = &TokenError{Signed: true, Reason: "token has a bad claim: a claim appears twice; claim names are case-sensitive and must be unique"}

@@ -2,16 +2,16 @@ package identity
 
 import "context"
 
-// ErrNotYetKnown and ErrNoKeys are why a token cannot be judged just now.
+// Transient verification errors, exported for tests.
 var (
 	ErrNotYetKnown = errNotYetKnown
 	ErrNoKeys      = errNoKeys
 )
 
-// FetchTimeout bounds a fetch.
+// FetchTimeout exports fetchTimeout for tests.
 const FetchTimeout = fetchTimeout
 
-// SetFetch has the key sets of all issuers come from f, before Start.
+// SetFetch makes all issuers fetch their key sets from f. Call it before Start.
 func (v *Verifier) SetFetch(f func(context.Context) ([]byte, error)) {
 	for _, is := range v.issuers {
 		if is.remote != nil {
@@ -20,7 +20,7 @@ func (v *Verifier) SetFetch(f func(context.Context) ([]byte, error)) {
 	}
 }
 
-// Remembered is how many tokens are not verified again, and about what they take.
+// CacheSize returns the number of cached tokens and their approximate size.
 func (v *Verifier) CacheSize() (tokens, bytes int) {
 	v.cache.mu.Lock()
 	defer v.cache.mu.Unlock()
@@ -30,7 +30,7 @@ func (v *Verifier) CacheSize() (tokens, bytes int) {
 	return len(v.cache.young) + len(v.cache.old), bytes + v.cache.bytes
 }
 
-// Forget has every token verified again.
+// ClearCache drops the young generation of cached tokens, so that they are verified again.
 func (v *Verifier) ClearCache() {
 	v.cache.mu.Lock()
 	defer v.cache.mu.Unlock()

@@ -13,14 +13,15 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-// fetchTimeout bounds a fetch as a whole.
+// fetchTimeout limits the total time of a fetch.
 const fetchTimeout = 5 * time.Second
 
-// Fetch reads the key set that the issuer publishes: the keys for its algorithms, and
-// why each other one is none. The connection is for this alone, so that a change of
-// CAFile is in force at the next fetch. A redirect is not followed: it would let whoever
-// can cause one say where the keys come from. Errors hold neither the path nor the query
-// of the URL. A set without a key for the issuer's algorithms is an error.
+// Fetch downloads the issuer's key set. It returns the keys that match the issuer's algorithms,
+// and an error for each key that could not be parsed. A set without a matching key is an error.
+// Errors never contain the URL's path or query.
+//
+// Each fetch uses a new connection, so that a changed CAFile applies immediately. Redirects are
+// not followed, because anyone who can cause one could then choose where the keys come from.
 func Fetch(ctx context.Context, is Issuer) ([]*jwk.Key, []error, error) {
 	is = is.withDefaults()
 	keys, skipped, err := fetch(ctx, is.setReader(), is.Algorithms)
@@ -45,8 +46,8 @@ func fetch(ctx context.Context, read func(context.Context) ([]byte, error), algo
 	return jwk.FilterByAlgorithm(all, algorithms), skipped, nil
 }
 
-// setReader returns the function that downloads the issuer's key set. It is for one
-// goroutine.
+// setReader returns a function that downloads the issuer's key set. The function is not safe
+// for concurrent use.
 func (is Issuer) setReader() func(context.Context) ([]byte, error) {
 	if is.JWKS.Discovery {
 		return (&discovery{issuer: is}).readSet
@@ -54,7 +55,7 @@ func (is Issuer) setReader() func(context.Context) ([]byte, error) {
 	return func(ctx context.Context) ([]byte, error) { return is.JWKS.get(ctx, "jwks_url", is.JWKS.URL) }
 }
 
-// get downloads a JSON document; name is what errors call its address.
+// get downloads a JSON document. name identifies the address in errors.
 func (j JWKS) get(ctx context.Context, name, address string) ([]byte, error) {
 	roots, err := httpclient.ReadCA(j.CAFile)
 	if err != nil {
@@ -62,7 +63,7 @@ func (j JWKS) get(ctx context.Context, name, address string) ([]byte, error) {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return nil, errors.New("the URL is invalid") // err quotes it
+		return nil, errors.New("the URL is invalid") // err would quote the URL
 	}
 	req.Header.Set("Accept", "application/jwk-set+json, application/json")
 	resp, err := httpclient.NewClient(roots, 0).Do(req)

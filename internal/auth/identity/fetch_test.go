@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// publisher is an issuer's HTTPS server, and the issuer as settings have it.
+// startJWKSServer starts an HTTPS server and returns it with an issuer that uses it.
 func startJWKSServer(t testing.TB, handler http.HandlerFunc) (*httptest.Server, identity.Issuer) {
 	t.Helper()
 	server := httptest.NewTLSServer(handler)
@@ -42,46 +42,46 @@ func TestFetchRejectsInvalidResponses(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		handler http.HandlerFunc
-		wantErr string // "": it is taken
+		wantErr string // error substring; "" for success
 	}{
 		{"a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) }, ""},
 		{"a page", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>log in first")) }, "not a single JSON object"},
 		{"nothing", func(http.ResponseWriter, *http.Request) {}, "not a single JSON object"},
-		{"half of a set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set[:len(set)/2]) }, "not a single JSON object"},
-		{"a set that breaks off", func(w http.ResponseWriter, _ *http.Request) {
+		{"truncated set", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set[:len(set)/2]) }, "not a single JSON object"},
+		{"incomplete body", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100000")
 			_, _ = w.Write(set)
 		}, "incomplete response"},
-		{"a set without end", func(w http.ResponseWriter, r *http.Request) {
+		{"endless body", func(w http.ResponseWriter, r *http.Request) {
 			for r.Context().Err() == nil {
 				if _, err := w.Write(bytes.Repeat([]byte(" "), 64<<10)); err != nil {
 					return
 				}
 			}
 		}, "more than 262144 bytes"},
-		{"headers without end", func(w http.ResponseWriter, _ *http.Request) {
+		{"oversized headers", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("X", strings.Repeat("x", 1<<20))
 			_, _ = w.Write(set)
 		}, "headers"},
 		{"keys of other algorithms", func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = w.Write(jwktest.Set(t, jwktest.New(t, jwk.EdDSA, "b").JWK(t)))
 		}, "no key supports any of"},
-		{"a redirect elsewhere", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "HTTP status 302"},
-		{"a redirect for good", func(w http.ResponseWriter, r *http.Request) {
+		{"redirect to another host", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, evil.URL, http.StatusFound) }, "HTTP status 302"},
+		{"permanent redirect", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "/keys", http.StatusPermanentRedirect)
 		}, "HTTP status 308"},
 		{"a fault", func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, string(set), http.StatusInternalServerError)
 		}, "HTTP status 500"},
-		{"something else that went well", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }, "HTTP status 202"},
-		{"a byte now and then", func(w http.ResponseWriter, r *http.Request) {
+		{"success status other than 200", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }, "HTTP status 202"},
+		{"stalled body", func(w http.ResponseWriter, r *http.Request) {
 			_, _ = w.Write(set[:1])
 			_ = http.NewResponseController(w).Flush()
 			select {
 			case <-r.Context().Done():
 			case <-done:
 			}
-			panic(http.ErrAbortHandler) // else the answer ends in good order, and may be there before the deadline is noticed
+			panic(http.ErrAbortHandler) // otherwise the response completes normally and may beat the deadline
 		}, "deadline exceeded"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -102,10 +102,10 @@ func TestFetchRejectsInvalidResponses(t *testing.T) {
 			}
 		})
 	}
-	t.Run("of a server whose certificate nobody knows", func(t *testing.T) {
+	t.Run("untrusted certificate", func(t *testing.T) {
 		_, is := startJWKSServer(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(set) })
 		is.JWKS.CAFile = ""
-		_, _ = x509.SystemCertPool() // hundreds of files, read once: a busy disk must not take the fetch's time
+		_, _ = x509.SystemCertPool() // preload the roots, so that a slow disk does not use up the fetch timeout
 		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), "certificate") {
 			t.Errorf("got %v", err)
 		}
@@ -116,14 +116,14 @@ func TestFetchRejectsInvalidResponses(t *testing.T) {
 	})
 }
 
-// Logins that come while an issuer goes over to another key, and signs with it at once.
+// Logins must keep working while an issuer publishes a new key and signs with it immediately.
 func TestKeyRotationUnderLoad(t *testing.T) {
 	type state struct {
 		signer jwktest.Signer
-		set    []byte // with the key before beside the signer's
+		set    []byte // the signer's key and the previous one
 	}
 	var current atomic.Pointer[state]
-	var fetched atomic.Int64 // when, in ns
+	var fetched atomic.Int64 // time of the last fetch, in Unix ns
 	_, is := startJWKSServer(t, func(w http.ResponseWriter, _ *http.Request) {
 		fetched.Store(time.Now().UnixNano())
 		_, _ = w.Write(current.Load().set)
@@ -143,7 +143,7 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 			for ctx.Err() == nil {
 				s := current.Load().signer
 				if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); err != nil {
-					t.Errorf("a token of the %s: %v", s.ID, err)
+					t.Errorf("token signed with key %s: %v", s.ID, err)
 					return
 				}
 				succeeded.Add(1)

@@ -14,14 +14,13 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// readKeys reads the keys of a file that are for one of the algorithms.
+// keyReader reads the keys in a file that match one of the algorithms.
 type keyReader func(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 
-// ReadSecret reads a file with a shared secret, which must be long enough for each of
-// the algorithms that take one. The secret is the file's text without the white space
-// around it. If the file's bytes differ from that (a byte order mark, UTF-16, a blank
-// first line), they are a second key: an application that reads the same file may sign
-// with either.
+// ReadSecret reads a shared secret from a file. The secret is the file's text without
+// surrounding white space, and must be long enough for each symmetric algorithm. If the raw
+// bytes differ from that (a byte order mark, UTF-16, a blank first line), they are returned as
+// a second key, because an application that reads the same file may sign with either.
 func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	const space = " \t\r\n"
 	raw, err := keys.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
@@ -47,8 +46,8 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	return all, nil
 }
 
-// ReadPublicKeys reads a file with public keys in PEM. Those that fit none of the
-// algorithms are left out; it is an error when none is left.
+// ReadPublicKeys reads PEM public keys from a file. It skips keys that match none of the
+// algorithms, and fails if none remain.
 func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	text, err := keys.ReadTrustedFile(path)
 	var modeErr *keys.InsecureModeError
@@ -69,7 +68,7 @@ func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 	return usable, nil
 }
 
-// fileSource are the keys of one file.
+// fileSource holds the keys from one file.
 type fileSource struct {
 	keySource
 	path string
@@ -90,7 +89,7 @@ func (is *issuer) addFile(path string, read keyReader, opts Options) error {
 	return nil
 }
 
-// watch looks at the files until ctx ends.
+// watch polls the key files until ctx is done.
 func (is *issuer) watch(ctx context.Context) {
 	for pause.For(ctx.Done(), filewatch.PollInterval) {
 		for _, f := range is.files {
@@ -99,7 +98,7 @@ func (is *issuer) watch(ctx context.Context) {
 	}
 }
 
-// look takes the keys of a file that has changed.
+// reloadIfChanged reloads the keys if the file has changed.
 func (f *fileSource) reloadIfChanged(is *issuer) {
 	var all []*jwk.Key
 	var err error
@@ -118,8 +117,8 @@ func (f *fileSource) reloadIfChanged(is *issuer) {
 	f.log.Info("reloaded a token key file", "file", f.path, "new keys", added, "ended keys", removed)
 }
 
-// gone ends the keys of a file that is not there any more, unless nobody could log in
-// then.
+// handleMissing removes the keys of a deleted file, unless that would leave the issuer without
+// any keys.
 func (f *fileSource) handleMissing(is *issuer) {
 	for _, other := range is.sources {
 		if other != &f.keySource && len(other.keys()) > 0 {

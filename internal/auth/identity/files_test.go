@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// files is a folder with the keys of a verifier that runs.
+// fileFixture is a running verifier with its key files in a temporary directory.
 type fileFixture struct {
 	t   *testing.T
 	dir string
@@ -28,7 +28,7 @@ type fileFixture struct {
 	v   *identity.Verifier
 }
 
-// watching starts a verifier of the files, which are written first.
+// newFileFixture writes the files and starts a verifier that uses them.
 func newFileFixture(t *testing.T, is identity.Issuer, texts map[string][]byte) *fileFixture {
 	t.Helper()
 	f := &fileFixture{t: t, dir: t.TempDir()}
@@ -51,14 +51,14 @@ func newFileFixture(t *testing.T, is identity.Issuer, texts map[string][]byte) *
 
 func (f *fileFixture) path(name string) string { return filepath.Join(f.dir, name) }
 
-// write replaces a file in one step.
+// write replaces a file atomically.
 func (f *fileFixture) write(name string, text []byte) {
 	f.t.Helper()
 	testkit.Must(f.t, os.WriteFile(f.path(".new"), text, 0o600))
 	testkit.Must(f.t, os.Rename(f.path(".new"), f.path(name)))
 }
 
-// accepted says of whose signers a fresh token is good.
+// acceptedSigners returns the ids of the signers whose tokens are accepted.
 func (f *fileFixture) acceptedSigners(signers ...jwktest.Signer) (good []string) {
 	f.t.Helper()
 	for _, s := range signers {
@@ -128,18 +128,18 @@ func TestInvalidKeyFileKeepsPreviousKeys(t *testing.T) {
 	})
 }
 
-// A program that writes in place is read when it is done.
+// A file that is written in place is reloaded only after the writes stop.
 func TestKeyFileIsReloadedAfterWritesSettle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
 		f := newFileFixture(t, identity.Issuer{Algorithms: hs256, SecretFiles: []string{"s"}}, map[string][]byte{"s": secretOf(a)})
 		whole := secretOf(b)
-		for n := 33; n < len(whole); n++ { // each of them long enough for a secret
+		for n := 33; n < len(whole); n++ { // each prefix is long enough to be a secret
 			testkit.Must(t, os.WriteFile(f.path("s"), whole[:n], 0o600))
 			time.Sleep(300 * time.Millisecond)
 			synctest.Wait()
 			if got := f.acceptedSigners(a); len(got) != 1 {
-				t.Fatalf("with %d bytes of the new one the old one is refused", n)
+				t.Fatalf("the old secret was rejected after %d bytes of the new one were written", n)
 			}
 		}
 		testkit.Must(t, os.WriteFile(f.path("s"), whole, 0o600))
@@ -165,7 +165,7 @@ func TestDeletedKeyFileDropsKeysUnlessLast(t *testing.T) {
 	})
 }
 
-// Kubernetes mounts a secret as links to links, and turns over the one in between.
+// Kubernetes mounts a secret as a chain of symlinks and updates it by swapping the middle one.
 func TestSymlinkSwapReloadsKeyFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := jwktest.New(t, jwk.HS256, "a"), jwktest.New(t, jwk.HS256, "b")
@@ -200,7 +200,7 @@ func TestPublicKeyFileRotation(t *testing.T) {
 		f.write("pem", b.PEM(t))
 		f.expect("when the old one has gone", []string{"b"}, a, b)
 		if _, err := f.v.Verify(t.Context(), cached); !errors.Is(err, identity.ErrWrongSignature) {
-			t.Errorf("a token that was verified with the old one: %v", err)
+			t.Errorf("cached token of the old key: %v", err)
 		}
 		f.wantLogCount("ended keys\"=1", 1)
 	})
@@ -225,7 +225,7 @@ func TestDeletedKeyFileDropsKeysWhenJWKSRemains(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		if _, err := v.Verify(t.Context(), a.Sign(t, neverExpiringClaims, nil)); err == nil {
-			t.Error("the key whose file is gone is believed")
+			t.Error("the deleted file's key is still accepted")
 		}
 	})
 }

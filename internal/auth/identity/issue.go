@@ -10,10 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Issue signs a token for user that lives from now on for ttl, which is cut to
-// whole seconds. It is the issuer of development and of tests; in production
-// the application issues its own. It sets no issuer and no audience, and signs with
-// HS256.
+// Issue signs an HS256 token for user that is valid from now for ttl, truncated to whole
+// seconds. It sets no issuer or audience. It is meant for development and tests; in production
+// the application issues its own tokens.
 func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) (string, error) {
 	if minBytes := jwk.HS256.MinSecretBytes(); len(secret) < minBytes {
 		return "", fmt.Errorf("token secret has %d bytes: use at least %d random bytes", len(secret), minBytes)

@@ -9,24 +9,24 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
-// maxHeaderBytes bounds a token's header, which is read before its signature is
-// known to be good. The largest in use carry a chain of certificates.
+// maxHeaderBytes limits a token's header, which is parsed before the signature is verified. The
+// largest real headers contain a certificate chain.
 const maxHeaderBytes = 8192
 
-// jws is a token in the compact serialization of RFC 7515 section 7.1, taken
-// apart and not yet believed: header.payload.signature, each in base64url.
+// jws is a parsed but unverified token in the compact serialization of RFC 7515 section 7.1:
+// header.payload.signature, each in base64url.
 type jws struct {
 	algorithm    string // alg, "" for none
 	kid          string // "" for none
 	typ          json.RawMessage
-	signingInput string // what the signature is over: header.payload
+	signingInput string // header.payload
 	payload      string // in base64url
 	signature    []byte
 }
 
-// parseJWS takes a token apart.
+// parseJWS splits a token and parses its header.
 func parseJWS(token string) (jws, *TokenError) {
-	// A decoder of base64 leaves out line breaks, so that one token had many forms.
+	// The base64 decoder ignores line breaks, which would give one token many encodings.
 	if strings.IndexFunc(token, func(r rune) bool { return !isCompact(r) }) >= 0 || strings.Count(token, ".") != 2 {
 		return jws{}, ErrMalformed
 	}
@@ -56,12 +56,12 @@ func (t *jws) readHeader(segment string) *TokenError {
 	if err != nil {
 		return ErrBadHeader
 	}
-	// RFC 7515 section 4.1.11: what must be understood, and we understand none.
+	// RFC 7515 section 4.1.11: crit lists required extensions, and none are supported.
 	if _, critical := fields["crit"]; critical {
 		return ErrCritical
 	}
-	// Where a key is to be had (jku, x5u) or what it is (jwk, x5c) is passed over: that
-	// would be the word of whoever made the token.
+	// Key locations (jku, x5u) and embedded keys (jwk, x5c) are ignored, because the token's
+	// sender controls them.
 	var isText bool
 	if t.kid, isText = strictjson.Text(fields["kid"]); !isText {
 		t.kid = string(fields["kid"]) // some libraries write a number
@@ -71,24 +71,24 @@ func (t *jws) readHeader(segment string) *TokenError {
 	return nil
 }
 
-// checkType refuses a token that was made for something else (RFC 8725 section
-// 3.11): one of a logout, say, is signed with the same key.
+// checkType rejects a token issued for another purpose (RFC 8725 section 3.11), such as a
+// logout token signed with the same key.
 func (t *jws) checkType() *TokenError {
 	if t.typ == nil {
 		return nil
 	}
 	typ, isText := strictjson.Text(t.typ)
-	// A media type, whose "application/" may be left out (RFC 7515 section 4.1.9).
+	// typ is a media type whose "application/" prefix is optional (RFC 7515 section 4.1.9).
 	typ = strings.TrimPrefix(strings.ToLower(typ), "application/")
 	switch {
 	case !isText:
 	case typ == "jwt", typ == "at+jwt":
 		return nil
 	case jwk.Algorithm(t.algorithm).Symmetric() && !strings.Contains(typ, "+jwt"):
-		return nil // an application's own label, such as JWS, which names no other purpose
+		return nil // a custom label such as JWS, which implies no other purpose
 	}
 	return ErrWrongType
 }
 
-// decodeSegment decodes what has the one form that it can have.
+// decodeSegment decodes base64url and accepts only the canonical encoding.
 func decodeSegment(s string) ([]byte, error) { return base64.RawURLEncoding.Strict().DecodeString(s) }

@@ -14,115 +14,117 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
-// Bounds.
+// Limits and defaults.
 const (
-	// MaxTokenBytes keeps what an unknown sender can make us look at small; the
-	// gateway's own bound may be lower.
+	// MaxTokenBytes limits how much an unauthenticated client can make the verifier parse. The
+	// gateway's own limit may be lower.
 	MaxTokenBytes = 64 << 10
-	// MaxLeeway bounds Options.Leeway: a clock that is further off is to be mended.
+	// MaxLeeway is the maximum Options.Leeway. A clock that is off by more should be fixed.
 	MaxLeeway = 5 * time.Minute
-	// DefaultAhead is how far nbf and iat may be in the future without Options.Leeway.
+	// DefaultFutureLeeway is how far nbf and iat may be in the future if Options.Leeway is not
+	// set.
 	DefaultFutureLeeway = 30 * time.Second
-	// MaxIssuers and MaxSecretFiles bound what one token may be tried with.
+	// MaxIssuers and MaxSecretFiles limit the work of verifying one token.
 	MaxIssuers     = 32
 	MaxSecretFiles = 8
 )
 
-// Bounds of the times of a JWKS.
+// Valid ranges of the durations in JWKS.
 const (
 	MinRefresh, MaxRefresh   = 10 * time.Second, 24 * time.Hour
 	MinCooldown, MaxCooldown = time.Second, time.Hour
 	MinMaxStale, MaxMaxStale = time.Minute, 30 * 24 * time.Hour
 )
 
-// Options are the settings of a Verifier.
+// Options configures a Verifier.
 type Options struct {
-	// Issuers are those whose tokens are accepted, at least one.
+	// Issuers lists the issuers whose tokens are accepted. At least one is required.
 	Issuers []Issuer
-	// Leeway is by how much an issuer's clock may differ from ours, in both
-	// directions; at most MaxLeeway. Default: DefaultAhead for nbf and iat, none for exp.
+	// Leeway is the tolerated clock skew in both directions, at most MaxLeeway. Default:
+	// DefaultFutureLeeway for nbf and iat, none for exp.
 	Leeway time.Duration
-	// CacheBytes bounds the memory of the tokens that were found good and are not
-	// verified again. Default 16 MiB.
+	// CacheBytes limits the memory of the cache of verified tokens. Default 16 MiB.
 	CacheBytes int
-	// Logger takes which keys came and went, by the names of files and hosts. Default:
-	// discard.
+	// Logger receives key changes, identified by file or host name. Default: discard.
 	Logger *slog.Logger
 
 	// Secret is the HS256 secret of the only issuer.
 	//
 	// Deprecated: Use Issuers.
 	Secret []byte
-	// Issuer is what the claim iss must be, if there is only one issuer.
+	// Issuer is the required iss claim if there is only one issuer.
 	//
 	// Deprecated: Use Issuers.
 	Issuer string
-	// Audience must be among the claim aud, if there is only one issuer.
+	// Audience must be listed in the aud claim if there is only one issuer.
 	//
 	// Deprecated: Use Issuers.
 	Audience string
 
-	filledDeprecated deprecatedFields // what FillDeprecated put into the three fields above
+	filledDeprecated deprecatedFields // the values that FillDeprecated set in the three fields above
 }
 
-// Issuer is one whose tokens are accepted, and with which keys.
+// Issuer configures a trusted token issuer and its keys.
 type Issuer struct {
-	// Name is what the claim iss must be. "" is any or none, for a sole issuer only.
+	// Name is the required iss claim. If empty, any iss or none is accepted, and there must be
+	// no other issuer.
 	Name string
-	// Audience must be among the claim aud. Default "": not checked.
+	// Audience must be listed in the aud claim. If empty, it is not checked.
 	Audience string
-	// Audiences are further ones: a token must name Audience or one of these.
+	// Audiences lists additional accepted audiences. A token must name Audience or one of
+	// these.
 	Audiences []string
 	// AudienceClaim is the claim that names the audience. Default "aud".
 	AudienceClaim string
-	// Algorithms are those that its tokens may be signed with, at least one. What a
-	// token's header says only chooses among them. Default with JWKS.Discovery: all that
-	// take a public key.
+	// Algorithms lists the allowed signature algorithms; a token's header can only choose among
+	// them. At least one is required, except with JWKS.Discovery, where the default is all
+	// public-key algorithms.
 	Algorithms []jwk.Algorithm
 
-	// Where its keys are, at least one of these for each algorithm.
+	// Key sources. Each algorithm needs at least one.
 
 	// Secret is a shared secret, at least as long as the hash of each HS algorithm.
 	Secret []byte
-	// SecretFiles have a shared secret each, of which any may have signed. White space
-	// at the end of a file is no part of it.
+	// SecretFiles each contain a shared secret, any of which is accepted. Trailing white space
+	// is ignored.
 	SecretFiles []string
-	// PublicKeyFile has public keys in PEM, of which any may have signed.
+	// PublicKeyFile contains PEM public keys, any of which is accepted.
 	PublicKeyFile string
 	// JWKS is where the issuer publishes its keys.
 	JWKS JWKS
 
 	// UserClaim is the claim that holds the user id. Default "sub".
 	UserClaim string
-	// UserClaimNumbers takes a whole number for the text of its digits. Default: a
-	// number is refused.
+	// UserClaimNumbers accepts an integer user claim and uses its digits as the id. By default
+	// numbers are rejected.
 	UserClaimNumbers bool
 }
 
-// JWKS says where a JSON Web Key Set is, and how long one holds.
+// JWKS configures the location and caching of a JSON Web Key Set.
 type JWKS struct {
-	// URL is of https, or of http on a loopback address. "" is none.
+	// URL must use https, or http on a loopback address. It may be empty.
 	URL string
 	// Discovery takes the URL from the issuer's OpenID Connect discovery document instead.
 	Discovery bool
 	// PlainHTTP allows http on any host, for a provider on a private network.
 	PlainHTTP bool
-	// CAFile has the certificates, in PEM, of which one must have signed the server's.
-	// Default: those that the system trusts.
+	// CAFile contains the PEM certificates of the CAs trusted for the server. Default: the
+	// system roots.
 	CAFile string
 	// Refresh is how often the set is fetched. Default 15 min.
 	Refresh time.Duration
-	// Cooldown is the least time between two fetches, whatever tokens come. Default 10 s.
+	// Cooldown is the minimum time between fetches, regardless of incoming tokens. Default 10
+	// s.
 	Cooldown time.Duration
-	// MaxStale is how long the last set holds while none can be fetched. Default 24 h.
+	// MaxStale is how long the last key set stays valid while fetches fail. Default 24 h.
 	MaxStale time.Duration
 }
 
 // IsSet reports whether there is a key set to fetch.
 func (j JWKS) IsSet() bool { return j.URL != "" || j.Discovery }
 
-// SharedSecret are the options for tokens of any issuer, or of none, that are signed with
-// HS256 and the secret.
+// SharedSecret returns options that accept HS256 tokens signed with the secret, with any issuer
+// or none.
 func SharedSecret(secret []byte) Options {
 	return Options{Issuers: []Issuer{{Algorithms: []jwk.Algorithm{jwk.HS256}, Secret: secret}}}
 }
@@ -136,13 +138,13 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// HasKeys is false when no issuer has a place where its keys are.
+// HasKeys reports whether any issuer has a key source.
 func (o Options) HasKeys() bool {
 	return slices.ContainsFunc(o.ApplyDeprecated().Issuers, Issuer.hasKeys)
 }
 
-// OrSharedSecret are the options, and without keys of their own those of SharedSecret
-// that demand the same claims.
+// OrSharedSecret returns o if it has keys. Otherwise it returns options that use the secret, as
+// SharedSecret does, and keep the issuer and audience requirements.
 func (o Options) OrSharedSecret(secret []byte) Options {
 	o = o.ApplyDeprecated()
 	if o.HasKeys() {
@@ -157,7 +159,7 @@ func (o Options) OrSharedSecret(secret []byte) Options {
 	return o
 }
 
-// Warnings are about settings that let in more than is meant.
+// Warnings reports settings that probably accept more tokens than intended.
 func (o Options) Warnings() (all []error) {
 	for _, is := range o.Issuers {
 		if is.JWKS.IsSet() && len(is.audiences()) == 0 {
@@ -192,8 +194,7 @@ func (j JWKS) withDefaults() JWKS {
 	return options.Fill(j, JWKS{Refresh: 15 * time.Minute, Cooldown: 10 * time.Second, MaxStale: 24 * time.Hour})
 }
 
-// Validate says what is wrong with the options; it reads no file and never quotes a
-// secret.
+// Validate reports the first invalid option. It reads no files and never quotes a secret.
 func (o Options) Validate() error {
 	o = o.ApplyDeprecated()
 	switch {
@@ -224,7 +225,7 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// Validate says what is wrong with the issuer; it reads no file and never quotes a
+// Validate reports the issuer's first invalid setting. It reads no files and never quotes a
 // secret.
 func (is Issuer) Validate() error {
 	if is.AudienceClaim != "" && len(is.audiences()) == 0 {
@@ -281,12 +282,12 @@ func (is Issuer) Validate() error {
 	return nil
 }
 
-// checkURL says why keys cannot be fetched from an address; name is what errors call it.
+// checkURL validates an address for fetching keys. name identifies it in errors.
 func (j JWKS) checkURL(name, address, example string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return nil, fmt.Errorf("%s is not a URL like %q", name, example) // err quotes it
+		return nil, fmt.Errorf("%s is not a URL like %q", name, example) // err would quote the URL
 	case u.User != nil:
 		return nil, fmt.Errorf("%s contains a user or a password: remove them, a key set is public", name)
 	case u.Scheme == "http" && !httpclient.IsLocal(u) && !j.PlainHTTP:
@@ -297,7 +298,7 @@ func (j JWKS) checkURL(name, address, example string) (*url.URL, error) {
 
 const exampleSetURL = "https://id.example.com/.well-known/jwks.json"
 
-// Validate says what is wrong with a JWKS that is set.
+// Validate reports the first invalid setting of a configured JWKS.
 func (j JWKS) Validate() error {
 	if j.Discovery && j.URL != "" {
 		return errors.New("both jwks_url and discovery are set: remove one of them")

@@ -93,7 +93,7 @@ func TestAudienceListAndClaim(t *testing.T) {
 	}
 }
 
-// mockProvider serves a discovery document, in which URL stands for its own address.
+// mockProvider serves a discovery document, replacing "URL" in it with the server's address.
 func mockProvider(t *testing.T, document string, set []byte) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

@@ -13,53 +13,52 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Why a token cannot be judged just now.
+// Transient errors for tokens that cannot be verified right now.
 var (
 	errNoKeys      = errors.New("the issuer's key set could not be fetched")
 	errNotYetKnown = errors.New("the token's key is not in the cached key set of its issuer, and it is too soon to fetch the set again")
 )
 
-// hurried is the key of the value by which a context says to wait for no fetch.
+// noWaitKey is the context key set by WithoutKeyFetchWait.
 type noWaitKey struct{}
 
-// Hurried is a context with which Verify waits for no fetch: where those who do would
-// stand in the way of others.
+// WithoutKeyFetchWait returns a context with which Verify does not wait for a key set fetch.
+// Use it where waiting would block other work.
 func WithoutKeyFetchWait(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noWaitKey{}, true)
 }
 
 func isNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }
 
-// remote are the keys that an issuer publishes. One goroutine fetches them: at the
-// start, regularly, and when a token names a key that is not there, but never sooner
-// than the cooldown after the fetch before. Who has a key that is there waits for
-// nothing; who does not waits for the fetch that its token may cause, or is told to try
-// again.
+// remoteSource holds the keys that an issuer publishes. One goroutine fetches them at startup,
+// periodically, and when a token names an unknown key, but at most once per cooldown. Tokens
+// with a known key never wait. Other tokens either wait for the fetch that they trigger or get
+// a transient error.
 type remoteSource struct {
 	keySource
-	name       string // of the issuer
+	name       string // issuer name
 	host       string // for the log
 	jwks       JWKS
 	algorithms []jwk.Algorithm
-	read       func(context.Context) ([]byte, error) // the set as it is published
+	read       func(context.Context) ([]byte, error) // downloads the raw key set
 	log        *slog.Logger
-	wake       chan struct{} // due was moved
+	wake       chan struct{} // signals that nextFetch changed
 
-	// Of the fetching goroutine alone.
-	lastSuccess time.Time // when a set was last fetched
-	failed      bool      // since then
+	// Used only by the fetching goroutine.
+	lastSuccess time.Time
+	failed      bool // a fetch has failed since lastSuccess
 
-	mu        sync.Mutex // guards what follows
-	lastFetch time.Time  // the last fetch
-	nextFetch time.Time  // the next
+	mu        sync.Mutex // guards the fields below
+	lastFetch time.Time  // when the last fetch started
+	nextFetch time.Time
 	running   bool
-	round     *fetchRound // the one that is running, else the next
+	round     *fetchRound // the running fetch, or else the next one
 }
 
-// round is one fetch.
+// fetchRound represents one fetch.
 type fetchRound struct {
-	done chan struct{} // closed at its end
-	err  error         // then
+	done chan struct{} // closed when the fetch finishes
+	err  error         // valid once done is closed
 }
 
 func newFetchRound() *fetchRound { return &fetchRound{done: make(chan struct{})} }
@@ -71,7 +70,7 @@ func newRemoteSource(o Issuer, log *slog.Logger) *remoteSource {
 	}
 }
 
-// run fetches until ctx ends.
+// run fetches the key set on schedule until ctx is done.
 func (r *remoteSource) run(ctx context.Context) {
 	for {
 		timer := time.NewTimer(time.Until(r.next()))
@@ -93,7 +92,7 @@ func (r *remoteSource) next() time.Time {
 	return r.nextFetch
 }
 
-// once fetches the set, and takes it.
+// fetchOnce fetches the key set, applies it and schedules the next fetch.
 func (r *remoteSource) fetchOnce(ctx context.Context) {
 	r.mu.Lock()
 	r.lastFetch, r.running = time.Now(), true
@@ -118,7 +117,7 @@ func (r *remoteSource) fetchOnce(ctx context.Context) {
 	r.round = newFetchRound()
 }
 
-// take replaces the keys by those of a fetch, and says what is new.
+// applyFetch updates the keys from a fetch result and logs any change.
 func (r *remoteSource) applyFetch(all []*jwk.Key, skipped []error, err error) {
 	now := time.Now()
 	if err != nil {
@@ -147,9 +146,9 @@ func (r *remoteSource) applyFetch(all []*jwk.Key, skipped []error, err error) {
 	}
 }
 
-// await returns when a set was fetched that a missing key might be in. It is conclusive
-// when the fetch began after the call: then the key is unknown to the issuer too. The
-// error is passing.
+// awaitFetch waits for a fetch that might contain a missing key. conclusive is true if that
+// fetch started after the call, in which case a key that is still missing is unknown to the
+// issuer too. Errors are transient.
 func (r *remoteSource) awaitFetch(ctx context.Context) (conclusive bool, err error) {
 	round, conclusive := r.requestFetch(isNoWait(ctx))
 	if round == nil || isNoWait(ctx) {
@@ -166,10 +165,12 @@ func (r *remoteSource) awaitFetch(ctx context.Context) (conclusive bool, err err
 	return conclusive, nil
 }
 
-// ask has the set be fetched as soon as that may be, and returns nil when that is not now.
-// Who can wait for a fetch causes none that is later: only a token that came before it
-// learns from it that its key is none of the issuer's, and one that comes again and again
-// would always find itself behind.
+// requestFetch returns the running fetch, or starts one if the cooldown allows it; otherwise it
+// returns nil. The boolean reports whether the fetch starts after the call.
+//
+// During the cooldown, only noWait callers schedule a later fetch. A token is conclusively
+// rejected only by a fetch that starts after it arrives. If waiting callers scheduled fetches
+// too, a retrying client would always land in a new cooldown and never get a final error.
 func (r *remoteSource) requestFetch(noWait bool) (*fetchRound, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -17,13 +17,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// provider publishes keys, without a network: the clock of synctest stands still while
-// somebody reads from one.
+// provider publishes keys in memory, because the synctest clock does not advance during network
+// I/O.
 type provider struct {
 	mu      sync.Mutex
 	set     []byte
 	err     error
-	hang    bool // until the fetch is given up
+	hang    bool // block until the fetch is canceled
 	fetches []time.Time
 }
 
@@ -63,7 +63,7 @@ func (p *provider) count() int {
 
 var testJWKS = identity.JWKS{URL: "https://id.example.com/keys", Refresh: 15 * time.Minute, Cooldown: 10 * time.Second, MaxStale: time.Hour}
 
-// following starts a verifier of the provider's tokens.
+// startRemoteVerifier starts a verifier that fetches its keys from the provider.
 func startRemoteVerifier(t testing.TB, p *provider) *identity.Verifier {
 	t.Helper()
 	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256, jwk.RS256}, JWKS: testJWKS}}})
@@ -73,13 +73,13 @@ func startRemoteVerifier(t testing.TB, p *provider) *identity.Verifier {
 	return v
 }
 
-// passing says whether the error leaves the token as good as it was.
+// isTransient reports whether err is an error other than a *TokenError.
 func isTransient(err error) bool { return err != nil && !errors.As(err, new(*identity.TokenError)) }
 
-// forever are claims that outlive each test.
+// neverExpiringClaims are valid until the year 9999.
 const neverExpiringClaims = `{"iss":"id","sub":"alice","exp":253402300799}`
 
-// A stranger needs no key to name one.
+// An unauthenticated client can put any key id in a token.
 func TestUnknownKeysCauseOneFetchPerCooldown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
@@ -93,7 +93,7 @@ func TestUnknownKeysCauseOneFetchPerCooldown(t *testing.T) {
 		for i := range 1000 {
 			tokens = append(tokens, jwktest.New(t, jwk.ES256, fmt.Sprint("unknown ", i)).Sign(t, neverExpiringClaims, nil))
 		}
-		const cooldowns = 6 // cooldowns
+		const cooldowns = 6
 		begin := time.Now()
 		for range cooldowns {
 			time.Sleep(testJWKS.Cooldown)
@@ -107,7 +107,7 @@ func TestUnknownKeysCauseOneFetchPerCooldown(t *testing.T) {
 			}
 			logins.Wait()
 			if _, err := v.Verify(t.Context(), s.Sign(t, neverExpiringClaims, nil)); err != nil {
-				t.Errorf("a good token beside them: %v", err)
+				t.Errorf("valid token during the flood: %v", err)
 			}
 		}
 		if got, maxFetches := p.count()-1, int(time.Since(begin)/testJWKS.Cooldown)+1; got < cooldowns || got > maxFetches {
@@ -129,7 +129,7 @@ func TestUnknownKeyIDTriggersFetch(t *testing.T) {
 		time.Sleep(testJWKS.Cooldown)
 		p.publish(t, old, fresh)
 		if ident, err := v.Verify(t.Context(), fresh.Sign(t, neverExpiringClaims, nil)); err != nil || ident.User != "alice" {
-			t.Fatalf("its first token: %+v, %v", ident, err)
+			t.Fatalf("first token with the new key: %+v, %v", ident, err)
 		}
 		third := jwktest.New(t, jwk.ES256, "third")
 		p.publish(t, fresh, third)
@@ -138,20 +138,20 @@ func TestUnknownKeyIDTriggersFetch(t *testing.T) {
 			t.Errorf("within the cooldown: %v", err)
 		}
 		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), token); !errors.Is(err, identity.ErrNotYetKnown) {
-			t.Errorf("within the cooldown, of one who does not wait: %v", err)
+			t.Errorf("within the cooldown, without waiting: %v", err)
 		}
 		time.Sleep(testJWKS.Cooldown)
-		synctest.Wait() // nobody asks: it is fetched since one who does not wait has asked
+		synctest.Wait() // the earlier non-waiting call scheduled this fetch
 		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), token); err != nil {
 			t.Errorf("after the cooldown: %v", err)
 		}
 		if _, err := v.Verify(t.Context(), old.Sign(t, neverExpiringClaims, nil)); err == nil {
-			t.Error("the key that is not published any more is believed")
+			t.Error("the withdrawn key is still accepted")
 		}
 	})
 }
 
-// One that came every tenth of the cooldown was told to try again for ever.
+// A client that retries several times per cooldown must not get transient errors forever.
 func TestRepeatedUnknownKeyIsEventuallyRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &provider{}
@@ -159,18 +159,18 @@ func TestRepeatedUnknownKeyIsEventuallyRejected(t *testing.T) {
 		v := startRemoteVerifier(t, p)
 		synctest.Wait()
 		token := jwktest.New(t, jwk.ES256, "ended").Sign(t, neverExpiringClaims, nil)
-		time.Sleep(time.Millisecond) // never at the moment when a fetch may be
+		time.Sleep(time.Millisecond) // avoid coinciding with the end of a cooldown
 		for range 30 {
 			if _, err := v.Verify(t.Context(), token); errors.Is(err, identity.ErrWrongSignature) {
 				return
 			}
 			time.Sleep(testJWKS.Cooldown / 10)
 		}
-		t.Error("it was told to try again for three cooldowns")
+		t.Error("got only transient errors for three cooldowns")
 	})
 }
 
-// A token that was verified is remembered, and must not outlive its key.
+// A cached token must not outlive the key that verified it.
 func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, old, fresh := &provider{}, jwktest.New(t, jwk.ES256, "old"), jwktest.New(t, jwk.ES256, "fresh")
@@ -186,28 +186,28 @@ func TestRemovedKeyInvalidatesCachedTokens(t *testing.T) {
 		time.Sleep(testJWKS.Refresh)
 		synctest.Wait()
 		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), tokens[0]); !isTransient(err) {
-			t.Errorf("of the key that went, before it is asked for: %v", err)
+			t.Errorf("removed key, before a new fetch: %v", err)
 		}
 		if _, err := v.Verify(t.Context(), tokens[1]); err != nil {
-			t.Errorf("of the key that stayed: %v", err)
+			t.Errorf("remaining key: %v", err)
 		}
 		time.Sleep(testJWKS.Cooldown)
 		synctest.Wait()
 		time.Sleep(testJWKS.Cooldown)
 		if _, err := v.Verify(t.Context(), tokens[0]); !errors.Is(err, identity.ErrWrongSignature) {
-			t.Errorf("of the key that went: %v", err)
+			t.Errorf("removed key: %v", err)
 		}
 		p.publish(t, old, fresh)
 		time.Sleep(testJWKS.Refresh)
 		synctest.Wait()
 		if _, err := v.Verify(t.Context(), tokens[0]); err != nil {
-			t.Errorf("of the key that came back: %v", err)
+			t.Errorf("restored key: %v", err)
 		}
 	})
 }
 
 func TestCachedKeySetExpiresAfterMaxStale(t *testing.T) {
-	for name, hang := range map[string]bool{"it refuses": false, "it does not answer": true} {
+	for name, hang := range map[string]bool{"it refuses": false, "it hangs": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
@@ -229,7 +229,7 @@ func TestCachedKeySetExpiresAfterMaxStale(t *testing.T) {
 				p.publish(t, s)
 				time.Sleep(testJWKS.Cooldown + identity.FetchTimeout)
 				if _, err := v.Verify(t.Context(), token); err != nil {
-					t.Errorf("once it is back: %v", err)
+					t.Errorf("after recovery: %v", err)
 				}
 			})
 		})
@@ -251,7 +251,7 @@ func TestIssuerDownAtStartIsTransientError(t *testing.T) {
 		time.Sleep(testJWKS.Cooldown)
 		synctest.Wait()
 		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), s.Sign(t, neverExpiringClaims, nil)); err != nil {
-			t.Errorf("once it is up: %v", err)
+			t.Errorf("after recovery: %v", err)
 		}
 	})
 }
@@ -274,7 +274,7 @@ func TestPendingFetchBlocksOnlyUnknownKeys(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := v.Verify(identity.WithoutKeyFetchWait(t.Context()), unknown); !errors.Is(err, identity.ErrNotYetKnown) {
-			t.Errorf("who must not wait: %v", err)
+			t.Errorf("without waiting: %v", err)
 		}
 		if waited := time.Since(begin); waited != 0 {
 			t.Errorf("%v passed", waited)
@@ -282,10 +282,10 @@ func TestPendingFetchBlocksOnlyUnknownKeys(t *testing.T) {
 		shortCtx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := v.Verify(shortCtx, unknown); !errors.Is(err, context.DeadlineExceeded) || time.Since(begin) != time.Second {
-			t.Errorf("who waits for a second: %v after %v", err, time.Since(begin))
+			t.Errorf("with a 1 s timeout: %v after %v", err, time.Since(begin))
 		}
 		if err := <-late; !errors.Is(err, identity.ErrNoKeys) || time.Since(begin) != identity.FetchTimeout {
-			t.Errorf("who waits for it: %v after %v", err, time.Since(begin))
+			t.Errorf("waiting for the fetch: %v after %v", err, time.Since(begin))
 		}
 	})
 }
@@ -306,10 +306,10 @@ func TestTokenWithoutKidUsesCachedKeys(t *testing.T) {
 			t.Errorf("of nobody: %v", err)
 		}
 		if _, err := v.Verify(t.Context(), jwktest.New(t, jwk.RS256, "a").Sign(t, neverExpiringClaims, nil)); !errors.Is(err, identity.ErrWrongAlgorithm) {
-			t.Errorf("of another kind than its kid: %v", err)
+			t.Errorf("algorithm does not match the kid: %v", err)
 		}
 		if p.count() != before {
-			t.Error("neither is worth a fetch")
+			t.Error("unexpected fetch")
 		}
 	})
 }

@@ -7,15 +7,15 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 )
 
-// held is a key as long as a source has it.
+// activeKey is a key loaded from a key source.
 type activeKey struct {
 	*jwk.Key
-	// retired is true for ever from when the source has it no longer: what it has
-	// verified is not believed any more.
+	// retired is set permanently when the key is removed from its source. Cached tokens that it
+	// verified are then invalid.
 	retired atomic.Bool
 }
 
-// source is a place that an issuer's keys come from. Only one goroutine replaces them.
+// keySource holds an issuer's keys from one origin. Only one goroutine may call replace.
 type keySource struct{ current atomic.Pointer[[]*activeKey] }
 
 func (s *keySource) keys() []*activeKey {
@@ -25,7 +25,8 @@ func (s *keySource) keys() []*activeKey {
 	return nil
 }
 
-// replace has the source hold these keys. Those that it held before stay what they are.
+// replace sets the source's keys. Unchanged keys keep their activeKey, and removed ones are
+// retired.
 func (s *keySource) replace(keys []*jwk.Key) (added, removed int) {
 	before := s.keys()
 	next := make([]*activeKey, 0, len(keys))
@@ -48,8 +49,7 @@ func (s *keySource) replace(keys []*jwk.Key) (added, removed int) {
 	return added, removed
 }
 
-// knows is true when the source has a key of the id, or any at all for a token that
-// names none.
+// hasKey reports whether the source has a key with the id, or any key if kid is empty.
 func (s *keySource) hasKey(kid string) bool {
 	return slices.ContainsFunc(s.keys(), func(h *activeKey) bool { return kid == "" || h.ID() == kid })
 }

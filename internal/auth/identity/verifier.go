@@ -15,13 +15,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Identity is who a token speaks for.
+// Identity describes the user of a verified token.
 type Identity struct {
 	User status.UserID
-	// Expires is when the token stops to be accepted: its exp and the leeway.
+	// Expires is the token's exp plus the leeway.
 	Expires time.Time
-	// TokenID is its claim jti, Issued its iat: "" and zero where it has none. An id of
-	// more than 256 bytes is left out.
+	// TokenID is the jti claim and Issued the iat claim; they are zero if absent. An id longer
+	// than 256 bytes is ignored.
 	TokenID string
 	Issued  time.Time
 }
@@ -29,15 +29,15 @@ type Identity struct {
 // Verifier verifies JSON Web Tokens (RFC 7519). Safe for concurrent use.
 type Verifier struct {
 	issuers       []*issuer
-	defaultIssuer *issuer  // the only one, if it has no name
-	claims        []string // the names that any issuer reads
+	defaultIssuer *issuer  // the only issuer, if it has no name
+	claims        []string // claim names used by any issuer
 	cache         *tokenCache
 
 	tasks lifecycle.Group
 }
 
-// New reads the files that the options name, and starts nothing. An error names the
-// file, and holds nothing of what is in it.
+// New reads the configured key files and returns a Verifier that is not yet started. Errors
+// name the file but never include its contents.
 func New(opts Options) (*Verifier, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -58,8 +58,8 @@ func New(opts Options) (*Verifier, error) {
 	return v, nil
 }
 
-// Start begins to look whether files change and to fetch key sets. It waits for none: who
-// needs one that is not there yet is told to try again.
+// Start starts watching key files and fetching key sets. It does not wait for the first fetch;
+// until then, verification may fail with a transient error.
 func (v *Verifier) Start() {
 	v.tasks = lifecycle.Group{} // a Stop before Start has no effect
 	ctx := v.tasks.Context()
@@ -73,19 +73,19 @@ func (v *Verifier) Start() {
 	}
 }
 
-// Stop ends what Start began. Stopping twice, or without Start, is fine.
+// Stop stops the background goroutines. It is safe to call twice, or without Start.
 func (v *Verifier) Stop(context.Context) error {
 	v.tasks.Stop()
 	return nil
 }
 
-// Verify returns whom the token speaks for. A *TokenError is the token's fault. Any
-// other error is passing: the keys could not be had, or ctx has ended.
+// Verify returns the token's identity. A *TokenError means that the token is invalid. Any other
+// error is transient: the keys are unavailable or ctx is done.
 //
-// The signature comes before all that it is over. Of what nobody signed only the header
-// is read, and the claim iss where there are several issuers.
+// The signature is checked first. Before that, only the header is used, plus the iss claim if
+// there are several issuers.
 func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
-	token = strings.TrimRight(token, "\r\n") // as a file or an HTTP response ends
+	token = strings.TrimRight(token, "\r\n") // files and HTTP responses often end with a newline
 	switch {
 	case token == "":
 		return Identity{}, ErrEmpty
@@ -118,8 +118,8 @@ func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
 	return ident, nil
 }
 
-// issuerOf is whose token it says to be, nil for none that is known. The claims are not
-// believed yet.
+// issuerOf returns the issuer that the token names, or nil if it is unknown. The returned
+// claims are not verified yet.
 func (v *Verifier) issuerOf(t jws) (*issuer, map[string]json.RawMessage) {
 	claims, tokenErr := readObject(t.payload, v.claims)
 	if tokenErr != nil {
@@ -133,14 +133,14 @@ func (v *Verifier) issuerOf(t jws) (*issuer, map[string]json.RawMessage) {
 	return v.issuers[i], claims
 }
 
-// issuer is one with its keys.
+// issuer is a configured issuer with its keys.
 type issuer struct {
 	name       string
 	algorithms []jwk.Algorithm
 	rules      claimRules
 	static     *keySource
 	files      []*fileSource
-	remote     *remoteSource // nil for none
+	remote     *remoteSource // nil without a JWKS
 	sources    []*keySource
 }
 
@@ -177,11 +177,12 @@ func newIssuer(o Issuer, opts Options) (*issuer, error) {
 	return is, nil
 }
 
-// maxTries bounds the signatures that one token may cost: a stranger's names no kid.
+// maxKeysPerToken limits the signature checks for one token, because a forged token can omit
+// kid to match every key.
 const maxKeysPerToken = 16
 
-// check says which key has signed the token. Nothing but the settings says how a token
-// may be signed: its header chooses among the algorithms and keys that are allowed.
+// verifySignature returns the key that signed the token. The token's header can only choose
+// among the configured algorithms and keys.
 func (is *issuer) verifySignature(ctx context.Context, t jws) (*activeKey, error) {
 	a := jwk.Algorithm(t.algorithm)
 	if !slices.Contains(is.algorithms, a) {
@@ -208,7 +209,7 @@ func (is *issuer) verifySignature(ctx context.Context, t jws) (*activeKey, error
 	return nil, errNotYetKnown
 }
 
-// signer is the key that has signed the token, of those that are there.
+// findSigningKey returns the currently loaded key that signed the token.
 func (is *issuer) findSigningKey(a jwk.Algorithm, t jws) (*activeKey, *TokenError) {
 	tokenErr, tries := ErrWrongSignature, 0
 	for _, from := range is.sources {
@@ -231,7 +232,8 @@ func (is *issuer) findSigningKey(a jwk.Algorithm, t jws) (*activeKey, *TokenErro
 	return nil, tokenErr
 }
 
-// identify reads what the signature is over. claims is nil when it was not read yet.
+// identify validates the token's type and claims after its signature was verified. claims is
+// nil if they have not been parsed yet.
 func (is *issuer) identify(t jws, claims map[string]json.RawMessage, now time.Time) (Identity, *TokenError) {
 	if tokenErr := t.checkType(); tokenErr != nil {
 		return Identity{}, tokenErr

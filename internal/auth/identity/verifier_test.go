@@ -21,7 +21,7 @@ import (
 
 var secret = []byte("0123456789abcdef0123456789abcdef")
 
-// rules are what a verifier of one shared secret demands.
+// verifierRules holds the claim requirements of a shared-secret verifier.
 type verifierRules struct {
 	Issuer, Audience string
 	Leeway           time.Duration
@@ -136,7 +136,7 @@ func TestVerifyReturnsSpecificErrors(t *testing.T) {
 		{"HS384 with the right secret", verifierRules{}, sign(t, jwt.SigningMethodHS384, secret, good), identity.ErrWrongAlgorithm},
 		{"HS512 with the right secret", verifierRules{}, sign(t, jwt.SigningMethodHS512, secret, good), identity.ErrWrongAlgorithm},
 		{"another secret", verifierRules{}, sign(t, hs, []byte("ffffffffffffffffffffffffffffffff"), good), identity.ErrWrongSignature},
-		{"another secret and expired: the signature is told first", verifierRules{}, sign(t, hs, []byte("f"), jwt.MapClaims{"sub": user, "exp": before}), identity.ErrWrongSignature},
+		{"wrong signature takes precedence over expiry", verifierRules{}, sign(t, hs, []byte("f"), jwt.MapClaims{"sub": user, "exp": before}), identity.ErrWrongSignature},
 		{"an empty signature", verifierRules{}, strings.TrimRight(sign(t, hs, secret, good), "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"), identity.ErrWrongSignature},
 		{"expired", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": before}), identity.ErrExpired},
 		{"the first second of 1970", verifierRules{}, rawToken(header, fmt.Sprintf(`{"sub":%q,"exp":0}`, user)), identity.ErrExpired},
@@ -160,14 +160,14 @@ func TestVerifyReturnsSpecificErrors(t *testing.T) {
 				t.Errorf("got %+v, %v, want %v", got, err, tt.want)
 			}
 			if got != (identity.Identity{}) {
-				t.Errorf("a refused token has the identity %+v", got)
+				t.Errorf("a rejected token returned the identity %+v", got)
 			}
 			checkNoTokenLeak(t, err, tt.token)
 		})
 	}
 }
 
-// checkSilent fails when the error holds the token, a part of it, or what it says inside.
+// checkNoTokenLeak fails the test if the error contains any part of the token or its claims.
 func checkNoTokenLeak(t testing.TB, err error, token string) {
 	t.Helper()
 	text := fmt.Sprintf("%v %+v %#v", err, err, err)
@@ -197,7 +197,7 @@ func TestIssueRejectsInvalidArguments(t *testing.T) {
 		"no user":           func() (string, error) { return identity.Issue(secret, "", time.Hour, now) },
 		"a bad user":        func() (string, error) { return identity.Issue(secret, "a\x00b", time.Hour, now) },
 		"no time to live":   func() (string, error) { return identity.Issue(secret, "alice", 0, now) },
-		"a negative one":    func() (string, error) { return identity.Issue(secret, "alice", -time.Hour, now) },
+		"negative ttl":      func() (string, error) { return identity.Issue(secret, "alice", -time.Hour, now) },
 		"half a second ttl": func() (string, error) { return identity.Issue(secret, "alice", time.Second/2, now) },
 	} {
 		if token, err := issue(); err == nil {
@@ -206,7 +206,8 @@ func TestIssueRejectsInvalidArguments(t *testing.T) {
 	}
 }
 
-// fixedTexts are all errors, the first eight of tokens that nobody has signed.
+// allTokenErrors lists every TokenError. The first eight are for tokens without a valid
+// signature.
 var allTokenErrors = []*identity.TokenError{
 	identity.ErrEmpty, identity.ErrTooLong, identity.ErrMalformed, identity.ErrBadHeader, identity.ErrCritical,
 	identity.ErrWrongAlgorithm, identity.ErrUnknownIssuer, identity.ErrWrongSignature,
@@ -242,16 +243,16 @@ func FuzzVerify(f *testing.F) {
 	f.Fuzz(func(t *testing.T, token string) {
 		got, err := v.Verify(context.Background(), token)
 		if err == nil {
-			// Only what was signed with the secret passes; the fuzzer has only seen these.
+			// An accepted token must be signed with the secret.
 			signed, signature, _ := cutLast(token)
 			want, _ := jwt.SigningMethodHS256.Sign(signed, secret)
 			if signature != base64.RawURLEncoding.EncodeToString(want) {
-				t.Fatalf("a token without our signature is %+v", got)
+				t.Fatalf("a token without a valid signature was accepted as %+v", got)
 			}
 			return
 		}
 		if !slices.ContainsFunc(allTokenErrors, func(fixed *identity.TokenError) bool { return err == error(fixed) }) {
-			t.Fatalf("error %v is none of the fixed texts", err)
+			t.Fatalf("error %v is not one of the fixed errors", err)
 		}
 	})
 }
@@ -264,8 +265,7 @@ func cutLast(token string) (signed, signature string, ok bool) {
 	return token[:i], token[i+1:], true
 }
 
-// BenchmarkVerify is a token that comes again, as with each decision about it, and one
-// that comes first, by how it is signed.
+// BenchmarkVerify measures uncached verification for each algorithm, and cached verification.
 func BenchmarkVerify(b *testing.B) {
 	verify := func(b *testing.B, v *identity.Verifier, token string, uncached bool) {
 		b.ReportAllocs()

@@ -7,10 +7,10 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// Algorithm is how a token is signed: a name of RFC 7518 section 3.1 or RFC 8037.
+// Algorithm is a signature algorithm name from RFC 7518 section 3.1 or RFC 8037.
 type Algorithm string
 
-// The algorithms.
+// Supported algorithms.
 const (
 	HS256 Algorithm = "HS256"
 	HS384 Algorithm = "HS384"
@@ -27,19 +27,19 @@ const (
 	EdDSA Algorithm = "EdDSA"
 )
 
-// Algorithms are all.
+// Algorithms returns all supported algorithms.
 func Algorithms() []Algorithm {
 	return []Algorithm{HS256, HS384, HS512, RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, EdDSA}
 }
 
-// Known says whether a is one of them.
+// Known reports whether a is a supported algorithm.
 func (a Algorithm) Known() bool { return slices.Contains(Algorithms(), a) }
 
-// Symmetric is true when who verifies could sign as well.
+// Symmetric reports whether a uses a shared secret.
 func (a Algorithm) Symmetric() bool { return a.hash() != 0 }
 
-// MinSecretBytes is the length of the hash's output, than which RFC 7518 section 3.2
-// allows no shorter secret; 0 for what takes none.
+// MinSecretBytes returns the minimum secret length, which is the hash's output size (RFC 7518
+// section 3.2), or 0 for a public-key algorithm.
 func (a Algorithm) MinSecretBytes() int {
 	if !a.Symmetric() {
 		return 0
@@ -47,7 +47,7 @@ func (a Algorithm) MinSecretBytes() int {
 	return a.hash().Size()
 }
 
-// hash is that of an HMAC, 0 for any other algorithm.
+// hash returns the hash of an HMAC algorithm, or 0 for any other algorithm.
 func (a Algorithm) hash() crypto.Hash {
 	switch a {
 	case HS256:

@@ -21,7 +21,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/jwktest"
 )
 
-// signers has a key for each algorithm.
+// signers returns a signer for each algorithm.
 func signers(t testing.TB) (all []jwktest.Signer) {
 	for _, a := range jwk.Algorithms() {
 		all = append(all, jwktest.New(t, a, "id-"+string(a)))
@@ -29,7 +29,7 @@ func signers(t testing.TB) (all []jwktest.Signer) {
 	return all
 }
 
-// keyOf reads the public key, or the secret.
+// keyOf returns the verification key for a signer.
 func keyOf(t testing.TB, s jwktest.Signer) *jwk.Key {
 	t.Helper()
 	if secret, ok := s.Private.([]byte); ok {
@@ -97,7 +97,7 @@ func TestSecretMinimumLength(t *testing.T) {
 			t.Errorf("%v of %d bytes: %v", c.algorithms, c.length, err)
 		}
 		if k != nil && slices.ContainsFunc(k.Algorithms(), func(a jwk.Algorithm) bool { return !a.Symmetric() }) {
-			t.Errorf("a secret is for %v", k.Algorithms())
+			t.Errorf("the secret supports %v", k.Algorithms())
 		}
 	}
 }
@@ -123,44 +123,44 @@ func TestParseSetSkipsUnusableKeys(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		key     any
-		algs    []jwk.Algorithm // nil: it is left out
-		wantErr string          // then
+		algs    []jwk.Algorithm // nil if the key is skipped
+		wantErr string          // reason for skipping
 	}{
 		{"RSA", with(rs, nil), []jwk.Algorithm{jwk.RS256}, ""},
 		{"RSA without alg", with(rs, map[string]any{"alg": nil}), []jwk.Algorithm{jwk.RS256, jwk.RS384, jwk.RS512, jwk.PS256, jwk.PS384, jwk.PS512}, ""},
 		{"RSA without use and kid", with(rs, map[string]any{"use": nil, "kid": nil}), []jwk.Algorithm{jwk.RS256}, ""},
 		{"EC", with(es, nil), []jwk.Algorithm{jwk.ES256}, ""},
-		{"Ed25519 by its new name", with(jwktest.New(t, jwk.EdDSA, "ed"), map[string]any{"alg": "Ed25519"}), []jwk.Algorithm{jwk.EdDSA}, ""},
-		{"to verify, as key_ops say", with(es, map[string]any{"key_ops": []string{"verify"}}), []jwk.Algorithm{jwk.ES256}, ""},
-		{"of a kid as long as may be", with(es, map[string]any{"kid": strings.Repeat("k", 256)}), []jwk.Algorithm{jwk.ES256}, ""},
+		{"Ed25519 with its RFC 9864 name", with(jwktest.New(t, jwk.EdDSA, "ed"), map[string]any{"alg": "Ed25519"}), []jwk.Algorithm{jwk.EdDSA}, ""},
+		{"with key_ops verify", with(es, map[string]any{"key_ops": []string{"verify"}}), []jwk.Algorithm{jwk.ES256}, ""},
+		{"with a maximum-length kid", with(es, map[string]any{"kid": strings.Repeat("k", 256)}), []jwk.Algorithm{jwk.ES256}, ""},
 		{"with members that are null", with(es, map[string]any{"d": json.RawMessage("null"), "use": json.RawMessage("null")}), []jwk.Algorithm{jwk.ES256}, ""},
-		{"of an unknown member", with(es, map[string]any{"x5t": "x"}), []jwk.Algorithm{jwk.ES256}, ""},
+		{"with an unknown member", with(es, map[string]any{"x5t": "x"}), []jwk.Algorithm{jwk.ES256}, ""},
 
 		{"to encrypt", with(rs, map[string]any{"use": "enc"}), nil, "use is not sig"},
-		{"of a use that is no text", with(rs, map[string]any{"use": 1}), nil, "use is not sig"},
+		{"with a non-string use", with(rs, map[string]any{"use": 1}), nil, "use is not sig"},
 		{"to sign", with(es, map[string]any{"key_ops": []string{"sign"}}), nil, "key_ops"},
-		{"of key_ops that are no list", with(es, map[string]any{"key_ops": "verify"}), nil, "key_ops"},
-		{"of an algorithm of another kind", with(rs, map[string]any{"alg": "ES256"}), nil, "alg"},
+		{"with non-list key_ops", with(es, map[string]any{"key_ops": "verify"}), nil, "key_ops"},
+		{"with an alg of another key type", with(rs, map[string]any{"alg": "ES256"}), nil, "alg"},
 		{"of HMAC", with(rs, map[string]any{"alg": "HS256"}), nil, "alg"},
 		{"of RSA-OAEP", with(rs, map[string]any{"alg": "RSA-OAEP"}), nil, "alg"},
-		{"of an alg that is no text", with(rs, map[string]any{"alg": 256}), nil, "alg is not a string"},
+		{"with a non-string alg", with(rs, map[string]any{"alg": 256}), nil, "alg is not a string"},
 		{"a secret", jwktest.New(t, jwk.HS256, "hs").JWK(t), nil, "secret"},
 		{"a private key", with(es, map[string]any{"d": "AAAA"}), nil, "private"},
 		{"RSA of 1024 bits", (jwktest.Signer{Algorithm: jwk.RS256, Private: small}).JWK(t), nil, "1024 bits"},
-		{"RSA of too many bits", with(rs, map[string]any{"n": large}), nil, "modulus size"},
+		{"RSA with too many bits", with(rs, map[string]any{"n": large}), nil, "modulus size"},
 		{"RSA with an even exponent", with(rs, map[string]any{"e": "Ag"}), nil, "exponent"},
 		{"RSA with the exponent 1", with(rs, map[string]any{"e": "AQ"}), nil, "bad e"},
-		{"RSA with an exponent beyond all", with(rs, map[string]any{"e": large}), nil, "bad e"},
+		{"RSA with a huge exponent", with(rs, map[string]any{"e": large}), nil, "bad e"},
 		{"RSA without n", with(rs, map[string]any{"n": nil}), nil, "missing n"},
 		{"RSA in another base64", with(rs, map[string]any{"n": "+/=="}), nil, "base64"},
-		{"EC of another curve than it says", with(es, map[string]any{"crv": "P-384"}), nil, "wrong length"},
+		{"EC with a mismatched curve", with(es, map[string]any{"crv": "P-384"}), nil, "wrong length"},
 		{"EC of secp256k1", with(es, map[string]any{"crv": "secp256k1"}), nil, "curve"},
 		{"EC off its curve", with(es, map[string]any{"x": es.JWK(t)["y"]}), nil, "not on declared curve"},
 		{"Ed25519 of a wrong length", map[string]any{"kty": "OKP", "crv": "Ed25519", "x": "AAAA"}, nil, "wrong length"},
 		{"X25519", map[string]any{"kty": "OKP", "crv": "X25519", "x": "AAAA"}, nil, "curve"},
-		{"of no kind", map[string]any{"n": "AQAB"}, nil, "kty"},
+		{"without kty", map[string]any{"n": "AQAB"}, nil, "kty"},
 		{"a kid that is a number", with(es, map[string]any{"kid": 7}), nil, "kid"},
-		{"a kid without end", with(es, map[string]any{"kid": strings.Repeat("k", 257)}), nil, "kid"},
+		{"with an overlong kid", with(es, map[string]any{"kid": strings.Repeat("k", 257)}), nil, "kid"},
 		{"no object", "key", nil, "object"},
 	} {
 		good := jwktest.New(t, jwk.ES384, "good").JWK(t)
@@ -225,22 +225,22 @@ func TestPEM(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		text    []byte
-		want    []*jwk.Key // nil: an error
-		wantErr string     // then
+		want    []*jwk.Key // nil if an error is expected
+		wantErr string     // error substring
 	}{
-		"one of each":        {slices.Concat(rs.PEM(t), []byte("between\n"), es.PEM(t), ed.PEM(t)), []*jwk.Key{keyOf(t, rs), keyOf(t, es), keyOf(t, ed)}, ""},
-		"PKCS 1":             {pkcs1, []*jwk.Key{keyOf(t, rs)}, ""},
-		"a certificate":      {block("CERTIFICATE", certificate), []*jwk.Key{keyOf(t, es)}, ""},
-		"nothing":            {nil, nil, "no PEM block"},
-		"another text":       {[]byte("ssh-ed25519 AAAA"), nil, "no PEM block"},
-		"half of a block":    {es.PEM(t)[:60], nil, "is incomplete"},
-		"one and a half":     {slices.Concat(rs.PEM(t), es.PEM(t)[:60]), nil, "is incomplete"},
-		"a private key":      {block("PRIVATE KEY", private), nil, "openssl pkey -pubout"},
-		"an old one":         {block("EC PRIVATE KEY", private), nil, "private key"},
-		"something else":     {block("MESSAGE", private), nil, "not a public key"},
-		"bytes of no key":    {block("PUBLIC KEY", []byte("x")), nil, "check that it is complete"},
-		"another curve":      {(jwktest.Signer{Private: p224}).PEM(t), nil, "P-224"},
-		"more than are read": {bytes.Repeat(ed.PEM(t), jwk.MaxPEMKeys+1), nil, "more than 16"},
+		"one of each":             {slices.Concat(rs.PEM(t), []byte("between\n"), es.PEM(t), ed.PEM(t)), []*jwk.Key{keyOf(t, rs), keyOf(t, es), keyOf(t, ed)}, ""},
+		"PKCS 1":                  {pkcs1, []*jwk.Key{keyOf(t, rs)}, ""},
+		"a certificate":           {block("CERTIFICATE", certificate), []*jwk.Key{keyOf(t, es)}, ""},
+		"nothing":                 {nil, nil, "no PEM block"},
+		"another text":            {[]byte("ssh-ed25519 AAAA"), nil, "no PEM block"},
+		"half of a block":         {es.PEM(t)[:60], nil, "is incomplete"},
+		"incomplete second block": {slices.Concat(rs.PEM(t), es.PEM(t)[:60]), nil, "is incomplete"},
+		"a private key":           {block("PRIVATE KEY", private), nil, "openssl pkey -pubout"},
+		"legacy private key":      {block("EC PRIVATE KEY", private), nil, "private key"},
+		"something else":          {block("MESSAGE", private), nil, "not a public key"},
+		"invalid DER":             {block("PUBLIC KEY", []byte("x")), nil, "check that it is complete"},
+		"another curve":           {(jwktest.Signer{Private: p224}).PEM(t), nil, "P-224"},
+		"too many keys":           {bytes.Repeat(ed.PEM(t), jwk.MaxPEMKeys+1), nil, "more than 16"},
 	} {
 		got, err := jwk.ParsePEM(c.text)
 		if c.want == nil {
@@ -284,18 +284,19 @@ func TestKeyEqual(t *testing.T) {
 	}
 }
 
-// usable fails for a key that the package's promises do not hold for.
+// checkKeyInvariants checks that each parsed key has an algorithm, is not symmetric and rejects
+// a zero signature.
 func checkKeyInvariants(t *testing.T, keys []*jwk.Key) {
 	for _, k := range keys {
 		if len(k.Algorithms()) == 0 {
-			t.Fatal("a key for nothing")
+			t.Fatal("the key supports no algorithm")
 		}
 		for _, a := range k.Algorithms() {
 			if a.Symmetric() {
-				t.Fatalf("a public key for %s", a)
+				t.Fatalf("a public key supports %s", a)
 			}
 			if k.Verify(a, "x.y", make([]byte, 64)) {
-				t.Fatal("zeroes are a signature")
+				t.Fatal("a zero signature was accepted")
 			}
 		}
 	}
@@ -331,7 +332,7 @@ func FuzzParsePEM(f *testing.F) {
 func TestAlgorithmKnown(t *testing.T) {
 	for _, a := range jwk.Algorithms() {
 		if m := jwt.GetSigningMethod(string(a)); m == nil || !a.Known() {
-			t.Errorf("%s is none", a)
+			t.Errorf("%s is not known", a)
 		}
 	}
 	for _, a := range []jwk.Algorithm{"", "none", "hs256", "RS1"} {

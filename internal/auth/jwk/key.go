@@ -11,36 +11,36 @@ import (
 	"slices"
 )
 
-// Sizes of RSA keys, in bits. RFC 7518 section 3.3 demands the least; above the most a
-// signature is dear to verify.
+// Allowed RSA key sizes, in bits. RFC 7518 section 3.3 requires the minimum; the maximum limits
+// the cost of verification.
 const (
 	MinRSABits = 2048
 	MaxRSABits = 8192
 )
 
-// Key verifies signatures. It does not change; safe for concurrent use.
+// Key verifies signatures. It is immutable and safe for concurrent use.
 type Key struct {
 	id         string
 	algorithms []Algorithm
-	material   any // what golang-jwt takes for one of the algorithms
+	material   any // the key in the form that golang-jwt expects
 }
 
-// ID is the key's kid, "" for one that has none.
+// ID returns the key's kid, or "" if it has none.
 func (k *Key) ID() string { return k.id }
 
-// Algorithms are those that the key is for, at least one.
+// Algorithms returns the algorithms that the key supports. There is at least one.
 func (k *Key) Algorithms() []Algorithm { return slices.Clone(k.algorithms) }
 
-// Fits says whether the key is for the algorithm.
+// Supports reports whether the key can be used with the algorithm.
 func (k *Key) Supports(a Algorithm) bool { return slices.Contains(k.algorithms, a) }
 
-// Verify says whether the key's holder has made the signature over signed in this way.
+// Verify reports whether signature is a valid signature of signed with algorithm a.
 func (k *Key) Verify(a Algorithm, signed string, signature []byte) bool {
 	return k.Supports(a) && a.method().Verify(signed, signature, k.material) == nil
 }
 
-// Equal says whether both accept the same signatures under the same id. It does not
-// take constant time: both are ours.
+// Equal reports whether both keys have the same id, algorithms and key material. It is not
+// constant-time, because neither key comes from a client.
 func (k *Key) Equal(other *Key) bool {
 	if k.id != other.id || !slices.Equal(k.algorithms, other.algorithms) {
 		return false
@@ -59,8 +59,8 @@ func (k *Key) Equal(other *Key) bool {
 	return false
 }
 
-// Secret is the key of a shared secret, which is long enough for each of the algorithms.
-// The secret is copied.
+// NewSecretKey returns a key for a shared secret, which must be long enough for each of the
+// symmetric algorithms. The secret is copied.
 func NewSecretKey(secret []byte, algorithms ...Algorithm) (*Key, error) {
 	var all []Algorithm
 	for _, a := range algorithms {
@@ -77,7 +77,7 @@ func NewSecretKey(secret []byte, algorithms ...Algorithm) (*Key, error) {
 	return &Key{algorithms: all, material: bytes.Clone(secret)}, nil
 }
 
-// public is the key of a public key that crypto/x509 or a JWK gives.
+// newPublicKey returns a Key for a public key parsed by crypto/x509 or from a JWK.
 func newPublicKey(id string, material any) (*Key, error) {
 	k := &Key{id: id, material: material}
 	switch m := material.(type) {
@@ -108,7 +108,7 @@ func newPublicKey(id string, material any) (*Key, error) {
 	return k, nil
 }
 
-// Fitting are the keys that fit one of the algorithms.
+// FilterByAlgorithm returns the keys that support at least one of the algorithms.
 func FilterByAlgorithm(keys []*Key, algorithms []Algorithm) []*Key {
 	return slices.DeleteFunc(slices.Clone(keys), func(k *Key) bool {
 		return !slices.ContainsFunc(algorithms, k.Supports)

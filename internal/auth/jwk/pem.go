@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// MaxPEMKeys bounds the keys of one PEM text.
+// MaxPEMKeys is the maximum number of keys in a PEM file.
 const MaxPEMKeys = 16
 
-// ParsePEM reads the public keys of a PEM text: blocks of the types PUBLIC KEY, RSA
-// PUBLIC KEY and CERTIFICATE, of which the key alone counts. Text between the blocks is
-// passed over. They have no id.
+// ParsePEM parses the public keys in PUBLIC KEY, RSA PUBLIC KEY and CERTIFICATE blocks. Only
+// the key of a certificate is used, and text between blocks is ignored. The returned keys have
+// no id.
 func ParsePEM(text []byte) ([]*Key, error) {
 	var keys []*Key
 	rest := text
@@ -59,7 +59,7 @@ func blockKey(block *pem.Block) (*Key, error) {
 		return nil, errors.New("it is not a public key: use PUBLIC KEY, RSA PUBLIC KEY or CERTIFICATE")
 	}
 	if err != nil {
-		return nil, errors.New("it cannot be parsed: check that it is complete") // err may quote numbers of the key
+		return nil, errors.New("it cannot be parsed: check that it is complete") // err may quote key material
 	}
 	return newPublicKey("", material)
 }

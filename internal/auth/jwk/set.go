@@ -12,20 +12,20 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
-// Bounds of a key set.
+// Limits on a key set.
 const (
 	MaxSetBytes = 256 << 10
 	MaxSetKeys  = 100
 	maxIDBytes  = 256
 )
 
-// ParseSet reads a JSON Web Key Set (RFC 7517 section 5): the keys that verify
-// signatures here, and why each other one does not, which is no error: a set may serve
-// other purposes and other algorithms too. A set may have no usable key:
-// that is how an issuer withdraws its last one.
+// ParseSet parses a JSON Web Key Set (RFC 7517 section 5). It returns the usable verification
+// keys and the reason for each skipped key. Skipping is not an error, because a set may also
+// serve other purposes and algorithms. The result may be empty, which is how an issuer
+// withdraws its last key.
 //
-// Of what a key says of itself are honoured: use, key_ops, alg, kid. Symmetric and
-// private keys are left out, since whoever can read the set could sign with them.
+// The use, key_ops, alg and kid members are honored. Symmetric and private keys are skipped,
+// because anyone who can read the set could sign with them.
 func ParseSet(data []byte) (keys []*Key, skipped []error, err error) {
 	if len(data) > MaxSetBytes {
 		return nil, nil, fmt.Errorf("key set has more than %d bytes", MaxSetBytes)
@@ -36,7 +36,7 @@ func ParseSet(data []byte) (keys []*Key, skipped []error, err error) {
 	}
 	list, ok := strictjson.List(fields["keys"])
 	switch {
-	case !ok && string(fields["keys"]) != "null": // how Go writes an empty list
+	case !ok && string(fields["keys"]) != "null": // Go encodes a nil slice as null
 		return nil, nil, errors.New(`key set: it has no list "keys" (RFC 7517 section 5)`)
 	case len(list) > MaxSetKeys:
 		return nil, nil, fmt.Errorf("key set has %d keys: at most %d are allowed", len(list), MaxSetKeys)
@@ -52,7 +52,7 @@ func ParseSet(data []byte) (keys []*Key, skipped []error, err error) {
 	return keys, skipped, nil
 }
 
-// fields are those of one key.
+// fields holds the JSON members of one key.
 type fields map[string]json.RawMessage
 
 func parseKey(raw json.RawMessage) (*Key, error) {
@@ -90,8 +90,9 @@ func (f fields) key() (*Key, error) {
 	return newPublicKey(id, material)
 }
 
-// material decodes the public key. go-jose gets only the members that make it up: it
-// would reject a good key for a malformed certificate or thumbprint, which are not used.
+// material decodes the public key. Only the members that define the key are passed to go-jose,
+// which would otherwise reject a valid key because of a malformed but unused certificate or
+// thumbprint.
 func (f fields) material() (any, error) {
 	members := fields{}
 	for _, name := range []string{"kty", "crv", "n", "e", "x", "y"} {
@@ -110,7 +111,7 @@ func (f fields) material() (any, error) {
 	return k.Key, nil
 }
 
-// restrict holds the key to what it says it is for.
+// restrict applies the key's use, key_ops and alg members.
 func (f fields) restrict(k *Key) error {
 	use, err := f.optionalString("use")
 	if err != nil || use != "" && use != "sig" {
@@ -128,7 +129,7 @@ func (f fields) restrict(k *Key) error {
 		return err
 	case alg == "":
 		return nil
-	case alg == "Ed25519": // the name of RFC 9864 for what tokens call EdDSA
+	case alg == "Ed25519": // RFC 9864's name for EdDSA
 		alg = string(EdDSA)
 	}
 	if !k.Supports(Algorithm(alg)) {
@@ -138,7 +139,7 @@ func (f fields) restrict(k *Key) error {
 	return nil
 }
 
-// optional is a text, "" when it is not there.
+// optionalString returns a string member, or "" if it is absent.
 func (f fields) optionalString(name string) (string, error) {
 	raw, present := f[name]
 	if !present {

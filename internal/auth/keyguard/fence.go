@@ -21,15 +21,16 @@ var (
 	errFenced = status.ErrUnavailable.Withf("%v: publish again with the same id", errStale)
 )
 
-// doubt is a period in which this node may not know of a revocation.
+// stalePeriod is a period in which this node may have missed a revocation.
 type stalePeriod struct {
 	inContact bool
-	ctx       context.Context // ends when the doubt is resolved or replaced
+	ctx       context.Context // canceled when the period ends or is replaced
 	cancel    context.CancelFunc
 }
 
-// Doubt reports that this node may have missed a revocation. If it is in contact with a majority,
-// it catches up in the background. Otherwise it waits for the next call. Doubt does not block.
+// Doubt tells the guard that this node may have missed a revocation. If the node is in contact
+// with a majority, it catches up in the background; otherwise it stays fenced until the next
+// call. Doubt does not block.
 func (g *Guard) Doubt(inContact bool) {
 	d := g.newStalePeriod(inContact)
 	if previous := g.stale.Swap(d); previous != nil {
@@ -46,9 +47,10 @@ func (g *Guard) newStalePeriod(inContact bool) *stalePeriod {
 	return d
 }
 
-// Watch covers a node that reaches a majority, but not the leader of the keys. partlyCut reports
-// whether a running data node is unreachable. An ordinary election does not stop publishers,
-// because nothing can be revoked during one. Watch returns at once, and works until Stop.
+// Watch detects when this node can reach a majority but not the leader of the keys bucket.
+// peerUnreachable reports whether a running data node is unreachable. An ordinary election does
+// not stop publishers, because nothing can be revoked during one. Watch returns immediately and
+// runs until Stop.
 func (g *Guard) Watch(peerUnreachable func() bool) {
 	g.tasks.Go(func() {
 		for pause.For(g.tasks.Done(), probeInterval) {
@@ -90,8 +92,8 @@ func (g *Guard) Fault() error {
 	return nil
 }
 
-// Await returns nil when this node has missed no revocation. It waits for a node that is catching
-// up, but not for one that is cut off.
+// Await returns nil once this node has missed no revocation. It waits while the node is
+// catching up, but not while it is partitioned.
 func (g *Guard) Await(ctx context.Context) error {
 	d := g.stale.Load()
 	if d == nil {

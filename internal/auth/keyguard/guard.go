@@ -1,12 +1,15 @@
-// Package keyguard keeps a revoked key from writing. A key is checked when it connects or sends a
-// request, but its write may commit much later, or through a node that missed the revocation.
+// Package keyguard keeps a revoked key from writing. A key is checked when it connects or sends
+// a request, but its write may commit much later, or through a node that missed the revocation.
 //
-//   - A write that waits keeps a credential.Key, which is checked again before it commits.
-//   - A NATS message does not name its sender. One that waits keeps all the named keys that could
-//     have sent it, and fails with a temporary error if one of them is revoked (logins.go).
-//   - An ordinary status is not checked. Instead, a node that was cut off or stalled accepts none
-//     until it has caught up with the keys (fence.go), and a revocation is acknowledged only when
-//     every node has applied it or is cut off (Guard.Enforce).
+//   - A queued write carries a credential.Key, which is checked again before it commits.
+//   - A NATS message does not identify its sender. A queued message is tied to all named keys
+//
+// that could have sent it, and fails with a temporary error if any is revoked (logins.go).
+//   - An ordinary status is not checked. Instead, a node that was partitioned or stalled
+//     accepts
+//
+// none until it has caught up with the keys (fence.go), and a revocation is acknowledged only
+// when every node has applied it or is partitioned (Guard.Enforce).
 package keyguard
 
 import (
@@ -26,16 +29,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// confirmedFor is how long the writes of one request share a confirmation by the leader.
+// confirmationTTL is how long the writes of one request share a confirmation from the leader.
 const confirmationTTL = 100 * time.Millisecond
 
-// Deps are what a Guard works with. All are required.
+// Deps holds the dependencies of a Guard. All are required.
 type Deps struct {
 	Ring   *keyring.Ring
 	Bearer *bearer.Authenticator
 	// Disconnect closes this node's NATS connections of keys that are no longer in Ring.
 	Disconnect func()
-	// ApplyElsewhere returns when every other node has called Apply or is cut off.
+	// ApplyOnPeers returns when every other node has called Apply or is partitioned.
 	ApplyOnPeers func(context.Context, keyring.Name)
 }
 
@@ -61,13 +64,14 @@ func New(deps Deps) *Guard {
 	return g
 }
 
-// Stop ends the work of Doubt and Watch, which must not be called any more.
+// Stop stops the goroutines started by Doubt and Watch. Neither may be called afterwards.
 func (g *Guard) Stop(context.Context) error {
 	g.tasks.Stop()
 	return nil
 }
 
-// credentialOf covers the fields that keyring.Key.Equal compares.
+// credentialOf returns a credential whose fingerprint covers the fields that keyring.Key.Equal
+// compares.
 func credentialOf(k keyring.Key) credential.Key {
 	sum := sha256.Sum256(fmt.Appendln(nil, k.Role, k.Public, k.TokenHash, k.Categories, k.Conversations))
 	return credential.Key{Name: string(k.Name), Fingerprint: hex.EncodeToString(sum[:12])}
@@ -87,8 +91,8 @@ func (g *Guard) Valid(keys ...credential.Key) bool {
 	return true
 }
 
-// Confirm returns when Valid knows of every revocation of the keys that was acknowledged before.
-// The error is a temporary *status.Error.
+// Confirm waits until Valid reflects all previously acknowledged revocations of the keys. The
+// error is a temporary *status.Error.
 func (g *Guard) Confirm(ctx context.Context, keys ...credential.Key) error {
 	if len(keys) == 0 {
 		return nil
@@ -125,8 +129,9 @@ func (g *Guard) Permit(key credential.Key) func(context.Context) error {
 	}
 }
 
-// PermitNamed is Permit for a request that may have come through another node, of which only the
-// key's name is known. A name that the ring never had is a built-in key or a user in nats.conf.
+// PermitNamed is like Permit for a request that may have come through another node, so that
+// only the key's name is known. A name that the ring never had belongs to a built-in key or a
+// user in nats.conf.
 func (g *Guard) PermitNamed(name string) func(context.Context) error {
 	if k, ok := g.deps.Ring.Get(keyring.Name(name)); ok {
 		return g.Permit(credentialOf(k))
@@ -139,13 +144,13 @@ func (g *Guard) PermitNamed(name string) func(context.Context) error {
 	}
 }
 
-// Enforce returns when no node accepts a key any more that this node has just revoked or rotated.
+// Enforce waits until all nodes reject a key that this node has just revoked or rotated.
 func (g *Guard) Enforce(ctx context.Context, name keyring.Name) {
 	g.sweep()
 	g.deps.ApplyOnPeers(ctx, name)
 }
 
-// Apply is this node's part of another node's Enforce.
+// Apply handles another node's Enforce call on this node.
 func (g *Guard) Apply(ctx context.Context, name keyring.Name) error {
 	err := g.deps.Ring.Confirm(ctx, string(name))
 	g.sweep()

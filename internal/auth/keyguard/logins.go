@@ -14,7 +14,7 @@ import (
 // drainTime is how long the last messages of a closed connection get to reach the broadcaster.
 const drainTime = 50 * time.Millisecond
 
-// ErrSenderUnknown refuses a NATS message that a revoked key may have sent.
+// ErrSenderUnknown rejects a NATS message that a revoked key may have sent.
 var ErrSenderUnknown = status.ErrUnavailable.Withf("a key was revoked while the request was waiting: retry, and publish with the same id")
 
 // publisher is a service key that has logged in to this node over NATS.
@@ -69,8 +69,8 @@ func mayPublish(all []publisher, c status.ConversationID, cat status.Category) (
 	return keys
 }
 
-// Hold is called when a NATS message begins to wait, and the function that it returns when the
-// wait is over. Neither blocks.
+// Hold is called when a NATS message is queued. Call the returned function when the message is
+// dequeued, to check that it may still be written. Neither call blocks.
 func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *status.Error {
 	before := g.publishers.Load()
 	return func() *status.Error {

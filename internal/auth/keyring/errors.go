@@ -2,17 +2,17 @@ package keyring
 
 import "errors"
 
-// What callers test for.
+// Sentinel errors.
 var (
-	// ErrNotFound: there is no key of that name.
+	// ErrNotFound means that no key has the name.
 	ErrNotFound = errors.New("there is no key of that name")
-	// ErrExists: the name, or the public key, is taken.
+	// ErrExists means that the name or the public key is already in use.
 	ErrExists = errors.New("the key exists already")
-	// ErrInvalid: the key breaks a rule of Validate.
+	// ErrInvalid means that the key fails Validate.
 	ErrInvalid = errors.New("key is invalid")
-	// ErrTooMany: there are MaxKeys.
+	// ErrTooMany means that MaxKeys has been reached.
 	ErrTooMany = errors.New("there are too many keys: revoke some")
-	// ErrUnavailable: the bucket does not work at the moment. For a write it is
-	// open whether it took place.
+	// ErrUnavailable means that the bucket is temporarily unavailable. A write that returns it
+	// may or may not have been applied.
 	ErrUnavailable = errors.New("the keys are not available: try again")
 )

@@ -1,7 +1,7 @@
 package keyring
 
-// Decode reads a value of the bucket.
+// Decode exports decode for tests.
 var Decode = decode
 
-// Encode writes one.
+// Encode exports encode for tests.
 var Encode = encode

@@ -15,16 +15,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Role is what a key may do.
+// Role determines a key's permissions.
 type Role string
 
-// The roles. What each may publish and hear stands in nats.conf.
+// Key roles. nats.conf defines the publish and subscribe permissions of each.
 const (
-	RoleOperator  Role = "operator"  // administers, as operator.nk does
-	RoleViewer    Role = "viewer"    // reads what operators read, and changes nothing
-	RoleService   Role = "service"   // publishes statuses, as service.nk does
-	RoleResponder Role = "responder" // answers for a directory of the team's own
-	RoleManager   Role = "manager"   // manages conversations and their members, and nothing else
+	RoleOperator  Role = "operator"  // full administration, like operator.nk
+	RoleViewer    Role = "viewer"    // read-only operator access
+	RoleService   Role = "service"   // publishes statuses, like service.nk
+	RoleResponder Role = "responder" // serves an external directory over NATS
+	RoleManager   Role = "manager"   // manages only conversations and their members
 )
 
 // Roles lists every role.
@@ -32,7 +32,7 @@ func Roles() []Role {
 	return []Role{RoleOperator, RoleViewer, RoleManager, RoleService, RoleResponder}
 }
 
-// ParseRole reads a role. The error says which there are.
+// ParseRole parses a role. The error lists the valid roles.
 func ParseRole(s string) (Role, error) {
 	if role := Role(s); slices.Contains(Roles(), role) {
 		return role, nil
@@ -40,17 +40,16 @@ func ParseRole(s string) (Role, error) {
 	return "", fmt.Errorf("%w: role %s is not known: use operator, viewer, manager, service or responder", ErrInvalid, status.Quote(s))
 }
 
-// Name is what a key is called: in the audit, in the NATS server's reports, and in
-// the subject of its inbox.
+// Name identifies a key in the audit log, in nats-server's reports and in its inbox subject.
 type Name string
 
 var namePattern = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
-// reserved are names that mean somebody else: the keys of DIR/keys, and who stands
-// in records beside a key. Adding a name here would hide a stored key of that name.
+// reservedNames are used by the built-in keys in DIR/keys and by other actors that appear in
+// records. Adding a name here would hide a stored key of that name.
 var reservedNames = []Name{"operator", "service", "system", "viewer", "responder", "issuer", "xkey", "token", "server", "statuswire", "unknown"}
 
-// ParseName reads a name.
+// ParseName validates a key name.
 func ParseName(s string) (Name, error) {
 	if !namePattern.MatchString(s) {
 		return "", fmt.Errorf("%w: name %s: use 1 to 32 of a-z 0-9 _ -, a letter first", ErrInvalid, status.Quote(s))
@@ -61,25 +60,26 @@ func ParseName(s string) (Name, error) {
 	return Name(s), nil
 }
 
-// InboxRoot is the first token of the inboxes of named keys: each has
-// _INBOX_key.<name>.> for its own. The name is a token of its own, so that who
-// answers can be allowed all of them, and nothing that anybody chooses is the first
-// token of anybody's inbox.
+// InboxRoot is the first token of named keys' inboxes; each key owns _INBOX_key.<name>.>. The
+// name is a separate token, so that responders can be allowed to reply to all keys, and so that
+// no user-chosen name becomes the first token of an inbox.
 const InboxRoot = status.ReplyKey
 
-// InboxPrefix is what the key's client must use for its inboxes: nobody else hears
-// those, and it hears no others.
+// InboxPrefix returns the inbox prefix that the key's client must use. Only this key may
+// subscribe to it, and it may subscribe to no other inbox.
 func (n Name) InboxPrefix() string { return InboxRoot + "." + string(n) }
 
 // Key is one named key. Treat the slices as read-only.
 type Key struct {
 	Name Name `json:"name"`
 	Role Role `json:"role"`
-	// Categories are those that a service may publish to and hears. Empty: all, and
-	// presence with them. Each once, in ascending order when they come from a Ring.
+	// Categories lists the categories that a service may publish and subscribe to. If empty,
+	// all categories and presence are allowed. There are no duplicates, and a Ring returns them
+	// sorted.
 	Categories []status.Category `json:"categories,omitempty"`
-	// Conversations are how the ids begin of those that a service may publish to; it
-	// hears none then. Empty: all. In ascending order when they come from a Ring.
+	// Conversations lists the id prefixes of the conversations that a service may publish to.
+	// If set, the service may not subscribe to statuses. If empty, all conversations are
+	// allowed. A Ring returns them sorted.
 	Conversations []Prefix `json:"conversations,omitempty"`
 	Public        string   `json:"public,omitempty"` // the nkey, "U…"; empty for a bearer key
 	// TokenHash is keys.HashToken of a bearer key's token. A key has this or Public.
@@ -90,8 +90,8 @@ type Key struct {
 	Created time.Time `json:"created"`
 }
 
-// Pattern is the user of nats.conf that says what the key may do: that of its role, or
-// PatternLimited.
+// Pattern returns the name of the nats.conf user that defines the key's permissions: its role,
+// or PatternLimited.
 func (k Key) Pattern() string {
 	if len(k.Conversations) > 0 {
 		return PatternLimited
@@ -99,10 +99,10 @@ func (k Key) Pattern() string {
 	return string(k.Role)
 }
 
-// PatternLimited is the one of services that are limited to some conversations.
+// PatternLimited is the pattern for services that are limited to some conversations.
 const PatternLimited = "limited"
 
-// Patterns lists all that keys can have.
+// Patterns returns all pattern names.
 func Patterns() []string {
 	all := []string{PatternLimited}
 	for _, role := range Roles() {
@@ -111,8 +111,8 @@ func Patterns() []string {
 	return all
 }
 
-// Rights says what the key may do, for people: "service of engine, tool, for
-// conversations that begin with acme-".
+// Rights returns a human-readable description of the key's permissions, such as "service of
+// engine, tool, for conversations that begin with acme-".
 func (k Key) Rights() string {
 	text := string(k.Role)
 	if len(k.Categories) > 0 {
@@ -132,12 +132,12 @@ func joinComma[T ~string](list []T) string {
 	return strings.Join(words, ", ")
 }
 
-// The bounds of one key. Each category with each prefix is two lines of its permissions,
-// which go to the server at each login, in a message of at most 1 MB.
+// Limits on one key. Each pair of category and prefix adds two permission entries, and the
+// permissions are sent to the server at each login in a message of at most 1 MB.
 const (
 	MaxCategories    = 64
 	MaxConversations = 64
-	MaxPairs         = 512 // of a category and a prefix
+	MaxPairs         = 512 // categories times prefixes
 )
 
 // Validate checks a new key. The error wraps ErrInvalid.
@@ -164,7 +164,7 @@ func (k Key) validateStored() error {
 		return fmt.Errorf("%w: the bearer key %q needs a SHA-256 hash and no public key", ErrInvalid, k.Name)
 	}
 	if k.TokenHash == "" && !nkeys.IsValidPublicUserKey(k.Public) {
-		// Not quoted: it may be the seed.
+		// Do not quote the value, because it may be the seed.
 		return fmt.Errorf("%w: the public key of %q is not a user nkey, which begins with U and has 56 characters", ErrInvalid, k.Name)
 	}
 	if year := k.Created.UTC().Year(); year < 1 || year > 9999 {
@@ -204,7 +204,7 @@ func (k Key) Equal(l Key) bool {
 		slices.Equal(k.Categories, l.Categories) && slices.Equal(k.Conversations, l.Conversations)
 }
 
-// normalized is the key as it is kept.
+// normalized returns the key in its stored form.
 func (k Key) normalized() Key {
 	k.Categories = slices.Clip(slices.Clone(k.Categories))
 	slices.Sort(k.Categories)
@@ -214,8 +214,8 @@ func (k Key) normalized() Key {
 	return k
 }
 
-// decode reads the value under a name, which any release may have written. The error never
-// quotes the value.
+// decode parses a stored value, which any release may have written. The error never quotes the
+// value.
 func decode(name string, data []byte) (Key, error) {
 	k, err := strictjson.DecodeRecord[Key](data)
 	if err != nil {
@@ -230,7 +230,8 @@ func decode(name string, data []byte) (Key, error) {
 	if k.validateStored() != nil {
 		return Key{}, errors.New("value is not a valid key")
 	}
-	// No restriction is stored as no field. An empty list could mean all or none.
+	// An unrestricted key omits the field. An empty list is ambiguous: it could mean all or
+	// none.
 	if k.Categories != nil && len(k.Categories) == 0 || k.Conversations != nil && len(k.Conversations) == 0 {
 		return Key{}, errors.New("value has an empty list of categories or conversations")
 	}

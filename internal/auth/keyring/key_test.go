@@ -50,13 +50,13 @@ func TestValidateRejectsInvalidKeys(t *testing.T) {
 		"another role":                 func(k *keyring.Key) { k.Role = "admin" },
 		"no public key":                func(k *keyring.Key) { k.Public = "" },
 		"an account's public key":      func(k *keyring.Key) { k.Public = accountKey },
-		"a public key that is cut":     func(k *keyring.Key) { k.Public = k.Public[:50] },
-		"a category that is none":      func(k *keyring.Key) { k.Categories = []status.Category{"*"} },
-		"a category twice":             func(k *keyring.Key) { k.Categories = []status.Category{"tool", "tool"} },
+		"truncated public key":         func(k *keyring.Key) { k.Public = k.Public[:50] },
+		"invalid category":             func(k *keyring.Key) { k.Categories = []status.Category{"*"} },
+		"duplicate category":           func(k *keyring.Key) { k.Categories = []status.Category{"tool", "tool"} },
 		"a viewer with a category":     func(k *keyring.Key) { k.Role, k.Conversations = keyring.RoleViewer, nil },
 		"an operator with a category":  func(k *keyring.Key) { k.Role, k.Conversations = keyring.RoleOperator, nil },
 		"a viewer with a prefix":       func(k *keyring.Key) { k.Role, k.Categories = keyring.RoleViewer, nil },
-		"a prefix twice":               func(k *keyring.Key) { k.Conversations = []keyring.Prefix{"a", "a"} },
+		"duplicate prefix":             func(k *keyring.Key) { k.Conversations = []keyring.Prefix{"a", "a"} },
 		"a prefix that covers another": func(k *keyring.Key) { k.Conversations = []keyring.Prefix{"acme-1", "b", "acme"} },
 		"an empty prefix":              func(k *keyring.Key) { k.Conversations = []keyring.Prefix{""} },
 		"a prefix with a wildcard":     func(k *keyring.Key) { k.Conversations = []keyring.Prefix{"acme-*"} },
@@ -68,8 +68,8 @@ func TestValidateRejectsInvalidKeys(t *testing.T) {
 				k.Categories = append(k.Categories, status.Category(fmt.Sprintf("c%d", i)))
 			}
 		},
-		"too many categories":          func(k *keyring.Key) { k.Categories = make([]status.Category, keyring.MaxCategories+1) },
-		"a year that RFC 3339 has not": func(k *keyring.Key) { k.Created = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC) },
+		"too many categories":  func(k *keyring.Key) { k.Categories = make([]status.Category, keyring.MaxCategories+1) },
+		"year beyond RFC 3339": func(k *keyring.Key) { k.Created = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC) },
 	} {
 		k := good
 		change(&k)
@@ -79,7 +79,7 @@ func TestValidateRejectsInvalidKeys(t *testing.T) {
 	}
 }
 
-// numbered are n prefixes, none of which covers another.
+// numberedPrefixes returns n prefixes that do not overlap.
 func numberedPrefixes(n int) []keyring.Prefix {
 	var all []keyring.Prefix
 	for i := range n {
@@ -102,8 +102,8 @@ func TestParsePrefix(t *testing.T) {
 	}
 }
 
-// What a key may do must not hang on how a reader takes a field that is there
-// twice, or in capitals.
+// A key's permissions must not depend on how a parser treats duplicate or differently cased
+// fields.
 func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 	t.Parallel()
 	p := newPublicKey(t)
@@ -121,13 +121,13 @@ func TestDecodeRejectsAmbiguousKeys(t *testing.T) {
 		"a role twice":              strings.Replace(good, `"role":"service"`, `"role":"operator","role":"service"`, 1),
 		"a role in capitals":        strings.Replace(good, `"role"`, `"Role"`, 1),
 		"categories that is []":     strings.Replace(good, `["engine"]`, `[]`, 1),
-		"no conversations, said":    strings.Replace(good, `["engine"]`, `["engine"],"conversations":[]`, 1),
+		"empty conversations list":  strings.Replace(good, `["engine"]`, `["engine"],"conversations":[]`, 1),
 		"conversations twice":       strings.Replace(limited, `"conversations"`, `"conversations":["c"],"conversations"`, 1),
 		"conversations in capitals": strings.Replace(limited, `"conversations"`, `"Conversations"`, 1),
 		"a wildcard category":       strings.Replace(good, `"engine"`, `"*"`, 1),
 		"a wildcard prefix":         strings.Replace(limited, `"b"`, `">"`, 1),
 		"an unknown role":           strings.Replace(good, `"service"`, `"root"`, 1),
-		"something after it":        good + ` {}`,
+		"trailing data":             good + ` {}`,
 		"nothing":                   "",
 		"a list":                    "[" + good + "]",
 	} {

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// startEngine runs the server in the folder.
+// startEngine starts the server in dir.
 func startEngine(t testing.TB, dir string) *engine.Engine {
 	t.Helper()
 	return enginetest.Start(t, enginetest.OptionsIn(t, dir))
@@ -37,7 +37,7 @@ func connect(t testing.TB, e *engine.Engine) *nats.Conn {
 	return enginetest.Connect(t, e, natsconf.ComponentKeys)
 }
 
-// startRing starts a ring on a connection of its own, as each node has one.
+// startRing starts a ring on its own connection, like a separate node.
 func startRing(t testing.TB, e *engine.Engine, onChange func()) *keyring.Ring {
 	t.Helper()
 	r := keyring.New(connect(t, e), keyring.Options{})
@@ -51,7 +51,7 @@ func startRing(t testing.TB, e *engine.Engine, onChange func()) *keyring.Ring {
 	return r
 }
 
-// public is a new public key of a user.
+// newPublicKey generates a public user key.
 func newPublicKey(t testing.TB) string {
 	t.Helper()
 	kp, err := nkeys.CreateUser()

@@ -8,10 +8,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Prefix is how the ids of conversations begin. An id that is no longer counts too.
+// Prefix is a conversation id prefix. It also matches the id that equals it.
 type Prefix string
 
-// ParsePrefix reads a prefix. One that no id can begin with is an error.
+// ParsePrefix validates a prefix. It is an error if no conversation id can start with it.
 func ParsePrefix(s string) (Prefix, error) {
 	if s == "" {
 		return "", fmt.Errorf("%w: an empty conversation prefix matches every conversation: omit it", ErrInvalid)

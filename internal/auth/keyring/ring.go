@@ -13,16 +13,16 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
-// MaxKeys bounds how many there are.
+// MaxKeys is the maximum number of named keys.
 const MaxKeys = 10_000
 
 // bucketName is the name of the bucket, which must exist.
 const bucketName = "keys"
 
-// Options are the settings of a Ring. Zero means the default.
+// Options configures a Ring. A zero field selects its default.
 type Options = kvcache.Options
 
-// Ring is the named keys. Safe for concurrent use.
+// Ring stores the named keys. It is safe for concurrent use.
 type Ring struct {
 	bucket *kvcache.Bucket[Key]
 }
@@ -32,8 +32,8 @@ type (
 	decision = kvcache.Decision[Key]
 )
 
-// byPublic are the names under each public key. Two nodes may take the same public
-// key for two names at once: then there are two.
+// publicKeyIndex maps a public key to its key names. There can be several if two nodes register
+// the same public key concurrently.
 type publicKeyIndex map[string][]string
 
 // Put implements kvcache.Index.
@@ -58,8 +58,8 @@ func (b publicKeyIndex) Drop(name string, k Key) {
 	b[k.Public] = remaining
 }
 
-// New returns the keys in the bucket "keys", which nc may read and write. It starts
-// nothing. The connection stays the caller's.
+// New returns a Ring that is not yet started. nc must be allowed to read and write the bucket
+// "keys"; the caller keeps ownership of it.
 func New(nc *nats.Conn, opts Options) *Ring {
 	values := kvcache.Codec[Key]{
 		ValidateKey: func(key string) error {
@@ -74,7 +74,7 @@ func New(nc *nats.Conn, opts Options) *Ring {
 	return &Ring{kvcache.New(nc, bucketName, values, func() kvcache.Index[Key] { return publicKeyIndex{} }, opts)}
 }
 
-// Start loads the bucket and returns when the view is whole. A ring is started once.
+// Start loads the bucket and returns when the cache is complete. It may be called only once.
 func (r *Ring) Start(ctx context.Context) error {
 	if err := r.bucket.Start(ctx); err != nil {
 		return fmt.Errorf("keys: %w", err)
@@ -82,8 +82,8 @@ func (r *Ring) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends the watch and the notices. Stopping twice or without Start is fine.
-// Look-ups go on to answer from what was last known.
+// Stop stops the watch and change notifications. It is safe to call twice, or without Start.
+// Lookups keep serving the last known data.
 func (r *Ring) Stop(ctx context.Context) error {
 	if err := r.bucket.Stop(ctx); err != nil {
 		return fmt.Errorf("keys: %w", err)
@@ -91,8 +91,8 @@ func (r *Ring) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Ready is nil while the view follows the bucket. Otherwise look-ups still answer
-// what was last known.
+// Ready returns nil while the cache is in sync with the bucket. Otherwise lookups serve the
+// last known data.
 func (r *Ring) Ready() error {
 	if err := r.bucket.Ready(); err != nil {
 		return fmt.Errorf("keys: %w", err)
@@ -100,14 +100,14 @@ func (r *Ring) Ready() error {
 	return nil
 }
 
-// Doubt says that something may have been missed: Current waits until all is loaded anew.
+// Doubt marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (r *Ring) MarkStale() { r.bucket.MarkStale() }
 
-// Trust takes Doubt back.
+// Trust undoes Doubt.
 func (r *Ring) ClearStale() { r.bucket.ClearStale() }
 
-// Current returns when the look-ups are not older than a moment: at once, unless the
-// process stood still.
+// Current waits until the cache is up to date. It returns immediately unless the process has
+// stalled.
 func (r *Ring) Current(ctx context.Context) error {
 	if err := r.bucket.Current(ctx); err != nil {
 		return fmt.Errorf("keys: %w", err)
@@ -115,12 +115,11 @@ func (r *Ring) Current(ctx context.Context) error {
 	return nil
 }
 
-// OnChange has f called when a key was made or ended, on whatever node: in order,
-// from one goroutine. The ring shows the change already. Call it before Start.
+// OnChange registers f to be called when a key is created or revoked on any node. Calls are
+// made in order from a single goroutine, after the cache is updated. Call it before Start.
 func (r *Ring) OnChange(f func()) { r.bucket.OnChange(func(string) { f() }) }
 
-// ByPublic returns the key whose public key it is. Of two the one whose name comes
-// first counts.
+// ByPublic looks up a key by its public key. If several match, it returns the first by name.
 func (r *Ring) ByPublic(public string) (key Key, ok bool) {
 	r.bucket.Read(func(get func(string) *entry, index kvcache.Index[Key]) {
 		for _, name := range index.(publicKeyIndex)[public] {
@@ -139,9 +138,9 @@ func (r *Ring) Page(after Name, limit int) []Key {
 	return page[:min(max(limit, 0), len(page))]
 }
 
-// Create adds the key and returns it as it is kept; Created is now. One that is
-// there as it is asked for is returned as it is, so that asking again is safe.
-// Errors: ErrInvalid, ErrExists, ErrTooMany, ErrUnavailable.
+// Create adds the key, with Created set to now, and returns its stored form. It is idempotent:
+// if an equal key exists, that key is returned. Errors: ErrInvalid, ErrExists, ErrTooMany,
+// ErrUnavailable.
 func (r *Ring) Create(ctx context.Context, k Key) (Key, error) {
 	k.Created = time.Now()
 	if err := k.Validate(); err != nil {
@@ -152,7 +151,7 @@ func (r *Ring) Create(ctx context.Context, k Key) (Key, error) {
 		if e.State == kvcache.Live && e.Value.Equal(k) {
 			return decision{Next: e.Value}, nil
 		}
-		if e.State != kvcache.Absent { // also one that cannot be read: it may be somebody's
+		if e.State != kvcache.Absent { // including an unreadable entry, which may be in use
 			return decision{}, fmt.Errorf("%w: %q: choose another name, or revoke that key first", ErrExists, k.Name)
 		}
 		if other, exists := r.ByPublic(k.Public); exists {
@@ -165,7 +164,7 @@ func (r *Ring) Create(ctx context.Context, k Key) (Key, error) {
 	})
 }
 
-// End takes the key away, one that cannot be read too, and returns it. Errors:
+// End revokes the key by deleting it, even if its entry is unreadable, and returns it. Errors:
 // ErrInvalid, ErrNotFound, ErrUnavailable.
 func (r *Ring) End(ctx context.Context, name Name) (Key, error) {
 	if _, err := ParseName(string(name)); err != nil {

@@ -25,22 +25,22 @@ func TestCreateAndRevokeReachAllNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if time.Since(created.Created) > time.Minute || created.Categories[0] != "engine" {
-		t.Errorf("made %+v: want it of now, with its categories sorted", created)
+		t.Errorf("created %+v: want the current time and sorted categories", created)
 	}
 	if k, ok := first.ByPublic(p); !ok || !k.Equal(created) {
 		t.Errorf("here: %+v, %v", k, ok)
 	}
 	testkit.Eventually(t, "the other node has the key", func() bool { k, ok := second.ByPublic(p); return ok && k.Equal(created) })
-	testkit.Eventually(t, "the other node is told", func() bool { return changes.Load() == 1 })
+	testkit.Eventually(t, "the other node is notified", func() bool { return changes.Load() == 1 })
 
 	revoked, err := second.End(t.Context(), "ci")
 	if err != nil || !revoked.Equal(created) {
 		t.Fatalf("ended %+v, %v", revoked, err)
 	}
 	if _, ok := second.ByPublic(p); ok {
-		t.Error("the key is still there where it was ended")
+		t.Error("the key still exists on the revoking node")
 	}
-	testkit.Eventually(t, "it ends on the other node", func() bool { _, ok := first.ByPublic(p); return !ok })
+	testkit.Eventually(t, "the revocation reaches the other node", func() bool { _, ok := first.ByPublic(p); return !ok })
 	if _, err := first.End(t.Context(), "ci"); !errors.Is(err, keyring.ErrNotFound) {
 		t.Errorf("ended twice: %v", err)
 	}
@@ -55,7 +55,7 @@ func TestNamesAndPublicKeysAreUnique(t *testing.T) {
 		t.Fatal(err)
 	}
 	if again, err := r.Create(t.Context(), first); err != nil || !again.Created.Equal(created.Created) {
-		t.Errorf("the same again: %+v, %v; want what is there", again, err)
+		t.Errorf("repeated Create: %+v, %v; want the existing key", again, err)
 	}
 	for desc, k := range map[string]keyring.Key{
 		"the name with another public key": {Name: "ci", Role: keyring.RoleViewer, Public: newPublicKey(t)},
@@ -69,7 +69,7 @@ func TestNamesAndPublicKeysAreUnique(t *testing.T) {
 	if k, ok := r.ByPublic(first.Public); !ok || k.Role != keyring.RoleViewer {
 		t.Errorf("the first key is %+v, %v", k, ok)
 	}
-	// The name is free again, for another seed.
+	// After revocation, the name can be reused with another seed.
 	if _, err := r.End(t.Context(), "ci"); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestNamesAndPublicKeysAreUnique(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, ok := r.ByPublic(first.Public); ok {
-		t.Error("the old public key is back with the name")
+		t.Error("reusing the name restored the old public key")
 	}
 	if list := r.Page("", 10); len(list) != 1 || !list[0].Equal(second) {
 		t.Errorf("listed %+v", list)
@@ -98,16 +98,16 @@ func TestCorruptEntryIsIgnoredAndRevocable(t *testing.T) {
 	}
 	r := startRing(t, e, nil)
 	if k, ok := r.ByPublic(p); ok {
-		t.Fatalf("it is a key: %+v", k)
+		t.Fatalf("the corrupt entry was accepted: %+v", k)
 	}
 	if _, err := r.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: p}); !errors.Is(err, keyring.ErrExists) {
-		t.Errorf("created over it: %v", err)
+		t.Errorf("Create over the corrupt entry: %v", err)
 	}
 	if _, err := r.End(t.Context(), "ci"); err != nil {
 		t.Error(err)
 	}
 	if _, err := r.Create(t.Context(), keyring.Key{Name: "ci", Role: keyring.RoleViewer, Public: p}); err != nil {
-		t.Errorf("created after it was ended: %v", err)
+		t.Errorf("Create after revocation: %v", err)
 	}
 }
 

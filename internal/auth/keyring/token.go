@@ -32,13 +32,13 @@ func (r *Ring) Refresh(ctx context.Context, name Name) error {
 	return nil
 }
 
-// Confirm returns when the ring shows every acknowledged change of the named keys, or of all keys
-// if none is named. It needs a quorum.
+// Confirm waits until the ring reflects every acknowledged change of the given keys, or of all
+// keys if none is given. It needs a quorum.
 func (r *Ring) Confirm(ctx context.Context, names ...string) error {
 	return r.bucket.Confirm(ctx, names...)
 }
 
-// WasRevoked reports whether there was a key of that name, and is none now.
+// WasRevoked reports whether a key of that name existed and has been deleted.
 func (r *Ring) WasRevoked(name Name) bool {
 	e := r.bucket.Get(string(name))
 	return e.State == kvcache.Absent && e.Revision > 0 && !HasBuiltInToken(name)
@@ -63,8 +63,8 @@ func (r *Ring) SetTokenHash(ctx context.Context, name Name, hash string) (Key, e
 	})
 }
 
-// Generation returns the stored generation of a built-in key's token; 0 if there is none. It
-// is false if the entry cannot be read.
+// Generation returns the stored generation of a built-in key's token, or 0 if there is none.
+// The boolean is false if the entry is unreadable.
 func (r *Ring) Generation(name Name) (uint64, bool) {
 	e := r.bucket.Get(string(name))
 	return e.Value.Generation, e.State != kvcache.Broken

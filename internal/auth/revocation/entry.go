@@ -12,40 +12,39 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Bounds of an entry's texts, in bytes.
+// Maximum lengths of an entry's strings, in bytes.
 const (
-	MaxReasonBytes  = 123 // that of a kick
+	MaxReasonBytes  = 123 // the same as for a kick
 	MaxTokenIDBytes = 256
 )
 
-// Entry is one thing that is taken back: a user, the tokens of a user that were issued
-// before a time, or the one token with an id. Times are in UTC and whole milliseconds.
+// Entry is one revocation. It blocks a user, revokes a user's tokens issued before a time, or
+// revokes one token by id. Times are in UTC and whole milliseconds.
 type Entry struct {
-	User    status.UserID `json:"user,omitempty"` // "" for one token
-	TokenID string        `json:"jti,omitempty"`  // the claim jti of one token
-	// Before is when the tokens of User were issued at the latest, by their claim iat;
-	// one without it counts as issued before. Zero: the user is blocked, whatever the
-	// token.
+	User    status.UserID `json:"user,omitempty"` // "" when revoking one token
+	TokenID string        `json:"jti,omitempty"`  // jti claim of the revoked token
+	// Before is the cutoff for the iat claim of the user's revoked tokens. Tokens without iat
+	// are revoked too. If it is zero, the user is blocked regardless of the token.
 	Before  time.Time `json:"before,omitzero"`
-	Reason  string    `json:"reason,omitempty"` // for a blocked user: what is told
-	By      string    `json:"by"`               // the key of who did it
-	Created time.Time `json:"created"`          // the List sets it
-	// Until is when the tokens will have ended. Zero for a blocked user: until somebody
-	// takes it away.
+	Reason  string    `json:"reason,omitempty"` // shown to a blocked user
+	By      string    `json:"by"`               // name of the key that made the entry
+	Created time.Time `json:"created"`          // set by the List
+	// Until is when the revoked tokens expire. It is zero for a block, which lasts until it is
+	// removed.
 	Until time.Time `json:"until,omitzero"`
 }
 
-// The three kinds, as they begin the keys of the bucket.
+// Bucket key prefixes for the three kinds of entry.
 const (
-	blockKeyPrefix      = "block."  // and the user
-	userTokensKeyPrefix = "tokens." // and the user
-	tokenKeyPrefix      = "token."  // and the token's id
+	blockKeyPrefix      = "block."  // followed by the user
+	userTokensKeyPrefix = "tokens." // followed by the user
+	tokenKeyPrefix      = "token."  // followed by the token id
 )
 
-// Blocks is true for a blocked user.
+// Blocks reports whether the entry blocks a user.
 func (e Entry) Blocks() bool { return e.TokenID == "" && e.Before.IsZero() }
 
-// key is where the bucket has it.
+// key returns the entry's bucket key.
 func (e Entry) key() string {
 	switch {
 	case e.TokenID != "":
@@ -56,12 +55,12 @@ func (e Entry) key() string {
 	return userTokensKeyPrefix + e.User.Token()
 }
 
-// clocks is how much longer an entry counts than its tokens. They are accepted for as long
-// as leeway says, and on each node by its own clock; and one whose clock is ahead must not
-// take out what the others still need.
+// clockSkewMargin is how long an entry outlives its tokens. Each node accepts tokens by its own
+// clock plus the leeway, and a node whose clock is ahead must not delete entries that the
+// others still need.
 const clockSkewMargin = 24 * time.Hour
 
-// over is true when it is of no effect any more.
+// expired reports whether the entry no longer has any effect.
 func (e Entry) expired(now time.Time) bool {
 	return !e.Until.IsZero() && !now.Before(e.Until.Add(clockSkewMargin))
 }
@@ -106,14 +105,13 @@ func (e Entry) validateStored() error {
 	return nil
 }
 
-// equal compares everything but when.
+// equal compares all fields except Created.
 func (e Entry) equal(f Entry) bool {
 	return e.User == f.User && e.TokenID == f.TokenID && e.Reason == f.Reason && e.By == f.By &&
 		e.Before.Equal(f.Before) && e.Until.Equal(f.Until)
 }
 
-// normalized is the entry as it is kept. A time that lies between two milliseconds
-// becomes the later one.
+// normalized returns the entry in its stored form, with times rounded up to whole milliseconds.
 func (e Entry) normalized() Entry {
 	for _, t := range []*time.Time{&e.Before, &e.Created, &e.Until} {
 		if whole := t.UTC().Truncate(time.Millisecond); whole.Before(*t) {
@@ -125,8 +123,8 @@ func (e Entry) normalized() Entry {
 	return e
 }
 
-// decode reads the value under a key, which any release may have written. The error never
-// quotes the value.
+// decode parses a stored value, which any release may have written. The error never quotes the
+// value.
 func decode(key string, data []byte) (Entry, error) {
 	e, err := strictjson.DecodeRecord[Entry](data)
 	if err != nil {

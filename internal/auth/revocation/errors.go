@@ -2,13 +2,13 @@ package revocation
 
 import "errors"
 
-// What callers test for.
+// Sentinel errors.
 var (
-	// ErrInvalid: the entry breaks a rule of Validate.
+	// ErrInvalid means that the entry fails Validate.
 	ErrInvalid = errors.New("revocation is invalid")
-	// ErrTooMany: there are MaxEntries.
+	// ErrTooMany means that MaxEntries has been reached.
 	ErrTooMany = errors.New("there are too many revocations: unblock users or restore tokens")
-	// ErrUnavailable: the bucket does not work at the moment. For a write it is
-	// open whether it took place.
+	// ErrUnavailable means that the bucket is temporarily unavailable. A write that returns it
+	// may or may not have been applied.
 	ErrUnavailable = errors.New("revocations cannot be changed at the moment: try again")
 )

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// MaxEntries bounds how many there are.
+	// MaxEntries is the maximum number of entries.
 	MaxEntries = 100_000
 	// bucketName is the name of the bucket, which must exist.
 	bucketName = "revocations"
-	// sweepEvery is how often what is over is looked for.
+	// sweepInterval is how often expired entries are deleted.
 	sweepInterval = 10 * time.Minute
-	// sweepPage is how many are looked at at once.
+	// sweepPageSize is the number of entries that a sweep reads at a time.
 	sweepPageSize = 1000
 )
 
-// Options are the settings of a List. Zero means the default.
+// Options configures a List. A zero field selects its default.
 type Options = kvcache.Options
 
-// List is what is taken back. Safe for concurrent use.
+// List stores blocked users and revoked tokens. It is safe for concurrent use.
 type List struct {
 	bucket *kvcache.Bucket[Entry]
 	tasks  lifecycle.Group
@@ -40,7 +40,7 @@ type (
 	decision = kvcache.Decision[Entry]
 )
 
-// count is how many there are.
+// entryCounter is an index that counts the entries.
 type entryCounter struct{ n int }
 
 // Put implements kvcache.Index.
@@ -49,8 +49,8 @@ func (c *entryCounter) Put(string, Entry) { c.n++ }
 // Drop implements kvcache.Index.
 func (c *entryCounter) Drop(string, Entry) { c.n-- }
 
-// New returns the entries in the bucket "revocations", which nc may read and write. It
-// starts nothing. The connection stays the caller's.
+// New returns a List that is not yet started. nc must be allowed to read and write the bucket
+// "revocations"; the caller keeps ownership of it.
 func New(nc *nats.Conn, opts Options) *List {
 	values := kvcache.Codec[Entry]{ValidateKey: checkKey, Decode: decode, Encode: encode, Equal: Entry.equal}
 	return &List{bucket: kvcache.New(nc, bucketName, values, func() kvcache.Index[Entry] { return &entryCounter{} }, opts)}
@@ -65,18 +65,18 @@ func checkKey(key string) error {
 	return errors.New("the kind must be block, tokens or token")
 }
 
-// Start loads the bucket and returns when the view is whole. A list is started once.
+// Start loads the bucket and returns when the cache is complete. It may be called only once.
 func (l *List) Start(ctx context.Context) error {
 	if err := l.bucket.Start(ctx); err != nil {
 		return fmt.Errorf("revocations: %w", err)
 	}
 	l.tasks = lifecycle.Group{}                           // a Stop before Start has no effect
-	l.tasks.Go(func() { l.sweepLoop(l.tasks.Context()) }) // ends with Stop
+	l.tasks.Go(func() { l.sweepLoop(l.tasks.Context()) }) // exits on Stop
 	return nil
 }
 
-// Stop ends the watch, the notices and the sweeps. Stopping twice or without Start is
-// fine. Look-ups go on to answer from what was last known.
+// Stop stops the watch, change notifications and sweeps. It is safe to call twice, or without
+// Start. Lookups keep serving the last known data.
 func (l *List) Stop(ctx context.Context) error {
 	l.tasks.Stop()
 	if err := l.bucket.Stop(ctx); err != nil {
@@ -85,7 +85,7 @@ func (l *List) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Ready is nil while the view follows the bucket.
+// Ready returns nil while the cache is in sync with the bucket.
 func (l *List) Ready() error {
 	if err := l.bucket.Ready(); err != nil {
 		return fmt.Errorf("revocations: %w", err)
@@ -93,14 +93,14 @@ func (l *List) Ready() error {
 	return nil
 }
 
-// Doubt says that something may have been missed: Current waits until all is loaded anew.
+// Doubt marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (l *List) MarkStale() { l.bucket.MarkStale() }
 
-// Trust takes Doubt back.
+// Trust undoes Doubt.
 func (l *List) ClearStale() { l.bucket.ClearStale() }
 
-// Current returns when the look-ups are not older than a moment: at once, unless the
-// process stood still. The error wraps ErrUnavailable.
+// Current waits until the cache is up to date. It returns immediately unless the process has
+// stalled. The error wraps kvcache.ErrUnavailable.
 func (l *List) Current(ctx context.Context) error {
 	if err := l.bucket.Current(ctx); err != nil {
 		return fmt.Errorf("revocations: %w", err)
@@ -108,8 +108,8 @@ func (l *List) Current(ctx context.Context) error {
 	return nil
 }
 
-// Confirm returns when Blocked and Revoked show every acknowledged change for the user and the
-// token id, which may be empty. It needs a quorum.
+// Confirm waits until Blocked and Revoked reflect every acknowledged change for the user and
+// the token id, which may be empty. It needs a quorum.
 func (l *List) Confirm(ctx context.Context, user status.UserID, tokenID string) error {
 	keys := []string{Block(user).key(), userTokensEntry(user).key()}
 	if tokenID != "" && len(tokenID) <= MaxTokenIDBytes {
@@ -118,26 +118,26 @@ func (l *List) Confirm(ctx context.Context, user status.UserID, tokenID string) 
 	return l.bucket.Confirm(ctx, keys...)
 }
 
-// OnChange has f called when something was taken back or given back, on whatever node:
-// in order, from one goroutine. user is whose it is, "" for one token: nobody knows
-// whose that is. The list shows the change already. Call it before Start.
+// OnChange registers f to be called when an entry is added or removed on any node. user is ""
+// for an entry that names only a token. Calls are made in order from a single goroutine, after
+// the cache is updated. Call it before Start.
 func (l *List) OnChange(f func(user status.UserID)) {
 	l.bucket.OnChange(func(key string) {
 		var user status.UserID
 		for _, kind := range []string{blockKeyPrefix, userTokensKeyPrefix} {
 			if token, ok := strings.CutPrefix(key, kind); ok {
-				user, _ = status.UserIDFromToken(token) // checkKey has let it pass
+				user, _ = status.UserIDFromToken(token) // already validated by checkKey
 			}
 		}
 		f(user)
 	})
 }
 
-// Blocked returns why the user is blocked, if that is so.
+// Blocked reports whether the user is blocked, and returns the entry with the reason.
 func (l *List) Blocked(user status.UserID) (Entry, bool) { return l.lookup(Entry{User: user}) }
 
-// Revoked is true for a token of the user that counts no more, whether the user is
-// blocked or not. id is its claim jti, issued its iat; both may be missing.
+// Revoked reports whether the user's token is revoked, regardless of whether the user is
+// blocked. id and issued are its jti and iat claims; either may be zero.
 func (l *List) Revoked(user status.UserID, id string, issued time.Time) bool {
 	if id != "" && len(id) <= MaxTokenIDBytes {
 		if _, ok := l.lookup(Entry{TokenID: id}); ok {
@@ -145,22 +145,22 @@ func (l *List) Revoked(user status.UserID, id string, issued time.Time) bool {
 		}
 	}
 	e, ok := l.lookup(userTokensEntry(user))
-	// A token that does not say when it was issued counts as issued before.
+	// A token without iat counts as issued before the cutoff.
 	return ok && (e.Before.IsZero() || issued.Before(e.Before))
 }
 
-// TokensSince is when a token of the user must have been issued to count; zero for any
-// time, and for an entry that cannot be read.
+// IssuedAtCutoff returns the time before which the user's tokens are revoked. It is zero if
+// there is no entry or the entry is unreadable.
 func (l *List) IssuedAtCutoff(user status.UserID) time.Time {
 	e, _ := l.lookup(userTokensEntry(user))
 	return e.Before
 }
 
-// tokensOf is an entry that has the key of the user's tokens.
+// userTokensEntry returns an entry whose key is that of the user's token revocation.
 func userTokensEntry(user status.UserID) Entry { return Entry{User: user, Before: time.Unix(1, 0)} }
 
-// live is what is in force under the key of the entry. What cannot be read is: nobody
-// comes back because of it.
+// lookup returns the active entry with the same key as target. An unreadable entry counts as
+// active, so that corruption never restores access.
 func (l *List) lookup(target Entry) (Entry, bool) {
 	switch e := l.bucket.Get(target.key()); {
 	case e.State == kvcache.Absent, e.State == kvcache.Live && e.Value.expired(time.Now()):
@@ -170,19 +170,19 @@ func (l *List) lookup(target Entry) (Entry, bool) {
 	}
 }
 
-// Users returns up to limit users who are blocked, those after the given entry; the zero
-// Entry is before the first.
+// Users returns up to limit blocked users, starting after the given entry. Pass the zero Entry
+// for the first page.
 func (l *List) Users(after Entry, limit int) []Entry {
 	return l.page(after, blockKeyPrefix, limit, func(e Entry) bool { return e.Blocks() })
 }
 
-// Revocations returns likewise what is revoked of tokens.
+// Revocations is like Users but lists token revocations.
 func (l *List) Revocations(after Entry, limit int) []Entry {
 	return l.page(after, tokenKeyPrefix, limit, func(e Entry) bool { return !e.Blocks() })
 }
 
-// page goes on until the page is full or another kind begins: block, token and tokens
-// come in this order.
+// page collects entries until the page is full or another kind begins. Keys sort in the order
+// block, token, tokens.
 func (l *List) page(after Entry, kind string, limit int, matches func(Entry) bool) (page []Entry) {
 	from := kind
 	if after != (Entry{}) {
@@ -205,9 +205,9 @@ func (l *List) page(after Entry, kind string, limit int, matches func(Entry) boo
 	return page
 }
 
-// Take takes it back, in place of an earlier entry of the same user or token, and
-// returns it as it is kept; Created is now. Of the tokens of a user the later time counts,
-// of both times. Errors: ErrInvalid, ErrTooMany, ErrUnavailable.
+// Take adds a revocation, with Created set to now, and returns its stored form. It replaces an
+// earlier entry for the same user or token, except that a token revocation keeps the later
+// Before and Until. Errors: ErrInvalid, ErrTooMany, ErrUnavailable.
 func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 	e.Created = time.Now()
 	e = e.normalized()
@@ -242,11 +242,11 @@ func (l *List) count() (n int) {
 	return n
 }
 
-// Block is the entry of a user who is blocked, for GiveBack.
+// Block returns the entry that identifies a user's block, for use with GiveBack.
 func Block(user status.UserID) Entry { return Entry{User: user} }
 
-// GiveBack ends an entry, one that cannot be read too. It is false when there was none.
-// Errors: ErrUnavailable.
+// GiveBack removes a revocation, even if its entry is unreadable, and reports whether it
+// existed. Errors: ErrUnavailable.
 func (l *List) GiveBack(ctx context.Context, target Entry) (bool, error) {
 	existed := false
 	_, err := l.edit(ctx, target.key(), func(current *entry) (decision, error) {
@@ -264,8 +264,8 @@ func (l *List) edit(ctx context.Context, key string, decide func(*entry) (decisi
 	return e, err
 }
 
-// sweepUntil takes out what is over, until ctx ends. Each node does; what another has
-// taken out is not there any more.
+// sweepLoop deletes expired entries periodically until ctx is done. It runs on every node, and
+// skips entries that another node has already deleted.
 func (l *List) sweepLoop(ctx context.Context) {
 	l.sweep(ctx)
 	for range pause.Ticks(ctx.Done(), sweepInterval) {
@@ -286,7 +286,7 @@ func (l *List) sweep(ctx context.Context) {
 				return decision{Write: expired, Delete: expired, Next: current.Value, SkipSync: true}, nil
 			})
 			if err != nil {
-				return // the next sweep takes it
+				return // the next sweep will retry
 			}
 		}
 		if len(page) < sweepPageSize {

@@ -28,7 +28,7 @@ func TestRevocationAndRemovalReachAllNodes(t *testing.T) {
 	})
 	now := time.Now()
 	later := now.Add(time.Hour)
-	const ann = status.UserID("ann@example.com") // whose id is none of NATS's tokens
+	const ann = status.UserID("ann@example.com") // not a valid NATS subject token
 	mustRevoke(t, first, revocation.Entry{User: ann, Reason: "left us"})
 	mustRevoke(t, first, revocation.Entry{User: "bob", Before: now, Until: later})
 	mustRevoke(t, first, revocation.Entry{TokenID: "a.b*c", Until: later})
@@ -41,7 +41,7 @@ func TestRevocationAndRemovalReachAllNodes(t *testing.T) {
 			t.Errorf("%s: bob is blocked", name)
 		}
 		if since := l.IssuedAtCutoff("bob"); since.Before(now) || since.After(now.Add(time.Millisecond)) || !l.IssuedAtCutoff("carol").IsZero() {
-			t.Errorf("%s: bob's tokens count since %v, carol's since %v", name, since, l.IssuedAtCutoff("carol"))
+			t.Errorf("%s: cutoff is %v for bob, %v for carol", name, since, l.IssuedAtCutoff("carol"))
 		}
 		for _, tt := range []struct {
 			name   string
@@ -50,8 +50,8 @@ func TestRevocationAndRemovalReachAllNodes(t *testing.T) {
 			issued time.Time
 			want   bool
 		}{
-			{"bob's token of before", "bob", "", now.Add(-time.Second), true},
-			{"bob's token of no time", "bob", "", time.Time{}, true},
+			{"bob's old token", "bob", "", now.Add(-time.Second), true},
+			{"bob's token without iat", "bob", "", time.Time{}, true},
 			{"bob's fresh token", "bob", "", now.Add(time.Second), false},
 			{"carol's token", "carol", "", time.Time{}, false},
 			{"the token with the id", "carol", "a.b*c", now.Add(time.Second), true},
@@ -68,14 +68,14 @@ func TestRevocationAndRemovalReachAllNodes(t *testing.T) {
 			t.Errorf("given back %+v: %v, %v", target, existed, err)
 		}
 		if existed, err := second.GiveBack(t.Context(), target); err != nil || existed {
-			t.Errorf("given back again %+v: %v, %v", target, existed, err)
+			t.Errorf("second removal of %+v: %v, %v", target, existed, err)
 		}
 	}
-	testkit.Eventually(t, "it is given back here too", func() bool {
+	testkit.Eventually(t, "the removals reach the first node", func() bool {
 		_, blocked := first.Blocked(ann)
 		return !blocked && !first.Revoked("bob", "a.b*c", time.Time{})
 	})
-	testkit.Eventually(t, "all was told there", func() bool { mu.Lock(); defer mu.Unlock(); return len(notified) == 6 })
+	testkit.Eventually(t, "the second node is notified of all changes", func() bool { mu.Lock(); defer mu.Unlock(); return len(notified) == 6 })
 	if got, want := strings.Join(notified, " "), "ann@example.com bob  ann@example.com bob "; got != want {
 		t.Errorf("told %q, want %q", got, want)
 	}
@@ -97,7 +97,7 @@ func TestRequestEntryDefaultsAndValidation(t *testing.T) {
 	ann, one := revocation.Tokens{User: "ann"}, revocation.Tokens{TokenID: "t"}
 	for _, tt := range []struct {
 		r             revocation.Request
-		before, until time.Time // zero until: refused
+		before, until time.Time // a zero until means that the request is invalid
 	}{
 		{revocation.Request{Tokens: ann}, now, year},
 		{revocation.Request{Tokens: one}, time.Time{}, year},
@@ -130,16 +130,17 @@ func TestRepeatedRevocationKeepsLaterCutoff(t *testing.T) {
 	first := mustRevoke(t, l, revocation.Entry{User: "bob", Before: now, Until: now.Add(2 * time.Hour)})
 	second := mustRevoke(t, l, revocation.Entry{User: "bob", Before: now.Add(-time.Hour), Until: now.Add(time.Hour)})
 	if !second.Before.Equal(first.Before) || !second.Until.Equal(first.Until) {
-		t.Errorf("an earlier time has won: %+v after %+v", second, first)
+		t.Errorf("the earlier time was kept: %+v after %+v", second, first)
 	}
 	if !l.Revoked("bob", "", now.Add(-time.Minute)) {
-		t.Error("a token counts again")
+		t.Error("a revoked token is valid again")
 	}
 }
 
 const oneDay = 24 * time.Hour
 
-// token.leeway has tokens accepted after their end, and so has a node whose clock is behind.
+// An expired token can still be accepted because of token.leeway, or by a node whose clock is
+// behind.
 func TestRevocationOutlastsClockSkew(t *testing.T) {
 	t.Parallel()
 	l := startList(t, startEngine(t, t.TempDir()), nil)
@@ -147,7 +148,7 @@ func TestRevocationOutlastsClockSkew(t *testing.T) {
 	mustRevoke(t, l, revocation.Entry{TokenID: "t", Until: expiry})
 	mustRevoke(t, l, revocation.Entry{User: "bob", Before: expiry, Until: expiry})
 	if !l.Revoked("ann", "t", expiry) || !l.Revoked("bob", "", expiry.Add(-time.Minute)) {
-		t.Error("a revoked token counts again")
+		t.Error("a revoked token is valid again")
 	}
 }
 
@@ -159,21 +160,21 @@ func TestExpiredEntriesAreIgnoredAndSwept(t *testing.T) {
 	mustRevoke(t, l, revocation.Entry{TokenID: "t", Until: soon})
 	mustRevoke(t, l, revocation.Entry{User: "bob", Before: soon, Until: soon})
 	mustRevoke(t, l, revocation.Entry{User: "ann"})
-	testkit.Eventually(t, "both are over", func() bool { return !l.Revoked("bob", "t", time.Time{}) })
+	testkit.Eventually(t, "both entries expire", func() bool { return !l.Revoked("bob", "t", time.Time{}) })
 	if list := l.Revocations(revocation.Entry{}, 10); len(list) != 0 {
-		t.Errorf("what is over is listed: %+v", list)
+		t.Errorf("expired entries are listed: %+v", list)
 	}
-	startList(t, e, nil) // looks when it starts
+	startList(t, e, nil) // sweeps at startup
 	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "two are marked as deleted", func() bool {
 		s, err := js.Stream(t.Context(), "KV_revocations")
-		return err == nil && s.CachedInfo().State.LastSeq == 5 // three, and two markers
+		return err == nil && s.CachedInfo().State.LastSeq == 5 // three entries and two delete markers
 	})
 	if _, blocked := l.Blocked("ann"); !blocked {
-		t.Error("a block has ended by itself")
+		t.Error("a block expired")
 	}
 }
 
@@ -192,13 +193,13 @@ func TestCorruptEntryAppliesUntilRemoved(t *testing.T) {
 	l := startList(t, e, nil)
 	_, blocked := l.Blocked("ann")
 	if !blocked || !l.Revoked("bob", "", time.Now().Add(time.Hour)) || !l.Revoked("carol", "t", time.Now()) {
-		t.Error("somebody comes back because an entry cannot be read")
+		t.Error("a corrupt entry restored access")
 	}
 	if _, err := l.GiveBack(t.Context(), revocation.Block("ann")); err != nil {
 		t.Fatal(err)
 	}
 	if _, blocked := l.Blocked("ann"); blocked {
-		t.Error("it cannot be given back")
+		t.Error("the corrupt entry was not removed")
 	}
 }
 
@@ -266,18 +267,18 @@ func TestInvalidEntriesAreRejected(t *testing.T) {
 	l := startList(t, startEngine(t, t.TempDir()), nil)
 	now := time.Now()
 	for name, e := range map[string]revocation.Entry{
-		"nothing":                 {},
-		"a user and a token":      {User: "a", TokenID: "t", Until: now},
-		"a token without an end":  {TokenID: "t"},
-		"tokens without an end":   {User: "a", Before: now},
-		"a block that ends":       {User: "a", Until: now},
-		"a token before a time":   {TokenID: "t", Before: now, Until: now},
-		"a long id":               {TokenID: strings.Repeat("t", 257), Until: now},
-		"a long reason":           {User: "a", Reason: strings.Repeat("r", 124)},
-		"a reason of two lines":   {User: "a", Reason: "one\ntwo"},
-		"a reason for a token":    {TokenID: "t", Reason: "stolen", Until: now},
-		"a time that none writes": {TokenID: "t", Until: time.Date(12000, 1, 1, 0, 0, 0, 0, time.UTC)},
-		"a user who is none":      {User: "a\x00"},
+		"nothing":                      {},
+		"a user and a token":           {User: "a", TokenID: "t", Until: now},
+		"token without expiry":         {TokenID: "t"},
+		"user's tokens without expiry": {User: "a", Before: now},
+		"block with expiry":            {User: "a", Until: now},
+		"token with a cutoff":          {TokenID: "t", Before: now, Until: now},
+		"a long id":                    {TokenID: strings.Repeat("t", 257), Until: now},
+		"a long reason":                {User: "a", Reason: strings.Repeat("r", 124)},
+		"a reason of two lines":        {User: "a", Reason: "one\ntwo"},
+		"a reason for a token":         {TokenID: "t", Reason: "stolen", Until: now},
+		"year beyond RFC 3339":         {TokenID: "t", Until: time.Date(12000, 1, 1, 0, 0, 0, 0, time.UTC)},
+		"invalid user":                 {User: "a\x00"},
 	} {
 		if _, err := l.Take(t.Context(), e); !errors.Is(err, revocation.ErrInvalid) {
 			t.Errorf("%s: %v", name, err)
@@ -306,7 +307,7 @@ func TestRepeatedRevocationUpdatesEntry(t *testing.T) {
 			t.Errorf("kept is %+v, want %+v", got, e)
 		}
 		if again, err := l.Take(t.Context(), e); err != nil || !again.Created.Equal(created) {
-			t.Errorf("the same once more is written anew: %+v, %v", again, err)
+			t.Errorf("an identical revocation rewrote the entry: %+v, %v", again, err)
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// startEngine runs the server in the folder.
+// startEngine starts the server in dir.
 func startEngine(t testing.TB, dir string) *engine.Engine {
 	t.Helper()
 	return enginetest.Start(t, enginetest.OptionsIn(t, dir))
@@ -37,7 +37,7 @@ func connect(t testing.TB, e *engine.Engine) *nats.Conn {
 	return enginetest.Connect(t, e, natsconf.ComponentRevocations)
 }
 
-// startList starts a list on a connection of its own, as each node has one.
+// startList starts a list on its own connection, like a separate node.
 func startList(t testing.TB, e *engine.Engine, onChange func(status.UserID)) *revocation.List {
 	t.Helper()
 	l := revocation.New(connect(t, e), revocation.Options{})

@@ -7,20 +7,21 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// DefaultKept is how long revoked tokens are remembered where nobody says when they end,
-// MaxKept the longest.
+// DefaultRetention is how long a revocation is kept if the tokens' expiry is not given.
+// MaxRetention is the upper limit.
 const (
 	DefaultRetention = 365 * 24 * time.Hour
 	MaxRetention     = 10 * DefaultRetention
 )
 
-// Tokens says which: those of a user, or the one with an id.
+// Tokens selects either all tokens of a user or one token by id.
 type Tokens struct {
 	User    status.UserID `json:"user,omitempty"`
-	TokenID string        `json:"jti,omitempty"` // by its claim jti
+	TokenID string        `json:"jti,omitempty"` // the jti claim
 }
 
-// Entry is what GiveBack takes. Errors: ErrInvalid.
+// Entry returns the entry to pass to List.GiveBack to remove the revocation. Errors:
+// ErrInvalid.
 func (t Tokens) Entry() (Entry, error) {
 	if (t.User == "") == (t.TokenID == "") {
 		return Entry{}, fmt.Errorf("%w: specify exactly one of a user and a token id", ErrInvalid)
@@ -32,17 +33,17 @@ func (t Tokens) Entry() (Entry, error) {
 	return e, e.Validate()
 }
 
-// Request takes tokens back: the one, or those of the user that were issued before a time,
-// by their claim iat.
+// Request revokes one token, or all tokens of a user whose iat claim is before a given time.
 type Request struct {
 	Tokens
-	Before time.Time `json:"before,omitzero"` // with User; default now
-	// Until is when the last of the tokens will have ended. Default: DefaultKept from
-	// now, or from Before if that is later.
+	Before time.Time `json:"before,omitzero"` // only with User; default now
+	// Until is when the last of the tokens expires. Default: DefaultRetention from now, or from
+	// Before if that is later.
 	Until time.Time `json:"until,omitzero"`
 }
 
-// Entry is what Take takes. by is the key of who asks. Errors: ErrInvalid.
+// Entry returns the revocation entry to pass to List.Take. by is the name of the requesting
+// key. Errors: ErrInvalid.
 func (r Request) Entry(now time.Time, by string) (Entry, error) {
 	e, err := r.Tokens.Entry()
 	if err != nil {

@@ -7,28 +7,27 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// Authority says whose user JWTs are grants here. What nats-server checks before it
-// lets a connection in by a JWT of its callout (2.15.2, auth_callout.go) is checked
-// again, or in its place: who signed it, for which account, until when, and for which
-// kind of connection.
+// Authority validates user JWTs and converts them to grants. It makes the same checks as
+// nats-server does on a callout's JWT (2.15.2, auth_callout.go): issuer, account, validity
+// period and connection type.
 type Authority struct {
-	// Issuer is the public account key that signs: auth_callout's issuer.
+	// Issuer is the public account key that signs the JWTs: auth_callout's issuer.
 	Issuer string
-	// Account is where browsers belong: the JWT's audience.
+	// Account is the clients' account, which must be the JWT's audience.
 	Account string
 }
 
-// Grant reads a user JWT that is to hold from now on.
+// Grant verifies a user JWT that must be valid at now, and compiles it.
 func (a Authority) Grant(userJWT string, now time.Time) (*Grant, error) {
-	claims, err := jwt.DecodeUserClaims(userJWT) // verifies against the issuer it names
+	claims, err := jwt.DecodeUserClaims(userJWT) // checks the signature against the stated issuer
 	if err != nil {
 		return nil, fmt.Errorf("user JWT: %w", err)
 	}
 	return a.GrantSigned(claims, now)
 }
 
-// GrantSigned is Grant for claims that this process has just signed. It checks everything but
-// the signature, whose verification would cost twice as much as signing.
+// GrantSigned is like Grant for claims that this process has just signed. It checks everything
+// but the signature, whose verification would cost twice as much as signing.
 func (a Authority) GrantSigned(claims *jwt.UserClaims, now time.Time) (*Grant, error) {
 	types := claims.AllowedConnectionTypes
 	switch {
@@ -41,7 +40,7 @@ func (a Authority) GrantSigned(claims *jwt.UserClaims, now time.Time) (*Grant, e
 	case claims.NotBefore > now.Unix():
 		return nil, fmt.Errorf("user JWT: it is not valid before %v", time.Unix(claims.NotBefore, 0).UTC())
 	case len(types) != 1 || types[0] != jwt.ConnectionTypeInProcess:
-		// Any other would let the token in on the NATS port, where no gateway is.
+		// Any other type would let the token in on the NATS port, bypassing the gateway.
 		return nil, fmt.Errorf("user JWT: it allows the connection types %q, expected only %s", []string(types), jwt.ConnectionTypeInProcess)
 	}
 	return GrantOf(claims)

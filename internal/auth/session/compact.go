@@ -10,23 +10,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// shape is a list of allowed subjects that has, for each of the conversations, the
-// same few subjects: so does our own callout write it. It is decided from the
-// conversations alone, in a fiftieth of the memory of the rules that it stands for. A
-// list of any other shape, as of a callout of a team's own, is compiled to rules.
+// compactAllowList represents an allow list that has the same few subjects for every
+// conversation, as the built-in callout writes it. It stores only the conversation ids, which
+// takes about a fiftieth of the memory of compiled rules. Other lists, such as those of an
+// external callout, are compiled to rules.
 type compactAllowList struct {
-	conversations []status.ConversationID // sorted; the grant's
-	// take finds the conversation whose subjects would cover the subject, if it is
-	// among them.
+	conversations []status.ConversationID // sorted; shared with the grant
+	// conversationOf returns the conversation of a subject that has one of the standard forms.
 	conversationOf func(subject string) (status.ConversationID, bool)
-	extra          []string // what the list has beside them, without queue groups
+	extra          []string // other entries, none with a queue group
 }
 
-// mostMore is how many other subjects a shape may have: they are compared one by one.
+// maxExtraSubjects limits the extra entries, which are matched linearly.
 const maxExtraSubjects = 8
 
-// shapeOf is false for a list that has not all the subjects of each conversation, or
-// too much beside them.
+// newCompactAllowList returns false if the list lacks a standard subject of some conversation,
+// or has too many other entries.
 func newCompactAllowList(list jwt.StringList, conversations []status.ConversationID, subjects func(status.ConversationID) []string, conversationOf func(string) (status.ConversationID, bool)) (*compactAllowList, bool) {
 	s := &compactAllowList{conversations: conversations, conversationOf: conversationOf}
 	missing := map[string]bool{}
@@ -44,7 +43,7 @@ func newCompactAllowList(list jwt.StringList, conversations []status.Conversatio
 			}
 			continue
 		}
-		if len(s.extra) == maxExtraSubjects || !natsproto.IsPattern(entry) { // a queue group has a space
+		if len(s.extra) == maxExtraSubjects || !natsproto.IsPattern(entry) { // rejects queue group entries, which contain a space
 			return nil, false
 		}
 		s.extra = append(s.extra, strings.Clone(entry))
@@ -52,7 +51,7 @@ func newCompactAllowList(list jwt.StringList, conversations []status.Conversatio
 	return s, remaining == 0 && len(list) > 0
 }
 
-// covers is true when the list has an entry that covers the subject.
+// covers reports whether an entry of the list matches the subject.
 func (s *compactAllowList) covers(subject string) bool {
 	if c, ok := s.conversationOf(subject); ok {
 		if _, known := slices.BinarySearch(s.conversations, c); known {
@@ -108,8 +107,8 @@ func hasEmptyToken(subject string) bool {
 	return subject == "" || subject[0] == '.' || subject[len(subject)-1] == '.' || strings.Contains(subject, "..")
 }
 
-// joined returns the same ids in one piece of memory, so that nothing else is kept for
-// them.
+// packIDs copies the ids into a single allocation, so that they do not keep larger strings
+// alive.
 func packIDs(ids []status.ConversationID) []status.ConversationID {
 	size := 0
 	for _, id := range ids {

@@ -13,7 +13,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ownClaims writes what our own callout does for conversations with ids of so many bytes.
+// builtInClaims returns claims like those of the built-in callout, with conversation ids of
+// idBytes bytes.
 func builtInClaims(conversations, idBytes int) *jwt.UserClaims {
 	c := jwt.NewUserClaims("preview")
 	c.Name = "alice"
@@ -54,13 +55,13 @@ func TestOnlyBuiltInAllowListsAreCompacted(t *testing.T) {
 		c := builtInClaims(1, 1)
 		change(c)
 		if grantOf(t, c).IsCompact() {
-			t.Errorf("%s: taken for the shape of our own callout", name)
+			t.Errorf("%s: the list was compacted", name)
 		}
 	}
 	everything := builtInClaims(0, 1)
 	everything.Pub.Allow = nil
 	if g := grantOf(t, everything); g.IsCompact() || !g.CanPublish("edge.0.join") {
-		t.Error("no list is taken for an empty one")
+		t.Error("a missing list was treated as an empty one")
 	}
 	for _, n := range []int{0, 1, 100} {
 		if !grantOf(t, builtInClaims(n, 3)).IsCompact() {
@@ -86,7 +87,7 @@ func FuzzCompactAllowListMatchesRules(f *testing.F) {
 		rules, rulesErr := session.UncompactedGrantOf(c)
 		if err != nil || rulesErr != nil {
 			if (err == nil) != (rulesErr == nil) {
-				t.Fatalf("entry %q: %v by its shape, %v by rules", extra, err, rulesErr)
+				t.Fatalf("entry %q: %v when compact, %v with rules", extra, err, rulesErr)
 			}
 			return
 		}
@@ -99,7 +100,7 @@ func FuzzCompactAllowListMatchesRules(f *testing.F) {
 	})
 }
 
-// held is how many bytes of memory each of n grants takes that make returns.
+// heapBytesPerGrant creates n grants and returns their average heap size.
 func heapBytesPerGrant(n int, make func() *session.Grant) int {
 	grants := [](*session.Grant){}
 	measure := func() uint64 {
@@ -120,7 +121,7 @@ func heapBytesPerGrant(n int, make func() *session.Grant) int {
 
 func TestGrantBytesIsUpperBound(t *testing.T) {
 	const maxBytes = 16 << 10
-	rules := func(c *jwt.UserClaims) *jwt.UserClaims { // as a callout of a team's own may write them
+	rules := func(c *jwt.UserClaims) *jwt.UserClaims { // as an external callout might write them
 		c.Sub.Allow = append(c.Sub.Allow, "status.0.engine q")
 		c.Pub.Allow = append(c.Pub.Allow, "edge.0.join q")
 		return c
@@ -134,27 +135,27 @@ func TestGrantBytesIsUpperBound(t *testing.T) {
 		{"one conversation", builtInClaims(1, 36), true},
 		{"100 conversations", builtInClaims(100, 36), true},
 		{"100 with the longest ids", builtInClaims(100, 128), true},
-		{"100 of another shape", rules(builtInClaims(100, 36)), false},
+		{"100, not compact", rules(builtInClaims(100, 36)), false},
 	} {
 		signed := sign(t, func(u *jwt.UserClaims) { u.Name, u.Sub, u.Pub = c.claims.Name, c.claims.Sub, c.claims.Pub })
 		var g *session.Grant
 		bytes := heapBytesPerGrant(50, func() *session.Grant {
 			var err error
-			// A JWT of its own, as each verdict is: what the grant keeps of it shows.
+			// Clone the JWT, so that any part that the grant retains is measured.
 			if g, err = authority.Grant(strings.Clone(signed), time.Now()); err != nil {
 				t.Fatal(err)
 			}
 			return g
 		})
 		if g.IsCompact() != c.compact {
-			t.Errorf("%s: of our own shape is %v", c.name, g.IsCompact())
+			t.Errorf("%s: IsCompact = %v", c.name, g.IsCompact())
 		}
-		t.Logf("%s: %d bytes, %d are said", c.name, bytes, g.Bytes())
+		t.Logf("%s: %d bytes, estimated %d", c.name, bytes, g.Bytes())
 		if c.compact && bytes > maxBytes {
 			t.Errorf("%s: %d bytes, at most %d are allowed", c.name, bytes, maxBytes)
 		}
 		if bytes > g.Bytes() {
-			t.Errorf("%s: %d bytes, and it says %d", c.name, bytes, g.Bytes())
+			t.Errorf("%s: %d bytes, estimated only %d", c.name, bytes, g.Bytes())
 		}
 	}
 }
@@ -173,8 +174,8 @@ func TestPermissionChecksDoNotAllocate(t *testing.T) {
 	}
 }
 
-// BenchmarkGrant decides on subscriptions by a grant of 100 conversations: of our own
-// shape, and by rules, which is what each grant had before.
+// BenchmarkGrant compares the compact form with compiled rules for a grant of 100
+// conversations.
 func BenchmarkGrant(b *testing.B) {
 	claims := builtInClaims(100, 36)
 	rules, err := session.UncompactedGrantOf(claims)

@@ -6,10 +6,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// HasShape says whether both lists have the shape that our own callout gives them.
+// IsCompact reports whether both allow lists are stored in compact form.
 func (g *Grant) IsCompact() bool { return g.sub.compact != nil && g.pub.compact != nil }
 
-// RulesOf is GrantOf without the shape, whatever the lists are.
+// UncompactedGrantOf is like GrantOf but always compiles the lists to rules.
 func UncompactedGrantOf(claims *jwt.UserClaims) (*Grant, error) {
 	none := func(string) (status.ConversationID, bool) { return "", false }
 	subjects := func(status.ConversationID) []string { return []string{"no such entry"} }

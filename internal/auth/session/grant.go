@@ -13,42 +13,41 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Grant is a signed user JWT with its permissions compiled: the one authority
-// on what a session may do. It does not change; a regrant makes a new one, and Without one
-// of less. Safe for concurrent use.
+// Grant is a signed user JWT with its permissions compiled. It is the sole authority on what a
+// session may do. It is immutable and safe for concurrent use; renewals and Without create new
+// grants.
 type Grant struct {
-	// User is who holds the grant: the JWT's name.
+	// User is the grant's holder, from the JWT's name.
 	User status.UserID
-	// Expires is when the grant ends; the zero time means never.
+	// Expires is when the grant expires. The zero time means never.
 	Expires time.Time
-	// MaxSubscriptions and MaxPayloadBytes bound the connection; -1 means that
-	// the JWT sets no bound.
+	// MaxSubscriptions and MaxPayloadBytes are per-connection limits; -1 means unlimited.
 	MaxSubscriptions int
 	MaxPayloadBytes  int
-	// MaxCategories and MaxChanges are the tags categories:N and changes:N: how
-	// many categories the connection may have, and how many subscription changes
-	// a minute its user. 0 means that the JWT does not say; -1 that there is no
-	// bound.
+	// MaxCategories and MaxChanges come from the tags categories:N and changes:N. They limit
+	// the categories per connection and the user's subscription changes per minute. 0 means
+	// that the tag is absent, and -1 means unlimited.
 	MaxCategories int
 	MaxChanges    int
-	// MaxCategoriesPerConversation is the tag categories_per_conversation:N, likewise.
+	// MaxCategoriesPerConversation comes from the tag categories_per_conversation:N, with the
+	// same special values.
 	MaxCategoriesPerConversation int
-	// Conversations are those that the grant lets its holder subscribe in, sorted.
+	// Conversations lists the conversations in which the holder may subscribe, sorted.
 	Conversations []status.ConversationID
 
 	sub, pub permissions
 
-	// denied has the last token of each subject that may not be received.
+	// denied holds the last token of each subject in the subscribe deny list.
 	denied []string
 
-	removed []status.ConversationID // allowed by sub and pub, and not by the grant: see Without
+	removed []status.ConversationID // removed by Without, although sub and pub still allow them
 }
 
-// bytesOfGrant is what a grant takes beside its conversations and permissions.
+// grantOverheadBytes estimates a grant's memory apart from its conversations and permissions.
 const grantOverheadBytes = 512
 
-// Bytes is about how much memory the grant takes, rather too much than too little.
-// Nothing of the JWT is kept.
+// Bytes returns a conservative estimate of the grant's memory use. The JWT itself is not
+// retained.
 func (g *Grant) Bytes() int {
 	n := grantOverheadBytes + len(g.User) + g.sub.bytes() + g.pub.bytes()
 	for _, all := range [][]status.ConversationID{g.Conversations, g.removed} {
@@ -59,8 +58,8 @@ func (g *Grant) Bytes() int {
 	return n
 }
 
-// Without is the same grant without the conversations: less than the JWT allows, until
-// there is another one.
+// Without returns a copy of the grant that excludes the given conversations. It restricts
+// access until a new JWT is issued.
 func (g *Grant) Without(lost []status.ConversationID) *Grant {
 	rest := *g
 	isLost := func(c status.ConversationID) bool { return slices.Contains(lost, c) }
@@ -69,8 +68,7 @@ func (g *Grant) Without(lost []status.ConversationID) *Grant {
 	return &rest
 }
 
-// GrantOf compiles the claims of a user JWT, whether they are signed or only what
-// would be.
+// GrantOf compiles user JWT claims without validating them. They need not be signed.
 func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 	var err error
 	g := &Grant{
@@ -104,7 +102,7 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 	return g, nil
 }
 
-// tagNumber reads the tag name:N, 0 when there is none or it is no number.
+// tagNumber returns N from the tag name:N, or 0 if the tag is absent or not a number.
 func tagNumber(tags jwt.TagList, name string) int {
 	for _, tag := range tags {
 		value, ok := strings.CutPrefix(tag, name+":")
@@ -118,8 +116,8 @@ func tagNumber(tags jwt.TagList, name string) int {
 	return 0
 }
 
-// CanSubscribe decides on a SUB of subject, in queue group queue unless it is
-// "", as nats-server does with the same JWT, except for latest feeds.
+// CanSubscribe reports whether a SUB to subject is allowed, in the given queue group unless
+// that is "". It matches nats-server's decision for the same JWT, except for latest feeds.
 func (g *Grant) CanSubscribe(subject, queue string) bool {
 	if IsLatest(subject) {
 		return g.canSubscribeLatest(subject, queue)
@@ -127,8 +125,8 @@ func (g *Grant) CanSubscribe(subject, queue string) bool {
 	return !g.isRemoved(subject, subscriptionConversation) && g.sub.subscribe(subject, queue)
 }
 
-// Filters is true when a subscription that is allowed may still reach over
-// subjects that the grant denies: then CanReceive decides on each message.
+// Filters reports whether an allowed subscription may match denied subjects, in which case each
+// message must be checked with CanReceive.
 func (g *Grant) Filters() bool { return g.sub.deny != nil }
 
 // ReceivesAll reports whether the grant covers every category of the conversation.
@@ -138,16 +136,17 @@ func (g *Grant) ReceivesAll(c status.ConversationID) bool {
 	})
 }
 
-// CanReceive decides on the delivery of a message on subject to a subscription,
-// in queue group queue unless it is "", as nats-server does with the same JWT.
+// CanReceive reports whether a message on subject may be delivered to a subscription, in the
+// given queue group unless that is "". It matches nats-server's decision for the same JWT.
 func (g *Grant) CanReceive(subject, queue string) bool { return g.sub.receive(subject, queue) }
 
-// CanPublish decides on a PUB to subject, as nats-server does with the same JWT.
+// CanPublish reports whether a PUB to subject is allowed. It matches nats-server's decision for
+// the same JWT.
 func (g *Grant) CanPublish(subject string) bool {
 	return !g.isRemoved(subject, requestConversation) && g.pub.publish(subject)
 }
 
-// isWithdrawn is true for a subject of a conversation that the grant is without.
+// isRemoved reports whether the subject belongs to a conversation removed by Without.
 func (g *Grant) isRemoved(subject string, conversationOf func(string) (status.ConversationID, bool)) bool {
 	if len(g.removed) == 0 {
 		return false
@@ -156,18 +155,18 @@ func (g *Grant) isRemoved(subject string, conversationOf func(string) (status.Co
 	return ok && slices.Contains(g.removed, c)
 }
 
-// Covers is true when the conversation is among the granted.
+// Covers reports whether the grant includes the conversation.
 func (g *Grant) Covers(c status.ConversationID) bool {
 	_, ok := g.Index(c)
 	return ok
 }
 
-// Index is where the conversation stands in Conversations, and whether it does.
+// Index returns the conversation's index in Conversations and whether it is present.
 func (g *Grant) Index(c status.ConversationID) (int, bool) {
 	return slices.BinarySearch(g.Conversations, c)
 }
 
-// Expired is true when the grant has ended at the time now.
+// Expired reports whether the grant has expired at now.
 func (g *Grant) Expired(now time.Time) bool {
 	return !g.Expires.IsZero() && !now.Before(g.Expires)
 }

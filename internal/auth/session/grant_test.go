@@ -35,7 +35,7 @@ func publicOf(kp nkeys.KeyPair) string {
 	return public
 }
 
-// sign makes a user JWT.
+// sign returns a signed user JWT.
 func sign(t *testing.T, change func(*jwt.UserClaims)) string {
 	t.Helper()
 	return signBy(t, issuer, change)
@@ -77,16 +77,16 @@ func TestGrantReflectsJWTClaims(t *testing.T) {
 		t.Fatalf("conversations %v", g.Conversations)
 	}
 	if g.Expired(end.Add(-time.Second)) || !g.Expired(end) {
-		t.Fatal("expiry is off")
+		t.Fatal("wrong expiry")
 	}
 	if !g.CanPublish("edge.c1.join") || g.CanPublish("edge.c2.join") || !g.CanSubscribe("status.c2.tool", "") || g.CanSubscribe("status.c1.tool", "") {
-		t.Fatal("permissions are off")
+		t.Fatal("wrong permissions")
 	}
 	if g.MaxCategories != 7 || g.MaxChanges != 0 {
 		t.Fatalf("tags: %d categories, %d changes", g.MaxCategories, g.MaxChanges)
 	}
 	if g.Filters() || !g.CanReceive("status.c1.engine", "") {
-		t.Fatal("there is no deny list")
+		t.Fatal("messages are filtered without a deny list")
 	}
 }
 
@@ -95,10 +95,10 @@ func TestForgedGrantIsRejected(t *testing.T) {
 	parts := strings.Split(signed, ".")
 	other := strings.Split(sign(t, func(c *jwt.UserClaims) { c.Name = "mallory" }), ".")
 	for name, forged := range map[string]string{
-		"empty":                   "",
-		"no JWT":                  "eyJ.eyJ.eyJ",
-		"another one's claims":    parts[0] + "." + other[1] + "." + parts[2],
-		"another one's signature": parts[0] + "." + parts[1] + "." + other[2],
+		"empty":                    "",
+		"no JWT":                   "eyJ.eyJ.eyJ",
+		"claims of another JWT":    parts[0] + "." + other[1] + "." + parts[2],
+		"signature of another JWT": parts[0] + "." + parts[1] + "." + other[2],
 	} {
 		if _, err := authority.Grant(forged, time.Now()); err == nil {
 			t.Errorf("%s: accepted", name)
@@ -106,27 +106,27 @@ func TestForgedGrantIsRejected(t *testing.T) {
 	}
 }
 
-// What nats-server refuses of its callout is no grant here either, whichever way it came.
+// A JWT that nats-server would reject from its callout must be rejected here too.
 func TestAuthorityValidatesClaims(t *testing.T) {
 	now := time.Now()
 	for _, c := range []struct {
 		name   string
 		by     nkeys.KeyPair
 		change func(*jwt.UserClaims)
-		want   string // of the error; "" for a grant
+		want   string // error substring; "" for a grant
 	}{
-		{"as it should be", issuer, func(*jwt.UserClaims) {}, ""},
-		{"an end in the future", issuer, func(c *jwt.UserClaims) { c.Expires = now.Unix() + 1 }, ""},
+		{"valid", issuer, func(*jwt.UserClaims) {}, ""},
+		{"expires in the future", issuer, func(c *jwt.UserClaims) { c.Expires = now.Unix() + 1 }, ""},
 		{"signed by another account", newAccountKey(), func(*jwt.UserClaims) {}, "expected the callout's issuer"},
 		{"on behalf of another account", issuer, func(c *jwt.UserClaims) { c.IssuerAccount = publicOf(newAccountKey()) }, "expected the callout's issuer"},
 		{"for another account", issuer, func(c *jwt.UserClaims) { c.Audience = "SYS" }, `for the account "SYS"`},
 		{"for no account", issuer, func(c *jwt.UserClaims) { c.Audience = "" }, `for the account ""`},
-		{"it ends now", issuer, func(c *jwt.UserClaims) { c.Expires = now.Unix() }, "it expired"},
-		{"it begins later", issuer, func(c *jwt.UserClaims) { c.NotBefore = now.Unix() + 1 }, "it is not valid before"},
+		{"expires now", issuer, func(c *jwt.UserClaims) { c.Expires = now.Unix() }, "it expired"},
+		{"not yet valid", issuer, func(c *jwt.UserClaims) { c.NotBefore = now.Unix() + 1 }, "it is not valid before"},
 		{"for connections of another type", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes = jwt.StringList{"WEBSOCKET"} }, "WEBSOCKET"},
-		{"for those on the NATS port as well", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes.Add("STANDARD") }, "STANDARD"},
+		{"also for the NATS port", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes.Add("STANDARD") }, "STANDARD"},
 		{"for connections of every type", issuer, func(c *jwt.UserClaims) { c.AllowedConnectionTypes = nil }, "expected only IN_PROCESS"},
-		{"with a subject that is none", issuer, func(c *jwt.UserClaims) { c.Sub.Deny.Add("a..b") }, "subscribe permissions"},
+		{"invalid subject", issuer, func(c *jwt.UserClaims) { c.Sub.Deny.Add("a..b") }, "subscribe permissions"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g, err := authority.Grant(signBy(t, c.by, c.change), now)
@@ -155,8 +155,8 @@ func TestReceivesAllIgnoresUnrelatedDenyRules(t *testing.T) {
 
 func TestWithoutKeepsOtherConversations(t *testing.T) {
 	rules := builtInClaims(3, 1)
-	rules.Sub.Allow[1] = "status.0.engine" // not the shape of our own callout
-	for name, claims := range map[string]*jwt.UserClaims{"our own shape": builtInClaims(3, 1), "rules": rules} {
+	rules.Sub.Allow[1] = "status.0.engine" // prevents the compact form
+	for name, claims := range map[string]*jwt.UserClaims{"compact": builtInClaims(3, 1), "rules": rules} {
 		t.Run(name, func(t *testing.T) {
 			original := grantOf(t, claims)
 			g := original.Without([]status.ConversationID{"0"}).Without([]status.ConversationID{"1"})
@@ -172,11 +172,11 @@ func TestWithoutKeepsOtherConversations(t *testing.T) {
 					}
 				}
 				if !original.Covers(c) || !original.CanSubscribe("status."+string(c)+".engine", "") {
-					t.Errorf("the grant itself has lost %s", c)
+					t.Errorf("the original grant lost %s", c)
 				}
 			}
 			if !g.CanSubscribe("_INBOX.a", "") || g.User != original.User {
-				t.Error("more than the conversations is lost")
+				t.Error("Without removed more than the conversations")
 			}
 		})
 	}

@@ -9,23 +9,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Filter says which connections are asked for.
+// Filter selects connections.
 type Filter struct {
-	// User is whose; "" for everybody's.
+	// User selects one user's connections; "" for all users.
 	User status.UserID
-	// Text is part of the user id, in any letter case; "" for any.
+	// Text is a case-insensitive substring of the user id; "" for any.
 	Text string
-	// Conversation is one in which they have a subscription; "" for any.
+	// Conversation selects connections with a subscription in it; "" for any.
 	Conversation status.ConversationID
-	// After leaves out those whose number is not greater.
+	// After selects connections with a greater number, for paging.
 	After uint64
-	// Limit is how many at most, by number; 0 for all.
+	// Limit is the maximum number of results, ordered by number; 0 for all.
 	Limit int
 }
 
-// ID names a connection on all nodes: "n1/5" is the fifth of the node n1.
+// ID identifies a connection across the cluster: "n1/5" is connection 5 on node n1.
 type ID struct {
-	Node   string // "" where nobody else is
+	Node   string // "" on a single node
 	Number uint64
 }
 
@@ -52,34 +52,34 @@ func (id *ID) UnmarshalText(text []byte) (err error) {
 	return nil
 }
 
-// Info is what operators may know of one connection. A token is not part of it.
+// Info describes a connection for operators. It never contains a token.
 type Info struct {
 	ID      ID            `json:"id"`
 	User    status.UserID `json:"user"`
-	Address string        `json:"address"` // the browser's, without the port
+	Address string        `json:"address"` // client address, without the port
 	// Transport is websocket, sse or phoenix. Older nodes leave it out.
 	Transport string `json:"transport,omitempty"`
 	// ConnectedAt is when the WebSocket was opened, UTC.
 	ConnectedAt time.Time `json:"connected_at,omitzero"`
-	// Name, Lang and Version are what CONNECT said.
+	// Name, Lang and Version come from CONNECT.
 	Name    string `json:"name,omitempty"`
 	Lang    string `json:"lang,omitempty"`
 	Version string `json:"version,omitempty"`
-	// Expires is when the grant ends, UTC; zero for never.
+	// Expires is when the grant expires, in UTC; zero for never.
 	Expires time.Time `json:"expires,omitzero"`
-	// Conversations are those in which it has a subscription, sorted.
+	// Conversations lists the conversations with a subscription, sorted.
 	Conversations []status.ConversationID `json:"conversations"`
-	// Subscriptions are by subject.
+	// Subscriptions is sorted by subject.
 	Subscriptions []Subscription `json:"subscriptions"`
-	// Delivered is how many messages its present subscriptions got.
+	// Delivered is the number of messages delivered to the current subscriptions.
 	Delivered int `json:"delivered"`
-	// QueueBytes is what waits because the browser reads too slowly.
+	// QueueBytes is the size of the output queued for a slow client.
 	QueueBytes int `json:"queue_bytes"`
-	// RTTMilliseconds is the round trip of the last WebSocket ping, which a browser
-	// gets when it has sent nothing for a while; 0 for none yet.
+	// RTTMilliseconds is the round-trip time of the last WebSocket ping, which is sent to idle
+	// clients; 0 if there was none.
 	RTTMilliseconds float64 `json:"rtt_ms,omitempty"`
-	// SubscriptionChanges is how many the user made in the last minute, over all
-	// of the user's connections on this node, as the limit on them counts.
+	// SubscriptionChanges is the user's usage of the subscription change limit in the last
+	// minute, across all of the user's connections on this node.
 	SubscriptionChanges int `json:"subscription_changes"`
 }
 
@@ -90,58 +90,58 @@ type Subscription struct {
 	Delivered int    `json:"delivered"` // messages
 }
 
-// Use is who listens in a conversation now.
+// Usage describes the current subscribers of a conversation.
 type Usage struct {
 	Connections int `json:"connections"`
 	Users       int `json:"users"`
-	// Categories is how many connections each category reaches. A wildcard
-	// counts in all of the conversation's. Those with none are left out.
+	// Categories is the number of connections subscribed to each category. A wildcard counts
+	// for all of the conversation's categories. Categories without subscribers are omitted.
 	Categories map[status.Category]int `json:"categories"`
-	// Who are the users, of one node.
+	// Who is the set of subscribed users on one node.
 	Who map[status.UserID]struct{} `json:"-"`
 }
 
-// Actions that a Question can be about.
+// Values of Question.Action.
 const (
 	Subscribe = "subscribe"
 	Publish   = "publish"
 )
 
-// Question is what an Explanation answers: may the user do that now?
+// Question asks whether a user may currently subscribe or publish to a subject.
 type Question struct {
 	User    status.UserID `json:"user"`
 	Subject string        `json:"subject"`
-	Queue   string        `json:"queue,omitempty"` // of a subscription
-	// Action is Subscribe or Publish. Empty: Publish for edge.… and gateway.…,
-	// which are requests, else Subscribe.
+	Queue   string        `json:"queue,omitempty"` // queue group of a subscription
+	// Action is Subscribe or Publish. If empty, it is Publish for the request subjects edge.…
+	// and gateway.…, and Subscribe otherwise.
 	Action string `json:"action,omitempty"`
 }
 
-// Explanation is what would be decided, and from what.
+// Explanation is the decision for a Question, with its reasons.
 type Explanation struct {
 	Question
 	Steps []Step `json:"steps"`
-	// Allowed is the verdict: for all of the user's connections, or for the next
-	// one when there is none.
+	// Allowed is the decision for all of the user's connections, or for the next connection if
+	// there is none.
 	Allowed bool `json:"allowed"`
-	// Answer is the text of the -ERR that the browser gets; "" when allowed.
+	// Answer is the text of the -ERR that the client would get; "" if allowed.
 	Answer string `json:"answer,omitempty"`
-	// Sessions is the verdict for each of the user's connections.
+	// Sessions holds the decision for each of the user's connections.
 	Sessions []Decision `json:"sessions,omitempty"`
-	// Silent are the nodes that did not answer: the user may have connections there.
+	// Silent lists the nodes that did not reply. The user may have connections on them.
 	Silent []string `json:"silent,omitempty"`
 }
 
 // Step is one part of a decision.
 type Step struct {
 	Name  string `json:"step"`  // revocation, user, membership, grant, limits, verdict
-	Found string `json:"found"` // what holds
-	From  string `json:"from"`  // what was read for it
-	// Node is whose decision it is part of, where there are several.
+	Found string `json:"found"` // the result of the step
+	From  string `json:"from"`  // the data source that was consulted
+	// Node is the node that made the decision, if there are several.
 	Node string `json:"node,omitempty"`
 }
 
-// Verdict is what one connection would get.
+// Decision is the result that one connection would get.
 type Decision struct {
 	ID      ID     `json:"id"`
 	Allowed bool   `json:"allowed"`

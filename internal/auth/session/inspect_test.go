@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// What a list shows of a connection is what a kick takes.
+// The id shown in a listing must be accepted by kick.
 func TestIDTextRoundTrip(t *testing.T) {
 	for want, id := range map[string]session.ID{
 		"5":    {Number: 5},
@@ -23,7 +23,7 @@ func TestIDTextRoundTrip(t *testing.T) {
 	}
 	for _, invalid := range []string{"", "n1", "n1/", "/x", "n1/-5"} {
 		if err := new(session.ID).UnmarshalText([]byte(invalid)); err == nil {
-			t.Errorf("%q is taken for an id", invalid)
+			t.Errorf("%q was accepted as an id", invalid)
 		}
 	}
 }

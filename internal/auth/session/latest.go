@@ -8,7 +8,7 @@ import (
 
 const latestPrefix = "latest."
 
-// OwnLatest is a subject for the latest feed of whoever is logged in. Any label may follow it.
+// OwnLatest is a subject for the logged-in user's latest feed. Any label may follow it.
 const OwnLatest = latestPrefix + "@"
 
 // IsLatest reports whether the subject asks for a latest feed, validly or not.
@@ -32,8 +32,9 @@ func LatestCategories(subject string) ([]status.Category, error) {
 	return all, nil
 }
 
-// canFollowLatest is CanSubscribe for a latest feed. Only the user's own is ever allowed,
-// even if the JWT has a wildcard, and every form of it needs the permission latest.<user>.
+// canSubscribeLatest implements CanSubscribe for a latest feed. Only the user's own feed is
+// allowed, even if the JWT has a wildcard, and every form of the subject needs the permission
+// latest.<user>.
 func (g *Grant) canSubscribeLatest(subject, queue string) bool {
 	own := status.LatestSubject(g.User)
 	isOwn := subject == own || strings.HasPrefix(subject, own+".") || strings.HasPrefix(subject, OwnLatest)

@@ -6,23 +6,24 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Login is a browser that wants a grant: what its CONNECT said, and from where.
+// Login holds a client's CONNECT fields and address.
 type Login struct {
 	// Token is the application's own token for the user.
 	Token string
-	// User is CONNECT's `user`: the conversation to join at once; "" for none.
+	// User is CONNECT's `user` field, which names a conversation to join immediately; "" for
+	// none.
 	User string
-	// Name, Lang and Version are what CONNECT said of the client.
+	// Name, Lang and Version describe the client, as given in CONNECT.
 	Name, Lang, Version string
-	// Remote is the browser's address; the zero AddrPort if it is not known.
+	// Remote is the client's address, or the zero AddrPort if unknown.
 	Remote netip.AddrPort
-	// Proof spares the callout to verify the token once more; nil for none.
+	// Proof, if set, lets the callout skip verifying the token again.
 	Proof Proof
 }
 
-// Proof is a token that the callout has verified a moment ago. Only the callout can
-// make one that it believes, and it believes it with the same token only.
+// Proof shows that the callout has just verified a token. The callout accepts only its own
+// proofs, and only with the same token.
 type Proof interface {
-	// User is whom the token speaks for.
+	// User returns the token's user.
 	User() status.UserID
 }

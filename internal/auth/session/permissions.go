@@ -9,19 +9,19 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// rules is one compiled list of a permission: subjects, each with the queue
-// group it is limited to ("" for none).
+// rules is a compiled allow or deny list. It maps each subject to the queue group that it is
+// limited to, or "".
 type rules = gsl.GenericSublist[string]
 
-// permissions decides as nats-server 2.15 does: without an allow list everything is
-// allowed, a deny list overrules.
+// permissions follows the rules of nats-server 2.15: everything is allowed if there is no allow
+// list, and the deny list takes precedence.
 type permissions struct {
-	compact     *compactAllowList // in place of allow, if the list has one
+	compact     *compactAllowList // replaces allow if the list can be compacted
 	allow, deny *rules
-	entries     int // of allow and deny
+	entries     int // total in allow and deny
 }
 
-// compile compiles p, whose allow list has the given shape if it has one.
+// compile compiles p, using a compactAllowList if the allow list fits that form.
 func compile(p jwt.Permission, conversations []status.ConversationID, subjects func(status.ConversationID) []string, conversationOf func(string) (status.ConversationID, bool)) (permissions, error) {
 	deny, err := compileList(p.Deny)
 	if err != nil {
@@ -37,11 +37,11 @@ func compile(p jwt.Permission, conversations []status.ConversationID, subjects f
 	return permissions{allow: allow, deny: deny, entries: len(p.Allow) + len(p.Deny)}, nil
 }
 
-// What compiled permissions take of memory, as TestAGrantTakesNoMoreThanItSays
-// measures it, but for the conversations, which the grant has.
+// Memory estimates for compiled permissions, checked by TestGrantBytesIsUpperBound. The
+// conversations are counted by the grant.
 const (
-	bytesPerRule         = 704 // of rules
-	bytesPerExtraSubject = 64  // of a shape's other subjects
+	bytesPerRule         = 704 // per entry in rules
+	bytesPerExtraSubject = 64  // per extra subject in a compactAllowList
 )
 
 func (p permissions) bytes() int {
@@ -68,7 +68,7 @@ func compileList(list jwt.StringList) (*rules, error) {
 	return l, nil
 }
 
-// publish decides on a PUB to subject.
+// publish reports whether a PUB to subject is allowed.
 func (p permissions) publish(subject string) bool {
 	switch {
 	case p.compact != nil && !p.compact.covers(subject):
@@ -79,10 +79,11 @@ func (p permissions) publish(subject string) bool {
 	return p.deny == nil || !covers(p.deny, subject)
 }
 
-// subscribe decides on a SUB of subject, in queue group queue unless it is "".
+// subscribe reports whether a SUB to subject is allowed, in the given queue group unless that
+// is "".
 //
-// An entry "foo" allows foo plainly and in any group; "foo v1" only in group v1;
-// with both, foo plainly and only in group v1 (nats-server client.go,
+// The entry "foo" allows plain subscriptions and any group. "foo v1" allows only group v1.
+// Together they allow plain subscriptions and group v1 (nats-server client.go,
 // canSubscribeInternal).
 func (p permissions) subscribe(subject, queue string) bool {
 	if p.compact != nil && !p.compact.covers(subject) {
@@ -101,8 +102,8 @@ func (p permissions) subscribe(subject, queue string) bool {
 	return p.receive(subject, queue)
 }
 
-// receive decides on the delivery of a message on subject to a subscription that
-// was allowed: a wildcard reaches over what a deny list takes out.
+// receive reports whether a message on subject may be delivered to an allowed subscription,
+// whose wildcard may match denied subjects.
 func (p permissions) receive(subject, queue string) bool {
 	if p.deny == nil {
 		return true
@@ -111,7 +112,7 @@ func (p permissions) receive(subject, queue string) bool {
 	return !m.plain && (queue == "" || !m.sameQueue)
 }
 
-// matched says which kinds of entry cover a subject.
+// matchResult records which kinds of entry match a subject.
 type matchResult struct{ plain, queued, sameQueue bool }
 
 func match(l *rules, subject, queue string) matchResult {
@@ -128,7 +129,7 @@ func match(l *rules, subject, queue string) matchResult {
 	return m
 }
 
-// covers is true when an entry without a queue group covers the subject.
+// covers reports whether an entry without a queue group matches the subject.
 func covers(l *rules, subject string) bool {
 	return match(l, subject, "").plain
 }

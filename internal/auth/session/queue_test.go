@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 )
 
-// What nats-server says to the same lists is asked in the gateway's tests of permissions.
+// The gateway's permission tests compare the same lists with nats-server.
 func TestQueueGroupPermissions(t *testing.T) {
 	for _, tt := range []struct {
 		name        string
@@ -18,9 +18,9 @@ func TestQueueGroupPermissions(t *testing.T) {
 	}{
 		{"plain, plainly", jwt.StringList{"foo"}, nil, "", true},
 		{"plain, in a group", jwt.StringList{"foo"}, nil, "v1", true},
-		{"a group, plainly", jwt.StringList{"foo v1"}, nil, "", false},
-		{"a group, in it", jwt.StringList{"foo v1"}, nil, "v1", true},
-		{"a group, in another", jwt.StringList{"foo v1"}, nil, "v2", false},
+		{"group entry, plain subscription", jwt.StringList{"foo v1"}, nil, "", false},
+		{"group entry, same group", jwt.StringList{"foo v1"}, nil, "v1", true},
+		{"group entry, other group", jwt.StringList{"foo v1"}, nil, "v2", false},
 		{"both, plainly", jwt.StringList{"foo", "foo v1"}, nil, "", true},
 		{"both, in the group", jwt.StringList{"foo", "foo v1"}, nil, "v1", true},
 		{"both, in another", jwt.StringList{"foo", "foo v1"}, nil, "v2", false},
@@ -31,12 +31,12 @@ func TestQueueGroupPermissions(t *testing.T) {
 		{"groups by pattern, in another", jwt.StringList{"foo team.*"}, nil, "teams.a", false},
 		{"all groups below, in one", jwt.StringList{"foo team.>"}, nil, "team.a.b", true},
 		{"all groups below, in another", jwt.StringList{"foo team.>"}, nil, "team", false},
-		{"a pattern that is none", jwt.StringList{"foo team..*"}, nil, "team.a", false},
+		{"invalid pattern", jwt.StringList{"foo team..*"}, nil, "team.a", false},
 		{"denied, plainly", nil, jwt.StringList{"foo"}, "", false},
 		{"denied, in a group", nil, jwt.StringList{"foo"}, "v1", false},
-		{"a group denied, plainly", nil, jwt.StringList{"foo v1"}, "", true},
-		{"a group denied, in it", nil, jwt.StringList{"foo v1"}, "v1", false},
-		{"a group denied, in another", nil, jwt.StringList{"foo v1"}, "v2", true},
+		{"denied group, plain subscription", nil, jwt.StringList{"foo v1"}, "", true},
+		{"denied group, same group", nil, jwt.StringList{"foo v1"}, "v1", false},
+		{"denied group, other group", nil, jwt.StringList{"foo v1"}, "v2", true},
 		{"another subject denied", nil, jwt.StringList{"bar"}, "", true},
 	} {
 		claims := jwt.NewUserClaims("preview")

@@ -8,26 +8,26 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Key names a link as both ends know it: the id of the server and the client id
-// that the server's INFO gave to the connection and shows to the callout.
+// Key identifies a callout connection by server id and client id. The gateway learns them from
+// the server's INFO, and the callout from the authorization request.
 type Key struct {
 	ServerID string
 	ClientID uint64
 }
 
-// MaxConversations is how many conversations the gateway asks for at most.
+// MaxConversations is the maximum number of conversations that the gateway requests.
 const MaxConversations = 100
 
-// Ask is what the gateway wants of the callout for one login.
+// AccessRequest lists the conversations that the gateway requests for a login.
 type AccessRequest struct {
-	// Join must be granted, or the connection is denied. Empty: nothing must.
+	// Join, if set, must be granted, or the login is denied.
 	Join status.ConversationID
-	// Want is granted as far as the user may see it; the rest is left out
-	// without a word.
+	// Want lists optional conversations. Those that the user may not access are silently
+	// omitted.
 	Want []status.ConversationID
 }
 
-// String is all that is asked for, the one to join first, separated by commas.
+// String returns the requested conversations, separated by commas, with Join first.
 func (a AccessRequest) String() string {
 	var b strings.Builder
 	b.WriteString(string(a.Join))
@@ -43,41 +43,42 @@ func (a AccessRequest) String() string {
 	return b.String()
 }
 
-// Denial says why a link got no grant. Its text may be shown to the browser.
+// Denial explains why a login got no grant. Its text may be shown to the client.
 type Denial struct {
-	// Reason is what was wrong and what to do, in lower case: "token expired: get a fresh one".
+	// Reason says what was wrong and what to do, in lower case: "token expired: get a fresh
+	// one".
 	Reason string
-	// Final is true when trying again with the same CONNECT cannot help. What
-	// is passing (the directory is down, the callout is full) is not final.
+	// Final is true if retrying with the same CONNECT cannot succeed. It is false for transient
+	// failures, such as a directory outage or a full queue.
 	Final bool
-	// BadToken is true when nobody has signed the token: it may be a guess, and
-	// counts as a failed login. One that has ended is none.
+	// BadToken is true if the token has no valid signature. It may then be a guess, and counts
+	// as a failed login. It is false for an expired token.
 	BadToken bool
-	// User is who was denied, as far as the token told.
+	// User is the denied user, if the token identified one.
 	User status.UserID
 }
 
 // Error implements error.
 func (d *Denial) Error() string { return d.Reason }
 
-// ErrNoVerdict is what Link.Verdict returns when the callout said nothing.
+// ErrNoDecision is returned by PendingLogin.Verdict if the callout has not recorded a decision.
 var ErrNoDecision = &Denial{Reason: "the authorization service did not answer: try again"}
 
-// Registry is where the gateway and the callout meet: the gateway opens a link
-// under its key before it sends CONNECT, the callout finds the link by the same
-// key and leaves the verdict there before it answers the server. Safe for
+// Registry passes access requests and decisions between the gateway and the callout. The
+// gateway registers a login under its key before it sends CONNECT. The callout looks it up by
+// the same key and stores its decision before it responds to the server. It is safe for
 // concurrent use.
 type Registry struct {
-	mu      sync.Mutex // guards links and the verdict of each
+	mu      sync.Mutex // guards pending and the decision in each entry
 	pending map[Key]*PendingLogin
 }
 
-// Link is one connection to the server that waits for the callout's verdict.
+// PendingLogin is a callout connection that is waiting for an authorization decision.
 type PendingLogin struct {
 	registry *Registry
 	key      Key
 	request  AccessRequest
-	decided  chan struct{} // closed with the first verdict
+	decided  chan struct{} // closed by the first decision
 	jwt      string
 	denial   *Denial
 }
@@ -87,7 +88,7 @@ func NewRegistry() *Registry {
 	return &Registry{pending: map[Key]*PendingLogin{}}
 }
 
-// Open registers a link. The caller closes it when it has the verdict.
+// Open registers a login. The caller must close it after reading the decision.
 func (r *Registry) Open(key Key, request AccessRequest) (*PendingLogin, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,7 +100,7 @@ func (r *Registry) Open(key Key, request AccessRequest) (*PendingLogin, error) {
 	return l, nil
 }
 
-// Ask returns what the gateway wants for the link, and whether there is such a link.
+// Ask returns the access request registered under key, and whether there is one.
 func (r *Registry) Ask(key Key) (AccessRequest, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,14 +111,14 @@ func (r *Registry) Ask(key Key) (AccessRequest, bool) {
 	return l.request, true
 }
 
-// Grant records the signed user JWT as the verdict. It is false when the
-// gateway has given the link up.
+// Grant records the signed user JWT as the decision. It returns false if the gateway has
+// abandoned the login.
 func (r *Registry) Grant(key Key, userJWT string) bool {
 	return r.decide(key, func(l *PendingLogin) { l.jwt, l.denial = userJWT, nil })
 }
 
-// Deny records the denial as the verdict. It is false when the gateway has
-// given the link up.
+// Deny records the denial as the decision. It returns false if the gateway has abandoned the
+// login.
 func (r *Registry) Deny(key Key, d *Denial) bool {
 	return r.decide(key, func(l *PendingLogin) { l.jwt, l.denial = "", d })
 }
@@ -136,8 +137,8 @@ func (r *Registry) decide(key Key, set func(*PendingLogin)) bool {
 	return true
 }
 
-// Verdict returns the user JWT or the denial that the callout left.
-// It does not wait: our own callout records its verdict before it answers the server.
+// Verdict returns the user JWT or the denial recorded by the callout. It does not block,
+// because the built-in callout records its decision before it responds to the server.
 func (l *PendingLogin) Verdict() (userJWT string, denial *Denial) {
 	l.registry.mu.Lock()
 	defer l.registry.mu.Unlock()
@@ -150,11 +151,11 @@ func (l *PendingLogin) Verdict() (userJWT string, denial *Denial) {
 	return l.jwt, nil
 }
 
-// Settled is closed once there is a verdict: that of a service of somebody else's is
-// heard when the server has its answer, a little sooner or later than that.
+// Settled returns a channel that is closed once there is a decision. An external callout's
+// decision may be recorded slightly before or after the server's reply.
 func (l *PendingLogin) Settled() <-chan struct{} { return l.decided }
 
-// Close forgets the link. Closing twice is fine.
+// Close unregisters the login. It is safe to call twice.
 func (l *PendingLogin) Close() {
 	l.registry.mu.Lock()
 	defer l.registry.mu.Unlock()

@@ -19,19 +19,19 @@ func TestRegistryDeliversDecisionByKey(t *testing.T) {
 		t.Fatalf("got %+v, %v", got, ok)
 	}
 	if _, ok := r.Ask(other); ok {
-		t.Fatal("another server's client has the same link")
+		t.Fatal("another server's client matched the same login")
 	}
 	if _, denial := l.Verdict(); denial != session.ErrNoDecision {
-		t.Fatalf("before any verdict: %v", denial)
+		t.Fatalf("before any decision: %v", denial)
 	}
 	if !r.Grant(key, "jwt") {
-		t.Fatal("the link is not there")
+		t.Fatal("the login is not registered")
 	}
 	if got, denial := l.Verdict(); got != "jwt" || denial != nil {
 		t.Fatalf("got %q, %v", got, denial)
 	}
 	if !r.Deny(key, &session.Denial{Reason: "no", Final: true}) {
-		t.Fatal("the link is not there")
+		t.Fatal("the login is not registered")
 	}
 	if got, denial := l.Verdict(); got != "" || denial == nil || denial.Error() != "no" {
 		t.Fatalf("got %q, %v", got, denial)
@@ -46,25 +46,25 @@ func TestClosedPendingLoginRejectsDecision(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := r.Open(key, session.AccessRequest{}); err == nil {
-		t.Fatal("the same link was opened twice")
+		t.Fatal("the same key was opened twice")
 	}
 	l.Close()
 	l.Close()
 	if r.Grant(key, "jwt") || r.Deny(key, &session.Denial{}) {
-		t.Fatal("a verdict for a closed link was taken")
+		t.Fatal("a decision for a closed login was accepted")
 	}
 	again, err := r.Open(key, session.AccessRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Close() // the old one: must not take the new one away
+	l.Close() // closing the old entry must not remove the new one
 	if _, ok := r.Ask(key); !ok {
-		t.Fatal("the new link is gone")
+		t.Fatal("the new login was removed")
 	}
 	again.Close()
 }
 
-// A service whose verdict comes late has its say all the same.
+// A later decision replaces an earlier one.
 func TestSettledClosesOnFirstDecision(t *testing.T) {
 	registry := session.NewRegistry()
 	key := session.Key{ServerID: "N", ClientID: 1}
@@ -75,14 +75,14 @@ func TestSettledClosesOnFirstDecision(t *testing.T) {
 	defer link.Close()
 	select {
 	case <-link.Settled():
-		t.Error("it is settled without a verdict")
+		t.Error("settled without a decision")
 	default:
 	}
 	registry.Deny(key, &session.Denial{Reason: "no"})
 	select {
 	case <-link.Settled():
 	default:
-		t.Error("who is denied waits for another verdict")
+		t.Error("not settled after a denial")
 	}
 	registry.Grant(key, "yes")
 	if userJWT, _ := link.Verdict(); userJWT != "yes" {

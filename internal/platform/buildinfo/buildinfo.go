@@ -14,7 +14,7 @@ import (
 // Set with -ldflags "-X". The suffix -dirty on commit means uncommitted changes.
 var version, commit string
 
-// archived is replaced with the commit by git archive; see .gitattributes.
+// archiveCommit is replaced with the commit by git archive; see .gitattributes.
 const archiveCommit = "$Format:%H$"
 
 // Info describes a build.

@@ -31,15 +31,15 @@ func TestReadRejectsInvalidPairs(t *testing.T) {
 		name      string
 		cert, key []byte
 		mode      os.FileMode
-		want      string // "" for none
+		want      string // error substring; "" for success
 	}{
 		{"a pair", cert, key, 0o600, ""},
-		{"a pair for the group as well", cert, key, 0o640, ""},
-		{"a key that everybody may read", cert, key, 0o644, "is accessible to every user of this machine"},
-		{"the key of another", cert, other, 0o600, "does not match the certificate"},
-		{"half a certificate", cert[:len(cert)/2], key, 0o600, "are not a PEM key pair"},
-		{"half a key", cert, key[:len(key)/2], 0o600, "are not a PEM key pair"},
-		{"the one in the place of the other", key, cert, 0o600, "are not a PEM key pair"},
+		{"group-readable key", cert, key, 0o640, ""},
+		{"world-readable key", cert, key, 0o644, "is accessible to every user of this machine"},
+		{"mismatched key", cert, other, 0o600, "does not match the certificate"},
+		{"truncated certificate", cert[:len(cert)/2], key, 0o600, "are not a PEM key pair"},
+		{"truncated key", cert, key[:len(key)/2], 0o600, "are not a PEM key pair"},
+		{"swapped files", key, cert, 0o600, "are not a PEM key pair"},
 		{"nothing", nil, nil, 0o600, "are not a PEM key pair"},
 		{"a large file", make([]byte, 300<<10), key, 0o600, "is longer than"},
 	} {
@@ -56,12 +56,12 @@ func TestReadRejectsInvalidPairs(t *testing.T) {
 			case tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)):
 				t.Errorf("%v, want %q", err, tt.want)
 			case err != nil && strings.Contains(err.Error(), strings.Split(string(key), "\n")[1]):
-				t.Errorf("the error holds the key: %v", err)
+				t.Errorf("the error contains the key: %v", err)
 			}
 		})
 	}
 	if _, err := certificate.Read(certificate.Files{Cert: filepath.Join(dir, "none"), Key: files.Key}); err == nil {
-		t.Error("a file that is not there is read")
+		t.Error("a missing file was accepted")
 	}
 }
 
@@ -104,14 +104,15 @@ func TestProblemReportsUnusableCertificates(t *testing.T) {
 	}
 }
 
-// follow starts a store on a pair for one.example, in a synctest bubble.
+// startWithNewPair writes a pair for one.example and starts a store on it. It must run in a
+// synctest bubble.
 func startWithNewPair(t *testing.T, dir string, ca *certificatetest.Authority) (*certificate.Store, *logtest.Log) {
 	t.Helper()
 	ca.Write(t, dir, "one.example")
 	return start(t, dir)
 }
 
-// start starts a store on the pair in the folder.
+// start starts a store on the pair in dir.
 func start(t *testing.T, dir string) (*certificate.Store, *logtest.Log) {
 	t.Helper()
 	log := &logtest.Log{}
@@ -133,7 +134,7 @@ func wantCurrent(t *testing.T, s *certificate.Store, want string) {
 		t.Errorf("in force: %s, want %s", got, want)
 	}
 	if c, err := s.Get(nil); err != nil || c.Leaf.DNSNames[0] != want {
-		t.Errorf("a handshake gets another: %v", err)
+		t.Errorf("Get returned another certificate: %v", err)
 	}
 }
 
@@ -155,10 +156,10 @@ func TestPartialUpdateKeepsCurrentPairAndLogsOnce(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "key.pem"), key)
 		wantCurrent(t, s, "two.example")
 		if n := strings.Count(log.String(), "reloaded the certificate"); n != 1 {
-			t.Errorf("the new one is told %d times: %s", n, log)
+			t.Errorf("the reload was logged %d times: %s", n, log)
 		}
 		if !strings.Contains(log.String(), "it expires soon") {
-			t.Errorf("an hour is not soon: %s", log)
+			t.Errorf("no expiry warning for a one-hour certificate: %s", log)
 		}
 		writeFile(t, filepath.Join(dir, "cert.pem"), nil)
 		wantCurrent(t, s, "two.example")
@@ -167,13 +168,13 @@ func TestPartialUpdateKeepsCurrentPairAndLogsOnce(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "cert.pem"), nil)
 		wantCurrent(t, s, "two.example")
 		if n := strings.Count(log.String(), "are not a PEM key pair"); n != 2 {
-			t.Errorf("told %d times of two: %s", n, log)
+			t.Errorf("logged %d times, want 2: %s", n, log)
 		}
 	})
 }
 
-// Kubernetes mounts a folder as a symlink to one with the time in its name, and
-// exchanges the symlink.
+// Kubernetes mounts a directory through a symlink to a timestamped directory, and updates it by
+// swapping the symlink.
 func TestDirectorySymlinkSwapReloadsPair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -200,7 +201,7 @@ func TestDirectorySymlinkSwapReloadsPair(t *testing.T) {
 		mount("two")
 		wantCurrent(t, s, "two.example")
 		if strings.Contains(log.String(), "keeping the current") {
-			t.Errorf("the exchange was seen half: %s", log)
+			t.Errorf("a partial update was observed: %s", log)
 		}
 	})
 }

@@ -13,20 +13,20 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// maxChainBytes bounds the file of the certificate: what is longer is another file.
+// maxChainBytes is the maximum size of a certificate file. A larger file is assumed to be
+// something else.
 const maxChainBytes = 256 << 10
 
-// Files are those of a pair, in PEM.
+// Files holds the paths of a PEM key pair.
 type Files struct {
-	Cert string // the server's certificate, and those between it and its root
-	Key  string // its private key, not encrypted; as keys.ReadSecretFile wants it
+	Cert string // server certificate, followed by any intermediates
+	Key  string // unencrypted private key, read with keys.ReadSecretFile
 }
 
 // Pair is a certificate with its key. Leaf is set.
 type Pair struct{ tls.Certificate }
 
-// Read reads the files. The error names the file that is wrong, and holds nothing of
-// what is in the key's.
+// Read loads the key pair. The error names the invalid file and never contains key material.
 func Read(f Files) (*Pair, error) {
 	cert, err := readChain(f.Cert)
 	if err != nil {
@@ -66,7 +66,7 @@ func readChain(path string) ([]byte, error) {
 	return text, nil
 }
 
-// Names are whom the certificate is for: DNS names, then addresses.
+// Names returns the certificate's DNS names, followed by its IP addresses.
 func (p *Pair) Names() []string {
 	names := slices.Clone(p.Leaf.DNSNames)
 	for _, ip := range p.Leaf.IPAddresses {
@@ -75,12 +75,12 @@ func (p *Pair) Names() []string {
 	return names
 }
 
-// soon is how long before its end a certificate should have been renewed: who renews by
-// ACME does it a month ahead.
+// expiryWarning is how long before expiry a certificate is reported as expiring. ACME clients
+// renew a month ahead.
 const expiryWarning = 14 * 24 * time.Hour
 
-// Problem is why browsers do not take the certificate, or soon will not, as far as it says so
-// itself; nil for none.
+// Problem returns why browsers reject the certificate or soon will, judging only by the
+// certificate itself, or nil.
 func (p *Pair) Problem(now time.Time) error {
 	leaf := p.Leaf
 	switch left := leaf.NotAfter.Sub(now); {

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 )
 
-// Store has the pair of the files that is in force. Safe for concurrent use.
+// Store holds the current key pair. It is safe for concurrent use.
 type Store struct {
 	files   Files
 	watch   *filewatch.Watcher
@@ -21,7 +21,7 @@ type Store struct {
 	tasks lifecycle.Group
 }
 
-// Open reads the files, which must hold a pair.
+// Open loads the files, which must contain a valid pair.
 func Open(f Files, log *slog.Logger) (*Store, error) {
 	watch := filewatch.New(f.Cert, f.Key)
 	pair, err := Read(f)
@@ -33,13 +33,14 @@ func Open(f Files, log *slog.Logger) (*Store, error) {
 	return s, nil
 }
 
-// Start follows the files until Stop.
+// Start watches the files until Stop.
 func (s *Store) Start(context.Context) { s.tasks.Every(filewatch.PollInterval, s.reloadIfChanged) }
 
-// Stop returns when the files are read no more.
+// Stop stops watching the files and waits for the watcher to exit.
 func (s *Store) Stop() { s.tasks.Stop() }
 
-// look takes the pair of files that have changed. Without one the pair in force stays.
+// reloadIfChanged reloads the pair if the files have changed. On error it keeps the current
+// pair.
 func (s *Store) reloadIfChanged() {
 	var pair *Pair
 	var err error
@@ -48,7 +49,7 @@ func (s *Store) reloadIfChanged() {
 	case filewatch.Unchanged:
 		return
 	case filewatch.Missing:
-		read() // says which
+		read() // to get an error that names the missing file
 	}
 	if err != nil {
 		s.log.Warn("cannot load the certificate files; keeping the current certificate", "error", err, "ends", s.Pair().Leaf.NotAfter)
@@ -61,10 +62,10 @@ func (s *Store) reloadIfChanged() {
 	}
 }
 
-// Pair is the one in force.
+// Pair returns the current pair.
 func (s *Store) Pair() *Pair { return s.current.Load() }
 
-// Get is tls.Config.GetCertificate.
+// Get implements tls.Config.GetCertificate.
 func (s *Store) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return &s.Pair().Certificate, nil
 }

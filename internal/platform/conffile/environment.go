@@ -8,22 +8,22 @@ import (
 	"github.com/nats-io/nats-server/v2/conf"
 )
 
-// The keys, of both configuration files, that take a secret, a URL, a name or a path.
+// Keys in either configuration file whose value is a secret, a URL, a name or a path.
 var (
 	textKey = regexp.MustCompile(`(?i)^(secret|pass|password|url|user|username|issuer|key|ek|prev_key|prev_ek|` +
 		`creds|credentials|.*encryption_key|.*_(secret|password|url|file))$`)
-	// These take a list or a block as well.
+	// These also accept a list or a block.
 	textOrListKey = regexp.MustCompile(`(?i)^(token|urls|routes|audience|.*_files)$`)
 )
 
-// fromEnvironment returns a variable's value for a key. nats-server reads it in
-// configuration syntax, which cuts a password at a # or a space, and takes a leading $ for
-// another variable and digits for a number. So a secret, a URL, a name or a path is taken
-// literally, except for quotes around it and line breaks at its end. So is a value that
-// is not valid in that syntax: the parser's error would quote it.
+// fromEnvironment returns the value of an environment variable for a key. nats-server parses
+// such values in configuration syntax, which cuts a password at a # or a space, and treats a
+// leading $ as another variable and digits as a number. Secrets, URLs, names and paths are
+// therefore taken literally, apart from surrounding quotes and trailing line breaks. So are
+// values with invalid syntax, because the parser's error would quote them.
 func fromEnvironment(name, key string) any {
 	value := strings.TrimRight(os.Getenv(name), "\r\n")
-	if textKey.MatchString(key) && !strings.EqualFold(key, "max_file") { // a size
+	if textKey.MatchString(key) && !strings.EqualFold(key, "max_file") { // max_file is a size
 		return unquote(value)
 	}
 	parsed := parseValue(value)
@@ -37,7 +37,7 @@ func fromEnvironment(name, key string) any {
 	return parsed
 }
 
-// parseValue returns what the parser makes of a variable's value, nil if it fails.
+// parseValue parses a variable's value in configuration syntax. It returns nil on failure.
 func parseValue(value string) any {
 	m, err := conf.Parse("v=" + value)
 	if err != nil {

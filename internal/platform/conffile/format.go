@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Format writes a block in configuration syntax, one value per line. It also returns
-// each line's place; a built-in value has that of the nearest enclosing value of a file.
-// A Variable is written as $NAME.
+// Format writes a block in configuration syntax, one value per line. It also returns each
+// line's source location; a built-in value gets that of the nearest enclosing value from a
+// file. A Variable is written as $NAME.
 func Format(root *Node) (string, []Location) {
 	w := writer{step: "  "}
 	w.entries(root.Block(), "", root.Location)

@@ -17,20 +17,20 @@ const (
 	maxIncludes     = 500
 )
 
-// reader joins a file and its includes into one text. It is a visitor.
+// reader joins a file and its includes into one text. It implements visitor.
 type reader struct {
 	opts      Options
 	flat      strings.Builder
-	locations []Location // of each line of flat
+	locations []Location // origin of each line of flat
 
-	fatal        []*Error // the parser must not get the text
+	fatal        []*Error // errors that prevent parsing
 	syntaxErrors []*Error // syntax errors that the parser may accept
 
-	files    []*source // being read; the first is the configuration
-	includes int       // followed so far
+	files    []*source // include stack; the first is the main file
+	includes int       // number of includes followed
 
 	blocks          []map[string]Location // the keys of each open block
-	overrideWarning *Error                // the warning to give if the last key's value is a block
+	overrideWarning *Error                // logged if the last key's value turns out to be a block
 }
 
 // source is a file that is being read.
@@ -39,7 +39,7 @@ type source struct {
 	info      os.FileInfo // nil if the text is not on disk
 	text      string
 	copied    int // bytes of text that are in flat
-	line      int // of the byte at copied
+	line      int // line number at offset copied
 }
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
@@ -63,7 +63,7 @@ func (r *reader) inline(f *source, data []byte) {
 		r.fatal = append(r.fatal, Location{f.name, utf8Err.Line}.Errorf("%v: save the file as UTF-8", utf8Err))
 		return
 	}
-	if before, _, found := strings.Cut(f.text, "\x00"); found { // the parser takes it for the end of the file
+	if before, _, found := strings.Cut(f.text, "\x00"); found { // the parser treats NUL as the end of the file
 		r.fatal = append(r.fatal, Location{f.name, 1 + strings.Count(before, "\n")}.Errorf("NUL byte: save the file as UTF-8"))
 		return
 	}
@@ -78,8 +78,9 @@ func (r *reader) inline(f *source, data []byte) {
 // lookalike skips strings and comments, and captures a non-breaking space or a typographic quote.
 var lookalike = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:#|//).*|([\x{a0}“”„‘’])`)
 
-// warnOfLookalike names the first such character, which text pasted from a web page often has.
-// It is valid in a value without quotes, where it silently changes a password or a name.
+// warnAboutLookalike logs the first non-breaking space or typographic quote, which are common
+// in text pasted from a web page. They are valid in an unquoted value, where they silently
+// change a password or a name.
 func (r *reader) warnAboutLookalike(f *source) {
 	if !strings.ContainsAny(f.text, "\u00a0“”„‘’") {
 		return
@@ -97,7 +98,7 @@ func (r *reader) current() *source { return r.files[len(r.files)-1] }
 
 func (r *reader) at(line int) Location { return Location{r.current().name, line} }
 
-// place is the origin of a line of flat.
+// location returns the origin of a line of flat.
 func (r *reader) location(line int) Location {
 	return r.locations[min(max(line, 1), len(r.locations))-1]
 }
@@ -138,7 +139,7 @@ func (r *reader) Include(path string, line, start, end int) {
 	}
 	name := filepath.Join(f.dir, path)
 	if _, err := os.Stat(name); err != nil && filepath.IsAbs(path) {
-		name = path // nats-server takes even an absolute path as relative, so that comes first
+		name = path // try the relative path first, because nats-server treats even absolute paths as relative
 	}
 	info, data, err := r.open(name)
 	if err != nil {
@@ -174,7 +175,7 @@ func (r *reader) open(name string) (os.FileInfo, []byte, error) {
 	return info, data, nil
 }
 
-// isOpen is true for a file that is being read, under any name.
+// isOpen reports whether the file is already on the include stack, under any name.
 func (r *reader) isOpen(info os.FileInfo) bool {
 	for _, f := range r.files {
 		if f.info != nil && os.SameFile(f.info, info) {
@@ -184,7 +185,7 @@ func (r *reader) isOpen(info os.FileInfo) bool {
 	return false
 }
 
-// chain names the includes that lead to the current position.
+// chain describes the includes that lead to the current position.
 func (r *reader) chain() string {
 	var steps []string
 	for _, f := range r.files {
@@ -201,7 +202,7 @@ func (r *reader) OuterBrace(offset int) {
 	}
 }
 
-// Broken implements visitor.
+// SyntaxError implements visitor.
 func (r *reader) SyntaxError(line int, what string) {
 	r.syntaxErrors = append(r.syntaxErrors, r.at(line).Errorf("%s", badSyntax(what)))
 }
@@ -211,8 +212,8 @@ func (r *reader) BadSize(line int, what string) {
 	r.fatal = append(r.fatal, r.at(line).Errorf("bad value: %s; text goes in quotes", what))
 }
 
-// Key warns of a key that one file repeats. Overriding a value of another file is what
-// includes are for.
+// Key warns about a key that is repeated within one file. Overriding a value from another file
+// is the normal use of includes.
 func (r *reader) Key(name string, line int) {
 	keys, at := r.blocks[len(r.blocks)-1], r.at(line)
 	earlier, found := keys[name]
@@ -226,7 +227,7 @@ func (r *reader) Key(name string, line int) {
 	}
 }
 
-// Opened warns of a block that replaces one of another file.
+// EnterBlock warns about a block that replaces a block from another file.
 func (r *reader) EnterBlock() {
 	if r.overrideWarning != nil {
 		r.warn(r.overrideWarning)
@@ -235,7 +236,7 @@ func (r *reader) EnterBlock() {
 	r.blocks = append(r.blocks, map[string]Location{})
 }
 
-// Closed implements visitor.
+// LeaveBlock implements visitor.
 func (r *reader) LeaveBlock() { r.blocks, r.overrideWarning = r.blocks[:len(r.blocks)-1], nil }
 
 func (r *reader) warn(e *Error) {

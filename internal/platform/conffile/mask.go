@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
-// Masked stands for a secret.
+// Masked is the placeholder for a secret.
 const Masked = "***"
 
 var (
@@ -28,7 +28,7 @@ var (
 func Mask(root *Node) *Node { return mask(root, "", false) }
 
 func mask(n *Node, key string, secret bool) *Node {
-	// The block token of statuswire.conf is no secret itself.
+	// The token block in statuswire.conf is not itself a secret.
 	secret = secret || secretKey.MatchString(key) && (n.Block() == nil || !strings.EqualFold(key, "token"))
 	switch data := n.Data.(type) {
 	case Block:

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/conf"
 )
 
-// Options say how a file is read.
+// Options configures Parse.
 type Options struct {
 	// Name is the file's name in errors.
 	Name string
@@ -26,8 +26,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Parse reads the text of a file and returns its top-level block. Of a repeated key the
-// last value counts. The error is one *Error or several, joined.
+// Parse parses a file's text and returns its top-level block. For a repeated key, the last
+// value wins. The error is one *Error or several joined.
 func Parse(data []byte, opts Options) (*Node, error) {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
@@ -38,7 +38,7 @@ func Parse(data []byte, opts Options) (*Node, error) {
 	}
 	parsed, err := conf.ParseWithChecks(r.prelude() + r.flat.String())
 	if err != nil {
-		// What an included file leaves open, the parser notices only in a later file.
+		// The parser notices an unclosed construct in an included file only in a later file.
 		if i := slices.IndexFunc(r.syntaxErrors, func(e *Error) bool { return e.File != opts.Name }); i >= 0 {
 			return nil, r.syntaxErrors[i]
 		}
@@ -90,7 +90,8 @@ func (r *reader) prelude() string {
 	return b.String() + "\n"
 }
 
-// node converts the parsed value of a key. A value that is no token has the origin of outer.
+// node converts the parsed value of a key. A value that is not a token inherits the origin of
+// outer.
 func (r *reader) node(value any, key string, outer Node) *Node {
 	n := Node{Location: outer.Location, Env: outer.Env, order: outer.order}
 	if t, ok := value.(token); ok {

@@ -9,27 +9,25 @@ import (
 // visitor receives the elements of a text in order.
 type visitor interface {
 	Key(name string, line int)
-	// Broken tells what is wrong with the syntax although the parser may take it, and
-	// then drops a key.
+	// SyntaxError reports invalid syntax that the parser may accept while dropping a key.
 	SyntaxError(line int, what string)
-	// BadSize tells what is wrong with a number that has a unit, and what to do. The parser
-	// takes it: it drops the key, or makes another number of it. The text is without the
-	// value, which may be a secret.
+	// BadSize reports an invalid number with a unit, which the parser would drop or misread.
+	// The message omits the value, which may be a secret.
 	BadSize(line int, what string)
 	// Include reports an include directive, which spans the bytes from start to end.
 	Include(path string, line, start, end int)
 	// OuterBrace reports the offset of a brace around the whole file, as in JSON.
 	OuterBrace(offset int)
-	// Opened and Closed surround what is in a block, whether that is the value of the
-	// last key or stands in a list.
+	// EnterBlock and LeaveBlock surround the contents of a block, whether it is the value of
+	// the last key or an element of a list.
 	EnterBlock()
 	LeaveBlock()
 }
 
-// maxNesting is how deep blocks and lists are scanned.
+// maxNesting is the maximum depth to which blocks and lists are scanned.
 const maxNesting = 100
 
-// scanner goes through a text. Its position is in bytes.
+// scanner scans configuration text. pos is a byte offset.
 type scanner struct {
 	text    string
 	pos     int
@@ -38,7 +36,7 @@ type scanner struct {
 	visitor visitor
 }
 
-// end stands for the end of the text. There is no NUL in it.
+// eof marks the end of the text, which never contains NUL.
 const eof = 0
 
 // scan reports the keys, includes and blocks of text to v. It runs alongside the nats-server
@@ -52,7 +50,7 @@ func scan(text string, v visitor) {
 	}
 }
 
-// peek is the next character.
+// peek returns the next character without consuming it.
 func (s *scanner) peek() rune {
 	if s.pos >= len(s.text) {
 		return eof
@@ -61,7 +59,7 @@ func (s *scanner) peek() rune {
 	return r
 }
 
-// next takes the next character.
+// next consumes and returns the next character.
 func (s *scanner) next() rune {
 	if s.pos >= len(s.text) {
 		return eof
@@ -74,14 +72,14 @@ func (s *scanner) next() rune {
 	return r
 }
 
-// skip takes characters for as long as they are of the kind.
+// skip consumes characters while match returns true.
 func (s *scanner) skip(match func(rune) bool) {
 	for s.pos < len(s.text) && match(s.peek()) {
 		s.next()
 	}
 }
 
-// until takes characters up to one of the kind, and returns what they are.
+// until consumes and returns the characters before the first match.
 func (s *scanner) until(match func(rune) bool) string {
 	start := s.pos
 	s.skip(func(r rune) bool { return !match(r) })
@@ -92,18 +90,18 @@ func isLineEnd(r rune) bool   { return r == '\n' || r == '\r' }
 func isBlank(r rune) bool     { return r == ' ' || r == '\t' }
 func isSeparator(r rune) bool { return r == '=' || r == ':' }
 
-// endsValue is true for what ends a value without quotes.
+// endsValue reports whether r ends an unquoted value.
 func endsValue(r rune) bool {
 	return isLineEnd(r) || isBlank(r) || r == ';' || r == ',' || r == '}'
 }
 
-// surrounds is what a block stands in.
+// blockContext says what encloses a block.
 type blockContext int
 
 const (
 	inFile   blockContext = iota
-	inBraces              // around all of a file, where they mean nothing
-	inValue               // of a key, or in a list
+	inBraces              // optional braces around the whole file
+	inValue               // a key's value or a list element
 )
 
 // block scans keys and values up to the brace that ends the block.
@@ -121,7 +119,7 @@ func (s *scanner) block(in blockContext) {
 			return
 		case r == '}' && strings.TrimSpace(s.text[s.pos+1:]) == "":
 			s.visitor.OuterBrace(s.pos)
-			s.pos = len(s.text) // one brace too many at the end is forgiven
+			s.pos = len(s.text) // the parser tolerates one extra closing brace
 		case r == '{' && in != inValue:
 			s.visitor.OuterBrace(s.pos)
 			s.next()
@@ -139,7 +137,7 @@ func (s *scanner) block(in blockContext) {
 	}
 }
 
-// comment skips one, if there is one.
+// comment skips a comment and reports whether there was one.
 func (s *scanner) comment() bool {
 	if s.peek() != '#' && !strings.HasPrefix(s.text[s.pos:], "//") {
 		return false
@@ -148,7 +146,7 @@ func (s *scanner) comment() bool {
 	return true
 }
 
-// separate scans what is between a value and the next key, or the end of the block.
+// separator scans from the end of a value to the next key or the end of the block.
 func (s *scanner) separator(in blockContext) {
 	for s.pos < len(s.text) {
 		switch r := s.peek(); {
@@ -176,7 +174,7 @@ func (s *scanner) separator(in blockContext) {
 	}
 }
 
-// separateBraces scans what follows braces that stand in braces.
+// separatorAfterBraces scans the separator after nested outer braces.
 func (s *scanner) separatorAfterBraces() {
 	for !s.comment() {
 		switch r := s.peek(); {
@@ -220,13 +218,13 @@ func (s *scanner) entry(in blockContext) {
 	}
 }
 
-// bareKey scans a key without quotes. It is true for an include.
+// bareKey scans an unquoted key and reports whether it was an include directive.
 func (s *scanner) bareKey(in blockContext) (include bool) {
 	if s.peek() == '/' && in == inValue {
-		s.next() // half a comment
+		s.next() // a lone slash
 	}
 	start := s.pos
-	s.next() // whatever it is, a key has a character
+	s.next() // a key has at least one character
 	s.until(func(r rune) bool { return unicode.IsSpace(r) || isSeparator(r) })
 	name := s.text[start:s.pos]
 	if unicode.IsSpace(s.peek()) && strings.EqualFold(name, "include") {
@@ -237,7 +235,7 @@ func (s *scanner) bareKey(in blockContext) (include bool) {
 	return false
 }
 
-// path scans what is included.
+// includePath scans the path of an include directive.
 func (s *scanner) includePath(start int) {
 	s.skip(isBlank)
 	line, quote := s.line, s.peek()
@@ -252,7 +250,7 @@ func (s *scanner) includePath(start int) {
 	s.visitor.Include(path, line, start, s.pos)
 }
 
-// value scans what follows a key, or is in a list.
+// value scans a key's value or a list element.
 func (s *scanner) value() {
 	s.skip(isBlank)
 	switch r := s.peek(); {
@@ -283,7 +281,7 @@ func (s *scanner) value() {
 	}
 }
 
-// nested scans what is inside; from some depth on nothing more is found.
+// nested calls inside one level deeper. Beyond maxNesting, scanning stops.
 func (s *scanner) nested(inside func()) {
 	if s.nesting++; s.nesting > maxNesting {
 		s.pos = len(s.text)
@@ -305,14 +303,14 @@ func (s *scanner) list() {
 		default:
 			before := s.pos
 			if s.value(); s.pos == before {
-				s.next() // no value begins like this
+				s.next() // not the start of a value
 			}
 		}
 	}
 	s.reportUnclosed("list")
 }
 
-// quoted scans up to the quote that ends the text.
+// quoted scans up to the closing double quote.
 func (s *scanner) quoted() {
 	for s.pos < len(s.text) {
 		switch s.next() {
@@ -325,12 +323,12 @@ func (s *scanner) quoted() {
 	s.reportUnclosed("quote")
 }
 
-// open tells that the text ends inside of something.
+// reportUnclosed reports that the text ends inside a construct.
 func (s *scanner) reportUnclosed(construct string) {
 	s.visitor.SyntaxError(s.line, "a "+construct+" is not closed")
 }
 
-// lines scans up to a parenthesis that has a line of its own.
+// multilineString scans up to a closing parenthesis on its own line.
 func (s *scanner) multilineString() {
 	for s.pos < len(s.text) {
 		if s.next() != '\n' || s.peek() != ')' {

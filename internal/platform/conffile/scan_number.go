@@ -7,8 +7,8 @@ import (
 	"unicode"
 )
 
-// number scans what begins with a digit: that may be a size, a date, an address or a
-// word in the end.
+// number scans a value that starts with a digit, which may turn out to be a size, a date, an
+// address or a word.
 func (s *scanner) number() {
 	start := s.pos
 	negative := s.peek() == '-'
@@ -38,8 +38,8 @@ func (s *scanner) number() {
 	}
 }
 
-// size tells of a unit that the parser does not know, and of a product that overflows there.
-// The unit is in lower case, and begins with one of k, m, g, t, p and e.
+// size reports an unknown unit, or a size that would overflow in the parser. unit is lower case
+// and starts with k, m, g, t, p or e.
 func (s *scanner) size(digits, unit string) {
 	var step int64
 	switch unit[1:] {
@@ -53,7 +53,7 @@ func (s *scanner) size(digits, unit string) {
 	}
 	n, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil {
-		return // the parser tells
+		return // the parser reports this
 	}
 	for range 1 + strings.IndexByte("kmgtpe", unit[0]) {
 		if n > math.MaxInt64/step || n < math.MinInt64/step {

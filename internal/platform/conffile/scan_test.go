@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire"
 )
 
-// node is a block: what it has where, and the blocks inside of each value.
+// node maps each key of a block to its line and the blocks in its value.
 type node map[string]entry
 
 type entry struct {
@@ -21,12 +21,12 @@ type entry struct {
 	blocks []node
 }
 
-// scanned is the text as the scanner sees it. Of two keys it has the last, as the
-// parser does.
+// recordingVisitor builds a tree from the scanner's events. Like the parser, it keeps the last
+// of two equal keys.
 type recordingVisitor struct {
 	open []node
-	last []string // the last key of each
-	bad  bool     // the syntax is wrong
+	last []string // last key of each open block
+	bad  bool     // a syntax error was reported
 }
 
 func (s *recordingVisitor) Key(name string, line int) {
@@ -57,7 +57,7 @@ func (s *recordingVisitor) LeaveBlock() {
 	outer[key] = e
 }
 
-// parsed is the text as the parser sees it.
+// parserTree builds the same tree from the parser's result.
 func parserTree(m map[string]any) node {
 	n := node{}
 	for name, raw := range m {
@@ -85,8 +85,8 @@ func blocksIn(v any) (all []node) {
 	return all
 }
 
-// FuzzScan holds that in whatever the parser of nats-server takes, the scanner finds
-// the same keys at the same lines.
+// FuzzScan checks that the scanner finds the same keys on the same lines as nats-server's
+// parser, for any input that the parser accepts.
 func FuzzScan(f *testing.F) {
 	f.Add(string(statuswire.DefaultConfig()))
 	f.Add(string(statuswire.DefaultNATSConfig()))
@@ -119,7 +119,7 @@ func FuzzScan(f *testing.F) {
 
 var pieces = flag.Int("pieces", 3, "how many pieces of syntax are put together in every way; each one more takes 18 times as long")
 
-// A fuzzer takes minutes to come upon a comma behind a brace.
+// Exhaustive search finds cases, such as a comma after a brace, that take the fuzzer minutes.
 func TestScanMatchesParserOnAllShortInputs(t *testing.T) {
 	var grow func(text, suffix string, depth int)
 	grow = func(text, suffix string, depth int) {
@@ -138,12 +138,13 @@ func TestScanMatchesParserOnAllShortInputs(t *testing.T) {
 	}
 }
 
-// agree holds that the scanner finds in the text what the parser does, if both take it.
+// checkScanMatchesParser checks that the scanner and the parser find the same keys, if both
+// accept the text.
 func checkScanMatchesParser(t *testing.T, text string) {
 	m, err := conf.ParseWithChecks(text)
 	s := &recordingVisitor{open: []node{{}}, last: []string{""}}
 	scan(text, s)
-	if err != nil || s.bad { // what the parser makes of the latter is nonsense
+	if err != nil || s.bad { // the parser's result is meaningless if s.bad is set
 		return
 	}
 	if want := parserTree(m); !reflect.DeepEqual(s.open[0], want) {

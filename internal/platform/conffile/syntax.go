@@ -16,7 +16,7 @@ var (
 	gotRune         = regexp.MustCompile(`'(\d+)'`)
 )
 
-// explain gives the parser's error its file and line.
+// explain adds the file and line to a parser error.
 func (r *reader) explain(err error) *Error {
 	text := err.Error()
 	locationOf := func(digits string) Location {
@@ -49,12 +49,12 @@ func (r *reader) explain(err error) *Error {
 	return at.Errorf("%s", text)
 }
 
-// badSyntax words what the lexer says.
+// badSyntax formats a lexer error.
 func badSyntax(text string) string {
 	return "bad syntax: " + humanizeRunes(text) + "; look for a missing quote, comma or brace here or above"
 }
 
-// readable writes the lexer's runes, which it prints as numbers, as characters.
+// humanizeRunes replaces the numeric runes in a lexer error with characters.
 func humanizeRunes(s string) string {
 	s = strings.ReplaceAll(s, "'\x00'", "the end of the file")
 	s = gotRune.ReplaceAllStringFunc(s, func(q string) string {
@@ -70,7 +70,7 @@ func humanizeRunes(s string) string {
 	return strings.TrimSuffix(lowerFirst(s), ".")
 }
 
-// masked leaves the value out of the parser's text: it may be a secret.
+// maskNumber removes the value from a parser error, because it may be a secret.
 func maskNumber(s string) string {
 	return badNumber.ReplaceAllString(s, "the $1 here")
 }

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 )
 
-// errLocked is what lockFile returns for a file that another process has locked.
+// errLocked is returned by lockFile if another process holds the lock.
 var errLocked = errors.New("locked by another process")
 
-// Lock keeps a second server out of the data folder: two would ruin the streams. The
-// kernel lets go of the lock when the process ends, however it does.
+// Lock locks the data directory, because two servers would corrupt the streams. The kernel
+// releases the lock when the process exits for any reason.
 func Lock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the data directory: %w", err)

@@ -4,5 +4,5 @@ package datalock
 
 import "os"
 
-// lockFile does nothing here: there is no lock that ends with the process.
+// lockFile does nothing on this platform, which has no lock that is released on process exit.
 func lockFile(*os.File) error { return nil }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Held reports whether a server has locked the directory. It creates nothing: the error wraps
-// fs.ErrNotExist if no server has ever used the directory.
+// IsLocked reports whether a server has locked the directory. It creates nothing: the error
+// wraps fs.ErrNotExist if no server has ever used the directory.
 func IsLocked(dir string) (bool, error) {
 	file, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR, 0)
 	if err != nil {
@@ -21,7 +21,7 @@ func IsLocked(dir string) (bool, error) {
 	return false, err
 }
 
-// lockAfterProbe retries briefly, because Held takes the lock for a moment.
+// lockAfterProbe retries briefly, because IsLocked takes the lock for a moment.
 func lockAfterProbe(file *os.File) error {
 	err := lockFile(file)
 	for try := 0; try < 10 && errors.Is(err, errLocked); try++ {

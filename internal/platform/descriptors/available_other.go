@@ -2,5 +2,5 @@
 
 package descriptors
 
-// Available is how many the process may have open now: there is no such limit.
+// Available returns the maximum number of open descriptors. This platform has no such limit.
 func Available() int { return maxAvailable }

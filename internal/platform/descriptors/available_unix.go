@@ -4,15 +4,15 @@ package descriptors
 
 import "syscall"
 
-// Available is how many the process may have open now. The Go runtime raises the
-// soft limit to the hard one at the start (package os, since Go 1.19), so this is
-// what `ulimit -Hn` says. Where it cannot be read there is no limit.
+// Available returns the process's current limit on open descriptors. The Go runtime raises the
+// soft limit to the hard limit at startup (package os, since Go 1.19), so this matches `ulimit
+// -Hn`. If the limit cannot be read, it is treated as unlimited.
 func Available() int {
 	var l syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l) != nil {
 		return maxAvailable
 	}
-	// Cur is signed on some systems, and there -1 is no limit.
+	// Cur is signed on some systems, where -1 means unlimited.
 	if n := uint64(l.Cur); n < maxAvailable {
 		return int(n)
 	}

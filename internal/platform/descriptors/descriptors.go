@@ -1,33 +1,31 @@
 // Package descriptors divides the process's file descriptor limit. If clients took the last
 // descriptor, stream writes would fail, so clients get what remains after the reserves:
 //
-//	available ─┬─ Own       listeners, streams and other files
+//	available ─┬─ Internal  listeners, streams and other files
 //	           ├─ Services  NATS clients over TCP
 //	           ├─ Spare     HTTP connections accepted only to report overload
-//	           └─ Browsers  HTTP connections: WebSockets, SSE streams, requests
+//	           └─ Clients   HTTP connections: WebSockets, SSE streams, requests
 package descriptors
 
-// Budget says who may have how many.
+// Budget is the number of descriptors allocated to each use.
 type Budget struct {
 	Available, Internal, Services, Spare, Clients int
 }
 
 const (
-	// own is what a server has open with all its streams (18), and as much again for
-	// the blocks of a stream that are read and written at a time, of which
-	// nats-server 2.15.2 has 16 at most, and for those who ask for metrics.
+	// internalReserve covers the descriptors of a server with all its streams open (18), the
+	// stream blocks being read or written (at most 16 in nats-server 2.15.2), and metrics
+	// requests.
 	internalReserve = 64
 
 	minServices, maxServices = 32, 4096
 	minSpare, maxSpare       = 8, 64
 
-	// most is what there is to share where the system sets no limit that means
-	// anything.
+	// maxAvailable is the limit to assume if the system has no meaningful one.
 	maxAvailable = 1 << 20
 )
 
-// Share divides what is available. Browsers is below 1 when it does not reach for
-// any.
+// Allocate divides the available descriptors. Clients is less than 1 if there are too few.
 func Allocate(available int) Budget {
 	return allocate(min(available, maxAvailable))
 }
@@ -43,7 +41,7 @@ func allocate(available int) Budget {
 	return b
 }
 
-// Needed is how many must be available for so many browsers.
+// Needed returns the minimum number of descriptors for the given number of clients.
 func Needed(clients int) int {
 	low, high := clients, 2*clients+2*maxAvailable
 	for low < high {

@@ -19,7 +19,7 @@ func TestAllocateDividesAvailableDescriptors(t *testing.T) {
 			t.Errorf("of %d: %+v, want %+v", available, got, want)
 		}
 		if sum := got.Internal + got.Services + got.Spare + got.Clients; sum != got.Available {
-			t.Errorf("of %d: the shares are %d together", available, sum)
+			t.Errorf("of %d: the shares add up to %d", available, sum)
 		}
 	}
 }
@@ -28,10 +28,10 @@ func TestNeededReturnsMinimum(t *testing.T) {
 	for _, clients := range []int{1, 24, 768, 17_372, 100_000, 900_000} {
 		n := descriptors.Needed(clients)
 		if got := descriptors.Allocate(n).Clients; got < clients {
-			t.Errorf("for %d browsers: %d are said to do, and give %d", clients, n, got)
+			t.Errorf("for %d clients: Needed = %d, which allows only %d", clients, n, got)
 		}
 		if got := descriptors.Allocate(n - 1).Clients; got >= clients {
-			t.Errorf("for %d browsers: %d would do as well as %d", clients, n-1, n)
+			t.Errorf("for %d clients: %d is enough, but Needed = %d", clients, n-1, n)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package fairqueue
 
-// Known is how many users there is anything of.
+// NumUsers returns the number of users with any state in the queue.
 func (t *Queue[K]) NumUsers() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,7 +1,7 @@
 // Package fairqueue assigns a limited number of slots to users in round-robin order, so that
 // one user's backlog does not delay the others. The caller defines what a user is.
 //
-//	Enter ──▶ waits in the user's queue ──▶ holds a slot ──▶ End ──▶ Leave
+//	Enter ──▶ Acquire: waits in the user's queue ──▶ holds a slot ──▶ Release ──▶ Leave
 //
 // Enter rejects a request when the per-user or the total limit is reached. A free slot goes to
 // the oldest request of the next user.
@@ -16,58 +16,58 @@ import (
 	"time"
 )
 
-// Turns are the places of one kind, and who waits for them. Safe for concurrent use.
+// Queue is a pool of slots and the requests waiting for them. It is safe for concurrent use.
 type Queue[K comparable] struct {
 	limits Limits
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	users   map[K]*userQueue[K]
-	ready   *list.List // of *line: those who wait and may have a place
-	active  int        // that are taken
+	ready   *list.List // of *userQueue: users who are waiting and below their slot limit
+	active  int        // slots in use
 	entered int
 }
 
-// Bounds are how many there may be.
+// Limits holds the limits of a Queue.
 type Limits struct {
-	Slots, SlotsPerUser       int // at once: of all together, of one user
-	Requests, RequestsPerUser int // those that wait included
+	Slots, SlotsPerUser       int // concurrent slots, in total and per user
+	Requests, RequestsPerUser int // admitted requests, including waiting ones
 }
 
-// line is one user.
+// userQueue is the state of one user.
 type userQueue[K comparable] struct {
 	user      K
 	entered   int
-	active    int           // places that the user has, or still rests from
-	waiting   []*waiter[K]  // the oldest first
-	readyElem *list.Element // in Turns.next; nil when not
+	active    int           // slots held or in cooldown
+	waiting   []*waiter[K]  // oldest first
+	readyElem *list.Element // element in Queue.ready, or nil
 }
 
-// waiter is who waits for a place.
+// waiter is a request that is waiting for a slot.
 type waiter[K comparable] struct {
 	queue     *userQueue[K]
-	onGranted func() // called once there is a place; must not block
+	onGranted func() // called when a slot is assigned; must not block
 	granted   bool
 }
 
-// New makes turns in which nobody is.
+// New returns an empty Queue.
 func New[K comparable](b Limits) *Queue[K] {
 	return &Queue[K]{limits: b, users: map[K]*userQueue[K]{}, ready: list.New()}
 }
 
-// Bounds are those of New.
+// Limits returns the limits passed to New.
 func (t *Queue[K]) Limits() Limits { return t.limits }
 
-// TooMany says of what there is one too many.
+// Admission is the result of Enter.
 type Admission int
 
-// Enter's answers.
+// Results of Enter.
 const (
-	Admitted          Admission = iota // nothing: it is in
-	UserLimitReached                   // of the user's
-	TotalLimitReached                  // of all together
+	Admitted          Admission = iota
+	UserLimitReached            // Limits.RequestsPerUser
+	TotalLimitReached           // Limits.Requests
 )
 
-// Enter counts one in, unless it is one too many. Who has entered leaves.
+// Enter admits a request unless a limit is reached. Every admitted request must call Leave.
 func (t *Queue[K]) Enter(u K) Admission {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -86,7 +86,7 @@ func (t *Queue[K]) Enter(u K) Admission {
 	return Admitted
 }
 
-// Leave counts out who has entered.
+// Leave ends a request that Enter admitted.
 func (t *Queue[K]) Leave(u K) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -96,16 +96,16 @@ func (t *Queue[K]) Leave(u K) {
 	t.removeIfIdleLocked(l)
 }
 
-// forgetLocked forgets a user of whom there is nothing; mu is held.
+// removeIfIdleLocked removes a user who has no requests or slots. t.mu must be held.
 func (t *Queue[K]) removeIfIdleLocked(l *userQueue[K]) {
 	if l.entered == 0 && l.active == 0 && len(l.waiting) == 0 {
 		delete(t.users, l.user)
 	}
 }
 
-// Await calls granted, perhaps at once, when it is the turn of the user, who has entered,
-// and there is a place. Give that back with End. abandon takes it back; it is false when
-// there is a place already.
+// AcquireFunc queues an admitted request and calls onGranted, possibly immediately, when it
+// gets a slot. Return the slot with Release. abandon cancels the wait; it returns false if a
+// slot has already been assigned.
 func (t *Queue[K]) AcquireFunc(u K, onGranted func()) (abandon func() bool) {
 	t.mu.Lock()
 	l := t.users[u]
@@ -118,11 +118,10 @@ func (t *Queue[K]) AcquireFunc(u K, onGranted func()) (abandon func() bool) {
 	return func() bool { return t.abandon(w) }
 }
 
-// ErrNotNow is what Begin returns when the channel was closed.
+// ErrAborted is returned by Acquire if its abort channel is closed.
 var ErrAborted = errors.New("the queue slot is no longer available")
 
-// Begin waits for a place until ctx ends, or the channel never is closed. Give it back
-// with End.
+// Acquire waits for a slot until ctx is done or abort is closed. Return the slot with Release.
 func (t *Queue[K]) Acquire(ctx context.Context, u K, abort <-chan struct{}) error {
 	acquired := make(chan struct{})
 	abandon := t.AcquireFunc(u, func() { close(acquired) })
@@ -136,7 +135,7 @@ func (t *Queue[K]) Acquire(ctx context.Context, u K, abort <-chan struct{}) erro
 		err = ErrAborted
 	}
 	if !abandon() {
-		t.Release(u, 0) // it came at the same moment
+		t.Release(u, 0) // a slot was assigned concurrently
 	}
 	return err
 }
@@ -154,8 +153,8 @@ func (t *Queue[K]) abandon(w *waiter[K]) bool {
 	return true
 }
 
-// End gives a place back. It is others' at once, and the user's own again after the
-// rest.
+// Release returns a slot. Other users can take it immediately, but it counts against this
+// user's limit until the cooldown has passed.
 func (t *Queue[K]) Release(u K, cooldown time.Duration) {
 	t.mu.Lock()
 	t.active--
@@ -185,7 +184,8 @@ func (t *Queue[K]) endCooldownLocked(u K) {
 	t.removeIfIdleLocked(l)
 }
 
-// lineUpLocked has the user stand in next if, and only if, it belongs there; mu is held.
+// updateReadyLocked keeps the user in the ready list exactly while it is waiting and below its
+// slot limit. t.mu must be held.
 func (t *Queue[K]) updateReadyLocked(l *userQueue[K]) {
 	switch ready := len(l.waiting) > 0 && l.active < t.limits.SlotsPerUser; {
 	case ready && l.readyElem == nil:
@@ -196,8 +196,8 @@ func (t *Queue[K]) updateReadyLocked(l *userQueue[K]) {
 	}
 }
 
-// giveLocked gives the free places to who is next, and returns who has one now; mu is
-// held.
+// assignSlotsLocked assigns free slots to the next waiters and returns those waiters. t.mu must
+// be held.
 func (t *Queue[K]) assignSlotsLocked() (assigned []*waiter[K]) {
 	for t.active < t.limits.Slots && t.ready.Len() > 0 {
 		l := t.ready.Front().Value.(*userQueue[K])
@@ -209,7 +209,7 @@ func (t *Queue[K]) assignSlotsLocked() (assigned []*waiter[K]) {
 		w.granted = true
 		l.active++
 		t.active++
-		t.updateReadyLocked(l) // behind the others
+		t.updateReadyLocked(l) // moves the user to the back
 		assigned = append(assigned, w)
 	}
 	return assigned

@@ -39,7 +39,7 @@ func TestSlotsAreAssignedRoundRobin(t *testing.T) {
 		t.Errorf("the order is %q, want %q", got, want)
 	}
 	if n := q.NumUsers(); n != 0 {
-		t.Errorf("%d users are remembered", n)
+		t.Errorf("got %d leftover users, want 0", n)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestCanceledWaiterTakesNoSlot(t *testing.T) {
 		q.Enter(u)
 	}
 	if q.Enter("a") == fairqueue.Admitted {
-		t.Error("one too many of a")
+		t.Error("user a exceeded the request limit")
 	}
 	q.AcquireFunc("a", func() {})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -80,26 +80,26 @@ func TestCanceledWaiterTakesNoSlot(t *testing.T) {
 	abandon := q.AcquireFunc("b", func() { assigned = true })
 	q.Release("a", 0)
 	if !assigned || abandon() {
-		t.Error("the place was not given to who waits")
+		t.Error("the waiter did not get the slot")
 	}
 	q.Release("b", 0)
 	for _, u := range []status.UserID{"a", "a", "b"} {
 		q.Leave(u)
 	}
 	if n := q.NumUsers(); n != 0 {
-		t.Errorf("%d users are remembered", n)
+		t.Errorf("got %d leftover users, want 0", n)
 	}
 }
 
-// Whatever happens: no more places than there are, none unused that somebody could have,
-// and nobody waits while others are served twice.
+// Under random load, the limits are never exceeded, every request finishes and no user state is
+// left over.
 func TestQueueKeepsLimitsUnderRandomLoad(t *testing.T) {
 	for seed := range uint64(50) {
 		synctest.Test(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			slots, slotsPerUser, requestsPerUser := 1+r.IntN(4), 1+r.IntN(3), 1+r.IntN(5)
 			q := fairqueue.New[status.UserID](fairqueue.Limits{Slots: slots, SlotsPerUser: slotsPerUser, Requests: 12, RequestsPerUser: requestsPerUser})
-			var mu sync.Mutex // guards what follows
+			var mu sync.Mutex // guards the variables below
 			active, entered := map[status.UserID]int{}, map[status.UserID]int{}
 			done, admitted := 0, 0
 			for range 60 {
@@ -110,11 +110,11 @@ func TestQueueKeepsLimitsUnderRandomLoad(t *testing.T) {
 				}
 				mu.Lock()
 				if entered[u]++; entered[u] > requestsPerUser {
-					t.Errorf("%d of a user, %d may be", entered[u], requestsPerUser)
+					t.Errorf("a user has %d requests, want at most %d", entered[u], requestsPerUser)
 				}
 				admitted++
 				mu.Unlock()
-				go func() { // ends before the bubble does
+				go func() { // exits before the synctest bubble does
 					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					defer cancel()
 					if q.Acquire(ctx, u, nil) == nil {
@@ -125,7 +125,7 @@ func TestQueueKeepsLimitsUnderRandomLoad(t *testing.T) {
 							sum += n
 						}
 						if active[u] > slotsPerUser || sum > slots {
-							t.Errorf("%v have places, %d may, %d of a user", active, slots, slotsPerUser)
+							t.Errorf("active slots %v, want at most %d in total and %d per user", active, slots, slotsPerUser)
 						}
 						mu.Unlock()
 						time.Sleep(work)
@@ -145,7 +145,7 @@ func TestQueueKeepsLimitsUnderRandomLoad(t *testing.T) {
 			time.Sleep(time.Second)
 			synctest.Wait()
 			if done != admitted || q.NumUsers() != 0 {
-				t.Errorf("%d of %d have ended, %d users are remembered", done, admitted, q.NumUsers())
+				t.Errorf("%d of %d finished, %d leftover users", done, admitted, q.NumUsers())
 			}
 		})
 	}

@@ -2,7 +2,7 @@
 // replaced while the server runs.
 //
 // It polls, because no single file system event covers Kubernetes symlink swaps, network file
-// systems and in-place writes. Callers call Look at the interval Every.
+// systems and in-place writes. Callers call Poll every PollInterval.
 package filewatch
 
 import (
@@ -13,33 +13,33 @@ import (
 )
 
 const (
-	// Every is how often to look.
+	// PollInterval is how often callers should call Poll.
 	PollInterval = 500 * time.Millisecond
-	// goneLooks is for how many looks a file must be away: who replaces one may take it
-	// away first.
+	// missingPolls is how many polls a file must be absent for before it is reported, because
+	// replacing a file may remove it briefly.
 	missingPolls = 10
 )
 
-// Change is what a look has found.
+// Change is the result of Poll.
 type Change int
 
-// What files may have become since they were taken last.
+// Results of Poll, relative to the last load.
 const (
 	Unchanged Change = iota
-	Reloaded         // they are others, and were read
-	Missing          // one of them is not there any more
+	Reloaded         // the files changed and were read
+	Missing          // one of the files no longer exists
 )
 
-// Files are one or more that are read together. Not safe for concurrent use.
+// Watcher watches one or more files that are read together. It is not safe for concurrent use.
 type Watcher struct {
 	paths       []string
-	loaded      []fs.FileInfo // what was read last, whatever came of it; nil for no file
-	seen        []fs.FileInfo // at the last look
-	stablePolls int           // since they are as they are
+	loaded      []fs.FileInfo // state at the last load, successful or not; nil if missing
+	seen        []fs.FileInfo // state at the last poll
+	stablePolls int           // polls since the state last changed
 }
 
-// New returns the files at the paths. What is there now counts as taken: read it
-// afterwards.
+// New returns a Watcher for the paths. Their current state counts as loaded, so read them after
+// this call.
 func New(paths ...string) *Watcher {
 	f := &Watcher{paths: paths}
 	f.loaded = f.stat()
@@ -47,9 +47,9 @@ func New(paths ...string) *Watcher {
 	return f
 }
 
-// Look calls read when the files are others than those that were taken last, and have been
-// the same for two looks: half of a secret is a secret too. If they change while read is
-// busy, the answer is None, and what it has read is to be forgotten.
+// Poll calls read if the files have changed since the last load and have been stable for two
+// polls, because a partly written secret can look valid. If they change during read, Poll
+// returns Unchanged and the caller must discard what it read.
 func (f *Watcher) Poll(read func()) Change {
 	current := f.stat()
 	switch {
@@ -76,7 +76,7 @@ func (f *Watcher) Poll(read func()) Change {
 	return Reloaded
 }
 
-// stat has nil for a path that leads to no file.
+// stat returns each path's file info, or nil for a missing file.
 func (f *Watcher) stat() []fs.FileInfo {
 	all := make([]fs.FileInfo, len(f.paths))
 	for i, path := range f.paths {

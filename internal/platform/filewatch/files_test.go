@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
 )
 
-// folder has two files that are watched together.
+// fixture has two files that are watched together.
 type fixture struct {
 	t     *testing.T
 	dir   string
@@ -38,7 +38,7 @@ func (f *fixture) remove(name string) {
 	}
 }
 
-// want looks as often as there are changes named.
+// want polls once for each expected result.
 func (f *fixture) want(changes ...filewatch.Change) {
 	f.t.Helper()
 	for i, want := range changes {
@@ -53,7 +53,7 @@ func TestPollReloadsAfterFilesSettle(t *testing.T) {
 	f.want(filewatch.Unchanged, filewatch.Unchanged)
 	f.write("a", "22")
 	f.want(filewatch.Unchanged)
-	f.write("b", "22") // the other half of the pair
+	f.write("b", "22") // the second file of the pair
 	f.want(filewatch.Unchanged, filewatch.Reloaded, filewatch.Unchanged)
 	if f.reads != 1 {
 		t.Errorf("read %d times", f.reads)
@@ -65,7 +65,7 @@ func TestPollRetriesAfterChangeDuringRead(t *testing.T) {
 	f.write("a", "22")
 	f.want(filewatch.Unchanged)
 	if got := f.files.Poll(func() { f.write("a", "333") }); got != filewatch.Unchanged {
-		t.Errorf("a half read file is %v", got)
+		t.Errorf("file changed during the read: got %v", got)
 	}
 	f.want(filewatch.Reloaded, filewatch.Unchanged)
 }
@@ -74,7 +74,7 @@ func TestPollReportsMissingAndRestoredFile(t *testing.T) {
 	f := newFixture(t)
 	f.remove("a")
 	f.want(filewatch.Unchanged, filewatch.Unchanged)
-	f.write("a", "22") // it was being replaced
+	f.write("a", "22") // only a brief absence
 	f.want(filewatch.Unchanged, filewatch.Reloaded)
 	f.remove("a")
 	for range 10 {

@@ -17,9 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// NewClient returns a client that trusts the roots; nil are those that the system does.
-// Up to keep connections stay open for the next request. A redirect is an answer like any
-// other.
+// NewClient returns a client that trusts roots, or the system roots if nil. It keeps up to
+// maxIdle idle connections and does not follow redirects.
 func NewClient(roots *x509.CertPool, maxIdle int) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
@@ -35,7 +34,7 @@ func NewClient(roots *x509.CertPool, maxIdle int) *http.Client {
 	}
 }
 
-// Cause is what an error of a client says without the address that it was for.
+// Cause strips the URL from an HTTP client error.
 func Cause(err error) error {
 	var outer *url.Error
 	if errors.As(err, &outer) {
@@ -44,8 +43,8 @@ func Cause(err error) error {
 	return err
 }
 
-// ReadCA reads certificates in PEM that sign those of servers. Without a path it is nil,
-// which stands for those that the system trusts.
+// ReadCA reads PEM CA certificates. For an empty path it returns nil, which selects the system
+// roots.
 func ReadCA(path string) (*x509.CertPool, error) {
 	if path == "" {
 		return nil, nil
@@ -61,7 +60,7 @@ func ReadCA(path string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// IsLocal is true for an address at this machine: nobody is on the way there.
+// IsLocal reports whether u points to localhost or a loopback address.
 func IsLocal(u *url.URL) bool {
 	if u.Hostname() == "localhost" {
 		return true
@@ -70,8 +69,8 @@ func IsLocal(u *url.URL) bool {
 	return err == nil && a.Unmap().IsLoopback()
 }
 
-// Host is the address's host, with its port if it names one, by which the log calls a
-// server: what else is in an address may be private.
+// Host returns the host and any port of a URL, for use in logs. The rest of a URL may contain
+// secrets.
 func Host(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {

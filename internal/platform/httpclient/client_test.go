@@ -30,7 +30,7 @@ func TestClientDoesNotFollowRedirects(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusFound || requests != 1 {
-		t.Errorf("the answer is %d, after %d requests", resp.StatusCode, requests)
+		t.Errorf("got status %d after %d requests", resp.StatusCode, requests)
 	}
 }
 
@@ -47,7 +47,7 @@ func TestReadCA(t *testing.T) {
 		t.Errorf("got %v, %v", pool, err)
 	}
 	if pool, err := httpclient.ReadCA(""); err != nil || pool != nil {
-		t.Errorf("no file is %v, %v", pool, err)
+		t.Errorf("empty path: got %v, %v", pool, err)
 	}
 	text := filepath.Join(dir, "text")
 	if err := os.WriteFile(text, []byte("no PEM"), 0o600); err != nil {

@@ -9,5 +9,5 @@ import (
 
 func openFile(path string) (*os.File, error) { return os.Open(path) }
 
-// checkMode finds nothing: what others may do is not in the mode here.
+// checkMode always succeeds, because file modes do not reflect access rights on this platform.
 func checkMode(string, fs.FileMode, fs.FileMode) error { return nil }

@@ -8,13 +8,12 @@ import (
 	"syscall"
 )
 
-// openFile does not wait for the other end of a named pipe, which is refused once
-// it is open.
+// openFile opens path without blocking on a named pipe, which readFile then rejects.
 func openFile(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
-// checkMode is an *OpenError when the mode has one of the bits.
+// checkMode returns an *InsecureModeError if mode has any of the bits set.
 func checkMode(path string, mode, bits fs.FileMode) error {
 	if mode.Perm()&bits == 0 {
 		return nil

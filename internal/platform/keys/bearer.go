@@ -45,8 +45,8 @@ func formatToken(name string, raw []byte) string {
 	return TokenPrefix + name + "_" + tokenEncoding.EncodeToString(raw)
 }
 
-// TokenName returns the key name in a token. It is false if the text does not have the form
-// of a token. The name is unverified input.
+// TokenName returns the key name in a token, or false if the token is malformed. The name is
+// unverified input.
 func TokenName(token string) (string, bool) {
 	rest, ok := strings.CutPrefix(token, TokenPrefix)
 	end := len(rest) - tokenChars - 1
@@ -87,8 +87,8 @@ func (s *Set) Token(name string, generation uint64) (string, error) {
 	return formatToken(name, mac.Sum(raw)), nil
 }
 
-// TokenGeneration returns the generation of a built-in key's token. It is false if the token
-// was not derived from that key.
+// TokenGeneration returns the generation of a built-in key's token, or false if the token was
+// not derived from that key.
 func (s *Set) TokenGeneration(name, token string) (uint64, bool) {
 	if _, ok := TokenName(token); !ok {
 		return 0, false

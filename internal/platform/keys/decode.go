@@ -9,9 +9,9 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
-// Decode returns the content of a key file as UTF-8 without a byte order mark if it is
-// text, and unchanged if it is binary. Random bytes can start like a byte order mark, so
-// the mark alone does not decide.
+// Decode returns the content of a key file as UTF-8 without a byte order mark if it is text,
+// and unchanged if it is binary. Random bytes can start like a byte order mark, so a byte order
+// mark alone does not prove that it is text.
 func Decode(content []byte) ([]byte, error) {
 	// UTF-16 and UTF-32 have zero bytes in every ASCII character, line breaks included.
 	wide := 3*bytes.Count(content, []byte{0}) >= len(content) ||

@@ -5,11 +5,11 @@ import (
 	"io/fs"
 )
 
-// MissingError says that a data folder does not have a key which each start makes. It
+// MissingError reports that a data directory lacks a key that the server creates at startup. It
 // wraps os.ErrNotExist.
 type MissingError struct {
 	DataDir string
-	Path    string // of the key
+	Path    string // path of the key
 	err     error
 }
 
@@ -21,11 +21,11 @@ func (e *MissingError) Error() string {
 // Unwrap implements errors.Unwrap.
 func (e *MissingError) Unwrap() error { return e.err }
 
-// OpenError says that every user of the machine has access to a secret.
+// InsecureModeError reports that a secret is accessible to every user of the machine.
 type InsecureModeError struct {
 	Path string
 	Mode fs.FileMode // the permission bits
-	Dir  bool        // it is the folder of the secret
+	Dir  bool        // Path is the secret's directory
 }
 
 // Error implements error.

@@ -10,30 +10,29 @@ import (
 	"path/filepath"
 )
 
-// worldBits are the permissions of users who are neither the owner nor in the
-// group. The group is left alone: Kubernetes (fsGroup) gives it access to every
-// file of a volume on each mount. So is the owner, who may not be who runs this
-// (a mounted folder): what others may not read, this process reads only because
-// it is in the group or is root, and both are somebody's intent.
+// worldBits are the permission bits for users other than the owner and the group. Group access
+// is allowed, because Kubernetes (fsGroup) grants it on every file of a mounted volume. The
+// owner is not checked and may be another user: this process can then read the file only as
+// root or through the group, and both are deliberate.
 const worldBits fs.FileMode = 0o007
 
-// othersWrite is the permission of those to write.
+// worldWriteBit is the write permission for other users.
 const worldWriteBit fs.FileMode = 0o002
 
-// MaxSecretFileBytes bounds a file with a secret: what is longer is another file.
+// MaxSecretFileBytes is the maximum size of a secret file. A larger file is assumed to be
+// something else.
 const MaxSecretFileBytes = 64 << 10
 
-// ReadSecretFile reads a file that holds a secret, the line break at its end
-// included. One that every user of the machine may read or write is an *OpenError; what
-// is no regular file, or longer than MaxSecretFileBytes, is refused as well. What
-// is checked is what is read, whatever becomes of the path meanwhile. Errors never
-// hold what is in the file. Text is returned as UTF-8 without a byte order mark, and
-// binary content unchanged.
+// ReadSecretFile reads a file that contains a secret, including any trailing newline. Text is
+// returned as UTF-8 without a byte order mark, and binary content unchanged.
+//
+// It returns an *InsecureModeError if the file is world-accessible, and also rejects files that
+// are not regular or exceed MaxSecretFileBytes. The checks apply to the opened file, so
+// changing the path cannot bypass them. Errors never include the file's contents.
 func ReadSecretFile(path string) ([]byte, error) { return readDecoded(path, worldBits) }
 
-// ReadSharedSecret is ReadSecretFile for a secret that others have as well, in a file that
-// the settings name. The error says what to do; advice is that for a file that cannot be
-// read.
+// ReadSharedSecret is like ReadSecretFile for a shared secret in a configured file. Its errors
+// say what to do; advice is appended if the file cannot be read.
 func ReadSharedSecret(path, advice string) ([]byte, error) {
 	content, err := ReadSharedSecretBytes(path, advice)
 	if err != nil {
@@ -55,11 +54,11 @@ func ReadSharedSecretBytes(path, advice string) ([]byte, error) {
 	return text, nil
 }
 
-// ReadTrustedFile is ReadSecretFile for what is no secret, and believed: a public key, a
-// certificate. Every user may read it, none but its owner and group may write it.
+// ReadTrustedFile is like ReadSecretFile for trusted public data, such as a public key or a
+// certificate. The file may be world-readable but not world-writable.
 func ReadTrustedFile(path string) ([]byte, error) { return readDecoded(path, worldWriteBit) }
 
-// readFile reads a small file of which the mode has none of the bits.
+// readFile reads a small regular file whose mode has none of the forbidden bits.
 func readFile(path string, forbidden fs.FileMode) ([]byte, error) {
 	f, err := openFile(path)
 	if err != nil {
@@ -86,8 +85,8 @@ func readFile(path string, forbidden fs.FileMode) ([]byte, error) {
 	return text, nil
 }
 
-// CheckSecretFile says whether a file that somebody else reads would be an
-// *OpenError here. It is advice only: the path may come to name another file.
+// CheckSecretFile checks the mode of a secret file that another component reads. The result is
+// only advisory, because the file may be replaced afterwards.
 func CheckSecretFile(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -108,21 +107,20 @@ func readKeyFile(path string) ([]byte, error) {
 	return bytes.TrimSpace(text), nil
 }
 
-// checkDir refuses a folder in which every user of the machine may put another
-// key in the place of ours.
+// checkDir rejects a world-writable directory, in which any user could replace a key.
 func checkDir(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return fmt.Errorf("cannot access the keys directory: %w", err)
 	}
-	if info.Mode()&fs.ModeSticky != 0 { // there only a file's owner may replace it
+	if info.Mode()&fs.ModeSticky != 0 { // only a file's owner can replace it
 		return nil
 	}
 	return checkMode(dir, info.Mode(), worldWriteBit)
 }
 
-// write makes the file in one step, so that a crash leaves either no key or a
-// whole one. A file that exists is kept.
+// writeIfAbsent creates the file atomically, so that a crash leaves either no key or a complete
+// one. An existing file is kept.
 func writeIfAbsent(path string, text []byte) error {
 	return writeViaTemp(path, text, func(tmp, path string) error {
 		if err := os.Link(tmp, path); err == nil || errors.Is(err, fs.ErrExist) {
@@ -132,7 +130,7 @@ func writeIfAbsent(path string, text []byte) error {
 	})
 }
 
-// writeThrough writes a temporary file, which place then puts at path.
+// writeViaTemp writes a temporary file and calls install to move it to path.
 func writeViaTemp(path string, text []byte, install func(tmp, path string) error) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // CreateTemp makes it 0600
 	if err != nil {
@@ -155,8 +153,7 @@ func writeViaTemp(path string, text []byte, install func(tmp, path string) error
 	return nil
 }
 
-// writeNew makes a file that is not there yet, whole or not at all as far as an
-// error tells.
+// writeNew creates a file that must not exist yet, and removes it if the write fails.
 func writeNew(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -175,7 +172,7 @@ func writeNew(path string, text []byte) error {
 	return nil
 }
 
-// PathCause is the bare cause of a file error: "no such file or directory".
+// PathCause returns the underlying cause of a file error, such as "no such file or directory".
 func PathCause(err error) error {
 	var e *fs.PathError
 	if errors.As(err, &e) {

@@ -21,24 +21,24 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// MinTokenSecretBytes is the shortest token secret that is accepted: the output
-// size of SHA-256 (RFC 7518 section 3.2).
+// MinTokenSecretBytes is the minimum length of a token secret: the output size of SHA-256 (RFC
+// 7518 section 3.2).
 const MinTokenSecretBytes = 32
 
-// Set is everything in DIR/keys. The key pairs are safe for concurrent use.
+// Set holds the built-in keys from DIR/keys. The key pairs are safe for concurrent use.
 type Set struct {
 	Service  nkeys.KeyPair // user key, pub on status.*.*
 	Operator nkeys.KeyPair // user key, nats CLI and admin commands
 	System   nkeys.KeyPair // user key in the system account, reports only
 	Issuer   nkeys.KeyPair // account key, signs grants
-	XKey     nkeys.KeyPair // curve key, seals callout requests
+	XKey     nkeys.KeyPair // curve key, encrypts callout requests
 
-	// TokenSecret is the text of token.secret without the newline, as bytes, so
-	// that any JWT library can be given the same text.
+	// TokenSecret is the text of token.secret without the newline. It is not decoded, so that
+	// any JWT library can be given the same text.
 	TokenSecret []byte
 }
 
-// The files below DIR/keys.
+// File names in DIR/keys.
 const (
 	serviceFile  = "service.nk"
 	operatorFile = "operator.nk"
@@ -48,7 +48,7 @@ const (
 	secretFile   = "token.secret"
 )
 
-// Dir is the folder of the keys below the data folder.
+// Dir returns the keys directory inside the data directory.
 func Dir(dataDir string) string { return filepath.Join(dataDir, "keys") }
 
 // ServiceFile is the path of the service key in Location.
@@ -60,10 +60,9 @@ func OperatorFile(dataDir string) string { return filepath.Join(Location(dataDir
 // SystemFile is the path of the system key in Location.
 func SystemFile(dataDir string) string { return filepath.Join(Location(dataDir), systemFile) }
 
-// Create reads the keys in dir and makes what is missing: folders 0700, files 0600. A file
-// that every user of the machine may read is refused, as is one that holds the
-// wrong kind of key, and a folder in which they may replace it; nothing that is
-// there is ever replaced.
+// Create reads the keys in dir and creates any that are missing, with mode 0700 for directories
+// and 0600 for files. It rejects world-accessible files, keys of the wrong kind and a
+// world-writable directory. It never replaces an existing file.
 func Create(dir string) (*Set, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
@@ -101,18 +100,18 @@ func readSet(dir string, keyFn func(string, nkeys.PrefixByte) (nkeys.KeyPair, er
 	return set, nil
 }
 
-// ReadOperator reads the operator key and makes nothing. The error says what to
-// do when there is none.
+// ReadOperator reads the operator key without creating it. If it is missing, the error says
+// what to do.
 func ReadOperator(dataDir string) (nkeys.KeyPair, error) {
 	kp, err := readKey(OperatorFile(dataDir), nkeys.PrefixByteUser)
 	return kp, hintMissing(dataDir, OperatorFile(dataDir), err)
 }
 
-// NamedFile is the path of the seed of a named key below the data folder.
+// NamedFile returns the path of a named key's seed in the data directory.
 func NamedFile(dataDir, name string) string { return filepath.Join(Dir(dataDir), name+".nk") }
 
-// MakeNamed makes a user key, writes its seed to NamedFile, 0600, and returns it. A
-// file that is there is not touched; the error wraps os.ErrExist.
+// CreateNamed generates a user key, writes its seed to NamedFile with mode 0600, and returns
+// it. If the file exists, it is left alone and the error wraps os.ErrExist.
 func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
 	if err := os.MkdirAll(Dir(dataDir), 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
@@ -131,13 +130,13 @@ func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
 	return kp, writeNew(NamedFile(dataDir, name), seed)
 }
 
-// ReadNamed reads the seed of a named key and makes nothing.
+// ReadNamed reads the seed of a named key without creating it.
 func ReadNamed(dataDir, name string) (nkeys.KeyPair, error) {
 	return readKey(NamedFile(dataDir, name), nkeys.PrefixByteUser)
 }
 
-// ReadTokenSecret reads the secret of the development tokens and makes nothing.
-// The error says what to do when there is none.
+// ReadTokenSecret reads the secret for development tokens without creating it. If it is
+// missing, the error says what to do.
 func ReadTokenSecret(dataDir string) ([]byte, error) {
 	path := filepath.Join(Location(dataDir), secretFile)
 	secret, err := readSecret(path)
@@ -166,7 +165,7 @@ func loadKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
 	if err := writeIfAbsent(path, seed); err != nil {
 		return nil, err
 	}
-	return readKey(path, prefix) // another process may have been first
+	return readKey(path, prefix) // another process may have created it first
 }
 
 func readKey(path string, prefix nkeys.PrefixByte) (nkeys.KeyPair, error) {
@@ -201,7 +200,7 @@ func loadSecret(path string) ([]byte, error) {
 	if err := writeIfAbsent(path, secret); err != nil {
 		return nil, err
 	}
-	return readSecret(path) // another process may have been first
+	return readSecret(path) // another process may have created it first
 }
 
 func readSecret(path string) ([]byte, error) {

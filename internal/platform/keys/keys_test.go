@@ -110,11 +110,11 @@ func TestLoadRejectsAndPreservesInvalidFiles(t *testing.T) {
 		mode             fs.FileMode
 		want             string
 	}{
-		{"a key that everybody may read", "service.nk", "", 0o644, "chmod 600"},
-		{"a secret that everybody may write", "token.secret", strings.Repeat("s", 40), 0o602, "chmod 600"},
+		{"world-readable key", "service.nk", "", 0o644, "chmod 600"},
+		{"world-writable secret", "token.secret", strings.Repeat("s", 40), 0o602, "chmod 600"},
 		{"an empty key", "operator.nk", "", 0o600, "no nkey seed"},
 		{"a broken key", "issuer.nk", "SUAnonsense", 0o600, "no nkey seed"},
-		{"an account key where a user key belongs", "system.nk", string(accountSeed), 0o600, "kind account, it must be of kind user"},
+		{"account key instead of a user key", "system.nk", string(accountSeed), 0o600, "kind account, it must be of kind user"},
 		{"a short secret", "token.secret", "hunter2", 0o600, "too short"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -151,14 +151,14 @@ func TestReadersReturnCreatedKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	if publicKey(t, operator) != publicKey(t, set.Operator) {
-		t.Error("another operator key")
+		t.Error("the operator key differs")
 	}
 	secret, err := keys.ReadTokenSecret(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(secret) != string(set.TokenSecret) {
-		t.Error("another token secret")
+		t.Error("the token secret differs")
 	}
 }
 
@@ -173,7 +173,7 @@ func TestReadersReturnMissingError(t *testing.T) {
 		}
 		var missing *keys.MissingError
 		if !errors.As(err, &missing) || !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("error %v is no MissingError of os.ErrNotExist", err)
+			t.Errorf("error %v is not a MissingError wrapping os.ErrNotExist", err)
 		}
 	}
 	if entries, _ := os.ReadDir(dir); len(entries) != 0 {
@@ -181,8 +181,8 @@ func TestReadersReturnMissingError(t *testing.T) {
 	}
 }
 
-// What is checked must be what is read: the check of a path says nothing of the
-// file that a second look at the path finds.
+// The mode check and the read must apply to the same file, even if the path is swapped between
+// them.
 func TestReadSecretFileChecksOpenedFile(t *testing.T) {
 	dir := t.TempDir()
 	good, bad, path := filepath.Join(dir, "good"), filepath.Join(dir, "bad"), filepath.Join(dir, "token.secret")
@@ -221,7 +221,7 @@ func TestReadSecretFileChecksOpenedFile(t *testing.T) {
 		var modeErr *keys.InsecureModeError
 		switch {
 		case err == nil && string(text) != "good":
-			t.Fatalf("read %q, which was not what was checked", text)
+			t.Fatalf("read %q from a file that was not checked", text)
 		case err == nil:
 			read++
 		case errors.As(err, &modeErr):
@@ -241,7 +241,7 @@ func TestLoadRejectsWorldWritableDirectory(t *testing.T) {
 	_, err := keys.Load(dir)
 	var modeErr *keys.InsecureModeError
 	if !errors.As(err, &modeErr) || !strings.Contains(err.Error(), "chmod 700 "+keys.Dir(dir)) {
-		t.Errorf("error %v, want an OpenError that says chmod 700", err)
+		t.Errorf("error %v, want an InsecureModeError that says chmod 700", err)
 	}
 	if err := os.Chmod(keys.Dir(dir), 0o777|fs.ModeSticky); err != nil { // as Kubernetes mounts a secret
 		t.Fatal(err)
@@ -281,12 +281,12 @@ func TestCreateNamedDoesNotOverwrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	if publicKey(t, read) != publicKey(t, created) {
-		t.Error("another key than was made")
+		t.Error("the key differs from the created one")
 	}
 	if err := os.Chmod(keys.NamedFile(dir, "ci"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := keys.ReadNamed(dir, "ci"); err == nil || !strings.Contains(err.Error(), "chmod 600") {
-		t.Errorf("one that everybody may read: %v", err)
+		t.Errorf("world-readable key: %v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// A start must not wait for somebody who writes into a pipe.
+// Startup must not block waiting for a pipe's writer.
 func TestReadSecretFileRejectsNamedPipe(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {

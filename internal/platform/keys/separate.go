@@ -15,14 +15,14 @@ const pathFile = "keys.path"
 // Location is the directory of the built-in keys: the separate one that the server of this data
 // directory last used, or else Dir.
 func Location(dataDir string) string {
-	text, _ := os.ReadFile(filepath.Join(dataDir, pathFile)) // reading a key then reports the fault
+	text, _ := os.ReadFile(filepath.Join(dataDir, pathFile)) // any error surfaces when a key is read
 	if dir := strings.TrimRight(string(text), "\r\n"); dir != "" {
 		return dir
 	}
 	return Dir(dataDir)
 }
 
-// Load reads the keys in Location. In DIR/keys it creates what is missing, as Create does; a
+// Load reads the keys in Location. In DIR/keys it creates missing ones, as Create does; a
 // separate directory is never written.
 func Load(dataDir string) (*Set, error) {
 	if dir := Location(dataDir); dir != Dir(dataDir) {
@@ -31,9 +31,9 @@ func Load(dataDir string) (*Set, error) {
 	return Create(Dir(dataDir))
 }
 
-// Use makes dir, which must hold all keys, the Location of a locked data directory. Symbolic
-// links stay unresolved, because Kubernetes swaps their targets. An empty dir means DIR/keys,
-// which is refused if Load would then replace separate keys with new ones.
+// SetLocation makes dir, which must contain all keys, the Location of a locked data directory.
+// Symbolic links are not resolved, because Kubernetes swaps their targets. An empty dir means
+// DIR/keys, which is rejected if Load would then replace separate keys with new ones.
 func SetLocation(dataDir, dir string) error {
 	last, record := Location(dataDir), filepath.Join(dataDir, pathFile)
 	if dir == "" {
@@ -58,8 +58,8 @@ func SetLocation(dataDir, dir string) error {
 	return writeIfAbsent(record, []byte(dir))
 }
 
-// readMounted reads again if Kubernetes swapped the files meanwhile, so that the keys of two
-// versions of a Secret are never mixed.
+// readMounted reads the keys, and retries if Kubernetes swapped the files during the read, so
+// that two versions of a Secret are never mixed.
 func readMounted(dir string) (*Set, error) {
 	version := func() string {
 		target, _ := os.Readlink(filepath.Join(dir, "..data"))

@@ -5,38 +5,36 @@ import (
 	"time"
 )
 
-// Pace is how many bytes a user may have.
+// ByteRate is a per-user bandwidth limit.
 type ByteRate struct {
-	Peak   int // in a second, at any time; 0 for no bound at all
-	Steady int // in a second, in the long run
-	Burst  int // beyond the steady ones, after a quiet time
+	Peak   int // maximum bytes per second; 0 disables the limit
+	Steady int // sustained bytes per second
+	Burst  int // extra bytes allowed after an idle period
 }
 
-// Allowance is how many bytes users may have, each for itself. It keeps for each the
-// time at which nothing of that is used any more, and forgets who has reached it. Safe
-// for concurrent use.
+// Allowance limits the bandwidth of each user. It stores the time at which a user's allowance
+// is fully restored, and drops users after that time. It is safe for concurrent use.
 type Allowance[K comparable] struct {
 	rate ByteRate
 
-	mu             sync.Mutex // guards what follows
+	mu             sync.Mutex // guards the fields below
 	users          map[K]paidUntil
-	sweepThreshold int // users from which on those who have it all again are looked for
+	sweepThreshold int // user count that triggers the next sweep
 }
 
-// spent is when a user's bytes have passed at the peak's speed, and when they have at
-// the steady one.
+// paidUntil holds the times at which a user's bytes will have drained at the peak rate and at
+// the steady rate.
 type paidUntil struct{ peak, steady time.Time }
 
-// leastSwept is how many users are never worth a look at all of them.
+// minSweepThreshold is the user count below which no sweep runs.
 const minSweepThreshold = 64
 
-// NewAllowance makes one of which nothing is used.
+// NewAllowance returns an unused Allowance.
 func NewAllowance[K comparable](p ByteRate) *Allowance[K] {
 	return &Allowance[K]{rate: p, users: map[K]paidUntil{}, sweepThreshold: minSweepThreshold}
 }
 
-// Spend takes the bytes, which the user has had, and returns how long the user then has
-// to rest.
+// Spend records bytes already sent to the user and returns how long the user must then wait.
 func (a *Allowance[K]) Spend(now time.Time, u K, bytes int) time.Duration {
 	if a.rate.Peak == 0 {
 		return 0
@@ -62,8 +60,8 @@ func maxTime(a, b time.Time) time.Time {
 	return b
 }
 
-// sweepLocked forgets who has it all again, when there are twice as many users as the
-// last time has left; mu is held.
+// sweepLocked removes users whose allowance is fully restored, once the user count has doubled
+// since the last sweep. a.mu must be held.
 func (a *Allowance[K]) sweepLocked(now time.Time) {
 	if len(a.users) < a.sweepThreshold {
 		return
@@ -76,7 +74,7 @@ func (a *Allowance[K]) sweepLocked(now time.Time) {
 	a.sweepThreshold = max(minSweepThreshold, 2*len(a.users))
 }
 
-// Users is how many are remembered.
+// Users returns the number of tracked users.
 func (a *Allowance[K]) Users() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// bucket is a token bucket that holds one second's worth and is full at first:
-// in any time T it lets at most Value + T·Value pass. It keeps only the time at
-// which it would be full again (the virtual scheduling form of ITU-T I.371's
-// generic cell rate algorithm), so a changed Value holds at once.
+// bucket is a token bucket that holds one second's worth of tokens and starts full, so at most
+// Value + T·Value pass in any time T. It stores only the time at which it will be full again
+// (the virtual scheduling form of the generic cell rate algorithm, ITU-T I.371), so a changed
+// Value applies immediately.
 type bucket struct {
 	fullAt time.Time
 }
@@ -31,8 +31,8 @@ func (b *bucket) take(name Name, now time.Time, r Rule) Result {
 	return Result{}
 }
 
-// turn takes a token that may have to come yet, and returns when: behind those of everybody
-// who has asked before.
+// reserve takes a token, possibly a future one, and returns how long to wait for it.
+// Reservations are served in order.
 func (b *bucket) reserve(now time.Time, r Rule) time.Duration {
 	if r.Value <= 0 || r.DryRun {
 		return 0
@@ -45,10 +45,10 @@ func (b *bucket) reserve(now time.Time, r Rule) time.Duration {
 // refund returns one token. r.Value must be positive.
 func (b *bucket) refund(r Rule) { b.fullAt = b.fullAt.Add(-tokenInterval(r.Value)) }
 
-// missing is how long the bucket takes to be full.
+// timeToFull returns how long the bucket needs to refill.
 func (b *bucket) timeToFull(now time.Time) time.Duration { return max(0, b.fullAt.Sub(now)) }
 
-// usage counts a token as used until it is wholly back.
+// usage counts a token as used until it is fully refilled.
 func (b *bucket) usage(name Name, now time.Time, r Rule) Usage {
 	u := Usage{Name: name, Limit: r.Value, DryRun: r.DryRun}
 	if r.Value > 0 {
@@ -58,14 +58,15 @@ func (b *bucket) usage(name Name, now time.Time, r Rule) Usage {
 	return u
 }
 
-// stepOf is the time for one token, rounded up so that no more than the value pass.
+// tokenInterval returns the refill time of one token, rounded up so that the rate is never
+// exceeded.
 func tokenInterval(value int) time.Duration {
 	v := time.Duration(value)
 	return (time.Second + v - 1) / v
 }
 
-// Rate limits how many of something pass in a second, all callers together, with
-// as many at once after a quiet second. Safe for concurrent use.
+// Rate limits events per second across all callers, with a burst of one second's worth. It is
+// safe for concurrent use.
 type Rate struct {
 	name Name
 	rule Rule
@@ -74,17 +75,17 @@ type Rate struct {
 	b  bucket
 }
 
-// NewRate returns a Rate that lets rule.Value a second pass.
+// NewRate returns a Rate that allows rule.Value events per second.
 func NewRate(name Name, rule Rule) *Rate { return &Rate{name: name, rule: rule} }
 
-// Take asks for one.
+// Take tries to take one token.
 func (r *Rate) Take(now time.Time) Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.b.take(r.name, now, r.rule)
 }
 
-// Usage says where the limit stands.
+// Usage returns the current usage.
 func (r *Rate) Usage(now time.Time) Usage {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,56 +7,56 @@ import (
 	"time"
 )
 
-// MaxIdleUsers is how many users without a connection Changes remembers, each
-// for RestorePeriod. Above it the one that left first is forgotten: its next
-// connection starts with nothing counted and nothing to restore.
+// MaxIdleUsers is the number of disconnected users that Changes keeps, each for RestorePeriod.
+// Beyond that, the user who left first is evicted, and loses both the counted changes and the
+// restorable subscriptions.
 const MaxIdleUsers = 65536
 
-// Changes counts the subscription changes of each user over all of the user's
-// connections on this node, and those that other nodes tell of: at most so many in any ChangesPeriod. What one connection
-// subscribes to and unsubscribes from of one conversation within TogetherPeriod is one
-// change, up to MaxTogether; only SUB is refused, and one that was refused is not counted.
-// See also ChangeMeter.ExemptFirstChanges.
+// Changes limits each user's subscription changes per ChangesPeriod, across all connections on
+// this node and the changes that other nodes report. The SUBs and UNSUBs of one connection in
+// one conversation within BatchPeriod count as one change, up to MaxBatchSize. Only SUBs are
+// rejected, and rejected ones are not counted. See also ChangeMeter.ExemptFirstChanges.
 //
-// Restoring after a reconnect is free: Close remembers what the connection
-// held, and within RestorePeriod each of it may be subscribed to once more
-// without being counted, on any connection of the user. Each other SUB meanwhile
-// takes the place of one that could be restored, so another set is never free.
+// Restoring subscriptions after a reconnect is free. Close records the connection's subjects,
+// and within RestorePeriod each may be subscribed to once more without being counted, on any of
+// the user's connections. Any other SUB in that time uses up one restore credit, so switching
+// to a different set is never free.
 //
-//	            Open            Close(set)          RestorePeriod
-//	(unknown) ───────▶ in use ───────────▶ idle ─────────────────▶ (forgotten)
-//	                     ▲ └──── Open ──────┘
+//	           Open          Close(set)        RestorePeriod
+//	(unknown) ───────▶ in use ───────────▶ idle ─────────────────▶ (removed)
+//	                      ▲                 │
+//	                      └───── Open ──────┘
 //
-// Safe for concurrent use.
+// It is safe for concurrent use.
 type Changes struct {
-	mu    sync.Mutex // guards what follows and the table fields of each user
+	mu    sync.Mutex // guards the fields below and the first group of fields in user
 	users map[string]*user
-	idle  *list.List // of *user, the one that left first in front
+	idle  *list.List // of *user, in order of disconnection
 }
 
 type user struct {
 	name string
 	// Guarded by Changes.mu.
-	open   int           // connections
+	open   int           // number of connections
 	idle   *list.Element // nil while in use
 	idleAt time.Time
 
-	start time.Time // moments count from here
+	start time.Time // base for the time offsets below
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	latest      time.Duration
-	logCapacity int // how many moments the largest limit asked about needs
+	logCapacity int // log entries needed by the largest limit seen
 	log         slidingLog
 	restorable  restorableSets
-	duplicates  int // of all connections
+	duplicates  int // across all connections
 }
 
-// NewChanges returns Changes that know nobody.
+// NewChanges returns an empty Changes.
 func NewChanges() *Changes {
 	return &Changes{users: map[string]*user{}, idle: list.New()}
 }
 
-// Open enters a connection of the user. The caller closes it.
+// Open registers a connection of the user. The caller must close the returned meter.
 func (c *Changes) Open(now time.Time, name string, rule Rule) *ChangeMeter {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,8 +79,8 @@ func (c *Changes) userLocked(now time.Time, name string) *user {
 	return u
 }
 
-// Elsewhere counts changes that the user has made on another node, where the rule holds. A
-// user who is not connected here is remembered as one who has just left.
+// AddRemote counts n changes that the user made on another node under the given rule. A user
+// with no local connection is tracked as if just disconnected.
 func (c *Changes) AddRemote(now time.Time, name string, n int, rule Rule) {
 	c.mu.Lock()
 	u := c.userLocked(now, name)
@@ -97,13 +97,13 @@ func (c *Changes) AddRemote(now time.Time, name string, n int, rule Rule) {
 	defer u.mu.Unlock()
 	at := u.advanceLocked(now)
 	u.logCapacity = max(u.logCapacity, rule.Value, 1)
-	for range min(n, u.logCapacity) { // more are not kept
+	for range min(n, u.logCapacity) { // the log holds no more
 		u.log.add(at, u.logCapacity)
 	}
 }
 
-// Prune forgets the users of whom nothing counts any more. Open does it too, so
-// it is for those who want the memory back while nobody comes.
+// Prune removes users whose state has expired. Open also prunes, so Prune is needed only to
+// free memory while there are no new connections.
 func (c *Changes) Prune(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -121,7 +121,7 @@ func (c *Changes) pruneLocked(now time.Time) {
 	}
 }
 
-// Users is how many users are known, with a connection or not.
+// Users returns the number of tracked users, connected or not.
 func (c *Changes) Users() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -138,30 +138,29 @@ func (c *Changes) leave(now time.Time, u *user) {
 	}
 }
 
-// ChangeMeter is one connection's hold on its user's count. Safe for concurrent use.
+// ChangeMeter counts one connection's changes against its user's limit. It is safe for
+// concurrent use.
 type ChangeMeter struct {
 	changes    *Changes
 	user       *user
-	rule       Rule // guarded by user.mu, as what follows
+	rule       Rule // this and the fields below are guarded by user.mu
 	closed     bool
 	batches    batchList
 	visited    visitedSet
 	duplicates int
 }
 
-// SetRule has another limit hold for this connection from now on, as a new grant
-// may say. Connections of one user may have different ones: what is counted is
-// the same, each is held to its own.
+// SetRule changes this connection's limit, for example after a new grant. A user's connections
+// share one count but may have different limits.
 func (m *ChangeMeter) SetRule(rule Rule) {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
 	m.rule = rule
 }
 
-// Sub asks for a SUB of each subject, all or none of them. They are of one conversation,
-// and so one change at most: it is counted unless the Verdict is Refused. A subject,
-// status.<c>.<category> or presence.<c>, stands for the subscription: what is restored is
-// compared with it.
+// Sub checks SUBs for all subjects atomically. They must belong to one conversation and count
+// as at most one change; nothing is counted if the Result is Refused. Subjects have the form
+// status.<c>.<category> or presence.<c> and are matched against the restorable subscriptions.
 func (m *ChangeMeter) Sub(now time.Time, subjects ...string) Result {
 	u := m.user
 	u.mu.Lock()
@@ -169,7 +168,7 @@ func (m *ChangeMeter) Sub(now time.Time, subjects ...string) Result {
 	at := u.advanceLocked(now)
 	restorable := u.restorable
 	if len(subjects) > 1 {
-		restorable = restorable.clone() // what is taken has to come back if the rest is refused
+		restorable = restorable.clone() // work on a copy in case the SUBs are rejected
 	}
 	added := 0
 	for _, subject := range subjects {
@@ -204,8 +203,8 @@ func (m *ChangeMeter) Sub(now time.Time, subjects ...string) Result {
 	return v
 }
 
-// Unsub is an UNSUB by the browser; it always passes. It is true if that was counted,
-// and did not belong to another change. What the server ends is no change.
+// Unsub records a client's UNSUB, which is always allowed. It reports whether the UNSUB counted
+// as a new change. Do not call it for subscriptions that the server ends.
 func (m *ChangeMeter) Unsub(now time.Time, subject string) (counted bool) {
 	u := m.user
 	u.mu.Lock()
@@ -219,9 +218,9 @@ func (m *ChangeMeter) Unsub(now time.Time, subject string) (counted bool) {
 	return true
 }
 
-// Busy says that the server has been working on an operation of the connection since then,
-// until now(). What was sent with it lay unread meanwhile, so that time is not part of any
-// TogetherPeriod. MaxTogether holds all the same.
+// ExcludeBusyTime reports that the server was processing one of the connection's operations
+// from since until now(). Operations sent along with it could not be read during that time, so
+// it does not count toward any BatchPeriod. MaxBatchSize still applies.
 func (m *ChangeMeter) ExcludeBusyTime(since time.Time, now func() time.Time) {
 	u := m.user
 	u.mu.Lock()
@@ -229,15 +228,15 @@ func (m *ChangeMeter) ExcludeBusyTime(since time.Time, now func() time.Time) {
 	m.batches.excludeInterval(since.Sub(u.start), u.advanceLocked(now()))
 }
 
-// countLocked counts a change; user.mu is held.
+// countLocked counts a change. user.mu must be held.
 func (m *ChangeMeter) countLocked(c batch) {
 	m.batches.add(c)
 	m.user.logCapacity = max(m.user.logCapacity, m.rule.Value, 1)
 	m.user.log.add(c.start, m.user.logCapacity)
 }
 
-// Close ends the connection and remembers which subjects it held, one for each
-// subscription that counted. Closing again does nothing.
+// Close unregisters the connection and makes its subjects restorable. subjects has one entry
+// per counted subscription. Further calls do nothing.
 func (m *ChangeMeter) Close(now time.Time, subjects []string) {
 	u := m.user
 	u.mu.Lock()
@@ -252,8 +251,8 @@ func (m *ChangeMeter) Close(now time.Time, subjects []string) {
 	}
 }
 
-// Restores has the subjects be restorable that a connection of the user is known to have had,
-// if this node does not know of them: it was on another one, or this one has begun anew.
+// AddRestorable makes subjects from an earlier connection of the user restorable, unless they
+// already are. It is used when that connection was on another node or this node has restarted.
 func (m *ChangeMeter) AddRestorable(now time.Time, subjects []string) {
 	u := m.user
 	u.mu.Lock()
@@ -262,8 +261,8 @@ func (m *ChangeMeter) AddRestorable(now time.Time, subjects []string) {
 	u.restorable.add(at, slices.DeleteFunc(slices.Clone(subjects), u.restorable.has))
 }
 
-// Usage says where the user's count stands, as this connection is held to it.
-// Used is at most the largest limit of the user's connections: more is not kept.
+// Usage returns the user's count against this connection's limit. Used is capped at the largest
+// limit among the user's connections, because the log holds no more.
 func (m *ChangeMeter) Usage(now time.Time) Usage {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
@@ -271,7 +270,7 @@ func (m *ChangeMeter) Usage(now time.Time) Usage {
 	return Usage{Name: SubscriptionChanges, Limit: m.rule.Value, Used: m.user.log.count, DryRun: m.rule.DryRun}
 }
 
-// Restorable is how many subscriptions the user may restore for free.
+// Restorable returns the number of subscriptions that the user can restore for free.
 func (m *ChangeMeter) Restorable(now time.Time) int {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
@@ -279,7 +278,7 @@ func (m *ChangeMeter) Restorable(now time.Time) int {
 	return m.user.restorable.credits()
 }
 
-// atLocked is the moment of now, with all forgotten that no longer counts then.
+// advanceLocked converts now to an offset and drops expired state.
 func (u *user) advanceLocked(now time.Time) time.Duration {
 	u.latest = max(u.latest, now.Sub(u.start))
 	u.log.expire(u.latest, ChangesPeriod)
@@ -287,7 +286,7 @@ func (u *user) advanceLocked(now time.Time) time.Duration {
 	return u.latest
 }
 
-// change asks for one more change. Call expire first.
+// checkChange checks whether one more change is allowed. Call expire first.
 func (r *slidingLog) checkChange(rule Rule, at time.Duration) Result {
 	v := r.check(SubscriptionChanges, rule, at, ChangesPeriod, 1)
 	v.Counted = !v.Refused()

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-// tab is a browser's connection as the gateway keeps it: with what it holds.
+// testConn simulates a client connection and tracks its subscriptions.
 type testConn struct {
 	t        *testing.T
 	meter    *limit.ChangeMeter
@@ -29,17 +29,17 @@ func (b *testConn) sub(subject string) limit.Result {
 	return v
 }
 
-// counted subscribes, and each must be counted.
+// wantCounted subscribes to the subjects and checks that each is allowed and not free.
 func (b *testConn) wantCounted(subjects ...string) {
 	b.t.Helper()
 	for _, s := range subjects {
 		if v := b.sub(s); v.Hit() || v.Free {
-			b.t.Fatalf("SUB %s: %+v, want it let pass and counted", s, v)
+			b.t.Fatalf("SUB %s: %+v, want it allowed and counted", s, v)
 		}
 	}
 }
 
-// free subscribes, and none must be counted.
+// wantFree subscribes to the subjects and checks that none is counted.
 func (b *testConn) wantFree(subjects ...string) {
 	b.t.Helper()
 	for _, s := range subjects {
@@ -72,7 +72,7 @@ func (b *testConn) unsub(subjects ...string) {
 
 func (b *testConn) close() { b.meter.Close(time.Now(), b.subjects) }
 
-// set is n subjects, each of a conversation of its own: each is a change.
+// set returns n subjects in distinct conversations, so that each is a separate change.
 func restorableSet(name string, n int) []string {
 	var s []string
 	for i := range n {
@@ -98,7 +98,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantCounted(restorableSet("c2", 30)...)
 			b.wantRejected("status.c1.more", time.Minute)
 		}},
-		{"the window slides: each change makes room a minute after it was made", func(t *testing.T, c *limit.Changes) {
+		{"each change leaves the window after a minute", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			for _, s := range restorableSet("c1", 30) {
 				b.wantCounted(s)
@@ -111,7 +111,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			time.Sleep(time.Second)
 			b.wantCounted("status.c3.a")
 		}},
-		{"no two halves of neighbouring minutes add up to more", func(t *testing.T, c *limit.Changes) {
+		{"no burst across a minute boundary", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			time.Sleep(59 * time.Second)
 			b.wantCounted(restorableSet("c1", 30)...)
@@ -130,24 +130,24 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			time.Sleep(30 * time.Second)
 			b.wantRejected("status.c2.a", 30*time.Second)
 		}},
-		{"what a connection changes of a conversation at a time is one change", func(t *testing.T, c *limit.Changes) {
+		{"operations in one conversation are batched", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted("status.c1.engine", "status.c1.tool", "presence.c1")
 			time.Sleep(limit.BatchPeriod - 1)
 			b.unsub("status.c1.tool")
 			b.wantCounted("status.c1.info")
 			b.wantUsed(1)
-			time.Sleep(time.Nanosecond) // and does not go on for ever
+			time.Sleep(time.Nanosecond) // the batch period has ended
 			b.wantCounted("status.c1.error")
 			b.wantUsed(2)
 			openConn(t, c, thirtyPerMinute).wantCounted("status.c1.error")
 			b.wantCounted("status.c2.error")
 			b.wantUsed(4)
 		}},
-		{"the time that the server takes is not the connection's", func(t *testing.T, c *limit.Changes) {
+		{"server busy time is excluded from the batch period", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			startedAt := time.Now()
-			time.Sleep(time.Second) // before it is counted: that gives no time
+			time.Sleep(time.Second) // time before the change does not extend its batch
 			b.wantCounted("status.c1.engine")
 			time.Sleep(time.Second)
 			b.meter.ExcludeBusyTime(startedAt, time.Now)
@@ -157,11 +157,11 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			time.Sleep(time.Nanosecond)
 			startedAt = time.Now()
 			time.Sleep(time.Second)
-			b.meter.ExcludeBusyTime(startedAt, time.Now) // what is over stays so
+			b.meter.ExcludeBusyTime(startedAt, time.Now) // an expired batch stays expired
 			b.wantCounted("status.c1.info")
 			b.wantUsed(2)
 		}},
-		{"at the limit the rest of a change passes", func(t *testing.T, c *limit.Changes) {
+		{"an open batch continues at the limit", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 29)...)
 			b.wantCounted("status.c2.engine", "status.c2.tool")
@@ -169,12 +169,12 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantCounted("status.c2.info")
 			b.wantUsed(30)
 		}},
-		{"an UNSUB at the limit lets no SUB pass behind it", func(t *testing.T, c *limit.Changes) {
+		{"an UNSUB at the limit does not admit later SUBs", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 30)...)
 			time.Sleep(time.Second)
 			for range 5 {
-				b.unsub("status.c1-0.engine") // five of them are one change
+				b.unsub("status.c1-0.engine") // all five are one change
 				b.wantRejected("status.c1-0.engine", 59*time.Second)
 			}
 			time.Sleep(59 * time.Second)
@@ -182,7 +182,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantCounted("status.c1-0.engine")
 			b.wantUsed(2)
 		}},
-		{"a change is so many SUBs and UNSUBs at most", func(t *testing.T, c *limit.Changes) {
+		{"batch size is limited", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			for range 5 * limit.MaxBatchSize / 2 {
 				b.wantCounted("status.c1.engine")
@@ -194,7 +194,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			}
 			b.wantUsed(5 + 22)
 		}},
-		{"what was refused does not count", func(t *testing.T, c *limit.Changes) {
+		{"rejected SUBs do not count", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 30)...)
 			for i := range 59 {
@@ -216,13 +216,13 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			two.unsub("status.c1-0.engine")
 			three.wantRejected("status.c2.a", 50*time.Second)
 		}},
-		{"another user is not touched", func(t *testing.T, c *limit.Changes) {
+		{"other users are unaffected", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 30)...)
 			bob := &testConn{t: t, meter: c.Open(time.Now(), "bob", thirtyPerMinute)}
 			bob.wantCounted(restorableSet("c1", 30)...)
 		}},
-		{"reconnecting does not forget what was counted", func(t *testing.T, c *limit.Changes) {
+		{"reconnecting keeps the count", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 20)...)
 			b.close()
@@ -250,7 +250,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantFree(restorableSet("c1", 30)...)
 			b.wantRejected("status.c1.more", time.Minute)
 		}},
-		{"the order of the same set does not matter, nor who of the user's connections restores it", func(t *testing.T, c *limit.Changes) {
+		{"any connection can restore in any order", func(t *testing.T, c *limit.Changes) {
 			one, two := openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
 			one.wantCounted(restorableSet("c1", 5)...)
 			two.wantCounted(restorableSet("c2", 5)...)
@@ -272,7 +272,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantCounted(restorableSet("c2", 10)...)
 			b.wantUsed(20)
 		}},
-		{"a reconnect with part of the set and something else: the part is free, the rest counts", func(t *testing.T, c *limit.Changes) {
+		{"only the restored part of a set is free", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 10)...)
 			b.close()
@@ -280,9 +280,9 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantFree(restorableSet("c1", 6)...)
 			b.wantCounted(restorableSet("c2", 4)...)
 			b.wantUsed(14)
-			b.wantCounted("status.c1-9.engine") // c2 has taken its place
+			b.wantCounted("status.c1-9.engine") // c2 used up its credit
 		}},
-		{"restoring is free up to two minutes, and not then", func(t *testing.T, c *limit.Changes) {
+		{"restoring is free for two minutes", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted("status.c1.a", "status.c2.a")
 			b.close()
@@ -293,7 +293,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantCounted("status.c2.a")
 			b.wantUsed(1)
 		}},
-		{"a connection with a higher limit of its own is held to that one", func(t *testing.T, c *limit.Changes) {
+		{"a connection uses its own higher limit", func(t *testing.T, c *limit.Changes) {
 			b, more := openConn(t, c, thirtyPerMinute), openConn(t, c, limit.Rule{Value: 50})
 			b.wantCounted(restorableSet("c1", 30)...)
 			more.wantCounted(restorableSet("c2", 20)...)
@@ -303,7 +303,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.meter.SetRule(limit.Rule{Value: limit.Unlimited})
 			b.wantCounted(restorableSet("c3", 100)...)
 		}},
-		{"a connection with a lower limit waits until fewer than that count", func(t *testing.T, c *limit.Changes) {
+		{"a connection uses its own lower limit", func(t *testing.T, c *limit.Changes) {
 			b, less := openConn(t, c, thirtyPerMinute), openConn(t, c, limit.Rule{Value: 10})
 			for _, s := range restorableSet("c1", 20) {
 				b.wantCounted(s)
@@ -313,7 +313,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			time.Sleep(50 * time.Second)
 			less.wantCounted("status.c2.a")
 		}},
-		{"the set that ended first gives way to what is new", func(t *testing.T, c *limit.Changes) {
+		{"new SUBs displace the oldest set", func(t *testing.T, c *limit.Changes) {
 			one, two := openConn(t, c, thirtyPerMinute), openConn(t, c, thirtyPerMinute)
 			one.wantCounted("status.c1.a")
 			two.wantCounted("status.c2.a")
@@ -324,14 +324,14 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantFree("status.c2.a")
 			b.wantCounted("status.c1.a")
 		}},
-		{"a user who is here is not forgotten, however long", func(t *testing.T, c *limit.Changes) {
+		{"a connected user is never pruned", func(t *testing.T, c *limit.Changes) {
 			openConn(t, c, thirtyPerMinute).close()
 			b := openConn(t, c, thirtyPerMinute)
 			time.Sleep(10 * limit.RestorePeriod)
 			b.wantCounted(restorableSet("c1", 30)...)
 			openConn(t, c, thirtyPerMinute).wantRejected("status.c2.a", time.Minute)
 		}},
-		{"in dry-run it counts and lets pass", func(t *testing.T, c *limit.Changes) {
+		{"dry run counts and allows", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, limit.Rule{Value: 2, DryRun: true})
 			b.wantCounted("status.c1.a", "status.c2.a")
 			time.Sleep(time.Second)
@@ -351,7 +351,7 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.wantFree("status.c1.a")
 			b.wantRejected("status.c1.b", 0)
 		}},
-		{"with everything gone nothing is left", func(t *testing.T, c *limit.Changes) {
+		{"idle users are pruned", func(t *testing.T, c *limit.Changes) {
 			b := openConn(t, c, thirtyPerMinute)
 			b.wantCounted(restorableSet("c1", 10)...)
 			b.close()
@@ -385,10 +385,10 @@ func TestChangesEvictsOldestIdleUser(t *testing.T) {
 		t.Fatalf("%d users, want %d", got, limit.MaxIdleUsers)
 	}
 	if u := c.Open(now, "0", thirtyPerMinute).Usage(now); u.Used != 0 {
-		t.Errorf("the first is remembered: %+v", u)
+		t.Errorf("the first user was not evicted: %+v", u)
 	}
 	if u := c.Open(now, fmt.Sprint(limit.MaxIdleUsers+9), thirtyPerMinute).Usage(now); u.Used != 1 {
-		t.Errorf("the last is forgotten: %+v", u)
+		t.Errorf("the last user was evicted: %+v", u)
 	}
 }
 
@@ -403,7 +403,7 @@ func TestChangesLimitsRestorableSubscriptions(t *testing.T) {
 		t.Fatalf("%d can be restored, want the newest 3 sets", got)
 	}
 	if v := observer.Sub(now, "status.c0-0.engine"); v.Free {
-		t.Fatal("the oldest set is remembered")
+		t.Fatal("the oldest set was not dropped")
 	}
 	c.Open(now, "alice", thirtyPerMinute).Close(now, restorableSet("c9", 5*limit.MaxRestorable))
 	if got := observer.Restorable(now); got != limit.MaxRestorable {
@@ -452,7 +452,7 @@ func TestMultiSubjectSubCountsAsOneChange(t *testing.T) {
 			t.Fatalf("%d at once: %+v", len(many), v)
 		}
 		b.wantUsed(30)
-		b.wantRejected("status.c2.engine", time.Minute) // it was as much as one change can be
+		b.wantRejected("status.c2.engine", time.Minute) // the batch is full
 	})
 }
 
@@ -467,10 +467,10 @@ func TestMultiSubjectSubRestoresAtomically(t *testing.T) {
 		b.meter.Close(time.Now(), held)
 		b = openConn(t, c, limit.Rule{Value: 1})
 		if v := b.meter.Sub(time.Now(), append(held, "status.c1.d", "status.c1.e")...); !v.Refused() || v.Wanted != 1 {
-			t.Fatalf("three to restore and two more, with no room: %+v", v)
+			t.Fatalf("three restorable and two new subjects at the limit: %+v", v)
 		}
 		if v := b.meter.Sub(time.Now(), held...); !v.Free {
-			t.Fatalf("what was refused has used up the right to restore: %+v", v)
+			t.Fatalf("the rejected SUB consumed restore credits: %+v", v)
 		}
 		b.wantUsed(1)
 		if v := b.meter.Sub(time.Now(), held...); !v.Refused() {
@@ -482,7 +482,7 @@ func TestMultiSubjectSubRestoresAtomically(t *testing.T) {
 func TestChangesIncludesRemoteChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := limit.NewChanges()
-		c.AddRemote(time.Now(), "alice", 10, thirtyPerMinute) // before she is here
+		c.AddRemote(time.Now(), "alice", 10, thirtyPerMinute) // before she connects to this node
 		b := openConn(t, c, thirtyPerMinute)
 		b.wantUsed(10)
 		b.wantCounted(restorableSet("c1", 10)...)
@@ -493,10 +493,10 @@ func TestChangesIncludesRemoteChanges(t *testing.T) {
 		b.close()
 		c.AddRemote(time.Now(), "bob", 1_000_000_000, thirtyPerMinute)
 		if time.Sleep(limit.RestorePeriod); c.Users() != 2 {
-			t.Errorf("%d users are remembered", c.Users())
+			t.Errorf("got %d users, want 2", c.Users())
 		}
 		if c.Prune(time.Now()); c.Users() != 0 {
-			t.Errorf("%d users are remembered for ever", c.Users())
+			t.Errorf("got %d users after Prune, want 0", c.Users())
 		}
 	})
 }

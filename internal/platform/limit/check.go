@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Check says what Sub would say now. Nothing is held or counted.
+// Check returns the result that Sub would return, without counting anything.
 func (m *Meter) Check(op SubOp) Result {
 	v := m.Sub(op)
 	if !v.Refused() {
@@ -14,15 +14,15 @@ func (m *Meter) Check(op SubOp) Result {
 	return v
 }
 
-// Check says what Sub would say now. Nothing is counted or restored.
+// Check returns the result that Sub would return, without counting or restoring anything.
 func (m *ChangeMeter) Check(now time.Time, subject string) Result {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
 	return m.user.checkLocked(now, subject, m.rule, m.batches, &m.visited)
 }
 
-// Check says what Sub would say now on the next connection of the user, and how
-// many changes count by now. Nobody is entered.
+// Check returns the result that Sub would return on a new connection of the user, and the
+// current usage. It does not register the user.
 func (c *Changes) Check(now time.Time, name, subject string, rule Rule) (Result, Usage) {
 	c.mu.Lock()
 	u := c.users[name]

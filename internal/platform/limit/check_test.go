@@ -17,10 +17,10 @@ func TestMeterCheckHasNoSideEffects(t *testing.T) {
 		before := m.Usage(now)
 		want := m.Check(op)
 		if after := m.Usage(now); !reflect.DeepEqual(after, before) {
-			t.Fatalf("%+v: asking left %+v, before it was %+v", op, after, before)
+			t.Fatalf("%+v: usage after Check is %+v, want %+v", op, after, before)
 		}
 		if got := m.Sub(op); got != want {
-			t.Fatalf("%+v: asked, it said %+v; then %+v", op, want, got)
+			t.Fatalf("%+v: Check returned %+v, Sub returned %+v", op, want, got)
 		}
 	}
 }
@@ -28,14 +28,14 @@ func TestMeterCheckHasNoSideEffects(t *testing.T) {
 func TestChangesCheckHasNoSideEffects(t *testing.T) {
 	c, now, rule := limit.NewChanges(), time.Now(), limit.Rule{Value: 2}
 	if v, u := c.Check(now, "alice", "status.a.x", rule); v.Hit() || u.Used != 0 || u.Limit != 2 || c.Users() != 0 {
-		t.Fatalf("a user whom nobody knows: %+v, %+v, %d users", v, u, c.Users())
+		t.Fatalf("unknown user: %+v, %+v, %d users", v, u, c.Users())
 	}
 	m := c.Open(now, "alice", rule)
 	for _, subject := range []string{"status.a.x", "status.b.x", "status.c.x"} {
 		want := m.Check(now, subject)
 		next, _ := c.Check(now, "alice", subject, rule)
 		if got := m.Sub(now, subject); got != want || got != next {
-			t.Fatalf("%s: asked, it said %+v and %+v; then %+v", subject, want, next, got)
+			t.Fatalf("%s: Check returned %+v and %+v, Sub returned %+v", subject, want, next, got)
 		}
 	}
 	m.Close(now, []string{"status.a.x"})
@@ -57,7 +57,7 @@ func TestCheckConsidersOpenBatch(t *testing.T) {
 		t.Errorf("the same connection: %+v", v)
 	}
 	if v, _ := c.Check(now, "alice", "status.a.y", rule); !v.Refused() {
-		t.Errorf("the next one: %+v", v)
+		t.Errorf("a new connection: %+v", v)
 	}
 	if v := m.Check(now.Add(limit.BatchPeriod), "status.a.y"); !v.Refused() {
 		t.Errorf("a moment later: %+v", v)

@@ -5,26 +5,25 @@ import (
 	"sync"
 )
 
-// Counters counts by key how many of something there are: connections by user,
-// connections by address (see Network). A key is remembered while its count is
-// above zero, so there are never more keys than things counted. What other nodes have
-// counts as well, as far as Elsewhere has said. Safe for concurrent use.
+// Counters limits concurrent counts by key, such as connections by user or by address (see
+// Network). A key is stored only while its count is positive. Counts from other nodes, set with
+// SetRemote, are included. It is safe for concurrent use.
 type Counters[K comparable] struct {
 	name Name
 	rule Rule
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	counts map[K]int
 	remote map[K]int
 }
 
-// NewCounters returns Counters that let each key have rule.Value.
+// NewCounters returns Counters that allow rule.Value per key.
 func NewCounters[K comparable](name Name, rule Rule) *Counters[K] {
 	return &Counters[K]{name: name, rule: rule, counts: map[K]int{}, remote: map[K]int{}}
 }
 
-// Take asks for one and counts it unless the Verdict is Refused. Each that was
-// counted is given back by one Release.
+// Take increments the key's count unless the Result is Refused. Each successful Take needs one
+// Release.
 func (c *Counters[K]) Take(key K) Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -36,7 +35,7 @@ func (c *Counters[K]) Take(key K) Result {
 	return v
 }
 
-// Release gives one back. One that was never taken changes nothing.
+// Release decrements the key's count. It does nothing if the count is zero.
 func (c *Counters[K]) Release(key K) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,7 +46,7 @@ func (c *Counters[K]) Release(key K) {
 	delete(c.counts, key)
 }
 
-// Elsewhere says how many of the key other nodes have, all together.
+// SetRemote sets the key's total count on all other nodes.
 func (c *Counters[K]) SetRemote(key K, n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,28 +57,28 @@ func (c *Counters[K]) SetRemote(key K, n int) {
 	delete(c.remote, key)
 }
 
-// Here is how many of the key this node has.
+// Local returns the key's count on this node.
 func (c *Counters[K]) Local(key K) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.counts[key]
 }
 
-// AllHere is what this node has, by key.
+// AllLocal returns a copy of this node's counts.
 func (c *Counters[K]) AllLocal() map[K]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.counts)
 }
 
-// Usage says where the limit of the key stands.
+// Usage returns the key's current usage.
 func (c *Counters[K]) Usage(key K) Usage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return Usage{Name: c.name, Limit: c.rule.Value, Used: c.counts[key] + c.remote[key], DryRun: c.rule.DryRun}
 }
 
-// Len is how many keys have a count here.
+// Len returns the number of keys with a local count.
 func (c *Counters[K]) Len() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,24 +1,24 @@
 package limit
 
-// A copy is a subscription of statuses that the same connection has already, whatever its
-// other subscriptions are: one more write of each status to one and the same socket. A page
-// of many parts has some. Without a bound of their own 50 connections had 3,200, and one
-// status to them kept everybody else's waiting.
+// A duplicate is a status subscription that the same connection already has. Each one costs an
+// additional write of every status to the same socket. A page with many components may have a
+// few, but without a separate limit 50 connections could have 3,200, and one status to them
+// would delay all other clients.
 
-// copiesOfUser is how many copies a user may have on all connections, in subscriptions of
-// one connection: all that one may have, and all once more, as it may be back before the
-// end of the old one was seen.
+// duplicateLimitFactor is a user's limit on duplicates across all connections, as a multiple of
+// one connection's subscription limit. It is 2 because a client may reconnect before its old
+// connection is seen to close.
 const duplicateLimitFactor = 2
 
-// Meter makes the Meter of the connection, whose copies count with those of its user.
+// NewMeter returns a Meter for the connection whose duplicates count toward the user's total.
 func (m *ChangeMeter) NewMeter(rules MeterRules) *Meter {
 	meter := NewMeter(rules)
 	meter.user = m
 	return meter
 }
 
-// copied counts n copies if the connection has more than one subscription of the same, held.
-// It returns how many the user has then, else 0.
+// trackDuplicate adds n to the duplicate count if the connection holds at least two identical
+// subscriptions. It returns the user's new total, or 0 otherwise.
 func (m *Meter) trackDuplicate(held, n int) int {
 	if held < 2 || m.user == nil {
 		return 0
@@ -29,14 +29,15 @@ func (m *Meter) trackDuplicate(held, n int) int {
 func (m *ChangeMeter) addDuplicates(n int) (total int) {
 	m.user.mu.Lock()
 	defer m.user.mu.Unlock()
-	if !m.closed { // else they are gone
+	if !m.closed { // Close has already subtracted them
 		m.duplicates += n
 		m.user.duplicates += n
 	}
 	return m.user.duplicates
 }
 
-// checkCopies asks for the last one of so many copies of the user.
+// checkDuplicates checks the limit for a user whose total, including the newest duplicate, is
+// given.
 func (r MeterRules) checkDuplicates(duplicates int) Result {
 	rule := Rule{Value: duplicateLimitFactor * r.Subscriptions.Value, DryRun: r.Subscriptions.DryRun}
 	v := rule.check(Subscriptions, duplicates-1, min(duplicates, 1))

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// maxVisited bounds the conversations that one connection remembers.
+// maxVisited limits the conversations in a visitedSet.
 const maxVisited = 256
 
-// visited are the conversations in which a connection has made its first change, which is
-// free. A full list is cleared at most once per ChangesPeriod. That bounds the free changes
-// even under a grant that covers every conversation, which GrantChanges does not limit.
+// visitedSet holds the conversations in which a connection has made its first change, which is
+// free. A full set is cleared at most once per ChangesPeriod. That bounds the free changes even
+// under a grant that covers every conversation, which GrantChanges does not limit.
 type visitedSet struct {
 	enabled       bool
 	conversations []string

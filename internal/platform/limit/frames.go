@@ -2,11 +2,10 @@ package limit
 
 import "time"
 
-// FrameMeter counts the WebSocket frames of one connection that bring no
-// operation: pings, pongs, empty ones, pieces of messages. Each costs the server
-// about what an operation does, and no other limit sees it. The zero value has
-// counted nothing. Not safe for concurrent use.
+// FrameMeter limits a connection's WebSocket frames that carry no operation: pings, pongs,
+// empty frames and message fragments. Each costs about as much as an operation, and no other
+// limit covers them. The zero value is ready to use. It is not safe for concurrent use.
 type FrameMeter struct{ b bucket }
 
-// Take asks for one.
+// Take tries to count one frame.
 func (m *FrameMeter) Take(now time.Time, rule Rule) Result { return m.b.take(Frames, now, rule) }

@@ -28,7 +28,7 @@ func TestNetworkGroupsAddresses(t *testing.T) {
 		})
 	}
 	if got := limit.Network(netip.Addr{}); got != (netip.Prefix{}) {
-		t.Fatalf("no address is %v", got)
+		t.Fatalf("invalid address: got %v", got)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestCountersLimitEachKey(t *testing.T) {
 	if v := c.Take("alice"); v.Hit() {
 		t.Fatalf("after a release: %+v", v)
 	}
-	for range 5 { // more often than taken
+	for range 5 { // more releases than takes
 		c.Release("alice")
 		c.Release("bob")
 	}
@@ -147,7 +147,7 @@ func TestWindowsDoNotCountRejectedEvents(t *testing.T) {
 			t.Fatalf("after a minute: %+v", v)
 		}
 		if u := w.Usage(time.Now(), "carol"); u.Used != 0 || w.Len() != 2 {
-			t.Fatalf("%+v, %d keys: asking enters nobody", u, w.Len())
+			t.Fatalf("%+v, %d keys: Usage must not add a key", u, w.Len())
 		}
 	})
 }
@@ -187,7 +187,7 @@ func TestRateAllowsOneSecondBurst(t *testing.T) {
 			t.Fatalf("after RetryAfter: %+v", v)
 		}
 		if v := r.Take(time.Now()); !v.Refused() {
-			t.Fatalf("two for one: %+v", v)
+			t.Fatalf("second Take after one refill: %+v", v)
 		}
 		time.Sleep(time.Hour)
 		if u := r.Usage(time.Now()); u.Used != 0 || u.Left() != 4 {
@@ -265,7 +265,7 @@ func TestOptionsHaveDefaultsAndRanges(t *testing.T) {
 			var o limit.Options
 			o.Rule(s.Name).Value = value
 			if err := o.Validate(); err != nil {
-				t.Errorf("a bound itself: %v", err)
+				t.Errorf("boundary value: %v", err)
 			}
 		}
 		if r := d.Rule(s.Name); r == nil || r.Value != s.Default {
@@ -273,7 +273,7 @@ func TestOptionsHaveDefaultsAndRanges(t *testing.T) {
 		}
 	}
 	if r := d.Rule("nothing"); r != nil {
-		t.Errorf("a limit that is none has the rule %+v", r)
+		t.Errorf("an unknown limit has the rule %+v", r)
 	}
 	o := limit.Options{SubscriptionChanges: limit.Rule{Value: -1}, FailedLogins: limit.Rule{Value: 1001, DryRun: true}}
 	err := o.Validate()
@@ -286,7 +286,7 @@ func TestOptionsHaveDefaultsAndRanges(t *testing.T) {
 		}
 	}
 	if o = o.WithDefaults(); !o.FailedLogins.DryRun || o.FailedLogins.Value != 1001 || o.Categories.Value != 600 {
-		t.Errorf("what was set is changed: %+v", o)
+		t.Errorf("WithDefaults changed explicit values: %+v", o)
 	}
 }
 
@@ -304,7 +304,7 @@ func TestLimitsIncludeRemoteCounts(t *testing.T) {
 	}
 	c.SetRemote("alice", 0)
 	if v := c.Take("alice"); v.Refused() {
-		t.Errorf("when the others are gone: %+v", v)
+		t.Errorf("after the remote count is cleared: %+v", v)
 	}
 
 	now := time.Unix(1000, 0)
@@ -312,6 +312,6 @@ func TestLimitsIncludeRemoteCounts(t *testing.T) {
 	w.Add(now, "a")
 	w.AddMany(now, "a", 1_000_000_000)
 	if v := w.Check(now, "a"); !v.Refused() || v.RetryAfter != time.Minute {
-		t.Errorf("after many elsewhere: %+v", v)
+		t.Errorf("after many remote events: %+v", v)
 	}
 }

@@ -9,65 +9,65 @@ import (
 // status.<c>.* or status.<c>.>.
 const Wildcard = "*"
 
-// SubOp is a SUB, or the UNSUB that ends it, as the Meter sees it.
+// SubOp describes a SUB, or the matching UNSUB, for the Meter.
 type SubOp struct {
-	// Conversation and Category are the two tokens of status.<c>.<cat>. An empty
-	// Category is a subscription of another kind: an inbox, presence.
+	// Conversation and Category are the two tokens of status.<c>.<cat>. Category is empty for
+	// other subscriptions, such as inboxes and presence.
 	Conversation, Category string
-	// Covered are the categories that the conversation has now, with Wildcard
-	// only. The Meter keeps the slice: do not change it afterwards.
+	// Covered lists the conversation's current categories and is used only with Wildcard. The
+	// Meter retains the slice, so do not modify it afterwards.
 	Covered []string
 }
 
-// Meter counts what one connection holds. Its memory grows with what is held
-// only, so it is bounded by the limits. Not safe for concurrent use.
+// Meter counts one connection's subscriptions. Its memory use is proportional to them, and so
+// bounded by the limits. It is not safe for concurrent use.
 //
-// Distinct (conversation, category) pairs are counted: the same pair through two
-// subscriptions counts once, a wildcard counts all pairs that it covers, and a
-// literal counts even when the conversation has no such category.
+// It counts distinct (conversation, category) pairs. A pair with two subscriptions counts once,
+// a wildcard counts every pair that it covers, and a literal counts even if the conversation
+// has no such category.
 type Meter struct {
 	rules MeterRules
 	ops   bucket
-	user  *ChangeMeter // where its copies count with those of the user; nil for nowhere
+	user  *ChangeMeter // counts duplicates per user; may be nil
 
 	subs          int // subscriptions of any kind
-	peak          int // most subscriptions that RefundGrowth has seen
-	uncategorized int // of them, those without a category
+	peak          int // highest subscription count seen by RefundGrowth
+	uncategorized int // subscriptions without a category
 	pairs         map[pair]pairRefs
 	wildcards     map[string]wildcard // by conversation
 }
 
 type pair struct{ conversation, category string }
 
-// hold is why a pair is held: by so many literals, by a wildcard, or both.
+// pairRefs records the literal subscriptions and the wildcard that refer to a pair.
 type pairRefs struct {
 	literals int
 	wildcard bool
 }
 
-// wildcard is the wildcards in one conversation and what they cover.
+// wildcard holds a conversation's wildcard subscription count and the categories covered.
 type wildcard struct {
 	subs    int
 	covered []string
 }
 
-// NewMeter returns the Meter of a connection that holds nothing.
+// NewMeter returns a Meter with no subscriptions.
 func NewMeter(rules MeterRules) *Meter {
 	return &Meter{rules: rules, pairs: map[pair]pairRefs{}, wildcards: map[string]wildcard{}}
 }
 
-// SetRules has other limits hold from now on, as a new grant may say. What is
-// held stays, above a lowered limit too; nothing is added until it is below.
+// SetRules changes the limits, for example after a new grant. Existing subscriptions stay even
+// if they exceed a lowered limit, but none can be added until usage is below it.
 func (m *Meter) SetRules(rules MeterRules) { m.rules = rules }
 
-// Operation asks for one operation of any kind, whatever it does.
+// Operation counts one operation of any kind against the rate limit.
 func (m *Meter) Operation(now time.Time) Result {
 	return m.ops.take(Operations, now, m.rules.Operations)
 }
 
-// Sub asks for one more subscription and holds it unless the Verdict is Refused.
-// Each that was not refused is ended by one Unsub with the same conversation and
-// category. One more of what the connection has already is a copy: see copies.go.
+// Sub adds a subscription unless the Result is Refused. Each successful Sub needs one Unsub
+// with the same conversation and category. A subscription that the connection already has is a
+// duplicate; see duplicates.go.
 func (m *Meter) Sub(op SubOp) Result {
 	v := m.rules.Subscriptions.check(Subscriptions, m.subs, 1)
 	if v.Refused() {
@@ -89,7 +89,7 @@ func (m *Meter) Sub(op SubOp) Result {
 	return v
 }
 
-// heldIn counts the categories held in the conversation of op.
+// countInConversation returns the number of subscribed categories in op's conversation.
 func (m *Meter) countInConversation(op SubOp) (n int) {
 	if op.Category == "" {
 		return 0
@@ -102,10 +102,11 @@ func (m *Meter) countInConversation(op SubOp) (n int) {
 	return n
 }
 
-// burstSubscriptions is how many SUBs fit into the default burst of Operations with room to spare.
+// burstSubscriptions is a number of SUBs that fits comfortably into the default burst of
+// Operations.
 const burstSubscriptions = 64
 
-// RefundGrowth returns the operation of a SUB that took the connection to a new maximum above
+// RefundGrowth refunds the operation of a SUB that took the connection to a new maximum above
 // burstSubscriptions. NATS clients repeat all SUBs at once after a reconnect, and would
 // otherwise be disconnected each time.
 func (m *Meter) RefundGrowth() {
@@ -115,7 +116,8 @@ func (m *Meter) RefundGrowth() {
 	}
 }
 
-// take holds a subscription. It returns how many copies the user has if that is one, else 0.
+// add records a subscription. If it is a duplicate, add returns the user's total number of
+// duplicates, and otherwise 0.
 func (m *Meter) add(op SubOp) (duplicates int) {
 	m.subs++
 	switch op.Category {
@@ -140,8 +142,8 @@ func (m *Meter) add(op SubOp) (duplicates int) {
 	return 0
 }
 
-// Unsub ends a subscription, for whatever reason it ends. It always passes; one
-// that is not held changes nothing. Covered is not read.
+// Unsub removes a subscription, whatever ended it. It ignores unknown subscriptions and does
+// not use op.Covered.
 func (m *Meter) Unsub(op SubOp) {
 	switch op.Category {
 	case "":
@@ -174,11 +176,10 @@ func (m *Meter) Unsub(op SubOp) {
 	m.subs--
 }
 
-// Resize tells the Meter that the conversation has other categories now: one was
-// added or retired. A wildcard that is held goes on and counts what it covers
-// from now on, so the Usage of Categories that is returned may be Exceeded; then
-// nothing is added until it is below. Without a wildcard nothing changes. The
-// Meter keeps the slice: do not change it afterwards.
+// SetCategories updates a conversation's categories after one was added or retired. It has no
+// effect without a wildcard subscription. A wildcard stays active and now counts the new
+// categories, so the returned Usage may be Exceeded; no categories can then be added until
+// usage is below the limit. The Meter retains the slice, so do not modify it afterwards.
 func (m *Meter) SetCategories(conversation string, covered []string) Usage {
 	if w, ok := m.wildcards[conversation]; ok {
 		m.setCovered(conversation, w.covered, false)
@@ -189,7 +190,7 @@ func (m *Meter) SetCategories(conversation string, covered []string) Usage {
 	return m.categories()
 }
 
-// cover has a wildcard hold the categories, or let go of them.
+// setCovered sets whether a wildcard covers the categories.
 func (m *Meter) setCovered(conversation string, categories []string, held bool) {
 	for _, c := range categories {
 		p := pair{conversation, c}
@@ -207,14 +208,14 @@ func (m *Meter) setRefs(p pair, h pairRefs) {
 	m.pairs[p] = h
 }
 
-// MeterUsage is where the limits of a connection stand.
+// MeterUsage is a connection's usage of its limits.
 type MeterUsage struct {
 	Subscriptions, Categories, Operations Usage
-	// CategoriesPerConversation is that of the conversation with the most.
+	// CategoriesPerConversation is the usage of the conversation with the most categories.
 	CategoriesPerConversation Usage
 }
 
-// Usage returns where the limits stand.
+// Usage returns the current usage.
 func (m *Meter) Usage(now time.Time) MeterUsage {
 	r := m.rules.Subscriptions
 	return MeterUsage{

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-// model counts again from scratch after each step, the slow and obvious way.
+// model is a reference implementation that recounts from scratch after each step.
 type model struct {
 	subs    []limit.SubOp
 	covered map[string][]string
@@ -43,10 +43,9 @@ func (m *model) remove(op limit.SubOp) bool {
 	return i >= 0
 }
 
-// FuzzMeter runs a connection's life from bytes, two for each step, after two
-// for the limits. It holds that the meter is right and that: never more is
-// granted than the limits say; UNSUB always passes; with all subscriptions gone
-// nothing is counted.
+// FuzzMeter runs a sequence of operations, encoded in two bytes each, and compares the Meter
+// with the model. It also checks that the limits are never exceeded, that UNSUB always
+// succeeds, and that usage returns to zero.
 func FuzzMeter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, subs, cats uint8, steps []byte) {
 		rules := limit.MeterRules{
@@ -56,7 +55,7 @@ func FuzzMeter(f *testing.F) {
 		meter := limit.NewMeter(rules)
 		have := model{covered: map[string][]string{}}
 		all := []string{"a", "b", "c", "d", "e", "f"}
-		grown := false // by Resize, which grants nothing
+		grown := false // SetCategories may push usage above the limit
 		for len(steps) >= 2 {
 			op, bits := steps[0], steps[1]
 			steps = steps[2:]
@@ -117,15 +116,15 @@ func fuzzSub(t *testing.T, meter *limit.Meter, have *model, rules limit.MeterRul
 		t.Fatalf("%+v: %+v; too many subscriptions %v, too many categories %v", op, v, tooMany, tooWide)
 	}
 	if v.Hit() != (tooMany || tooWide) {
-		t.Fatalf("%+v: %+v is not said", op, v)
+		t.Fatalf("%+v: wrong Hit in %+v", op, v)
 	}
 	if !refused {
 		have.subs = append(have.subs, op)
 	}
 }
 
-// FuzzOperations holds that in no time more operations pass than the bucket
-// and its refilling allow, and that RetryAfter is exact.
+// FuzzOperations checks that no interval admits more operations than the burst plus the refill,
+// and that RetryAfter is exact.
 func FuzzOperations(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value uint16, steps []byte) {
 		rule := limit.Rule{Value: int(value%1000) + 1}
@@ -141,7 +140,7 @@ func FuzzOperations(f *testing.F) {
 					t.Fatalf("retry after %v", v.RetryAfter)
 				}
 				if again := meter.Operation(now.Add(v.RetryAfter - 1)); !again.Refused() {
-					t.Fatalf("passes before RetryAfter is over")
+					t.Fatalf("allowed before RetryAfter elapsed")
 				}
 				now = now.Add(v.RetryAfter)
 				if again := meter.Operation(now); again.Refused() {
@@ -154,7 +153,7 @@ func FuzzOperations(f *testing.F) {
 			for j := i; j < len(passed); j++ {
 				maxAllowed := rule.Value + int(passed[j].Sub(passed[i])*time.Duration(rule.Value)/time.Second)
 				if got := j - i + 1; got > maxAllowed {
-					t.Fatalf("%d passed within %v, at most %d may", got, passed[j].Sub(passed[i]), maxAllowed)
+					t.Fatalf("%d passed within %v, want at most %d", got, passed[j].Sub(passed[i]), maxAllowed)
 				}
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-// generous are rules that nothing here comes near.
+// highLimits returns rules that these tests never reach.
 func highLimits() limit.MeterRules {
 	r := limit.Rule{Value: 1000}
 	return limit.MeterRules{Categories: r, Subscriptions: r, Operations: r}
@@ -20,7 +20,7 @@ func rulesWithCategoryLimit(value int) limit.MeterRules {
 	return r
 }
 
-// sub is status.<c>.<category>; "" is an inbox.
+// sub returns the SubOp for status.<c>.<category>. An empty category means an inbox.
 func sub(conversation, category string, covered ...string) limit.SubOp {
 	return limit.SubOp{Conversation: conversation, Category: category, Covered: covered}
 }
@@ -28,8 +28,8 @@ func sub(conversation, category string, covered ...string) limit.SubOp {
 type step struct {
 	do      string // "sub", "unsub" or "resize"
 	op      limit.SubOp
-	refused limit.Name // "" for passes
-	wanted  int        // of the refusal
+	refused limit.Name // "" if allowed
+	wanted  int        // expected Wanted of a rejection
 	used    int        // categories afterwards
 }
 
@@ -40,7 +40,7 @@ func TestMeterCountsCategories(t *testing.T) {
 		limit int
 		steps []step
 	}{
-		{"so many literals pass and one more does not", 2, []step{
+		{"literals pass up to the limit", 2, []step{
 			{"sub", sub("c1", "a"), "", 0, 1},
 			{"sub", sub("c1", "b"), "", 0, 2},
 			{"sub", sub("c1", "c"), limit.Categories, 1, 2},
@@ -87,7 +87,7 @@ func TestMeterCountsCategories(t *testing.T) {
 			{"unsub", sub("c1", "*"), "", 0, 3},
 			{"unsub", sub("c1", "*"), "", 0, 0},
 		}},
-		{"a category that is added counts, and what is held goes on", 3, []step{
+		{"an added category counts and keeps existing subscriptions", 3, []step{
 			{"sub", sub("c1", "*", abc...), "", 0, 3},
 			{"resize", sub("c1", "", "a", "b", "c", "d"), "", 0, 4},
 			{"sub", sub("c1", "*", "a", "b", "c", "d"), "", 0, 4},
@@ -103,25 +103,25 @@ func TestMeterCountsCategories(t *testing.T) {
 			{"resize", sub("c1", "", "a"), "", 0, 2},
 			{"unsub", sub("c1", "c"), "", 0, 1},
 		}},
-		{"a second wildcard brings the newest list", 3, []step{
+		{"a second wildcard updates the category list", 3, []step{
 			{"sub", sub("c1", "*", "a"), "", 0, 1},
 			{"sub", sub("c1", "*", "a", "b"), "", 0, 2},
 		}},
-		{"a category that is added where no wildcard is changes nothing", 3, []step{
+		{"an added category has no effect without a wildcard", 3, []step{
 			{"sub", sub("c1", "a"), "", 0, 1},
 			{"resize", sub("c1", "", "a", "b"), "", 0, 1},
 			{"resize", sub("c2", "", "a", "b"), "", 0, 1},
 		}},
-		{"a list with doubles counts each once", 2, []step{
+		{"duplicate categories count once", 2, []step{
 			{"sub", sub("c1", "*", "a", "a", "b"), "", 0, 2},
 			{"unsub", sub("c1", "*"), "", 0, 0},
 		}},
-		{"inboxes and presence are no categories", 1, []step{
+		{"inboxes and presence are not categories", 1, []step{
 			{"sub", sub("", ""), "", 0, 0},
 			{"sub", sub("c1", ""), "", 0, 0},
 			{"sub", sub("c1", "a"), "", 0, 1},
 		}},
-		{"UNSUB of what is not held changes nothing", 1, []step{
+		{"UNSUB of an unknown subscription changes nothing", 1, []step{
 			{"sub", sub("c1", "*", "a"), "", 0, 1},
 			{"unsub", sub("c1", "a"), "", 0, 1},
 			{"unsub", sub("c2", "*"), "", 0, 1},
@@ -129,7 +129,7 @@ func TestMeterCountsCategories(t *testing.T) {
 			{"unsub", sub("c1", "*"), "", 0, 0},
 			{"unsub", sub("c1", "*"), "", 0, 0},
 		}},
-		{"a limit of 0 allows nothing but the rest", 0, []step{
+		{"a limit of 0 allows only subscriptions without categories", 0, []step{
 			{"sub", sub("c1", "a"), limit.Categories, 1, 0},
 			{"sub", sub("c1", "*"), "", 0, 0},
 			{"sub", sub("", ""), "", 0, 0},
@@ -165,7 +165,7 @@ func TestMeterCountsCategories(t *testing.T) {
 					t.Fatalf("step %d: %d categories are used, want %d", i, got, s.used)
 				}
 				if got := m.Usage(time.Time{}).Subscriptions.Used; got > held {
-					t.Fatalf("step %d: %d subscriptions are held, at most %d were let pass", i, got, held)
+					t.Fatalf("step %d: %d subscriptions, but only %d were allowed", i, got, held)
 				}
 			}
 		})
@@ -236,7 +236,7 @@ func TestMeterDryRun(t *testing.T) {
 		}
 	}
 	if u := m.Usage(now); u.Subscriptions.Used != 4 || u.Categories.Used != 3 || !u.Categories.Exceeded() {
-		t.Errorf("got %+v, want all of it held", u)
+		t.Errorf("got %+v, want all subscriptions counted", u)
 	}
 }
 
@@ -264,7 +264,7 @@ func TestMeterSetRules(t *testing.T) {
 		t.Fatalf("above the lowered limit: %+v", v)
 	}
 	if v := m.Sub(sub("c1", "a")); v.Hit() {
-		t.Fatalf("what is held already is refused: %+v", v)
+		t.Fatalf("an already subscribed category was rejected: %+v", v)
 	}
 	m.SetRules(rulesWithCategoryLimit(limit.Unlimited))
 	for i := range 5000 {

@@ -2,9 +2,9 @@ package limit
 
 import "net/netip"
 
-// Network is what counts as one address: an IPv4 address, or the /64 of an IPv6
-// address, since whoever has one has them all. IPv4 in IPv6 is IPv4, and zones
-// are left out. What is no address counts as one, the zero Prefix.
+// Network returns the prefix that counts as one address: an IPv4 address, or the /64 of an IPv6
+// address, because one client usually controls a whole /64. IPv4-mapped addresses count as
+// IPv4, and zones are ignored. Invalid addresses all map to the zero Prefix.
 func Network(a netip.Addr) netip.Prefix {
 	a = a.Unmap().WithZone("")
 	bits := 32

@@ -8,31 +8,30 @@ import (
 	"time"
 )
 
-// Periods of the limits that look back.
+// Sliding window lengths.
 const (
-	// ChangesPeriod is what SubscriptionChanges counts in: any 60 s.
+	// ChangesPeriod is the window of SubscriptionChanges.
 	ChangesPeriod = time.Minute
-	// GrantChangesPeriod is what GrantChanges counts in: any 60 s.
+	// GrantChangesPeriod is the window of GrantChanges.
 	GrantChangesPeriod = time.Minute
-	// FailedLoginsPeriod is what FailedLogins counts in: any 60 s.
+	// FailedLoginsPeriod is the window of FailedLogins.
 	FailedLoginsPeriod = time.Minute
 )
 
-// Unlimited, and every other negative value of a Rule, sets no limit. A grant
-// may say so (-1 is how a user JWT spells it); a setting may not.
+// Unlimited, like any negative Rule value, disables the limit. It is allowed in grants, where a
+// user JWT writes it as -1, but not in settings.
 const Unlimited = -1
 
-// Rule is one limit as it holds for somebody. It is taken at its word: 0 allows
-// nothing.
+// Rule is the value and mode of a limit. Zero is not a default here: it allows nothing.
 type Rule struct {
-	// Value is how many are allowed.
+	// Value is the allowed number.
 	Value int
-	// DryRun counts and reports what would be refused, and lets it pass.
+	// DryRun counts and reports violations but allows them.
 	DryRun bool
 }
 
-// check asks for wanted more when used are held. What wants nothing passes, even
-// above the limit.
+// check tests whether wanted more fit when used are in use. A request for none always passes,
+// even above the limit.
 func (r Rule) check(name Name, used, wanted int) Result {
 	if r.Value < 0 || wanted <= 0 || used+wanted <= r.Value {
 		return Result{}
@@ -79,7 +78,7 @@ func Lookup(name Name) Setting {
 	return Setting{}
 }
 
-// DefaultOptions returns the defaults, nothing in dry-run.
+// DefaultOptions returns the defaults, with dry run disabled.
 func DefaultOptions() Options { return Options{}.WithDefaults() }
 
 // WithDefaults returns the options with every Value of 0 set to its default.
@@ -101,8 +100,7 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Rule points at the rule of the limit, for those who go through Settings; nil
-// when there is no such limit.
+// Rule returns a pointer to the named limit's rule, or nil if there is no such limit.
 func (o *Options) Rule(name Name) *Rule {
 	if s := Lookup(name); s.rule != nil {
 		return s.rule(o)
@@ -110,8 +108,9 @@ func (o *Options) Rule(name Name) *Rule {
 	return nil
 }
 
-// PerConversation returns the limit per conversation for someone who sets only the limit per
-// connection (0 if not): all of those categories may be in one conversation.
+// PerConversation returns the per-conversation limit to use when only the per-connection limit
+// is configured (0 if it is not). All of the connection's categories may then be in one
+// conversation.
 func PerConversation(fallback, perConnection int) int {
 	if fallback < 0 || perConnection < 0 {
 		return Unlimited

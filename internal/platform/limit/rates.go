@@ -6,18 +6,16 @@ import (
 	"time"
 )
 
-// Rates limits by key how many of something pass in a second: upgrades of an
-// address (see Network), with as many at once after a quiet second. A key is
-// remembered until its bucket is full again, a second at most, and there are
-// never more than MaxWindowKeys: above, the one that was asked for least recently
-// is forgotten. Safe for concurrent use.
+// Rates limits events per second by key, such as upgrades per address (see Network), with a
+// burst of one second's worth. A key is stored until its bucket is full again. Beyond
+// MaxWindowKeys, the least recently used key is evicted. It is safe for concurrent use.
 type Rates[K comparable] struct {
 	name Name
 	rule Rule
 
-	mu    sync.Mutex          // guards what follows
+	mu    sync.Mutex          // guards the fields below
 	keys  map[K]*list.Element // of *rate[K]
-	order *list.List          // the one asked for least recently in front
+	order *list.List          // least recently used first
 }
 
 type rate[K comparable] struct {
@@ -25,20 +23,20 @@ type rate[K comparable] struct {
 	b   bucket
 }
 
-// NewRates returns Rates that let rule.Value a second of each key pass.
+// NewRates returns Rates that allow rule.Value events per second for each key.
 func NewRates[K comparable](name Name, rule Rule) *Rates[K] {
 	return &Rates[K]{name: name, rule: rule, keys: map[K]*list.Element{}, order: list.New()}
 }
 
-// Take asks for one of the key.
+// Take tries to take one token for the key.
 func (r *Rates[K]) Take(now time.Time, key K) Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.bucketLocked(now, key).take(r.name, now, r.rule)
 }
 
-// Turn takes one of the key, and returns how long to wait for it: what is more than pass in
-// a second comes one after the other, and none is refused.
+// Reserve takes a token for the key and returns how long to wait for it. Requests above the
+// rate are delayed in order and never rejected.
 func (r *Rates[K]) Reserve(now time.Time, key K) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,15 +57,15 @@ func (r *Rates[K]) bucketLocked(now time.Time, key K) *bucket {
 	return &e.Value.(*rate[K]).b
 }
 
-// forgetLocked forgets those in front that are as if nobody had asked. One behind
-// may be too; it comes to the front within a second.
+// pruneLocked removes keys with a full bucket from the front of the list. Any others reach the
+// front within a second.
 func (r *Rates[K]) pruneLocked(now time.Time) {
 	for e := r.order.Front(); e != nil && e.Value.(*rate[K]).b.timeToFull(now) == 0; e = r.order.Front() {
 		r.dropLocked(e)
 	}
 }
 
-// Len is how many keys are remembered.
+// Len returns the number of stored keys.
 func (r *Rates[K]) Len() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

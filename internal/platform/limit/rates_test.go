@@ -24,7 +24,7 @@ func TestRatesLimitEachKeySeparately(t *testing.T) {
 	}
 	now = now.Add(v.RetryAfter)
 	if v := r.Take(now, "mallory"); v.Hit() {
-		t.Fatalf("after the time told: %+v", v)
+		t.Fatalf("after RetryAfter: %+v", v)
 	}
 	if v := r.Take(now, "mallory"); !v.Refused() {
 		t.Fatalf("and one more: %+v", v)
@@ -37,7 +37,7 @@ func TestRatesPruneIdleKeys(t *testing.T) {
 	for i := range 500 {
 		r.Take(now, i)
 		r.Take(now, i)
-		r.Take(now, i) // refused, which costs the key nothing more
+		r.Take(now, i) // rejected, which takes no token
 	}
 	r.Take(now.Add(time.Second), -1)
 	if r.Len() != 1 {
@@ -57,7 +57,7 @@ func TestRatesLimitKeyCount(t *testing.T) {
 		t.Fatalf("%d keys", r.Len())
 	}
 	if v := r.Take(now, limit.MaxWindowKeys+50); !v.Refused() {
-		t.Fatal("a recent key was forgotten")
+		t.Fatal("a recent key was evicted")
 	}
 }
 
@@ -66,19 +66,19 @@ func TestReserveDelaysRequestsInOrder(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for i, want := range []time.Duration{0, 0, 0, 0, 250 * time.Millisecond, 500 * time.Millisecond, 750 * time.Millisecond} {
 		if got := r.Reserve(now, "mallory"); got != want {
-			t.Errorf("turn %d comes after %v, want %v", i, got, want)
+			t.Errorf("reservation %d waits %v, want %v", i, got, want)
 		}
 	}
 	if got := r.Reserve(now, "alice"); got != 0 {
 		t.Errorf("another key waits %v", got)
 	}
 	if got := r.Reserve(now.Add(time.Second), "mallory"); got != 0 {
-		t.Errorf("behind those who have had theirs: %v", got)
+		t.Errorf("after earlier reservations elapsed: %v", got)
 	}
 	for _, rule := range []limit.Rule{{Value: limit.Unlimited}, {Value: 1, DryRun: true}} {
 		r := limit.NewRates[string](limit.UpgradesPerAddress, rule)
 		if r.Reserve(now, "alice"); r.Reserve(now, "alice") != 0 {
-			t.Errorf("%+v has somebody wait", rule)
+			t.Errorf("%+v caused a wait", rule)
 		}
 	}
 }

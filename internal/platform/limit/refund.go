@@ -1,6 +1,6 @@
 package limit
 
-// Refund returns one turn that the key took with Turn.
+// Refund returns a token that the key took with Reserve.
 func (r *Rates[K]) Refund(key K) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,37 +5,33 @@ import (
 	"time"
 )
 
-// RestorePeriod is how long a set may be restored for free after its connection
-// ended.
+// RestorePeriod is how long a closed connection's subscriptions can be restored for free.
 const RestorePeriod = 2 * time.Minute
 
-// MaxRemembered is how many subscriptions of one user are remembered for
-// restoring; above it the oldest sets are forgotten, and restoring them counts.
+// MaxRestorable is the maximum number of restorable subscriptions per user. Beyond it the
+// oldest sets are dropped, and restoring them counts as a change.
 const MaxRestorable = 1024
 
-// remembered are the subscriptions that a user may restore for free: the sets of
-// the connections that ended, oldest first.
+// restorableSets holds the subscriptions that a user can restore for free, with one set per
+// closed connection, oldest first.
 //
-// Why that cannot be farmed. Call a subscription that is held, or may be had for
-// free, a right. A right is made by a counted SUB only; an ended connection turns
-// what it held into rights to restore, and a free SUB turns one back. So there
-// are never more rights to a subject than counted SUBs of it. That alone would
-// let a user collect rights to several sets, one after the other, and then swap
-// them by reconnecting. So a counted SUB takes away one right to restore, if
-// there is one: what is new stands in the place of something that was left. All
-// rights together grow only when nothing is left to restore, and are never more
-// than what was held at one time: restoring leads back, never elsewhere.
-// TestRestoringCannotBeFarmed holds both.
+// Credits cannot be accumulated to evade the limit. Only a counted SUB creates a subscription;
+// closing a connection turns its subscriptions into credits, and a free SUB turns a credit
+// back. That alone would let a user collect credits for several sets and swap between them by
+// reconnecting. Therefore every other SUB also consumes a credit, if there is one.
+// Subscriptions plus credits thus grow only when no credits remain, and never exceed the number
+// of subscriptions held at one time. TestRestoreCreditsCannotBeAccumulated checks both
+// properties.
 type restorableSets struct {
 	sets  []restorableSet
-	total int // subjects in all sets
+	total int // total subjects in all sets
 }
 
-// set is what one connection held when it ended.
+// restorableSet holds the subjects of one closed connection.
 type restorableSet struct {
 	expires  time.Duration
-	subjects []string // those not restored yet
-	credits  int      // how many of left may be had for free, from 1 to len(left)
+	subjects []string // not restored yet
+	credits  int      // free restores left, from 1 to len(subjects)
 }
 
 func (r *restorableSets) expire(at time.Duration) {
@@ -49,8 +45,7 @@ func (r *restorableSets) drop(i int) {
 	r.sets = slices.Delete(r.sets, i, i+1)
 }
 
-// add remembers a copy of the subjects. Nothing is too much at once: what does
-// not fit is left out.
+// add stores a copy of the subjects as a new set, truncated to MaxRestorable.
 func (r *restorableSets) add(at time.Duration, subjects []string) {
 	subjects = subjects[:min(len(subjects), MaxRestorable)]
 	if len(subjects) == 0 {
@@ -63,7 +58,7 @@ func (r *restorableSets) add(at time.Duration, subjects []string) {
 	r.total += len(subjects)
 }
 
-// clone is a copy that shares nothing.
+// clone returns a deep copy.
 func (r restorableSets) clone() restorableSets {
 	r.sets = slices.Clone(r.sets)
 	for i := range r.sets {
@@ -76,7 +71,7 @@ func (r *restorableSets) has(subject string) bool {
 	return slices.ContainsFunc(r.sets, func(s restorableSet) bool { return slices.Contains(s.subjects, subject) })
 }
 
-// take restores the subject, from the oldest set that has it.
+// take restores the subject from the oldest set that has it, and reports whether one did.
 func (r *restorableSets) take(subject string) bool {
 	for i := range r.sets {
 		s := &r.sets[i]
@@ -94,7 +89,7 @@ func (r *restorableSets) take(subject string) bool {
 	return false
 }
 
-// displace takes one right to restore away, of the oldest set.
+// displace consumes one credit of the oldest set.
 func (r *restorableSets) displace() {
 	if len(r.sets) > 0 {
 		r.spend(0)
@@ -107,7 +102,7 @@ func (r *restorableSets) spend(i int) {
 	}
 }
 
-// free is how many subscriptions may be restored.
+// credits returns the number of subscriptions that can be restored.
 func (r *restorableSets) credits() int {
 	n := 0
 	for i := range r.sets {

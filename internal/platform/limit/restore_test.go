@@ -13,7 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
 
-// TestRestoringCannotBeFarmedBy holds attacks that were thought of.
 func TestRestoreCreditsResistKnownAttacks(t *testing.T) {
 	s, other := restorableSet("c1", 5), restorableSet("c2", 5)
 	tests := []struct {
@@ -89,7 +88,7 @@ func TestRestoreCreditsResistKnownAttacks(t *testing.T) {
 			b.wantFree(s...)
 			b.wantCounted(s...)
 		}},
-		{"waiting for others' sets", func(t *testing.T, c *limit.Changes) {
+		{"restoring another user's set", func(t *testing.T, c *limit.Changes) {
 			bob := &testConn{t: t, meter: c.Open(time.Now(), "bob", thirtyPerMinute)}
 			bob.wantCounted(s...)
 			bob.close()
@@ -103,7 +102,7 @@ func TestRestoreCreditsResistKnownAttacks(t *testing.T) {
 	}
 }
 
-// TestRestoringCannotBeFarmed lets many random users do whatever they like.
+// The test checks the invariants of restore.go under random operations.
 func TestRestoreCreditsCannotBeAccumulated(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 4))
@@ -115,14 +114,14 @@ func TestRestoreCreditsCannotBeAccumulated(t *testing.T) {
 	}
 }
 
-// FuzzChanges holds what TestRestoringCannotBeFarmed does.
+// FuzzChanges checks the same invariants as TestRestoreCreditsCannotBeAccumulated.
 func FuzzChanges(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value uint8, steps []byte) {
 		simulateChanges(t, value%12+1, steps)
 	})
 }
 
-// life is one user's history and what must hold in it.
+// simulation tracks one user's operations in order to check invariants.
 type simulation struct {
 	t       *testing.T
 	changes *limit.Changes
@@ -131,19 +130,19 @@ type simulation struct {
 	conns   [4]*testConn
 
 	counted []time.Time       // every change that was counted
-	last    map[string]*batch // the last one of a tab and a conversation
-	netSubs map[string]int    // SUBs that restored nothing less UNSUBs, by subject
-	peak    int               // held at once since nothing was left to restore
+	last    map[string]*batch // latest change per connection and conversation
+	netSubs map[string]int    // non-restoring SUBs minus UNSUBs, by subject
+	peak    int               // most subscriptions held since credits were last zero
 }
 
-// change is one that was counted, and how many SUBs and UNSUBs it has by now.
+// change is a counted change and its number of SUBs and UNSUBs so far.
 type batch struct {
 	at        time.Time
 	size      int
 	overLimit bool // above the limit
 }
 
-// liveChanges runs one user with four connections from two bytes a step.
+// simulateChanges runs one user with four connections. Each step is encoded in two bytes.
 func simulateChanges(t *testing.T, value uint8, steps []byte) {
 	t.Helper()
 	l := &simulation{t: t, changes: limit.NewChanges(), rule: limit.Rule{Value: int(value)}, now: time.Now(), netSubs: map[string]int{}, last: map[string]*batch{}}
@@ -176,7 +175,7 @@ func simulateChanges(t *testing.T, value uint8, steps []byte) {
 	}
 	observer.Close(l.now, nil)
 	if l.changes.Prune(l.now.Add(limit.RestorePeriod)); l.changes.Users() != 0 {
-		t.Fatal("the user is remembered at the end")
+		t.Fatal("the user was not pruned")
 	}
 }
 
@@ -199,7 +198,7 @@ func (l *simulation) sub(i int, subject string) {
 	switch {
 	case v.Refused():
 		if joins {
-			l.t.Fatal("refused, though it belongs to a change that was counted")
+			l.t.Fatal("rejected although it belongs to a counted change")
 		}
 		if before < l.rule.Value {
 			l.t.Fatalf("refused with %d of %d: %+v", before, l.rule.Value, v)
@@ -218,7 +217,7 @@ func (l *simulation) sub(i int, subject string) {
 		return
 	case !v.Free:
 		if before >= l.rule.Value && !joins {
-			l.t.Fatalf("let pass with %d of %d", before, l.rule.Value)
+			l.t.Fatalf("allowed with %d of %d", before, l.rule.Value)
 		}
 		l.count(i, subject, true)
 		l.netSubs[subject]++
@@ -226,7 +225,7 @@ func (l *simulation) sub(i int, subject string) {
 	b.subjects = append(b.subjects, subject)
 }
 
-// belongs is true for what is of one change with what the tab did a moment ago.
+// joinsBatch reports whether the operation belongs to the connection's latest change.
 func (l *simulation) joinsBatch(i int, subject string, sub bool) bool {
 	last := l.last[batchKey(i, subject)]
 	return last != nil && l.now.Sub(last.at) < limit.BatchPeriod && last.size < limit.MaxBatchSize && !(sub && last.overLimit)
@@ -245,7 +244,7 @@ func batchKey(conn int, subject string) string {
 	return fmt.Sprint(conn, subject[:len("status.c0")])
 }
 
-// unsub always passes: there is nothing that could refuse it.
+// unsub removes the connection's first subscription. UNSUB is never rejected.
 func (l *simulation) unsub(i int) {
 	if b := l.conns[i]; b != nil && len(b.subjects) > 0 {
 		b.meter.Unsub(l.now, b.subjects[0])
@@ -263,7 +262,7 @@ func (l *simulation) reconnect(i int) {
 	}
 }
 
-// holds checks the argument in restore.go.
+// checkInvariants checks the invariants documented in restore.go.
 func (l *simulation) checkInvariants(observer *limit.ChangeMeter) {
 	held, bySubject := 0, map[string]int{}
 	for _, b := range l.conns {
@@ -286,7 +285,7 @@ func (l *simulation) checkInvariants(observer *limit.ChangeMeter) {
 	}
 	l.peak = max(l.peak, held)
 	if held+free > l.peak {
-		l.t.Fatalf("%d are held and %d may be restored, but never were more than %d held at once", held, free, l.peak)
+		l.t.Fatalf("%d held and %d restorable, but the peak was %d", held, free, l.peak)
 	}
 	if used := observer.Usage(l.now).Used; used != min(l.recentChanges(), l.rule.Value) {
 		l.t.Fatalf("%d are counted, want %d", used, l.recentChanges())

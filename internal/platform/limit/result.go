@@ -2,45 +2,46 @@ package limit
 
 import "time"
 
-// Verdict says what a limit has to say of one operation. The zero Verdict lets
-// it pass.
+// Result is the outcome of checking an operation against a limit. The zero Result allows it.
 type Result struct {
 	// Name is the limit that was hit; "" for none.
 	Name Name
-	// Limit is its value, Used how many were held or counted before the
-	// operation, Wanted how many more the operation needs: above 1 only for a
-	// wildcard, which needs all the categories it covers that are not held.
+	// Limit is the limit's value and Used the usage before the operation. Wanted is how many
+	// more the operation needs; it exceeds 1 only for a wildcard, which needs every covered
+	// category that is not yet subscribed.
 	Limit, Used, Wanted int
-	// RetryAfter is how long it takes until the same operation passes if nothing
-	// else happens. 0 when time alone does not help: something must be given up.
+	// RetryAfter is how long until the same operation would pass if nothing else changes. It is
+	// 0 if waiting does not help and something must be released first.
 	RetryAfter time.Duration
-	// Dry is true when the limit is in dry-run: count the hit and go on.
+	// Dry is true if the limit is in dry-run mode, so the hit is counted but the operation
+	// proceeds.
 	Dry bool
-	// Also names one more limit in dry-run that the same operation hit; "" for none.
+	// Also names a second limit in dry-run mode that the operation hit; "" for none.
 	Also Name
-	// Copies is true when it is the copies of a user that are too many: see Meter.Sub.
+	// Copies is true if the user has too many duplicate subscriptions; see Meter.Sub.
 	Copies bool
-	// Free is true for a SUB that Changes took as the restoring of one that a
-	// reconnect had ended, so it was not counted.
+	// Free is true for a SUB that restored a subscription after a reconnect and so was not
+	// counted.
 	Free bool
-	// Counted is true for a SUB that Changes counted as a change: it was not Free, and
-	// did not belong to a change of a moment ago.
+	// Counted is true for a SUB that counted as a new change: it was not Free and did not join
+	// a batch.
 	Counted bool
 }
 
 // Hit reports whether a limit was hit, in dry-run or not.
 func (v Result) Hit() bool { return v.Name != "" }
 
-// Refused reports whether the operation must not go on.
+// Refused reports whether the operation must be rejected.
 func (v Result) Refused() bool { return v.Name != "" && !v.Dry }
 
-// RetryAfterSeconds is RetryAfter in whole seconds, rounded up, as texts and the
-// HTTP header Retry-After want it: waiting as long is enough. 0 stays 0.
+// RetryAfterSeconds returns RetryAfter rounded up to whole seconds, for messages and the
+// Retry-After header.
 func (v Result) RetryAfterSeconds() int {
 	return int((v.RetryAfter + time.Second - 1) / time.Second)
 }
 
-// with adds what a second limit said of the same operation. A refusal goes first.
+// merge combines the results of two limits for the same operation. A rejection takes
+// precedence.
 func (v Result) merge(second Result) Result {
 	switch {
 	case !second.Hit():
@@ -55,16 +56,16 @@ func (v Result) merge(second Result) Result {
 	return v
 }
 
-// Usage is where a limit stands.
+// Usage is the current usage of a limit.
 type Usage struct {
 	Name   Name
-	Limit  int // negative: none
+	Limit  int // negative if unlimited
 	Used   int
 	DryRun bool
 }
 
-// Left is how many more are allowed: 0 when the limit is reached or exceeded,
-// Unlimited when there is none.
+// Left returns how many more are allowed: 0 if the limit is reached or exceeded, and Unlimited
+// if there is no limit.
 func (u Usage) Left() int {
 	if u.Limit < 0 {
 		return Unlimited
@@ -72,6 +73,6 @@ func (u Usage) Left() int {
 	return max(0, u.Limit-u.Used)
 }
 
-// Exceeded reports whether more is held than the limit allows: it was lowered, a
-// wildcard has grown, or it is in dry-run.
+// Exceeded reports whether usage is above the limit. That can happen if the limit was lowered,
+// a wildcard covers more categories, or the limit is in dry-run mode.
 func (u Usage) Exceeded() bool { return u.Limit >= 0 && u.Used > u.Limit }

@@ -2,16 +2,15 @@ package limit
 
 import "time"
 
-// recent is a sliding log: the newest moments of something, oldest first, in a
-// ring. A moment is a duration since some start. It holds at most as many as
-// anyone asked about, which is all that is needed to decide.
+// slidingLog is a ring buffer of recent event times, oldest first. Times are offsets from a
+// start time. It holds only as many entries as the largest limit needs.
 type slidingLog struct {
 	ring  []time.Duration
-	first int // where the oldest stands
+	first int // index of the oldest entry
 	count int
 }
 
-// expire forgets what is as old as the period.
+// expire drops entries that are at least period old.
 func (r *slidingLog) expire(at, period time.Duration) {
 	for r.count > 0 && at-r.ring[r.first] >= period {
 		r.first = (r.first + 1) % len(r.ring)
@@ -19,7 +18,7 @@ func (r *slidingLog) expire(at, period time.Duration) {
 	}
 }
 
-// add enters a moment and keeps the newest keep of them, at least one.
+// add appends a time and retains the newest keep entries. keep must be at least 1.
 func (r *slidingLog) add(at time.Duration, keep int) {
 	if r.count == len(r.ring) && len(r.ring) < keep {
 		r.grow(min(keep, max(8, 2*len(r.ring))))
@@ -40,12 +39,12 @@ func (r *slidingLog) grow(size int) {
 	r.ring, r.first = bigger, 0
 }
 
-// newest is the n-th newest moment, from 1 to count.
+// newest returns the n-th newest entry, for n from 1 to count.
 func (r *slidingLog) newest(n int) time.Duration {
 	return r.ring[(r.first+r.count-n)%len(r.ring)]
 }
 
-// check asks for wanted more within the period. Call expire first.
+// check tests whether wanted more events fit in the period. Call expire first.
 func (r *slidingLog) check(name Name, rule Rule, at, period time.Duration, wanted int) Result {
 	v := rule.check(name, r.count, wanted)
 	if v.Hit() && wanted <= rule.Value {

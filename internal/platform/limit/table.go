@@ -3,8 +3,7 @@ package limit
 // This file declares the limits. A limit has a Name, a field in Options and a row in table. Its
 // setting, validation, dry-run name, metric label, error code and message follow from the row.
 
-// Name names a limit in settings, metrics, audit records and grants. The names
-// are stable.
+// Name identifies a limit in settings, metrics, audit records and grants. The names are stable.
 type Name string
 
 // The limits. The fields of Options describe them.
@@ -30,37 +29,38 @@ type MeterRules struct {
 	Categories    Rule // (conversation, category) pairs
 	Subscriptions Rule // of any kind
 	Operations    Rule // per second
-	// CategoriesPerConversation bounds Categories within each conversation. 0 sets no limit.
+	// CategoriesPerConversation limits the categories within each conversation. 0 means no
+	// limit.
 	CategoriesPerConversation Rule
 }
 
-// Options are the settings of all limits. A Value of 0 means the default that
-// Settings names.
+// Options configures all limits. A Value of 0 selects the default from Settings.
 type Options struct {
-	// MeterRules are the limits of a connection; its grant may say otherwise.
+	// MeterRules are the per-connection limits. A grant may override them.
 	MeterRules
-	// Frames of a connection that bring no operation, a second: pings, pongs,
-	// empty ones and pieces of messages.
+	// Frames limits a connection's frames without an operation, per second: pings, pongs, empty
+	// frames and message fragments.
 	Frames Rule
-	// SubscriptionChanges of a user in any 60 s; the grant may say otherwise.
+	// SubscriptionChanges is per user in any 60 s. A grant may override it.
 	SubscriptionChanges Rule
-	// GrantChanges of a user in any 60 s: login decisions beside the logins, for
-	// conversations that a grant does not cover yet and for fresh tokens.
+	// GrantChanges limits a user's authorization decisions other than logins in any 60 s. They
+	// are caused by new conversations and by new tokens.
 	GrantChanges Rule
-	// ConnectionsPerUser and ConnectionsPerAddress are at once. An IPv6 address counts
-	// with its /64.
+	// ConnectionsPerUser and ConnectionsPerAddress limit concurrent connections. IPv6 addresses
+	// are grouped by /64.
 	ConnectionsPerUser    Rule
 	ConnectionsPerAddress Rule
-	// FailedLogins of an address in any 60 s.
+	// FailedLogins is per address in any 60 s.
 	FailedLogins Rule
-	// UpgradesPerAddress of an address a second; as many may come at once.
+	// UpgradesPerAddress is per second, with an equal burst.
 	UpgradesPerAddress Rule
-	// Upgrades of this node a second; as many may come at once.
+	// Upgrades is per node per second, with an equal burst.
 	Upgrades Rule
-	// Handshakes of this node at once: connections that have not logged in yet.
+	// Handshakes limits the node's concurrent connections that have not logged in yet.
 	Handshakes Rule
-	// Connections of this node at once, whatever they do. 0 stays 0: whoever opens
-	// the listener knows what the descriptors allow, which is the default.
+	// Connections limits the node's concurrent connections of any kind. WithDefaults leaves 0
+	// unchanged; the listener's owner then derives the limit from the available file
+	// descriptors.
 	Connections Rule
 }
 

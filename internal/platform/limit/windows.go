@@ -6,24 +6,24 @@ import (
 	"time"
 )
 
-// MaxWindowKeys is how many keys one Windows remembers. Above it the one that
-// was counted least recently is forgotten: so many addresses failing within a
-// period are beyond what a limit per address can hold.
+// MaxWindowKeys is the maximum number of keys in a Windows. Beyond it, the least recently
+// counted key is evicted; a per-address limit is ineffective against that many addresses
+// anyway.
 const MaxWindowKeys = 65536
 
-// Windows counts by key how often something happened within a period: failed
-// logins by address (see Network), changes of the grant by user. A key is remembered while something counts,
-// with 8 bytes for each that counts. Safe for concurrent use.
+// Windows counts events by key in a sliding window, such as failed logins by address (see
+// Network) or grant changes by user. A key is stored while it has events in the window, at 8
+// bytes per event. It is safe for concurrent use.
 type Windows[K comparable] struct {
 	name   Name
 	rule   Rule
 	period time.Duration
 
-	mu     sync.Mutex // guards what follows
-	start  time.Time  // moments count from here
+	mu     sync.Mutex // guards the fields below
+	start  time.Time  // base for time offsets
 	latest time.Duration
 	keys   map[K]*list.Element // of *window[K]
-	order  *list.List          // the one counted least recently in front
+	order  *list.List          // least recently counted first
 }
 
 type window[K comparable] struct {
@@ -31,13 +31,13 @@ type window[K comparable] struct {
 	log slidingLog
 }
 
-// NewWindows returns Windows that let rule.Value in any period pass.
+// NewWindows returns Windows that allow rule.Value events per key in any period.
 func NewWindows[K comparable](name Name, rule Rule, period time.Duration) *Windows[K] {
 	return &Windows[K]{name: name, rule: rule, period: period, keys: map[K]*list.Element{}, order: list.New()}
 }
 
-// Check asks whether one more may be tried. It counts nothing: of many tried at
-// the same time each may pass, so ask again right before the attempt.
+// Check reports whether one more event is allowed, without counting it. Concurrent attempts may
+// all pass, so check again right before the attempt.
 func (w *Windows[K]) Check(now time.Time, key K) Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -54,7 +54,7 @@ func (w *Windows[K]) checkLocked(at time.Duration, key K) Result {
 	return log.check(w.name, w.rule, at, w.period, 1)
 }
 
-// Take asks for one and counts it unless the Verdict is Refused.
+// Take counts one event unless the Result is Refused.
 func (w *Windows[K]) Take(now time.Time, key K) Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,7 +66,7 @@ func (w *Windows[K]) Take(now time.Time, key K) Result {
 	return v
 }
 
-// Usage says where the limit of the key stands.
+// Usage returns the key's current usage.
 func (w *Windows[K]) Usage(now time.Time, key K) Usage {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -80,15 +80,15 @@ func (w *Windows[K]) Usage(now time.Time, key K) Usage {
 	return u
 }
 
-// Add counts one.
+// Add counts one event.
 func (w *Windows[K]) Add(now time.Time, key K) { w.AddMany(now, key, 1) }
 
-// AddMany counts some at once, as another node tells of them.
+// AddMany counts n events, such as those reported by another node.
 func (w *Windows[K]) AddMany(now time.Time, key K, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	at := w.advanceLocked(now)
-	for range min(n, max(1, w.rule.Value)) { // more are not kept
+	for range min(n, max(1, w.rule.Value)) { // the log holds no more
 		w.addLocked(at, key)
 	}
 }
@@ -108,22 +108,22 @@ func (w *Windows[K]) addLocked(at time.Duration, key K) {
 	log.add(at, max(1, w.rule.Value))
 }
 
-// Prune forgets the keys for which nothing counts any more. Check and Add do it
-// too, so it is for those who want the memory back while nothing happens.
+// Prune removes keys with no events in the window. Check and Add also prune, so Prune is needed
+// only to free memory while idle.
 func (w *Windows[K]) Prune(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.advanceLocked(now)
 }
 
-// Len is how many keys are remembered.
+// Len returns the number of stored keys.
 func (w *Windows[K]) Len() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.keys)
 }
 
-// atLocked is the moment of now, with all forgotten that no longer counts then.
+// advanceLocked converts now to an offset and drops expired keys.
 func (w *Windows[K]) advanceLocked(now time.Time) time.Duration {
 	if w.start.IsZero() {
 		w.start = now

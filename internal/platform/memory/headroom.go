@@ -9,31 +9,35 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// The runtime collects whenever as much was allocated as lives. A server with few browsers
-// lives on 15 MiB, which the refusals of one hostile network allocate twice a second; and
-// in each collection, some 8 ms, statuses wait for a processor. So a small heap that is
-// collected all the time gets room, for as long as that lasts.
+// By default the runtime collects when allocation equals the live heap. A server with few
+// clients has a live heap of 15 MiB, and rejecting the requests of one hostile network
+// allocates that much twice a second. Each collection takes about 8 ms, during which statuses
+// wait for a processor. A small heap therefore gets extra headroom while it is being collected
+// frequently.
 
 const (
-	// headroom is how many bytes may be allocated between two collections then. A heap for
-	// which that is less than a step more, one above 19 MiB, stays as the runtime has it.
-	// What lives on is spread over the room: with 32 MiB a siege left up to 22 % more memory.
+	// headroom is how many bytes may be allocated between collections under load. Heaps above
+	// 19 MiB keep the default, because it would add less than one gcPercentStep. More headroom
+	// fragments the heap: with 32 MiB, the hostile-load benchmark left up to 22 % more memory
+	// in use.
 	headroom = 24 << 20
-	// usualPercent is the runtime's own GOGC. mostPercent bounds what a heap may take that
-	// grows before it is looked at again.
+	// defaultGCPercent is the runtime's default GOGC. maxGCPercent limits the size of a heap
+	// that grows before the next sample.
 	defaultGCPercent = 100
 	maxGCPercent     = 800
-	// stepPercent is by how much GOGC changes at least, as each change stops the world.
+	// gcPercentStep is the minimum change of GOGC, because each change stops the world.
 	gcPercentStep = 25
-	// paceEvery is how often the heap is looked at. It gets room after busyLooks in a row,
-	// as a burst is over before new memory has paid, and loses it after calmLooks.
+	// paceInterval is how often the heap is sampled. Headroom is added after busySamples
+	// consecutive busy samples, because it does not pay off for a short burst, and removed
+	// after calmSamples calm ones.
 	paceInterval = time.Second
 	busySamples  = 2
 	calmSamples  = 5
 )
 
-// Pace has a small heap collected less often while much is allocated, until the context
-// ends. The bound of Limit holds all the same, and GOGC in the environment goes before.
+// TuneGC raises GOGC for a small heap while the allocation rate is high. It runs until ctx is
+// done. The limit from SetLimit still applies, and it does nothing if GOGC is set in the
+// environment.
 func TuneGC(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -48,16 +52,17 @@ func TuneGC(ctx context.Context) {
 	}
 }
 
-// pacer decides how much room the heap has.
+// pacer chooses the GOGC value.
 type pacer struct {
 	last        heapStats
-	busy, calm  int // looks in a row
+	busy, calm  int // consecutive samples
 	hasHeadroom bool
 }
 
-// percent is GOGC until the next look. A heap is busy if, without room, it would be collected
-// at every second look or more often, and does not grow: what lives on of browsers that come
-// would be spread over all the room, and keep it.
+// percent returns the GOGC value to use until the next sample. A heap is busy if it is not
+// growing and would, by default, be collected at least every second sample. A growing heap gets
+// no headroom, because new clients' long-lived objects would spread across it and pin the
+// memory.
 func (p *pacer) percent(now heapStats) int {
 	scanned := max(now.live+now.roots, 1) // what GOGC is a percentage of
 	if now.allocated-p.last.allocated >= scanned/2 && now.live <= p.last.live+scanned/8 {

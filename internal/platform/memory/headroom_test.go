@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Strangers had a small heap collected twice a second, and good statuses waited each time.
+// Unauthenticated traffic must not cause frequent collections that delay statuses.
 func TestSmallHeapGetsHeadroomUnderLoad(t *testing.T) {
 	const mib = 1 << 20
 	p, now := &pacer{}, heapStats{roots: 2 * mib}
@@ -22,19 +22,19 @@ func TestSmallHeapGetsHeadroomUnderLoad(t *testing.T) {
 	}{
 		{"steady traffic", 9, 7, 14, 100},
 		{"a burst", 1, 200, 14, 100},
-		{"that is over", 1, 1, 14, 100},
+		{"end of the burst", 1, 1, 14, 100},
 		{"browsers come", 1, 30, 17, 100},
 		{"and more", 1, 30, 21, 100},
 		{"and go", 1, 1, 14, 100},
-		{"a siege begins", 1, 8, 14, 100},
-		{"and goes on", 9, 8, 14, 150},
-		{"a pause of it", 4, 0, 14, 150},
-		{"it goes on", 1, 8, 14, 150},
-		{"more than half of the room lives", 2, 11, 16, 125},
+		{"hostile load begins", 1, 8, 14, 100},
+		{"hostile load continues", 9, 8, 14, 150},
+		{"short pause", 4, 0, 14, 150},
+		{"load resumes", 1, 8, 14, 150},
+		{"larger live heap", 2, 11, 16, 125},
 		{"less lives", 1, 25, 8, 225},
-		{"a large heap needs no more", 2, 900, 500, 100},
-		{"a tiny one may grow", 1, 25, 1, 800},
-		{"the end of it", 4, 1, 14, 150},
+		{"large heap keeps the default", 2, 900, 500, 100},
+		{"tiny heap gets the maximum", 1, 25, 1, 800},
+		{"load ends", 4, 1, 14, 150},
 		{"for good", 9, 1, 14, 100},
 	} {
 		for i := range step.times {
@@ -66,7 +66,7 @@ func TestTuneGCRespectsGOGC(t *testing.T) {
 			}
 		})
 		if got := gcPercent(); got != defaultGCPercent {
-			t.Errorf("GOGC=%s: %d is left behind", gogc, got)
+			t.Errorf("GOGC=%s: got %d after TuneGC returned", gogc, got)
 		}
 	}
 }

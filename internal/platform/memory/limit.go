@@ -8,16 +8,14 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// memoryShare is how much of the memory there is the heap may take before it is
-// collected early. The rest is for what is no heap, and for the kernel's buffers of
-// the sockets.
+// memoryLimitRatio is the fraction of available memory used as the Go memory limit. The rest is
+// for non-heap memory and the kernel's socket buffers.
 const memoryLimitRatio = 0.75
 
-// Limit has the garbage collector keep within the memory of the container, or
-// of the machine. The NATS server keeps blocks of a stream that were read until a
-// collection (nats-server 2.15.2, server/elastic): who reads the history of a long
-// stream would have the process grow with the stream. GOMEMLIMIT in the environment
-// goes before.
+// SetLimit sets the Go memory limit from the container's or the machine's memory, unless
+// GOMEMLIMIT is set. nats-server caches the stream blocks it has read until a collection
+// (2.15.2, server/elastic), so without a limit, reading a long history would grow the process
+// with the stream.
 func SetLimit(logger *slog.Logger) {
 	_, err := memlimit.Set(
 		memlimit.WithRatio(memoryLimitRatio),

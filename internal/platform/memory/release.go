@@ -10,36 +10,36 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// After a storm of logins, or of anything, the runtime holds what that has left until
-// enough is allocated for a collection, which in a quiet process is minutes, and then
-// gives it to the system a little at a time. Who runs several services on a machine, or
-// watches a container, sees a process that has grown for good.
+// After a burst of activity such as a reconnect storm, the runtime keeps the garbage until the
+// next collection, which can be minutes away in an idle process, and then returns it to the OS
+// only gradually. To an operator the process appears to have grown permanently.
 
 const (
-	// giveBackEvery is how often the heap is looked at.
+	// releaseInterval is how often the heap is sampled.
 	releaseInterval = 5 * time.Second
-	// worthGivingBack is by how many bytes the heap has to have grown since it was last
-	// given back, and by how much of that: a collection costs some ms of a processor.
+	// A collection costs several milliseconds of CPU, so memory is released only if the heap
+	// has grown since the last release by at least minReleaseBytes and by 1/minGrowthDivisor of
+	// its size.
 	minReleaseBytes  = 8 << 20
 	minGrowthDivisor = 8
 )
 
-// heap is what there is of it, in bytes.
+// heapStats holds heap statistics in bytes.
 type heapStats struct {
-	allocated uint64 // since the start
-	resident  uint64 // held of the system
+	allocated uint64 // cumulative
+	resident  uint64 // held from the OS
 	live      uint64 // at the last collection
-	roots     uint64 // stacks and globals, which it has read as well
+	roots     uint64 // scanned stacks and globals
 }
 
-// GiveBack returns memory to the system when the process has become quiet, until the
-// context ends.
+// ReleaseWhenIdle returns unused memory to the OS whenever the process becomes idle. It runs
+// until ctx is done.
 func ReleaseWhenIdle(ctx context.Context) {
 	w := &releasePolicy{}
 	for range pause.Ticks(ctx.Done(), releaseInterval) {
 		if w.shouldRelease(readHeap()) {
-			// Each collection halves the stacks that were deep and are not any more:
-			// those of a login are 16 to 32 KiB, and 4 are enough for who waits.
+			// Each collection halves oversized goroutine stacks. A login grows a stack to 16 to
+			// 32 KiB, but an idle connection needs only 4 KiB.
 			runtime.GC()
 			runtime.GC()
 			debug.FreeOSMemory()
@@ -48,15 +48,15 @@ func ReleaseWhenIdle(ctx context.Context) {
 	}
 }
 
-// heapWatch decides when memory is given back.
+// releasePolicy decides when to release memory.
 type releasePolicy struct {
 	last        heapStats
-	minResident uint64 // the least that was resident since memory was given back
+	minResident uint64 // lowest resident size since the last release
 }
 
-// isWorthIt is true when there is enough to give back, and so little was allocated since
-// the last look that what is given back is not taken again at once: little beside what
-// lives, or beside what does not.
+// shouldRelease reports whether there is enough memory to release, and whether allocation since
+// the last sample was low enough, relative to the live or the dead heap, that it would not be
+// needed again immediately.
 func (w *releasePolicy) shouldRelease(now heapStats) bool {
 	allocated := now.allocated - w.last.allocated
 	w.last, w.minResident = now, min(w.minResident, now.resident)
@@ -64,10 +64,10 @@ func (w *releasePolicy) shouldRelease(now heapStats) bool {
 	return allocated < max(now.live/4, dead/8) && now.resident > w.minResident+max(minReleaseBytes, w.minResident/minGrowthDivisor)
 }
 
-// given notes what is left.
+// recordRelease records the heap's state after a release.
 func (w *releasePolicy) recordRelease(now heapStats) { w.last, w.minResident = now, now.resident }
 
-// readHeap asks the runtime, which stops nothing for it.
+// readHeap reads runtime metrics, which does not stop the world.
 func readHeap() heapStats {
 	samples := []metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"},

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// After a storm the process kept what it had held at most.
+// The process must not stay at its peak size after a burst.
 func TestMemoryIsReleasedWhenIdle(t *testing.T) {
 	const mib = 1 << 20
 	w := &releasePolicy{}
@@ -13,19 +13,19 @@ func TestMemoryIsReleasedWhenIdle(t *testing.T) {
 		name string
 		now  heapStats // MiB
 		want bool
-		left uint64 // MiB that are resident after it was given back
+		left uint64 // resident MiB after the release
 	}{
-		{"while it starts", heapStats{allocated: 40, live: 10, resident: 30}, false, 0},
+		{"during startup", heapStats{allocated: 40, live: 10, resident: 30}, false, 0},
 		{"started", heapStats{allocated: 41, live: 10, resident: 30}, true, 20},
 		{"nothing new", heapStats{allocated: 42, live: 10, resident: 21}, false, 0},
 		{"a little more", heapStats{allocated: 44, live: 10, resident: 27}, false, 0},
 		{"a storm", heapStats{allocated: 400, live: 40, resident: 90}, false, 0},
-		{"and the end of it", heapStats{allocated: 405, live: 40, resident: 90}, true, 24},
-		{"so it stays", heapStats{allocated: 406, live: 12, resident: 25}, false, 0},
-		{"others want the memory, and it is less", heapStats{allocated: 407, live: 12, resident: 14}, false, 0},
-		{"it grows from there", heapStats{allocated: 409, live: 12, resident: 23}, true, 14},
-		{"many come, and stay", heapStats{allocated: 560, live: 20, resident: 95}, false, 0},
-		{"each of them does a little", heapStats{allocated: 566, live: 20, resident: 95}, true, 50},
+		{"end of the burst", heapStats{allocated: 405, live: 40, resident: 90}, true, 24},
+		{"idle", heapStats{allocated: 406, live: 12, resident: 25}, false, 0},
+		{"resident size shrinks", heapStats{allocated: 407, live: 12, resident: 14}, false, 0},
+		{"growth from the lower baseline", heapStats{allocated: 409, live: 12, resident: 23}, true, 14},
+		{"many clients connect", heapStats{allocated: 560, live: 20, resident: 95}, false, 0},
+		{"light activity", heapStats{allocated: 566, live: 20, resident: 95}, true, 50},
 		{"steady traffic", heapStats{allocated: 574, live: 20, resident: 80}, false, 0},
 	} {
 		now := heapStats{allocated: step.now.allocated * mib, live: step.now.live * mib, resident: step.now.resident * mib}
@@ -39,7 +39,6 @@ func TestMemoryIsReleasedWhenIdle(t *testing.T) {
 	}
 }
 
-// A large heap is not collected for a small part of it.
 func TestReleaseThresholdScalesWithHeap(t *testing.T) {
 	const mib = 1 << 20
 	w := &releasePolicy{last: heapStats{allocated: mib}, minResident: 800 * mib}
@@ -64,7 +63,7 @@ func TestReadHeapReflectsFreedMemory(t *testing.T) {
 	debug.FreeOSMemory()
 	released := readHeap()
 	if freed := int64(full.resident) - int64(released.resident); freed < 60<<20 {
-		t.Errorf("64 MiB that were given back are %d bytes less", freed)
+		t.Errorf("releasing 64 MiB reduced the resident size by only %d bytes", freed)
 	}
 	if released.allocated < full.allocated || released.allocated < 64<<20 || released.live == 0 {
 		t.Errorf("%+v after %+v", released, full)

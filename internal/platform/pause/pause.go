@@ -4,8 +4,8 @@ package pause
 
 import "time"
 
-// For waits for d, or until done is closed, usually a context's Done; the result
-// says whether it was the former.
+// For waits for d or until done is closed, and reports whether the full duration elapsed first.
+// done is usually a context's Done channel.
 func For(done <-chan struct{}, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -15,7 +15,7 @@ func For(done <-chan struct{}, d time.Duration) bool {
 		return false
 	}
 	select {
-	case <-done: // both at once: select had the choice
+	case <-done: // if both were ready, done wins
 		return false
 	default:
 		return true

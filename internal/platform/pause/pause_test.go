@@ -13,15 +13,15 @@ import (
 func TestFor(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		end  time.Duration // of the context
+		end  time.Duration // context timeout
 		d    time.Duration
 		want bool
 		took time.Duration
 	}{
 		{"the time passes", time.Hour, time.Minute, true, time.Minute},
 		{"done comes first", time.Second, time.Minute, false, time.Second},
-		{"no time at all", time.Second, 0, true, 0},
-		{"done long ago", -time.Second, 0, false, 0},
+		{"zero duration", time.Second, 0, true, 0},
+		{"already done", -time.Second, 0, false, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

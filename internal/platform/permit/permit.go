@@ -11,7 +11,7 @@ func With(ctx context.Context, check func(context.Context) error) context.Contex
 	return context.WithValue(ctx, checkKey{}, check)
 }
 
-// Check returns why a write is not allowed now. It returns nil if ctx carries no check.
+// Check returns an error if a write is not allowed now. It returns nil if ctx carries no check.
 func Check(ctx context.Context) error {
 	if check, ok := ctx.Value(checkKey{}).(func(context.Context) error); ok {
 		return check(ctx)

@@ -28,8 +28,8 @@ var (
 		`-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.*?-----END [A-Z ]*-----|(?:[\w+/=\s]|\\[nr])*)`)
 )
 
-// Credentials hides what is a credential by its form: the user, password and query of a
-// URL, password=…, a JWT, an nkey seed, a key's token, a webhook secret, a private key.
+// Credentials hides anything that has the form of a credential: the user, password and query of
+// a URL, password=…, a JWT, an nkey seed, a key's token, a webhook secret or a private key.
 func Credentials(message string) string {
 	message = userInfo.ReplaceAllStringFunc(message, func(found string) string {
 		if found == placeholder {
@@ -72,8 +72,8 @@ var (
 	dottedName   = regexp.MustCompile(`^[\w*$>/:@\[\]-]+(\.[\w*$>/:@\[\]-]+)+$`) // a host, subject or setting
 )
 
-// Value returns the value as a message may quote it: Hidden if it is as long or as
-// random as a secret, and without the credentials if it is a URL.
+// Value returns a form of value that is safe to quote in a message: Hidden if it is as long or
+// as random as a secret, and without credentials if it is a URL.
 func Value(value string) string {
 	if strings.Contains(value, "://") || isPath(".", value) {
 		return Credentials(value)
@@ -92,9 +92,9 @@ func Value(value string) string {
 	return Credentials(value)
 }
 
-// File returns the name of a file, relative to dir, as a message may quote it. A name
-// that leads nowhere and does not look like a path may be the secret that belongs in
-// the file, and is Hidden.
+// File returns a form of the file name, relative to dir, that is safe to quote in a message. A
+// name that does not exist and does not look like a path may be the secret itself, so it
+// becomes Hidden.
 func File(dir, name string) string {
 	if isPath(dir, name) {
 		return name

@@ -9,25 +9,25 @@ import (
 	"time"
 )
 
-// parts is into how many parts the members are divided, each called in its turn.
+// numBatches is the number of batches that the members are divided into.
 const numBatches = 20
 
-// soon is how long Soon waits for what belongs to it.
+// earlyCallDelay is how long CallSoon waits in order to coalesce requests.
 const earlyCallDelay = 100 * time.Millisecond
 
-// Rounds calls its members. Safe for concurrent use.
+// Scheduler calls a function for each member once per interval. It is safe for concurrent use.
 type Scheduler[T comparable] struct {
 	interval time.Duration
 	call     func(T)
 	done     chan struct{}
 	once     sync.Once
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	members [numBatches]map[T]struct{}
-	early   map[T]struct{} // whose turn comes before the round
+	early   map[T]struct{} // members with a pending CallSoon
 }
 
-// New makes rounds of the interval. It starts nothing.
+// New returns a Scheduler. Call Run to start it.
 func New[T comparable](interval time.Duration, call func(T)) *Scheduler[T] {
 	r := &Scheduler[T]{interval: interval, call: call, done: make(chan struct{}), early: map[T]struct{}{}}
 	for i := range r.members {
@@ -36,15 +36,15 @@ func New[T comparable](interval time.Duration, call func(T)) *Scheduler[T] {
 	return r
 }
 
-// Add makes t a member. Those with ids in a row are evenly divided.
+// Add registers t. Consecutive ids are spread evenly over the batches.
 func (r *Scheduler[T]) Add(id uint64, t T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.members[id%numBatches][t] = struct{}{}
 }
 
-// Remove takes out what was added with the id. It may be called once more, if it is its
-// turn now.
+// Remove unregisters a member that was added with id. The member may be called once more if its
+// batch is running.
 func (r *Scheduler[T]) Remove(id uint64, t T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +52,8 @@ func (r *Scheduler[T]) Remove(id uint64, t T) {
 	delete(r.early, t)
 }
 
-// Soon has a member be called before its turn as well, once for all that ask meanwhile.
+// CallSoon schedules an extra call for the member after a short delay. Requests during that
+// delay are coalesced.
 func (r *Scheduler[T]) CallSoon(t T) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -71,7 +72,7 @@ func (r *Scheduler[T]) CallSoon(t T) {
 	})
 }
 
-// Run calls each member once in an interval until Stop.
+// Run calls each member once per interval until Stop.
 func (r *Scheduler[T]) Run() {
 	tick := time.NewTicker(max(time.Millisecond, r.interval/numBatches))
 	defer tick.Stop()
@@ -88,9 +89,9 @@ func (r *Scheduler[T]) Run() {
 		for _, t := range batch {
 			r.call(t)
 		}
-		clear(batch) // holds no member that has gone
+		clear(batch) // do not retain removed members
 	}
 }
 
-// Stop ends Run. Stopping twice, or before it, is fine.
+// Stop makes Run return. It is safe to call twice, or before Run.
 func (r *Scheduler[T]) Stop() { r.once.Do(func() { close(r.done) }) }

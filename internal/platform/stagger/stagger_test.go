@@ -47,7 +47,7 @@ func TestCallsAreSpreadOverInterval(t *testing.T) {
 		r.Stop()
 		running.Wait()
 		if calls[7] != 1 || calls[8] != 4 {
-			t.Errorf("one that was removed was called %d times, another %d", calls[7], calls[8])
+			t.Errorf("got %d calls for the removed member and %d for another", calls[7], calls[8])
 		}
 	})
 }
@@ -79,7 +79,7 @@ func TestCallSoonCoalescesAndSkipsRemovedMembers(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if calls[1] != 2 {
-			t.Errorf("another time it was called %d times", calls[1])
+			t.Errorf("got %d calls after the second CallSoon, want 2", calls[1])
 		}
 	})
 }

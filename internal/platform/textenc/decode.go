@@ -20,9 +20,9 @@ var (
 	ErrUTF32    = errors.New("the text is UTF-32: save it as UTF-8")
 )
 
-// Decode returns text, as editors and shells save it, as UTF-8 without a byte order
-// mark. It recognizes UTF-16 by its byte order mark, or by two ASCII characters at the
-// start. All other bytes are returned unchanged; Check reports those that are not UTF-8.
+// Decode converts text, as editors and shells save it, to UTF-8 without a byte order mark. It
+// recognizes UTF-16 by its byte order mark, or by two ASCII characters at the start. Other
+// input is returned unchanged; use Check to find invalid UTF-8.
 func Decode(data []byte) ([]byte, error) {
 	return io.ReadAll(NewReader(bytes.NewReader(data)))
 }

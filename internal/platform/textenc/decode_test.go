@@ -18,7 +18,7 @@ func TestDecode(t *testing.T) {
 		{name: "empty"},
 		{name: "UTF-8", in: "é€\r\n", want: "é€\r\n"},
 		{name: "UTF-8 with a byte order mark", in: "\ufeffa", want: "a"},
-		{name: "other bytes stay", in: "Jos\xe9", want: "Jos\xe9"},
+		{name: "invalid bytes are kept", in: "Jos\xe9", want: "Jos\xe9"},
 		{name: "UTF-16LE", in: "\xff\xfea\x00\xe9\x00\x3d\xd8\x00\xde", want: "aé😀"},
 		{name: "UTF-16BE", in: "\xfe\xff\x00a\x00\xe9", want: "aé"},
 		{name: "UTF-16LE without a mark", in: "a\x00b\x00", want: "ab"},

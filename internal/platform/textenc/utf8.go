@@ -1,6 +1,6 @@
-// Package textenc decodes text as people save it, and finds bytes that are not UTF-8.
-// JSON decoders silently read such bytes as U+FFFD, which can make two names equal, so
-// files, requests and command-line arguments are checked here first.
+// Package textenc decodes text files saved in common encodings, and detects invalid UTF-8. JSON
+// decoders silently read invalid bytes as U+FFFD, which can make two names equal, so files,
+// requests and command-line arguments are checked here first.
 package textenc
 
 import (
@@ -9,19 +9,19 @@ import (
 	"unicode/utf8"
 )
 
-// Fault is the first byte of a text that is not UTF-8.
+// UTF8Error describes the first invalid byte in a text.
 type UTF8Error struct {
-	Line, Column int // from 1; a column is a character
+	Line, Column int // 1-based; columns count characters
 	Byte         byte
 }
 
-// Error implements error. It leaves out the line, which who reports often knows
-// better.
+// Error implements error. It omits the line number, which the caller often knows more
+// precisely.
 func (f *UTF8Error) Error() string {
 	return fmt.Sprintf("column %d: byte 0x%02x is not UTF-8", f.Column, f.Byte)
 }
 
-// Check returns the *Fault of a text, nil for one that is UTF-8.
+// Check returns the position of the first invalid byte, or nil if data is valid UTF-8.
 func Check(data []byte) *UTF8Error {
 	if utf8.Valid(data) {
 		return nil

@@ -14,10 +14,10 @@ func TestCheckReportsFirstInvalidByte(t *testing.T) {
 		want     textenc.UTF8Error
 	}{
 		{"at the beginning", "\xe9", textenc.UTF8Error{Line: 1, Column: 1, Byte: 0xe9}},
-		{"behind characters of several bytes", "é€😀\xff!\xfe", textenc.UTF8Error{Line: 1, Column: 4, Byte: 0xff}},
+		{"after multibyte characters", "é€😀\xff!\xfe", textenc.UTF8Error{Line: 1, Column: 4, Byte: 0xff}},
 		{"in another line", "one\ntwo\r\nü\xc0\xaf\n", textenc.UTF8Error{Line: 3, Column: 2, Byte: 0xc0}},
 		{"at the beginning of a line", "one\n\x80", textenc.UTF8Error{Line: 2, Column: 1, Byte: 0x80}},
-		{"a character that is cut off", "ab\xe2\x82", textenc.UTF8Error{Line: 1, Column: 3, Byte: 0xe2}},
+		{"truncated character", "ab\xe2\x82", textenc.UTF8Error{Line: 1, Column: 3, Byte: 0xe2}},
 		{"half of a surrogate pair", "\xed\xa0\x80", textenc.UTF8Error{Line: 1, Column: 1, Byte: 0xed}},
 		{"UTF-16, as some shells write it", "\xff\xfe{\x00", textenc.UTF8Error{Line: 1, Column: 1, Byte: 0xff}},
 	} {

@@ -17,10 +17,10 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
-// A file of the site, ready to send.
+// file is a site file, ready to send.
 type file struct {
 	body        []byte
-	gzipped     []byte // the same, compressed; nil where that saves nothing
+	gzipped     []byte // nil if compression saves nothing
 	contentType string
 	etag        string // weak: both encodings share it
 	immutable   bool
@@ -85,11 +85,11 @@ func newFile(name string, body []byte) file {
 	}
 }
 
-// compress answers nil where the result is no smaller.
+// compress returns the gzipped body, or nil if that is not smaller.
 func compress(body []byte) []byte {
 	var b bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // fails on a bad level only
-	_, _ = w.Write(body)                                  // a buffer takes all
+	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // fails only for an invalid level
+	_, _ = w.Write(body)                                  // writing to a buffer cannot fail
 	_ = w.Close()
 	if b.Len() >= len(body) {
 		return nil
@@ -97,7 +97,8 @@ func compress(body []byte) []byte {
 	return b.Bytes()
 }
 
-// contentType does not leave the types of our own files to the machine's table.
+// contentType returns a file's media type. The site's own types are fixed, so that they do not
+// depend on the system's MIME table.
 func contentType(name string) string {
 	switch ext := path.Ext(name); ext {
 	case ".html":
@@ -116,9 +117,9 @@ func contentType(name string) string {
 	}
 }
 
-// acceptsGzip reads Accept-Encoding (RFC 9110, section 12.5.3) as far as
-// browsers use it: gzip is named, and not with the weight nought. A request for
-// a range gets the plain file, whose bytes it counts.
+// acceptsGzip reports whether Accept-Encoding (RFC 9110, section 12.5.3) lists gzip with a
+// nonzero weight. Range requests get the uncompressed file, because the range refers to its
+// bytes.
 func acceptsGzip(r *http.Request) bool {
 	if r.Header.Get("Range") != "" {
 		return false

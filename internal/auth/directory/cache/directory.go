@@ -13,17 +13,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Source is a team's own directory. The methods are called from many goroutines, and
-// give up when ctx ends.
+// Source is an external directory. Its methods are called concurrently and must return when ctx
+// is done.
 type Source interface {
-	// Ask answers the question. An error counts as passing.
+	// Lookup runs the query. Errors are treated as transient.
 	Lookup(ctx context.Context, q directory.Query) (directory.Reply, error)
-	// OfUser returns the first limit conversations of the user; directory.ErrElsewhere
-	// when the source cannot tell.
+	// OfUser returns up to limit conversations of the user, or directory.ErrExternal if the
+	// source cannot list them.
 	OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error)
 }
 
-// Directory answers for a Source. Safe for concurrent use.
+// Directory is a cache in front of a Source. It is safe for concurrent use.
 type Directory struct {
 	source Source
 	opts   Options
@@ -31,13 +31,13 @@ type Directory struct {
 	tasks     lifecycle.Group // requests to the source
 	listeners []func(directory.Change)
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	watching bool
 	replies  replyCache
 	flights  map[directory.Query]*flight
 }
 
-// flight is a question under way. answer and err are there when done is closed.
+// flight is a lookup in progress. reply and err are valid once done is closed.
 type flight struct {
 	keys  indexKeys
 	done  chan struct{}
@@ -45,7 +45,8 @@ type flight struct {
 	err   error
 }
 
-// New returns a Directory. Changes count as not heard until Hearing says so.
+// New returns a Directory. It assumes that there are no change notifications until
+// SetWatching(true) is called.
 func New(source Source, opts Options) (*Directory, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory: %w", err)
@@ -54,25 +55,25 @@ func New(source Source, opts Options) (*Directory, error) {
 	return &Directory{source: source, opts: opts, replies: newReplyCache(opts), flights: map[directory.Query]*flight{}}, nil
 }
 
-// Stop ends the questions under way and returns when they have ended. What is asked
-// then is answered with directory.ErrUnavailable. Stopping twice is fine.
+// Stop cancels the lookups in flight and waits for them. Later lookups fail with
+// directory.ErrUnavailable. It is safe to call twice.
 func (d *Directory) Stop(context.Context) error {
 	d.tasks.Stop()
 	return nil
 }
 
-// OnChange has f called for every change, when the answers of before are forgotten
-// already. Call it before the source begins to tell of changes.
+// OnChange registers f to be called for every change, after the affected entries have been
+// invalidated. Call it before the source starts reporting changes.
 func (d *Directory) OnChange(f func(directory.Change)) { d.listeners = append(d.listeners, f) }
 
-// Changed forgets what the change is about, and tells the listeners.
+// Changed invalidates the affected entries and notifies the listeners.
 func (d *Directory) Changed(c directory.Change) {
 	changed := keysOf(directory.Query(c))
 	d.mu.Lock()
 	d.replies.invalidate(c)
 	for q, f := range d.flights {
 		if c.Everything() || c.Conversation != "" && changed.conversation == f.keys.conversation || c.User != "" && changed.user == f.keys.user {
-			delete(d.flights, q) // it may have been answered before the change
+			delete(d.flights, q) // its reply may predate the change
 		}
 	}
 	d.mu.Unlock()
@@ -81,24 +82,24 @@ func (d *Directory) Changed(c directory.Change) {
 	}
 }
 
-// Hearing says whether the source tells of changes from now on.
+// SetWatching sets whether the source is delivering change notifications.
 func (d *Directory) SetWatching(watching bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.watching = watching
 }
 
-// Admits tells whether the user may see the conversation. The error wraps
+// Admits reports whether the user may access the conversation. The error wraps
 // directory.ErrUnavailable.
 func (d *Directory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
 	if user == "" {
-		return false, nil // without a user it would be another question
+		return false, nil // an empty user would make this an existence query
 	}
 	a, err := d.lookup(ctx, directory.Query{Conversation: id, User: user})
 	return a.OK, err
 }
 
-// AdmitsNow is Admits without the cache, and without joining a question that was asked earlier.
+// AdmitsUncached is like Admits but bypasses the cache and any lookup in flight.
 // Options.LastGood still applies if the source fails.
 func (d *Directory) AdmitsUncached(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
 	if user == "" {
@@ -114,13 +115,13 @@ func (d *Directory) AdmitsUncached(ctx context.Context, id status.ConversationID
 	case err != nil:
 		return false, unavailable(err)
 	case !a.OK:
-		d.Changed(directory.Change{User: user}) // a cached yes is wrong
+		d.Changed(directory.Change{User: user}) // invalidate any cached positive entry
 	}
 	return a.OK, nil
 }
 
-// Categories returns the categories that the conversation has: the default ones, then
-// its own. The error wraps directory.ErrNotFound or directory.ErrUnavailable.
+// Categories returns the default categories followed by the conversation's custom ones. The
+// error wraps directory.ErrNotFound or directory.ErrUnavailable.
 func (d *Directory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {
 	a, err := d.lookup(ctx, directory.Query{Conversation: id})
 	switch {
@@ -134,8 +135,8 @@ func (d *Directory) Categories(ctx context.Context, id status.ConversationID) ([
 	return directory.Conversation{Categories: a.Categories}.AllCategories(), nil
 }
 
-// KnowsCategory reports whether Categories would return the category without asking the source,
-// not even in the background.
+// KnowsCategory reports whether Categories would return the category without querying the
+// source, even in the background.
 func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -149,7 +150,8 @@ func (d *Directory) KnowsCategory(id status.ConversationID, cat status.Category)
 	return directory.Conversation{Categories: m.reply.Categories}.HasCategory(cat)
 }
 
-// Remembers tells whether Categories answers without asking the source first.
+// Remembers reports whether Categories would return from the cache, without waiting for the
+// source.
 func (d *Directory) Remembers(id status.ConversationID) bool {
 	q := directory.Query{Conversation: id}
 	d.mu.Lock()
@@ -158,16 +160,15 @@ func (d *Directory) Remembers(id status.ConversationID) bool {
 	return known && (d.isFresh(m) || d.canServeStale(q, m))
 }
 
-// Exists asks the source whether there is such a conversation, whatever it has said before,
-// which is forgotten. The error wraps directory.ErrUnavailable.
+// Exists invalidates the conversation's entries and asks the source whether it exists. The
+// error wraps directory.ErrUnavailable.
 func (d *Directory) Exists(ctx context.Context, id status.ConversationID) (bool, error) {
 	d.Changed(directory.Change{Conversation: id})
 	a, err := d.lookup(ctx, directory.Query{Conversation: id})
 	return a.OK, err
 }
 
-// OfUser returns the first limit conversations of the user. It is asked of the source
-// each time.
+// OfUser returns up to limit conversations of the user. The result is not cached.
 func (d *Directory) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.opts.Timeout)
 	defer cancel()
@@ -210,7 +211,8 @@ func (d *Directory) lookup(ctx context.Context, q directory.Query) (directory.Re
 
 func unavailable(err error) error { return fmt.Errorf("%w: %w", directory.ErrUnavailable, err) }
 
-// fresh is true for an answer that may be given without asking. Called with d.mu held.
+// isFresh reports whether an entry can be served without querying the source. d.mu must be
+// held.
 func (d *Directory) isFresh(m entry) bool {
 	age := time.Since(m.requestedAt)
 	switch {
@@ -226,14 +228,14 @@ func (d *Directory) isFresh(m entry) bool {
 	return age < d.opts.Unheard
 }
 
-// stillKnown is true for a conversation that existed lately: publishing to it waits for
-// nobody.
+// canServeStale reports whether an expired existence entry may be served while it is refreshed,
+// so that publishing does not block.
 func (d *Directory) canServeStale(q directory.Query, m entry) bool {
 	return q.User == "" && m.reply.OK && time.Since(m.requestedAt) < d.opts.Known
 }
 
-// stillGood is true when the user could see the conversation lately, by Options.LastGood,
-// and no change of it was heard since.
+// canServeOnError reports whether a positive entry for q is younger than Options.LastGood and
+// has not been invalidated by a specific change.
 func (d *Directory) canServeOnError(q directory.Query) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -241,21 +243,21 @@ func (d *Directory) canServeOnError(q directory.Query) bool {
 	return known && m.reply.OK && time.Since(m.requestedAt) < d.opts.LastGood
 }
 
-// flight returns the question under way, which it asks if nobody does. It is nil when
-// all has stopped. Called with d.mu held.
+// joinFlight returns the lookup in progress for q, starting one if necessary. It returns nil
+// after Stop. d.mu must be held.
 func (d *Directory) joinFlight(q directory.Query) *flight {
 	if f := d.flights[q]; f != nil {
 		return f
 	}
 	f := &flight{keys: keysOf(q), done: make(chan struct{})}
-	if !d.tasks.Go(func() { d.runFlight(q, f) }) { // ends with the answer, or with Stop
+	if !d.tasks.Go(func() { d.runFlight(q, f) }) { // exits with the reply, or on Stop
 		return nil
 	}
 	d.flights[q] = f
 	return f
 }
 
-// fly asks the source. The answer is remembered unless a change came in between.
+// runFlight queries the source and caches the reply, unless a change arrived in the meantime.
 func (d *Directory) runFlight(q directory.Query, f *flight) {
 	ctx, cancel := context.WithTimeout(d.tasks.Context(), d.opts.Timeout)
 	defer cancel()
@@ -264,7 +266,7 @@ func (d *Directory) runFlight(q directory.Query, f *flight) {
 	if f.err == nil {
 		f.reply.Categories, f.err = customCategories(f.reply.Categories)
 	}
-	defer close(f.done) // when it is remembered
+	defer close(f.done) // after the reply is cached
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.flights[q] != f {
@@ -276,8 +278,8 @@ func (d *Directory) runFlight(q directory.Query, f *flight) {
 	}
 }
 
-// own is what the source says without the default categories, which every conversation
-// has, and held to the rules that the directory in the server has.
+// customCategories removes defaults and duplicates from the categories that the source
+// reported, and validates the rest by the rules of the built-in directory.
 func customCategories(reported []status.Category) ([]status.Category, error) {
 	defaults := status.DefaultCategories()
 	var custom []status.Category

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var errDown = errors.New("dial 10.0.0.7: connection refused")
 
-// table is a team's directory that a test holds.
+// fakeSource is an in-memory external directory.
 type fakeSource struct {
 	mu      sync.Mutex
 	lookups int
@@ -59,13 +59,13 @@ func (s *fakeSource) put(q directory.Query, a directory.Reply) {
 	s.set(func(s *fakeSource) { s.rows[q] = a })
 }
 
-// wantAsked says how often the table was asked since it was last looked at.
+// wantLookups checks the number of lookups since its last call.
 func (s *fakeSource) wantLookups(t *testing.T, want int) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.lookups != want {
-		t.Errorf("the table was asked %d times, want %d", s.lookups, want)
+		t.Errorf("got %d lookups, want %d", s.lookups, want)
 	}
 	s.lookups = 0
 }
@@ -77,7 +77,8 @@ var (
 	aliceC2 = directory.Query{Conversation: "c2", User: "alice"}
 )
 
-// with runs the test on a clock of its own, with alice in c1 and c2 and bob in c1.
+// withCache runs the test with a fake clock and a source in which alice can access c1 and c2,
+// and bob c1.
 func withCache(t *testing.T, opts cache.Options, test func(*testing.T, *fakeSource, *cache.Directory)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -109,13 +110,13 @@ func wantAdmits(t *testing.T, d *cache.Directory, q directory.Query, want bool) 
 func wantUnavailable(t *testing.T, d *cache.Directory, q directory.Query) {
 	t.Helper()
 	if got, err := d.Admits(t.Context(), q.Conversation, q.User); got || !errors.Is(err, directory.ErrUnavailable) {
-		t.Errorf("Admits %v is %v, %v, want that it is unavailable", q, got, err)
+		t.Errorf("Admits %v = %v, %v, want ErrUnavailable", q, got, err)
 	}
 }
 
 func TestPositiveReplyIsCachedUntilChange(t *testing.T) {
 	for name, change := range map[string]directory.Change{
-		"of the conversation": {Conversation: "c1"}, "of the user": {User: "alice"}, "of everything": {},
+		"conversation change": {Conversation: "c1"}, "user change": {User: "alice"}, "of everything": {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCache(t, cache.Options{Heard: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
@@ -125,7 +126,7 @@ func TestPositiveReplyIsCachedUntilChange(t *testing.T) {
 					time.Sleep(20 * time.Second)
 				}
 				s.wantLookups(t, 1)
-				wantAdmits(t, d, aliceC1, true) // a minute later it is asked again
+				wantAdmits(t, d, aliceC1, true) // the entry has expired after a minute
 				s.wantLookups(t, 1)
 				s.put(aliceC1, directory.Reply{})
 				d.Changed(change)
@@ -196,7 +197,7 @@ func TestNegativeEntryExpires(t *testing.T) {
 	})
 }
 
-// Nobody can fill the memory by asking for what is not theirs, nor push out what is.
+// Denied lookups must neither exhaust memory nor evict positive entries.
 func TestCacheLimitsNegativeEntries(t *testing.T) {
 	withCache(t, cache.Options{MaxNegatives: 10, MaxAnswers: 10}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		d.SetWatching(true)
@@ -212,7 +213,7 @@ func TestCacheLimitsNegativeEntries(t *testing.T) {
 		s.wantLookups(t, 0)
 		lookUpMany()
 		if s.lookups < 990 {
-			t.Errorf("more than ten are remembered: %d asked", s.lookups)
+			t.Errorf("more than ten entries are cached: %d lookups", s.lookups)
 		}
 	})
 }
@@ -229,15 +230,15 @@ func TestConcurrentLookupsShareOneRequest(t *testing.T) {
 	})
 }
 
-// What was asked before a change tells nothing of the time after it, though its answer
-// comes later.
+// A reply to a request sent before a change may be outdated, even if it arrives after the
+// change.
 func TestReplyInFlightDuringChangeIsNotCached(t *testing.T) {
 	withCache(t, cache.Options{Negative: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		d.SetWatching(true)
 		s.set(func(s *fakeSource) { s.latency = time.Second })
 		var before sync.WaitGroup
 		before.Go(func() { wantAdmits(t, d, aliceC1, true) })
-		synctest.Wait() // it is asked
+		synctest.Wait() // the lookup is in flight
 		s.put(aliceC1, directory.Reply{})
 		d.Changed(directory.Change{Conversation: "c1"})
 		wantAdmits(t, d, aliceC1, false)
@@ -250,7 +251,7 @@ func TestReplyInFlightDuringChangeIsNotCached(t *testing.T) {
 func TestUnrelatedChangeKeepsInFlightReply(t *testing.T) {
 	for _, c := range []struct {
 		change  directory.Change
-		lookups int // once more if it was overtaken
+		lookups int // 2 if the in-flight reply was discarded
 	}{
 		{directory.Change{}, 2},
 		{directory.Change{Conversation: "c1"}, 2},
@@ -273,17 +274,17 @@ func TestUnrelatedChangeKeepsInFlightReply(t *testing.T) {
 
 func TestCacheLimitsPositiveEntries(t *testing.T) {
 	withCache(t, cache.Options{MaxAnswers: 2}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		for range 2 { // the second time from memory
+		for range 2 { // the second round hits the cache
 			wantAdmits(t, d, aliceC1, true)
 			wantAdmits(t, d, bobC1, true)
 		}
 		s.wantLookups(t, 2)
-		wantAdmits(t, d, aliceC2, true) // one of them makes room
+		wantAdmits(t, d, aliceC2, true) // evicts an entry
 		s.wantLookups(t, 1)
 		wantAdmits(t, d, aliceC1, true)
 		wantAdmits(t, d, bobC1, true)
 		if s.lookups == 0 {
-			t.Error("three answers are remembered")
+			t.Error("three entries are cached, want 2")
 		}
 	})
 }
@@ -296,7 +297,7 @@ func TestOfUserErrorsAreTransientExceptErrExternal(t *testing.T) {
 		}{{nil, false}, {errDown, true}, {directory.ErrExternal, false}} {
 			s.set(func(s *fakeSource) { s.err = c.err })
 			if _, err := d.OfUser(t.Context(), "alice", 10); !errors.Is(err, c.err) || errors.Is(err, directory.ErrUnavailable) != c.transient {
-				t.Errorf("%v is told as %v", c.err, err)
+				t.Errorf("%v was reported as %v", c.err, err)
 			}
 		}
 	})
@@ -337,11 +338,11 @@ func TestExpiredEntryIsServedWhileSourceFails(t *testing.T) {
 		wantAdmits(t, d, aliceC1, true)
 		wantAdmits(t, d, bobC1, true)
 		s.set(func(s *fakeSource) { s.err = errDown })
-		d.Changed(directory.Change{}) // something may have been missed
+		d.Changed(directory.Change{}) // changes may have been missed
 		wantAdmits(t, d, aliceC1, true)
-		wantUnavailable(t, d, aliceC2) // never was good
+		wantUnavailable(t, d, aliceC2) // never cached
 		d.Changed(directory.Change{User: "bob"})
-		wantUnavailable(t, d, bobC1) // of this one a change was heard
+		wantUnavailable(t, d, bobC1) // invalidated by the change
 		time.Sleep(time.Minute)
 		wantUnavailable(t, d, aliceC1)
 	})
@@ -364,7 +365,7 @@ func TestSlowSourceTimesOut(t *testing.T) {
 	})
 }
 
-// A conversation that was there a moment ago waits for nobody when a status is published.
+// Publishing to a recently seen conversation must not wait for the source.
 func TestCategoriesServesStaleWhileRefreshing(t *testing.T) {
 	withCache(t, cache.Options{Unheard: time.Second, Known: time.Hour}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		categories := func() []status.Category {
@@ -376,7 +377,7 @@ func TestCategoriesServesStaleWhileRefreshing(t *testing.T) {
 			return all
 		}
 		if d.Remembers("c1") {
-			t.Error("it is known before it was asked for")
+			t.Error("cached before the first lookup")
 		}
 		categories()
 		time.Sleep(time.Second)
@@ -421,7 +422,7 @@ func TestAcceptUnknownDoesNotGrantAccess(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 		}
-		wantUnavailable(t, d, directory.Query{Conversation: "nope", User: "alice"}) // may not be seen for that
+		wantUnavailable(t, d, directory.Query{Conversation: "nope", User: "alice"}) // AcceptUnknown does not apply to access checks
 	})
 }
 
@@ -444,7 +445,7 @@ func TestInvalidCategoriesAreRejected(t *testing.T) {
 
 func TestAdmitsRejectsEmptyUser(t *testing.T) {
 	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		wantAdmits(t, d, c1, false) // the question whether there is a c1 has a yes
+		wantAdmits(t, d, c1, false) // even though the existence query for c1 succeeds
 		s.wantLookups(t, 0)
 	})
 }
@@ -462,7 +463,7 @@ func TestNoLookupsAfterStop(t *testing.T) {
 func TestNewValidatesOptions(t *testing.T) {
 	for _, o := range []cache.Options{{Heard: -1}, {MaxNegatives: -1}} {
 		if _, err := cache.New(newFakeSource(), o); err == nil {
-			t.Errorf("%+v was taken", o)
+			t.Errorf("%+v was accepted", o)
 		}
 	}
 }

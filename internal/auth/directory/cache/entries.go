@@ -6,17 +6,17 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 )
 
-// answers are what the source has said, bounded in number. They are not safe for
-// concurrent use.
+// replyCache holds a bounded number of replies from the source. It is not safe for concurrent
+// use.
 type replyCache struct {
 	positive, negative entrySet
 }
 
-// remembered is one answer.
+// entry is a cached reply.
 type entry struct {
 	reply       directory.Reply
-	requestedAt time.Time // when it was asked for
-	stale       bool      // changes of anything may have been missed since
+	requestedAt time.Time
+	stale       bool // change notifications may have been missed since
 }
 
 func newReplyCache(o Options) replyCache {
@@ -40,8 +40,8 @@ func (a replyCache) put(q directory.Query, m entry) {
 	to.put(q, m)
 }
 
-// forget drops what the change is about. After a change of everything a yes stays, as
-// old: it may be the last that is known for a while.
+// invalidate drops the entries affected by the change. If the change affects everything,
+// positive entries are only marked stale, so that they can still be served if the source fails.
 func (a replyCache) invalidate(c directory.Change) {
 	if c.Everything() {
 		for q, m := range a.positive.entries {
@@ -68,14 +68,15 @@ func (a replyCache) invalidate(c directory.Change) {
 	}
 }
 
-// keys match a question with the changes that concern it, however either spells the ids.
+// indexKeys holds the normalized ids that match a query to the changes that affect it,
+// regardless of spelling.
 type indexKeys struct{ conversation, user string }
 
 func keysOf(q directory.Query) indexKeys {
 	return indexKeys{directory.SpellingKey(string(q.Conversation)), directory.SpellingKey(string(q.User))}
 }
 
-// set holds answers, to be found by conversation and by user as well.
+// entrySet holds entries, indexed by query, by conversation and by user.
 type entrySet struct {
 	maxSize                int
 	entries                map[directory.Query]entry
@@ -112,7 +113,7 @@ func (s entrySet) drop(q directory.Query) {
 	s.byUser.remove(k.user, q)
 }
 
-// index finds questions by a directory.SpellingKey.
+// index maps a directory.SpellingKey to its queries.
 type index map[string]map[directory.Query]struct{}
 
 func (i index) add(key string, q directory.Query) {

@@ -7,31 +7,32 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options are the settings of a Directory. Zero means the default.
+// Options configures a Directory. A zero field selects its default.
 type Options struct {
-	// Timeout bounds one question to the source. Default 2 s.
+	// Timeout limits one request to the source. Default 2 s.
 	Timeout time.Duration
-	// Heard is how long a yes is believed while changes are heard. Default 10 minutes.
+	// Heard is the TTL of a positive reply while change notifications arrive. Default 10
+	// minutes.
 	Heard time.Duration
-	// Unheard is how long a yes is believed while they are not. Default 5 s.
+	// Unheard is the TTL of a positive reply without change notifications. Default 5 s.
 	Unheard time.Duration
-	// Negative is how long a no is believed, whatever the source says. Default 1 s.
+	// Negative is the TTL of a negative reply, regardless of the source's TTL. Default 1 s.
 	Negative time.Duration
-	// LastGood is how long after it was said a yes about a user holds when the source
-	// does not answer. Default 0: not at all.
+	// LastGood is the maximum age of a positive access decision that is served when the source
+	// fails. Default 0, which disables this.
 	LastGood time.Duration
-	// Known is how long after it was said a conversation counts as one that exists, with
-	// the categories of then, until the source answers. Default 1 hour.
+	// Known is the maximum age at which a conversation's existence and categories are served
+	// from the cache while they are refreshed. Default 1 hour.
 	Known time.Duration
-	// MaxAnswers bounds the answers that are remembered, MaxNegatives those that are a
-	// no. Above it any of them makes room. Default 100,000 and 10,000.
+	// MaxAnswers and MaxNegatives limit the number of cached positive and negative replies. At
+	// the limit, an arbitrary entry is evicted. Default 100,000 and 10,000.
 	MaxAnswers, MaxNegatives int
-	// AcceptUnknown has every conversation exist: what the source does not know has
-	// the default categories.
+	// AcceptUnknown treats conversations that the source does not know as existing, with the
+	// default categories.
 	AcceptUnknown bool
 }
 
-// Validate says which setting makes no sense.
+// Validate reports the first invalid option.
 func (o Options) Validate() error {
 	for _, d := range []struct {
 		name  string

@@ -15,27 +15,27 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 )
 
-// Source is a team's own directory, of any kind.
+// Source is an external directory of any kind.
 type Source interface {
 	cache.Source
-	// Check reaches the directory and returns what is wrong with the settings. The error
-	// wraps directory.ErrUnavailable when it cannot be reached.
+	// Check connects to the directory and reports configuration errors. The error wraps
+	// directory.ErrUnavailable if the directory is unreachable.
 	Check(ctx context.Context) error
-	// Start begins to tell to of changes. A directory that cannot be reached is no
-	// error: it is tried again. One that refuses the settings is.
+	// Start starts reporting changes to the listener. It fails if the directory rejects the
+	// configuration. An unreachable directory is retried and is not an error.
 	Start(ctx context.Context, listener directory.ChangeListener) error
-	// Stop ends what is under way. Stopping twice, or without Start, is fine.
+	// Stop cancels work in progress. It is safe to call twice, or without Start.
 	Stop(ctx context.Context) error
 }
 
-// Directory is a team's own directory. Safe for concurrent use.
+// Directory is a cached external directory. It is safe for concurrent use.
 type Directory struct {
 	*cache.Directory
 	kind   Kind
 	source Source
 }
 
-// New returns the directory of the kind, which must not be KV. It asks nothing.
+// New returns a directory of the configured kind, which must not be KV. It sends no requests.
 func New(opts Options, log *slog.Logger) (*Directory, error) {
 	source, err := opts.newSource(log)
 	if err != nil {
@@ -49,11 +49,12 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 	return &Directory{cached, opts.Kind, source}, nil
 }
 
-// Check reaches the directory and returns what is wrong with the settings.
+// Check connects to the directory and reports configuration errors.
 func (d *Directory) Check(ctx context.Context) error { return d.source.Check(ctx) }
 
-// Hear is what takes in a change that somebody has posted, as httpsource.Source.Hear does. It
-// is nil when changes come in another way, and for a Directory that is nil.
+// WebhookHandler returns the function that handles posted change notifications
+// (httpsource.Source.HandleWebhook). It returns nil for other kinds of source and for a nil
+// Directory.
 func (d *Directory) WebhookHandler() func(http.Header, []byte) error {
 	if s := d.httpSource(); s != nil {
 		return s.HandleWebhook
@@ -61,7 +62,7 @@ func (d *Directory) WebhookHandler() func(http.Header, []byte) error {
 	return nil
 }
 
-// Stats are those of a back end that is asked over HTTP; false when there is none.
+// Stats returns the statistics of an HTTP source, or false for other kinds.
 func (d *Directory) Stats() (httpsource.Stats, bool) {
 	if s := d.httpSource(); s != nil {
 		return s.Stats(), true
@@ -69,7 +70,8 @@ func (d *Directory) Stats() (httpsource.Stats, bool) {
 	return httpsource.Stats{}, false
 }
 
-// Polling is that of postgres.Source; ok is false for other kinds and for a nil Directory.
+// Polling returns the result of postgres.Source.Polling. ok is false for other kinds and for a
+// nil Directory.
 func (d *Directory) Polling() (polling, ok bool) {
 	if d != nil {
 		if s, isDatabase := d.source.(*postgres.Source); isDatabase {
@@ -87,10 +89,12 @@ func (d *Directory) httpSource() *httpsource.Source {
 	return s
 }
 
-// Start checks the settings, if the directory can be reached, and begins to hear changes.
+// Start checks the configuration if the directory is reachable, and starts watching for
+// changes.
 func (d *Directory) Start(ctx context.Context) error { return d.source.Start(ctx, d.Directory) }
 
-// Stop ends questions and changes. Stopping twice, or without Start, is fine.
+// Stop cancels lookups and stops watching for changes. It is safe to call twice, or without
+// Start.
 func (d *Directory) Stop(ctx context.Context) error {
 	return errors.Join(d.Directory.Stop(ctx), d.source.Stop(ctx))
 }

@@ -55,17 +55,17 @@ func TestAdminViewIsReadOnly(t *testing.T) {
 	_, addCategoryErr := d.AddCategory(t.Context(), "c1", "audio")
 	_, retireCategoryErr := d.RetireCategory(t.Context(), "c1", "render")
 	created, deleted := d.Create(t.Context(), directory.Conversation{ID: "c9", Owner: "alice"}), d.Delete(t.Context(), "c1")
-	for op, err := range map[string]error{"a list of all": all, "a member more": added, "a member less": removed, "a category more": addCategoryErr,
-		"a category less": retireCategoryErr, "a conversation more": created, "a conversation less": deleted, "an import": d.Import(t.Context(), make([]directory.Conversation, 1))[0].Err} {
+	for op, err := range map[string]error{"list all": all, "add member": added, "remove member": removed, "add category": addCategoryErr,
+		"retire category": retireCategoryErr, "create": created, "delete": deleted, "an import": d.Import(t.Context(), make([]directory.Conversation, 1))[0].Err} {
 		if !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), "directory { kind: postgres }") {
 			t.Errorf("%s: %v", op, err)
 		}
 	}
 	server.Exec(t, "team", "delete from members where c = 'c1'")
-	testkit.Must(t, d.Delete(t.Context(), "c1")) // what the team has deleted may go here
+	testkit.Must(t, d.Delete(t.Context(), "c1")) // allowed once it is deleted externally
 	server.Down()
 	if err := d.Delete(t.Context(), "c2"); !errors.Is(err, directory.ErrUnavailable) {
-		t.Errorf("nobody can say whether c2 is there: %v", err)
+		t.Errorf("Delete with the database down: %v", err)
 	}
 	if wasDeleted, err := d.WasDeleted(t.Context(), "c1"); wasDeleted || err != nil {
 		t.Errorf("got %v, %v", wasDeleted, err)

@@ -9,16 +9,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxOfUser bounds what is read of a user's conversations for a list.
+// maxListedConversations limits how many of a user's conversations are fetched for a listing.
 const maxListedConversations = 10_000
 
-// refused says where to do what cannot be done from here.
+// readOnlyError returns the error for writes, which must be made in the external directory.
 func (d *Directory) readOnlyError() error {
 	return status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
 }
 
-// Conversation returns what is known: the categories. Who may see it only the team's own
-// place knows.
+// Conversation returns the conversation's id and categories. The owner and members are known
+// only to the external directory.
 func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
 	all, err := d.Categories(ctx, id)
 	defaults := status.DefaultCategories()
@@ -26,7 +26,7 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 	return directory.Conversation{ID: id, Categories: custom}, err
 }
 
-// Page returns the conversations of a user, in the order of the team's query.
+// Page returns a page of a user's conversations, in the order that the source returns them.
 func (d *Directory) Page(ctx context.Context, user status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error) {
 	if user == "" {
 		return nil, status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): list them for one user at a time", d.kind)
@@ -48,7 +48,8 @@ func (d *Directory) Page(ctx context.Context, user status.UserID, after status.C
 	return list, nil
 }
 
-// WasDeleted implements admin.Directory: nothing is known to have been deleted.
+// WasDeleted implements admin.Directory. It always returns false, because deletions are not
+// tracked.
 func (d *Directory) WasDeleted(context.Context, status.ConversationID) (bool, error) {
 	return false, nil
 }
@@ -56,9 +57,9 @@ func (d *Directory) WasDeleted(context.Context, status.ConversationID) (bool, er
 // Create implements admin.Directory.
 func (d *Directory) Create(context.Context, directory.Conversation) error { return d.readOnlyError() }
 
-// Delete implements admin.Directory, for the statuses of a conversation that the team has
-// deleted. As long as the team's own place says that there is one, it is refused. That is
-// asked anew, and what was remembered is forgotten.
+// Delete implements admin.Directory, so that the statuses of an externally deleted conversation
+// can be purged. It bypasses and invalidates the cache, and fails if the conversation still
+// exists in the external directory.
 func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
 	exists, err := d.Exists(ctx, id)
 	if err == nil && exists {

@@ -14,36 +14,35 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 )
 
-// Kind says where it is kept who may see which conversation.
+// Kind selects where conversations and their members are stored.
 type Kind string
 
-// The kinds of directory.
+// Directory kinds.
 const (
-	KV       Kind = "kv"       // in the server, by the command line
-	Postgres Kind = "postgres" // in a database of the team's
-	HTTP     Kind = "http"     // a back end of the team's knows
-	NATS     Kind = "nats"     // likewise, and it is asked over NATS
+	KV       Kind = "kv"       // built in, managed with the CLI
+	Postgres Kind = "postgres" // an external PostgreSQL database
+	HTTP     Kind = "http"     // an application backend, queried over HTTP
+	NATS     Kind = "nats"     // an application backend, queried over NATS
 )
 
-// Options are the settings of the directory.
+// Options configures the directory.
 type Options struct {
-	// Kind is KV by default: then there is no directory elsewhere.
+	// Kind defaults to KV, which means that there is no external directory.
 	Kind Kind
-	// Cache says how long answers are believed, of whatever kind.
+	// Cache configures caching for all external kinds.
 	Cache cache.Options
-	// The settings of each kind, of which that of Kind counts.
+	// Per-kind settings. Only those that match Kind are used.
 	Postgres postgres.Options
 	HTTP     httpsource.Options
 	NATS     natssource.Options
-	// Connect opens the connection on which a service is asked over NATS. Required for
-	// that kind.
+	// Connect opens the connection for querying the backend. Required if Kind is NATS.
 	Connect func() (*nats.Conn, error)
 }
 
-// Elsewhere is true when the directory is not in the server.
+// Elsewhere reports whether the directory is external.
 func (o Options) Elsewhere() bool { return o.Kind != "" && o.Kind != KV }
 
-// Warnings returns what is allowed but unsafe in the settings. It does not connect.
+// Warnings reports settings that are valid but unsafe. It does not connect.
 func (o Options) Warnings() []error {
 	if o.Kind != Postgres {
 		return nil
@@ -51,13 +50,14 @@ func (o Options) Warnings() []error {
 	return o.Postgres.Warnings()
 }
 
-// Answers is what decides about them: it should be the same on all servers.
+// Answers returns a summary of the settings that affect lookup results. It should be the same
+// on all nodes.
 func (o Options) Answers() string {
 	return fmt.Sprintf("%s %+v", cmp.Or(o.Kind, KV), o.Cache)
 }
 
-// patience is how long a question may take: up to two queries, or one question with the
-// wait for its turn. They give up by themselves.
+// lookupTimeout is an upper bound for one lookup, which is up to two queries, or one request
+// plus its wait for a slot. The sources also apply their own timeouts.
 func (o Options) lookupTimeout() time.Duration {
 	timeout := cmp.Or(o.Postgres.Timeout, postgres.DefaultOptions().Timeout)
 	switch o.Kind {
@@ -69,7 +69,7 @@ func (o Options) lookupTimeout() time.Duration {
 	return 2*timeout + time.Second
 }
 
-// source returns what the kind asks.
+// newSource creates the source for the configured kind.
 func (o Options) newSource(log *slog.Logger) (Source, error) {
 	switch o.Kind {
 	case Postgres:

@@ -10,47 +10,47 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// errDown is what questions get while the back end is down: nobody waits for it.
+// errDown is returned immediately by lookups while the backend is down.
 var errDown = errors.New("the backend is not responding; retrying every second")
 
-// downAfter is how many questions and trials in a row have no answer when the back end
-// counts as down; maxRetry bounds the time between two trials.
+// The backend is considered down after downThreshold consecutive failed lookups and probes.
+// maxProbeInterval caps the delay between probes.
 const (
 	downThreshold    = 5
 	maxProbeInterval = time.Second
 )
 
-// backEnd is what is known of the team's back end. A question without an answer puts it on
-// trial, in which it is asked what it has answered before: a user who finds a question on
-// which it fails would else have nobody let in. If that has no answer either it is away,
-// and whatever it had to tell may be lost: everything is looked at again when it is back.
+// backendHealth tracks the state of the backend. A failed lookup starts a probe, which repeats
+// a query that succeeded before. Otherwise a user who found a query that breaks the backend
+// could lock everyone out. If the probe fails too, the backend is unreachable and its change
+// notifications may have been lost, so all access is rechecked when it recovers.
 //
-//	    a failure           no answer           no answer, again and again
-//	up ───────────▶ trial ────────────▶ away ─────────────────────────────▶ down: trials only
-//	▲                 │ an answer         │ an answer                         │ an answer
-//	└─────────────────┴───────────────────┴──────── look at everything ───────┘
+//	   lookup fails        probe fails            repeated failures
+//	up ──────────▶ probing ──────────▶ unreachable ──────────────▶ down: probes only
+//	▲                 │ success             │ success               │ success
+//	└─────────────────┴─────────────────────┴── recheck all access ─┘
 type backendHealth struct {
-	mu            sync.Mutex // guards what follows
-	failures      int        // in a row
+	mu            sync.Mutex // guards the fields below
+	failures      int        // consecutive
 	probing       bool
-	unreachable   bool // no answer in this trial so far
-	missedChanges bool // changes may have been, since everything was looked at
+	unreachable   bool // a probe has failed and none has succeeded since
+	missedChanges bool // changes may have been lost since the last recheck
 	rechecks      recheckBackoff
 	stats         Stats
-	lastSuccess   directory.Query // was answered last
-	fallback      directory.Query // is for when that has no answer any more: was refused last
-	lastFailure   directory.Query // has failed since the trial asked last; or none
+	lastSuccess   directory.Query // last query that succeeded
+	fallback      directory.Query // last failed or rejected query; probed if lastSuccess fails
+	lastFailure   directory.Query // query that failed since the last probe began, if any
 }
 
-// begin has it be down unless the first trial has an answer. What it had to tell before is
-// lost in any case.
+// markStarting makes the backend count as down if the first probe fails. It also requests a
+// recheck, because earlier changes were missed.
 func (b *backendHealth) markStarting() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.failures, b.missedChanges = downThreshold, true
 }
 
-// isDown is true when the question need not be asked.
+// isDown reports whether the backend is down. If so, it keeps q as the fallback probe query.
 func (b *backendHealth) isDown(q directory.Query) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -74,7 +74,8 @@ func (b *backendHealth) recordFailure() {
 	b.stats.Failed++
 }
 
-// silent notes a trial without an answer, and is true when the back end is down from now on.
+// recordProbeFailure counts a failed probe and reports whether the backend has just become
+// down.
 func (b *backendHealth) recordProbeFailure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,8 +88,8 @@ func (b *backendHealth) recordProbeFailure() bool {
 	return true
 }
 
-// acquit ends the trial with an answer, and tells whether the back end was down, and which
-// question has failed since it was asked for that answer, if any.
+// recordProbeSuccess ends probing. It returns whether the backend was down, and any query that
+// failed while the probe was in flight.
 func (b *backendHealth) recordProbeSuccess() (wasDown bool, lastFailure directory.Query) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -97,39 +98,40 @@ func (b *backendHealth) recordProbeSuccess() (wasDown bool, lastFailure director
 	return wasDown, lastFailure
 }
 
-// Stats is what the back end did since New.
+// Stats describes the backend's responses since New.
 type Stats struct {
-	Answered, Failed uint64 // questions, trials and lists not counted
-	Down             bool   // now: it is not asked but for trials
+	Answered, Failed uint64 // lookups, excluding probes and listings
+	Down             bool   // currently down; only probes are sent
 }
 
-// Stats returns the counts of now.
+// Stats returns the current counts.
 func (s *Source) Stats() Stats {
 	s.health.mu.Lock()
 	defer s.health.mu.Unlock()
 	return s.health.stats
 }
 
-// watch has the back end on trial now and then, until Stop: it may be away while nobody asks.
+// healthCheckLoop probes the backend periodically until Stop, to detect outages while there are
+// no lookups.
 func (s *Source) healthCheckLoop() {
 	for more := true; more; more = pause.For(s.tasks.Done(), s.opts.Alive) {
 		s.startProbing(directory.Query{Conversation: probeConversation})
 	}
 }
 
-// doubt puts the back end on trial, unless it is. The question is for when what was
-// answered before has no answer any more.
+// startProbing starts probing the backend unless that is already in progress. q is the fallback
+// if the last successful query now fails.
 func (s *Source) startProbing(q directory.Query) {
 	b := &s.health
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.fallback, b.lastFailure = q, q
 	if !b.probing {
-		b.probing = s.tasks.Go(s.probeUntilHealthy) // ends with an answer, or with Stop
+		b.probing = s.tasks.Go(s.probeUntilHealthy) // exits on success, or on Stop
 	}
 }
 
-// try asks until there is an answer.
+// probeUntilHealthy probes with backoff until the backend responds.
 func (s *Source) probeUntilHealthy() {
 	backoff := pause.Backoff{First: s.opts.Retry, Max: maxProbeInterval}
 	for {
@@ -154,8 +156,8 @@ func (s *Source) probeUntilHealthy() {
 	}
 }
 
-// triedOnce asks what was answered last, and else what somebody wants to know: either may
-// be the one question on which the back end fails.
+// probe repeats the last successful query and, if that fails, tries the fallback. Either one
+// might be a query on which an otherwise healthy backend fails.
 func (s *Source) probe() (err error) {
 	b := &s.health
 	b.mu.Lock()
@@ -164,7 +166,7 @@ func (s *Source) probe() (err error) {
 	b.mu.Unlock()
 	for _, q := range queries {
 		if q.Conversation == "" {
-			continue // there was none yet
+			continue // not set yet
 		}
 		if _, err = s.query(s.tasks.Context(), q); err == nil {
 			b.mu.Lock()

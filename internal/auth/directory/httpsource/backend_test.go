@@ -23,7 +23,7 @@ func TestDownBackendFailsFastAndRechecksOnRecovery(t *testing.T) {
 	}
 	for range 2 {
 		b.setHandler(respond500)
-		testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Lookup(t.Context(), bobC1); return s.Stats().Down })
+		testkit.Eventually(t, "the backend is marked down", func() bool { _, _ = s.Lookup(t.Context(), bobC1); return s.Stats().Down })
 		before := 0
 		b.set(func() { before = strings.Count(strings.Join(b.requests, " "), "carol") })
 		for range 1000 {
@@ -32,14 +32,14 @@ func TestDownBackendFailsFastAndRechecksOnRecovery(t *testing.T) {
 			}
 		}
 		b.set(func() {
-			if n := strings.Count(strings.Join(b.requests, " "), "carol") - before; n > 100 { // those of the trials
-				t.Errorf("of 1000 questions %d were asked", n)
+			if n := strings.Count(strings.Join(b.requests, " "), "carol") - before; n > 100 { // allow for probes
+				t.Errorf("%d of 1000 lookups reached the backend", n)
 			}
 		})
 		b.setHandler(nil)
 		received.want(t, directory.Change{})
 		if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {
-			t.Errorf("when it is back: %+v, %v", a, err)
+			t.Errorf("after recovery: %+v, %v", a, err)
 		}
 	}
 	for _, once := range []string{"is not responding", "backend recovered"} {
@@ -49,7 +49,7 @@ func TestDownBackendFailsFastAndRechecksOnRecovery(t *testing.T) {
 	}
 }
 
-// Who finds a question on which the back end fails has nobody else refused.
+// A user who finds a query that breaks the backend must not lock out other users.
 func TestFailingQueryDoesNotMarkBackendDown(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
@@ -66,10 +66,10 @@ func TestFailingQueryDoesNotMarkBackendDown(t *testing.T) {
 	})
 	for range 100 {
 		if _, err := s.Lookup(t.Context(), directory.Query{Conversation: "poison", User: "mallory"}); err == nil {
-			t.Fatal("it has an answer")
+			t.Fatal("lookup succeeded, want an error")
 		}
 		if s.Stats().Down {
-			t.Fatal("the back end is taken for down")
+			t.Fatal("the backend was marked down")
 		}
 	}
 	if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK || len(received) > 0 {
@@ -77,7 +77,7 @@ func TestFailingQueryDoesNotMarkBackendDown(t *testing.T) {
 	}
 }
 
-// What was answered last need not have an answer for ever.
+// The last successful query may itself start to fail.
 func TestProbeFallsBackToLatestQuery(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
@@ -86,7 +86,7 @@ func TestProbeFallsBackToLatestQuery(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.setHandler(respond500)
-	testkit.Eventually(t, "it is taken for down", func() bool { _, _ = s.Lookup(t.Context(), aliceC1); return s.Stats().Down })
+	testkit.Eventually(t, "the backend is marked down", func() bool { _, _ = s.Lookup(t.Context(), aliceC1); return s.Stats().Down })
 	b.setHandler(func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "carol") {
 			respond500(w, r)
@@ -94,7 +94,7 @@ func TestProbeFallsBackToLatestQuery(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, `{"allowed":true}`)
 	})
-	testkit.Eventually(t, "carol is let in", func() bool {
+	testkit.Eventually(t, "carol has access", func() bool {
 		a, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "carol"})
 		return err == nil && a.OK
 	})
@@ -107,7 +107,7 @@ func TestStartRetriesUnreachableBackend(t *testing.T) {
 	b.setHandler(respond500)
 	s, received := b.newSource(), make(changeRecorder, 100)
 	testkit.Must(t, s.Start(t.Context(), received))
-	testkit.Eventually(t, "it is taken for down", func() bool { return s.Stats().Down })
+	testkit.Eventually(t, "the backend is marked down", func() bool { return s.Stats().Down })
 	b.setHandler(nil)
 	received.want(t, directory.Change{})
 	if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {

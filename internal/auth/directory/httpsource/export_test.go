@@ -2,8 +2,8 @@ package httpsource
 
 import "time"
 
-// Looks is when everything is looked at if that is wanted at each of these times, none of
-// which is before the look of the one before it.
+// RecheckTimes returns when rechecks requested at the given times would run. Each request must
+// be no earlier than the previous recheck.
 func RecheckTimes(requested ...time.Time) (at []time.Time) {
 	var l recheckBackoff
 	for _, now := range requested {

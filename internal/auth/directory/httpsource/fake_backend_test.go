@@ -37,8 +37,8 @@ const (
 	newSecret = "the secret of the day after, long enough"
 )
 
-// team is a back end with TLS that believes signed questions alone. Alice may see c1, until
-// that is changed.
+// fakeBackend is a TLS backend that accepts only signed requests. Initially, alice has access
+// to c1.
 type fakeBackend struct {
 	t      *testing.T
 	server *httptest.Server
@@ -46,18 +46,18 @@ type fakeBackend struct {
 	log    *logtest.Log
 	slow   sync.RWMutex // write-locked to block the checks for directorytest.Slow
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	rows        map[status.ConversationID]*row
-	source      *httpsource.Source // of changes; nil while nobody hears them
+	source      *httpsource.Source // receives notifications; may be nil
 	secrets     webhook.Secrets
 	inbox       *webhook.Inbox
-	handler     http.HandlerFunc // in the place of the usual one
-	requests    []string         // the bodies
-	connections int              // connections
+	handler     http.HandlerFunc // overrides the default handler
+	requests    []string         // request bodies
+	connections int
 	pair        tls.Certificate
 }
 
-// row is a conversation of the team's.
+// row is a conversation stored in the backend.
 type row struct {
 	categories []string
 	members    []status.UserID
@@ -86,7 +86,7 @@ func newFakeBackend(t *testing.T) *fakeBackend {
 	return b
 }
 
-// certified gives the server a certificate of a new authority, whose root is in ca.pem.
+// rotateCertificate gives the server a certificate from a new CA and writes the CA to ca.pem.
 func (b *fakeBackend) rotateCertificate() {
 	b.t.Helper()
 	pair, err := tls.LoadX509KeyPair(certificatetest.New(b.t, b.dir).Write(b.t, b.t.TempDir(), "127.0.0.1"))
@@ -107,17 +107,17 @@ func (b *fakeBackend) set(change func()) {
 	change()
 }
 
-// knows has the team believe these secrets.
+// setSecrets sets the secrets that the backend accepts.
 func (b *fakeBackend) setSecrets(text string) {
 	s, err := webhook.ParseSecrets([]byte(text))
 	testkit.Must(b.t, err)
 	b.set(func() { b.secrets = s })
 }
 
-// answers has each question answered by this; nil is the usual.
+// setHandler overrides the request handler. nil restores the default.
 func (b *fakeBackend) setHandler(f http.HandlerFunc) { b.set(func() { b.handler = f }) }
 
-// questions are how many have come that are no trial.
+// lookupCount returns the number of requests received, excluding health checks.
 func (b *fakeBackend) lookupCount() (n int) {
 	b.set(func() {
 		for _, body := range b.requests {
@@ -154,7 +154,7 @@ func (b *fakeBackend) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	var reply any
 	b.set(func() { reply = b.reply(q) })
-	_ = json.NewEncoder(w).Encode(reply) // or who asked has gone
+	_ = json.NewEncoder(w).Encode(reply) // fails only if the client is gone
 }
 
 type lookupRequest struct {
@@ -163,7 +163,7 @@ type lookupRequest struct {
 	Limit        int
 }
 
-// says is the answer by the rows. Called with b.mu held.
+// reply computes the response from the rows. b.mu must be held.
 func (b *fakeBackend) reply(q lookupRequest) any {
 	if q.Conversation == "" {
 		ids := []status.ConversationID{}
@@ -191,13 +191,14 @@ func (b *fakeBackend) options() httpsource.Options {
 	}
 }
 
-// changes are those that a Source tells.
+// changeRecorder collects the changes that a Source reports.
 type changeRecorder chan directory.Change
 
 func (c changeRecorder) SetWatching(bool)           {}
 func (c changeRecorder) Changed(d directory.Change) { c <- d }
 
-// source returns one that has not been started. In the end the log has nothing private.
+// newSource returns a Source that is not yet started. On cleanup it checks that no secret was
+// logged.
 func (b *fakeBackend) newSource(change ...func(*httpsource.Options)) *httpsource.Source {
 	b.t.Helper()
 	opts := b.options()
@@ -222,7 +223,7 @@ func (b *fakeBackend) startSource(change ...func(*httpsource.Options)) (*httpsou
 	b.t.Helper()
 	s, received := b.newSource(change...), make(changeRecorder, 100)
 	testkit.Must(b.t, s.Start(b.t.Context(), received))
-	received.want(b.t, directory.Change{}) // of the first answer
+	received.want(b.t, directory.Change{}) // triggered by the first response
 	return s, received
 }
 

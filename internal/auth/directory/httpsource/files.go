@@ -12,14 +12,14 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
-// trust is what the files say: who signs, and whose certificates count.
+// credentials holds the signing secrets and trusted CAs loaded from the files.
 type credentials struct {
 	secrets webhook.Secrets
-	roots   *x509.CertPool // nil for those of the system
-	client  *http.Client   // its connections are of these roots
+	roots   *x509.CertPool // nil for the system roots
+	client  *http.Client   // verifies certificates against roots
 }
 
-// ReadSecrets reads a file with secrets. The error holds nothing of them.
+// ReadSecrets reads a secrets file. The error never contains a secret.
 func ReadSecrets(path string) (webhook.Secrets, error) {
 	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from `openssl rand -hex 32`")
 	if err != nil {
@@ -40,7 +40,7 @@ func (o Options) readCredentials() (credentials, error) {
 	return credentials{secrets: secrets, roots: roots}, nil
 }
 
-// watched are the files that there are.
+// watchedFiles returns a watcher for the secret file and the CA file, if one is set.
 func (o Options) watchedFiles() *filewatch.Watcher {
 	if o.CAFile == "" {
 		return filewatch.New(o.SecretFile)
@@ -48,7 +48,7 @@ func (o Options) watchedFiles() *filewatch.Watcher {
 	return filewatch.New(o.SecretFile, o.CAFile)
 }
 
-// follow reads the files again when one has changed, until Stop.
+// reloadLoop reloads the files whenever one changes, until Stop.
 func (s *Source) reloadLoop() {
 	for pause.For(s.tasks.Done(), filewatch.PollInterval) {
 		var creds credentials
@@ -67,7 +67,7 @@ func (s *Source) reloadLoop() {
 	}
 }
 
-// take has the next question be asked, and the next change be believed, by this trust.
+// setCredentials applies creds to subsequent requests and webhooks.
 func (s *Source) setCredentials(creds credentials) {
 	old := s.creds.Load()
 	if old != nil && creds.roots.Equal(old.roots) {

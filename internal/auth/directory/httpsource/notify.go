@@ -11,9 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
-// Hear takes in a change that somebody has posted, signed as questions are. An error that
-// wraps webhook.ErrForged is not for the sender to read; any other says to the back end
-// what is wrong with the change.
+// HandleWebhook verifies and applies a posted change notification, which is signed in the same
+// way as lookups. An error that wraps webhook.ErrForged must not be shown to the sender. Any
+// other error explains to the backend what is wrong with the notification.
 func (s *Source) HandleWebhook(h http.Header, body []byte) error {
 	if strings.HasPrefix(h.Get(webhook.HeaderID), requestIDPrefix) {
 		return webhook.ErrReplayed
@@ -29,7 +29,7 @@ func (s *Source) HandleWebhook(h http.Header, body []byte) error {
 	return nil
 }
 
-// tell is what every change passes, whoever has told of it.
+// notify passes a change to the listener. All changes go through it.
 func (s *Source) notify(c directory.Change) {
 	s.listenerMu.Lock()
 	defer s.listenerMu.Unlock()

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// change is a signed one.
+// signedHeader returns the webhook headers for a signed body.
 func signedHeader(t testing.TB, signingSecret, id, body string) http.Header {
 	t.Helper()
 	s, err := webhook.ParseSecrets([]byte(signingSecret))
@@ -42,7 +42,7 @@ func TestSignedWebhookReportsChange(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if len(received) > 0 {
-		t.Errorf("something is told of it: %+v", <-received)
+		t.Errorf("an invalid change was reported: %+v", <-received)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestUnsignedOrReplayedWebhookIsRejected(t *testing.T) {
 	var sent http.Header
 	b.set(func() { sent = captured })
 	for name, h := range map[string]http.Header{
-		"again": once, "by another": signedHeader(t, newSecret, "m2", body), "not signed": {}, "a question of our own": sent,
+		"again": once, "by another": signedHeader(t, newSecret, "m2", body), "not signed": {}, "replayed lookup request": sent,
 	} {
 		if err := s.HandleWebhook(h, []byte(body)); !errors.Is(err, webhook.ErrForged) {
 			t.Errorf("%s: %v", name, err)
@@ -72,8 +72,8 @@ func TestUnsignedOrReplayedWebhookIsRejected(t *testing.T) {
 	}
 }
 
-// A secret is replaced while questions and changes come: the new one beside the old one,
-// then alone. In between the file is half written, and open to all.
+// The secret is rotated in two steps: first both secrets, then only the new one. In between,
+// the file is briefly truncated and world-readable.
 func TestSecretRotationWithoutRestart(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
@@ -93,23 +93,23 @@ func TestSecretRotationWithoutRestart(t *testing.T) {
 	}
 	wantLookupOK()
 	b.write("secret", newSecret+"\n"+secret)
-	testkit.Eventually(t, "the new one is believed", func() bool { return accepts(newSecret) })
+	testkit.Eventually(t, "the new secret is accepted", func() bool { return accepts(newSecret) })
 	if !accepts(secret) {
-		t.Error("the old one is not believed any more")
+		t.Error("the old secret is no longer accepted")
 	}
 	wantLookupOK()
 	b.setSecrets(newSecret)
 	wantLookupOK()
 	path := b.write("secret", newSecret[:10])
-	testkit.Eventually(t, "the log says what is wrong", func() bool { return b.log.Count("has 10 bytes") == 1 })
+	testkit.Eventually(t, "the short secret is logged", func() bool { return b.log.Count("has 10 bytes") == 1 })
 	b.write("secret", newSecret)
 	testkit.Must(t, os.Chmod(path, 0o644))
-	testkit.Eventually(t, "the log says who may read it", func() bool { return b.log.Count("accessible to every user") == 1 })
+	testkit.Eventually(t, "the file mode is logged", func() bool { return b.log.Count("accessible to every user") == 1 })
 	if !accepts(secret) || !accepts(newSecret) {
-		t.Error("a file that cannot be used took the secrets of before along")
+		t.Error("an invalid file discarded the previous secrets")
 	}
 	testkit.Must(t, os.Chmod(path, 0o600))
-	testkit.Eventually(t, "the old one is refused", func() bool { return !accepts(secret) })
+	testkit.Eventually(t, "the old secret is rejected", func() bool { return !accepts(secret) })
 	wantLookupOK()
 }
 
@@ -122,10 +122,11 @@ func TestCARotationWithoutRestart(t *testing.T) {
 	}
 	b.rotateCertificate()
 	b.server.CloseClientConnections()
-	testkit.Eventually(t, "the new authority is believed", func() bool { a, err := s.Lookup(t.Context(), aliceC1); return err == nil && a.OK })
+	testkit.Eventually(t, "the new CA is trusted", func() bool { a, err := s.Lookup(t.Context(), aliceC1); return err == nil && a.OK })
 }
 
-// Whatever a stranger posts changes nothing; whatever the team signs is read or refused.
+// Unsigned input is always rejected as forged. Signed input is either accepted or rejected as
+// invalid.
 func FuzzHandleWebhook(f *testing.F) {
 	path := filepath.Join(f.TempDir(), "secret")
 	testkit.Must(f, os.WriteFile(path, []byte(secret), 0o600))
@@ -136,10 +137,10 @@ func FuzzHandleWebhook(f *testing.F) {
 	f.Add("m.1", "-1", " ", `{}`)
 	f.Fuzz(func(t *testing.T, id, stamp, signature, body string) {
 		if err := s.HandleWebhook(http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {stamp}, "Webhook-Signature": {signature}}, []byte(body)); !errors.Is(err, webhook.ErrForged) {
-			t.Fatalf("a stranger is told %v", err)
+			t.Fatalf("unsigned input: got %v, want ErrForged", err)
 		}
 		if err := s.HandleWebhook(signedHeader(t, secret, "m1", body), []byte(body)); errors.Is(err, webhook.ErrForged) && !errors.Is(err, webhook.ErrReplayed) {
-			t.Fatalf("the team is told %v", err)
+			t.Fatalf("signed input: got %v", err)
 		}
 	})
 }

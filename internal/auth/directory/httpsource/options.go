@@ -10,43 +10,42 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 )
 
-// Options are the settings of a Source. Zero means the default.
+// Options configures a Source. A zero field selects its default.
 type Options struct {
-	// URL is where the questions are posted: of https, or of http where nobody is on the
-	// way, at this machine or as PlainHTTP says. It may hold what is private: neither the
-	// log nor an error has more of it than the host. Required.
+	// URL is the endpoint for lookups. It must use https, unless the host is local or PlainHTTP
+	// is set. It may contain secrets, so logs and errors show only its host. Required.
 	URL string
-	// PlainHTTP says that the way to the back end is a network of the team's own. An
-	// answer is not signed: who is on the way could write one. Default: false.
+	// PlainHTTP allows an http URL, for use on a private network. Responses are not signed, so
+	// anyone on the network path could forge them. Default false.
 	PlainHTTP bool
-	// SecretFile has the secrets, as webhook.ParseSecrets reads them: questions are
-	// signed with each of them, changes may be with any. Required.
+	// SecretFile contains the secrets in the format of webhook.ParseSecrets. Requests are
+	// signed with all of them, and notifications may be signed with any. Required.
 	SecretFile string
-	// CAFile has the certificates, in PEM, of which one must have signed the back end's.
-	// Default: those that the system trusts.
+	// CAFile contains the PEM certificates of the CAs trusted for the backend. Default: the
+	// system roots.
 	CAFile string
-	// Timeout bounds a question from when it is sent. Default 1 s.
+	// Timeout limits a request, measured from when it is sent. Default 1 s.
 	Timeout time.Duration
-	// Connections bounds the questions at the same time. Default 32.
+	// Connections limits the number of concurrent requests. Default 32.
 	Connections int
-	// Retry is how long after it did not answer the back end is tried again, at first; it
-	// doubles up to 1 s. Default 100 ms.
+	// Retry is the initial delay between probes of a failing backend. It doubles up to 1 s.
+	// Default 100 ms.
 	Retry time.Duration
-	// Alive is how often the back end is asked though nobody wants to know, so that it is
-	// noticed when it was away. Default 10 s.
+	// Alive is the interval between health checks, which detect outages while there are no
+	// lookups. Default 10 s.
 	Alive time.Duration
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives operational messages. Default: discard.
 	Logger *slog.Logger
 }
 
-// Validate says which setting is missing or makes no sense. It reads no file.
+// Validate reports the first missing or invalid option. It reads no files.
 func (o Options) Validate() error {
 	u, err := url.Parse(o.URL)
 	switch {
 	case o.URL == "":
 		return errors.New("the backend url is missing")
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return errors.New(`the url is invalid: use the form "https://app.example.com/statuswire"`) // err quotes it
+		return errors.New(`the url is invalid: use the form "https://app.example.com/statuswire"`) // err would quote the URL
 	case u.User != nil:
 		return errors.New("the url contains a user or a password: remove them, requests are authenticated by their signature")
 	case u.Scheme == "http" && !o.PlainHTTP && !httpclient.IsLocal(u):
@@ -61,7 +60,7 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// DefaultOptions are what the settings that may be left out are then.
+// DefaultOptions returns the defaults of the optional settings.
 func DefaultOptions() Options {
 	return Options{
 		Timeout: time.Second, Connections: 32, Retry: 100 * time.Millisecond, Alive: 10 * time.Second,

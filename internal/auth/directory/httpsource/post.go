@@ -15,15 +15,16 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
-// questionID is how the ids of questions begin. One that comes back as a change, from
-// whoever has seen it, is known by that: the bodies are alike.
+// requestIDPrefix starts the webhook id of every outgoing request. Requests and notifications
+// have similar bodies, so the prefix is how a captured request is recognized when it is
+// replayed as a notification.
 const requestIDPrefix = "ask_"
 
-// maxDiscarded is how much of an answer that is none is read, for the connection to serve
-// the next question.
+// maxDrainBytes limits how much of an error response is read so that the connection can be
+// reused.
 const maxDrainBytes = 16 << 10
 
-// statusError says that an answer had another status than 200.
+// statusError reports a response status other than 200.
 type statusError struct{ code int }
 
 // Error implements error.
@@ -38,18 +39,18 @@ func (e *statusError) Error() string {
 	return text
 }
 
-// post sends a signed question and returns the body of the answer.
+// post sends a signed request and returns the response body.
 func (s *Source) post(ctx context.Context, body []byte, secrets webhook.Secrets) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.opts.URL, bytes.NewReader(body))
 	if err != nil {
-		return nil, errors.New("the url is invalid") // err quotes it
+		return nil, errors.New("the url is invalid") // err would quote the URL
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "statuswire")
-	// A question may come twice. Go sends it again when a connection that was kept proves
-	// to be closed; without a value the header itself is not sent.
+	// Mark the request as idempotent, so that net/http retries it if a reused connection turns
+	// out to be closed. A nil value keeps the header from being sent.
 	req.Header["Idempotency-Key"] = nil
 	secrets.Sign(req.Header, requestIDPrefix+rand.Text(), time.Now(), body)
 	resp, err := s.creds.Load().client.Do(req)

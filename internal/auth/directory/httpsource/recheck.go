@@ -7,23 +7,23 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Between two looks at everything is the time that looks.next says. Each of them costs the
-// back end a question for every conversation that somebody has open.
+// Bounds on the interval between full rechecks. Each recheck costs the backend a query for
+// every open conversation.
 const (
 	minRecheckInterval = time.Second
-	maxRecheckInterval = 10 * time.Minute // as long as a yes is believed
+	maxRecheckInterval = 10 * time.Minute // the default TTL of a positive cache entry
 )
 
-// looks spaces the looks at everything, for a back end that comes and goes. The first is at
-// once, each further one waits twice as long as the one before, and after mostBetween
-// without any it begins anew.
+// recheckBackoff spaces out full rechecks when the backend is flapping. The first runs
+// immediately and the interval then doubles. It resets after maxRecheckInterval without a
+// recheck.
 type recheckBackoff struct {
 	last      time.Time
 	interval  time.Duration
-	scheduled bool // one is waited for, which will do for whatever is missed until then
+	scheduled bool // a pending recheck will cover any further missed changes
 }
 
-// next is how long after now the next one may be, which is counted.
+// next reserves the next recheck and returns the delay until it.
 func (l *recheckBackoff) next(now time.Time) time.Duration {
 	if now.Sub(l.last) > maxRecheckInterval {
 		l.last, l.interval = now, 0
@@ -36,8 +36,8 @@ func (l *recheckBackoff) next(now time.Time) time.Duration {
 	return at.Sub(now)
 }
 
-// lookAgain has everything looked at again if changes may have been missed: at once, or as
-// soon as it may be. If the back end is away again then, that is left to its return.
+// scheduleRecheck schedules a full recheck, subject to the backoff, if changes may have been
+// missed. If the backend is unreachable again by then, the recheck waits for its recovery.
 func (s *Source) scheduleRecheck() {
 	b := &s.health
 	b.mu.Lock()
@@ -47,14 +47,14 @@ func (s *Source) scheduleRecheck() {
 	}
 	b.rechecks.scheduled = true
 	wait := b.rechecks.next(time.Now())
-	s.tasks.Go(func() { // ends with the look, or with Stop
+	s.tasks.Go(func() { // exits after the recheck, or on Stop
 		if pause.For(s.tasks.Done(), wait) && b.beginRecheck() {
 			s.notify(directory.Change{})
 		}
 	})
 }
 
-// look is true when everything is to be looked at now.
+// beginRecheck reports whether the scheduled recheck should run now.
 func (b *backendHealth) beginRecheck() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -15,12 +15,12 @@ func TestRecheckBackoff(t *testing.T) {
 	begin := time.Now()
 	for _, tt := range []struct {
 		name string
-		want [][2]time.Duration // wanted, done
+		want [][2]time.Duration // requested at, run at
 	}{
-		{"once in a while, each at once", [][2]time.Duration{{0, 0}, {11 * time.Minute, 11 * time.Minute}, {22 * time.Minute, 22 * time.Minute}}},
-		{"all the time, after ever longer", [][2]time.Duration{{0, 0}, {0, time.Second}, {time.Second, 3 * time.Second}, {3 * time.Second, 7 * time.Second}}},
-		{"after some quiet at once, and then not", [][2]time.Duration{{0, 0}, {5 * time.Second, 5 * time.Second}, {5 * time.Second, 7 * time.Second}}},
-		{"all the time and then not for long, as from the beginning", [][2]time.Duration{{0, 0}, {0, time.Second}, {time.Hour, time.Hour}, {time.Hour, time.Hour + time.Second}}},
+		{"infrequent rechecks run immediately", [][2]time.Duration{{0, 0}, {11 * time.Minute, 11 * time.Minute}, {22 * time.Minute, 22 * time.Minute}}},
+		{"frequent rechecks back off", [][2]time.Duration{{0, 0}, {0, time.Second}, {time.Second, 3 * time.Second}, {3 * time.Second, 7 * time.Second}}},
+		{"backoff continues after a short pause", [][2]time.Duration{{0, 0}, {5 * time.Second, 5 * time.Second}, {5 * time.Second, 7 * time.Second}}},
+		{"backoff resets after a long pause", [][2]time.Duration{{0, 0}, {0, time.Second}, {time.Hour, time.Hour}, {time.Hour, time.Hour + time.Second}}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var wanted []time.Time
@@ -29,7 +29,7 @@ func TestRecheckBackoff(t *testing.T) {
 			}
 			for i, at := range httpsource.RecheckTimes(wanted...) {
 				if got := at.Sub(begin); got != tt.want[i][1] {
-					t.Errorf("what is wanted after %v is done after %v, want %v", tt.want[i][0], got, tt.want[i][1])
+					t.Errorf("recheck requested at %v ran at %v, want %v", tt.want[i][0], got, tt.want[i][1])
 				}
 			}
 		})
@@ -39,7 +39,7 @@ func TestRecheckBackoff(t *testing.T) {
 		always = append(always, httpsource.RecheckTimes(always...)[len(always)-1])
 	}
 	if d := always[20].Sub(always[19]); d != 10*time.Minute {
-		t.Errorf("in the end there are %v between two", d)
+		t.Errorf("got a final interval of %v, want 10m", d)
 	}
 }
 
@@ -58,17 +58,17 @@ func TestFlappingBackendLimitsRechecks(t *testing.T) {
 	startedAt := time.Now()
 	waitForRequests := func(more int) {
 		t.Helper()
-		testkit.Eventually(t, "it is tried", func() (yes bool) { b.set(func() { yes = len(b.requests) > more }); return yes })
+		testkit.Eventually(t, "the backend is probed", func() (yes bool) { b.set(func() { yes = len(b.requests) > more }); return yes })
 	}
 	for range 30 {
 		b.Down()
 		_, _ = s.Lookup(t.Context(), bobC1)
-		waitForRequests(2) // the question, and a trial with two
+		waitForRequests(2) // the lookup and a probe's two queries
 		b.setHandler(nil)
 		waitForRequests(3)
 	}
 	if n, limit := len(received), bits.Len(uint(time.Since(startedAt)/time.Second)+1); n > limit {
-		t.Errorf("everything was looked at %d times within %v", n, time.Since(startedAt))
+		t.Errorf("got %d full rechecks within %v", n, time.Since(startedAt))
 	}
 	received.want(t, directory.Change{})
 }

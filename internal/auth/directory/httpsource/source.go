@@ -17,22 +17,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Source asks the back end. Safe for concurrent use.
+// Source queries an HTTP backend. It is safe for concurrent use.
 type Source struct {
 	opts   Options
 	creds  atomic.Pointer[credentials]
-	slots  chan struct{}      // holds a value for each question under way
-	files  *filewatch.Watcher // of the goroutine that follows them
+	slots  chan struct{}      // semaphore for requests in flight
+	files  *filewatch.Watcher // used only by reloadLoop
 	health backendHealth
 	inbox  webhook.Inbox
 
 	tasks lifecycle.Group
 
-	listenerMu sync.Mutex // held while a change is told; guards to
+	listenerMu sync.Mutex // guards listener; held while it is called
 	listener   directory.ChangeListener
 }
 
-// New checks the options, reads the files and connects to nothing.
+// New validates the options and reads the files. It does not connect.
 func New(opts Options) (*Source, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory by HTTP: %w", err)
@@ -48,12 +48,12 @@ func New(opts Options) (*Source, error) {
 	return s, nil
 }
 
-// checked is the conversation that a question is about when nobody has asked one yet.
-// There need not be any of this name.
+// probeConversation is the conversation id used by checks and probes when there is no real
+// query to repeat. It need not exist.
 const probeConversation status.ConversationID = "statuswire_check"
 
-// Check asks the back end a question, and another one that nobody has signed, which it
-// must not answer. The error wraps directory.ErrUnavailable when there is no answer.
+// Check sends the backend a correctly signed request, which must succeed, and a wrongly signed
+// one, which must fail. The error wraps directory.ErrUnavailable if there is no valid response.
 func (s *Source) Check(ctx context.Context) error {
 	body := wire.EncodeQuery(directory.Query{Conversation: probeConversation})
 	data, err := s.post(ctx, body, s.creds.Load().secrets)
@@ -69,28 +69,27 @@ func (s *Source) Check(ctx context.Context) error {
 	return nil
 }
 
-// Start begins to follow the files, and to tell to of changes. The first answer of the back
-// end brings one of everything. A back end that does not answer is no error: it is tried
-// again.
+// Start starts watching the files and reporting changes to the listener. The backend's first
+// response triggers a full recheck. An unreachable backend is retried and is not an error.
 func (s *Source) Start(_ context.Context, listener directory.ChangeListener) error {
 	s.listenerMu.Lock()
 	s.listener = listener
 	s.listenerMu.Unlock()
-	s.tasks.Go(s.reloadLoop) // ends with Stop
+	s.tasks.Go(s.reloadLoop) // canceled by Stop
 	s.health.markStarting()
-	s.tasks.Go(s.healthCheckLoop) // likewise
+	s.tasks.Go(s.healthCheckLoop) // exits on Stop
 	return nil
 }
 
-// Stop ends what is under way and closes the connections. Stopping twice, or without
-// Start, is fine.
+// Stop cancels background work and closes idle connections. It is safe to call twice, or
+// without Start.
 func (s *Source) Stop(context.Context) error {
 	s.tasks.Stop()
 	s.creds.Load().client.CloseIdleConnections()
 	return nil
 }
 
-// Ask implements cached.Source.
+// Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	if s.health.isDown(q) {
 		return directory.Reply{}, errDown
@@ -110,8 +109,8 @@ func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply
 	return a, err
 }
 
-// OfUser implements cached.Source. What becomes of it says nothing about other questions:
-// a back end need not have lists.
+// OfUser implements cache.Source. Its result does not affect the backend's health state,
+// because listing is optional.
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
 	release, err := s.acquireSlot(ctx)
 	if err != nil {
@@ -129,7 +128,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 	return wire.ParseConversations(data, limit)
 }
 
-// enter waits for a slot, which leave gives back.
+// acquireSlot waits for a free request slot and returns a function that releases it.
 func (s *Source) acquireSlot(ctx context.Context) (release func(), err error) {
 	select {
 	case s.slots <- struct{}{}:

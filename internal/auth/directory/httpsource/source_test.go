@@ -57,18 +57,18 @@ func TestOfUserMaps501ToErrExternal(t *testing.T) {
 	}
 }
 
-// Whatever goes wrong is an error, which is passing: nobody is let in, or out, for it.
+// Every failure is a transient error, which neither grants nor revokes access.
 func TestInvalidResponsesAreTransientErrors(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
-	longTimeout := b.newSource(func(o *httpsource.Options) { o.Retry = time.Hour }) // one trial, and it never counts as down
+	longTimeout := b.newSource(func(o *httpsource.Options) { o.Retry = time.Hour }) // probes once, so the backend never counts as down
 	shortTimeout := b.newSource(func(o *httpsource.Options) { o.Retry, o.Timeout = time.Hour, 100*time.Millisecond })
 	withBody := func(text string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }
 	}
 	stall := func(_ http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
-		panic(http.ErrAbortHandler) // else the answer ends in good order
+		panic(http.ErrAbortHandler) // otherwise the response would complete normally
 	}
 	withStatus := func(code int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
@@ -80,23 +80,23 @@ func TestInvalidResponsesAreTransientErrors(t *testing.T) {
 		handler http.HandlerFunc
 		want    string
 	}{
-		"a slow one":        {stall, "deadline"},
-		"a slow body":       {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
-		"an error":          {withStatus(http.StatusInternalServerError), "HTTP status 500"},
-		"no such page":      {withStatus(http.StatusNotFound), "HTTP status 404"},
-		"created":           {withStatus(http.StatusCreated), "HTTP status 201"},
-		"a wrong signature": {withStatus(http.StatusUnauthorized), "check the backend's secret"},
-		"a redirect":        {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "redirects are not followed"},
-		"a page":            {withBody("<!doctype html><title>Log in</title>"), "does not have the form"},
-		"nothing":           {withBody(""), "does not have the form"},
-		"a slip":            {withBody(`{"allowed":"true"}`), "allowed cannot be read"},
-		"too much":          {withBody(`{"allowed":true}` + strings.Repeat(" ", wire.MaxReplyBytes)), "longer than"},
-		"a cut connection":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF"},
-		"half a body": {func(w http.ResponseWriter, _ *http.Request) {
+		"a slow one":         {stall, "deadline"},
+		"a slow body":        {func(w http.ResponseWriter, r *http.Request) { w.(http.Flusher).Flush(); stall(w, r) }, "deadline"},
+		"an error":           {withStatus(http.StatusInternalServerError), "HTTP status 500"},
+		"no such page":       {withStatus(http.StatusNotFound), "HTTP status 404"},
+		"created":            {withStatus(http.StatusCreated), "HTTP status 201"},
+		"wrong signature":    {withStatus(http.StatusUnauthorized), "check the backend's secret"},
+		"a redirect":         {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "redirects are not followed"},
+		"a page":             {withBody("<!doctype html><title>Log in</title>"), "does not have the form"},
+		"nothing":            {withBody(""), "does not have the form"},
+		"a slip":             {withBody(`{"allowed":"true"}`), "allowed cannot be read"},
+		"too much":           {withBody(`{"allowed":true}` + strings.Repeat(" ", wire.MaxReplyBytes)), "longer than"},
+		"aborted connection": {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "EOF"},
+		"truncated body": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100")
 			_, _ = io.WriteString(w, `{"allowed":true}`)
 		}, "incomplete response"},
-		"a head without end": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X", strings.Repeat("x", 1<<20)) }, "exceeded"},
+		"oversized header": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X", strings.Repeat("x", 1<<20)) }, "exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := longTimeout
@@ -109,7 +109,7 @@ func TestInvalidResponsesAreTransientErrors(t *testing.T) {
 				t.Errorf("got %+v, %v, want %q", got, err, tt.want)
 			}
 			if err := s.Check(t.Context()); !errors.Is(err, directory.ErrUnavailable) {
-				t.Errorf("the check says %v", err)
+				t.Errorf("Check returned %v", err)
 			}
 			b.setHandler(nil)
 			if got, err := longTimeout.Lookup(t.Context(), aliceC1); err != nil || !got.OK {
@@ -127,7 +127,7 @@ func TestUntrustedCertificateIsRejected(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	if b.lookupCount() != 0 {
-		t.Error("it was asked all the same")
+		t.Error("the request reached the backend")
 	}
 }
 
@@ -167,7 +167,7 @@ func TestConnectionsLimitsConcurrentRequests(t *testing.T) {
 	}
 	wg.Wait()
 	if peak != 3 {
-		t.Errorf("%d at the same time", peak)
+		t.Errorf("got %d concurrent requests, want 3", peak)
 	}
 	block := make(chan struct{})
 	b.setHandler(func(http.ResponseWriter, *http.Request) { <-block })
@@ -184,7 +184,7 @@ func TestConnectionsLimitsConcurrentRequests(t *testing.T) {
 	wg.Wait()
 }
 
-// A back end closes what is idle when it likes, and so at the very moment of a question.
+// A backend may close an idle connection just as a request is sent.
 func TestLookupRetriesOnClosedIdleConnection(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)

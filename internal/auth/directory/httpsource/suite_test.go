@@ -27,7 +27,7 @@ func (b *fakeBackend) Source(t *testing.T) directorytest.Source {
 	return s
 }
 
-// change changes the rows, and tells of it unless the team is down.
+// change modifies the rows and sends a notification unless the backend is down.
 func (b *fakeBackend) change(id status.ConversationID, change func()) {
 	b.t.Helper()
 	down := false
@@ -57,12 +57,12 @@ func (b *fakeBackend) Notify(text string) error {
 	var to *httpsource.Source
 	b.set(func() { to = b.source })
 	if to == nil {
-		return nil // nobody is there yet
+		return nil // no source yet
 	}
 	return to.HandleWebhook(signedHeader(b.t, secret, rand.Text(), text), []byte(text))
 }
 
-// Down is what a proxy says when the application behind it is gone.
+// HoldSlow blocks lookups of directorytest.Slow until the returned function is called.
 func (b *fakeBackend) HoldSlow() func() {
 	b.slow.Lock()
 	return b.slow.Unlock
@@ -73,10 +73,11 @@ func (b *fakeBackend) Down() {
 	b.setHandler(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
 }
 
-// Up waits until that was noticed: the suite asks less, so one of these was a trial.
+// Up waits until the outage was detected before it restores the backend. The suite makes at
+// most five lookups, so any further request is a probe.
 func (b *fakeBackend) Up(whileDown func()) {
 	b.t.Helper()
-	testkit.Eventually(b.t, "it is asked again and again", func() (noticed bool) { b.set(func() { noticed = len(b.requests) > 5 }); return noticed })
+	testkit.Eventually(b.t, "the backend is probed repeatedly", func() (noticed bool) { b.set(func() { noticed = len(b.requests) > 5 }); return noticed })
 	whileDown()
 	b.setHandler(nil)
 }

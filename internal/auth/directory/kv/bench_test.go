@@ -36,8 +36,8 @@ func mustImport(b *testing.B, d *kv.Directory, list []directory.Conversation, wa
 	}
 }
 
-// The first import of 100,000 conversations, the same again, and the load of
-// another node.
+// BenchmarkImportAndLoad measures importing 100,000 conversations, importing them again, and
+// loading them on another node.
 func BenchmarkImportAndLoad(b *testing.B) {
 	list := manyConversations()
 	b.ReportAllocs()

@@ -19,8 +19,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A consumer that is paused goes on to send heartbeats: only a write can tell
-// that the view no longer moves.
+// A paused consumer keeps sending heartbeats, so only a write can reveal that the cache has
+// stopped updating.
 func TestWriteDetectsStalledWatch(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
@@ -35,12 +35,12 @@ func TestWriteDetectsStalledWatch(t *testing.T) {
 	}
 	create(t, d, "c2")
 	if !hasConversation(d, "c1") || !hasConversation(d, "c2") {
-		t.Error("the write is not seen")
+		t.Error("the write is not visible")
 	}
 }
 
-// follower keeps what a gateway would keep: what the directory said when it told
-// of a change.
+// changeMirror records the state of each conversation whenever a change is reported, as a
+// gateway would.
 type changeMirror struct {
 	mu    sync.Mutex
 	known map[status.ConversationID]directory.Conversation
@@ -66,9 +66,8 @@ func (f *changeMirror) matches(list []directory.Conversation) bool {
 	return len(f.known) == len(list) && !slices.ContainsFunc(list, func(c directory.Conversation) bool { return !f.known[c.ID].Equal(c) })
 }
 
-// Two nodes write at random while connections and consumers are torn away.
-// Whatever was said to be done must stand in the end, on both nodes and with
-// everybody who was told.
+// Two nodes write randomly while their connections are reset and their consumers deleted. In
+// the end, both nodes and their listeners must match the bucket.
 func TestNodesConvergeDespiteInterruptedWatches(t *testing.T) {
 	t.Parallel()
 	const conversations, interruptions = 40, 25
@@ -112,7 +111,7 @@ func TestNodesConvergeDespiteInterruptedWatches(t *testing.T) {
 			continue
 		}
 		for _, name := range consumers(t, e) {
-			// It may be gone by itself.
+			// The consumer may already be gone.
 			_, _ = root.Request("$JS.API.CONSUMER.DELETE.KV_directory."+name, nil, time.Second)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// startCluster runs three bare servers and makes the bucket on all of them.
+// startCluster starts three plain servers with the bucket replicated on all of them.
 func startCluster(t *testing.T) []*server.Server {
 	t.Helper()
 	var servers []*server.Server
@@ -32,7 +32,7 @@ func startCluster(t *testing.T) []*server.Server {
 		if seed != nil {
 			o.Routes = []*url.URL{seed}
 		} else {
-			// The first must know that it is not alone.
+			// The first server needs a route to start in cluster mode.
 			o.Routes = []*url.URL{{Scheme: "nats-route", Host: "127.0.0.1:1"}}
 		}
 		s, err := server.NewServer(o)
@@ -54,14 +54,14 @@ func startCluster(t *testing.T) []*server.Server {
 	return servers
 }
 
-// makeBucket makes the bucket on so many servers.
+// makeBucket creates the bucket with the given number of replicas.
 func makeBucket(t *testing.T, s *server.Server, replicas int) {
 	t.Helper()
 	js, err := jetstream.New(inProcess(t, s))
 	if err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the bucket is made", func() bool {
+	testkit.Eventually(t, "the bucket is created", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err := js.CreateOrUpdateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "directory", Replicas: replicas})
@@ -124,11 +124,11 @@ func TestClusterSurvivesLossOfAnyNode(t *testing.T) {
 	}
 }
 
-// silent are others who never say what they write.
+// noPeerNotifications simulates peers that never announce their writes.
 func noPeerNotifications(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
 
-// holdsEverywhereAtOnce changes conversations on one node, and asks another one as soon as
-// that is done.
+// checkReadAfterWrite writes on one node and checks that another node sees the write
+// immediately.
 func checkReadAfterWrite(t *testing.T, nodes []*kv.Directory) {
 	t.Helper()
 	for i := range 300 {
@@ -152,7 +152,8 @@ func checkReadAfterWrite(t *testing.T, nodes []*kv.Directory) {
 	}
 }
 
-// addFromAll has every node add n members at the same time and all see all.
+// addMembersConcurrently adds n members on every node concurrently and waits until all nodes
+// see all of them.
 func addMembersConcurrently(t *testing.T, nodes []*kv.Directory, id status.ConversationID, n int) {
 	t.Helper()
 	var writers sync.WaitGroup

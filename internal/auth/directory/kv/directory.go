@@ -15,21 +15,21 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Directory is the directory in a JetStream key-value bucket. Safe for
-// concurrent use.
+// Directory stores conversations in a JetStream key-value bucket. It is safe for concurrent
+// use.
 type Directory struct {
 	bucket       *kvcache.Bucket[directory.Conversation]
-	singleWriter bool // nobody else writes to the bucket: all conversations are in memory
+	singleWriter bool // no other node writes, so the cache is complete
 }
 
-// New returns a directory on the bucket "directory", which nc may read and write.
-// It starts nothing. The connection stays the caller's.
+// New returns a Directory that is not yet started. nc must be allowed to read and write the
+// bucket "directory"; the caller keeps ownership of it.
 func New(nc *nats.Conn, opts Options) *Directory {
 	return &Directory{kvcache.New(nc, bucketName, codec(), newUserIndex, opts), opts.Peers == nil}
 }
 
-// Start loads the bucket and returns when the view is whole. It tries for as
-// long as ctx and LoadTimeout allow. A directory is started once.
+// Start loads the bucket and returns when the cache is complete. It retries until ctx is done
+// or LoadTimeout expires. It may be called only once.
 func (d *Directory) Start(ctx context.Context) error {
 	if err := d.bucket.Start(ctx); err != nil {
 		return fmt.Errorf("directory: %w", err)
@@ -37,9 +37,9 @@ func (d *Directory) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends the watch and the notices. It returns when every goroutine has
-// ended, or with ctx's error before. Stopping twice or without Start is fine.
-// Look-ups go on to answer from what was last known; Ready says so.
+// Stop stops the watch and change notifications, and waits for all goroutines or until ctx is
+// done. It is safe to call twice, or without Start. Lookups keep serving the last known data,
+// and Ready reports an error.
 func (d *Directory) Stop(ctx context.Context) error {
 	if err := d.bucket.Stop(ctx); err != nil {
 		return fmt.Errorf("directory: %w", err)
@@ -47,8 +47,8 @@ func (d *Directory) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Ready is nil while the view follows the bucket. Otherwise look-ups still
-// answer what was last known, and the error says why and since when.
+// Ready returns nil while the cache is in sync with the bucket. Otherwise lookups serve the
+// last known data, and the error says why and since when.
 func (d *Directory) Ready() error {
 	if err := d.bucket.Ready(); err != nil {
 		return fmt.Errorf("directory: %w", err)
@@ -56,15 +56,14 @@ func (d *Directory) Ready() error {
 	return nil
 }
 
-// OnChange has f called for every change that is seen after Start's load: in
-// order, from one goroutine for all listeners. The view shows the change
-// already. Call it before Start.
+// OnChange registers f to be called for every change after the initial load. Listeners are
+// called in order from a single goroutine, after the cache is updated. Call it before Start.
 func (d *Directory) OnChange(f func(directory.Change)) {
 	d.bucket.OnChange(func(key string) { f(directory.Change{Conversation: status.ConversationID(key)}) })
 }
 
-// Conversation returns what there is. The error wraps directory.ErrNotFound, as for an
-// entry that cannot be read, or directory.ErrUnavailable.
+// Conversation returns the conversation. The error wraps directory.ErrNotFound (also for an
+// unreadable entry) or directory.ErrUnavailable.
 func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
 	e, err := d.find(ctx, id, func(directory.Conversation) bool { return true })
 	switch {
@@ -76,32 +75,31 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 	return e.Value, nil
 }
 
-// Doubt says that something may have been missed: Current waits until all is loaded anew.
+// Doubt marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (d *Directory) MarkStale() { d.bucket.MarkStale() }
 
-// Trust takes Doubt back.
+// Trust undoes Doubt.
 func (d *Directory) ClearStale() { d.bucket.ClearStale() }
 
-// Current returns when what is known is not older than a moment. The error wraps
-// kvcache.ErrUnavailable.
+// Current waits until the cache is up to date. The error wraps kvcache.ErrUnavailable.
 func (d *Directory) Current(ctx context.Context) error { return d.bucket.Current(ctx) }
 
-// Confirm returns when this node knows every acknowledged change of the conversation. It needs a
-// quorum.
+// Confirm waits until this node has seen every acknowledged change of the conversation. It
+// needs a quorum.
 func (d *Directory) Confirm(ctx context.Context, id status.ConversationID) error {
 	return d.bucket.Confirm(ctx, string(id))
 }
 
-// Admits tells whether the user owns the conversation or is a member of it. One that
-// is not there admits nobody. The error wraps directory.ErrUnavailable.
+// Admits reports whether the user is the conversation's owner or a member. It returns false if
+// the conversation does not exist. The error wraps directory.ErrUnavailable.
 func (d *Directory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
 	e, err := d.find(ctx, id, func(c directory.Conversation) bool { return c.Admits(user) })
 	return err == nil && e.State == kvcache.Live && e.Value.Admits(user), err
 }
 
-// find returns what the view holds, if there is a conversation that will do. Otherwise
-// somebody may have written one a moment ago on another server of the cluster. While
-// nobody can tell, what was seen last holds, and what was never seen is unavailable.
+// find returns the cached entry if it satisfies accept. Otherwise it checks the bucket, because
+// another node may have just written the conversation. If that check fails, it falls back to
+// the cached entry, or returns directory.ErrUnavailable if there has never been one.
 func (d *Directory) find(ctx context.Context, id status.ConversationID, accept func(directory.Conversation) bool) (*entry, error) {
 	if err := d.bucket.Current(ctx); err != nil {
 		return nil, translateError(id, err)
@@ -120,9 +118,9 @@ func (d *Directory) find(ctx context.Context, id status.ConversationID, accept f
 	return nil, translateError(id, err)
 }
 
-// Categories returns the categories that the conversation has: the default ones, then
-// its own. The error wraps directory.ErrNotFound. They let nobody in, so what was seen last
-// is good enough, also when the process stood still: services need not wait.
+// Categories returns the default categories followed by the conversation's custom ones. The
+// error wraps directory.ErrNotFound. Categories grant no access, so cached data is served even
+// after a process stall, and publishers do not wait.
 func (d *Directory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {
 	if e := d.bucket.Get(string(id)); e.State == kvcache.Live {
 		return e.Value.AllCategories(), nil
@@ -152,7 +150,7 @@ func (d *Directory) FindCategory(ctx context.Context, id status.ConversationID, 
 	return err == nil && e.State == kvcache.Live && e.Value.HasCategory(cat)
 }
 
-// Remembers tells whether Categories answers from memory.
+// Remembers reports whether Categories would be served from memory.
 func (d *Directory) Remembers(id status.ConversationID) bool {
 	return d.singleWriter || d.bucket.Get(string(id)).State == kvcache.Live
 }
@@ -167,12 +165,13 @@ func (d *Directory) OfUser(_ context.Context, user status.UserID, limit int) (id
 	return ids, nil
 }
 
-// List returns the conversations of owner by id; all of them when owner is empty.
+// List returns the owner's conversations sorted by id, or all conversations if owner is empty.
 func (d *Directory) List(ctx context.Context, owner status.UserID) ([]directory.Conversation, error) {
 	return d.Page(ctx, owner, "", math.MaxInt)
 }
 
-// Page returns up to limit conversations of List whose id comes after the given one.
+// Page returns up to limit of the conversations that List would return, starting after the
+// given id.
 func (d *Directory) Page(ctx context.Context, owner status.UserID, after status.ConversationID, limit int) ([]directory.Conversation, error) {
 	return d.Search(ctx, directory.Search{Owner: owner}, after, limit)
 }
@@ -202,8 +201,8 @@ func (d *Directory) Search(_ context.Context, s directory.Search, after status.C
 	return list, nil
 }
 
-// WasDeleted tells whether there was a conversation of that id that is deleted
-// now, so that something of it may still lie about.
+// WasDeleted reports whether the conversation existed and was deleted, in which case some of
+// its data may remain.
 func (d *Directory) WasDeleted(_ context.Context, id status.ConversationID) (bool, error) {
 	e := d.bucket.Get(string(id))
 	return e.State == kvcache.Absent && e.Revision > 0, nil
@@ -213,7 +212,7 @@ func notFound(id status.ConversationID) error {
 	return fmt.Errorf("%w: %q", directory.ErrNotFound, id)
 }
 
-// translated says what the bucket's errors are to a directory.
+// translateError maps kvcache errors to directory errors.
 func translateError(id status.ConversationID, err error) error {
 	switch {
 	case errors.Is(err, kvcache.ErrConflict):

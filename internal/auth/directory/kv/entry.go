@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// entry is one key as the bucket last showed it.
+// entry is the cached state of one key.
 type entry = kvcache.Entry[directory.Conversation]
 
-// values are the conversations in the bucket.
+// codec returns the functions that validate, encode and decode the bucket's entries.
 func codec() kvcache.Codec[directory.Conversation] {
 	return kvcache.Codec[directory.Conversation]{
 		ValidateKey: func(key string) error {
@@ -26,8 +26,8 @@ func codec() kvcache.Codec[directory.Conversation] {
 	}
 }
 
-// decode reads the value of a key, which any release may have written. The error is for
-// the log: it never quotes the value.
+// decode parses a stored value, which any release may have written. The error is logged, so it
+// never quotes the value.
 func decode(key string, data []byte) (directory.Conversation, error) {
 	c, err := strictjson.DecodeRecord[directory.Conversation](data)
 	if err != nil {
@@ -36,14 +36,14 @@ func decode(key string, data []byte) (directory.Conversation, error) {
 	if string(c.ID) != key {
 		return directory.Conversation{}, errors.New("the value's conversation id does not match its key")
 	}
-	if c.ValidateStored() != nil || c.Created.IsZero() { // which only those that are kept elsewhere may lack
+	if c.ValidateStored() != nil || c.Created.IsZero() { // only external directories may omit Created
 		return directory.Conversation{}, errors.New("value is not a valid conversation")
 	}
 	return c.Deduplicated(), nil
 }
 
-// encode writes the value of a conversation. Not escaping HTML keeps the
-// largest one, 1,000 members with ids of 256 bytes, below 1 MiB.
+// encode serializes a conversation. It does not escape HTML, which keeps the largest value
+// (1,000 members with 256-byte ids) below 1 MiB.
 func encode(c directory.Conversation) ([]byte, error) {
 	return strictjson.Encode(c.Normalized())
 }

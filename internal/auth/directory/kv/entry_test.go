@@ -31,11 +31,11 @@ func TestLargestConversationFitsInOneMessage(t *testing.T) {
 		t.Errorf("%d bytes do not fit into 1 MiB with their headers", len(value))
 	}
 	if got, err := kv.Decode(string(c.ID), value); err != nil || !got.Equal(c.Normalized()) {
-		t.Error("it does not come back as it was")
+		t.Error("the conversation did not survive a round trip")
 	}
 }
 
-// A status or any other message that ends up in the bucket grants nobody access.
+// A status or any other message that ends up in the bucket must not grant access.
 func TestDecodeRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	const good = `{"id":"c1","owner":"alice","members":["bob"],"created":"2024-01-19T12:00:00Z"}`
@@ -43,7 +43,7 @@ func TestDecodeRejectsInvalidValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, value := range map[string]string{
-		"an owner twice":           `{"id":"c1","owner":"alice","owner":"mallory","created":"2024-01-19T12:00:00Z"}`,
+		"duplicate owner":          `{"id":"c1","owner":"alice","owner":"mallory","created":"2024-01-19T12:00:00Z"}`,
 		"another spelling":         `{"ID":"c1","OWNER":"mallory","created":"2024-01-19T12:00:00Z"}`,
 		"no time":                  `{"id":"c1","owner":"mallory"}`,
 		"a status":                 `{"category":"engine","text":"hi","id":"c1","owner":"mallory","timestamp":"2024-01-19T12:00:00Z"}`,
@@ -56,12 +56,11 @@ func TestDecodeRejectsInvalidValues(t *testing.T) {
 		}
 	}
 	if _, err := kv.Decode("c2", []byte(good)); err == nil {
-		t.Error("the entry of another key is taken")
+		t.Error("an entry with another key's id was accepted")
 	}
 }
 
-// Whatever lies in the bucket: what counts as a conversation can be rewritten,
-// has its key's id, and comes back as it was.
+// Any value that decodes must have its key's id, be valid to rewrite, and survive a round trip.
 func FuzzDecode(f *testing.F) {
 	for _, c := range []directory.Conversation{
 		{ID: "c1", Owner: "alice"},
@@ -93,7 +92,7 @@ func FuzzDecode(f *testing.F) {
 			t.Fatal(err)
 		}
 		if again, err := kv.Decode(key, value); err != nil || !again.Equal(c) || !again.Created.Equal(c.Created) {
-			t.Fatalf("%+v comes back as %+v, %v", c, again, err)
+			t.Fatalf("round trip of %+v returned %+v, %v", c, again, err)
 		}
 	})
 }

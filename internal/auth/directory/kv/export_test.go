@@ -1,7 +1,7 @@
 package kv
 
-// Decode reads a value of the bucket. The error says that it counts as unknown.
+// Decode exports decode for tests.
 var Decode = decode
 
-// Encode writes a value of the bucket.
+// Encode exports encode for tests.
 var Encode = encode

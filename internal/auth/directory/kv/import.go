@@ -7,10 +7,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
-// Import creates the conversations that are not there and replaces owner,
-// members and categories of those that are; Created of these stays, unless the
-// import has one. The writes are pipelined. The outcome at i is that of list[i];
-// the later of two with the same id wins. It returns when the view shows all.
+// Import creates missing conversations and replaces the owner, members and categories of
+// existing ones. An existing Created is kept unless the import sets one. Writes are pipelined,
+// and the later of two entries with the same id wins. Import returns one outcome per entry, in
+// order, once the cache reflects all writes.
 func (d *Directory) Import(ctx context.Context, list []directory.Conversation) []directory.Outcome {
 	outcomes := make([]directory.Outcome, len(list))
 	keys := make([]string, len(list))
@@ -29,7 +29,7 @@ func (d *Directory) Import(ctx context.Context, list []directory.Conversation) [
 	return outcomes
 }
 
-// importDecision says what an import makes of what is there.
+// importDecision decides how to import c, given the existing entry.
 func importDecision(c directory.Conversation, e *entry) (decision, directory.Result, error) {
 	if err := c.ValidateChange(e.Value); err != nil {
 		return decision{}, directory.Failed, err

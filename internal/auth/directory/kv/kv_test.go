@@ -64,7 +64,7 @@ func TestCorruptEntriesAreIgnoredAndLoggedByKey(t *testing.T) {
 	check := func(t *testing.T, log *logtest.Log, d *kv.Directory) {
 		for key := range values {
 			if hasConversation(d, status.ConversationID(key)) || hasConversation(d, "other") {
-				t.Errorf("%s: the broken conversation is known", key)
+				t.Errorf("%s: the corrupt conversation was found", key)
 			}
 			if !strings.Contains(log.String(), key) {
 				t.Errorf("%s: it is not in the log", key)
@@ -85,8 +85,8 @@ func TestCorruptEntriesAreIgnoredAndLoggedByKey(t *testing.T) {
 		put(t, nc, key, value)
 	}
 	create(t, watched, "good")
-	t.Run("when they come while it runs", func(t *testing.T) { check(t, &log, watched) })
-	t.Run("when they were there before", func(t *testing.T) {
+	t.Run("written while running", func(t *testing.T) { check(t, &log, watched) })
+	t.Run("present at startup", func(t *testing.T) {
 		var log logtest.Log
 		check(t, &log, startDirectory(t, e, kv.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	})
@@ -98,7 +98,7 @@ func TestDeleteClearsCorruptEntry(t *testing.T) {
 	d := startDirectory(t, e, kv.Options{})
 	create(t, d, "c1")
 	put(t, connect(t, e, natsconf.ComponentDirectory), "c1", `{"id":"c1","owner":""}`)
-	testkit.Eventually(t, "a broken value takes the conversation away", func() bool { return !hasConversation(d, "c1") })
+	testkit.Eventually(t, "the corrupt value hides the conversation", func() bool { return !hasConversation(d, "c1") })
 	if ids, _ := d.OfUser(t.Context(), "alice", 10); len(ids) != 0 {
 		t.Errorf("alice still has %v", ids)
 	}
@@ -128,11 +128,11 @@ func TestCreateAfterDeleteMarkerIsPurged(t *testing.T) {
 	purge(t, e, "c1")
 	create(t, d, "c1")
 	if !hasConversation(d, "c1") {
-		t.Error("it is not known")
+		t.Error("conversation not found")
 	}
 }
 
-// purge clears a key away without a trace, as `nats kv compact` does.
+// purge removes a key without leaving a delete marker, as `nats kv compact` does.
 func purge(t testing.TB, e *engine.Engine, key string) {
 	t.Helper()
 	request, err := json.Marshal(map[string]string{"filter": "$KV.directory." + key})
@@ -142,8 +142,8 @@ func purge(t testing.TB, e *engine.Engine, key string) {
 	jetStreamAPI(t, e, "STREAM.PURGE.KV_directory", request)
 }
 
-// api asks the JetStream API for what no part may do, with the rights of the
-// account's own client inside the server.
+// jetStreamAPI sends a JetStream API request as the superuser, for operations that no component
+// is allowed.
 func jetStreamAPI(t testing.TB, e *engine.Engine, verb string, request []byte) {
 	t.Helper()
 	nc := superuser(t, e)
@@ -192,7 +192,8 @@ func TestWatchRecoversAfterConsumerDeletion(t *testing.T) {
 	for _, name := range consumers(t, e) {
 		jetStreamAPI(t, e, "CONSUMER.DELETE.KV_directory."+name, nil)
 	}
-	// other notices by its own write, d by the server's word or the heartbeats.
+	// other detects the loss through its own write, and d through the server's notice or missed
+	// heartbeats.
 	create(t, other, "new")
 	if err := other.Delete(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
@@ -202,7 +203,7 @@ func TestWatchRecoversAfterConsumerDeletion(t *testing.T) {
 	}
 	testkit.Eventually(t, "the new one is seen", func() bool { return hasConversation(d, "new") })
 	testkit.Eventually(t, "the deleted one is gone", func() bool { return !hasConversation(d, "gone") })
-	testkit.Eventually(t, "all of it is told", func() bool {
+	testkit.Eventually(t, "all changes are reported", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return changes["new"] >= 1 && changes["gone"] >= 2 && changes["kept"] == 1
@@ -226,9 +227,9 @@ func TestRecreatedBucketIsReloaded(t *testing.T) {
 	if err := js.DeleteKeyValue(t.Context(), "directory"); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it says that it is not up to date", func() bool { return d.Ready() != nil })
+	testkit.Eventually(t, "Ready reports an error", func() bool { return d.Ready() != nil })
 	if !hasConversation(d, "old0") {
-		t.Error("the old view no longer serves")
+		t.Error("the cached data is no longer served")
 	}
 	bucket, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "directory"})
 	if err != nil {
@@ -247,8 +248,8 @@ func TestRecreatedBucketIsReloaded(t *testing.T) {
 	}
 }
 
-// The folder of the streams was removed under the server: nothing can be stored until
-// the engine has made everything anew.
+// The stream directory is deleted while the server runs, so nothing can be stored until the
+// engine has re-created the streams.
 func TestLostBucketIsRestoredFromMemory(t *testing.T) {
 	t.Parallel()
 	e := startEngine(t)
@@ -259,7 +260,7 @@ func TestLostBucketIsRestoredFromMemory(t *testing.T) {
 		}
 		return nil
 	}})
-	for i := range 1500 { // more than are on their way at once
+	for i := range 1500 { // more than the limit on writes in flight
 		create(t, d, status.ConversationID(fmt.Sprintf("c%d", i)))
 	}
 	if err := d.Delete(t.Context(), "c7"); err != nil {
@@ -274,10 +275,10 @@ func TestLostBucketIsRestoredFromMemory(t *testing.T) {
 	}
 	testkit.Eventually(t, "it is up to date", func() bool { return d.Ready() == nil })
 	failing.Store(false)
-	other := startDirectory(t, e, kv.Options{}) // reads what is stored
+	other := startDirectory(t, e, kv.Options{}) // loads the stored state
 	list, err := other.List(t.Context(), "")
 	if err != nil || len(list) != 1499 || hasConversation(other, "c7") || !hasConversation(d, "c0") {
-		t.Errorf("%d of 1499 are stored, the deleted one %v, the view knows the others %v, %v", len(list), hasConversation(other, "c7"), hasConversation(d, "c0"), err)
+		t.Errorf("%d of 1499 stored, deleted one present: %v, others cached: %v, %v", len(list), hasConversation(other, "c7"), hasConversation(d, "c0"), err)
 	}
 	create(t, d, "fresh")
 }
@@ -333,10 +334,10 @@ func TestStartTimesOutWithoutBucket(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	if err := d.Ready(); err == nil {
-		t.Error("it says that it is ready")
+		t.Error("Ready returned nil")
 	}
 	if err := d.Start(t.Context()); err == nil {
-		t.Error("it started twice")
+		t.Error("the second Start succeeded")
 	}
 }
 

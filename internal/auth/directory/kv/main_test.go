@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// startEngine runs the server in a temporary folder on a free port.
+// startEngine starts the server in a temporary directory on a free port.
 func startEngine(t testing.TB) *engine.Engine {
 	t.Helper()
 	dir := t.TempDir()
@@ -43,15 +43,15 @@ func startEngine(t testing.TB) *engine.Engine {
 	return e
 }
 
-// withSuperuser is the shipped nats.conf in which a part that these tests do not
-// have may do everything in the bucket's account: to break what no part may break.
+// withSuperuser returns the default nats.conf with full permissions in the bucket's account for
+// a component that these tests do not use. Tests use that user to inject faults.
 func withSuperuser(t testing.TB) []byte {
 	t.Helper()
 	config := string(statuswire.DefaultNATSConfig())
 	head, tail, ok := strings.Cut(config, "{ nkey: $MARKS_KEY, permissions: {\n")
 	_, tail, ends := strings.Cut(tail, "\n\n")
 	if !ok || !ends {
-		t.Fatal("nats.conf has no user $MARKS_KEY, or nothing behind it")
+		t.Fatal("nats.conf has no user $MARKS_KEY, or nothing follows it")
 	}
 	return []byte(head + `{ nkey: $MARKS_KEY, permissions: { publish: { allow: [">"] }, subscribe: { allow: [">"] } } }` + "\n\n" + tail)
 }

@@ -2,7 +2,7 @@ package kv
 
 import "github.com/statuswire/statuswire/internal/store/kvcache"
 
-// Options are the settings of a Directory. Zero means the default.
+// Options configures a Directory. A zero field selects its default.
 type Options = kvcache.Options
 
 // bucketName is the name of the bucket, which must exist.

@@ -18,8 +18,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
-// A server that had stood still held up each status that was published to it for five
-// seconds, until another one led the bucket.
+// After a process stall, access checks wait for a reload, which can take seconds. Publishing
+// must not.
 func TestCategoriesDoesNotBlockAfterStall(t *testing.T) {
 	srv := startServer(t)
 	d := kv.New(inProcess(t, srv), kv.Options{Peers: func(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }})
@@ -28,7 +28,7 @@ func TestCategoriesDoesNotBlockAfterStall(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = d.Stop(context.Background()) })
 	create(t, d, "c1")
-	if err := srv.DisableJetStream(); err != nil { // nobody can load the bucket
+	if err := srv.DisableJetStream(); err != nil { // prevents reloading the bucket
 		t.Fatal(err)
 	}
 	stallProcess(t, 4*time.Second)
@@ -36,14 +36,14 @@ func TestCategoriesDoesNotBlockAfterStall(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	if _, err := d.Admits(ctx, "c1", "alice"); !errors.Is(err, directory.ErrUnavailable) {
-		t.Errorf("a browser is let in by what was true a while ago: %v", err)
+		t.Errorf("Admits served stale data after a stall: %v", err)
 	}
 	if all, err := d.Categories(ctx, "c1"); err != nil || len(all) == 0 {
-		t.Errorf("a status waits: %v, %v", all, err)
+		t.Errorf("Categories blocked: %v, %v", all, err)
 	}
 }
 
-// standStill stops this process, which another one wakes.
+// stallProcess has a child process suspend this process for d.
 func stallProcess(t *testing.T, d time.Duration) {
 	t.Helper()
 	script := fmt.Sprintf("kill -STOP %[1]d; sleep %.1[2]f; kill -CONT %[1]d", os.Getpid(), d.Seconds())
@@ -52,7 +52,7 @@ func stallProcess(t *testing.T, d time.Duration) {
 	}
 }
 
-// startServer runs a bare server with the bucket.
+// startServer starts a plain server with the bucket.
 func startServer(t *testing.T) *server.Server {
 	t.Helper()
 	srv, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoLog: true, NoSigs: true})

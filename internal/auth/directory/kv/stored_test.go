@@ -77,7 +77,7 @@ func TestEntriesFromOtherVersionsRemainUsable(t *testing.T) {
 	}
 }
 
-// storedValue reads a key as the watch of a directory does.
+// storedValue reads a key's raw value through a consumer, as the directory's watch does.
 func storedValue(t *testing.T, nc *nats.Conn, key string) string {
 	t.Helper()
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))

@@ -31,7 +31,7 @@ func TestLookupConformance(t *testing.T) {
 	})
 }
 
-// content is changed as the command line does it.
+// directoryEditor changes the directory in the same way as the CLI.
 type directoryEditor struct {
 	*kv.Directory
 	t *testing.T

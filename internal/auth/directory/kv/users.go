@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// users are the conversations that admit each user, ascending.
+// userIndex maps each user to the sorted ids of the conversations that the user can access.
 type userIndex map[status.UserID][]status.ConversationID
 
 func newUserIndex() kvcache.Index[directory.Conversation] { return userIndex{} }
@@ -38,7 +38,7 @@ func (u userIndex) Drop(_ string, c directory.Conversation) {
 	}
 }
 
-// admitted lists the owner and the members; the owner may be there twice.
+// ownerAndMembers returns the owner and the members. The owner may appear twice.
 func ownerAndMembers(c directory.Conversation) []status.UserID {
 	return append([]status.UserID{c.Owner}, c.Members...)
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// decision is what a write makes of what it found.
+// decision is the action that a write takes for the existing entry.
 type decision = kvcache.Decision[directory.Conversation]
 
-// Create adds a conversation. Created is set when it is zero. Errors:
-// directory.ErrInvalid, ErrExists, ErrBroken, ErrConflict, ErrUnavailable.
+// Create adds a conversation, setting Created if it is zero. Errors: directory.ErrInvalid,
+// ErrExists, ErrCorrupt, ErrConflict, ErrUnavailable.
 func (d *Directory) Create(ctx context.Context, c directory.Conversation) error {
 	if err := c.Validate(); err != nil {
 		return err
@@ -30,9 +30,8 @@ func (d *Directory) Create(ctx context.Context, c directory.Conversation) error 
 	return err
 }
 
-// AddMember adds members in one write: all of them, or none after an error. Adding the
-// owner or an existing member changes nothing. Errors: directory.ErrNotFound, ErrInvalid,
-// ErrBroken, ErrConflict, ErrUnavailable.
+// AddMember adds members in one atomic write. Adding the owner or an existing member changes
+// nothing. Errors: directory.ErrNotFound, ErrInvalid, ErrCorrupt, ErrConflict, ErrUnavailable.
 func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
 	if err := validate(users, status.ParseUserID); err != nil {
 		return directory.Conversation{}, err
@@ -57,8 +56,8 @@ func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, 
 	}))
 }
 
-// AddCategory adds custom categories in one write. One that the conversation already has,
-// a default one too, changes nothing. Errors as AddMember.
+// AddCategory adds custom categories in one write. Adding an existing or default category
+// changes nothing. Errors are the same as for AddMember.
 func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, names ...status.Category) (directory.Conversation, error) {
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
@@ -68,9 +67,9 @@ func (d *Directory) AddCategory(ctx context.Context, id status.ConversationID, n
 	}))
 }
 
-// RetireCategory removes custom categories in one write: nothing more can be published to
-// them. One that the conversation does not have changes nothing; a default one cannot be
-// removed (directory.ErrInvalid). Errors otherwise as AddMember.
+// RetireCategory removes custom categories in one write, so that nothing more can be published
+// to them. Removing an absent category changes nothing, and removing a default one fails with
+// directory.ErrInvalid. Other errors are the same as for AddMember.
 func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID, names ...status.Category) (directory.Conversation, error) {
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
@@ -83,7 +82,7 @@ func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID
 	}))
 }
 
-// validate returns directory.ErrInvalid for the first item that parse refuses.
+// validate returns directory.ErrInvalid for the first item that parse rejects.
 func validate[T ~string](items []T, parse func(string) (T, error)) error {
 	for _, item := range items {
 		if _, err := parse(string(item)); err != nil {
@@ -93,7 +92,8 @@ func validate[T ~string](items []T, parse func(string) (T, error)) error {
 	return nil
 }
 
-// forEach returns a change for amend that applies step for each item, up to the first error.
+// forEach returns a change function for update that applies step to each item and stops at the
+// first error.
 func forEach[T any](items []T, step func(directory.Conversation, T) (directory.Conversation, error)) func(directory.Conversation) (directory.Conversation, error) {
 	return func(c directory.Conversation) (_ directory.Conversation, err error) {
 		for _, item := range items {
@@ -105,7 +105,7 @@ func forEach[T any](items []T, step func(directory.Conversation, T) (directory.C
 	}
 }
 
-// Delete removes the conversation, one that cannot be read too. Errors:
+// Delete removes the conversation, even if its entry is unreadable. Errors:
 // directory.ErrNotFound, ErrConflict, ErrUnavailable.
 func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
@@ -120,7 +120,7 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 	return err
 }
 
-// effect says whether a change can take access away, and so has to be synced.
+// accessEffect says whether a change can remove access, in which case it must be synced.
 type accessEffect int
 
 const (
@@ -128,7 +128,7 @@ const (
 	removesAccess
 )
 
-// amend changes a conversation that is there.
+// update modifies an existing conversation.
 func (d *Directory) update(ctx context.Context, id status.ConversationID, effect accessEffect, change func(directory.Conversation) (directory.Conversation, error)) (directory.Conversation, error) {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return directory.Conversation{}, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
@@ -148,7 +148,8 @@ func (d *Directory) update(ctx context.Context, id status.ConversationID, effect
 	})
 }
 
-// edit writes what decide makes of what is there, and returns when the view shows it.
+// edit applies decide to the current entry, writes the result and waits until the cache
+// reflects it.
 func (d *Directory) edit(ctx context.Context, id status.ConversationID, decide func(*entry) (decision, error)) (directory.Conversation, error) {
 	c, err := d.bucket.Edit(ctx, string(id), decide)
 	return c, translateError(id, err)

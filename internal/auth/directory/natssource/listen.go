@@ -11,9 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
 )
 
-// listen hears changes until Stop.
+// listen receives change notifications until Stop.
 func (s *Source) listen(sub *nats.Subscription, listener directory.ChangeListener) {
-	defer func() { _ = sub.Unsubscribe() }() // it ends with the connection in any case
+	defer func() { _ = sub.Unsubscribe() }() // closing the connection would end it anyway
 	e := heartbeatMonitor{listener: listener, opts: s.opts, reconnects: s.opts.Conn.Stats().Reconnects, deadline: time.Now().Add(s.opts.Silence)}
 	for {
 		ctx, cancel := context.WithDeadline(s.tasks.Context(), e.deadline)
@@ -24,7 +24,7 @@ func (s *Source) listen(sub *nats.Subscription, listener directory.ChangeListene
 			return
 		case errors.Is(err, context.DeadlineExceeded):
 			e.onTimeout()
-		case errors.Is(err, nats.ErrSlowConsumer): // some were dropped
+		case errors.Is(err, nats.ErrSlowConsumer): // messages were dropped
 			listener.Changed(directory.Change{})
 		case err != nil:
 			s.opts.Logger.Error("stopped receiving directory change notifications", "error", err)
@@ -36,23 +36,23 @@ func (s *Source) listen(sub *nats.Subscription, listener directory.ChangeListene
 	}
 }
 
-// remindEvery is how often it is said again that nobody tells of changes.
+// warnInterval is how often the warning about missing heartbeats is repeated.
 const warnInterval = 24 * time.Hour
 
-// ear knows whether somebody is there who tells of changes.
+// heartbeatMonitor tracks whether the service is sending change notifications.
 type heartbeatMonitor struct {
 	listener   directory.ChangeListener
 	opts       Options
 	watching   bool
-	deadline   time.Time // when it is, if nothing comes before
-	reconnects uint64    // how often it has been made anew
+	deadline   time.Time // when the next heartbeat is overdue
+	reconnects uint64    // last seen reconnect count
 }
 
-// hear takes one message.
+// handle processes a change notification or a heartbeat.
 func (e *heartbeatMonitor) handle(m *nats.Msg) {
 	if reconnects := e.opts.Conn.Stats().Reconnects; reconnects != e.reconnects {
 		e.reconnects = reconnects
-		e.listener.Changed(directory.Change{}) // whatever was missed between the two connections
+		e.listener.Changed(directory.Change{}) // changes may have been missed while disconnected
 	}
 	if len(m.Data) > 0 {
 		c, err := wire.ParseChange(m.Data)
@@ -66,12 +66,12 @@ func (e *heartbeatMonitor) handle(m *nats.Msg) {
 	if !e.watching {
 		e.watching = true
 		e.listener.SetWatching(true)
-		e.listener.Changed(directory.Change{}) // whatever was missed before
+		e.listener.Changed(directory.Change{}) // earlier changes may have been missed
 		e.opts.Logger.Info("receiving directory change notifications", "subject", m.Subject)
 	}
 }
 
-// silence is for when nobody has said for long that changes are told.
+// onTimeout is called when no heartbeat has arrived in time.
 func (e *heartbeatMonitor) onTimeout() {
 	e.deadline = time.Now().Add(warnInterval)
 	e.watching = false

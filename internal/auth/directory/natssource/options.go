@@ -15,24 +15,24 @@ import (
 
 const defaultSubject = "directory"
 
-// Options are the settings of a Source. Zero means the default.
+// Options configures a Source. A zero field selects its default.
 type Options struct {
-	// Conn is the connection on which the service is asked. It stays open. Required.
+	// Conn is the connection used to query the service. The Source does not close it. Required.
 	Conn *nats.Conn
-	// Subject begins all others: <subject>.check, <subject>.conversations and
-	// <subject>.changed. Default "directory". Another one nats.conf must allow to
+	// Subject is the prefix of <subject>.check, <subject>.conversations and <subject>.changed.
+	// Default "directory". If it is changed, nats.conf must allow the new subjects for
 	// $ASKER_KEY and $RESPONDER_KEY.
 	Subject string
-	// Timeout bounds each question. Default 1 s.
+	// Timeout limits each request. Default 1 s.
 	Timeout time.Duration
-	// Silence is how long after the last empty message on Changed changes still count
-	// as heard. Default 15 s: a service sends one every 5 s.
+	// Silence is the heartbeat timeout: how long notifications are trusted after the last empty
+	// message on <subject>.changed. Default 15 s; services send a heartbeat every 5 s.
 	Silence time.Duration
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives operational messages. Default: discard.
 	Logger *slog.Logger
 }
 
-// Validate says which setting is missing or makes no sense.
+// Validate reports the first missing or invalid option.
 func (o Options) Validate() error {
 	switch {
 	case o.Conn == nil:
@@ -45,12 +45,12 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// DefaultOptions are what the settings that may be left out are then.
+// DefaultOptions returns the defaults of the optional settings.
 func DefaultOptions() Options {
 	return Options{Subject: defaultSubject, Timeout: time.Second, Silence: 15 * time.Second, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// IsSubject is true for what Options.Subject may be.
+// IsSubject reports whether s is a valid Options.Subject.
 func IsSubject(s string) bool {
 	return !strings.ContainsAny(s, " \t\r\n*>") && !strings.Contains("."+s+".", "..")
 }

@@ -25,7 +25,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// connections returns two to a server of their own: that of the source and the team's.
+// connections starts a server and returns one connection for the source and one for the
+// service.
 func connections(t *testing.T) (sourceConn, serviceConn *nats.Conn) {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
@@ -41,17 +42,16 @@ func connections(t *testing.T) (sourceConn, serviceConn *nats.Conn) {
 	return connect(), connect()
 }
 
-// service is a team's, with its rows in memory. It says every few milliseconds that it
-// tells of changes.
+// fakeService is an in-memory directory service. It sends a heartbeat every few milliseconds.
 type fakeService struct {
 	t                       *testing.T
 	sourceConn, serviceConn *nats.Conn
 	slow                    sync.RWMutex // write-locked to block the checks for directorytest.Slow
 
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards the fields below
 	rows map[status.ConversationID]*row
-	subs []*nats.Subscription // nil while it is down
-	stop func()               // ends the empty messages
+	subs []*nats.Subscription // nil while the service is down
+	stop func()               // stops the heartbeats
 }
 
 type row struct {
@@ -69,7 +69,7 @@ func newFakeService(t *testing.T) *fakeService {
 
 func (s *fakeService) Source(t *testing.T) directorytest.Source {
 	timeout := testkit.WaitLimit
-	if strings.Contains(t.Name(), "away") { // these cases wait out the timeout
+	if strings.Contains(t.Name(), "away") { // these cases wait for the timeout
 		timeout = 3 * time.Second
 	}
 	source, err := natssource.New(natssource.Options{Conn: s.sourceConn, Timeout: timeout, Silence: 100 * time.Millisecond})
@@ -83,9 +83,9 @@ func (s *fakeService) Up(whileDown func()) {
 	defer s.mu.Unlock()
 	for subject, handler := range map[string]func([]byte) any{"directory.check": s.check, "directory.conversations": s.conversations} {
 		sub, err := s.serviceConn.Subscribe(subject, func(m *nats.Msg) {
-			go func() { // a slow one holds up nobody
+			go func() { // a slow request must not block others
 				data, _ := json.Marshal(handler(m.Data))
-				_ = m.Respond(data) // or the test has ended
+				_ = m.Respond(data) // fails only after the test has ended
 			}()
 		})
 		testkit.Must(s.t, err)
@@ -165,7 +165,7 @@ func (s *fakeService) conversations(data []byte) any {
 	return map[string]any{"conversations": ids}
 }
 
-// change changes the rows, and tells of it unless the service is down.
+// change modifies the rows and sends a notification unless the service is down.
 func (s *fakeService) change(id status.ConversationID, change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +201,7 @@ func TestDirectoryConformance(t *testing.T) {
 	directorytest.RunExternal(t, directorytest.Unacknowledged, func(t *testing.T) directorytest.Backend { return newFakeService(t) })
 }
 
-// answering has the service say the same to every question.
+// sourceWithHandler returns a Source whose lookups are all served by handler.
 func sourceWithHandler(t *testing.T, timeout time.Duration, handler func(*nats.Msg)) *natssource.Source {
 	t.Helper()
 	sourceConn, serviceConn := connections(t)
@@ -223,7 +223,7 @@ func TestInvalidReplyDoesNotGrantAccess(t *testing.T) {
 		"garbage":    {func(m *nats.Msg) { _ = m.Respond([]byte("yes")) }, "does not have the form"},
 		"nothing":    {func(m *nats.Msg) { _ = m.Respond(nil) }, "does not have the form"},
 		"no allowed": {func(m *nats.Msg) { _ = m.Respond([]byte("{}")) }, "lacks the boolean field allowed"},
-		"an error as NATS services write one": {func(m *nats.Msg) {
+		"NATS service error": {func(m *nats.Msg) {
 			_ = m.RespondMsg(&nats.Msg{Header: nats.Header{"Nats-Service-Error-Code": {"500"}, "Nats-Service-Error": {"no database"}}, Data: []byte(`{"allowed":true}`)})
 		}, `the service returned error "500": "no database"`},
 		"silence": {func(*nats.Msg) {}, "deadline exceeded"},
@@ -231,7 +231,7 @@ func TestInvalidReplyDoesNotGrantAccess(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			timeout := testkit.WaitLimit
 			if name == "silence" {
-				timeout = 100 * time.Millisecond // waited out
+				timeout = 100 * time.Millisecond // the test waits for this timeout
 			}
 			source := sourceWithHandler(t, timeout, c.handler)
 			a, err := source.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "alice"})
@@ -239,7 +239,7 @@ func TestInvalidReplyDoesNotGrantAccess(t *testing.T) {
 				t.Errorf("got %+v, %v, want %q", a, err, c.want)
 			}
 			if err := source.Check(t.Context()); !errors.Is(err, directory.ErrUnavailable) {
-				t.Errorf("the check says %v", err)
+				t.Errorf("Check returned %v", err)
 			}
 		})
 	}
@@ -262,7 +262,7 @@ func TestLookupRetriesDuringServiceRestart(t *testing.T) {
 		done <- err
 	}()
 	for s.sourceConn.Stats().OutMsgs == 0 {
-		time.Sleep(time.Millisecond) // nobody is there yet when it is asked
+		time.Sleep(time.Millisecond) // wait until the first request has been sent
 	}
 	s.Up(func() {})
 	testkit.Must(t, <-done)
@@ -300,7 +300,7 @@ func TestCustomSubject(t *testing.T) {
 	testkit.Must(t, source.Stop(t.Context()))
 }
 
-// heard is what a source tells.
+// eventRecorder records a source's listener calls as strings.
 type eventRecorder chan string
 
 func (h eventRecorder) SetWatching(watching bool) {
@@ -329,8 +329,8 @@ func (h eventRecorder) want(t *testing.T, want ...string) {
 	}
 }
 
-// Changes that are told by somebody who does not say that he goes on telling are taken,
-// and count for nothing more than that.
+// Notifications are applied even without heartbeats, but only heartbeats make the source report
+// that it is watching.
 func TestWatchingRequiresHeartbeats(t *testing.T) {
 	t.Parallel()
 	sourceConn, serviceConn := connections(t)
@@ -354,12 +354,11 @@ func TestWatchingRequiresHeartbeats(t *testing.T) {
 	}
 	testkit.Must(t, source.Stop(t.Context()))
 	if n := strings.Count(log.String(), "no directory heartbeat received"); n != 3 {
-		t.Errorf("the silence is told %d times:\n%s", n, log.String())
+		t.Errorf("missing heartbeats were logged %d times, want 3:\n%s", n, log.String())
 	}
 }
 
-// A connection that was cut for a moment has missed what was said then, though nobody was
-// silent for long.
+// A brief disconnect can lose notifications without triggering the heartbeat timeout.
 func TestReconnectTriggersFullRecheck(t *testing.T) {
 	t.Parallel()
 	sourceConn, serviceConn := connections(t)
@@ -384,7 +383,7 @@ func TestNewValidatesOptions(t *testing.T) {
 	t.Parallel()
 	for _, o := range []natssource.Options{{}, {Conn: &nats.Conn{}, Timeout: -1}, {Conn: &nats.Conn{}, Silence: -1}} {
 		if _, err := natssource.New(o); err == nil {
-			t.Errorf("%+v was taken", o)
+			t.Errorf("%+v was accepted", o)
 		}
 	}
 }

@@ -17,25 +17,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What follows Options.Subject, in account STATUS.
+// Suffixes of Options.Subject. The subjects are in the account STATUS.
 const (
 	checkSuffix         = ".check"
 	conversationsSuffix = ".conversations"
 	changedSuffix       = ".changed"
 )
 
-// askAgain is how long after nobody was there to answer the question is put again. A
-// service that starts anew is away for a moment, and browsers need not notice.
+// noRespondersRetryDelay is the delay before retrying a request that had no responders.
+// Retrying hides a brief service restart from clients.
 const noRespondersRetryDelay = 100 * time.Millisecond
 
-// Source asks the service. Safe for concurrent use.
+// Source queries a service over NATS. It is safe for concurrent use.
 type Source struct {
 	opts Options
 
 	tasks lifecycle.Group
 }
 
-// New checks the options and asks nothing.
+// New validates the options. It sends no requests.
 func New(opts Options) (*Source, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory over NATS: %w", err)
@@ -43,7 +43,7 @@ func New(opts Options) (*Source, error) {
 	return &Source{opts: options.Fill(opts, DefaultOptions())}, nil
 }
 
-// Check has the service answer a question. The error wraps directory.ErrUnavailable.
+// Check sends the service a test lookup. The error wraps directory.ErrUnavailable.
 func (s *Source) Check(ctx context.Context) error {
 	if _, err := s.Lookup(ctx, directory.Query{Conversation: "check"}); err != nil {
 		return fmt.Errorf("directory over NATS: %w: %w", directory.ErrUnavailable, err)
@@ -51,24 +51,24 @@ func (s *Source) Check(ctx context.Context) error {
 	return nil
 }
 
-// Start begins to tell to of changes. The service need not be there: it connects to this
-// server, and so comes after it.
+// Start starts reporting changes to the listener. The service need not be running yet: it
+// connects to this server, so it can only start later.
 func (s *Source) Start(_ context.Context, listener directory.ChangeListener) error {
 	sub, err := s.opts.Conn.SubscribeSync(s.opts.Subject + changedSuffix)
 	if err != nil {
 		return fmt.Errorf("directory over NATS: %w", err)
 	}
-	s.tasks.Go(func() { s.listen(sub, listener) }) // ends with Stop
+	s.tasks.Go(func() { s.listen(sub, listener) }) // canceled by Stop
 	return nil
 }
 
-// Stop ends what is under way. Stopping twice, or without Start, is fine.
+// Stop stops listening for changes. It is safe to call twice, or without Start.
 func (s *Source) Stop(context.Context) error {
 	s.tasks.Stop()
 	return nil
 }
 
-// Ask implements cached.Source.
+// Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
@@ -88,7 +88,7 @@ func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply
 	}
 }
 
-// OfUser implements cached.Source.
+// OfUser implements cache.Source.
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
@@ -102,8 +102,8 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 	return wire.ParseConversations(data, limit)
 }
 
-// request returns the service's answer, unless that is an error as NATS services write
-// one (ADR-32).
+// request returns the service's reply. A NATS service error response (ADR-32) is returned as an
+// error.
 func (s *Source) request(ctx context.Context, subject string, data []byte) ([]byte, error) {
 	m, err := s.opts.Conn.RequestWithContext(ctx, subject, data)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 )
 
-// unknownID is valid as a uuid, a number and text.
+// unknownID is a dummy id that parses as a uuid, a number and text.
 const unknownID = "00000000000000000000000000000000"
 
-// Check runs each query and tries a notification. It returns what would break, and logs what
-// might. The error wraps directory.ErrUnavailable when the database cannot be reached.
+// Check runs each query and sends a test notification. It returns definite problems and logs
+// possible ones. The error wraps directory.ErrUnavailable if the database is unreachable.
 func (s *Source) Check(ctx context.Context) error {
 	if err := s.prepare(ctx); err != nil {
 		return err
@@ -38,7 +38,8 @@ func (s *Source) Check(ctx context.Context) error {
 // errRejected is wrapped when the database is up and rejects the connection as configured.
 var errRejected = errors.New("the database rejects the connection")
 
-// connectionError tells a wrong URL, which no retry fixes, from a database that is down.
+// connectionError distinguishes a wrong URL, which retrying cannot fix, from a database that is
+// down.
 func connectionError(err error) error {
 	var e *pgconn.PgError
 	switch {
@@ -51,7 +52,7 @@ func connectionError(err error) error {
 	return fmt.Errorf("%w: %w", directory.ErrUnavailable, err)
 }
 
-// prepare has the database parse each query, and returns what is wrong with them.
+// prepare has the database parse each query and reports any problems.
 func (s *Source) prepare(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*s.opts.Timeout)
 	defer cancel()
@@ -99,7 +100,7 @@ func (q query) wrapError(err error) error {
 	return fmt.Errorf("directory.%s: database error: %s (SQLSTATE %s)%s", q.name, e.Message, e.Code, advice)
 }
 
-// numbered is "$1 (the user) and $2 (the conversation)".
+// formatParameters returns text such as "$1 (the user) and $2 (the conversation)".
 func formatParameters(parameters []string) string {
 	words := make([]string, len(parameters))
 	for i, p := range parameters {
@@ -108,7 +109,7 @@ func formatParameters(parameters []string) string {
 	return strings.Join(words, " and ")
 }
 
-// tablesRead lists the tables that the transaction has read, with their row-level security
+// tablesReadSQL lists the tables that the transaction has read, with their row-level security
 // and the events on which no trigger fires. The numbers are the bits of pg_trigger.tgtype.
 const tablesReadSQL = `select c.oid::regclass::text,
 	row_security_active(c.oid) and has_any_column_privilege(c.oid, 'select'),
@@ -121,12 +122,12 @@ where c.relkind in ('r', 'p') and not c.relispartition and c.relnamespace <> 'pg
 	and c.oid in (select relation from pg_locks where pid = pg_backend_pid())
 order by 1`
 
-// table is a row of tablesRead.
+// tableInfo is a row of tablesReadSQL.
 type tableInfo struct {
 	name            string
 	rowSecurity     bool   // row-level security applies to the role
-	empty           bool   // a policy applies, and there are no rows to try it on
-	missingTriggers string // events
+	empty           bool   // a policy applies, but there are no rows to test it with
+	missingTriggers string // events without a trigger
 }
 
 // inspect runs each query with unknown ids, and examines the tables that it reads.
@@ -140,7 +141,7 @@ func (s *Source) inspect(ctx context.Context) error {
 			tables, err = s.tablesOf(ctx, q.sql, make([][]byte, len(args)))
 		}
 		switch e := statementError(err); {
-		case e != nil && (e.Code == "P0001" || e.Code == "P0002" || isTypeMismatch(err)): // raised by the team's function
+		case e != nil && (e.Code == "P0001" || e.Code == "P0002" || isTypeMismatch(err)): // raised by a user-defined function
 			s.opts.Logger.Warn("a directory query fails for unknown ids, so their clients are told to retry: return false or no row instead", "error", q.wrapError(err))
 		case e != nil:
 			errs = append(errs, q.wrapError(err))
@@ -154,7 +155,7 @@ func (s *Source) inspect(ctx context.Context) error {
 			}
 		}
 	}
-	if ok, _ := s.decide(ctx, s.opts.Access, unknownID, unknownID); ok { // an error is reported above
+	if ok, _ := s.decide(ctx, s.opts.Access, unknownID, unknownID); ok { // errors were reported above
 		s.opts.Logger.Warn("directory.access admits a made-up user to a made-up conversation: it may admit everyone")
 	}
 	if s.onReplica() {
@@ -178,7 +179,7 @@ func (s *Source) inspectTable(ctx context.Context, q query, t tableInfo) error {
 	if !t.rowSecurity {
 		return nil
 	}
-	visible, err := s.evaluate(ctx, "select 1 from "+t.name+" limit 1", nil) // regclass has quoted the name
+	visible, err := s.evaluate(ctx, "select 1 from "+t.name+" limit 1", nil) // regclass has already quoted the name
 	switch {
 	case err == nil && visible.row:
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// tables are a team's rows, with the trigger that tells of them.
+// testDatabase is an application database with notification triggers.
 type testDatabase struct {
 	t      *testing.T
 	server *pgtest.Server

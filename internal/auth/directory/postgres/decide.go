@@ -9,20 +9,20 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Types of PostgreSQL, by OID.
+// PostgreSQL type OIDs.
 const (
 	boolType = 16
 	voidType = 2278
 )
 
-// outcome is what a yes-or-no query returned: the first column of its first row that does not
-// say no, or else of its last row.
+// outcome is the result of a boolean query: the first column of its first row that is not
+// falsy, or else of its last row.
 type outcome struct {
-	row     bool // there was one
-	falsy   bool // saysNo holds for all rows
+	row     bool // at least one row was returned
+	falsy   bool // isFalsy is true for all rows
 	value   string
-	boolean bool // the column's type
-	failed  bool // of a probe: the query cannot take NULL
+	boolean bool // the column is of type boolean
+	failed  bool // probes only: the query rejects NULL
 }
 
 func (s *Source) evaluate(ctx context.Context, sql string, args [][]byte) (o outcome, err error) {
@@ -56,7 +56,7 @@ func (s *Source) probe(ctx context.Context, sql string, args [][]byte) (outcome,
 	return o, err
 }
 
-// baseline is the probe with NULL for all ids. It runs once for each database.
+// baseline returns the result of a probe with NULL for all ids. It is cached per endpoint.
 func (s *Source) baseline(ctx context.Context, sql string, parameters int) (outcome, error) {
 	ep := s.queries.Load()
 	if o, ok := ep.baselines.Load(sql); ok {
@@ -69,10 +69,10 @@ func (s *Source) baseline(ctx context.Context, sql string, parameters int) (outc
 	return o, err
 }
 
-// decide runs a yes-or-no query. A row means yes, whatever it holds, if the query returns none
-// for an unknown id: "select is_admin from members where …". Otherwise the value decides:
-// "select exists(…)", or "select owner_id = $1 from conversations where id = $2". A query that
-// cannot be probed is judged by its value too.
+// decide runs a boolean query. If the query returns no row for an unknown id, any row means
+// true, whatever its value: "select is_admin from members where …". Otherwise the value
+// decides: "select exists(…)", or "select owner_id = $1 from conversations where id = $2". The
+// value also decides for a query that cannot be probed.
 func (s *Source) decide(ctx context.Context, sql string, ids ...string) (bool, error) {
 	args := arguments(ids...)
 	got, err := s.evaluate(ctx, sql, args)
@@ -88,7 +88,7 @@ func (s *Source) decide(ctx context.Context, sql string, ids ...string) (bool, e
 	switch {
 	case err != nil:
 		return false, err
-	case !got.falsy: // but "guest" or -1 is no yes if an unknown user gets the same
+	case !got.falsy: // "guest" or -1 denies if an unknown user gets the same value
 		return !unknown.row || unknown.value != got.value, nil
 	case unknown.row || unknown.failed:
 		return false, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// open returns a source that is not started, and its log.
+// newSource returns a Source that is not yet started, and its log.
 func newSource(t *testing.T, opts postgres.Options) (*postgres.Source, *logBuffer) {
 	t.Helper()
 	log := &logBuffer{}
@@ -60,7 +60,7 @@ func TestQueriesAdmitMembersOnly(t *testing.T) {
 			"select m.user_id from conversations c left join members m on m.conversation = c.id and m.user_id = $1 where c.id = $2",
 			"select case when owner = $1 then 'owner' else 'none' end from conversations where id = $2",
 			"select array(select user_id from members where user_id = $1 and conversation = id) from conversations where id = $2",
-			// These return a row for members only, whatever it holds.
+			// These return a row only for members, so its value is irrelevant.
 			"select 1" + member, "select 0" + member, "select false" + member, "select null" + member, "select 'none'" + member, "select *" + member + ";",
 		} {
 			opts := options(url)
@@ -107,23 +107,23 @@ func TestCheckReportsMisconfiguration(t *testing.T) {
 	pooler := server.Pooler(t, "team", "pool_mode = transaction")
 	replica := server.Replica(t).URL("team")
 	for name, c := range map[string]struct{ url, listenURL, access, wantErr, wantLog string }{
-		"a role that may only read": {url: as("reader"), wantLog: "table=members events=truncate"},
-		"no SELECT right":           {url: as("denied"), wantErr: "directory.access: database error: permission denied for table members"},
-		"no right, exists":          {url: as("denied"), access: "select exists(select from members where user_id = $1 and conversation = $2)", wantErr: "directory.access: database error: permission denied"},
-		"no policy":                 {url: as("hidden"), wantErr: "row-level security hides every row of table members"},
-		"a policy for end users":    {url: as("tenant"), wantErr: "row-level security hides every row of table members"},
-		"a query that writes":       {url: url, access: "select 1 from members where user_id = $1 and conversation = $2 for update", wantErr: "may only read"},
-		"a query for everyone":      {url: url, access: "select 1, $1::text, $2::text", wantLog: "may admit everyone"},
-		"a wrong password":          {url: as("statuswire"), wantErr: "password authentication failed"},
-		"no such database":          {url: server.URL("nope"), wantErr: `"nope" does not exist`},
-		"an unknown parameter":      {url: url + "&colour=red", wantErr: `"colour": remove or correct that parameter`},
-		"Prisma's schema":           {url: pooler + "&schema=App&pgbouncer=true", listenURL: url, access: "select 1 from seats where user_id = $1 and conversation = $2"},
-		"transaction mode":          {url: pooler, wantErr: "pooler in transaction mode"},
-		"round robin":               {url: server.Pooler(t, "team", "pool_mode = transaction", "server_round_robin = 1", "min_pool_size = 3"), wantErr: "pooler in transaction mode"},
-		"session mode":              {url: server.Pooler(t, "team", "pool_mode = session")},
-		"a replica":                 {url: replica, wantErr: "read replica"},
-		"a replica and its primary": {url: replica, listenURL: url, wantLog: "read replica"},
-		"another database":          {url: url, listenURL: other, wantErr: "a test notification was sent and not received"},
+		"read-only role":              {url: as("reader"), wantLog: "table=members events=truncate"},
+		"no SELECT right":             {url: as("denied"), wantErr: "directory.access: database error: permission denied for table members"},
+		"no SELECT right with exists": {url: as("denied"), access: "select exists(select from members where user_id = $1 and conversation = $2)", wantErr: "directory.access: database error: permission denied"},
+		"no policy":                   {url: as("hidden"), wantErr: "row-level security hides every row of table members"},
+		"a policy for end users":      {url: as("tenant"), wantErr: "row-level security hides every row of table members"},
+		"a query that writes":         {url: url, access: "select 1 from members where user_id = $1 and conversation = $2 for update", wantErr: "may only read"},
+		"query that admits everyone":  {url: url, access: "select 1, $1::text, $2::text", wantLog: "may admit everyone"},
+		"a wrong password":            {url: as("statuswire"), wantErr: "password authentication failed"},
+		"no such database":            {url: server.URL("nope"), wantErr: `"nope" does not exist`},
+		"an unknown parameter":        {url: url + "&colour=red", wantErr: `"colour": remove or correct that parameter`},
+		"Prisma's schema":             {url: pooler + "&schema=App&pgbouncer=true", listenURL: url, access: "select 1 from seats where user_id = $1 and conversation = $2"},
+		"transaction mode":            {url: pooler, wantErr: "pooler in transaction mode"},
+		"round robin":                 {url: server.Pooler(t, "team", "pool_mode = transaction", "server_round_robin = 1", "min_pool_size = 3"), wantErr: "pooler in transaction mode"},
+		"session mode":                {url: server.Pooler(t, "team", "pool_mode = session")},
+		"a replica":                   {url: replica, wantErr: "read replica"},
+		"a replica and its primary":   {url: replica, listenURL: url, wantLog: "read replica"},
+		"another database":            {url: url, listenURL: other, wantErr: "a test notification was sent and not received"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			opts := options(c.url)

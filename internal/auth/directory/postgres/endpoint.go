@@ -13,12 +13,12 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// place is where a database is, until its URL file changes.
+// endpoint is a database address. It is replaced when its URL file changes.
 type endpoint struct {
 	target
-	ctx       context.Context // ends when there is another place, or with Stop
+	ctx       context.Context // canceled when replaced, or by Stop
 	cancel    context.CancelFunc
-	baselines sync.Map // of decide: from the text of a query to its baseline
+	baselines sync.Map // query text to the outcome cached by baseline
 }
 
 // connect opens a connection outside of the pool.
@@ -28,16 +28,17 @@ func (p *endpoint) connect(ctx context.Context, onNotification pgconn.Notificati
 	return pgconn.ConnectConfig(ctx, config)
 }
 
-// address is the current place of a URL setting.
+// urlSetting holds the current endpoint of a URL setting.
 type urlSetting struct {
 	atomic.Pointer[endpoint]
-	setting   string // its name in errors
-	path      string // of the URL file; "" for a URL in the settings
+	setting   string // name used in errors
+	path      string // URL file; "" for an inline URL
 	variables []string
 	file      *filewatch.Watcher
 }
 
-// addresses returns that of the queries and, if it is another one, that of LISTEN.
+// urlSettings returns the setting for queries, followed by the one for LISTEN if it is
+// separate.
 func (o Options) urlSettings() []*urlSetting {
 	all := []*urlSetting{{setting: "url", variables: queryVariables}}
 	if o.URLFile != "" {
@@ -49,7 +50,7 @@ func (o Options) urlSettings() []*urlSetting {
 	return all
 }
 
-// Warnings returns what is allowed but unsafe in the URLs. It does not connect.
+// Warnings reports URL settings that are valid but unsafe. It does not connect.
 func (o Options) Warnings() (all []error) {
 	for _, a := range o.urlSettings() {
 		if t, err := a.read(o.URL); err == nil && t.tlsWarning() != nil {
@@ -59,7 +60,7 @@ func (o Options) Warnings() (all []error) {
 	return all
 }
 
-// set makes the target the current place, and returns the place before it, if any.
+// set makes t the current endpoint and returns the previous one, if any.
 func (a *urlSetting) set(ctx context.Context, t target, timeout time.Duration) *endpoint {
 	t.ConnConfig.ConnectTimeout = timeout
 	next := &endpoint{target: t}
@@ -75,14 +76,14 @@ func (a *urlSetting) read(url string) (target, error) {
 	return readURL(a.path, a.variables)
 }
 
-// beforeConnect sends a new connection of the pool to the current place.
+// beforeConnect directs a new pool connection to the current endpoint.
 func (a *urlSetting) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
 	*c = *a.Load().ConnConfig.Copy()
 	return nil
 }
 
-// follow reads the URL file again when it has changed, until Stop. Idle connections are
-// closed then, and busy ones when their query has ended.
+// reloadLoop reloads the URL file whenever it changes, until Stop. Idle connections are then
+// closed immediately, and busy ones after their query.
 func (s *Source) reloadLoop(a *urlSetting) {
 	for pause.For(s.tasks.Done(), filewatch.PollInterval) {
 		var t target

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// put replaces the file in one step.
+// replaceFile replaces the file atomically.
 func replaceFile(t *testing.T, path, text string) {
 	t.Helper()
 	testkit.Must(t, os.WriteFile(path+".new", []byte(text), 0o600))
@@ -50,17 +50,17 @@ func TestPasswordRotationWithoutRestart(t *testing.T) {
 	}()
 	testkit.Eventually(t, "the slow query runs", func() bool { return connections("statuswire", "active") > 0 })
 	replaceFile(t, file, "postgres://app:"+pgtest.Password+"@host:port/x")
-	testkit.Eventually(t, "what cannot be used is told", func() bool { return strings.Contains(r.log.String(), "URL file is invalid") })
+	testkit.Eventually(t, "the invalid URL is logged", func() bool { return strings.Contains(r.log.String(), "URL file is invalid") })
 	r.wantAdmits("c1", "alice", true)
 
 	replaceFile(t, file, strings.Replace(url, "statuswire:"+pgtest.Password, "app:next-"+pgtest.Password, 1))
-	r.wantChange(directory.Change{}) // it listens again
+	r.wantChange(directory.Change{}) // LISTEN has reconnected
 	r.wantAdmits("c1", "bob", true)
 	release()
 	if !<-slow {
-		t.Error("the query that ran was cut off")
+		t.Error("the running query was aborted")
 	}
-	testkit.Eventually(t, "nobody is there by the old password", func() bool { return connections("statuswire", "idle") == 0 })
+	testkit.Eventually(t, "the connections with the old password are closed", func() bool { return connections("statuswire", "idle") == 0 })
 	r.exec("delete from members where user_id = 'bob'")
 	r.wantChange(directory.Change{Conversation: "c1"})
 	r.wantAdmits("c1", "bob", false)
@@ -78,7 +78,7 @@ func TestPollsWhenQueryAndListenDatabasesDiffer(t *testing.T) {
 	replaceFile(t, file, next)
 	testkit.Eventually(t, "the lost test notification is logged", func() bool { return strings.Contains(r.log.String(), "sent and not received") })
 	if polling, _ := r.source.Polling(); !polling {
-		t.Error("it relies on notifications from the previous database")
+		t.Error("the source still relies on notifications from the previous database")
 	}
 	r.wantAdmits("c1", "bob", true)
 	r.server.Exec(t, "next", "delete from members where user_id = 'bob'")

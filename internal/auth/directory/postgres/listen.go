@@ -17,18 +17,20 @@ import (
 )
 
 const (
-	// aliveEvery is how often a silent listening connection is tested: a network that drops
-	// packets closes nothing.
+	// pingInterval is how often an idle LISTEN connection is pinged, because a network that
+	// drops packets does not close it.
 	pingInterval = 2 * time.Second
-	// maxRetry bounds the time between two attempts, and unsuitedRetry is that time for an
-	// address that cannot deliver notifications.
+	// maxRetryDelay caps the delay between attempts. unsupportedRetryDelay is the delay for an
+	// endpoint that cannot deliver notifications.
 	maxRetryDelay         = 5 * time.Second
 	unsupportedRetryDelay = 30 * time.Second
-	// poolerRounds is how often two connections compare their server processes.
+	// poolerCheckRounds is how many times checkSession compares the server processes of two
+	// connections.
 	poolerCheckRounds = 8
 )
 
-// errNoNotifications is wrapped by the reasons why a database that answers delivers none.
+// errNoNotifications is wrapped by the errors that explain why a reachable database delivers no
+// notifications.
 var errNoNotifications = errors.New("notifications do not arrive")
 
 const useListenURL = "set directory.listen_url_file to a direct connection to the primary"
@@ -39,7 +41,7 @@ var (
 	errTestNotificationLost = fmt.Errorf("%w: a test notification was sent and not received, so LISTEN goes through a pooler or to another database than the queries: %s", errNoNotifications, useListenURL)
 )
 
-// listen receives changes until Stop, over as many connections as it takes.
+// listen receives changes until Stop, reconnecting as needed.
 func (s *Source) listen(listener directory.ChangeListener) {
 	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetryDelay}
 	var warned error
@@ -72,8 +74,8 @@ func (s *Source) listen(listener directory.ChangeListener) {
 	}
 }
 
-// receive listens on one connection until it breaks or ctx ends. worked is true if
-// notifications arrived on it.
+// receive listens on one connection until it fails or ctx is done. worked reports whether the
+// test notification arrived on it.
 func (s *Source) receive(ctx context.Context, ep *endpoint, listener directory.ChangeListener) (worked bool, err error) {
 	conn, err := s.subscribe(ctx, ep, func(payload string) { listener.Changed(s.parseChange(payload)) })
 	if err != nil {
@@ -82,7 +84,7 @@ func (s *Source) receive(ctx context.Context, ep *endpoint, listener directory.C
 	defer s.unsubscribe(conn)
 	s.listening.Store(true)
 	listener.SetWatching(true)
-	listener.Changed(directory.Change{}) // whatever was missed before
+	listener.Changed(directory.Change{}) // earlier changes may have been missed
 	for {
 		waiting, cancel := context.WithTimeout(ctx, pingInterval)
 		err := conn.WaitForNotification(waiting)
@@ -99,8 +101,8 @@ func (s *Source) receive(ctx context.Context, ep *endpoint, listener directory.C
 	}
 }
 
-// subscribe returns a connection that listens, and on which a test notification has arrived.
-// Payloads go to notified while the connection is read.
+// subscribe returns a listening connection on which a test notification has arrived.
+// onNotification is called with each payload while the connection is being read.
 func (s *Source) subscribe(ctx context.Context, ep *endpoint, onNotification func(payload string)) (_ *pgconn.PgConn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*s.opts.Timeout)
 	defer cancel()
@@ -143,8 +145,8 @@ func (s *Source) subscribe(ctx context.Context, ep *endpoint, onNotification fun
 	return conn, nil
 }
 
-// notify sends the test notification to the database of the queries. A replica cannot send
-// one, so then it goes to the place that is listened to.
+// notify sends the test notification through the query endpoint. If that is a replica, which
+// cannot send notifications, it uses the LISTEN endpoint instead.
 func (s *Source) notify(ctx context.Context, ep *endpoint, channel string) error {
 	send := func(from *endpoint) error {
 		conn, err := from.connect(ctx, nil)
@@ -155,18 +157,18 @@ func (s *Source) notify(ctx context.Context, ep *endpoint, channel string) error
 		return conn.Exec(ctx, "notify "+pgx.Identifier{channel}.Sanitize()).Close()
 	}
 	err := send(s.queries.Load())
-	if e := statementError(err); e != nil && e.Code == "25006" { // not during recovery
+	if e := statementError(err); e != nil && e.Code == "25006" { // read-only: NOTIFY is not allowed during recovery
 		return send(ep)
 	}
 	return err
 }
 
-// checkSession returns an error unless the connection has a session of its own on a primary.
-// It must know before LISTEN, which would otherwise stay on a server connection that the
-// pooler lends to the team's application.
+// checkSession returns an error unless the connection has a dedicated session on a primary.
+// This must be checked before LISTEN, which would otherwise stay active on a server connection
+// that the pooler shares with the application.
 func (s *Source) checkSession(ctx context.Context, ep *endpoint, conn *pgconn.PgConn) error {
 	pid, err := serverProcess(ctx, conn)
-	if err != nil || pid == strconv.FormatUint(uint64(conn.PID()), 10) { // a pooler makes up the id that it announces
+	if err != nil || pid == strconv.FormatUint(uint64(conn.PID()), 10) { // a pooler announces a fake process id
 		return err
 	}
 	// In session mode the connection keeps its process, and no other connection gets it.
@@ -176,7 +178,7 @@ func (s *Source) checkSession(ctx context.Context, ep *endpoint, conn *pgconn.Pg
 	}
 	defer s.disconnect(other)
 	for range poolerCheckRounds {
-		for _, c := range []*pgconn.PgConn{conn, other, conn} { // uneven, or a round robin could keep step
+		for _, c := range []*pgconn.PgConn{conn, other, conn} { // an uneven pattern defeats round-robin assignment
 			current, err := serverProcess(ctx, c)
 			if err != nil {
 				return err
@@ -201,7 +203,7 @@ func serverProcess(ctx context.Context, conn *pgconn.PgConn) (string, error) {
 	return string(result.Rows[0][0]), nil
 }
 
-// unsubscribe ends LISTEN first, for a pooler that does not reset sessions.
+// unsubscribe runs UNLISTEN before it disconnects, in case a pooler does not reset sessions.
 func (s *Source) unsubscribe(conn *pgconn.PgConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), min(s.opts.Timeout, time.Second))
 	defer cancel()
@@ -215,7 +217,7 @@ func (s *Source) disconnect(conn *pgconn.PgConn) {
 	_ = conn.Close(ctx) // it is broken, or no longer needed
 }
 
-// change parses a notification. One that cannot be read may be about anything.
+// parseChange parses a notification. An invalid one is treated as a change to everything.
 func (s *Source) parseChange(payload string) directory.Change {
 	c, err := wire.ParseChange([]byte(payload))
 	if err != nil {

@@ -7,44 +7,45 @@ import (
 	"time"
 )
 
-// Options are the settings of a Source. Zero means the default. Parameters are passed
-// as text: PostgreSQL makes of them what the query compares them with.
+// Options configures a Source. A zero field selects its default. Query parameters are passed as
+// text, and PostgreSQL converts them to the types that the query needs.
 type Options struct {
-	// URL says where the database is: "postgres://user:password@host:5432/name". It
-	// holds a password: it is never logged, nor part of an error.
+	// URL is the database URL: "postgres://user:password@host:5432/name". It contains a
+	// password, so it never appears in logs or errors.
 	URL string
-	// URLFile is a file that holds it, in place of URL. When it changes, new connections
-	// are made as it says then. One of both is required.
+	// URLFile is a file that contains the URL. When it changes, new connections use the new
+	// URL. Exactly one of URL and URLFile is required.
 	URLFile string
-	// ListenURLFile is a file with the URL for LISTEN, if the other one leads to a pooler in
-	// transaction mode or to a replica. It needs Listen.
+	// ListenURLFile is a file with a separate URL for LISTEN, for use when the main URL points
+	// to a replica or a pooler in transaction mode. It requires Listen.
 	ListenURLFile string
-	// Access returns a row when user $1 may see conversation $2. If it also returns one for
-	// an unknown user, false, 0 and NULL mean no. Required.
+	// Access is a query that returns a row if user $1 may access conversation $2. If it also
+	// returns a row for an unknown user, the values false, 0 and NULL deny access. Required.
 	Access string
-	// Conversation returns a row when there is a conversation $1, and is judged like
-	// Access. Empty: every conversation exists.
+	// Conversation is a query that returns a row if conversation $1 exists, interpreted like
+	// Access. If empty, every conversation exists.
 	Conversation string
-	// Categories returns the own categories of conversation $1, one a row. Empty: they
-	// have none.
+	// Categories is a query that returns the custom categories of conversation $1, one per row.
+	// If empty, there are none.
 	Categories string
-	// ConversationsOf returns the ids of the conversations of user $1, one a row. Empty:
-	// nobody can tell.
+	// ConversationsOf is a query that returns the conversation ids of user $1, one per row. If
+	// empty, listing is not supported.
 	ConversationsOf string
-	// Listen is the channel of the notifications of changes. Empty: there are none.
+	// Listen is the channel for change notifications. If empty, there are no notifications.
 	Listen string
-	// Timeout bounds each query, and is its transaction's statement_timeout. Default 1 s.
+	// Timeout limits each query and is used as the transaction's statement_timeout. Default 1
+	// s.
 	Timeout time.Duration
-	// Connections bounds the connections beside the one that listens. Default 8.
+	// Connections is the maximum pool size, not counting the LISTEN connection. Default 8.
 	Connections int
-	// Retry is how long after a broken connection listening is tried again, at first;
-	// it doubles up to 5 s. Default 100 ms.
+	// Retry is the initial delay before reconnecting a failed LISTEN connection. It doubles up
+	// to 5 s. Default 100 ms.
 	Retry time.Duration
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives operational messages. Default: discard.
 	Logger *slog.Logger
 }
 
-// Validate says which setting is missing or makes no sense.
+// Validate reports the first missing or invalid option.
 func (o Options) Validate() error {
 	switch {
 	case o.URL == "" && o.URLFile == "":
@@ -63,12 +64,12 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// DefaultOptions are what the settings that may be left out are then.
+// DefaultOptions returns the defaults of the optional settings.
 func DefaultOptions() Options {
 	return Options{Timeout: time.Second, Connections: 8, Retry: 100 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// query is one of the team's, by the name that it has in the settings.
+// query is a configured query with the name of its setting.
 type query struct {
 	name, sql  string
 	parameters []string

@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// pollEvery is how often open subscriptions are checked without notifications.
+	// pollInterval is how often open subscriptions are rechecked when there are no
+	// notifications.
 	pollInterval = 4 * time.Second
-	// replicaMemory is how long after a query on a replica polling goes on. One address may
-	// lead to the primary and to replicas in turn.
+	// replicaPollWindow is how long polling continues after a query ran on a replica. One
+	// address may alternate between the primary and replicas.
 	replicaPollWindow = time.Minute
 )
 
@@ -27,13 +28,13 @@ func (s *Source) onReplica() bool {
 	return seen != nil && time.Since(*seen) < replicaPollWindow
 }
 
-// poll reports a change of everything at intervals while that is needed, until Stop.
+// poll triggers a full recheck periodically while Polling reports true, until Stop.
 func (s *Source) poll(listener directory.ChangeListener) {
 	for pause.For(s.tasks.Done(), pollInterval) {
 		if polling, _ := s.Polling(); !polling {
 			continue
 		}
-		if s.run(s.tasks.Context()) == nil { // a database that is down cannot answer the checks
+		if s.run(s.tasks.Context()) == nil { // skip the recheck while the database is down
 			listener.Changed(directory.Change{})
 		}
 	}

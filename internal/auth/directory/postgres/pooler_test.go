@@ -40,7 +40,7 @@ func TestPoolersAndReplicas(t *testing.T) {
 		}
 		wg.Wait()
 		r.wantAdmits("c1", "bob", true)
-		testkit.Eventually(t, "the pooler is named", func() bool { return strings.Contains(r.log.String(), "pooler in transaction mode") })
+		testkit.Eventually(t, "the pooler warning is logged", func() bool { return strings.Contains(r.log.String(), "pooler in transaction mode") })
 		r.wantPolling(true)
 
 		app, err := pgx.Connect(t.Context(), url+"&default_query_exec_mode=simple_protocol")
@@ -62,7 +62,7 @@ func TestPoolersAndReplicas(t *testing.T) {
 		r.wantAdmits("c1", "bob", false)
 	})
 
-	t.Run("listen_url_file delivers notifications beside a pooler", func(t *testing.T) {
+	t.Run("listen_url_file delivers notifications despite a pooler", func(t *testing.T) {
 		r := startOn(t, server, "both", func(o *postgres.Options, _ *cache.Options) {
 			o.ListenURLFile = urlFile(t, "DATABASE_URL=postgres://127.0.0.1:1/x\nDIRECT_URL="+o.URL)
 			o.URL = server.Pooler(t, "both", "pool_mode = transaction")

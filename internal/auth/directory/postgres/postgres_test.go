@@ -20,8 +20,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// schema is a team's, with the trigger that docs/how-to/external-directory.md shows. A conversation
-// called slow waits for holdSlow.
+// schema is an application schema with the trigger from docs/how-to/external-directory.md.
+// Queries for the conversation "slow" block while holdSlow is active.
 const schema = `
 create table conversations (id text primary key, owner text not null, created timestamptz not null default now());
 create table members (conversation text not null references conversations on delete cascade, user_id text not null, primary key (conversation, user_id));
@@ -45,7 +45,7 @@ insert into members values ('c1', 'alice'), ('c1', 'bob'), ('c2', 'alice'), ('sl
 insert into categories values ('c1', 'render'), ('c1', 'engine');
 `
 
-// options are those of a team with this schema.
+// options returns the Options for schema.
 func options(url string) postgres.Options {
 	return postgres.Options{
 		URL: url, Listen: "statuswire", Timeout: 10 * time.Second,
@@ -66,7 +66,7 @@ func holdSlow(t *testing.T, server *pgtest.Server, database string) (release fun
 	return func() { testkit.Must(t, conn.Close(t.Context())) }
 }
 
-// rig is a directory in a database of the test's.
+// fixture is a cached directory backed by a test database.
 type fixture struct {
 	*cache.Directory
 	t       *testing.T
@@ -103,7 +103,7 @@ func start(t *testing.T, change ...func(*postgres.Options, *cache.Options)) *fix
 	return r
 }
 
-// startOn makes a database on the server, and does not wait until it is listened to.
+// startOn creates a database on the server and starts a source, without waiting for LISTEN.
 func startOn(t *testing.T, server *pgtest.Server, name string, change ...func(*postgres.Options, *cache.Options)) *fixture {
 	t.Helper()
 	r := &fixture{t: t, server: server, name: name, log: &logBuffer{}, changes: make(chan directory.Change, 1000)}
@@ -156,7 +156,7 @@ func (r *fixture) wantAdmits(c status.ConversationID, u status.UserID, want bool
 	}
 }
 
-// 200 rows come and go; the times are told.
+// The test makes 200 row changes and logs their propagation latency.
 func TestRowChangesInvalidateCache(t *testing.T) {
 	t.Parallel()
 	r := start(t)
@@ -174,7 +174,7 @@ func TestRowChangesInvalidateCache(t *testing.T) {
 		change("delete from members where user_id = 'carol'", false)
 	}
 	slices.Sort(latencies)
-	t.Logf("a change was felt %v (p50), %v (p99) after the commit was told", latencies[len(latencies)/2], latencies[len(latencies)*99/100])
+	t.Logf("latency after commit: %v (p50), %v (p99)", latencies[len(latencies)/2], latencies[len(latencies)*99/100])
 
 	r.exec("update members set user_id = 'dave' where user_id = 'bob'")
 	r.wantChange(directory.Change{Conversation: "c1"})
@@ -197,12 +197,12 @@ func TestInvalidNotificationTriggersFullRecheck(t *testing.T) {
 	r.wantChange(directory.Change{Conversation: "c2"})
 	const warning = "invalid notification from the directory's database"
 	if strings.Contains(r.log.String(), warning) {
-		t.Errorf("a good one is told as a bad one: %s", r.log)
+		t.Errorf("a valid notification was logged as invalid: %s", r.log)
 	}
 	r.exec("notify statuswire, 'c2'")
 	r.wantChange(directory.Change{})
 	if !strings.Contains(r.log.String(), warning) {
-		t.Errorf("nobody is told: %s", r.log)
+		t.Errorf("the invalid notification was not logged: %s", r.log)
 	}
 }
 
@@ -211,7 +211,7 @@ func TestPoolExhaustionIsTransient(t *testing.T) {
 	r := start(t, func(o *postgres.Options, _ *cache.Options) { o.Connections, o.Timeout = 2, time.Second })
 	defer holdSlow(t, r.server, r.name)()
 	errs := make(chan error, 3)
-	for i := range 3 { // one more than there are connections
+	for i := range 3 { // one more than the pool size
 		r.exec("insert into members values ('slow', $1)", fmt.Sprint("s", i))
 		go func() {
 			_, err := r.Admits(context.Background(), "slow", status.UserID(fmt.Sprint("s", i)))
@@ -223,7 +223,7 @@ func TestPoolExhaustionIsTransient(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	}
-	r.wantAdmits("c1", "bob", true) // and goes on
+	r.wantAdmits("c1", "bob", true) // the pool recovers
 }
 
 func TestCheckRejectsInvalidQueries(t *testing.T) {
@@ -235,8 +235,8 @@ func TestCheckRejectsInvalidQueries(t *testing.T) {
 		change func(*postgres.Options)
 		want   string
 	}{
-		"a table that is not there": {func(o *postgres.Options) { o.Access = "select 1 from nope where a = $1 and b = $2" }, `directory.access: database error: relation "nope" does not exist (SQLSTATE 42P01)`},
-		"too few parameters":        {func(o *postgres.Options) { o.Access = "select 1 from members where user_id = $1" }, "directory.access has 1 parameters: it must have $1 (the user) and $2 (the conversation)"},
+		"missing table":      {func(o *postgres.Options) { o.Access = "select 1 from nope where a = $1 and b = $2" }, `directory.access: database error: relation "nope" does not exist (SQLSTATE 42P01)`},
+		"too few parameters": {func(o *postgres.Options) { o.Access = "select 1 from members where user_id = $1" }, "directory.access has 1 parameters: it must have $1 (the user) and $2 (the conversation)"},
 		"too many parameters": {func(o *postgres.Options) {
 			o.Conversation = "select 1 from members where user_id = $1 and conversation = $2"
 		}, "directory.conversation has 2 parameters: it must have $1 (the conversation)"},
@@ -256,7 +256,7 @@ func TestCheckRejectsInvalidQueries(t *testing.T) {
 	}
 }
 
-// What a query compares with an id of another type is no error: such a user is nobody.
+// An id that does not match the column type denies access instead of causing an error.
 func TestIDTypeMismatchDeniesAccess(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(o *postgres.Options, _ *cache.Options) {

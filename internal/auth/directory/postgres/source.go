@@ -21,10 +21,10 @@ import (
 type Source struct {
 	opts Options
 	pool *pgxpool.Pool
-	// The two are the same without Options.ListenURLFile.
+	// These are identical unless Options.ListenURLFile is set.
 	queries, notifications *urlSetting
 
-	listening      atomic.Bool               // notifications arrive
+	listening      atomic.Bool               // notifications are arriving
 	replicaSeen    atomic.Pointer[time.Time] // when a query last ran on a replica
 	warnedFalseRow atomic.Bool
 
@@ -64,8 +64,8 @@ func New(opts Options) (_ *Source, err error) {
 	return s, nil
 }
 
-// Start checks the queries and begins to report changes. A database that cannot be reached
-// is no error: it is retried. What else Check would find is logged.
+// Start checks the queries and starts reporting changes. An unreachable database is retried and
+// is not an error. Other problems that Check would report are logged.
 func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) error {
 	switch err := s.prepare(ctx); {
 	case errors.Is(err, directory.ErrUnavailable), errors.Is(err, errRejected):
@@ -77,7 +77,7 @@ func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) e
 			s.opts.Logger.Error("the directory's queries do not work as configured", "error", err)
 		}
 	}
-	// The goroutines end with Stop.
+	// These goroutines exit on Stop.
 	if s.queries.file != nil {
 		s.tasks.Go(func() { s.reloadLoop(s.queries) })
 	}
@@ -91,15 +91,15 @@ func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) e
 	return nil
 }
 
-// Stop ends what is under way and closes the connections. Stopping twice, or without
-// Start, is fine.
+// Stop cancels background work and closes the connections. It is safe to call twice, or without
+// Start.
 func (s *Source) Stop(context.Context) error {
 	s.tasks.Stop()
 	s.pool.Close()
 	return nil
 }
 
-// Ask implements cached.Source.
+// Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	if q.User != "" {
 		ok, err := s.decide(ctx, s.opts.Access, string(q.User), string(q.Conversation))
@@ -122,7 +122,7 @@ func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply
 	return reply, err
 }
 
-// OfUser implements cached.Source. Ids that no conversation can have are left out.
+// OfUser implements cache.Source. Invalid conversation ids are skipped.
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
 	if s.opts.ConversationsOf == "" {
 		return nil, fmt.Errorf("%w: directory.conversations_of is not set", directory.ErrExternal)

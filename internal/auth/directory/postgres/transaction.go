@@ -34,7 +34,7 @@ const setUpSQL = `select pg_is_in_recovery(), set_config('statement_timeout', $1
 // run executes the statements in one read-only transaction. If the connection fails before
 // any row is read, it tries once more on another one.
 func (s *Source) run(ctx context.Context, statements ...statement) error {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout+500*time.Millisecond) // the database gives up first
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout+500*time.Millisecond) // let statement_timeout fire first
 	defer cancel()
 	read, err := s.runOnce(ctx, statements)
 	if err != nil && !read && ctx.Err() == nil && statementError(err) == nil {
@@ -44,7 +44,7 @@ func (s *Source) run(ctx context.Context, statements ...statement) error {
 }
 
 // runOnce sends the whole transaction in one round trip, with unnamed statements. It ends with
-// a rollback, which also undoes any setting that a team's query changes.
+// a rollback, which also undoes any setting that a configured query changes.
 func (s *Source) runOnce(ctx context.Context, statements []statement) (read bool, err error) {
 	pooled, err := s.pool.Acquire(ctx)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *Source) runOnce(ctx context.Context, statements []statement) (read bool
 	return read, err
 }
 
-// begin is how each transaction starts.
+// begin returns the statements that start every transaction.
 func (s *Source) begin() []statement {
 	return []statement{{sql: "begin read only"}, {
 		sql:  setUpSQL,
@@ -95,8 +95,8 @@ func (s *Source) begin() []statement {
 	}}
 }
 
-// rejection returns the database's error about a statement. It is nil for a failure of the
-// connection.
+// statementError returns the database's error for a failed statement, or nil for a connection
+// failure.
 func statementError(err error) *pgconn.PgError {
 	var e *pgconn.PgError
 	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) ||
@@ -113,8 +113,8 @@ func isPermanent(err error) bool {
 	return e != nil && !slices.ContainsFunc([]string{"40", "53", "55", "57", "58"}, func(class string) bool { return strings.HasPrefix(e.Code, class) })
 }
 
-// isForeign reports whether an id is no value of the type that the query compares it with:
-// "alice" is no uuid, so there is no such user.
+// isTypeMismatch reports whether an id is not a valid value of the column type. For example,
+// "alice" is not a uuid, so there is no such user.
 func isTypeMismatch(err error) bool {
 	e := statementError(err)
 	return e != nil && slices.Contains([]string{"22P02", "22003", "22007", "22008", "22021"}, e.Code) // invalid text, number, time, character

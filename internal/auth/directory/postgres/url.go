@@ -24,7 +24,7 @@ type target struct {
 	searchPath string // set in each transaction, because poolers reject it at connect
 }
 
-// CheckURL says what is wrong with the value of Options.URL. The error quotes nothing of it.
+// CheckURL validates a value for Options.URL. The error never quotes the URL.
 func CheckURL(text string) error {
 	_, err := parseURL(text, queryVariables)
 	return err
@@ -82,7 +82,8 @@ func parseURL(text string, variables []string) (target, error) {
 
 const encodePasswordHint = "percent-encode special characters in the password, such as # (%23), / (%2F), ? (%3F) and % (%25)"
 
-// parseCause names the cause without the text of pgx's error, which may hold the password.
+// parseCause describes a parse error without using pgx's message, which may contain the
+// password.
 func parseCause(err error) string {
 	var parse *pgconn.ParseConfigError
 	if errors.As(err, &parse) {
@@ -113,13 +114,14 @@ var driverParameters = strings.Fields(`
 	applicationname defaultrowfetchsize autosave preferquerymode
 	keepalives keepalives_idle keepalives_interval keepalives_count fallback_application_name sslcompression`)
 
-// libpqURL rewrites what follows the scheme of a framework's URL for pgx.
+// libpqURL converts a framework-specific URL, given without its scheme, to one that pgx
+// accepts.
 func libpqURL(rest string) (string, error) {
 	address, query, _ := strings.Cut(rest, "?")
 	host, path, _ := strings.Cut(address, "/")
 	given, err := url.ParseQuery(query)
-	// An unescaped / ? or # ends the password early. The rest of it would be taken for the name
-	// of a database or a parameter, which errors quote.
+	// An unescaped / ? or # ends the password early. The rest of it would be parsed as a
+	// database or parameter name and could then appear in errors.
 	truncated := !strings.Contains(host, "@") && strings.Contains(host, ":") && strings.Contains(query, "@") && path == ""
 	for name := range given {
 		truncated = truncated || strings.Contains(name, "@")
@@ -160,8 +162,8 @@ func libpqURL(rest string) (string, error) {
 	return "postgres://" + libpqAuthority(host) + strings.ReplaceAll(address[len(host):], " ", "%20") + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), nil
 }
 
-// libpqAuthority keeps the meaning that released versions gave to user:password@hosts, where
-// libpq's differs: the password ends at the last @, a single port applies to every host, and an
+// libpqAuthority rewrites user:password@hosts to keep the behavior of released versions where
+// libpq differs: the password ends at the last @, a single port applies to every host, and an
 // IPv6 address without a port needs no brackets.
 func libpqAuthority(authority string) string {
 	user := ""
@@ -202,8 +204,8 @@ func sslMode(value string) string {
 	return value
 }
 
-// unverifiedHost returns a host on another machine that may be used without TLS or without
-// a check of its certificate, or "".
+// unverifiedHost returns a remote host that may be reached without TLS or without certificate
+// verification, or "" if there is none.
 func (t target) unverifiedHost() string {
 	c := t.ConnConfig
 	for _, f := range append([]*pgconn.FallbackConfig{{Host: c.Host, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
@@ -216,7 +218,7 @@ func (t target) unverifiedHost() string {
 	return ""
 }
 
-// tlsWarning is nil unless the target has an unverifiedHost.
+// tlsWarning returns a warning if the target has an unverified host, and nil otherwise.
 func (t target) tlsWarning() error {
 	host := t.unverifiedHost()
 	if host == "" {

@@ -2,7 +2,8 @@ package postgres
 
 import "testing"
 
-// pgx 5.10, which db59649 uses, parsed URLs with net/url. Later versions follow libpq.
+// Released versions used pgx 5.10, which parsed URLs with net/url. Later pgx versions follow
+// libpq.
 func TestURLParsingIsBackwardCompatible(t *testing.T) {
 	t.Parallel()
 	got, err := parseURL("postgres://app@corp:p@s+s@h1,h2:6543/shop?sslmode=disable&application_name=a+b%20c%2Bd", queryVariables)

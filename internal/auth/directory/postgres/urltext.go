@@ -11,7 +11,7 @@ import (
 
 const urlFormatHint = `write a URL like "postgres://user:password@host:5432/name"`
 
-// The variables of a .env file that are looked for, in this order.
+// Variable names to look for in a .env file, in order of preference.
 var (
 	queryVariables  = []string{"DATABASE_URL", "POSTGRES_URL"}
 	listenVariables = []string{"DIRECT_URL", "DATABASE_URL_UNPOOLED", "POSTGRES_URL_NON_POOLING", "DATABASE_URL", "POSTGRES_URL"}
@@ -29,11 +29,12 @@ var (
 	trailingComment = regexp.MustCompile(`\s+#.*$`)
 )
 
-// findURL returns the connection string in a text as people save it: alone or as a variable,
-// with comments, blank lines and other variables around it. Errors quote no value.
+// findURL extracts the connection string from a hand-written file. It may stand alone or be
+// assigned to a variable, with comments, blank lines and other variables around it. Errors
+// never quote a value.
 func findURL(text string, preferred []string) (string, error) {
 	var lines []string
-	found := map[string]string{} // by variable, of which the last assignment counts; "" for none
+	found := map[string]string{} // last value per variable; key "" for a bare URL
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
@@ -82,7 +83,8 @@ func unquote(value string) string {
 	return value
 }
 
-// connectionString returns the value if it is meant for PostgreSQL, and else says what it is.
+// connectionString returns value if it is a PostgreSQL connection string, or else an error that
+// describes what it is.
 func connectionString(value, variable string) (string, error) {
 	isURL := postgresScheme.MatchString(value)
 	switch {

@@ -10,9 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ParseChange reads what has changed: {"conversation":"c1"}, {"user":"alice"}, both, or
-// {} for everything. Ids may be numbers. Beside an error the change is one of everything:
-// who cannot read what has changed looks at all of it again.
+// ParseChange parses a change notification: {"conversation":"c1"}, {"user":"alice"}, both, or
+// {} for everything. Ids may be numbers. On error it returns the empty Change, so that the
+// caller rechecks everything.
 func ParseChange(data []byte) (directory.Change, error) {
 	fields, err := readObject(data)
 	if err != nil {
@@ -39,7 +39,7 @@ func ParseChange(data []byte) (directory.Change, error) {
 	return c, nil
 }
 
-// readID reads an id that is text, or a number as it is written.
+// readID parses an id given as a string or a number. A number keeps its literal form.
 func readID(raw json.RawMessage) (string, error) {
 	if s, ok := strictjson.Text(raw); ok {
 		return s, nil

@@ -13,12 +13,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// MaxAnswerBytes bounds an answer. A longer one need not be read to its end: it is refused.
+// MaxReplyBytes is the maximum size of a reply. A longer one is rejected, so callers can stop
+// reading at this limit.
 const MaxReplyBytes = 1 << 20
 
-// ParseAnswer reads the answer to a Question: {"allowed":true}, with "ttl", how long it
-// may be believed ("30s", or a number of seconds; "0s" is not at all), and "categories",
-// the conversation's own, where they are asked for.
+// ParseReply parses the reply to a query: {"allowed":true}. The optional "ttl" is how long the
+// reply may be cached ("30s" or a number of seconds; "0s" disables caching). The optional
+// "categories" lists the custom categories for an existence query.
 func ParseReply(data []byte) (directory.Reply, error) {
 	fields, err := readReply(data, `{"allowed":true}`)
 	if err != nil {
@@ -52,14 +53,14 @@ func ParseReply(data []byte) (directory.Reply, error) {
 	return a, nil
 }
 
-// ParseConversations reads the answer to a QuestionOfUser, {"conversations":["c1"]}: the
-// first limit of them. Ids may be numbers; those that no conversation can have are left out.
+// ParseConversations parses the reply to a list request, {"conversations":["c1"]}, and returns
+// up to limit ids. Ids may be numbers. Invalid conversation ids are skipped.
 func ParseConversations(data []byte, limit int) ([]status.ConversationID, error) {
 	fields, err := readReply(data, `{"conversations":["c1"]}`)
 	if err != nil {
 		return nil, err
 	}
-	if len(fields) == 1 && isNull(fields["conversations"]) { // how Go writes an empty list
+	if len(fields) == 1 && isNull(fields["conversations"]) { // Go encodes a nil slice as null
 		return nil, nil
 	}
 	list, ok := strictjson.List(fields["conversations"])
@@ -95,11 +96,11 @@ func readObject(data []byte) (map[string]json.RawMessage, error) {
 	return strictjson.Read(bytes.TrimPrefix(data, []byte(textenc.BOM)))
 }
 
-// isNull reports whether a field is unset, as most serializers write that.
+// isNull reports whether a field is null, which most serializers use for unset fields.
 func isNull(raw json.RawMessage) bool { return string(raw) == "null" }
 
-// readTTL reads "30s" or 30. No time at all is told from a time that is not said: it is
-// the shortest there is.
+// readTTL parses "30s" or 30. An explicit zero becomes 1 ns, to distinguish it from an absent
+// TTL.
 func readTTL(raw json.RawMessage) (time.Duration, bool) {
 	text, ok := strictjson.Text(raw)
 	if !ok {
@@ -113,7 +114,7 @@ func readTTL(raw json.RawMessage) (time.Duration, bool) {
 	return max(ttl, 1), err == nil && ttl >= 0
 }
 
-// readCategories reads a list of names. Who takes them checks what they are.
+// readCategories parses a list of names. The caller validates them.
 func readCategories(raw json.RawMessage) ([]status.Category, bool) {
 	names, ok := strictjson.Texts(raw)
 	if !ok {

@@ -7,26 +7,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// question is each of the questions: what is not asked for is left out.
+// request is the body of every request. Unused fields are omitted.
 type request struct {
 	Conversation status.ConversationID `json:"conversation,omitempty"`
 	User         status.UserID         `json:"user,omitempty"`
 	Limit        int                   `json:"limit,omitempty"`
 }
 
-// Question asks whether the user may see the conversation, or, without a user, whether
-// there is one. ParseAnswer reads what comes back.
+// EncodeQuery encodes an access or existence query. ParseReply parses the reply.
 func EncodeQuery(q directory.Query) []byte {
 	return request{Conversation: q.Conversation, User: q.User}.encode()
 }
 
-// QuestionOfUser asks for the first limit conversations of the user. ParseConversations
-// reads what comes back.
+// EncodeListRequest encodes a request for up to limit conversations of the user.
+// ParseConversations parses the reply.
 func EncodeListRequest(user status.UserID, limit int) []byte {
 	return request{User: user, Limit: limit}.encode()
 }
 
 func (q request) encode() []byte {
-	data, _ := json.Marshal(q) // texts and a number can always be written
+	data, _ := json.Marshal(q) // cannot fail for strings and an int
 	return data
 }

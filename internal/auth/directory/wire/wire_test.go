@@ -31,7 +31,7 @@ func TestParseReply(t *testing.T) {
 		`{"allowed":false}`:                           {},
 		`{"allowed":true,"ttl":"1m30s"}`:              {OK: true, TTL: 90 * time.Second},
 		`{"allowed":true,"ttl":30}`:                   {OK: true, TTL: 30 * time.Second},
-		`{"allowed":true,"ttl":"0s"}`:                 {OK: true, TTL: 1}, // not the zero that says nothing
+		`{"allowed":true,"ttl":"0s"}`:                 {OK: true, TTL: 1}, // 1 ns, because zero means unset
 		`{"allowed":true,"ttl":0}`:                    {OK: true, TTL: 1},
 		` {"categories":["render"], "allowed":true} `: {OK: true, Categories: []status.Category{"render"}},
 		`{"allowed":true,"categories":[]}`:            {OK: true, Categories: []status.Category{}},
@@ -75,7 +75,7 @@ func TestParseConversations(t *testing.T) {
 		`{"conversations":[]}`:                   nil,
 		`{"conversations":null}`:                 nil,
 		`{"conversations":["c2",7]}`:             {"c2", "7"},
-		`{"conversations":["a.b","c2","c3",{}]}`: {"c2", "c3"}, // the first three, of which one can be none
+		`{"conversations":["a.b","c2","c3",{}]}`: {"c2", "c3"}, // the first three, minus the invalid id
 	} {
 		if got, err := wire.ParseConversations([]byte(text), 3); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s is %v, %v, want %v", text, got, err, want)
@@ -108,8 +108,8 @@ func TestParseChange(t *testing.T) {
 	}
 }
 
-// Whatever a team's directory sends: what is taken is well-formed, and beside an error
-// there is nothing that lets anybody in.
+// Any accepted message is well-formed, and a parse error never comes with a result that grants
+// access.
 func FuzzParseMessages(f *testing.F) {
 	for _, text := range []string{
 		`{"allowed":true,"ttl":"30s","categories":["render"]}`, `{"allowed":true,"ttl":0.5}`, `{"conversations":["c1",7]}`,
@@ -119,15 +119,15 @@ func FuzzParseMessages(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if a, err := wire.ParseReply(data); a.TTL < 0 || err != nil && !reflect.DeepEqual(a, directory.Reply{}) {
-			t.Fatalf("%q is the answer %+v, %v", data, a, err)
+			t.Fatalf("%q parsed as reply %+v, %v", data, a, err)
 		}
 		ids, err := wire.ParseConversations(data, 10)
 		if len(ids) > 10 || err != nil && ids != nil {
-			t.Fatalf("%q is the conversations %v, %v", data, ids, err)
+			t.Fatalf("%q parsed as conversations %v, %v", data, ids, err)
 		}
 		c, err := wire.ParseChange(data)
 		if err != nil && !c.Everything() {
-			t.Fatalf("%q: %+v beside an error", data, c)
+			t.Fatalf("%q: got %+v with an error", data, c)
 		}
 		if c.Conversation != "" {
 			ids = append(ids, c.Conversation)
