@@ -40,12 +40,12 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 // Subscribers returns a conversation and its subscribers. The subscribers are nil if the
 // replying node has no gateway.
 func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (admin.ConversationResponse, error) {
-	return ask[admin.ConversationResponse](ctx, c, "conversation.show", admin.ShowRequest{ID: id})
+	return call[admin.ConversationResponse](ctx, c, "conversation.show", admin.ShowRequest{ID: id})
 }
 
 // Nodes returns all known nodes, including unreachable ones, ordered by name.
 func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
-	reply, err := ask[admin.NodesResponse](ctx, c, "node.list", struct{}{})
+	reply, err := call[admin.NodesResponse](ctx, c, "node.list", struct{}{})
 	return reply.Nodes, err
 }
 
@@ -67,34 +67,34 @@ func (c *Client) Sessions(ctx context.Context, user status.UserID) (list []sessi
 
 // Kick closes the user's sessions on all nodes that reply.
 func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (admin.KickResponse, error) {
-	return ask[admin.KickResponse](ctx, c, "session.kick", admin.KickRequest{User: user, Reason: reason})
+	return call[admin.KickResponse](ctx, c, "session.kick", admin.KickRequest{User: user, Reason: reason})
 }
 
 // Why explains the current access decision for q.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
-	return ask[session.Explanation](ctx, c, "why", q)
+	return call[session.Explanation](ctx, c, "why", q)
 }
 
 // CreateKey registers a public key as a named key. It is idempotent.
 func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyInfo, error) {
-	reply, err := ask[admin.KeyResponse](ctx, c, "key.create", r)
+	reply, err := call[admin.KeyResponse](ctx, c, "key.create", r)
 	return reply.Key, err
 }
 
 // CreateBearerKey creates a named key with a bearer token, which the server does not keep.
 func (c *Client) CreateBearerKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyTokenResponse, error) {
 	r.Bearer = true
-	return ask[admin.KeyTokenResponse](ctx, c, "key.create", r)
+	return call[admin.KeyTokenResponse](ctx, c, "key.create", r)
 }
 
 // RotateKey replaces the bearer token of a named or built-in key on all nodes.
 func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResponse, error) {
-	return ask[admin.KeyTokenResponse](ctx, c, "key.rotate", admin.RotateKeyRequest{Name: name})
+	return call[admin.KeyTokenResponse](ctx, c, "key.rotate", admin.RotateKeyRequest{Name: name})
 }
 
 // EndKey revokes a named key and closes its connections on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
-	reply, err := ask[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
+	reply, err := call[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
 	return reply.Key, err
 }
 
@@ -127,7 +127,7 @@ func (c *Client) Remove(ctx context.Context, id status.ConversationID, member st
 
 // Delete removes a conversation and its statuses, and returns the number of purged statuses.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
-	reply, err := ask[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
+	reply, err := call[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
 	return reply.Purged, err
 }
 
@@ -138,11 +138,11 @@ func (c *Client) List(ctx context.Context, owner status.UserID) ([]directory.Con
 }
 
 func (c *Client) callConversation(ctx context.Context, subject string, request any) (directory.Conversation, error) {
-	reply, err := ask[admin.ConversationResponse](ctx, c, subject, request)
+	reply, err := call[admin.ConversationResponse](ctx, c, subject, request)
 	return reply.Conversation, err
 }
 
-func ask[A any](ctx context.Context, c *Client, subject string, request any) (reply A, err error) {
+func call[A any](ctx context.Context, c *Client, subject string, request any) (reply A, err error) {
 	err = c.caller.Call(ctx, subject, request, &reply)
 	return reply, err
 }

@@ -8,5 +8,5 @@ import (
 
 // WhyToken explains why a login with the token would be accepted or refused now.
 func (c *Client) WhyToken(ctx context.Context, token string) (session.Explanation, error) {
-	return ask[session.Explanation](ctx, c, "why", map[string]string{"token": token})
+	return call[session.Explanation](ctx, c, "why", map[string]string{"token": token})
 }

@@ -54,7 +54,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		to.audit(s.Audit())
 	}
 	if s.Checkpoints != nil {
-		to.marks(s.Checkpoints())
+		to.checkpoints(s.Checkpoints())
 	}
 	if s.Runs != nil {
 		to.runs(s.Runs())
@@ -66,8 +66,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		to.storage(s.Storage())
 	}
 	if s.CertificateExpiry != nil {
-		if end := s.CertificateExpiry(); !end.IsZero() {
-			to.gauge("statuswire_certificate_end_timestamp_seconds", "Expiry of the HTTP listener's certificate, in Unix seconds; absent without TLS.").set(float64(end.Unix()))
+		if expiry := s.CertificateExpiry(); !expiry.IsZero() {
+			to.gauge("statuswire_certificate_end_timestamp_seconds", "Expiry of the HTTP listener's certificate, in Unix seconds; absent without TLS.").set(float64(expiry.Unix()))
 		}
 	}
 	if s.Nodes != nil {

@@ -19,9 +19,9 @@ func (to emitter) nodes(s NodeStats) {
 
 func (to emitter) directory(s DirectoryStats) {
 	to.gauge("statuswire_directory_up", "1 if the directory backend responds, else 0; absent unless directory.kind is http.").set(boolToFloat(!s.Down))
-	directoryQuestions := to.counter("statuswire_directory_questions_total", "Directory backend requests, by result: answered or failed.", "result")
-	directoryQuestions.set(float64(s.Answered), "answered")
-	directoryQuestions.set(float64(s.Failed), "failed")
+	requests := to.counter("statuswire_directory_questions_total", "Directory backend requests, by result: answered or failed.", "result")
+	requests.set(float64(s.Answered), "answered")
+	requests.set(float64(s.Failed), "failed")
 }
 
 func (to emitter) gateway(s GatewayStats) {
@@ -58,10 +58,10 @@ func (to emitter) fanout(s FanoutStats) {
 }
 
 func (to emitter) callout(s CalloutStats) {
-	verdicts := to.counter("statuswire_callout_verdicts_total", "Login decisions, by verdict.", "verdict")
-	verdicts.set(float64(s.Granted), "granted")
+	decisions := to.counter("statuswire_callout_verdicts_total", "Login decisions, by verdict.", "verdict")
+	decisions.set(float64(s.Granted), "granted")
 	for cause, n := range s.Denied {
-		verdicts.set(float64(n), cause)
+		decisions.set(float64(n), cause)
 	}
 	to.counter("statuswire_callout_foreign_total", "Ignored login requests from other nodes.").set(float64(s.Foreign))
 	to.gauge("statuswire_callout_queued", "Login requests waiting for a worker.").set(float64(s.Queued))
@@ -75,8 +75,8 @@ func (to emitter) broadcaster(s BroadcasterStats) {
 	publishes.set(float64(s.Forwarded), "forwarded")
 	publishes.set(float64(s.Dropped), "dropped")
 	for _, e := range status.Errors() {
-		n, been := s.Refused[e.Name]
-		if been || e.Error.ErrCode <= status.ErrOverloaded.ErrCode {
+		n, seen := s.Refused[e.Name]
+		if seen || e.Error.ErrCode <= status.ErrOverloaded.ErrCode {
 			publishes.set(float64(n), e.Name)
 		}
 	}
@@ -107,10 +107,10 @@ func (to emitter) audit(s AuditStats) {
 	to.gauge("statuswire_audit_admin_waiting", "Records queued for AUDIT_ADMIN.").set(float64(s.Acts.Waiting))
 }
 
-func (to emitter) marks(s CheckpointStats) {
-	marksKept := to.gauge("statuswire_marks", "Resumable connections with checkpoints, open or recently closed.", "state")
-	marksKept.set(float64(s.Keys-s.Away), "open")
-	marksKept.set(float64(s.Away), "ended")
+func (to emitter) checkpoints(s CheckpointStats) {
+	count := to.gauge("statuswire_marks", "Resumable connections with checkpoints, open or recently closed.", "state")
+	count.set(float64(s.Keys-s.Away), "open")
+	count.set(float64(s.Away), "ended")
 	to.gauge("statuswire_marks_bytes", "Estimated memory used by checkpoints.").set(float64(s.Bytes))
 	to.counter("statuswire_marks_forgotten_total", "Closed connections whose checkpoints were evicted early for lack of capacity.").set(float64(s.Forgotten))
 	to.counter("statuswire_marks_refused_total", "Connections and subscriptions not resumable for lack of capacity.").set(float64(s.Refused))
