@@ -50,7 +50,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	if a.opts.AdminHTTP == AdminOnHTTP {
 		return nil
 	}
-	store, err := a.followCertificate(ctx, a.opts.AdminTLS)
+	store, err := a.watchCertificate(ctx, a.opts.AdminTLS)
 	if err != nil {
 		return err
 	}
@@ -62,9 +62,9 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	}
 	a.adminAddr = listener.Addr()
 	// Back ends use this listener, so it draws on the descriptors reserved for services.
-	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: a.opts.descriptors().Services / 2}, Spare: 8})
-	stop := httpconn.Serve(connections.Listener(listener, secure(store)), a.httpServer(http.HandlerFunc(a.serveAdmin), maxHeadBytes), connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
-	a.steps.add("close the admin listener", soon(stop))
+	connections := httpconn.New(httpconn.Options{Total: limit.Rule{Value: a.opts.descriptorBudget().Services / 2}, Spare: 8})
+	stop := httpconn.Serve(connections.Listener(listener, tlsWrapper(store)), a.httpServer(http.HandlerFunc(a.serveAdmin), baseHeaderBytes), connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
+	a.steps.add("close the admin listener", stopQuickly(stop))
 	return nil
 }
 

@@ -83,7 +83,7 @@ func (c adminCaller) want(t *testing.T, request, body string, code int, part str
 }
 
 // as creates a key and returns a caller with its token.
-func (c adminCaller) as(t *testing.T, name, role string) adminCaller {
+func (c adminCaller) withNewKey(t *testing.T, name, role string) adminCaller {
 	t.Helper()
 	var created struct{ Token string }
 	reply := c.want(t, "POST /keys", fmt.Sprintf(`{"name":%q,"role":%q}`, name, role), 201, `"token"`)
@@ -95,7 +95,7 @@ func (c adminCaller) as(t *testing.T, name, role string) adminCaller {
 }
 
 // pages follows the cursors of a list, and returns one field of each item.
-func (c adminCaller) pages(t *testing.T, path, list, field string) (values []string) {
+func (c adminCaller) collectPages(t *testing.T, path, list, field string) (values []string) {
 	t.Helper()
 	for cursor := ""; len(values) < 1000; {
 		var page map[string]any
@@ -118,7 +118,7 @@ func (c adminCaller) pages(t *testing.T, path, list, field string) (values []str
 
 func (c adminCaller) wantPages(t *testing.T, path, list, field, want string) {
 	t.Helper()
-	if got := strings.Join(c.pages(t, path, list, field), " "); got != want {
+	if got := strings.Join(c.collectPages(t, path, list, field), " "); got != want {
 		t.Errorf("%s: %s, want %s", path, got, want)
 	}
 }
@@ -127,7 +127,7 @@ func TestAdminAPI(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a, operator := startAdminAPI(t, app.Options{DataDir: dir})
-	manager := operator.as(t, "backend", "manager")
+	manager := operator.withNewKey(t, "backend", "manager")
 
 	t.Run("conversations", func(t *testing.T) {
 		for _, step := range []struct {
@@ -240,7 +240,7 @@ func TestAdminAPI(t *testing.T) {
 	})
 
 	t.Run("keys", func(t *testing.T) {
-		viewer, self := operator.as(t, "eyes", "viewer"), operator.as(t, "self", "operator")
+		viewer, self := operator.withNewKey(t, "eyes", "viewer"), operator.withNewKey(t, "self", "operator")
 		viewer.wantPages(t, "/keys?limit=2", "keys", "name", "operator service system backend eyes self")
 		viewer.want(t, "GET /whoami", "", 200, `"name":"eyes","role":"viewer"`)
 		viewer.want(t, "POST /rpc/conversation.put", `{"id":"v","owner":"v"}`, 403, "role viewer")
@@ -280,7 +280,7 @@ func TestAdminAPI(t *testing.T) {
 		await := func(path, field, want string) {
 			t.Helper()
 			for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-				got := strings.Join(operator.pages(t, path, "records", field), " ")
+				got := strings.Join(operator.collectPages(t, path, "records", field), " ")
 				if got == want {
 					return
 				}
@@ -353,7 +353,7 @@ func TestAdminListener(t *testing.T) {
 	})
 }
 
-func TestAPublicAdminAPIWithoutTLSIsWarnedOf(t *testing.T) {
+func TestPublicAdminAPIWithoutTLSWarns(t *testing.T) {
 	t.Parallel()
 	files := certificate.Files{Cert: "cert.pem", Key: "key.pem"}
 	for i, tt := range []struct {

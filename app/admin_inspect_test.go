@@ -83,7 +83,7 @@ func (c adminCaller) sequences(t *testing.T, path string) (all []uint64) {
 func TestAdminAPIInspection(t *testing.T) {
 	t.Parallel()
 	s := startRunsServer(t, app.Options{})
-	operator, viewer, manager := s.operator.as(t, "olga", "operator"), s.operator.as(t, "vera", "viewer"), s.operator.as(t, "backend", "manager")
+	operator, viewer, manager := s.operator.withNewKey(t, "olga", "operator"), s.operator.withNewKey(t, "vera", "viewer"), s.operator.withNewKey(t, "backend", "manager")
 
 	t.Run("conversation search", func(t *testing.T) {
 		manager.want(t, "POST /imports", `[{"id":"Build-1","owner":"ida"},{"id":"build-2","owner":"joe","members":["ida"]},
@@ -105,8 +105,8 @@ func TestAdminAPIInspection(t *testing.T) {
 	})
 
 	t.Run("sessions, presence, overview and diagnosis", func(t *testing.T) {
-		const ofBob = "/diagnosis?user=bob&conversation=c"
-		viewer.want(t, "GET "+ofBob, "", 200, `"finding":"not_connected"`)
+		const bobDiagnosis = "/diagnosis?user=bob&conversation=c"
+		viewer.want(t, "GET "+bobDiagnosis, "", 200, `"finding":"not_connected"`)
 		s.alice.listen(t, "/c/events")
 		s.bob.listen(t, "/c/events?categories=tool")
 		viewer.await(t, "/conversations/c/presence", `"total":2`)
@@ -115,9 +115,9 @@ func TestAdminAPIInspection(t *testing.T) {
 		viewer.wantPages(t, "/sessions?limit=1&q=OB", "sessions", "user", "bob")
 		viewer.wantPages(t, "/sessions?conversation=z", "sessions", "user", "")
 
-		viewer.await(t, ofBob, `"finding":"subscribed"`)
-		viewer.await(t, ofBob+"&category=engine", `"finding":"not_subscribed"`)
-		viewer.want(t, "GET "+ofBob, "", 200, `"limits":[{"step":"limits"`)
+		viewer.await(t, bobDiagnosis, `"finding":"subscribed"`)
+		viewer.await(t, bobDiagnosis+"&category=engine", `"finding":"not_subscribed"`)
+		viewer.want(t, "GET "+bobDiagnosis, "", 200, `"limits":[{"step":"limits"`)
 		viewer.await(t, "/diagnosis?user=alice&conversation=c&category=engine", `"finding":"subscribed"`)
 		viewer.want(t, "GET /diagnosis?user=bob&conversation=none", "", 200, `status.none.*: there is no conversation`)
 		s.eve.want(t, "GET /c/events", "", 404, "")
@@ -139,11 +139,11 @@ func TestAdminAPIInspection(t *testing.T) {
 		}
 
 		operator.want(t, "DELETE /users/bob/sessions", "", 200, `"kicked":1`)
-		viewer.await(t, ofBob, `"kind":"kicked"`)
+		viewer.await(t, bobDiagnosis, `"kind":"kicked"`)
 		operator.want(t, "POST /revocations", `{"user":"bob"}`, 200, "")
-		viewer.await(t, ofBob, "the client needs a newer one")
+		viewer.await(t, bobDiagnosis, "the client needs a newer one")
 		operator.want(t, "PUT /users/bob/block", `{"reason":"spam"}`, 200, "")
-		viewer.want(t, "GET "+ofBob, "", 200, `"finding":"blocked"`)
+		viewer.want(t, "GET "+bobDiagnosis, "", 200, `"finding":"blocked"`)
 		viewer.want(t, "GET /users/bob", "", 200, `"reason":"spam"`)
 		viewer.want(t, "GET /users/alice", "", 200, `{"user":"alice"}`)
 	})
@@ -302,12 +302,12 @@ func TestAdminAPIInspection(t *testing.T) {
 	})
 }
 
-func TestAViewerCanChangeNothing(t *testing.T) {
+func TestViewerRoleIsReadOnly(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a, operator := startAdminAPI(t, app.Options{DataDir: dir})
 	operator.want(t, "PUT /conversations/x", `{"owner":"x"}`, 201, "")
-	viewer := operator.as(t, "vera", "viewer")
+	viewer := operator.withNewKey(t, "vera", "viewer")
 	allowed := func(request string, want bool) {
 		t.Helper()
 		if code, reply := viewer.do(t, request, "{}"); (code != http.StatusForbidden) != want || code == http.StatusUnauthorized {

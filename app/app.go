@@ -74,54 +74,54 @@ var (
 
 // App is one Statuswire process. It has one life: Start once, then Stop.
 type App struct {
-	opts  Options
-	log   *slog.Logger      // of all parts; it goes through noise
-	noise *loglimit.Handler // rate-limits lines that unauthenticated clients can trigger
-	keys  *keys.Set
+	opts       Options
+	log        *slog.Logger      // of all parts; it goes through noise
+	logLimiter *loglimit.Handler // rate-limits lines that unauthenticated clients can trigger
+	keys       *keys.Set
 
 	// gatewayUp is true from when the gateway can be told of changes.
 	gatewayUp atomic.Bool
 	// calloutUp is true from when the callout can be told of changes of keys.
 	calloutUp atomic.Bool
 
-	engine        *engine.Engine
-	readiness     *readiness.Readiness
-	storage       *watchdog.Watchdog
-	peers         *peers.Peers
-	quorum        *quorum.Watcher // nil without a cluster
-	directory     keeper
-	conversations *kv.Directory       // the directory, when it is in the server; else nil
-	elsewhere     *external.Directory // the directory, when it is a team's own; else nil
-	durable       *durable.Streams
-	keyring       *keyring.Ring
-	keyGuard      *keyguard.Guard
-	bearer        *bearer.Authenticator
-	revocations   *revocation.List
-	sessions      *session.Registry
-	links         *calloutconn.Dialer
-	fanout        *fanout.Fanout
-	latest        *latest.Hub
-	known         func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
-	verifier      *identity.Verifier                    // nil with Options.ExternalCallout
-	callout       *authcallout.Service                  // nil with Options.ExternalCallout
-	witness       *authcallout.Witness                  // only then
-	broadcaster   *broadcaster.Broadcaster
-	runs          *runs.Service
-	edge          *edge.Service
-	audit         *audit.Recorder
-	presence      *presence.Tracker
-	metrics       *metrics.Metrics
-	tracing       *tracing.Tracer // nil when tracing is off
-	marks         *checkpoint.Store
-	markKeeper    *checkpoint.Keeper
-	gateway       *gateway.Gateway
-	demo          *demoRun
-	early         early
-	httpAddr      net.Addr
-	metricsAddr   net.Addr           // nil when they have no listener of their own
-	adminAPI      *adminhttp.API     // nil with AdminNone
-	adminAddr     net.Addr           // nil when it has no listener of its own
-	certificate   *certificate.Store // nil without TLS
+	engine            *engine.Engine
+	readiness         *readiness.Readiness
+	storage           *watchdog.Watchdog
+	peers             *peers.Peers
+	quorum            *quorum.Watcher // nil without a cluster
+	directory         directoryBackend
+	conversations     *kv.Directory       // the directory, when it is in the server; else nil
+	externalDirectory *external.Directory // the directory, when it is a team's own; else nil
+	durable           *durable.Streams
+	keyring           *keyring.Ring
+	keyGuard          *keyguard.Guard
+	bearer            *bearer.Authenticator
+	revocations       *revocation.List
+	sessions          *session.Registry
+	calloutConns      *calloutconn.Dialer
+	fanout            *fanout.Fanout
+	latest            *latest.Hub
+	awaitAccessData   func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
+	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
+	callout           *authcallout.Service                  // nil with Options.ExternalCallout
+	calloutObserver   *authcallout.Witness                  // only then
+	broadcaster       *broadcaster.Broadcaster
+	runs              *runs.Service
+	edge              *edge.Service
+	audit             *audit.Recorder
+	presence          *presence.Tracker
+	metrics           *metrics.Metrics
+	tracing           *tracing.Tracer // nil when tracing is off
+	checkpoints       *checkpoint.Store
+	checkpointKeeper  *checkpoint.Keeper
+	gateway           *gateway.Gateway
+	demo              *demoRun
+	startup           startupServer
+	httpAddr          net.Addr
+	metricsAddr       net.Addr           // nil when they have no listener of their own
+	adminAPI          *adminhttp.API     // nil with AdminNone
+	adminAddr         net.Addr           // nil when it has no listener of its own
+	certificate       *certificate.Store // nil without TLS
 
 	mu      sync.Mutex // held while starting or stopping; guards started, steps
 	started bool
@@ -146,10 +146,10 @@ func New(opts Options) (*App, error) {
 	if opts.ProxyProtocol && len(opts.Gateway.TrustedProxies) == 0 {
 		return nil, errors.New("ProxyProtocol without TrustedProxies: list the proxies that send PROXY headers")
 	}
-	asked := opts
+	requested := opts
 	opts.Token = opts.Token.ApplyDeprecated()
 	opts.Gateway.MaxControlLineBytes = min(opts.Gateway.MaxControlLineBytes, gateway.MaxLineBytes)
-	if err := opts.shareDescriptors(); err != nil {
+	if err := opts.applyDescriptorBudget(); err != nil {
 		return nil, err
 	}
 	if err := datadir.Check(opts.DataDir); err != nil { // before any key is written
@@ -159,16 +159,16 @@ func New(opts Options) (*App, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &App{opts: opts, noise: loglimit.New(opts.Logger.Handler(), loglimit.Options{Network: limit.Network}), keys: set, sessions: session.NewRegistry()}
-	a.log = slog.New(a.noise)
-	asked.Report(a.log)
+	a := &App{opts: opts, logLimiter: loglimit.New(opts.Logger.Handler(), loglimit.Options{Network: limit.Network}), keys: set, sessions: session.NewRegistry()}
+	a.log = slog.New(a.logLimiter)
+	requested.Report(a.log)
 
 	engineOpts := opts.Engine
 	engineOpts.Keys = set
 	engineOpts.DataDir = opts.DataDir
 	engineOpts.Logger = a.log
 	engineOpts.ExternalCallout = opts.ExternalCallout
-	engineOpts.OnBoot = a.refuseStatuses
+	engineOpts.OnBoot = a.rejectStatuses
 	engineOpts.LineBytes = calloutconn.MaxConnectLineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
 		engineOpts.StoreDir = datadir.DefaultStore(opts.DataDir)
@@ -176,16 +176,16 @@ func New(opts Options) (*App, error) {
 	if a.engine, err = engine.New(engineOpts); err != nil {
 		return nil, err
 	}
-	a.links = calloutconn.New(a.engine, a.sessions, calloutconn.Options{
+	a.calloutConns = calloutconn.New(a.engine, a.sessions, calloutconn.Options{
 		Authority: session.Authority{Issuer: a.engine.CalloutIssuer(), Account: natsconf.AccountStatus},
 		External:  opts.ExternalCallout,
 	})
-	if err := a.makeStorage(); err != nil {
+	if err := a.initStorageWatchdog(); err != nil {
 		return nil, err
 	}
-	a.makeQuorum()
-	a.makeReadiness()
-	a.metrics = a.makeMetrics()
+	a.initQuorumMonitor()
+	a.initReadiness()
+	a.metrics = a.newMetrics()
 	if opts.Demo {
 		a.demo = newDemo(a)
 	}
@@ -202,17 +202,17 @@ func (a *App) Start(ctx context.Context) error {
 		return ErrStarted
 	}
 	a.started = true
-	for _, part := range []struct {
+	for _, component := range []struct {
 		name  string
 		start func(context.Context) error
 	}{
 		{"certificate", a.startCertificate},
-		{"HTTP listener", a.startEarly},
+		{"HTTP listener", a.startStartupServer},
 		{"NATS server", a.startEngine},
 		{"tracing", a.startTracing},
 		{"recovery of an interrupted restore", a.resumeRestore},
 		{"peer messaging", a.startPeers},
-		{"check for lost writes", a.checkPowerCut},
+		{"check for lost writes", a.checkPowerLoss},
 		{"directory", a.startDirectory},
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
@@ -221,9 +221,9 @@ func (a *App) Start(ctx context.Context) error {
 		{"fan-out", a.startFanout},
 		{"presence", a.startPresence},
 		{"broadcaster", a.startBroadcaster},
-		{"recovery of runs after lost writes", a.reloadRunsAfterPowerCut},
+		{"recovery of runs after lost writes", a.reloadRunsAfterPowerLoss},
 		{"edge", a.startEdge},
-		{"checkpoint store", a.startMarks},
+		{"checkpoint store", a.startCheckpoints},
 		{"gateway", a.startGateway},
 		{"admin", a.startAdmin},
 		{"consumer service", a.startConsumers},
@@ -233,14 +233,14 @@ func (a *App) Start(ctx context.Context) error {
 		{"metrics listener", a.startMetrics},
 		{"admin API", a.startAdminHTTP},
 		{"HTTP server", a.startHTTP},
-		{"endpoints", a.announce},
+		{"endpoints", a.markReady},
 	} {
-		if err := part.start(ctx); err != nil {
-			undone := a.undo(context.WithoutCancel(ctx))
-			if ctx.Err() != nil && undone == nil { // what it has broken off is no fault
+		if err := component.start(ctx); err != nil {
+			stopErr := a.stopComponents(context.WithoutCancel(ctx))
+			if ctx.Err() != nil && stopErr == nil { // what it has broken off is no fault
 				return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
 			}
-			return errors.Join(fmt.Errorf("start the %s: %w", part.name, err), undone)
+			return errors.Join(fmt.Errorf("start the %s: %w", component.name, err), stopErr)
 		}
 	}
 	return nil
@@ -257,11 +257,11 @@ func (a *App) Stop(ctx context.Context) error {
 		a.engine.HangUp() // no server will answer any more: nobody waits for it
 	default:
 	}
-	return a.undo(ctx)
+	return a.stopComponents(ctx)
 }
 
-func (a *App) undo(ctx context.Context) error {
-	defer a.noise.Close()
+func (a *App) stopComponents(ctx context.Context) error {
+	defer a.logLimiter.Close()
 	return a.steps.run(ctx, a.opts.DrainTimeout, loglimit.Always(a.log))
 }
 
@@ -309,9 +309,9 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.Logger = a.log
 	opts.OnSequence = a.engine.SawSequence
 	opts.OnDelivered = a.traceDeliveries(a.onDelivered)
-	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.interest, a.engine.Routes
+	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.serverSubscriptions, a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // as long as a browser may come back
-	a.guard(&opts)
+	a.startFencing(&opts)
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
@@ -324,12 +324,12 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	}
 	opts := a.opts.Broadcaster
 	opts.Logger = a.log
-	opts.Storable = a.storable(engine.StreamStatus)
+	opts.Storable = a.storageCheck(engine.StreamStatus)
 	if err := a.startRuns(ctx, nc); err != nil {
 		return err
 	}
 	opts.Runs, opts.Hold = a.runs, a.keyGuard.Hold
-	a.early.takeStatuses()
+	a.startup.stopRejecting()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
 		return err
 	}
@@ -347,8 +347,8 @@ func (a *App) startAdmin(ctx context.Context) error {
 	}
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
-		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.keyAvailable,
-		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.evidence()}),
+		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
+		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.explainEvidence()}),
 		Members:    a.engine,
 		SyncPurges: a.syncPurges,
 		DeleteRuns: a.runs.Delete,
@@ -372,24 +372,24 @@ func (a *App) startGateway(ctx context.Context) error {
 	}
 	opts := a.opts.Gateway
 	opts.Node, opts.Logger = a.engine.Node(), a.log
-	verdicts, screen := a.verdicts()
+	decider, prevalidate := a.loginAuthority()
 	a.gateway, err = gateway.New(gateway.Deps{
-		Verdicts:  verdicts,
-		Links:     a.links,
+		Verdicts:  decider,
+		Links:     a.calloutConns,
 		Directory: a.directory,
 		Fanout:    a.fanout,
 		Latest:    a.latest,
-		Screen:    screen,
-		Blocked:   a.blocked,
+		Screen:    prevalidate,
+		Blocked:   a.blockedDenial,
 		Requests:  nc,
 		Edge:      a.edge,
 		Node:      a.engine.Node(),
-		Marks:     a.marks,
+		Marks:     a.checkpoints,
 		Presence:  a.presence,
 		Members:   a.presence.List,
 		Audit:     a.audit,
 		Metrics:   a.metrics,
-		Hear:      a.hearChanges(),
+		Hear:      a.directoryWebhook(),
 		Peers:     a.peers,
 	}, opts)
 	if err != nil {
@@ -404,7 +404,7 @@ func (a *App) startGateway(ctx context.Context) error {
 }
 
 // announce makes the process known: readiness, endpoints.json, the demo.
-func (a *App) announce(ctx context.Context) error {
+func (a *App) markReady(ctx context.Context) error {
 	a.peers.ListensAt(advertisedAddr(a.httpAddr))
 	a.readiness.SetServing(true)
 	a.steps.add("not ready", func(context.Context) error {

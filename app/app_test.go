@@ -71,7 +71,7 @@ func get(t *testing.T, url string) (*http.Response, string) {
 	return resp, string(body)
 }
 
-func TestStartAnnouncesItselfAndStopTakesItBack(t *testing.T) {
+func TestStartWritesEndpointsFileAndStopRemovesIt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir})
@@ -98,7 +98,7 @@ func TestStartAnnouncesItselfAndStopTakesItBack(t *testing.T) {
 	}
 }
 
-func TestALifeIsOnceStartedAndStoppedAsOftenAsYouLike(t *testing.T) {
+func TestAppStartsOnceAndStopIsIdempotent(t *testing.T) {
 	t.Parallel()
 	a := newApp(t, app.Options{})
 	stop(t, a) // without Start
@@ -114,7 +114,7 @@ func TestALifeIsOnceStartedAndStoppedAsOftenAsYouLike(t *testing.T) {
 	stop(t, b)
 }
 
-func TestConnectionsThatSayNothingDoNotHoldUpTheStop(t *testing.T) {
+func TestSilentConnectionsDoNotDelayStop(t *testing.T) {
 	t.Parallel()
 	testStopWithSilentConnections(t, testkit.WaitLimit)
 }
@@ -136,7 +136,7 @@ func testStopWithSilentConnections(t *testing.T, drainTimeout time.Duration) {
 	stop(t, a)
 }
 
-func TestTwoInstancesStandBesideEachOther(t *testing.T) {
+func TestTwoInstancesRunInOneProcess(t *testing.T) {
 	t.Parallel()
 	a, b := newApp(t, app.Options{}), newApp(t, app.Options{})
 	start(t, a)
@@ -146,7 +146,7 @@ func TestTwoInstancesStandBesideEachOther(t *testing.T) {
 	}
 }
 
-func TestAStartThatFailsHalfWayUndoesItself(t *testing.T) {
+func TestFailedStartCleansUp(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -167,7 +167,7 @@ func TestAStartThatFailsHalfWayUndoesItself(t *testing.T) {
 	start(t, b)
 }
 
-func TestTheDemoHandsOutTokensOnLoopbackOnly(t *testing.T) {
+func TestDemoRequiresLoopbackAddress(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{":8080", "0.0.0.0:8080", "192.0.2.1:8080", "example.com:8080"} {
 		if _, err := app.New(app.Options{DataDir: t.TempDir(), HTTP: addr, Demo: true}); err == nil || !strings.Contains(err.Error(), "loopback") {

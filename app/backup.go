@@ -13,7 +13,7 @@ import (
 func (a *App) resumeRestore(ctx context.Context) error {
 	resumed, err := backup.Resume(ctx, a.restoreDir(), a.engine.Connect, loglimit.Always(a.log))
 	if resumed {
-		a.forgetPast(ctx)
+		a.compactClusterMetadata(ctx)
 	}
 	return err
 }
@@ -22,7 +22,7 @@ func (a *App) restoreDir() string { return filepath.Join(a.opts.DataDir, "restor
 
 // startBackup lets operators take backups and restore them.
 func (a *App) startBackup(ctx context.Context) error {
-	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.restored, Sync: a.durable.Sync}
+	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.onRestored, Sync: a.durable.Sync}
 	var err error
 	if deps.Status, err = a.connect(natsconf.ComponentBackup); err != nil {
 		return err
@@ -43,14 +43,14 @@ func (a *App) startBackup(ctx context.Context) error {
 
 // restored has the parts of this node look at the streams again; those of others do so
 // within a second.
-func (a *App) restored(ctx context.Context) {
+func (a *App) onRestored(ctx context.Context) {
 	a.fanout.CheckEpoch()
 	a.runs.Reload()
-	a.awaitViews()
-	a.forgetPast(ctx)
+	a.awaitAccessCaches()
+	a.compactClusterMetadata(ctx)
 }
 
-func (a *App) forgetPast(ctx context.Context) {
+func (a *App) compactClusterMetadata(ctx context.Context) {
 	if err := a.engine.ForgetPast(ctx); err != nil {
 		a.log.Warn("failed to compact cluster metadata; a node that joins with an empty data directory within a minute may need a restart", "error", err)
 	}

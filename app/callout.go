@@ -10,7 +10,7 @@ import (
 
 func (a *App) startCallout(ctx context.Context) error {
 	if a.opts.ExternalCallout {
-		return a.startWitness(ctx)
+		return a.startCalloutObserver(ctx)
 	}
 	tokens := a.opts.Token.OrSharedSecret(a.keys.TokenSecret)
 	tokens.Logger = a.log
@@ -27,7 +27,7 @@ func (a *App) startCallout(ctx context.Context) error {
 	}
 	opts := a.opts.Callout
 	opts.Logger = a.log
-	opts.OnVerdict = a.onVerdict
+	opts.OnVerdict = a.onDecision
 	deps := authcallout.Deps{
 		ServerID:    a.engine.ServerID,
 		Issuer:      a.keys.Issuer,
@@ -49,14 +49,14 @@ func (a *App) startCallout(ctx context.Context) error {
 }
 
 // startWitness has the verdicts of somebody else's callout heard.
-func (a *App) startWitness(ctx context.Context) error {
+func (a *App) startCalloutObserver(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentCallout)
 	if err != nil {
 		return err
 	}
-	a.witness = authcallout.NewWitness(nc, authcallout.WitnessDeps{
+	a.calloutObserver = authcallout.NewWitness(nc, authcallout.WitnessDeps{
 		ServerID: a.engine.ServerID, Issuer: a.engine.CalloutIssuer(), Answers: natsconf.CalloutReplySubjects,
-		Sessions: a.sessions, OnVerdict: a.onVerdict,
+		Sessions: a.sessions, OnVerdict: a.onDecision,
 	})
-	return a.steps.start(ctx, a.witness, "stop observing the external callout")
+	return a.steps.start(ctx, a.calloutObserver, "stop observing the external callout")
 }

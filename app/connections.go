@@ -14,24 +14,24 @@ import (
 
 // partConns is how many connections the parts may have inside the process, which
 // nats-server counts with those over TCP though they take no descriptor.
-const partConns = 64
+const componentConns = 64
 
 // descriptors is how the process shares what it may open.
-func (o Options) descriptors() descriptors.Budget {
+func (o Options) descriptorBudget() descriptors.Budget {
 	return descriptors.Allocate(cmp.Or(o.Descriptors, descriptors.Available()))
 }
 
 // shareDescriptors sets how many connections there may be so that the streams have
 // descriptors left whoever comes.
-func (o *Options) shareDescriptors() error {
-	b := o.descriptors()
+func (o *Options) applyDescriptorBudget() error {
+	b := o.descriptorBudget()
 	if b.Clients < 1 {
 		return fmt.Errorf("the open file limit is %d, and the server itself needs %d: raise `ulimit -n` to %d or more",
 			b.Available, b.Available-b.Clients, 1024)
 	}
-	o.Gateway.Limits.Connections.Value = o.connections(b)
+	o.Gateway.Limits.Connections.Value = o.maxConnections(b)
 	o.Gateway.SpareConnections = b.Spare
-	o.Engine.MaxClients = b.Services + partConns + cmp.Or(o.Gateway.MaxVerdicts, gateway.DefaultOptions().MaxVerdicts)
+	o.Engine.MaxClients = b.Services + componentConns + cmp.Or(o.Gateway.MaxVerdicts, gateway.DefaultOptions().MaxVerdicts)
 	if o.Gateway.KeepLinks {
 		o.Engine.MaxClients += o.Gateway.Limits.Connections.Value
 	}
@@ -40,7 +40,7 @@ func (o *Options) shareDescriptors() error {
 
 // connections is how many HTTP connections there may be: what is set, as far as it
 // reaches.
-func (o Options) connections(b descriptors.Budget) int {
+func (o Options) maxConnections(b descriptors.Budget) int {
 	if set := o.Gateway.Limits.Connections.Value; set > 0 {
 		return min(set, b.Clients)
 	}
@@ -50,8 +50,8 @@ func (o Options) connections(b descriptors.Budget) int {
 // Report tells an operator what follows from the options on this machine, and warns
 // of what is legal but hardly meant. It changes nothing.
 func (o Options) Report(log *slog.Logger) {
-	b := o.descriptors()
-	log.Info("client connection limit", "limit", o.connections(b),
+	b := o.descriptorBudget()
+	log.Info("client connection limit", "limit", o.maxConnections(b),
 		"descriptors", b.Available, "reserved", b.Available-b.Clients)
 	if pair, err := certificate.Read(o.TLS.Files); o.TLS.Enabled() && err == nil {
 		log.Info("certificate", "file", o.TLS.Cert, "names", pair.Names(), "ends", pair.Leaf.NotAfter)
@@ -65,7 +65,7 @@ func (o Options) Report(log *slog.Logger) {
 }
 
 func (o Options) warnings() (all []error) {
-	b := o.descriptors()
+	b := o.descriptorBudget()
 	if set := o.Gateway.Limits.Connections.Value; set > b.Clients {
 		all = append(all, fmt.Errorf("limits.connections is %d, but the open file limit of %d allows only %d client connections: raise `ulimit -n` to %d",
 			set, b.Available, max(0, b.Clients), descriptors.Needed(set)))

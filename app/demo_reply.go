@@ -18,12 +18,12 @@ import (
 
 const (
 	wordsPerDelta = 2
-	deltaEvery    = 200 * time.Millisecond
+	deltaInterval = 200 * time.Millisecond
 	// approvalWait is long, so that an unattended demo publishes few deltas.
-	approvalWait = 2 * time.Minute
-	betweenRuns  = 4 * time.Second
+	approvalTimeout = 2 * time.Minute
+	runPause        = 4 * time.Second
 	// endWait bounds how long ending a run may delay the server's shutdown.
-	endWait = time.Second
+	endRunTimeout = time.Second
 )
 
 var errDemoStopped = errors.New("the demo server stopped")
@@ -38,12 +38,12 @@ var demoDraft = []struct{ progress, text string }{
 
 // playReplies plays one run after another until ctx ends. Each streams a reply to a customer, reports
 // its progress and asks for approval. A user can cancel it. Errors go to failed.
-func playReplies(ctx context.Context, publisher *broadcaster.Publisher, failed func(error)) {
+func playReplies(ctx context.Context, publisher *broadcaster.Publisher, onError func(error)) {
 	for {
 		if err := playReply(ctx, publisher); err != nil && ctx.Err() == nil {
-			failed(err)
+			onError(err)
 		}
-		if !pause.For(ctx.Done(), betweenRuns) {
+		if !pause.For(ctx.Done(), runPause) {
 			return
 		}
 	}
@@ -57,7 +57,7 @@ func playReply(ctx context.Context, publisher *broadcaster.Publisher) error {
 	result, cause := writeReply(run)
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), endWait)
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), endRunTimeout)
 		defer cancel()
 		cause = errDemoStopped
 	}
@@ -75,7 +75,7 @@ func writeReply(run *broadcaster.Run) (string, error) {
 			return "", err
 		}
 	}
-	waiting, cancel := context.WithTimeout(ctx, approvalWait)
+	waiting, cancel := context.WithTimeout(ctx, approvalTimeout)
 	defer cancel()
 	answer, err := run.Ask(waiting, "Send this reply and refund 12 euros?", "Approve", "Reject")
 	switch {
@@ -92,7 +92,7 @@ func writeReply(run *broadcaster.Run) (string, error) {
 // streamWords writes a text a few words at a time, as a language model does.
 func streamWords(ctx context.Context, part io.Writer, text string) error {
 	for words := range slices.Chunk(strings.SplitAfter(text, " "), wordsPerDelta) {
-		if !pause.For(ctx.Done(), deltaEvery) {
+		if !pause.For(ctx.Done(), deltaInterval) {
 			return context.Cause(ctx)
 		}
 		if _, err := io.WriteString(part, strings.Join(words, "")); err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // The outside programs in test/compat show that these options take effect.
-func TestDeprecatedOptionsThatCannotApplyAreErrors(t *testing.T) {
+func TestInapplicableDeprecatedOptionsAreErrors(t *testing.T) {
 	t.Parallel()
 	o := app.Options{DataDir: t.TempDir()}
 	o.Engine.Replicas = 3 //lint:ignore SA1019 it is under test

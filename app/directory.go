@@ -21,7 +21,7 @@ import (
 )
 
 // keeper is a directory of any kind.
-type keeper interface {
+type directoryBackend interface {
 	admin.Directory
 	authcallout.Directory
 	edge.Directory
@@ -36,25 +36,25 @@ func (a *App) startDirectory(ctx context.Context) error {
 	if a.opts.Directory.Elsewhere() {
 		a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.ComponentDirectoryClient) }
 		var err error
-		if a.elsewhere, err = external.New(a.opts.Directory, a.log); err != nil {
+		if a.externalDirectory, err = external.New(a.opts.Directory, a.log); err != nil {
 			return err
 		}
-		return a.keep(ctx, a.elsewhere)
+		return a.useDirectory(ctx, a.externalDirectory)
 	}
 	nc, err := a.connect(natsconf.ComponentDirectory)
 	if err != nil {
 		return err
 	}
 	a.conversations = kv.New(nc, kv.Options{
-		CheckWritable: a.storable(engine.BucketStream(engine.BucketDirectory)),
+		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketDirectory)),
 		Sync:          a.durable.Sync,
 		Peers:         clusteradmin.PeerWriters(a.peers, engine.BucketDirectory),
 		Logger:        a.log,
 	})
-	return a.keep(ctx, a.conversations)
+	return a.useDirectory(ctx, a.conversations)
 }
 
-func (a *App) keep(ctx context.Context, d keeper) error {
+func (a *App) useDirectory(ctx context.Context, d directoryBackend) error {
 	a.directory = d
 	d.OnChange(a.accessChanged)
 	a.steps.add("stop the directory", d.Stop)
@@ -63,14 +63,14 @@ func (a *App) keep(ctx context.Context, d keeper) error {
 
 // hearChanges is what takes in a change that a back end posts to this node, for all nodes;
 // nil when the directory hears of changes in another way.
-func (a *App) hearChanges() func(http.Header, []byte) error {
-	hear := a.elsewhere.WebhookHandler()
-	if hear == nil {
+func (a *App) directoryWebhook() func(http.Header, []byte) error {
+	receive := a.externalDirectory.WebhookHandler()
+	if receive == nil {
 		return nil
 	}
-	others := clusteradmin.NewChangeNotifier(a.peers, a.elsewhere.Changed)
-	a.steps.add("stop forwarding directory changes", others.Stop)
-	return others.WrapWebhook(hear)
+	forwarder := clusteradmin.NewChangeNotifier(a.peers, a.externalDirectory.Changed)
+	a.steps.add("stop forwarding directory changes", forwarder.Stop)
+	return forwarder.WrapWebhook(receive)
 }
 
 // directoryReady is nil while the directory in the server follows its bucket. One that is
@@ -82,8 +82,8 @@ func (a *App) directoryReady() error {
 	return nil
 }
 
-func (a *App) evidence() gateway.Evidence {
-	e := gateway.Evidence{Grant: a.preview(), Blocked: a.blocked, TokensSince: a.revocations.IssuedAtCutoff}
+func (a *App) explainEvidence() gateway.Evidence {
+	e := gateway.Evidence{Grant: a.grantPreviewer(), Blocked: a.blockedDenial, TokensSince: a.revocations.IssuedAtCutoff}
 	if a.conversations != nil {
 		e.Conversation = a.conversations.Conversation
 	}

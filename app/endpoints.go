@@ -29,7 +29,7 @@ func (a *App) Endpoints() Endpoints {
 	host := dialableAddr(a.httpAddr)
 	e := Endpoints{HTTP: "http://" + host, WS: "ws://" + host, NATS: a.engine.ClientURL()}
 	if local, err := netip.ParseAddrPort(host); err == nil {
-		e.ProxyProtocol = a.opts.ProxyProtocol && a.trusts(local.Addr())
+		e.ProxyProtocol = a.opts.ProxyProtocol && a.isTrustedProxy(local.Addr())
 	}
 	if a.opts.TLS.Enabled() {
 		e.HTTP, e.WS = "https://"+host, "wss://"+host

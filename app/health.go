@@ -19,7 +19,7 @@ import (
 
 // makeStorage makes the watch over the streams. What asks it before it is started
 // hears that all is well.
-func (a *App) makeStorage() (err error) {
+func (a *App) initStorageWatchdog() (err error) {
 	opts := a.opts.Storage
 	opts.Logger = a.log
 	opts.OnChange = a.storageChanged
@@ -29,7 +29,7 @@ func (a *App) makeStorage() (err error) {
 
 // storable says whether a stream can store, for the part that writes to it. In a cluster
 // others do while the disk of this server is full.
-func (a *App) storable(stream string) func() error {
+func (a *App) storageCheck(stream string) func() error {
 	return func() error {
 		if a.quorum == nil {
 			return a.storage.Fault(stream)
@@ -62,7 +62,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 		a.fanout.CheckEpoch()
 	}
 	a.runs.Reload()
-	a.awaitViews()
+	a.awaitAccessCaches()
 	for _, name := range c.Anew {
 		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: name, Reason: "stream " + name + " was re-created empty: its data is lost"})
 	}
@@ -71,9 +71,9 @@ func (a *App) storageChanged(c watchdog.Change) {
 
 // awaitViews waits for the directory and the keyring, which read their buckets again
 // behind a restart, and write them again when they began anew.
-func (a *App) awaitViews() {
-	for deadline := time.Now().Add(viewsTimeout); time.Now().Before(deadline); time.Sleep(viewsEvery) {
-		if a.viewsReady() == nil {
+func (a *App) awaitAccessCaches() {
+	for deadline := time.Now().Add(accessCacheTimeout); time.Now().Before(deadline); time.Sleep(accessCachePollInterval) {
+		if a.accessCachesReady() == nil {
 			return
 		}
 	}
@@ -81,8 +81,8 @@ func (a *App) awaitViews() {
 }
 
 const (
-	viewsTimeout = 5 * time.Second
-	viewsEvery   = 10 * time.Millisecond
+	accessCacheTimeout      = 5 * time.Second
+	accessCachePollInterval = 10 * time.Millisecond
 )
 
 // Dead is closed when only a new process can serve again; Alive says why.
@@ -95,7 +95,7 @@ func (a *App) Alive() error { return a.storage.Alive() }
 // Ready is nil when /readyz passes, and otherwise the reason.
 func (a *App) Ready() error { return a.readiness.Err() }
 
-func (a *App) makeReadiness() {
+func (a *App) initReadiness() {
 	a.readiness = readiness.New(readiness.Sources{
 		WaitingFor: a.engine.Waits,
 		Storage: func() error {
@@ -110,12 +110,12 @@ func (a *App) makeReadiness() {
 		},
 		QuorumLoss: func() (time.Duration, error) { return a.quorum.LostFor(), a.quorum.Err() },
 		Replicas:   a.engine.Copies,
-		Caches:     a.viewsReady,
+		Caches:     a.accessCachesReady,
 		Clustered:  a.engine.Clustered(),
 	})
 }
 
-func (a *App) viewsReady() error {
+func (a *App) accessCachesReady() error {
 	if a.directoryReady() != nil {
 		return errors.New("the directory is not up to date")
 	}
@@ -127,18 +127,18 @@ func (a *App) viewsReady() error {
 
 func (a *App) healthz(w http.ResponseWriter, _ *http.Request) {
 	if err := a.Alive(); err != nil {
-		answer(w, http.StatusServiceUnavailable, "not alive: "+err.Error())
+		writeText(w, http.StatusServiceUnavailable, "not alive: "+err.Error())
 		return
 	}
-	answer(w, http.StatusOK, "ok")
+	writeText(w, http.StatusOK, "ok")
 }
 
 func (a *App) readyz(w http.ResponseWriter, _ *http.Request) {
 	if err := a.readiness.Err(); err != nil {
-		answer(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
+		writeText(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
 		return
 	}
-	answer(w, http.StatusOK, "ready")
+	writeText(w, http.StatusOK, "ready")
 }
 
 func (a *App) storageStats() metrics.StorageStats {

@@ -22,28 +22,28 @@ import (
 )
 
 // valve lets a browser read, or not.
-type valve struct {
+type readGate struct {
 	mu sync.Mutex // held while it is shut
 }
 
 // Dial implements nats.CustomDialer.
-func (v *valve) Dial(network, address string) (net.Conn, error) {
+func (v *readGate) Dial(network, address string) (net.Conn, error) {
 	conn, err := net.Dial(network, address)
 	if err != nil {
 		return nil, err
 	}
-	return valved{conn, v}, conn.(*net.TCPConn).SetReadBuffer(64 << 10)
+	return gatedConn{conn, v}, conn.(*net.TCPConn).SetReadBuffer(64 << 10)
 }
 
-type valved struct {
+type gatedConn struct {
 	net.Conn
-	valve *valve
+	gate *readGate
 }
 
-func (c valved) Read(p []byte) (int, error) {
+func (c gatedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	c.valve.mu.Lock() // what is read does not go on while it is shut
-	defer c.valve.mu.Unlock()
+	c.gate.mu.Lock() // what is read does not go on while it is shut
+	defer c.gate.mu.Unlock()
 	return n, err
 }
 
@@ -86,7 +86,7 @@ func connectOperator(t *testing.T, a *app.App, dir string) *nats.Conn {
 
 // All parts together: a browser that stops in the middle of 8 MiB of history leaves
 // the rest of it in the stream, and gets it when it reads on.
-func TestABrowserThatStopsReadingLeavesItsHistoryInTheStream(t *testing.T) {
+func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Demo: true})
 	start(t, a)
@@ -104,30 +104,30 @@ func TestABrowserThatStopsReadingLeavesItsHistoryInTheStream(t *testing.T) {
 	testkit.Must(t, err)
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
 	testkit.Must(t, err)
-	v := &valve{}
-	browser := connectAs(t, a.Endpoints().WS, nats.Token(token), nats.SetCustomDialer(v))
-	inbox := browser.NewInbox()
+	v := &readGate{}
+	client := connectAs(t, a.Endpoints().WS, nats.Token(token), nats.SetCustomDialer(v))
+	inbox := client.NewInbox()
 	got := make(chan *nats.Msg, 1000)
-	_, err = browser.ChanSubscribe(inbox, got)
+	_, err = client.ChanSubscribe(inbox, got)
 	testkit.Must(t, err)
-	testkit.Must(t, browser.Flush())
+	testkit.Must(t, client.Flush())
 	v.mu.Lock()
-	testkit.Must(t, browser.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
+	testkit.Must(t, client.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
 
-	most, begun := 0.0, time.Now()
-	var since time.Time // when the queue began to stand
-	for last := -1.0; since.IsZero() || time.Since(since) < time.Second; time.Sleep(20 * time.Millisecond) {
+	peak, startedAt := 0.0, time.Now()
+	var stableSince time.Time // when the queue began to stand
+	for last := -1.0; stableSince.IsZero() || time.Since(stableSince) < time.Second; time.Sleep(20 * time.Millisecond) {
 		now := metric(t, a, "statuswire_queued_bytes")
-		if most = max(most, now); now == 0 || now != last {
-			since = time.Now()
+		if peak = max(peak, now); now == 0 || now != last {
+			stableSince = time.Now()
 		}
-		if last = now; time.Since(begun) > 15*time.Second { // the edge waits for 20
+		if last = now; time.Since(startedAt) > 15*time.Second { // the edge waits for 20
 			v.mu.Unlock()
-			t.Fatalf("the queue does not stand: %.0f bytes, at most %.0f", now, most)
+			t.Fatalf("the queue does not stand: %.0f bytes, at most %.0f", now, peak)
 		}
 	}
-	if over := metric(t, a, `statuswire_requests_total{endpoint="history-as",result="answered"}`); most > 512<<10 || over != 0 {
-		t.Errorf("%.0f bytes wait in the gateway, %.0f histories are over", most, over)
+	if finished := metric(t, a, `statuswire_requests_total{endpoint="history-as",result="answered"}`); peak > 512<<10 || finished != 0 {
+		t.Errorf("%.0f bytes wait in the gateway, %.0f histories are over", peak, finished)
 	}
 	v.mu.Unlock()
 

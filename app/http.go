@@ -23,15 +23,15 @@ import (
 // Bounds of an HTTP request, beside headTimeout: a browser that sends it slower or
 // larger has its connection closed. A socket has the gateway's bounds instead.
 const (
-	maxHeadBytes  = 16 << 10         // beside a token, which may be in a cookie or a header
-	bodyTimeout   = 5 * time.Second  // beyond the head's; what is taken has some 4 KiB
-	answerTimeout = 30 * time.Second // to write the answer
-	idleTimeout   = 60 * time.Second
+	baseHeaderBytes = 16 << 10         // beside a token, which may be in a cookie or a header
+	bodyTimeout     = 5 * time.Second  // beyond the head's; what is taken has some 4 KiB
+	writeTimeout    = 30 * time.Second // to write the answer
+	idleTimeout     = 60 * time.Second
 )
 
 // headTimeout is how long a request may take to its whole head: as long as a
 // socket to its CONNECT.
-func (a *App) headTimeout() time.Duration {
+func (a *App) headerTimeout() time.Duration {
 	return cmp.Or(a.opts.Gateway.ConnectTimeout, gateway.DefaultOptions().ConnectTimeout)
 }
 
@@ -42,7 +42,7 @@ func (a *App) startHTTP(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	listener, err := a.early.handOver(ctx)
+	listener, err := a.startup.handOver(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,19 +61,19 @@ func (a *App) startHTTP(ctx context.Context) error {
 // with Options.ProxyProtocol, and with TLS if there is a certificate.
 func (a *App) serveHTTP(l net.Listener, connections *httpconn.Counter, routes http.Handler) (stop func(context.Context) error) {
 	if a.opts.ProxyProtocol {
-		l = httpconn.BehindProxy(l, a.headTimeout(), a.trusts)
+		l = httpconn.BehindProxy(l, a.headerTimeout(), a.isTrustedProxy)
 	}
-	headBytes := maxHeadBytes + cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes)
-	return httpconn.Serve(connections.Listener(l, secure(a.certificate)), a.httpServer(a.strictTransport(routes), headBytes), connections, func(err error) { a.log.Error("the HTTP listener failed", "error", err) })
+	headerBytes := baseHeaderBytes + cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes)
+	return httpconn.Serve(connections.Listener(l, tlsWrapper(a.certificate)), a.httpServer(a.withHSTS(routes), headerBytes), connections, func(err error) { a.log.Error("the HTTP listener failed", "error", err) })
 }
 
 // httpServer returns a server with the timeouts that all listeners share.
 func (a *App) httpServer(handler http.Handler, maxHeaderBytes int) *http.Server {
 	return &http.Server{
 		Handler:           handler,
-		ReadHeaderTimeout: a.headTimeout(),
-		ReadTimeout:       a.headTimeout() + bodyTimeout,
-		WriteTimeout:      answerTimeout,
+		ReadHeaderTimeout: a.headerTimeout(),
+		ReadTimeout:       a.headerTimeout() + bodyTimeout,
+		WriteTimeout:      writeTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		IdleTimeout:       idleTimeout,
 		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
@@ -81,7 +81,7 @@ func (a *App) httpServer(handler http.Handler, maxHeaderBytes int) *http.Server 
 }
 
 // trusts is true for a proxy that is believed whom it speaks for.
-func (a *App) trusts(from netip.Addr) bool {
+func (a *App) isTrustedProxy(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }
 
@@ -118,7 +118,7 @@ func (a *App) healthRoutes() *http.ServeMux {
 	return mux
 }
 
-func answer(w http.ResponseWriter, code int, text string) {
+func writeText(w http.ResponseWriter, code int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(code)

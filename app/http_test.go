@@ -24,7 +24,7 @@ import (
 // TestAStreamOutlivesTheBoundsOfItsRequest is about a stream of events behind a
 // proxy that tells the address in a PROXY header: it counts for that address, and
 // the time that an HTTP request may take does not end it.
-func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
+func TestSSEStreamOutlivesRequestTimeouts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const headTimeout = time.Second
@@ -38,13 +38,13 @@ func TestAStreamOutlivesTheBoundsOfItsRequest(t *testing.T) {
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
 	testkit.Must(t, err)
 	request := headerV2([4]byte{192, 0, 2, 7}) + fmt.Sprintf("GET /v1/conversations/%s/events?categories=error HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n\r\n", demo.Conversation, token)
-	conn := call(t, a, request)
+	conn := sendRaw(t, a, request)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	testkit.Must(t, err)
 	if resp.StatusCode != http.StatusOK {
 		t.Fatal(resp.Status)
 	}
-	if got := answered(t, call(t, a, request)); !strings.HasPrefix(got, "429 ") || !strings.Contains(got, "this address has 1 connections") {
+	if got := readResponse(t, sendRaw(t, a, request)); !strings.HasPrefix(got, "429 ") || !strings.Contains(got, "this address has 1 connections") {
 		t.Errorf("a second one gets %q", got)
 	}
 	time.Sleep(headTimeout + 5500*time.Millisecond) // more than the server's ReadTimeout

@@ -22,7 +22,7 @@ func (a *App) startKeyring(ctx context.Context) error {
 	}
 	a.keyring = keyring.New(nc, keyring.Options{
 		Sync:          a.durable.Sync,
-		CheckWritable: a.storable(engine.BucketStream(engine.BucketKeys)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketKeys), Logger: a.log,
+		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketKeys)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketKeys), Logger: a.log,
 	})
 	a.bearer = a.newBearer()
 	a.keyGuard = a.newKeyGuard()
@@ -51,7 +51,7 @@ var errExternalKeys = errors.New("callout { external: true } is set, so your aut
 
 // keyAvailable is an error when nats.conf does not say what such a key may do, or nobody
 // would ask us.
-func (a *App) keyAvailable(k keyring.Key) error {
+func (a *App) checkKeyUsable(k keyring.Key) error {
 	if a.opts.ExternalCallout && k.TokenHash == "" { // bearer tokens do not pass the callout
 		return errExternalKeys
 	}

@@ -20,9 +20,9 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 	reader := history.NewReader(reads...)
 	deps := latest.Deps{Conn: live, Stream: reader, Await: await, Logger: a.log}
 	if a.conversations != nil {
-		deps.Directory, deps.Cached = recentFirst{a.conversations}, a.conversations.CachedUsers
+		deps.Directory, deps.Cached = builtInLister{a.conversations}, a.conversations.CachedUsers
 	} else {
-		deps.Directory, deps.Key = externalLister{a.elsewhere, a.opts.Directory.Kind}, directory.SpellingKey
+		deps.Directory, deps.Key = externalLister{a.externalDirectory, a.opts.Directory.Kind}, directory.SpellingKey
 	}
 	a.latest = latest.New(deps)
 	reader.UseSeenSequence(a.latest.Heard)
@@ -30,9 +30,9 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 }
 
 // recentFirst is the built-in directory as a latest.Directory.
-type recentFirst struct{ *kv.Directory }
+type builtInLister struct{ *kv.Directory }
 
-func (d recentFirst) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
+func (d builtInLister) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
 	return d.RecentOfUser(u, limit), nil
 }
 

@@ -25,7 +25,7 @@ func engineOnFreePort() engine.Options { return engine.Options{Listen: "127.0.0.
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
 // call opens a connection, writes all and returns it.
-func call(t *testing.T, a *app.App, text string) net.Conn {
+func sendRaw(t *testing.T, a *app.App, text string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(a.Endpoints().HTTP, "http://"))
 	if err != nil {
@@ -42,7 +42,7 @@ func call(t *testing.T, a *app.App, text string) net.Conn {
 }
 
 // answered is the status line and the body of the answer; "closed" when there is none.
-func answered(t *testing.T, conn net.Conn) string {
+func readResponse(t *testing.T, conn net.Conn) string {
 	t.Helper()
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
@@ -55,7 +55,7 @@ func answered(t *testing.T, conn net.Conn) string {
 	return fmt.Sprintf("%d %s", resp.StatusCode, strings.TrimSpace(string(body)))
 }
 
-const health = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"
+const healthRequest = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"
 
 // headerV2 is a PROXY header, version 2, of a TCP connection over IPv4.
 func headerV2(from [4]byte) string {
@@ -66,7 +66,7 @@ const localV2 = "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"
 
 func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 	t.Parallel()
-	within := func(d time.Duration) *app.App {
+	startWithTimeout := func(d time.Duration) *app.App {
 		a := newApp(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{
 			TrustedProxies: loopback, ConnectTimeout: d,
 			Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},
@@ -75,24 +75,24 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 		return a
 	}
 	// Who answers must have time to, on a busy machine too.
-	a, impatient := within(time.Minute), within(100*time.Millisecond)
+	a, shortTimeout := startWithTimeout(time.Minute), startWithTimeout(100*time.Millisecond)
 	tests := []struct {
 		name, text, want string
 		to               *app.App
 	}{
-		{"version 1", "PROXY TCP4 192.0.2.1 127.0.0.1 5 6\r\n" + health, "200 ok", a},
-		{"version 1, IPv6", "PROXY TCP6 2001:db8::1 ::1 5 6\r\n" + health, "200 ok", a},
-		{"version 2", headerV2([4]byte{192, 0, 2, 2}) + health, "200 ok", a}, // of another address: the first may count a moment longer
-		{"version 2, the proxy's own connection", localV2 + health, "200 ok", a},
-		{"no header", health, "closed", a},
-		{"half a header", "PROXY TCP4 192.0.2.1", "closed", impatient},
-		{"a header that is wrong", "PROXY TCP4 nobody nowhere 5 6\r\n" + health, "closed", a},
-		{"nothing", "", "closed", impatient},
+		{"version 1", "PROXY TCP4 192.0.2.1 127.0.0.1 5 6\r\n" + healthRequest, "200 ok", a},
+		{"version 1, IPv6", "PROXY TCP6 2001:db8::1 ::1 5 6\r\n" + healthRequest, "200 ok", a},
+		{"version 2", headerV2([4]byte{192, 0, 2, 2}) + healthRequest, "200 ok", a}, // of another address: the first may count a moment longer
+		{"version 2, the proxy's own connection", localV2 + healthRequest, "200 ok", a},
+		{"no header", healthRequest, "closed", a},
+		{"half a header", "PROXY TCP4 192.0.2.1", "closed", shortTimeout},
+		{"a header that is wrong", "PROXY TCP4 nobody nowhere 5 6\r\n" + healthRequest, "closed", a},
+		{"nothing", "", "closed", shortTimeout},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			a := tt.to
-			if got := answered(t, call(t, a, tt.text)); got != tt.want {
+			if got := readResponse(t, sendRaw(t, a, tt.text)); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
@@ -106,24 +106,24 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 			{[4]byte{192, 0, 2, 7}, "429 this address has 1 connections, which is its limit: close one first [too_many_connections_per_address]"},
 			{[4]byte{192, 0, 2, 8}, "101"},
 		} {
-			if got := answered(t, call(t, a, headerV2(tt.from)+upgrade)); got != tt.want {
+			if got := readResponse(t, sendRaw(t, a, headerV2(tt.from)+upgrade)); got != tt.want {
 				t.Errorf("%v: got %q, want %q", tt.from, got, tt.want)
 			}
 		}
 	})
 }
 
-func TestAProxyHeaderFromAnybodyElseIsNotBelieved(t *testing.T) {
+func TestProxyHeaderFromUntrustedPeerIsRejected(t *testing.T) {
 	t.Parallel()
 	others := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	a := newApp(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{TrustedProxies: others}})
 	start(t, a)
 	for _, header := range []string{"PROXY TCP4 192.0.2.1 127.0.0.1 5 6\r\n", headerV2([4]byte{192, 0, 2, 1})} {
-		if got := answered(t, call(t, a, header+health)); !strings.HasPrefix(got, "400") {
+		if got := readResponse(t, sendRaw(t, a, header+healthRequest)); !strings.HasPrefix(got, "400") {
 			t.Errorf("got %q", got)
 		}
 	}
-	if got := answered(t, call(t, a, health)); got != "200 ok" {
+	if got := readResponse(t, sendRaw(t, a, healthRequest)); got != "200 ok" {
 		t.Errorf("without a header: %q", got)
 	}
 	if _, err := app.New(app.Options{DataDir: t.TempDir(), ProxyProtocol: true}); err == nil || !strings.Contains(err.Error(), "TrustedProxies") {
@@ -131,7 +131,7 @@ func TestAProxyHeaderFromAnybodyElseIsNotBelieved(t *testing.T) {
 	}
 }
 
-func TestALimitOnConnectionsShowsInMetricsAndAudit(t *testing.T) {
+func TestConnectionLimitAppearsInMetricsAndAudit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Gateway: gateway.Options{
@@ -148,7 +148,7 @@ func TestALimitOnConnectionsShowsInMetricsAndAudit(t *testing.T) {
 	}
 	from := strings.Replace(upgrade, "Host: x", "Host: x\r\nX-Forwarded-For: 192.0.2.9", 1)
 	for _, want := range []string{"101", "429 this address has 1 connections, which is its limit: close one first [too_many_connections_per_address]"} {
-		if got := answered(t, call(t, a, from)); got != want {
+		if got := readResponse(t, sendRaw(t, a, from)); got != want {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
@@ -167,7 +167,7 @@ func TestALimitOnConnectionsShowsInMetricsAndAudit(t *testing.T) {
 	}
 }
 
-func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
+func TestPerAddressLimitCountsAllConnectionKinds(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Gateway: gateway.Options{
@@ -175,42 +175,42 @@ func TestAnAddressHasSoManyConnectionsWhateverTheyDo(t *testing.T) {
 	}})
 	start(t, a)
 	refused := "429 this address has 3 connections, which is its limit: close one first [too_many_connections_per_address]"
-	sockets := []net.Conn{call(t, a, upgrade), call(t, a, upgrade)}
+	sockets := []net.Conn{sendRaw(t, a, upgrade), sendRaw(t, a, upgrade)}
 	for _, s := range sockets {
-		if got := answered(t, s); got != "101" {
+		if got := readResponse(t, s); got != "101" {
 			t.Fatal(got)
 		}
 	}
-	idle := call(t, a, health)
-	if got := answered(t, idle); got != "200 ok" {
+	idle := sendRaw(t, a, healthRequest)
+	if got := readResponse(t, idle); got != "200 ok" {
 		t.Fatal(got)
 	}
 	var third net.Conn
 	testkit.Eventually(t, "the idle one gives way to a third socket", func() bool { // the server has to notice first that it is idle
-		third = call(t, a, upgrade)
-		return answered(t, third) == "101"
+		third = sendRaw(t, a, upgrade)
+		return readResponse(t, third) == "101"
 	})
 	if _, err := idle.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("the idle connection is not closed: %v", err)
 	}
-	if got := answered(t, call(t, a, upgrade)); got != refused {
+	if got := readResponse(t, sendRaw(t, a, upgrade)); got != refused {
 		t.Errorf("a fourth socket: %q", got)
 	}
-	if got := answered(t, call(t, a, "GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\n\r\n")); !strings.HasPrefix(got, "429 ") {
+	if got := readResponse(t, sendRaw(t, a, "GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\n\r\n")); !strings.HasPrefix(got, "429 ") {
 		t.Errorf("a stream: %q", got)
 	}
-	if got := answered(t, call(t, a, health)); got != "200 ok" {
+	if got := readResponse(t, sendRaw(t, a, healthRequest)); got != "200 ok" {
 		t.Errorf("a health check beside them: %q", got)
 	}
 	_ = third.Close()
-	testkit.Eventually(t, "what is closed does not count any more", func() bool { return answered(t, call(t, a, upgrade)) == "101" })
+	testkit.Eventually(t, "what is closed does not count any more", func() bool { return readResponse(t, sendRaw(t, a, upgrade)) == "101" })
 	testkit.Eventually(t, "the metrics count three", func() bool { // what was refused ends a moment later
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 3\n")
 	})
 }
 
-func TestConnectionsOfAllTogetherAreBoundedByTheDescriptors(t *testing.T) {
+func TestDescriptorLimitCapsTotalConnections(t *testing.T) {
 	t.Parallel()
 	log := &logtest.Log{}
 	// 110 leave 6 for browsers.
@@ -218,20 +218,20 @@ func TestConnectionsOfAllTogetherAreBoundedByTheDescriptors(t *testing.T) {
 		Limits: limit.Options{Connections: limit.Rule{Value: 10}}}})
 	start(t, a)
 	for i := range 6 {
-		if got := answered(t, call(t, a, upgrade)); got != "101" {
+		if got := readResponse(t, sendRaw(t, a, upgrade)); got != "101" {
 			t.Fatalf("socket %d: %q", i, got)
 		}
 	}
 	const full = "503 this server has all its connection slots in use: try again [overloaded]"
-	if got := answered(t, call(t, a, upgrade)); got != full {
+	if got := readResponse(t, sendRaw(t, a, upgrade)); got != full {
 		t.Errorf("one more: %q", got)
 	}
-	stream := call(t, a, "GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\n\r\n")
+	stream := sendRaw(t, a, "GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\n\r\n")
 	resp, err := http.ReadResponse(bufio.NewReader(stream), nil)
 	if err != nil || resp.StatusCode != 503 || resp.Header.Get("Retry-After") != "5" || !resp.Close {
 		t.Errorf("a stream: %v, %v", resp, err)
 	}
-	if got := answered(t, call(t, a, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")); got != "200 ready" {
+	if got := readResponse(t, sendRaw(t, a, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")); got != "200 ready" {
 		t.Errorf("a health check beside them: %q", got)
 	}
 	for _, want := range []string{

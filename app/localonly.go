@@ -15,7 +15,7 @@ import (
 // (DNS rebinding).
 func localOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !namesThisMachine(r.Host) {
+		if !isLocalHost(r.Host) {
 			httpapi.Fail(w, r, status.ErrOriginNotAllowed.Withf("this endpoint is local only: use localhost or 127.0.0.1 as the host name"))
 			return
 		}
@@ -25,7 +25,7 @@ func localOnly(next http.Handler) http.Handler {
 
 // namesThisMachine is true for a Host, with a port or without, that is a loopback
 // address or one of the names that are always this machine (RFC 6761, section 6.3).
-func namesThisMachine(host string) bool {
+func isLocalHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	} else {

@@ -41,16 +41,16 @@ func (a *App) startMetrics(context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", httpapi.GetOnly(handler))
 	mux.Handle("/", httpapi.NotFound("not found: this address serves only /metrics"))
-	connections := httpconn.New(httpconn.Options{Together: limit.Rule{Value: maxMetricsConns}, Spare: 1})
-	stop := httpconn.Serve(listener, a.httpServer(mux, maxHeadBytes), connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
-	a.steps.add("close the metrics listener", soon(stop))
+	connections := httpconn.New(httpconn.Options{Total: limit.Rule{Value: maxMetricsConns}, Spare: 1})
+	stop := httpconn.Serve(listener, a.httpServer(mux, baseHeaderBytes), connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
+	a.steps.add("close the metrics listener", stopQuickly(stop))
 	return nil
 }
 
 // listenPrivate opens the address of a setting. If that is the default and it is taken, a free
 // port is used and moved is called. Any other address must be available.
-func (a *App) listenPrivate(setting, addr, byDefault string, moved func(addr string, cause error)) (net.Listener, error) {
-	if addr != byDefault {
+func (a *App) listenPrivate(setting, addr, defaultAddr string, onFallback func(addr string, cause error)) (net.Listener, error) {
+	if addr != defaultAddr {
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
 			err = fmt.Errorf("setting %s: %w", setting, err)
@@ -66,7 +66,7 @@ func (a *App) listenPrivate(setting, addr, byDefault string, moved func(addr str
 		return l, nil
 	}
 	if l, freeErr := net.Listen("tcp", free); freeErr == nil {
-		moved(l.Addr().String(), err)
+		onFallback(l.Addr().String(), err)
 		return l, nil
 	}
 	return nil, err

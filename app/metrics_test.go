@@ -16,15 +16,15 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-const aFigure = "\nstatuswire_connections 0\n"
+const sampleMetric = "\nstatuswire_connections 0\n"
 
-func TestMetricsHaveAListenerOfTheirOwn(t *testing.T) {
+func TestMetricsUseSeparateListener(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir})
 	start(t, a)
 	e := a.Endpoints()
-	if resp, body := get(t, e.Metrics); resp.StatusCode != 200 || !strings.Contains(body, aFigure) {
+	if resp, body := get(t, e.Metrics); resp.StatusCode != 200 || !strings.Contains(body, sampleMetric) {
 		t.Errorf("%s: %s %q", e.Metrics, resp.Status, body)
 	}
 	if resp, body := get(t, e.HTTP+"/metrics"); resp.StatusCode != 404 || strings.Contains(body, "statuswire_") {
@@ -39,16 +39,16 @@ func TestMetricsHaveAListenerOfTheirOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var told map[string]string
-	if err := json.Unmarshal(text, &told); err != nil || told["metrics"] != e.Metrics {
+	var endpoints map[string]string
+	if err := json.Unmarshal(text, &endpoints); err != nil || endpoints["metrics"] != e.Metrics {
 		t.Errorf("endpoints.json is %s (%v)", text, err)
 	}
-	if code, body := asHost(t, e.Metrics, "evil.example:9464"); code != 403 || strings.Contains(body, "statuswire_") {
+	if code, body := getWithHost(t, e.Metrics, "evil.example:9464"); code != 403 || strings.Contains(body, "statuswire_") {
 		t.Errorf("under a stranger's name: %d %q", code, body)
 	}
 }
 
-func TestMetricsAreWhereTheSettingSays(t *testing.T) {
+func TestMetricsAddressSetting(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -60,7 +60,7 @@ func TestMetricsAreWhereTheSettingSays(t *testing.T) {
 	start(t, a)
 	if e := a.Endpoints(); e.Metrics != e.HTTP+"/metrics" {
 		t.Errorf("http: the endpoints say %+v", e)
-	} else if _, body := get(t, e.Metrics); !strings.Contains(body, aFigure) {
+	} else if _, body := get(t, e.Metrics); !strings.Contains(body, sampleMetric) {
 		t.Errorf("http: %q", body)
 	}
 
@@ -78,7 +78,7 @@ func TestMetricsAreWhereTheSettingSays(t *testing.T) {
 
 // Two servers on one machine, both with what is built in: the second one says where
 // its metrics are.
-func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
+func TestDefaultMetricsAddressFallsBackToFreePort(t *testing.T) {
 	t.Parallel()
 	serve := func() (*app.App, *logtest.Log) {
 		log := &logtest.Log{}
@@ -90,7 +90,7 @@ func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
 	if strings.Contains(a.Endpoints().Metrics, app.DefaultMetrics) {
 		a, log = serve()
 	} // else another process had the address, and this one was the second
-	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, aFigure) {
+	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, sampleMetric) {
 		t.Errorf("%s: %q", a.Endpoints().Metrics, body)
 	}
 	if !strings.Contains(log.String(), "default metrics address is unavailable") {
@@ -98,7 +98,7 @@ func TestTheDefaultMetricsAddressGivesWay(t *testing.T) {
 	}
 }
 
-func TestWhoAsksForMetricsHasSoManyConnections(t *testing.T) {
+func TestMetricsListenerLimitsConnections(t *testing.T) {
 	t.Parallel()
 	a := newApp(t, app.Options{})
 	start(t, a)

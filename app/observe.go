@@ -47,24 +47,24 @@ func (a *App) startPresence(ctx context.Context) error {
 
 // makeMetrics makes the registry; what it asks for exists by the time that
 // somebody asks it, because the HTTP listener comes last.
-func (a *App) makeMetrics() *metrics.Metrics {
+func (a *App) newMetrics() *metrics.Metrics {
 	return metrics.New(metrics.Options{
 		Logger: a.log,
 		Sources: metrics.Sources{
-			Gateway:           func() metrics.GatewayStats { return figures.Gateway(a.gateway, a.links) },
+			Gateway:           func() metrics.GatewayStats { return figures.Gateway(a.gateway, a.calloutConns) },
 			Fanout:            func() metrics.FanoutStats { return figures.Fanout(a.fanout) },
 			Callout:           func() metrics.CalloutStats { return figures.Callout(a.calloutStats()) },
 			Broadcaster:       func() metrics.BroadcasterStats { return metrics.BroadcasterStats(a.broadcaster.Stats()) },
 			Edge:              func() map[string]metrics.EndpointStats { return figures.Edge(a.edge) },
 			Audit:             func() metrics.AuditStats { return figures.Audit(a.audit) },
-			Checkpoints:       func() metrics.CheckpointStats { return figures.Marks(a.marks, a.markKeeper) },
+			Checkpoints:       func() metrics.CheckpointStats { return figures.Marks(a.checkpoints, a.checkpointKeeper) },
 			Runs:              func() metrics.RunStats { return metrics.RunStats(a.runs.Stats()) },
-			LogOmitted:        a.noise.Omitted,
+			LogOmitted:        a.logLimiter.Omitted,
 			Storage:           a.storageStats,
-			CertificateExpiry: a.certificateEnd,
+			CertificateExpiry: a.certificateExpiry,
 			Nodes:             func() metrics.NodeStats { return metrics.NodeStats(a.peers.Stats()) },
 			Directory:         a.directoryStats,
-			Polling:           func() (polling, ok bool) { return a.elsewhere.Polling() },
+			Polling:           func() (polling, ok bool) { return a.externalDirectory.Polling() },
 			Server:            func() (metrics.ServerStats, error) { return figures.Server(a.engine) },
 		},
 	})
@@ -77,13 +77,13 @@ func serviceVersion() string { return buildinfo.Read().Semantic() }
 // calloutStats are those of the callout, or of who watches somebody else's.
 func (a *App) calloutStats() authcallout.Stats {
 	if a.opts.ExternalCallout {
-		return a.witness.Stats()
+		return a.calloutObserver.Stats()
 	}
 	return a.callout.Stats()
 }
 
 // interest is what the server has for one connection.
-func (a *App) interest(clientID uint64) ([]fanout.Interest, error) {
+func (a *App) serverSubscriptions(clientID uint64) ([]fanout.Interest, error) {
 	subs, err := a.engine.SubscriptionsOf(clientID)
 	all := make([]fanout.Interest, len(subs))
 	for i, s := range subs {
@@ -93,13 +93,13 @@ func (a *App) interest(clientID uint64) ([]fanout.Interest, error) {
 }
 
 func (a *App) directoryStats() (metrics.DirectoryStats, bool) {
-	s, asked := a.elsewhere.Stats()
-	return metrics.DirectoryStats(s), asked
+	s, isExternal := a.externalDirectory.Stats()
+	return metrics.DirectoryStats(s), isExternal
 }
 
 // onVerdict observes the callout. What the gateway asked for it writes to the
 // audit itself; a login that came to the server by another door only shows here.
-func (a *App) onVerdict(v authcallout.Verdict) {
+func (a *App) onDecision(v authcallout.Verdict) {
 	a.metrics.CalloutTook(v.Duration)
 	if v.Denial == nil || v.Cause != authcallout.CauseNoLink && v.Cause != authcallout.CauseKey {
 		return

@@ -33,5 +33,5 @@ func (a *App) observeLatency(m *fanout.Message, receivers int) {
 
 // readRuns executes an administrator's request, which can only read.
 func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
-	return a.askRuns(ctx, c, "", request)
+	return a.doRunRequest(ctx, c, "", request)
 }

@@ -26,7 +26,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.shared()}
+	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.sharedSettings()}
 	self.Route = a.engine.RouteAddress()
 	if a.peers, err = peers.New(nc, self, peers.Options{Connected: a.engine.Linked, Logger: a.log}); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 
 // shared are digests of the settings that should be the same on all nodes, by their names
 // in statuswire.conf. One that is left out is as its default.
-func (a *App) shared() map[string]string {
+func (a *App) sharedSettings() map[string]string {
 	o, limits := a.opts, a.opts.Gateway.Limits.WithDefaults()
 	limits.Connections = limit.Rule{} // follows from the machine
 	var issuers []string

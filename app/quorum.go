@@ -12,7 +12,7 @@ import (
 )
 
 // makeQuorum makes the watch over the cluster, if there is one.
-func (a *App) makeQuorum() {
+func (a *App) initQuorumMonitor() {
 	if a.engine.Clustered() {
 		a.quorum = quorum.New(engine.StreamStatus, quorum.Options{
 			OnLost:    func(until time.Time) { a.broadcaster.StreamFailed(until) },
@@ -40,7 +40,7 @@ func (a *App) startQuorum(context.Context) error {
 }
 
 // guard has fan-out and edge wait while this server of a cluster may have missed who lost access.
-func (a *App) guard(opts *fanout.Options) {
+func (a *App) startFencing(opts *fanout.Options) {
 	if !a.engine.Clustered() {
 		return
 	}
@@ -54,5 +54,5 @@ func (a *App) guard(opts *fanout.Options) {
 		}
 	}})
 	a.steps.add("stop fencing", g.Stop)
-	opts.Await, a.known = g.Wait, g.WaitGeneration
+	opts.Await, a.awaitAccessData = g.Wait, g.WaitGeneration
 }

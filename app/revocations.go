@@ -20,7 +20,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 	}
 	a.revocations = revocation.New(nc, revocation.Options{
 		Sync:          a.durable.Sync,
-		CheckWritable: a.storable(engine.BucketStream(engine.BucketRevoked)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketRevoked), Logger: a.log,
+		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketRevoked)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(func(user status.UserID) {
 		if a.gatewayUp.Load() { // before it, nobody has logged in
@@ -31,7 +31,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 }
 
 // blocked is the denial of a user who is blocked.
-func (a *App) blocked(user status.UserID) *session.Denial {
+func (a *App) blockedDenial(user status.UserID) *session.Denial {
 	e, blocked := a.revocations.Blocked(user)
 	if !blocked {
 		return nil

@@ -17,11 +17,11 @@ import (
 
 // startRuns starts the run service on the broadcaster's connection.
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
-	storable := a.storable(engine.StreamStatus)
+	storable := a.storageCheck(engine.StreamStatus)
 	deps := runs.Deps{
-		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disturbed(),
+		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
-		MayPublish:    a.mayPublish(), ReaderOf: a.readerOf,
+		MayPublish:    a.runPublishCheck(), ReaderOf: a.requesterKeyName,
 		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Publishers: a.keyGuard.Publishers,
@@ -42,34 +42,34 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 
 const (
 	// A node that has been silent for nodeLate has missed a heartbeat, and may be partitioned.
-	nodeLate = 1500 * time.Millisecond
+	nodeLateAfter = 1500 * time.Millisecond
 	// Workers may still be sent to it until nodeAbandoned: it stays ready for ElectionTime, and
 	// then a load balancer must notice, and requests in progress must time out.
-	nodeAbandoned = readiness.ElectionGracePeriod + 10*time.Second
+	nodeAbandonedAfter = readiness.ElectionGracePeriod + 10*time.Second
 )
 
 // disturbed returns a check for times in which a worker's heartbeats may not arrive: the server
 // starts or stops, storage or the directory fails, or a node has just been lost.
-func (a *App) disturbed() func() (bool, time.Time) {
-	storable, nodes := a.storable(engine.StreamStatus), 0
-	var looked time.Time
+func (a *App) disruptionCheck() func() (bool, time.Time) {
+	storable, nodes := a.storageCheck(engine.StreamStatus), 0
+	var lastCheck time.Time
 	return func() (lost bool, contact time.Time) {
-		if a.engine.Clustered() && time.Since(looked) > time.Second/4 {
+		if a.engine.Clustered() && time.Since(lastCheck) > time.Second/4 {
 			now := len(a.engine.Linked())
-			lost, nodes, looked = now < nodes, now, time.Now()
+			lost, nodes, lastCheck = now < nodes, now, time.Now()
 		}
 		for _, node := range a.peers.Others() {
-			if time.Since(node.Heard) < nodeAbandoned && (contact.IsZero() || node.Heard.Before(contact)) {
+			if time.Since(node.Heard) < nodeAbandonedAfter && (contact.IsZero() || node.Heard.Before(contact)) {
 				contact = node.Heard
 			}
 		}
-		lost = lost || !contact.IsZero() && time.Since(contact) > nodeLate
-		return lost || !a.readiness.IsServing() || storable() != nil || a.viewsReady() != nil, contact
+		lost = lost || !contact.IsZero() && time.Since(contact) > nodeLateAfter
+		return lost || !a.readiness.IsServing() || storable() != nil || a.accessCachesReady() != nil, contact
 	}
 }
 
 // askRuns executes the request of a user, or of an operator if user is empty.
-func (a *App) askRuns(ctx context.Context, c status.ConversationID, user status.UserID, body []byte) ([]byte, error) {
+func (a *App) doRunRequest(ctx context.Context, c status.ConversationID, user status.UserID, body []byte) ([]byte, error) {
 	role := runs.RoleUser
 	if user == "" {
 		role = runs.RoleOperator

@@ -17,7 +17,7 @@ import (
 // maxConfirmTime is how long confirming the views may take before the first of them counts as stale.
 const maxConfirmTime = time.Second
 
-var errAccessUndecided = status.ErrUnavailable.Withf("access cannot be checked at the moment: retry")
+var errAccessUnavailable = status.ErrUnavailable.Withf("access cannot be checked at the moment: retry")
 
 // authorizeRun implements runs.Deps.Authorize. It sees every loss of access that was acknowledged
 // before the call, on any node.
@@ -26,11 +26,11 @@ func (a *App) authorizeRun(ctx context.Context, c status.ConversationID, sender 
 		return nil
 	}
 	for {
-		began := time.Now()
-		if a.confirmViews(ctx, c, sender) != nil {
-			return errAccessUndecided
+		startedAt := time.Now()
+		if a.confirmAccessCaches(ctx, c, sender) != nil {
+			return errAccessUnavailable
 		}
-		if time.Since(began) < maxConfirmTime {
+		if time.Since(startedAt) < maxConfirmTime {
 			break
 		}
 	}
@@ -41,7 +41,7 @@ func (a *App) authorizeRun(ctx context.Context, c status.ConversationID, sender 
 }
 
 // confirmViews brings up to date what this node knows of the conversation and the sender.
-func (a *App) confirmViews(ctx context.Context, c status.ConversationID, sender runs.Sender) error {
+func (a *App) confirmAccessCaches(ctx context.Context, c status.ConversationID, sender runs.Sender) error {
 	if a.conversations != nil {
 		if err := a.conversations.Confirm(ctx, c); err != nil {
 			return err
@@ -59,24 +59,24 @@ func (a *App) confirmViews(ctx context.Context, c status.ConversationID, sender 
 }
 
 func (a *App) authorizeUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
-	admitted, err := a.admitsNow(ctx, c, sender.User) // first, because it may wait
-	if denial := a.blocked(sender.User); denial != nil {
+	admitted, err := a.hasAccessNow(ctx, c, sender.User) // first, because it may wait
+	if denial := a.blockedDenial(sender.User); denial != nil {
 		return status.ErrUnauthorized.Withf("%s", denial.Reason)
 	}
 	switch t := sender.Token; {
 	case t != nil && !a.opts.ExternalCallout && a.revocations.Revoked(sender.User, t.ID, t.Issued):
 		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonRevoked)
 	case err != nil:
-		return errAccessUndecided
+		return errAccessUnavailable
 	case !admitted:
 		return status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(c)))
 	}
 	return nil
 }
 
-func (a *App) admitsNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {
+func (a *App) hasAccessNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {
 	if a.conversations == nil {
-		return a.elsewhere.AdmitsUncached(ctx, c, user)
+		return a.externalDirectory.AdmitsUncached(ctx, c, user)
 	}
 	owner, members := a.conversations.CachedUsers(c)
 	return user == owner || slices.Contains(members, user), nil
@@ -94,7 +94,7 @@ func (a *App) authorizeService(ctx context.Context, c status.ConversationID, sen
 	case errors.Is(err, directory.ErrNotFound):
 		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)
 	case err != nil:
-		return errAccessUndecided
+		return errAccessUnavailable
 	}
 	return nil
 }

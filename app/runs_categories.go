@@ -17,7 +17,7 @@ import (
 const builtInService = string(keyring.RoleService)
 
 // mayPublish returns runs.Deps.MayPublish.
-func (a *App) mayPublish() func(string, status.ConversationID, status.Category, status.Category) bool {
+func (a *App) runPublishCheck() func(string, status.ConversationID, status.Category, status.Category) bool {
 	permits := a.publishPermissions()
 	return func(name string, c status.ConversationID, used, other status.Category) bool {
 		may := func(k keyring.Key, cat status.Category) bool {
@@ -37,7 +37,7 @@ func (a *App) mayPublish() func(string, status.ConversationID, status.Category, 
 
 // readerOf implements runs.Deps.ReaderOf. A client can name any reply subject, but it receives
 // only those in its own inbox. For a request from another account, nats-server names the client.
-func (a *App) readerOf(m *nats.Msg) string {
+func (a *App) requesterKeyName(m *nats.Msg) string {
 	root, rest, _ := strings.Cut(m.Reply, ".")
 	switch root {
 	case status.ReplyDefault:

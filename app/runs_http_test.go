@@ -30,7 +30,7 @@ func startRunsServer(t *testing.T, opts app.Options) runsServer {
 	var s runsServer
 	s.app, s.operator = startAdminAPI(t, opts)
 	s.operator.want(t, "POST /conversations", `{"id":"c","owner":"alice","members":["bob"]}`, 201, "")
-	s.service = s.public(s.operator.as(t, "worker", "service").token)
+	s.service = s.public(s.operator.withNewKey(t, "worker", "service").token)
 	secret, err := keys.ReadTokenSecret(opts.DataDir)
 	if err != nil {
 		t.Fatal(err)
@@ -133,15 +133,15 @@ func TestRunsOverHTTP(t *testing.T) {
 			if err := json.Unmarshal([]byte(reply), &run); err != nil || !maps.Equal(run.Parts, want) || run.More != "" {
 				t.Errorf("the text differs: %v, %.200s", err, reply)
 			}
-			if most := 2*(len(want["p0"])+len(want["p1"])+len(want["p2"])) + 4000; len(reply) > most {
-				t.Errorf("the reply has %d bytes, want at most %d", len(reply), most)
+			if maxLen := 2*(len(want["p0"])+len(want["p1"])+len(want["p2"])) + 4000; len(reply) > maxLen {
+				t.Errorf("the reply has %d bytes, want at most %d", len(reply), maxLen)
 			}
 		}
 	})
 
 	t.Run("bad requests", func(t *testing.T) {
 		for _, tt := range []struct {
-			who           adminCaller
+			caller        adminCaller
 			request, body string
 			code          int
 			part          string
@@ -168,7 +168,7 @@ func TestRunsOverHTTP(t *testing.T) {
 			{alice, "GET /c/runs?state=done", "", 400, "done"},
 			{alice, "GET /c/runs/r/cancel", "", 405, "use POST"},
 		} {
-			tt.who.want(t, tt.request, tt.body, tt.code, tt.part)
+			tt.caller.want(t, tt.request, tt.body, tt.code, tt.part)
 		}
 	})
 
@@ -226,7 +226,7 @@ func TestRunsOverHTTP(t *testing.T) {
 	})
 
 	t.Run("a long poll ends when its key is revoked", func(t *testing.T) {
-		polled := poll(t, s.public(s.operator.as(t, "brief", "service").token), "/c/runs/long?wait=60s")
+		polled := poll(t, s.public(s.operator.withNewKey(t, "brief", "service").token), "/c/runs/long?wait=60s")
 		service.want(t, "GET /c/runs/long?wait=100ms&parts=false", "", 200, "") // lets the other poll begin
 		s.operator.want(t, "DELETE /keys/brief", "", 200, "")
 		if got := <-polled; !strings.HasPrefix(got, "401 ") {
@@ -235,7 +235,7 @@ func TestRunsOverHTTP(t *testing.T) {
 	})
 }
 
-func TestALongPollDoesNotHoldUpTheStop(t *testing.T) {
+func TestLongPollDoesNotDelayStop(t *testing.T) {
 	t.Parallel()
 	s := startRunsServer(t, app.Options{})
 	s.service.want(t, "PUT /c/runs/r", "", 200, "")

@@ -29,9 +29,9 @@ import (
 
 // attacks are what a connection may do that wants to hold its place without
 // logging in: begin, and then write piece once a second, if there is one.
-var attacks = []struct {
-	name         string
-	begin, piece string
+var slowAttacks = []struct {
+	name           string
+	begin, trickle string
 }{
 	{"nothing", "", ""},
 	{"garbage", "\x16\x03\x01 \xff\xfe garbage\r\n\r\n", "garbage\r\n"},
@@ -50,7 +50,7 @@ const upgrade = "GET /ws HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: 
 
 // attack returns when the server has closed the connection. It never closes its
 // side before.
-func attack(ctx context.Context, addr, begin, piece string) error {
+func runSlowAttack(ctx context.Context, addr, begin, trickle string) error {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -61,16 +61,16 @@ func attack(ctx context.Context, addr, begin, piece string) error {
 	if _, err := io.WriteString(conn, begin); err != nil {
 		return nil
 	}
-	scrap := make([]byte, 4096)
+	buf := make([]byte, 4096)
 	for {
 		if err := conn.SetReadDeadline(time.Now().Add(time.Second)); err != nil {
 			return ctx.Err()
 		}
-		_, err := conn.Read(scrap)
+		_, err := conn.Read(buf)
 		switch {
 		case err == nil:
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			if _, err := io.WriteString(conn, piece); err != nil {
+			if _, err := io.WriteString(conn, trickle); err != nil {
 				return ctx.Err()
 			}
 		default:
@@ -80,12 +80,12 @@ func attack(ctx context.Context, addr, begin, piece string) error {
 }
 
 // line is a service and a browser of the demo conversation, through real clients.
-type line struct {
+type deliveryProbe struct {
 	publisher *broadcaster.Publisher
 	got       <-chan *nats.Msg
 }
 
-func newLine(t testing.TB, a *app.App, dir string) line {
+func newDeliveryProbe(t testing.TB, a *app.App, dir string) deliveryProbe {
 	t.Helper()
 	key, err := nats.NkeyOptionFromSeed(keys.ServiceFile(dir))
 	testkit.Must(t, err)
@@ -98,19 +98,19 @@ func newLine(t testing.TB, a *app.App, dir string) line {
 	testkit.Must(t, err)
 	token, err := identity.Issue(secret, demo.Owner, time.Hour, time.Now())
 	testkit.Must(t, err)
-	browser, err := nats.Connect(a.Endpoints().WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
+	client, err := nats.Connect(a.Endpoints().WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
-	t.Cleanup(browser.Close)
+	t.Cleanup(client.Close)
 	got := make(chan *nats.Msg, 1024)
-	_, err = browser.ChanSubscribe(status.Subject(demo.Conversation, "tool"), got)
+	_, err = client.ChanSubscribe(status.Subject(demo.Conversation, "tool"), got)
 	testkit.Must(t, err)
-	testkit.Must(t, browser.Flush())
-	return line{publisher, got}
+	testkit.Must(t, client.Flush())
+	return deliveryProbe{publisher, got}
 }
 
 // deliver publishes and waits for the browser to have it.
-func (l line) deliver(ctx context.Context, text string) (time.Duration, error) {
-	began := time.Now()
+func (l deliveryProbe) deliver(ctx context.Context, text string) (time.Duration, error) {
+	startedAt := time.Now()
 	if _, err := l.publisher.Publish(ctx, demo.Conversation, status.Message{Category: "tool", Text: text}); err != nil {
 		return 0, err
 	}
@@ -118,7 +118,7 @@ func (l line) deliver(ctx context.Context, text string) (time.Duration, error) {
 		select {
 		case m := <-l.got: // the demo's own statuses come by as well
 			if strings.Contains(string(m.Data), text) {
-				return time.Since(began), nil
+				return time.Since(startedAt), nil
 			}
 		case <-ctx.Done():
 			return 0, fmt.Errorf("%s was not delivered: %w", text, ctx.Err())
@@ -126,7 +126,7 @@ func (l line) deliver(ctx context.Context, text string) (time.Duration, error) {
 	}
 }
 
-func underAttack(t testing.TB, connectTimeout time.Duration) (*app.App, line) {
+func startAttackTarget(t testing.TB, connectTimeout time.Duration) (*app.App, deliveryProbe) {
 	t.Helper()
 	dir := t.TempDir()
 	a, err := app.New(app.Options{DataDir: dir, HTTP: "127.0.0.1:0", Demo: true, Gateway: gateway.Options{
@@ -144,10 +144,10 @@ func underAttack(t testing.TB, connectTimeout time.Duration) (*app.App, line) {
 	if err := a.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return a, newLine(t, a, dir)
+	return a, newDeliveryProbe(t, a, dir)
 }
 
-func TestSlowConnectionsAreClosedInTimeAndNobodyElseNotices(t *testing.T) {
+func TestSlowConnectionsTimeOutWithoutAffectingDelivery(t *testing.T) {
 	testSlowConnections(t, testkit.WaitLimit)
 }
 
@@ -158,29 +158,29 @@ func testSlowConnections(t *testing.T, margin time.Duration) {
 		timeout     = time.Second
 	)
 	longest := timeout + 5*time.Second + margin // the body's deadline is 5 s after the head's
-	a, l := underAttack(t, timeout)
+	a, l := startAttackTarget(t, timeout)
 	addr := strings.TrimPrefix(a.Endpoints().HTTP, "http://")
 	ctx, cancel := context.WithTimeout(t.Context(), longest)
 	defer cancel()
-	began := time.Now()
+	startedAt := time.Now()
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	took := map[string]time.Duration{}
 	for i := range connections {
-		what := attacks[i%len(attacks)]
+		tc := slowAttacks[i%len(slowAttacks)]
 		all.Go(func() {
-			if err := attack(ctx, addr, what.begin, what.piece); err != nil {
-				t.Errorf("%s: %v", what.name, err)
+			if err := runSlowAttack(ctx, addr, tc.begin, tc.trickle); err != nil {
+				t.Errorf("%s: %v", tc.name, err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			took[what.name] = max(took[what.name], time.Since(began))
+			took[tc.name] = max(took[tc.name], time.Since(startedAt))
 		})
 	}
 	done := make(chan struct{})
 	go func() { all.Wait(); close(done) }()
 	var delivered []time.Duration
-	for n, over := 0, false; !over; n++ {
+	for n, finished := 0, false; !finished; n++ {
 		d, err := l.deliver(t.Context(), fmt.Sprintf("number %d", n))
 		if err != nil {
 			t.Fatal(err)
@@ -188,14 +188,14 @@ func testSlowConnections(t *testing.T, margin time.Duration) {
 		delivered = append(delivered, d)
 		select {
 		case <-done:
-			over = true
+			finished = true
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	for _, what := range attacks {
-		t.Logf("%-40s closed after %v", what.name, took[what.name].Round(10*time.Millisecond))
-		if most := timeout + margin; took[what.name] > most && !strings.HasPrefix(what.name, "a body") {
-			t.Errorf("%s: open for %v", what.name, took[what.name])
+	for _, tc := range slowAttacks {
+		t.Logf("%-40s closed after %v", tc.name, took[tc.name].Round(10*time.Millisecond))
+		if maxOpen := timeout + margin; took[tc.name] > maxOpen && !strings.HasPrefix(tc.name, "a body") {
+			t.Errorf("%s: open for %v", tc.name, took[tc.name])
 		}
 	}
 	slices.Sort(delivered)
@@ -209,18 +209,18 @@ func testSlowConnections(t *testing.T, margin time.Duration) {
 // 500 connections of one address hold what they can, each coming again at once.
 //
 //	p99-ms   of publish to receipt, both through nats.go
-func BenchmarkDeliveryBesideSlowConnections(b *testing.B) {
+func BenchmarkDeliveryWithSlowConnections(b *testing.B) {
 	for _, connections := range []int{0, 500} {
 		b.Run(fmt.Sprintf("%d", connections), func(b *testing.B) {
-			a, l := underAttack(b, 0)
+			a, l := startAttackTarget(b, 0)
 			addr := strings.TrimPrefix(a.Endpoints().HTTP, "http://")
 			ctx, cancel := context.WithCancel(b.Context())
 			var all sync.WaitGroup
 			for i := range connections {
-				what := attacks[i%len(attacks)]
+				tc := slowAttacks[i%len(slowAttacks)]
 				all.Go(func() {
 					for ctx.Err() == nil {
-						_ = attack(ctx, addr, what.begin, what.piece)
+						_ = runSlowAttack(ctx, addr, tc.begin, tc.trickle)
 					}
 				})
 			}

@@ -37,19 +37,19 @@ func (s *steps) start(ctx context.Context, c component, name string) error {
 
 // run undoes everything, the last first, each step for at most bound. It goes
 // on behind errors and joins them.
-func (s *steps) run(ctx context.Context, bound time.Duration, log *slog.Logger) error {
+func (s *steps) run(ctx context.Context, timeout time.Duration, log *slog.Logger) error {
 	var errs []error
 	for len(*s) > 0 {
 		last := (*s)[len(*s)-1]
 		*s = (*s)[:len(*s)-1]
-		stepCtx, cancel := context.WithTimeout(ctx, bound)
-		began := time.Now()
+		stepCtx, cancel := context.WithTimeout(ctx, timeout)
+		startedAt := time.Now()
 		err := last.stop(stepCtx)
 		cancel()
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", last.name, err))
 		}
-		log.Debug("stopped", "step", last.name, "took", time.Since(began), "error", err)
+		log.Debug("stopped", "step", last.name, "took", time.Since(startedAt), "error", err)
 	}
 	return errors.Join(errs...)
 }

@@ -33,7 +33,7 @@ import (
 )
 
 // readiness waits for what /readyz says.
-func readiness(t *testing.T, a *app.App, want string) {
+func waitForReadyz(t *testing.T, a *app.App, want string) {
 	t.Helper()
 	var body string
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
@@ -45,18 +45,18 @@ func readiness(t *testing.T, a *app.App, want string) {
 }
 
 // storageCase is an app with a service and a browser that listens.
-type storageCase struct {
+type storageFixture struct {
 	app     *app.App
 	service jetstream.JetStream
 	dir     string
 
-	mu    sync.Mutex // guards heard
-	heard []string
+	mu       sync.Mutex // guards heard
+	received []string
 }
 
-func newStorageCase(t *testing.T) *storageCase {
+func newStorageFixture(t *testing.T) *storageFixture {
 	t.Helper()
-	c := &storageCase{dir: t.TempDir()}
+	c := &storageFixture{dir: t.TempDir()}
 	c.app = newApp(t, app.Options{DataDir: c.dir})
 	start(t, c.app)
 	login, err := nats.NkeyOptionFromSeed(keys.ServiceFile(c.dir))
@@ -83,26 +83,26 @@ func newStorageCase(t *testing.T) *storageCase {
 	if err != nil {
 		t.Fatal(err)
 	}
-	browser := connectAs(t, c.app.Endpoints().WS, nats.Token(token))
-	if _, err := browser.Subscribe("status.c1.tool", func(m *nats.Msg) {
+	subscriber := connectAs(t, c.app.Endpoints().WS, nats.Token(token))
+	if _, err := subscriber.Subscribe("status.c1.tool", func(m *nats.Msg) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		var s status.Message
 		if err := json.Unmarshal(m.Data, &s); err != nil {
 			t.Error(err)
 		}
-		c.heard = append(c.heard, s.Text)
+		c.received = append(c.received, s.Text)
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := browser.Flush(); err != nil {
+	if err := subscriber.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
 // publish returns the status's error, if it is one.
-func (c *storageCase) publish(t *testing.T, text string) error {
+func (c *storageFixture) publish(t *testing.T, text string) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -110,25 +110,25 @@ func (c *storageCase) publish(t *testing.T, text string) error {
 	return err
 }
 
-func (c *storageCase) hears(t *testing.T, enough func([]string) bool) {
+func (c *storageFixture) waitReceived(t *testing.T, done func([]string) bool) {
 	t.Helper()
 	var got []string
 	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		c.mu.Lock()
-		got = slices.Clone(c.heard)
+		got = slices.Clone(c.received)
 		c.mu.Unlock()
-		if enough(got) {
+		if done(got) {
 			return
 		}
 	}
 	t.Errorf("the browser has heard %d: %.2000q", len(got), got)
 }
 
-func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
+func TestFullDiskIsReportedAndServerRecovers(t *testing.T) {
 	if !storagetest.InSubprocess(t) {
 		return
 	}
-	c := newStorageCase(t)
+	c := newStorageFixture(t)
 	var sent []string
 	ok := func(text string) {
 		t.Helper()
@@ -142,14 +142,14 @@ func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
 	}
 	free := storagetest.FullDisk(t, 1)
 	// The one that finds the disk full is told as well: JetStream answers nothing.
-	if err := c.publish(t, "first"); !refusedAsUnavailable(err) {
+	if err := c.publish(t, "first"); !isUnavailableError(err) {
 		t.Errorf("the first status that cannot be stored: %v", err)
 	}
-	if err := c.publish(t, "second"); !refusedAsUnavailable(err) || !strings.Contains(err.Error(), syscall.EFBIG.Error()) {
+	if err := c.publish(t, "second"); !isUnavailableError(err) || !strings.Contains(err.Error(), syscall.EFBIG.Error()) {
 		t.Errorf("the next one: %v", err)
 	}
-	readiness(t, c.app, "not ready: ")
-	readiness(t, c.app, "stream STATUS is not writable: "+syscall.EFBIG.Error())
+	waitForReadyz(t, c.app, "not ready: ")
+	waitForReadyz(t, c.app, "stream STATUS is not writable: "+syscall.EFBIG.Error())
 	if _, body := get(t, c.app.Endpoints().HTTP+"/readyz"); strings.Contains(body, c.dir) {
 		t.Errorf("/readyz names the data folder: %q", body)
 	}
@@ -161,7 +161,7 @@ func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
 	}
 
 	free()
-	readiness(t, c.app, "ready\n")
+	waitForReadyz(t, c.app, "ready\n")
 	for deadline := time.Now().Add(10 * time.Second); metric(t, c.app, `statuswire_nats_stream_healthy{stream="STATUS"}`) != 1 ||
 		metric(t, c.app, "statuswire_nats_restarts_total") < 1; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -171,29 +171,29 @@ func TestAFullDiskIsToldAtOnceAndAllIsBackWhenThereIsRoom(t *testing.T) {
 	for i := range 20 {
 		ok(fmt.Sprint("after ", i))
 	}
-	c.hears(t, func(heard []string) bool { return slices.Equal(heard, sent) })
+	c.waitReceived(t, func(received []string) bool { return slices.Equal(received, sent) })
 }
 
-func TestStreamsThatWereRemovedUnderTheServerBeginAnew(t *testing.T) {
+func TestDeletedStreamsAreRecreated(t *testing.T) {
 	t.Parallel()
-	c := newStorageCase(t)
+	c := newStorageFixture(t)
 	if err := c.publish(t, "old"); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.RemoveAll(filepath.Join(c.dir, "streams")); err != nil {
 		t.Fatal(err)
 	}
-	readiness(t, c.app, "it no longer exists")
-	readiness(t, c.app, "ready\n")
+	waitForReadyz(t, c.app, "it no longer exists")
+	waitForReadyz(t, c.app, "ready\n")
 }
 
 // A disk that is full again and again, with services that publish all the time: what
 // was acknowledged comes to a browser in order, each once, over every new server.
-func TestDisksThatAreFullAgainAndAgainCostNobodyAnAcknowledgedStatus(t *testing.T) {
+func TestRepeatedFullDiskLosesNoAcknowledgedStatus(t *testing.T) {
 	if !storagetest.InSubprocess(t) {
 		return
 	}
-	c := newStorageCase(t)
+	c := newStorageFixture(t)
 	p, err := broadcaster.NewPublisher(c.service.Conn(), broadcaster.PublisherOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -201,7 +201,7 @@ func TestDisksThatAreFullAgainAndAgainCostNobodyAnAcknowledgedStatus(t *testing.
 	ctx, cancel := context.WithCancel(t.Context())
 	acked := make(chan []string)
 	var count atomic.Int64
-	more := func() {
+	waitForAcks := func() {
 		t.Helper()
 		for now, deadline := count.Load(), time.Now().Add(60*time.Second); count.Load() < now+5; time.Sleep(5 * time.Millisecond) {
 			if time.Now().After(deadline) {
@@ -225,21 +225,21 @@ func TestDisksThatAreFullAgainAndAgainCostNobodyAnAcknowledgedStatus(t *testing.
 		acked <- all
 	}()
 	for round := range 3 {
-		more()
+		waitForAcks()
 		free := storagetest.FullDisk(t, 1)
-		readiness(t, c.app, "not ready: ")
+		waitForReadyz(t, c.app, "not ready: ")
 		free()
-		readiness(t, c.app, "ready\n")
+		waitForReadyz(t, c.app, "ready\n")
 		if n := metric(t, c.app, "statuswire_nats_restarts_total"); n < float64(round+1) {
 			t.Errorf("%v restarts after round %d", n, round)
 		}
 	}
-	more()
+	waitForAcks()
 	cancel()
 	sent := <-acked
 	// The last one may have been stored without an acknowledgement that came in time.
-	c.hears(t, func(heard []string) bool {
-		return len(heard) >= len(sent) && len(heard) <= len(sent)+1 && slices.Equal(heard[:len(sent)], sent)
+	c.waitReceived(t, func(received []string) bool {
+		return len(received) >= len(sent) && len(received) <= len(sent)+1 && slices.Equal(received[:len(sent)], sent)
 	})
 }
 
@@ -278,15 +278,15 @@ func startUnrestartable(t *testing.T, storage watchdog.Options) *app.App {
 	return a
 }
 
-func TestStopDoesNotWaitForAnUnfinishedRestart(t *testing.T) {
+func TestStopDoesNotWaitForUnfinishedRestart(t *testing.T) {
 	a := startUnrestartable(t, watchdog.Options{GiveUpAfter: time.Hour})
-	readiness(t, a, "the NATS server is not running")
+	waitForReadyz(t, a, "the NATS server is not running")
 	if err := a.Alive(); err != nil {
 		t.Errorf("it gave up: %v", err)
 	}
 }
 
-func TestAServerThatCannotBeStartedAnewEndsTheProcessAndItsLiveness(t *testing.T) {
+func TestFailedServerRestartFailsLiveness(t *testing.T) {
 	a := startUnrestartable(t, watchdog.Options{GiveUpAfter: time.Millisecond, FirstWait: 10 * time.Millisecond})
 	select {
 	case <-a.Dead():

@@ -15,6 +15,6 @@ func TestStressSlowConnectionsAreClosedOnTime(t *testing.T) {
 }
 
 // During a shutdown, net/http closes such connections by itself once they are 5 s old.
-func TestStressSilentConnectionsDoNotDelayTheStop(t *testing.T) {
+func TestStressSilentConnectionsDoNotDelayStop(t *testing.T) {
 	testStopWithSilentConnections(t, 2*time.Second)
 }

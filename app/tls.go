@@ -26,12 +26,12 @@ func (t TLS) Enabled() bool { return t.Files != (certificate.Files{}) }
 
 // startCertificate reads the certificate, and follows its files.
 func (a *App) startCertificate(ctx context.Context) (err error) {
-	a.certificate, err = a.followCertificate(ctx, a.opts.TLS.Files)
+	a.certificate, err = a.watchCertificate(ctx, a.opts.TLS.Files)
 	return err
 }
 
 // followCertificate reads a certificate and reloads it until Stop. It returns nil without files.
-func (a *App) followCertificate(ctx context.Context, files certificate.Files) (*certificate.Store, error) {
+func (a *App) watchCertificate(ctx context.Context, files certificate.Files) (*certificate.Store, error) {
 	if files == (certificate.Files{}) {
 		return nil, nil
 	}
@@ -51,7 +51,7 @@ func (a *App) followCertificate(ctx context.Context, files certificate.Files) (*
 // HTTP/1.1 is all that is offered: a browser that has agreed on HTTP/2 opens no
 // WebSocket that is taken over. http.Server bounds the handshake as it does the head of
 // a request, and answers who speaks plain HTTP.
-func secure(store *certificate.Store) func(net.Conn) net.Conn {
+func tlsWrapper(store *certificate.Store) func(net.Conn) net.Conn {
 	if store == nil {
 		return nil
 	}
@@ -64,7 +64,7 @@ func secure(store *certificate.Store) func(net.Conn) net.Conn {
 }
 
 // strictTransport has browsers stay with HTTPS.
-func (a *App) strictTransport(next http.Handler) http.Handler {
+func (a *App) withHSTS(next http.Handler) http.Handler {
 	if !a.opts.TLS.Enabled() || a.opts.TLS.HSTS == 0 {
 		return next
 	}
@@ -76,7 +76,7 @@ func (a *App) strictTransport(next http.Handler) http.Handler {
 }
 
 // certificateEnd is when the certificate in force ends; zero without one.
-func (a *App) certificateEnd() time.Time {
+func (a *App) certificateExpiry() time.Time {
 	if a.certificate == nil {
 		return time.Time{}
 	}

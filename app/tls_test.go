@@ -21,17 +21,17 @@ import (
 )
 
 // secured starts an app with a certificate of the authority, in dir.
-func secured(t *testing.T, opts app.Options) (a *app.App, ca *certificatetest.Authority, dir string) {
+func startTLSApp(t *testing.T, opts app.Options) (a *app.App, ca *certificatetest.Authority, dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	ca = certificatetest.New(t, dir)
-	opts.TLS.Files = pairIn(t, ca, dir)
+	opts.TLS.Files = writeKeyPair(t, ca, dir)
 	a = newApp(t, opts)
 	start(t, a)
 	return a, ca, dir
 }
 
-func pairIn(t *testing.T, ca *certificatetest.Authority, dir string) certificate.Files {
+func writeKeyPair(t *testing.T, ca *certificatetest.Authority, dir string) certificate.Files {
 	t.Helper()
 	cert, key := ca.Write(t, dir, "127.0.0.1")
 	return certificate.Files{Cert: cert, Key: key}
@@ -40,7 +40,7 @@ func pairIn(t *testing.T, ca *certificatetest.Authority, dir string) certificate
 func hostOf(a *app.App) string { return strings.TrimPrefix(a.Endpoints().HTTP, "https://") }
 
 // plainly opens a connection to a server with TLS, and says text before any of it.
-func plainly(t *testing.T, a *app.App, text string) net.Conn {
+func sendPlaintext(t *testing.T, a *app.App, text string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", hostOf(a))
 	if err != nil {
@@ -55,18 +55,18 @@ func plainly(t *testing.T, a *app.App, text string) net.Conn {
 }
 
 // securely makes a handshake behind what was said plainly, and sends text.
-func securely(t *testing.T, a *app.App, config *tls.Config, before, text string) *tls.Conn {
+func sendTLS(t *testing.T, a *app.App, config *tls.Config, prefix, text string) *tls.Conn {
 	t.Helper()
-	conn := tls.Client(plainly(t, a, before), config)
+	conn := tls.Client(sendPlaintext(t, a, prefix), config)
 	if _, err := io.WriteString(conn, text); err != nil {
 		t.Fatal(err)
 	}
 	return conn
 }
 
-func TestWithACertificateThereIsHTTPSAndNothingElse(t *testing.T) {
+func TestTLSListenerServesOnlyHTTPS(t *testing.T) {
 	t.Parallel()
-	a, ca, _ := secured(t, app.Options{TLS: app.TLS{HSTS: time.Hour}})
+	a, ca, _ := startTLSApp(t, app.Options{TLS: app.TLS{HSTS: time.Hour}})
 	e := a.Endpoints()
 	if !strings.HasPrefix(e.HTTP, "https://") || !strings.HasPrefix(e.WS, "wss://") {
 		t.Errorf("%+v", e)
@@ -74,27 +74,27 @@ func TestWithACertificateThereIsHTTPSAndNothingElse(t *testing.T) {
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		config := ca.Client()
 		config.MaxVersion, config.NextProtos = version, []string{"h2", "http/1.1"}
-		conn := securely(t, a, config, "", health)
-		if got := answered(t, conn); got != "200 ok" || conn.ConnectionState().NegotiatedProtocol != "http/1.1" {
+		conn := sendTLS(t, a, config, "", healthRequest)
+		if got := readResponse(t, conn); got != "200 ok" || conn.ConnectionState().NegotiatedProtocol != "http/1.1" {
 			t.Errorf("%x: %q by %q", version, got, conn.ConnectionState().NegotiatedProtocol)
 		}
-		if got := answered(t, securely(t, a, config, "", upgrade)); got != "101" {
+		if got := readResponse(t, sendTLS(t, a, config, "", upgrade)); got != "101" {
 			t.Errorf("%x: a socket: %q", version, got)
 		}
 	}
 	text := make([]byte, 4096)
-	n, _ := securely(t, a, ca.Client(), "", health).Read(text)
+	n, _ := sendTLS(t, a, ca.Client(), "", healthRequest).Read(text)
 	if !strings.Contains(string(text[:n]), "Strict-Transport-Security: max-age=3600\r\n") {
 		t.Errorf("no HSTS: %s", text[:n])
 	}
 	old := ca.Client()
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
 	for name, config := range map[string]*tls.Config{"TLS 1.1": old, "HTTP/2 alone": {RootCAs: ca.Client().RootCAs, ServerName: "127.0.0.1", NextProtos: []string{"h2"}}} {
-		if err := tls.Client(plainly(t, a, ""), config).Handshake(); err == nil {
+		if err := tls.Client(sendPlaintext(t, a, ""), config).Handshake(); err == nil {
 			t.Errorf("%s was taken", name)
 		}
 	}
-	if got := answered(t, plainly(t, a, health)); got != "400 Client sent an HTTP request to an HTTPS server." {
+	if got := readResponse(t, sendPlaintext(t, a, healthRequest)); got != "400 Client sent an HTTP request to an HTTPS server." {
 		t.Errorf("plain HTTP: %q", got)
 	}
 	resp, metrics := get(t, e.Metrics)
@@ -103,15 +103,15 @@ func TestWithACertificateThereIsHTTPSAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestHalfHandshakesAreBoundedAsHalfRequestsAre(t *testing.T) {
+func TestIncompleteTLSHandshakesAreLimited(t *testing.T) {
 	t.Parallel()
-	a, ca, _ := secured(t, app.Options{Gateway: gateway.Options{
+	a, ca, _ := startTLSApp(t, app.Options{Gateway: gateway.Options{
 		ConnectTimeout: time.Minute, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 3}},
 	}})
 	const hello = "\x16\x03\x01\x02\x00\x01" // that of a record of 512 bytes
 	var open []net.Conn
 	for range 20 {
-		open = append(open, plainly(t, a, hello))
+		open = append(open, sendPlaintext(t, a, hello))
 	}
 	testkit.Eventually(t, "the metrics count what an address may have, and what is kept to answer the rest", func() bool {
 		_, metrics := get(t, a.Endpoints().Metrics)
@@ -134,20 +134,20 @@ func TestHalfHandshakesAreBoundedAsHalfRequestsAre(t *testing.T) {
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 0\n")
 	})
-	if got := answered(t, securely(t, a, ca.Client(), "", health)); got != "200 ok" {
+	if got := readResponse(t, sendTLS(t, a, ca.Client(), "", healthRequest)); got != "200 ok" {
 		t.Errorf("there is no room again: %q", got)
 	}
 
-	impatient, _, _ := secured(t, app.Options{Gateway: gateway.Options{ConnectTimeout: 100 * time.Millisecond}})
-	conn := plainly(t, impatient, hello)
+	shortTimeout, _, _ := startTLSApp(t, app.Options{Gateway: gateway.Options{ConnectTimeout: 100 * time.Millisecond}})
+	conn := sendPlaintext(t, shortTimeout, hello)
 	if _, err := io.ReadAll(conn); os.IsTimeout(err) {
 		t.Error("half a handshake has all the time in the world")
 	}
 }
 
-func TestAPROXYHeaderComesBeforeTLS(t *testing.T) {
+func TestProxyHeaderPrecedesTLSHandshake(t *testing.T) {
 	t.Parallel()
-	a, ca, _ := secured(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{
+	a, ca, _ := startTLSApp(t, app.Options{ProxyProtocol: true, Gateway: gateway.Options{
 		TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 1}},
 	}})
 	for _, tt := range []struct {
@@ -158,13 +158,13 @@ func TestAPROXYHeaderComesBeforeTLS(t *testing.T) {
 		{[4]byte{192, 0, 2, 7}, "429 this address has 1 connections, which is its limit: close one first [too_many_connections_per_address]"},
 		{[4]byte{192, 0, 2, 8}, "101"},
 	} {
-		if got := answered(t, securely(t, a, ca.Client(), headerV2(tt.from), upgrade)); got != tt.want {
+		if got := readResponse(t, sendTLS(t, a, ca.Client(), headerV2(tt.from), upgrade)); got != tt.want {
 			t.Errorf("%v: got %q, want %q", tt.from, got, tt.want)
 		}
 	}
 }
 
-func TestAStartWithoutItsCertificateSaysWhy(t *testing.T) {
+func TestStartReportsMissingCertificate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	a := newApp(t, app.Options{TLS: app.TLS{Files: certificate.Files{Cert: filepath.Join(dir, "none.pem"), Key: filepath.Join(dir, "none.key")}}})
@@ -173,16 +173,16 @@ func TestAStartWithoutItsCertificateSaysWhy(t *testing.T) {
 	}
 }
 
-func TestAnAddressThatOthersReachIsNotWarnedOfWithACertificate(t *testing.T) {
+func TestPublicAddressWithTLSDoesNotWarn(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	for _, files := range []certificate.Files{{}, pairIn(t, certificatetest.New(t, dir), dir)} {
+	for _, files := range []certificate.Files{{}, writeKeyPair(t, certificatetest.New(t, dir), dir)} {
 		log := &logtest.Log{}
 		app.Options{HTTP: "0.0.0.0:0", TLS: app.TLS{Files: files}}.Report(slog.New(slog.NewTextHandler(log, nil)))
 		if warned := strings.Contains(log.String(), "sent unencrypted"); warned == (files.Cert != "") {
 			t.Errorf("%q: %s", files.Cert, log)
 		}
-		if soon := strings.Contains(log.String(), "it expires soon"); soon != (files.Cert != "") {
+		if expiresSoon := strings.Contains(log.String(), "it expires soon"); expiresSoon != (files.Cert != "") {
 			t.Errorf("%q: %s", files.Cert, log)
 		}
 	}

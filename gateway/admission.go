@@ -22,15 +22,15 @@ import (
 //	   ▼                     └──────────────── leave ◀───────────────────┘
 //	429, 503
 type admission struct {
-	openings   *limit.Rates[netip.Prefix]
-	turns      *limit.Rates[netip.Prefix] // of connections and requests of any kind
-	failures   *limit.Windows[netip.Prefix]
-	addresses  *limit.Counters[netip.Prefix]
-	handshakes *limit.Counters[struct{}]
-	upgrades   *limit.Rate
-	users      *limit.Counters[status.UserID]
+	upgradesPerAddress *limit.Rates[netip.Prefix]
+	requestsPerAddress *limit.Rates[netip.Prefix] // of connections and requests of any kind
+	failures           *limit.Windows[netip.Prefix]
+	addresses          *limit.Counters[netip.Prefix]
+	handshakes         *limit.Counters[struct{}]
+	upgrades           *limit.Rate
+	users              *limit.Counters[status.UserID]
 
-	tally *limitsync.Syncer // tells the other nodes of failures and users
+	limitSync *limitsync.Syncer // tells the other nodes of failures and users
 
 	// onHit hears of each limit that is hit, in dry-run or not. It must not block.
 	onHit func(v limit.Result, s *slot, user status.UserID)
@@ -38,24 +38,24 @@ type admission struct {
 
 func newAdmission(rules limit.Options) *admission {
 	return &admission{
-		openings:   limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, rules.UpgradesPerAddress),
-		turns:      limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, turnsOf(rules.UpgradesPerAddress)),
-		failures:   limit.NewWindows[netip.Prefix](limit.FailedLogins, rules.FailedLogins, limit.FailedLoginsPeriod),
-		addresses:  limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, rules.ConnectionsPerAddress),
-		handshakes: limit.NewCounters[struct{}](limit.Handshakes, rules.Handshakes),
-		upgrades:   limit.NewRate(limit.Upgrades, rules.Upgrades),
-		users:      limit.NewCounters[status.UserID](limit.ConnectionsPerUser, rules.ConnectionsPerUser),
-		onHit:      func(limit.Result, *slot, status.UserID) {},
+		upgradesPerAddress: limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, rules.UpgradesPerAddress),
+		requestsPerAddress: limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, requestRule(rules.UpgradesPerAddress)),
+		failures:           limit.NewWindows[netip.Prefix](limit.FailedLogins, rules.FailedLogins, limit.FailedLoginsPeriod),
+		addresses:          limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, rules.ConnectionsPerAddress),
+		handshakes:         limit.NewCounters[struct{}](limit.Handshakes, rules.Handshakes),
+		upgrades:           limit.NewRate(limit.Upgrades, rules.Upgrades),
+		users:              limit.NewCounters[status.UserID](limit.ConnectionsPerUser, rules.ConnectionsPerUser),
+		onHit:              func(limit.Result, *slot, status.UserID) {},
 	}
 }
 
 // turnsPerUpgrade is how many connections and requests of any kind an address may send for
 // each socket that it may open: a page has more to load than one socket, and what is refused
 // costs as well.
-const turnsPerUpgrade = 5
+const requestsPerUpgrade = 5
 
-func turnsOf(upgrades limit.Rule) limit.Rule {
-	upgrades.Value *= turnsPerUpgrade
+func requestRule(upgrades limit.Rule) limit.Rule {
+	upgrades.Value *= requestsPerUpgrade
 	return upgrades
 }
 
@@ -63,61 +63,61 @@ func turnsOf(upgrades limit.Rule) limit.Rule {
 // already. Unless the verdict is Refused, the caller ends with Leave of what it
 // gets. The limits of the address come first, so that one address alone does not use
 // up what is for all.
-func (a *admission) enter(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*slot, limit.Result) {
+func (a *admission) admit(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*slot, limit.Result) {
 	s := &slot{admission: a, from: from, network: limit.Network(from.Addr()), conn: conn}
-	if v := a.openings.Take(now, s.network); s.hit(v) {
+	if v := a.upgradesPerAddress.Take(now, s.network); s.reportHit(v) {
 		return nil, v
 	}
-	if v := conn.Room(); s.hit(v) {
+	if v := conn.CheckTotalLimit(); s.reportHit(v) {
 		return nil, v
 	}
-	if !conn.CountsFor(s.network) {
-		if v := a.addresses.Take(s.network); s.hit(v) {
+	if !conn.IsCountedFor(s.network) {
+		if v := a.addresses.Take(s.network); s.reportHit(v) {
 			return nil, v
 		}
 		s.counted = true
 	}
 	v := a.handshakes.Take(struct{}{})
-	if !s.hit(v) {
+	if !s.reportHit(v) {
 		s.handshaking = true
 		v = a.upgrades.Take(now)
-		if !s.hit(v) {
+		if !s.reportHit(v) {
 			return s, limit.Result{}
 		}
 	}
-	s.Leave()
+	s.Release()
 	return nil, v
 }
 
 // limitedConnection notes a hit of one of the limits here.
-func (g *Gateway) limitedConnection(v limit.Result, s *slot, user status.UserID) {
+func (g *Gateway) recordLimitHit(v limit.Result, s *slot, user status.UserID) {
 	g.deps.Metrics.Refused(metrics.Refusal(v.Name), v.Dry)
-	why := clienterr.UpgradeLimited(v)
-	if limit.Lookup(v.Name).AtLogin && !s.stream {
-		why.Code = int(clienterr.TryAgainLater)
+	reason := clienterr.UpgradeLimited(v)
+	if limit.Lookup(v.Name).AtLogin && !s.rejectsWithHTTP {
+		reason.Code = int(clienterr.TryAgainLater)
 	}
 	g.deps.Audit.Record(audit.Event{
 		Kind: audit.KindLimited, Limit: string(v.Name), DryRun: v.Dry,
-		User: user, Address: audit.AddressOf(s.from), Reason: why.Text, Code: why.Code,
+		User: user, Address: audit.AddressOf(s.from), Reason: reason.Text, Code: reason.Code,
 	})
 }
 
 // slot is what one socket takes of the limits, until it leaves. A nil slot
 // takes nothing. Not safe for concurrent use.
 type slot struct {
-	admission   *admission
-	from        netip.AddrPort
-	network     netip.Prefix
-	conn        *httpconn.Conn
-	counted     bool          // for the address; otherwise conn is
-	user        status.UserID // "" until LoggedIn
-	handshaking bool
-	left        bool
-	stream      bool // it answers one request: what is refused is an HTTP status
+	admission       *admission
+	from            netip.AddrPort
+	network         netip.Prefix
+	conn            *httpconn.Conn
+	counted         bool          // for the address; otherwise conn is
+	user            status.UserID // "" until LoggedIn
+	handshaking     bool
+	released        bool
+	rejectsWithHTTP bool // it answers one request: what is refused is an HTTP status
 }
 
 // hit reports a hit, and is true when it refuses.
-func (s *slot) hit(v limit.Result) bool {
+func (s *slot) reportHit(v limit.Result) bool {
 	if v.Hit() {
 		s.admission.onHit(v, s, s.user)
 	}
@@ -133,7 +133,7 @@ func (s *slot) CheckFailures() limit.Result {
 		return limit.Result{}
 	}
 	v := s.admission.failures.Check(time.Now(), s.network)
-	s.hit(v)
+	s.reportHit(v)
 	return v
 }
 
@@ -141,7 +141,7 @@ func (s *slot) CheckFailures() limit.Result {
 func (s *slot) RecordFailure() {
 	if s != nil {
 		s.admission.failures.Add(time.Now(), s.network)
-		s.admission.tally.LoginFailed(s.network)
+		s.admission.limitSync.LoginFailed(s.network)
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *slot) LoggedIn(u status.UserID) limit.Result {
 	}
 	if !v.Refused() {
 		s.user = u
-		s.admission.tally.ConnectionsChanged(u)
+		s.admission.limitSync.ConnectionsChanged(u)
 	}
 	return v
 }
@@ -167,22 +167,22 @@ func (s *slot) LoggedIn(u status.UserID) limit.Result {
 func (s *slot) LogOut() {
 	if s != nil && s.user != "" {
 		s.admission.users.Release(s.user)
-		s.admission.tally.ConnectionsChanged(s.user)
+		s.admission.limitSync.ConnectionsChanged(s.user)
 		s.user = ""
 	}
 }
 
 // Leave implements clientconn.Slot: it gives everything back. Leaving again does nothing.
-func (s *slot) Leave() {
-	if s == nil || s.left {
+func (s *slot) Release() {
+	if s == nil || s.released {
 		return
 	}
-	s.left = true
+	s.released = true
 	s.endHandshake()
 	if s.counted {
 		s.admission.addresses.Release(s.network)
 	}
-	s.conn.Ended()
+	s.conn.Release()
 	s.LogOut()
 }
 

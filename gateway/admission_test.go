@@ -25,16 +25,16 @@ import (
 )
 
 // forwarded is an upgrade as the proxy on this machine sends it for the address.
-func forwarded(address string) ws.Dialer {
+func forwardedDialer(address string) ws.Dialer {
 	return ws.Dialer{Header: ws.HandshakeHeaderHTTP{"X-Forwarded-For": {address}}}
 }
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
 // open upgrades and returns the socket, or the answer that refused it.
-func (r *rig) open(address string) (*browser, *http.Response) {
+func (r *fixture) open(address string) (*testClient, *http.Response) {
 	r.t.Helper()
-	d := forwarded(address)
+	d := forwardedDialer(address)
 	var refused *http.Response
 	d.OnStatusError = func(_ int, _ []byte, resp io.Reader) {
 		refused, _ = http.ReadResponse(bufio.NewReader(resp), nil)
@@ -53,13 +53,13 @@ func (r *rig) open(address string) (*browser, *http.Response) {
 	if br == nil {
 		br = bufio.NewReader(conn)
 	}
-	b := &browser{t: r.t, conn: conn, in: br, pong: true}
+	b := &testClient{t: r.t, conn: conn, in: br, autoPong: true}
 	r.t.Cleanup(func() { _ = conn.Close() })
 	b.expect("INFO {")
 	return b, nil
 }
 
-func (r *rig) mustOpen(address string) *browser {
+func (r *fixture) mustOpen(address string) *testClient {
 	r.t.Helper()
 	b, refused := r.open(address)
 	if refused != nil {
@@ -69,7 +69,7 @@ func (r *rig) mustOpen(address string) *browser {
 }
 
 // mustRefuse holds that the upgrade gets the answer, and returns Retry-After.
-func (r *rig) mustRefuse(address string, code int, text string) int {
+func (r *fixture) mustRefuse(address string, code int, text string) int {
 	r.t.Helper()
 	_, refused := r.open(address)
 	if refused == nil {
@@ -87,13 +87,13 @@ func (r *rig) mustRefuse(address string, code int, text string) int {
 }
 
 // hits collects what the admission reports.
-type hits struct {
+type limitHits struct {
 	mu  sync.Mutex
 	all []string
 }
 
-func hear(g *gateway.Gateway) *hits {
-	h := &hits{}
+func recordLimitHits(g *gateway.Gateway) *limitHits {
+	h := &limitHits{}
 	g.OnHit(func(v limit.Result, from netip.AddrPort, u status.UserID) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -102,23 +102,23 @@ func hear(g *gateway.Gateway) *hits {
 	return h
 }
 
-func (h *hits) String() string {
+func (h *limitHits) String() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return strings.Join(h.all, "; ")
 }
 
-func (r *rig) nothingHeld() {
+func (r *fixture) waitLimitsReleased() {
 	r.t.Helper()
 	testkit.Eventually(r.t, "nothing is held", func() bool {
 		return r.gateway.Stats().Sockets == 0 && r.gateway.Held() == gateway.Held{}
 	})
 }
 
-func TestConnectionsPerAddressAreCountedAndGivenBack(t *testing.T) {
+func TestConnectionsPerAddressAreCountedAndReleased(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 2}}})
-	heard := hear(r.gateway)
+	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 2}}})
+	received := recordLimitHits(r.gateway)
 	a, b := r.mustOpen("192.0.2.1"), r.mustOpen("192.0.2.1")
 	r.mustRefuse("192.0.2.1", 429, "this address has 2 connections, which is its limit: close one first")
 	c := r.mustOpen("192.0.2.2")
@@ -126,51 +126,51 @@ func TestConnectionsPerAddressAreCountedAndGivenBack(t *testing.T) {
 	d, e := r.mustOpen("2001:db8:0:1::1"), r.mustOpen("2001:db8:0:1::2")
 	r.mustRefuse("2001:db8:0:1:ffff::3", 429, "this address has 2 connections")
 	f := r.mustOpen("2001:db8:0:2::1")
-	if got := heard.String(); got != "connections_per_address 192.0.2.1  dry=false; connections_per_address 2001:db8:0:1:ffff::3  dry=false" {
+	if got := received.String(); got != "connections_per_address 192.0.2.1  dry=false; connections_per_address 2001:db8:0:1:ffff::3  dry=false" {
 		t.Errorf("heard %s", got)
 	}
 	_ = a.conn.Close()
-	var g *browser
+	var g *testClient
 	testkit.Eventually(t, "the place is free again", func() bool {
 		var refused *http.Response
 		g, refused = r.open("192.0.2.1")
 		return refused == nil
 	})
-	for _, x := range []*browser{b, c, d, e, f, g} {
+	for _, x := range []*testClient{b, c, d, e, f, g} {
 		_ = x.conn.Close()
 	}
-	r.nothingHeld()
+	r.waitLimitsReleased()
 }
 
-func TestConnectionsPerUserEndTheLoginPlainly(t *testing.T) {
+func TestConnectionsPerUserLimitClosesWithRetryableCode(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.Options{ConnectionsPerUser: limit.Rule{Value: 2}}})
-	heard := hear(r.gateway)
+	r := newFixture(t, gateway.Options{Limits: limit.Options{ConnectionsPerUser: limit.Rule{Value: 2}}})
+	received := recordLimitHits(r.gateway)
 	a, b := r.login("alice/1"), r.login("alice/2") // two tokens, one user
 	c := r.dial()
 	c.send(`CONNECT {"auth_token":"alice/3"}`, "PING")
-	if errs := c.expectClosed(1013); len(errs) > 0 || c.why != "this user has 2 connections, which is the limit: close one first" {
-		t.Fatalf("%q, %q: clients would give up for good", errs, c.why)
+	if errs := c.expectClosed(1013); len(errs) > 0 || c.closeReason != "this user has 2 connections, which is the limit: close one first" {
+		t.Fatalf("%q, %q: clients would give up for good", errs, c.closeReason)
 	}
-	if got := heard.String(); got != "connections_per_user 127.0.0.1 alice dry=false" {
+	if got := received.String(); got != "connections_per_user 127.0.0.1 alice dry=false" {
 		t.Errorf("heard %s", got)
 	}
 	bob := r.login("bob")
 	_ = a.conn.Close()
 	testkit.Eventually(t, "the place is free again", func() bool { return r.gateway.Stats().Sockets == 2 })
 	d := r.login("alice/4")
-	for _, x := range []*browser{b, d, bob} {
+	for _, x := range []*testClient{b, d, bob} {
 		_ = x.conn.Close()
 	}
-	r.nothingHeld()
+	r.waitLimitsReleased()
 }
 
 // Without anybody who looks at a token first, all of an address has to wait.
-func TestFailedLoginsOfAnAddressHaveItWait(t *testing.T) {
+func TestFailedLoginsThrottleAddress(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}})
-	heard := hear(r.gateway)
-	r.callout.set(func(c *callout) {
+	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}})
+	received := recordLimitHits(r.gateway)
+	r.callout.set(func(c *fakeCallout) {
 		c.deny = func(user string) *session.Denial {
 			switch user {
 			case "mallory":
@@ -194,22 +194,22 @@ func TestFailedLoginsOfAnAddressHaveItWait(t *testing.T) {
 	const text = "3 failed logins from this address within a minute: try again in "
 	late := r.mustOpen("192.0.2.1")
 	late.send(`CONNECT {"auth_token":"alice"}`)
-	if errs := late.expectClosed(1013); len(errs) > 0 || !strings.HasPrefix(late.why, text) {
-		t.Fatalf("%q, %q", errs, late.why)
+	if errs := late.expectClosed(1013); len(errs) > 0 || !strings.HasPrefix(late.closeReason, text) {
+		t.Fatalf("%q, %q", errs, late.closeReason)
 	}
 	good := r.mustOpen("192.0.2.2")
 	good.connect(map[string]any{"auth_token": "alice"})
-	if got := heard.String(); got != "failed_logins 192.0.2.1  dry=false" {
+	if got := received.String(); got != "failed_logins 192.0.2.1  dry=false" {
 		t.Errorf("heard %s", got)
 	}
 }
 
-func TestHandshakesAreBounded(t *testing.T) {
+func TestConcurrentHandshakesAreLimited(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, ConnectTimeout: 2 * time.Second, Limits: limit.Options{Handshakes: limit.Rule{Value: 2}}})
+	r := newFixture(t, gateway.Options{TrustedProxies: loopback, ConnectTimeout: 2 * time.Second, Limits: limit.Options{Handshakes: limit.Rule{Value: 2}}})
 	logged := r.mustOpen("192.0.2.1")
 	logged.connect(map[string]any{"auth_token": "alice"}) // is none any more
-	silent := []*browser{r.mustOpen("192.0.2.2"), r.mustOpen("192.0.2.3")}
+	silent := []*testClient{r.mustOpen("192.0.2.2"), r.mustOpen("192.0.2.3")}
 	r.mustRefuse("192.0.2.4", 503, "too many logins are under way: try again")
 	if got := r.gateway.Held(); got != (gateway.Held{Addresses: 3, Users: 1, Handshakes: 2}) {
 		t.Errorf("held %+v: what was refused has to be given back", got)
@@ -221,9 +221,9 @@ func TestHandshakesAreBounded(t *testing.T) {
 	r.mustOpen("192.0.2.4")
 }
 
-func TestUpgradesOfTheNodeAreBounded(t *testing.T) {
+func TestUpgradeRateIsLimitedPerNode(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.Options{Upgrades: limit.Rule{Value: 1}}})
+	r := newFixture(t, gateway.Options{Limits: limit.Options{Upgrades: limit.Rule{Value: 1}}})
 	r.mustOpen("")
 	refused := 0
 	for range 3 { // of three within a second, one at most is let in
@@ -241,12 +241,12 @@ func TestUpgradesOfTheNodeAreBounded(t *testing.T) {
 }
 
 // One bucket for all let one address shut out everybody else.
-func TestUpgradesOfAnAddressAreItsOwn(t *testing.T) {
+func TestUpgradeRateIsLimitedPerAddress(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
+	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
 		UpgradesPerAddress: limit.Rule{Value: 1}, Upgrades: limit.Rule{Value: 20},
 	}})
-	heard := hear(r.gateway)
+	received := recordLimitHits(r.gateway)
 	refused := 0
 	for i := range 40 { // of a /64, and more than all together may
 		_, resp := r.open(fmt.Sprintf("2001:db8::%x", i+1))
@@ -265,18 +265,18 @@ func TestUpgradesOfAnAddressAreItsOwn(t *testing.T) {
 	for i := range 10 {
 		r.mustOpen(fmt.Sprintf("2001:db8:0:%x::1", i+1))
 	}
-	if got := heard.String(); strings.Contains(got, "upgrades 2001") || !strings.Contains(got, "upgrades_per_address 2001:db8::") {
+	if got := received.String(); strings.Contains(got, "upgrades 2001") || !strings.Contains(got, "upgrades_per_address 2001:db8::") {
 		t.Errorf("heard %s", got)
 	}
 }
 
-func TestDryRunCountsAndLetsPass(t *testing.T) {
+func TestDryRunLimitsReportWithoutRejecting(t *testing.T) {
 	t.Parallel()
 	dry := limit.Rule{Value: 1, DryRun: true}
-	r := newRig(t, gateway.Options{Limits: limit.Options{
+	r := newFixture(t, gateway.Options{Limits: limit.Options{
 		ConnectionsPerAddress: dry, ConnectionsPerUser: dry, FailedLogins: dry, Handshakes: dry, Upgrades: dry, UpgradesPerAddress: dry,
 	}})
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.deny = func(user string) *session.Denial {
 			if user == "mallory" {
 				return &session.Denial{Reason: "no", Final: true, BadToken: true}
@@ -284,11 +284,11 @@ func TestDryRunCountsAndLetsPass(t *testing.T) {
 			return nil
 		}
 	})
-	heard := hear(r.gateway)
+	received := recordLimitHits(r.gateway)
 	bad := r.dial()
 	bad.send(`CONNECT {"auth_token":"mallory"}`)
 	bad.expectClosed(1008)
-	r.nothingHeld()
+	r.waitLimitsReleased()
 	r.login("alice")
 	silent := r.dial()
 	r.login("alice")
@@ -300,27 +300,27 @@ func TestDryRunCountsAndLetsPass(t *testing.T) {
 		limit.Upgrades:              "upgrades 127.0.0.1  dry=true",
 		limit.UpgradesPerAddress:    "upgrades_per_address 127.0.0.1  dry=true",
 	} {
-		if !strings.Contains(heard.String(), text) {
-			t.Errorf("%s was not heard of: %s", name, heard)
+		if !strings.Contains(received.String(), text) {
+			t.Errorf("%s was not heard of: %s", name, received)
 		}
 	}
 	_ = silent.conn.Close()
 }
 
-func TestEveryoneSeesTheAddressBehindTheProxy(t *testing.T) {
+func TestCalloutReceivesForwardedAddress(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, KeepLinks: true})
+	r := newFixture(t, gateway.Options{TrustedProxies: loopback, KeepLinks: true})
 	r.mustOpen("192.0.2.1").connect(map[string]any{"auth_token": "alice"})
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		if len(c.hosts) != 1 || c.hosts[0] != "192.0.2.1" {
 			t.Errorf("the callout sees %q", c.hosts)
 		}
 	})
 }
 
-func TestAnUntrustedProxyIsToldOfOnce(t *testing.T) {
+func TestUntrustedProxyIsLoggedOnce(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	for range 3 {
 		r.mustOpen("192.0.2.1")
 	}
@@ -330,13 +330,13 @@ func TestAnUntrustedProxyIsToldOfOnce(t *testing.T) {
 }
 
 // Sockets that come, log in and go at the same time leave nothing behind.
-func TestNothingIsHeldAfterAStorm(t *testing.T) {
+func TestLimitsAreReleasedAfterConnectionChurn(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
+	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
 		ConnectionsPerUser: limit.Rule{Value: 3}, ConnectionsPerAddress: limit.Rule{Value: 5},
 		FailedLogins: limit.Rule{Value: 1000}, Handshakes: limit.Rule{Value: 10},
 	}})
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(string, *jwt.UserClaims) {}
 		c.deny = func(user string) *session.Denial {
 			if user == "mallory" {
@@ -349,7 +349,7 @@ func TestNothingIsHeldAfterAStorm(t *testing.T) {
 	for i := range 12 {
 		all.Go(func() {
 			for j := range 20 {
-				conn, _, _, err := forwarded(fmt.Sprintf("192.0.2.%d", i%4)).Dial(t.Context(), r.url)
+				conn, _, _, err := forwardedDialer(fmt.Sprintf("192.0.2.%d", i%4)).Dial(t.Context(), r.url)
 				if err != nil {
 					continue
 				}
@@ -363,7 +363,7 @@ func TestNothingIsHeldAfterAStorm(t *testing.T) {
 		})
 	}
 	all.Wait()
-	r.nothingHeld()
+	r.waitLimitsReleased()
 }
 
 func send(conn net.Conn, line string) {

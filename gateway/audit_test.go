@@ -25,7 +25,7 @@ import (
 )
 
 // records stops the recorder, which writes what waits, and reads both streams.
-func (r *rig) records() []audit.Record {
+func (r *fixture) auditRecords() []audit.Record {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
@@ -54,22 +54,22 @@ func (r *rig) records() []audit.Record {
 
 // TestEachDenialLeavesOneRecord provokes every kind of refusal once, and holds
 // that the stream has each once, with who and why, and nothing else.
-func TestEachDenialLeavesOneRecord(t *testing.T) {
-	r := newRig(t, gateway.Options{Limits: limit.Options{
+func TestEachDenialWritesOneAuditRecord(t *testing.T) {
+	r := newFixture(t, gateway.Options{Limits: limit.Options{
 		MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 3}, Operations: limit.Rule{Value: 1000}},
 	}})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	const tokens = "/secret-token"
 	want := map[string]int{}
-	expect := func(kind audit.Kind, user, what string) { want[fmt.Sprintf("%s|%s|%s", kind, user, what)]++ }
+	expect := func(kind audit.Kind, user, detail string) { want[fmt.Sprintf("%s|%s|%s", kind, user, detail)]++ }
 
 	// Logins.
 	for _, reason := range []string{
 		"token expired: get a fresh one", "token not yet valid: check the clocks", "token has a wrong signature",
 		"token has the wrong signature algorithm", "token has the wrong audience", "token has the wrong issuer",
 	} {
-		r.callout.set(func(c *callout) {
+		r.callout.set(func(c *fakeCallout) {
 			c.deny = func(string) *session.Denial { return &session.Denial{Reason: reason, Final: true, User: "mallory"} }
 		})
 		b := r.dial()
@@ -77,7 +77,7 @@ func TestEachDenialLeavesOneRecord(t *testing.T) {
 		b.expectClosed(1008)
 		expect(audit.KindDenied, "mallory", "Authorization Violation: "+reason)
 	}
-	r.callout.set(func(c *callout) { c.deny = nil })
+	r.callout.set(func(c *fakeCallout) { c.deny = nil })
 	for line, reason := range map[string]string{
 		`CONNECT {}`: "no token: put your application's token into the connection's token option",
 		`PING`:       "CONNECT must come first",
@@ -125,18 +125,18 @@ func TestEachDenialLeavesOneRecord(t *testing.T) {
 	testkit.Eventually(t, "the sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 
 	got := map[string]int{}
-	for _, rec := range r.records() {
+	for _, rec := range r.auditRecords() {
 		if strings.Contains(fmt.Sprintf("%+v", rec), "secret-") {
 			t.Errorf("a token or a payload is in the audit: %+v", rec)
 		}
 		if rec.Address != "127.0.0.1" || rec.Time.IsZero() || time.Since(rec.Time) > time.Minute {
 			t.Errorf("from where and when: %+v", rec)
 		}
-		what := rec.Subject
-		if what == "" {
-			what = rec.Reason
+		detail := rec.Subject
+		if detail == "" {
+			detail = rec.Reason
 		}
-		got[fmt.Sprintf("%s|%s|%s", rec.Kind, rec.User, what)] += rec.Count
+		got[fmt.Sprintf("%s|%s|%s", rec.Kind, rec.User, detail)] += rec.Count
 	}
 	for _, key := range slices.Sorted(maps.Keys(want)) {
 		if got[key] != want[key] {
@@ -151,9 +151,9 @@ func TestEachDenialLeavesOneRecord(t *testing.T) {
 
 // What a connection loses with its access to a conversation is one record, whatever
 // else happens to it.
-func TestWhatAConnectionLosesIsARecordForEachConversation(t *testing.T) {
+func TestLostAccessIsAuditedPerConversation(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	for _, c := range []status.ConversationID{"c1", "c2", "c3"} {
 		r.members.set(c, "alice", true)
 	}
@@ -176,7 +176,7 @@ func TestWhatAConnectionLosesIsARecordForEachConversation(t *testing.T) {
 		subjects     string
 	}
 	bySession := map[uint64][]lost{}
-	for _, rec := range r.records() {
+	for _, rec := range r.auditRecords() {
 		if rec.Kind != audit.KindRevoked || rec.User != "alice" || rec.Address != "127.0.0.1" || !strings.Contains(rec.Reason, "has ended") {
 			t.Errorf("%+v", rec)
 		}
@@ -198,43 +198,43 @@ func TestWhatAConnectionLosesIsARecordForEachConversation(t *testing.T) {
 }
 
 // With links that are kept, the server ends a socket's link for more reasons than a kick.
-func TestOnlyAKickIsAKick(t *testing.T) {
+func TestOnlyKicksAreAuditedAsKicked(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name     string
 		lifetime time.Duration
-		end      func(*rig)
+		end      func(*fixture)
 		want     []audit.Kind
 	}{
-		{"the server is told to end it", time.Hour, (*rig).kickAll, []audit.Kind{audit.KindKicked}},
-		{"the grant expires", shortLife, func(*rig) {}, nil},
-		{"the server is replaced", time.Hour, func(r *rig) {
+		{"the server is told to end it", time.Hour, (*fixture).kickAll, []audit.Kind{audit.KindKicked}},
+		{"the grant expires", shortLifetime, func(*fixture) {}, nil},
+		{"the server is replaced", time.Hour, func(r *fixture) {
 			_, err := r.engine.Restart(r.t.Context())
 			testkit.Must(r.t, err)
 		}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := newRig(t, gateway.Options{KeepLinks: true})
-			r.callout.set(func(c *callout) { c.lifetime = tt.lifetime })
+			r := newFixture(t, gateway.Options{KeepLinks: true})
+			r.callout.set(func(c *fakeCallout) { c.lifetime = tt.lifetime })
 			b := r.login("alice")
 			tt.end(r)
-			for b.line() != "" {
+			for b.readLine() != "" {
 			}
 			_ = b.conn.Close()
 			testkit.Eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 			var got []audit.Kind
-			for _, rec := range r.records() {
+			for _, rec := range r.auditRecords() {
 				got = append(got, rec.Kind)
 			}
 			if !slices.Equal(got, tt.want) {
-				t.Errorf("closed with %q, the audit has %v, want %v", b.why, got, tt.want)
+				t.Errorf("closed with %q, the audit has %v, want %v", b.closeReason, got, tt.want)
 			}
 		})
 	}
 }
 
 // kickAll has the server end every link of alice that is kept.
-func (r *rig) kickAll() {
+func (r *fixture) kickAll() {
 	r.t.Helper()
 	public, err := r.keys.System.PublicKey()
 	testkit.Must(r.t, err)

@@ -23,10 +23,10 @@ func (g *Gateway) clientAddress(r *http.Request) netip.AddrPort {
 	peer = netip.AddrPortFrom(peer.Addr().Unmap(), peer.Port())
 	client := peer
 	hops := forwardedFor(r.Header)
-	if len(hops) > 0 && !g.trusts(peer.Addr()) {
-		g.warnForwarded(peer.Addr())
+	if len(hops) > 0 && !g.isTrustedProxy(peer.Addr()) {
+		g.warnUntrustedProxy(peer.Addr())
 	}
-	for i := len(hops) - 1; i >= max(0, len(hops)-maxForwarded) && g.trusts(client.Addr()); i-- {
+	for i := len(hops) - 1; i >= max(0, len(hops)-maxForwarded) && g.isTrustedProxy(client.Addr()); i-- {
 		hop, ok := parseForwarded(hops[i])
 		if !ok {
 			break
@@ -38,13 +38,13 @@ func (g *Gateway) clientAddress(r *http.Request) netip.AddrPort {
 
 // warnForwarded tells an operator, once, whose proxy is not trusted: all its
 // browsers then count as one address.
-func (g *Gateway) warnForwarded(peer netip.Addr) {
+func (g *Gateway) warnUntrustedProxy(peer netip.Addr) {
 	g.forwardedOnce.Do(func() {
 		g.opts.Logger.Warn("ignoring X-Forwarded-For from a sender that is not in trusted_proxies; all clients behind it count as one address", "sender", peer)
 	})
 }
 
-func (g *Gateway) trusts(a netip.Addr) bool { return Trusts(g.opts.TrustedProxies, a) }
+func (g *Gateway) isTrustedProxy(a netip.Addr) bool { return Trusts(g.opts.TrustedProxies, a) }
 
 // Trusts is true when the address is in one of the prefixes. IPv4 in IPv6 is
 // IPv4, zones are left out.

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 )
 
-func TestTheClientsAddress(t *testing.T) {
+func TestClientAddress(t *testing.T) {
 	t.Parallel()
 	trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("2001:db8::/32")}
 	tests := []struct {
@@ -69,16 +69,16 @@ func FuzzClientAddress(f *testing.F) {
 	f.Add("1.1.1.1,,")
 	f.Add(" ,\t,[::1],")
 	trusted := netip.MustParsePrefix("10.0.0.0/8")
-	f.Fuzz(func(t *testing.T, written string) {
-		stranger := &http.Request{RemoteAddr: "192.0.2.1:5", Header: http.Header{"X-Forwarded-For": {written}}}
-		if got := gateway.ClientAddress(stranger, trusted).String(); got != "192.0.2.1:5" {
+	f.Fuzz(func(t *testing.T, header string) {
+		direct := &http.Request{RemoteAddr: "192.0.2.1:5", Header: http.Header{"X-Forwarded-For": {header}}}
+		if got := gateway.ClientAddress(direct, trusted).String(); got != "192.0.2.1:5" {
 			t.Errorf("a stranger has the address %s", got)
 		}
-		behind := &http.Request{RemoteAddr: "10.0.0.1:5", Header: http.Header{"X-Forwarded-For": {written + ", 192.0.2.1"}}}
-		if got := gateway.ClientAddress(behind, trusted).String(); got != "192.0.2.1:0" {
+		proxied := &http.Request{RemoteAddr: "10.0.0.1:5", Header: http.Header{"X-Forwarded-For": {header + ", 192.0.2.1"}}}
+		if got := gateway.ClientAddress(proxied, trusted).String(); got != "192.0.2.1:0" {
 			t.Errorf("behind a proxy it has the address %s", got)
 		}
-		sloppy := &http.Request{RemoteAddr: "10.0.0.1:5", Header: http.Header{"X-Forwarded-For": {written + ",,192.0.2.1,", " ,"}}}
+		sloppy := &http.Request{RemoteAddr: "10.0.0.1:5", Header: http.Header{"X-Forwarded-For": {header + ",,192.0.2.1,", " ,"}}}
 		if got := gateway.ClientAddress(sloppy, trusted).String(); got != "192.0.2.1:0" {
 			t.Errorf("behind a proxy that leaves commas it has the address %s", got)
 		}

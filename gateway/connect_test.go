@@ -12,13 +12,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestInfoTellsNothingOfTheServerInside(t *testing.T) {
+func TestInfoHidesEmbeddedServerDetails(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	conn, br, _, err := ws.Dialer{}.Dial(t.Context(), r.url)
 	testkit.Must(t, err)
 	defer conn.Close()
-	b := &browser{t: t, conn: conn, in: br}
+	b := &testClient{t: t, conn: conn, in: br}
 	if br == nil {
 		b.in = newReader(conn)
 	}
@@ -30,24 +30,24 @@ func TestInfoTellsNothingOfTheServerInside(t *testing.T) {
 	}
 }
 
-func TestConnectIsGrantedAndTheCalloutSeesTheBrowsersAddress(t *testing.T) {
+func TestConnectPassesClientAddressToCallout(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.login("alice")
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		if len(c.hosts) != 1 || c.hosts[0] != "127.0.0.1" {
 			t.Errorf("hosts %q", c.hosts)
 		}
 	})
 	// After the verdict no link is left.
-	if st := r.gateway.Stats(); st.Verdicts != 1 || r.links.Stats().Kept != 0 {
+	if st := r.gateway.Stats(); st.Verdicts != 1 || r.calloutConns.Stats().Kept != 0 {
 		t.Fatalf("%+v", st)
 	}
 }
 
-func TestTheSameTokenInThreeSocketsCostsOneCallout(t *testing.T) {
+func TestSocketsWithSameTokenShareOneCallout(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b, c := r.login("alice"), r.login("alice"), r.login("alice")
 	if got := r.callout.count(); got != 1 {
@@ -74,12 +74,12 @@ func TestTheSameTokenInThreeSocketsCostsOneCallout(t *testing.T) {
 	}
 }
 
-func TestSocketsThatComeAtOnceWithOneTokenCostOneCallout(t *testing.T) {
+func TestConcurrentLoginsWithSameTokenShareOneCallout(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	hold := make(chan struct{})
-	r.callout.set(func(c *callout) { c.hold = hold })
-	var all []*browser
+	r.callout.set(func(c *fakeCallout) { c.hold = hold })
+	var all []*testClient
 	for range 10 {
 		b := r.dial()
 		b.send(`CONNECT {"auth_token":"alice"}`, "PING")
@@ -97,8 +97,8 @@ func TestSocketsThatComeAtOnceWithOneTokenCostOneCallout(t *testing.T) {
 
 func TestDenials(t *testing.T) {
 	t.Parallel()
-	final := &session.Denial{Reason: "token expired: get a fresh one", Final: true}
-	passing := &session.Denial{Reason: "directory down"}
+	permanent := &session.Denial{Reason: "token expired: get a fresh one", Final: true}
+	transient := &session.Denial{Reason: "directory down"}
 	long := strings.Repeat("x", 21000)
 	tests := []struct {
 		name  string
@@ -107,8 +107,8 @@ func TestDenials(t *testing.T) {
 		code  ws.StatusCode
 		err   string // the -ERR; "" for none: the client comes back
 	}{
-		{"a final denial says why", final, []string{`CONNECT {"auth_token":"alice"}`}, 1008, "-ERR 'Authorization Violation: token expired: get a fresh one'"},
-		{"a passing one is a plain close", passing, []string{`CONNECT {"auth_token":"alice"}`}, 1013, ""},
+		{"a final denial says why", permanent, []string{`CONNECT {"auth_token":"alice"}`}, 1008, "-ERR 'Authorization Violation: token expired: get a fresh one'"},
+		{"a passing one is a plain close", transient, []string{`CONNECT {"auth_token":"alice"}`}, 1013, ""},
 		{"no token", nil, []string{`CONNECT {}`}, 1008, "-ERR 'Authorization Violation: no token"},
 		{"no JSON", nil, []string{`CONNECT {`}, 1008, "-ERR 'Authorization Violation: CONNECT is not valid JSON'"},
 		{"something before CONNECT", nil, []string{`PING`}, 1008, "-ERR 'Authorization Violation: CONNECT must come first'"},
@@ -118,10 +118,10 @@ func TestDenials(t *testing.T) {
 		{"a control line that is too long", nil, []string{`CONNECT {"auth_token":"` + long + `"}`}, 1008, "-ERR 'Authorization Violation: token too long: CONNECT may have at most 20480 bytes with it'"},
 		{"garbage", nil, []string{"GET / HTTP/1.1"}, 1008, "-ERR 'Unknown Protocol Operation"},
 	}
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			r.callout.set(func(c *callout) { c.deny = func(string) *session.Denial { return tt.deny } })
+			r.callout.set(func(c *fakeCallout) { c.deny = func(string) *session.Denial { return tt.deny } })
 			b := r.dial()
 			b.t = t
 			b.send(tt.lines...)
@@ -134,9 +134,9 @@ func TestDenials(t *testing.T) {
 	testkit.Eventually(t, "nothing is left", func() bool { st := r.gateway.Stats(); return st.Sockets == 0 })
 }
 
-func TestAControlLineThatIsTooLongLaterClosesWithTheReason(t *testing.T) {
+func TestOversizedControlLineAfterLoginClosesConnection(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	b := r.login("alice")
 	b.send("SUB status." + strings.Repeat("x", 21000) + " 1")
 	errs := b.expectClosed(1009)
@@ -145,22 +145,22 @@ func TestAControlLineThatIsTooLongLaterClosesWithTheReason(t *testing.T) {
 	}
 }
 
-func TestATokenOf3500BytesWorks(t *testing.T) {
+func TestLargeTokenIsAcceptedAndNotLogged(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.login("alice/" + strings.Repeat("x", 3500))
 	if strings.Contains(r.log.String(), "xxxx") {
 		t.Fatal("the token is in the log")
 	}
 }
 
-func TestACookieMayCarryTheToken(t *testing.T) {
+func TestLoginWithCookieToken(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TokenCookie: "session"})
+	r := newFixture(t, gateway.Options{TokenCookie: "session"})
 	conn, br, _, err := ws.Dialer{Header: ws.HandshakeHeaderString("Cookie: a=b; session=alice\r\n")}.Dial(t.Context(), r.url)
 	testkit.Must(t, err)
 	defer conn.Close()
-	b := &browser{t: t, conn: conn, in: br}
+	b := &testClient{t: t, conn: conn, in: br}
 	if br == nil {
 		b.in = newReader(conn)
 	}
@@ -169,12 +169,12 @@ func TestACookieMayCarryTheToken(t *testing.T) {
 	b.expect("PONG")
 }
 
-func TestWhatFollowsConnectWaitsForTheVerdict(t *testing.T) {
+func TestOperationsAfterConnectWaitForAuthorization(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	hold := make(chan struct{})
-	r.callout.set(func(c *callout) { c.hold = hold })
+	r.callout.set(func(c *fakeCallout) { c.hold = hold })
 	b := r.dial()
 	b.send(`CONNECT {"auth_token":"alice","user":"c1"}`, "SUB status.c1.engine 1", "PING")
 	testkit.Eventually(t, "the callout", func() bool { return r.callout.count() == 1 })
@@ -189,17 +189,17 @@ func TestWhatFollowsConnectWaitsForTheVerdict(t *testing.T) {
 	}
 }
 
-func TestASocketWithoutConnectIsClosed(t *testing.T) {
+func TestSocketWithoutConnectTimesOut(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{ConnectTimeout: 50 * time.Millisecond})
+	r := newFixture(t, gateway.Options{ConnectTimeout: 50 * time.Millisecond})
 	r.dial().expectClosed(1013)
 }
 
-func TestVerboseIsConfirmed(t *testing.T) {
+func TestVerboseModeSendsOK(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.answerJoin()
+	r.handleJoin()
 	b := r.dial()
 	b.send(`CONNECT {"auth_token":"alice","verbose":true}`)
 	b.expect("+OK")
@@ -215,9 +215,9 @@ func TestVerboseIsConfirmed(t *testing.T) {
 	b.expect("PONG")
 }
 
-func TestPedanticChecksTheSubject(t *testing.T) {
+func TestPedanticModeValidatesSubject(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	b := r.dial()
 	b.send(`CONNECT {"auth_token":"alice","pedantic":true}`, "PUB edge.*.join 0", "", "PING")
 	b.expect("-ERR 'Invalid Publish Subject'")

@@ -8,14 +8,14 @@ import (
 )
 
 // allow says in an answer that the page may read it (W3C CORS).
-func (p page) allow(h http.Header) {
+func (p pageOrigin) setCORSHeaders(h http.Header) {
 	h.Add("Vary", "Origin")
 	if p.origin == "" {
 		return
 	}
 	h.Set("Access-Control-Allow-Origin", p.origin)
 	h.Set("Access-Control-Expose-Headers", "Retry-After, Date") // Date: the browser's clock may be wrong
-	if p.cookies {
+	if p.allowCookies {
 		h.Set("Access-Control-Allow-Credentials", "true")
 	}
 }
@@ -24,10 +24,10 @@ func (p page) allow(h http.Header) {
 func (g *Gateway) checkOrigin(r *httpapi.Request) error {
 	page, ok := g.pageOf(r.Request)
 	if ok {
-		page.allow(r.Writer.Header())
+		page.setCORSHeaders(r.Writer.Header())
 		return nil
 	}
-	g.refuseOrigin(r.Request, g.clientAddress(r.Request))
+	g.recordOriginRejection(r.Request, g.clientAddress(r.Request))
 	if r.Method == http.MethodGet {
 		r.Writer.Header().Set("Access-Control-Allow-Origin", "*") // the page learns only why it was rejected
 	}
@@ -35,7 +35,7 @@ func (g *Gateway) checkOrigin(r *httpapi.Request) error {
 }
 
 // preflight returns the handler for the CORS preflight of a route with the given method.
-func preflight(method string) httpapi.Handler {
+func servePreflight(method string) httpapi.Handler {
 	headers := "Authorization, Cache-Control, Last-Event-ID"
 	if method != http.MethodGet {
 		headers = "Authorization, Content-Type"

@@ -9,13 +9,13 @@ import (
 
 // TestALongSubscriptionDoesNotEndTheFanOutForAll is about lines that the gateway
 // takes and the server would end the fan-out's connection for.
-func TestALongSubscriptionDoesNotEndTheFanOutForAll(t *testing.T) {
+func TestOversizedSubscriptionDoesNotBreakFanout(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	long := strings.Repeat("x", gateway.DefaultOptions().MaxControlLineBytes-36)
-	for subject, why := range map[string]string{
+	for subject, reason := range map[string]string{
 		"status.c1." + long:        "this is no category",
 		"status.c1.a." + long:      "this is no category",
 		"status.c1.Engine":         "this is no category",
@@ -25,10 +25,10 @@ func TestALongSubscriptionDoesNotEndTheFanOutForAll(t *testing.T) {
 		"status.c1.* " + long:      "the name of the queue group is too long: at most 128 bytes",
 	} {
 		b.send("SUB "+subject+" 1", "PING")
-		line := b.line()
+		line := b.readLine()
 		name, _, _ := strings.Cut(subject, " ")
-		if !strings.HasPrefix(line, `-ERR 'Permissions Violation for Subscription to "`+name+`"`) || !strings.Contains(line, why) {
-			t.Errorf("SUB %.40s…: got %.120q, want %q", subject, line, why)
+		if !strings.HasPrefix(line, `-ERR 'Permissions Violation for Subscription to "`+name+`"`) || !strings.Contains(line, reason) {
+			t.Errorf("SUB %.40s…: got %.120q, want %q", subject, line, reason)
 		}
 		b.expect("PONG")
 	}

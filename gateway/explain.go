@@ -23,7 +23,7 @@ type Evidence struct {
 	Conversation func(context.Context, status.ConversationID) (directory.Conversation, error)
 	// Grant is what the callout would grant the user now. A denial is a
 	// *session.Denial.
-	Grant clientconn.Sign
+	Grant clientconn.PreviewFunc
 	// Blocked is the denial of a user who is blocked, nil for any other. TokensSince is
 	// when a token of the user must have been issued to count, zero for any time.
 	Blocked     func(status.UserID) *session.Denial
@@ -40,49 +40,49 @@ func (g *Gateway) Explain(ctx context.Context, q session.Question, ev Evidence) 
 			q.Action = session.Publish
 		}
 	}
-	x := &explanation{gateway: g, ev: ev, browsers: g.browsers.LoggedIn(q.User)}
+	x := &explainer{gateway: g, ev: ev, sessions: g.hub.LoggedIn(q.User)}
 	x.Question = q
-	if x.isBlocked() {
+	if x.explainRevocation() {
 		return x.Explanation, nil
 	}
-	for _, step := range []func(context.Context) error{x.user, x.membership, x.grant, x.limits} {
+	for _, step := range []func(context.Context) error{x.explainUser, x.explainMembership, x.explainGrant, x.explainLimits} {
 		if err := step(ctx); err != nil {
 			return session.Explanation{}, err
 		}
 	}
-	x.verdict()
+	x.explainDecision()
 	return x.Explanation, nil
 }
 
 // explanation is one that is being made.
-type explanation struct {
+type explainer struct {
 	session.Explanation
 	gateway  *Gateway
 	ev       Evidence
-	browsers []*clientconn.Browser
+	sessions []*clientconn.Session
 	next     clientconn.Outcome // of a connection that is not there yet
 }
 
-func (x *explanation) add(name, from, format string, args ...any) {
+func (x *explainer) add(name, from, format string, args ...any) {
 	x.Steps = append(x.Steps, session.Step{Name: name, From: from, Found: fmt.Sprintf(format, args...)})
 }
 
-func (x *explanation) user(context.Context) error {
-	if len(x.browsers) == 0 {
+func (x *explainer) explainUser(context.Context) error {
+	if len(x.sessions) == 0 {
 		x.add("user", "connections on this node", "%q is not connected: the steps below apply to the next connection", x.User)
 		return nil
 	}
-	var each []string
-	for _, b := range x.browsers {
-		each = append(each, fmt.Sprintf("%v from %s", b.SessionID(), b.Remote().Addr().Unmap()))
+	var parts []string
+	for _, b := range x.sessions {
+		parts = append(parts, fmt.Sprintf("%v from %s", b.SessionID(), b.Remote().Addr().Unmap()))
 	}
-	x.add("user", "connections on this node", "%q has %d: %s", x.User, len(x.browsers), strings.Join(each, ", "))
+	x.add("user", "connections on this node", "%q has %d: %s", x.User, len(x.sessions), strings.Join(parts, ", "))
 	return nil
 }
 
 // isBlocked tells what is taken back of the user, and the verdict if that is all there is
 // to say: whoever is blocked is connected no more, or about to be closed.
-func (x *explanation) isBlocked() bool {
+func (x *explainer) explainRevocation() bool {
 	const from = "blocked users and revoked tokens"
 	if blocked := x.ev.Blocked(x.User); blocked != nil {
 		x.Answer = clienterr.CloseDenied(blocked.Reason).TaggedErr()
@@ -96,14 +96,14 @@ func (x *explanation) isBlocked() bool {
 	return false
 }
 
-func (x *explanation) membership(ctx context.Context) error {
+func (x *explainer) explainMembership(ctx context.Context) error {
 	id, ok := status.ConversationOf(x.Subject)
 	if !ok {
 		x.add("membership", "the subject", "the subject does not name a single conversation, so membership is not checked")
 		return nil
 	}
 	if x.ev.Conversation == nil {
-		return x.admission(ctx, id)
+		return x.explainExternalMembership(ctx, id)
 	}
 	from := fmt.Sprintf("directory entry %q", id)
 	c, err := x.ev.Conversation(ctx, id)
@@ -114,9 +114,9 @@ func (x *explanation) membership(ctx context.Context) error {
 	case err != nil:
 		return err
 	case x.User == c.Owner:
-		x.add("membership", from, "%q owns %q%s", x.User, id, x.unknownCategory(id, c.AllCategories()))
+		x.add("membership", from, "%q owns %q%s", x.User, id, x.unknownCategoryWarning(id, c.AllCategories()))
 	case c.Admits(x.User):
-		x.add("membership", from, "%q is a member of %q, which %q owns%s", x.User, id, c.Owner, x.unknownCategory(id, c.AllCategories()))
+		x.add("membership", from, "%q is a member of %q, which %q owns%s", x.User, id, c.Owner, x.unknownCategoryWarning(id, c.AllCategories()))
 	default:
 		x.add("membership", from, "%q is not a member of %q, which %q owns; the client gets the same error as for an unknown conversation", x.User, id, c.Owner)
 	}
@@ -124,7 +124,7 @@ func (x *explanation) membership(ctx context.Context) error {
 }
 
 // admission is membership for a directory that does not show its entries.
-func (x *explanation) admission(ctx context.Context, id status.ConversationID) error {
+func (x *explainer) explainExternalMembership(ctx context.Context, id status.ConversationID) error {
 	const from = "external directory"
 	admitted, err := x.gateway.deps.Directory.Admits(ctx, id, x.User)
 	if err != nil {
@@ -139,12 +139,12 @@ func (x *explanation) admission(ctx context.Context, id status.ConversationID) e
 		x.add("membership", from, "%q may see %q; its categories could not be read", x.User, id)
 		return nil
 	}
-	x.add("membership", from, "%q may see %q%s", x.User, id, x.unknownCategory(id, categories))
+	x.add("membership", from, "%q may see %q%s", x.User, id, x.unknownCategoryWarning(id, categories))
 	return nil
 }
 
 // unknownCategory warns of a subject that is allowed and never used.
-func (x *explanation) unknownCategory(id status.ConversationID, categories []status.Category) string {
+func (x *explainer) unknownCategoryWarning(id status.ConversationID, categories []status.Category) string {
 	name, ok := strings.CutPrefix(x.Subject, "status."+string(id)+".")
 	if !ok || name == "*" || name == ">" {
 		return ""
@@ -158,24 +158,24 @@ func (x *explanation) unknownCategory(id status.ConversationID, categories []sta
 }
 
 // grant has each connection decided, and tells of the grants.
-func (x *explanation) grant(ctx context.Context) error {
-	if len(x.browsers) == 0 {
-		held, err := x.ev.Grant(ctx, x.User, session.AccessRequest{})
+func (x *explainer) explainGrant(ctx context.Context) error {
+	if len(x.sessions) == 0 {
+		grant, err := x.ev.Grant(ctx, x.User, session.AccessRequest{})
 		if err != nil {
 			return err
 		}
-		if x.next, err = x.decide(ctx, held, nil); err != nil {
+		if x.next, err = x.simulate(ctx, grant, nil); err != nil {
 			return err
 		}
-		x.tellGrant("grant that the auth callout would issue now", "the next connection", x.next)
+		x.addGrantStep("grant that the auth callout would issue now", "the next connection", x.next)
 		return nil
 	}
-	for _, b := range x.browsers {
-		held := b.Grant()
-		if held == nil {
+	for _, b := range x.sessions {
+		grant := b.Grant()
+		if grant == nil {
 			continue
 		}
-		o, err := x.decide(ctx, held, b)
+		o, err := x.simulate(ctx, grant, b)
 		if err != nil {
 			return err
 		}
@@ -183,29 +183,29 @@ func (x *explanation) grant(ctx context.Context) error {
 		if o.Joined {
 			from = "current grant, extended as the auth callout would now"
 		}
-		x.tellGrant(from, fmt.Sprintf("connection %v", b.SessionID()), o)
-		x.Sessions = append(x.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.Is(), Answer: x.answer(o)})
+		x.addGrantStep(from, fmt.Sprintf("connection %v", b.SessionID()), o)
+		x.Sessions = append(x.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.Is(), Answer: x.errorText(o)})
 		x.next = o
-		x.tellLimits(fmt.Sprintf("connection %v", b.SessionID()), o)
+		x.addLimitsStep(fmt.Sprintf("connection %v", b.SessionID()), o)
 	}
 	return nil
 }
 
-func (x *explanation) tellGrant(from, whose string, o clientconn.Outcome) {
+func (x *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 	covers := "covers " + listConversations(o.Grant.Conversations)
 	allows := "does not allow"
 	if x.Action == session.Publish && o.Grant.CanPublish(x.Subject) || x.Action == session.Subscribe && o.Grant.CanSubscribe(x.Subject, x.Queue) {
 		allows = "allows"
 	}
-	grown := ""
+	extended := ""
 	if o.Joined {
-		grown = " would be extended to this conversation; it then"
+		extended = " would be extended to this conversation; it then"
 	}
 	until := ""
 	if !o.Grant.Expires.IsZero() {
 		until = " until " + o.Grant.Expires.UTC().Format(time.RFC3339)
 	}
-	x.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", whose, grown, covers, until, allows, x.Action, x.Subject)
+	x.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", owner, extended, covers, until, allows, x.Action, x.Subject)
 }
 
 // listConversations writes at most ten.
@@ -213,46 +213,46 @@ func listConversations(ids []status.ConversationID) string {
 	if len(ids) == 0 {
 		return "no conversation"
 	}
-	const most = 10
+	const maxListed = 10
 	var words []string
-	for _, id := range ids[:min(most, len(ids))] {
+	for _, id := range ids[:min(maxListed, len(ids))] {
 		words = append(words, fmt.Sprintf("%q", id))
 	}
-	if more := len(ids) - most; more > 0 {
+	if more := len(ids) - maxListed; more > 0 {
 		words = append(words, fmt.Sprintf("%d more", more))
 	}
 	return strings.Join(words, ", ")
 }
 
-func (x *explanation) limits(context.Context) error {
-	if len(x.browsers) == 0 {
-		x.tellLimits("the next connection", x.next)
+func (x *explainer) explainLimits(context.Context) error {
+	if len(x.sessions) == 0 {
+		x.addLimitsStep("the next connection", x.next)
 	}
 	return nil
 }
 
-func (x *explanation) tellLimits(whose string, o clientconn.Outcome) {
-	var each []string
+func (x *explainer) addLimitsStep(owner string, o clientconn.Outcome) {
+	var parts []string
 	for _, u := range o.Usage {
 		if u.Limit < 0 {
-			each = append(each, fmt.Sprintf("%s %d, no limit", u.Name, u.Used))
+			parts = append(parts, fmt.Sprintf("%s %d, no limit", u.Name, u.Used))
 			continue
 		}
 		dry := ""
 		if u.DryRun {
 			dry = " (not enforced)"
 		}
-		each = append(each, fmt.Sprintf("%s %d of %d%s", u.Name, u.Used, u.Limit, dry))
+		parts = append(parts, fmt.Sprintf("%s %d of %d%s", u.Name, u.Used, u.Limit, dry))
 	}
 	hit := "no limit reached"
 	if o.Refused.Limit != "" {
 		hit = fmt.Sprintf("%s limit reached", o.Refused.Limit)
 	}
-	x.add("limits", "counters on this node, limits from the grant and the settings", "%s: %s: %s", whose, strings.Join(each, ", "), hit)
+	x.add("limits", "counters on this node, limits from the grant and the settings", "%s: %s: %s", owner, strings.Join(parts, ", "), hit)
 }
 
-func (x *explanation) verdict() {
-	x.Allowed, x.Answer = !x.next.Refused.Is(), x.answer(x.next)
+func (x *explainer) explainDecision() {
+	x.Allowed, x.Answer = !x.next.Refused.Is(), x.errorText(x.next)
 	differ := false
 	for _, v := range x.Sessions {
 		differ = differ || v.Allowed != x.Sessions[0].Allowed
@@ -277,7 +277,7 @@ func (x *explanation) verdict() {
 }
 
 // answer is the text of the -ERR that the browser gets.
-func (x *explanation) answer(o clientconn.Outcome) string {
+func (x *explainer) errorText(o clientconn.Outcome) string {
 	switch {
 	case !o.Refused.Is():
 		return ""
@@ -288,6 +288,6 @@ func (x *explanation) answer(o clientconn.Outcome) string {
 }
 
 // decide is what the browser would be told, nil for the next connection.
-func (x *explanation) decide(ctx context.Context, held *session.Grant, b *clientconn.Browser) (clientconn.Outcome, error) {
-	return x.gateway.browsers.Would(ctx, x.Question, held, b, x.ev.Grant)
+func (x *explainer) simulate(ctx context.Context, grant *session.Grant, b *clientconn.Session) (clientconn.Outcome, error) {
+	return x.gateway.hub.Simulate(ctx, x.Question, grant, b, x.ev.Grant)
 }

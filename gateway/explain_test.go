@@ -19,7 +19,7 @@ import (
 )
 
 // evidence is what app hands over, from the rig's members and its callout's rules.
-func (r *rig) evidence() gateway.Evidence {
+func (r *fixture) evidence() gateway.Evidence {
 	return gateway.Evidence{
 		Conversation: func(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
 			if ok, _ := r.members.Admits(ctx, id, "alice"); ok {
@@ -45,7 +45,7 @@ func (r *rig) evidence() gateway.Evidence {
 	}
 }
 
-func (r *rig) explain(user status.UserID, subject string) session.Explanation {
+func (r *fixture) explain(user status.UserID, subject string) session.Explanation {
 	r.t.Helper()
 	x, err := r.gateway.Explain(r.t.Context(), session.Question{User: user, Subject: subject}, r.evidence())
 	testkit.Must(r.t, err)
@@ -70,7 +70,7 @@ var seconds = regexp.MustCompile(`\d+ s$`)
 
 // TestAnExplainedLimitIsTheOneThatIsMet asks, then subscribes, until each limit
 // is met: what is explained is what comes, and explaining counts nothing.
-func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
+func TestExplainPredictsLimits(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name     string
@@ -84,11 +84,11 @@ func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
 		{"changes", limit.Options{SubscriptionChanges: limit.Rule{Value: 4}}, 4, func(i int) string { return fmt.Sprintf("status.c%d.engine", i) }},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := newRig(t, gateway.Options{Limits: tt.limits})
-			r.many("alice", 5)
+			r := newFixture(t, gateway.Options{Limits: tt.limits})
+			r.addConversations("alice", 5)
 			b := r.login("alice")
 			if tt.name == "changes" {
-				b.useFirstChanges("c0", "c1", "c2", "c3", "c4")
+				b.spendFreeChanges("c0", "c1", "c2", "c3", "c4")
 			}
 			for i := range 5 {
 				subject := tt.subjects(i)
@@ -98,7 +98,7 @@ func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
 				}
 				b.send(fmt.Sprintf("SUB %s %d", subject, i), "PING")
 				answer := ""
-				if line := b.line(); line != "PONG" {
+				if line := b.readLine(); line != "PONG" {
 					answer = strings.TrimSuffix(strings.TrimPrefix(line, "-ERR '"), "'")
 					b.expect("PONG")
 				}
@@ -113,9 +113,9 @@ func TestAnExplainedLimitIsTheOneThatIsMet(t *testing.T) {
 	}
 }
 
-func TestConnectionsThatDifferAreToldApart(t *testing.T) {
+func TestExplainReportsEachConnection(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 1}}}})
+	r := newFixture(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 1}}}})
 	r.members.set("c1", "alice", true)
 	full, empty := r.login("alice"), r.login("alice")
 	full.sub("status.c1.engine", "1")
@@ -134,9 +134,9 @@ func TestConnectionsThatDifferAreToldApart(t *testing.T) {
 	empty.sub("status.c1.tool", "1")
 }
 
-func TestEveryStepSaysWhatWasRead(t *testing.T) {
+func TestExplainStepsNameTheirSource(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.login("alice")
 	x := r.explain("alice", "status.c1.engine")
@@ -157,9 +157,9 @@ func TestEveryStepSaysWhatWasRead(t *testing.T) {
 	}
 }
 
-func TestWhyTellsWhatIsTakenBack(t *testing.T) {
+func TestExplainReportsRevocations(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	ev := r.evidence()
 	ev.TokensSince = func(status.UserID) time.Time { return time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC) }
@@ -181,9 +181,9 @@ func TestWhyTellsWhatIsTakenBack(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeReadIsNotExplained(t *testing.T) {
+func TestExplainFailsWhenEvidenceIsUnavailable(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	ev := r.evidence()
 	ev.Grant = func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {
 		return nil, &session.Denial{Reason: "the directory is away"}

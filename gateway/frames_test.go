@@ -14,10 +14,10 @@ import (
 )
 
 // A payload of 64 KiB was collected from whoever had opened a socket.
-func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
+func TestPublishBeforeConnectIsRejectedBeforePayload(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{ConnectTimeout: time.Hour})
-	for name, begun := range map[string]string{
+	r := newFixture(t, gateway.Options{ConnectTimeout: time.Hour})
+	for name, partial := range map[string]string{
 		"a PUB of 64 KiB of which nothing comes": "PUB a 65536\r\n",
 		"a PUB without a line end":               "PUB status.c1.engine ",
 		"a SUB without a line end":               "S",
@@ -25,7 +25,7 @@ func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := r.dial()
 			b.t = t
-			b.raw([]byte(begun))
+			b.sendRaw([]byte(partial))
 			errs := b.expectClosed(1008)
 			if len(errs) != 1 || errs[0] != "-ERR 'Authorization Violation: CONNECT must come first'" {
 				t.Fatalf("got %q", errs)
@@ -35,9 +35,9 @@ func TestAPublishBeforeConnectIsRefusedBeforeItsPayloadComes(t *testing.T) {
 }
 
 // 20 Mbit/s of pings took most of a core.
-func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
+func TestFramesWithoutOperationsAreRateLimited(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.Frames.Value = 5 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Frames.Value = 5 }))
 	connect := []byte(`CONNECT {"auth_token":"alice"}` + "\r\n")
 	for _, tt := range []struct {
 		name  string
@@ -73,7 +73,7 @@ func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
 				testkit.Must(t, ws.WriteFrame(&flood, ws.MaskFrame(tt.frame(i))))
 			}
 			_, _ = b.conn.Write(flood.Bytes()) // it may be closed meanwhile
-			errs := b.expectFlooded(1008)
+			errs := b.expectClosedAfterPongs(1008)
 			if len(errs) != 1 || errs[0] != "-ERR 'too many frames: at most 5 a second without an operation'" {
 				t.Fatalf("got %q", errs)
 			}
@@ -83,25 +83,25 @@ func TestFramesThatBringNoOperationAreBounded(t *testing.T) {
 }
 
 // expectFlooded is expectClosed behind any number of pongs.
-func (b *browser) expectFlooded(code ws.StatusCode) (errs []string) {
+func (b *testClient) expectClosedAfterPongs(code ws.StatusCode) (errs []string) {
 	b.t.Helper()
 	for {
-		line := b.line()
+		line := b.readLine()
 		switch {
 		case strings.HasPrefix(line, "-ERR"):
 			errs = append(errs, line)
 		case line == "":
-			if b.code != code {
-				b.t.Fatalf("closed with %d %q after %q, want %d", b.code, b.why, errs, code)
+			if b.closeCode != code {
+				b.t.Fatalf("closed with %d %q after %q, want %d", b.closeCode, b.closeReason, errs, code)
 			}
 			return errs
 		}
 	}
 }
 
-func TestOperationsDoNotCountAsFramesWithout(t *testing.T) {
+func TestOperationsDoNotCountTowardFrameLimit(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.Frames.Value = 5 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Frames.Value = 5 }))
 	b := r.login("alice")
 	for range 100 {
 		b.send("PING")
@@ -118,20 +118,20 @@ func TestOperationsDoNotCountAsFramesWithout(t *testing.T) {
 	b.expect("PONG")
 }
 
-func TestFramesInDryRunAreCountedAndPass(t *testing.T) {
+func TestDryRunFrameLimitAuditsWithoutClosing(t *testing.T) {
 	t.Parallel()
 	var o limit.Options
 	o.Frames = limit.Rule{Value: 5, DryRun: true}
-	r := newRig(t, gateway.Options{Limits: o})
+	r := newFixture(t, gateway.Options{Limits: o})
 	b := r.login("alice")
 	for range 100 {
 		testkit.Must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPingFrame(nil))))
-		if got := b.line(); got != "ws pong " {
+		if got := b.readLine(); got != "ws pong " {
 			t.Fatalf("got %q", got)
 		}
 	}
 	var hits int
-	for _, rec := range r.records() {
+	for _, rec := range r.auditRecords() {
 		if rec.Limit == string(limit.Frames) && rec.DryRun && rec.User == "alice" {
 			hits += rec.Count
 		}

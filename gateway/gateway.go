@@ -86,11 +86,11 @@ type Gateway struct {
 	admission   *admission
 	connections *httpconn.Counter
 
-	access   *access.Access
-	relay    *relay.Relay
-	browsers *clientconn.Hub
-	sockets  *natsws.Endpoint
-	streams  *sse.Endpoint
+	access  *access.Access
+	relay   *relay.Relay
+	hub     *clientconn.Hub
+	sockets *natsws.Endpoint
+	streams *sse.Endpoint
 
 	forwardedOnce sync.Once // guards a warning
 }
@@ -109,33 +109,33 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 		g.origins = append(g.origins, pattern)
 	}
 	g.admission = newAdmission(g.opts.Limits)
-	g.admission.onHit = g.limitedConnection
+	g.admission.onHit = g.recordLimitHit
 	g.connections = httpconn.New(httpconn.Options{
-		Addresses: g.admission.addresses,
-		Together:  g.opts.Limits.Connections,
-		Spare:     g.opts.SpareConnections,
-		Turns:     g.admission.turns,
-		Exempt:    g.trusts,
+		Addresses:    g.admission.addresses,
+		Total:        g.opts.Limits.Connections,
+		Spare:        g.opts.SpareConnections,
+		RequestRates: g.admission.requestsPerAddress,
+		Exempt:       g.isTrustedProxy,
 		OnHit: func(v limit.Result, from netip.AddrPort) {
-			g.limitedConnection(v, &slot{from: from}, "")
+			g.recordLimitHit(v, &slot{from: from}, "")
 		},
 	})
 	g.access = access.New(access.Deps{
 		Authorizer: deps.Verdicts, Dialer: deps.Links, Directory: deps.Directory, Screener: deps.Screen, Blocked: deps.Blocked,
-	}, g.opts.access())
+	}, g.opts.accessOptions())
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
 	g.relay.UseLocal(deps.Edge)
-	g.browsers = clientconn.NewHub(clientconn.Deps{
-		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Marks: deps.Marks, Latest: deps.Latest,
+	g.hub = clientconn.NewHub(clientconn.Deps{
+		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Checkpoints: deps.Marks, Latest: deps.Latest,
 		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics,
-		Changed: func(u status.UserID) { g.admission.tally.SubscriptionChanged(u) },
-	}, g.opts.browsers())
-	g.admission.tally = limitsync.New(deps.Peers, limitsync.Limits{
-		Connections: g.admission.users, Failures: g.admission.failures, AddChanges: g.browsers.ChangedElsewhere,
+		Changed: func(u status.UserID) { g.admission.limitSync.SubscriptionChanged(u) },
+	}, g.opts.sessionOptions())
+	g.admission.limitSync = limitsync.New(deps.Peers, limitsync.Limits{
+		Connections: g.admission.users, Failures: g.admission.failures, AddChanges: g.hub.AddRemoteChanges,
 	})
-	g.streams = sse.New(g.browsers, deps.Fanout, g.opts.streams())
+	g.streams = sse.New(g.hub, deps.Fanout, g.opts.streamOptions())
 	var err error
-	g.sockets, err = natsws.New(g.browsers, g.opts.sockets())
+	g.sockets, err = natsws.New(g.hub, g.opts.socketOptions())
 	return g, err
 }
 
@@ -144,21 +144,21 @@ func (g *Gateway) Start(context.Context) error {
 	if err := g.relay.Start(); err != nil {
 		return fmt.Errorf("start the gateway: %w", err)
 	}
-	g.admission.tally.Start()
+	g.admission.limitSync.Start()
 	g.access.Start()
-	g.browsers.Start()
+	g.hub.Start()
 	return nil
 }
 
 // Stop refuses new browsers, closes the open ones over Options.CloseSpread, and
 // returns when all have ended or ctx has. Stopping twice, or without Start, is fine.
 func (g *Gateway) Stop(ctx context.Context) error {
-	err := g.browsers.Stop(ctx)
+	err := g.hub.Stop(ctx)
 	if err != nil {
 		err = fmt.Errorf("stop the gateway: %w", err)
 	}
 	g.access.Stop(ctx)
-	g.admission.tally.Stop()
+	g.admission.limitSync.Stop()
 	return errors.Join(err, g.relay.Stop())
 }
 
@@ -167,11 +167,11 @@ func (g *Gateway) Stop(ctx context.Context) error {
 // second, browsers whose user lost access lose their subscriptions there, each
 // with an -ERR, and keep the rest.
 func (g *Gateway) AccessChanged(c status.ConversationID) {
-	g.feedsChanged(directory.Change{Conversation: c})
+	g.notifyLatestFeeds(directory.Change{Conversation: c})
 	g.access.Changed(c)
 }
 
-func (g *Gateway) feedsChanged(c directory.Change) {
+func (g *Gateway) notifyLatestFeeds(c directory.Change) {
 	if g.deps.Latest != nil {
 		g.deps.Latest.Changed(c.Conversation, c.User)
 	}
@@ -179,7 +179,7 @@ func (g *Gateway) feedsChanged(c directory.Change) {
 
 // DirectoryChanged is AccessChanged for what the change is about.
 func (g *Gateway) DirectoryChanged(c directory.Change) {
-	g.feedsChanged(c)
+	g.notifyLatestFeeds(c)
 	if c.Everything() {
 		g.access.AllChanged()
 		return
@@ -204,7 +204,7 @@ func (g *Gateway) Recall(user status.UserID) { g.access.NotifyRevoked(user) }
 func (g *Gateway) LookAgain(since time.Time, conversations bool) {
 	g.deps.Fanout.Forget("") // of what was deleted it may not have heard either
 	if conversations {
-		g.feedsChanged(directory.Change{})
+		g.notifyLatestFeeds(directory.Change{})
 	}
 	g.access.RecheckAll(since, conversations)
 }
@@ -215,10 +215,10 @@ func (g *Gateway) Connections() *httpconn.Counter { return g.connections }
 
 // Stats returns the counts of now.
 func (g *Gateway) Stats() Stats {
-	b := g.browsers.Stats()
+	b := g.hub.Stats()
 	return Stats{
 		Stats:   g.access.Stats(),
-		Sockets: b.Browsers, SlowCloses: b.SlowCloses, Shed: b.Shed, Sheltered: b.Sheltered, Resumed: b.Resumed,
+		Sockets: b.Sessions, SlowCloses: b.SlowCloses, Shed: b.Shed, Sheltered: b.QueuedBytes, Resumed: b.Resumed,
 	}
 }
 

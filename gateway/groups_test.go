@@ -11,21 +11,21 @@ import (
 
 // The server sends each queue group a copy, all on one connection: of 3,000 that one user
 // had begun it closed that, nine times in five seconds, and nobody got anything meanwhile.
-func TestAUserBeginsSoManyQueueGroupsOnAllConnections(t *testing.T) {
+func TestQueueGroupLimitSpansUserConnections(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	for _, u := range []status.UserID{"alice", "bob"} {
 		r.members.set("c1", u, true)
 	}
 	r.members.set("c2", "alice", true)
 	first, second, other := r.login("alice"), r.login("alice"), r.login("bob")
 	for i := range fanout.MaxGroups {
-		b := []*browser{first, second}[i%2]
+		b := []*testClient{first, second}[i%2]
 		b.sub("status.c1.engine", fmt.Sprintf("g%d %d", i, i))
 		b.sub("status.c1.tool", fmt.Sprintf("g%d 1%d", i, i)) // the same group
 	}
 	refused := `-ERR 'Permissions Violation for Subscription to "status.c1.engine" using queue "more": you have 10 queue groups in this conversation, which is the limit: leave one first'`
-	for _, b := range []*browser{first, second} {
+	for _, b := range []*testClient{first, second} {
 		b.send("SUB status.c1.engine more 99")
 		b.expect(refused)
 	}

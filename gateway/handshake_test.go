@@ -21,7 +21,7 @@ import (
 
 // shake sends the head of a request, lines without their ends, and returns the
 // answer with its body and the connection.
-func (r *rig) shake(lines ...string) (*http.Response, string, net.Conn, *bufio.Reader) {
+func (r *fixture) handshake(lines ...string) (*http.Response, string, net.Conn, *bufio.Reader) {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
 	testkit.Must(r.t, err)
@@ -48,9 +48,9 @@ const (
 	exampleAccept = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
 )
 
-func TestAGoodHandshakeUpgradesHoweverItsHeadersAreSpread(t *testing.T) {
+func TestHandshakeAcceptsHeaderVariants(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	for _, tt := range []struct {
 		name  string
 		lines []string
@@ -65,7 +65,7 @@ func TestAGoodHandshakeUpgradesHoweverItsHeadersAreSpread(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			lines := append([]string{"GET /ws HTTP/1.1", "Host: x", exampleKey}, tt.lines...)
-			resp, body, conn, in := r.shake(lines...)
+			resp, body, conn, in := r.handshake(lines...)
 			if resp.StatusCode != http.StatusSwitchingProtocols {
 				t.Fatalf("%s %q", resp.Status, body)
 			}
@@ -77,15 +77,15 @@ func TestAGoodHandshakeUpgradesHoweverItsHeadersAreSpread(t *testing.T) {
 					t.Errorf("%s is %q, want %q", name, got, want)
 				}
 			}
-			b := &browser{t: t, conn: conn, in: in, pong: true}
+			b := &testClient{t: t, conn: conn, in: in, autoPong: true}
 			b.expect("INFO {")
 		})
 	}
 }
 
-func TestARefusedHandshakeIsAnsweredAndItsConnectionClosed(t *testing.T) {
+func TestInvalidHandshakeIsRejectedAndClosed(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	good := []string{"GET /ws HTTP/1.1", "Host: x", "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13", exampleKey}
 	with := func(old, new string) []string {
 		return strings.Split(strings.Replace(strings.Join(good, "\n"), old, new, 1), "\n")
@@ -115,7 +115,7 @@ func TestARefusedHandshakeIsAnsweredAndItsConnectionClosed(t *testing.T) {
 		{"a foreign origin", append(good, "Origin: https://evil.example"), 403, "origin is not allowed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			resp, body, _, in := r.shake(tt.lines...)
+			resp, body, _, in := r.handshake(tt.lines...)
 			if resp.StatusCode != tt.code || !strings.Contains(body, tt.text) {
 				t.Errorf("%s %q, want %d %q", resp.Status, body, tt.code, tt.text)
 			}
@@ -133,18 +133,18 @@ func TestARefusedHandshakeIsAnsweredAndItsConnectionClosed(t *testing.T) {
 			}
 		})
 	}
-	r.nothingHeld()
+	r.waitLimitsReleased()
 }
 
 // A gateway that counts its own would have counted none of these: it is the far end
 // that says whether the connection was closed.
-func TestThreeHundredRefusedUpgradesLeaveNoConnection(t *testing.T) {
+func TestRejectedUpgradesDoNotLeakConnections(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	var open []*bufio.Reader
 	for i := range 300 {
 		version := []string{"Sec-WebSocket-Version: 8", "X: y"}[i%2]
-		_, _, _, in := r.shake("GET /ws HTTP/1.1", "Host: x", "Upgrade: websocket", "Connection: Upgrade", exampleKey, version)
+		_, _, _, in := r.handshake("GET /ws HTTP/1.1", "Host: x", "Upgrade: websocket", "Connection: Upgrade", exampleKey, version)
 		open = append(open, in)
 	}
 	for i, in := range open {
@@ -152,14 +152,14 @@ func TestThreeHundredRefusedUpgradesLeaveNoConnection(t *testing.T) {
 			t.Fatalf("connection %d: %v", i, err)
 		}
 	}
-	r.nothingHeld()
+	r.waitLimitsReleased()
 }
 
 // A client may send before it has the answer (RFC 6455, section 4.1 has it wait, but
 // those that log in at once do not all).
-func TestWhatComesWithTheHandshakeIsRead(t *testing.T) {
+func TestFramesSentWithHandshakeAreRead(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	var early bytes.Buffer
 	testkit.Must(t, ws.WriteFrame(&early, ws.MaskFrame(ws.NewBinaryFrame([]byte("CONNECT {\"auth_token\":\"alice\"}\r\nPING\r\n")))))
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
@@ -172,7 +172,7 @@ func TestWhatComesWithTheHandshakeIsRead(t *testing.T) {
 	if resp.StatusCode != 101 {
 		t.Fatal(resp.Status)
 	}
-	b := &browser{t: t, conn: conn, in: in, pong: true}
+	b := &testClient{t: t, conn: conn, in: in, autoPong: true}
 	b.expect("INFO {")
 	b.expect("PONG")
 }

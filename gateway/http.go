@@ -35,7 +35,7 @@ func (g *Gateway) API() http.Handler {
 	forUsers := func(pattern string, h httpapi.Handler) {
 		method, path, _ := strings.Cut(pattern, " ")
 		router.Handle(pattern, h)
-		router.Handle(http.MethodOptions+" "+path, preflight(method))
+		router.Handle(http.MethodOptions+" "+path, servePreflight(method))
 	}
 	forUsers("GET /v1/conversations/{conversation}", g.plainRequest(userapi.State))
 	forUsers("GET /v1/conversations/{conversation}/history", g.plainRequest(userapi.History))
@@ -59,13 +59,13 @@ func (g *Gateway) API() http.Handler {
 		return users
 	}
 	backEnds := &httpapi.Router{NotFound: users}
-	backEnds.Handle("POST /v1/directory/changed", g.changed)
+	backEnds.Handle("POST /v1/directory/changed", g.serveDirectoryChange)
 	return backEnds
 }
 
 // plainRequest returns the handler for a request with a finite reply.
 func (g *Gateway) plainRequest(op userapi.Operation) httpapi.Handler {
-	endpoint := userapi.Endpoint{Hub: g.browsers, Logger: g.opts.Logger}
+	endpoint := userapi.Endpoint{Hub: g.hub, Logger: g.opts.Logger}
 	return func(r *httpapi.Request) error {
 		client, err := g.admitRequest(r)
 		if err != nil {
@@ -88,7 +88,7 @@ func (g *Gateway) eventStream(parse func(*httpapi.Request) (sse.Source, error)) 
 			err = g.streams.Serve(r, client.remote, client.slot, client.token, source)
 		}
 		if err != nil {
-			client.slot.Leave()
+			client.slot.Release()
 		}
 		return err
 	}
@@ -106,34 +106,34 @@ func (g *Gateway) admitRequest(r *httpapi.Request) (admittedClient, error) {
 	page, _ := g.pageOf(r.Request) // checkOrigin has accepted it
 	remote := g.clientAddress(r.Request)
 	token, inHeader, badHeader := httpapi.BearerToken(r.Request)
-	if !inHeader && page.cookies {
+	if !inHeader && page.allowCookies {
 		token = g.cookieToken(r.Request)
 		// A write that relies on the cookie must show which page sent it, or it could be forged.
 		if token != "" && r.Method != http.MethodGet && page.origin == "" && r.Header.Get("Sec-Fetch-Site") != "same-origin" {
-			g.refuseOrigin(r.Request, remote)
+			g.recordOriginRejection(r.Request, remote)
 			return admittedClient{}, errNoOrigin
 		}
 	}
-	if g.browsers.IsStopping() {
+	if g.hub.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
 		return admittedClient{}, httpError(clienterr.UpgradeStopping())
 	}
-	slot, result := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
+	slot, result := g.admission.admit(time.Now(), remote, httpconn.FromContext(r.Context()))
 	if result.Refused() {
 		return admittedClient{}, httpError(clienterr.UpgradeLimited(result))
 	}
 	if badHeader != nil {
-		slot.Leave()
+		slot.Release()
 		return admittedClient{}, status.ErrBadRequest.Withf("%v", badHeader)
 	}
-	slot.stream = true
+	slot.rejectsWithHTTP = true
 	return admittedClient{remote, slot, token}, nil
 }
 
 // httpError returns the reason for refusing a connection as an API error.
-func httpError(why *clienterr.Upgrade) *httpapi.Error {
+func httpError(reason *clienterr.Upgrade) *httpapi.Error {
 	e := status.ErrBadRequest
-	switch why.Code {
+	switch reason.Code {
 	case http.StatusForbidden:
 		e = status.ErrOriginNotAllowed
 	case http.StatusTooManyRequests:
@@ -141,7 +141,7 @@ func httpError(why *clienterr.Upgrade) *httpapi.Error {
 	case http.StatusServiceUnavailable:
 		e = status.ErrUnavailable
 	}
-	return &httpapi.Error{Err: httpapi.WithCode(why.Code, e.Withf("%s", why.Text)), RetryAfter: why.RetryAfter}
+	return &httpapi.Error{Err: httpapi.WithCode(reason.Code, e.Withf("%s", reason.Text)), RetryAfter: reason.RetryAfter}
 }
 
 // cookieToken reads the token from the cookie, if one is configured.

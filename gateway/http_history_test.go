@@ -27,13 +27,13 @@ import (
 )
 
 // newRigWithEdge has the real edge behind the gateway.
-func newRigWithEdge(t *testing.T, opts gateway.Options, bounds edge.HistoryOptions) *rig {
-	r := newRig(t, opts)
+func newFixtureWithEdge(t *testing.T, opts gateway.Options, historyOpts edge.HistoryOptions) *fixture {
+	r := newFixture(t, opts)
 	nc, err := r.engine.Connect(natsconf.ComponentEdge)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
-	bounds.MaxAge = 10 * time.Minute // on a busy machine a long answer is cut by the default
-	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: bounds, Timeout: testkit.WaitLimit})
+	historyOpts.MaxAge = 10 * time.Minute // on a busy machine a long answer is cut by the default
+	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: historyOpts, Timeout: testkit.WaitLimit})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() {
@@ -45,7 +45,7 @@ func newRigWithEdge(t *testing.T, opts gateway.Options, bounds edge.HistoryOptio
 }
 
 // line is one line of an answer.
-type line struct {
+type historyLine struct {
 	Seq     int
 	Subject string
 	Time    time.Time
@@ -60,7 +60,7 @@ type line struct {
 	Error *status.Error
 }
 
-func readLines(t testing.TB, in io.Reader) (statuses []line, last line) {
+func readLines(t testing.TB, in io.Reader) (statuses []historyLine, last historyLine) {
 	t.Helper()
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
@@ -68,7 +68,7 @@ func readLines(t testing.TB, in io.Reader) (statuses []line, last line) {
 		if last.End != nil || last.Error != nil {
 			t.Fatalf("behind the end: %s", lines.Bytes())
 		}
-		var l line
+		var l historyLine
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
 			t.Fatalf("%v: %.200s", err, lines.Bytes())
 		}
@@ -84,7 +84,7 @@ func readLines(t testing.TB, in io.Reader) (statuses []line, last line) {
 }
 
 // history asks and reads the whole answer.
-func (r *rig) history(path string, fields ...string) (statuses []line, last line) {
+func (r *fixture) history(path string, fields ...string) (statuses []historyLine, last historyLine) {
 	r.t.Helper()
 	resp := r.get(path, fields...)
 	if resp.StatusCode != http.StatusOK || resp.Header.Get("Content-Type") != "application/x-ndjson" || resp.Header.Get("X-Accel-Buffering") != "no" {
@@ -94,16 +94,16 @@ func (r *rig) history(path string, fields ...string) (statuses []line, last line
 	return readLines(r.t, resp.Body)
 }
 
-func sequences(lines []line) (all []int) {
+func sequences(lines []historyLine) (all []int) {
 	for _, l := range lines {
 		all = append(all, l.Seq)
 	}
 	return all
 }
 
-func TestTheHistoryIsReadLineByLine(t *testing.T) {
+func TestHTTPHistoryReturnsJSONLines(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	begin := time.Now()
 	for i := 1; i <= 6; i++ {
@@ -143,9 +143,9 @@ func TestTheHistoryIsReadLineByLine(t *testing.T) {
 	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
-func TestAHistoryThatCannotBeReadIsAStatus(t *testing.T) {
+func TestHTTPHistoryErrorResponses(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	r.store("c1", "engine", "one")
 	for _, tt := range []struct {
@@ -175,24 +175,24 @@ func TestAHistoryThatCannotBeReadIsAStatus(t *testing.T) {
 	r.mustRefuseHTTP("c1/history", 403, 20203, "", bearer("alice"), "Origin: https://evil.example.com")
 }
 
-func TestWithoutAnEdgeTheHistoryIsNotAvailable(t *testing.T) {
+func TestHTTPHistoryIsUnavailableWithoutEdge(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{RequestTimeout: time.Second})
+	r := newFixture(t, gateway.Options{RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	resp := r.mustRefuseHTTP("c1/history", 503, 20030, "not available just now", bearer("alice"))
 	if resp.Header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
-	r.answerHistory(func(m *nats.Msg) { r.part(m, 1, "{}", "") }) // and no end
+	r.handleHistory(func(m *nats.Msg) { r.replyStatus(m, 1, "{}", "") }) // and no end
 	got, last := readLines(t, r.get("c1/history", bearer("alice")).Body)
 	if len(got) != 1 || last.Error == nil {
 		t.Fatalf("got %v, then %+v", got, last)
 	}
-	checkWire(t, string(last.Error.Response()), 503, 20030, "not available just now")
+	checkErrorBody(t, string(last.Error.Response()), 503, 20030, "not available just now")
 }
 
 // storeMany stores more than the kernel's buffers and the queue take.
-func (r *rig) storeMany() (total int) {
+func (r *fixture) storeMany() (total int) {
 	total, text := 256, strings.Repeat("x", 32<<10)
 	for i := range total {
 		r.store("c1", "engine", strconv.Itoa(i)+text)
@@ -202,16 +202,16 @@ func (r *rig) storeMany() (total int) {
 
 const historyRequest = "GET /v1/conversations/c1/history HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n"
 
-func TestAHistoryWaitsForItsReader(t *testing.T) {
+func TestHTTPHistoryWaitsForSlowReader(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	total := r.storeMany()
 	conn := r.rawStream(historyRequest)
 	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 	r.mustRefuseHTTP("c1/history", 429, 20122, "1 history requests in progress, which is the limit", bearer("alice"))
-	if waits := r.gateway.Stats().Sheltered; waits > 1<<20 {
-		t.Errorf("%d bytes wait", waits)
+	if queued := r.gateway.Stats().Sheltered; queued > 1<<20 {
+		t.Errorf("%d bytes wait", queued)
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	testkit.Must(t, err)
@@ -228,9 +228,9 @@ func TestAHistoryWaitsForItsReader(t *testing.T) {
 
 // What waits for the reader when the stream has been read is written as well, to one
 // that pauses for longer than an end lingers.
-func TestAHistoryIsWholeForAReaderThatPausesBeforeItsEnd(t *testing.T) {
+func TestHTTPHistoryCompletesAfterReaderPause(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{PerUser: 1})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{PerUser: 1})
 	r.members.set("c1", "alice", true)
 	const total = 7
 	for i := range total {
@@ -262,18 +262,18 @@ func TestAHistoryIsWholeForAReaderThatPausesBeforeItsEnd(t *testing.T) {
 	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
-func TestAHistoryEndsInWordsWhenItMayNotGoOn(t *testing.T) {
+func TestHTTPHistoryEndsWithErrorOnAccessLossOrKick(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		do            func(r *rig)
+		do            func(r *fixture)
 		code, errCode int
 		text          string
 	}{
-		"access lost": {func(r *rig) { r.members.set("c1", "alice", false); r.gateway.AccessChanged("c1") }, 404, 20102, "not found or not yours"},
-		"kicked":      {func(r *rig) { r.gateway.Kick("alice", "go home", "operator") }, 503, 20207, "go home"},
+		"access lost": {func(r *fixture) { r.members.set("c1", "alice", false); r.gateway.AccessChanged("c1") }, 404, 20102, "not found or not yours"},
+		"kicked":      {func(r *fixture) { r.gateway.Kick("alice", "go home", "operator") }, 503, 20207, "go home"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30})
+			r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30})
 			r.members.set("c1", "alice", true)
 			total := r.storeMany()
 			conn := r.rawStream(historyRequest)
@@ -285,16 +285,16 @@ func TestAHistoryEndsInWordsWhenItMayNotGoOn(t *testing.T) {
 			if len(got) == 0 || len(got) == total || last.Error == nil {
 				t.Fatalf("%d of %d came, then %+v", len(got), total, last)
 			}
-			checkWire(t, string(last.Error.Response()), tt.code, tt.errCode, tt.text)
+			checkErrorBody(t, string(last.Error.Response()), tt.code, tt.errCode, tt.text)
 			testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 		})
 	}
 }
 
 // printf "GET …" | nc -N: the request is sent, and then the sending side shut down.
-func TestAHistoryIsWholeForAReaderThatHasShutDownItsSide(t *testing.T) {
+func TestHTTPHistoryCompletesAfterHalfClose(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	total := r.storeMany()
 	for _, when := range []string{"at once", "within the answer"} {
@@ -312,9 +312,9 @@ func TestAHistoryIsWholeForAReaderThatHasShutDownItsSide(t *testing.T) {
 	}
 }
 
-func TestAReaderThatShutsDownItsSideAndGoesEndsItsHistory(t *testing.T) {
+func TestHTTPHistoryStopsWhenHalfClosedReaderDisconnects(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	r.storeMany()
 	conn := r.rawStream(historyRequest)
@@ -325,25 +325,25 @@ func TestAReaderThatShutsDownItsSideAndGoesEndsItsHistory(t *testing.T) {
 }
 
 // With no more than a first part, all of it is in the kernel: nobody waits to write.
-func TestAReaderThatShutDownItsSideAndGoesShowsAtTheNextPart(t *testing.T) {
+func TestHTTPHistoryDetectsDisconnectOnNextWrite(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	asked := make(chan *nats.Msg, 1)
-	r.answerHistory(func(m *nats.Msg) { r.part(m, 1, "{}", ""); asked <- m })
+	requests := make(chan *nats.Msg, 1)
+	r.handleHistory(func(m *nats.Msg) { r.replyStatus(m, 1, "{}", ""); requests <- m })
 	conn := r.rawStream(historyRequest)
-	m := <-asked
+	m := <-requests
 	testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 	_ = conn.Close()
 	testkit.Eventually(t, "nothing is held", func() bool {
-		r.part(m, 2, "{}", "")
+		r.replyStatus(m, 2, "{}", "")
 		return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0
 	})
 }
 
-func TestAReaderThatGoesEndsItsHistory(t *testing.T) {
+func TestHTTPHistoryStopsWhenReaderDisconnects(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
 	r.members.set("c1", "alice", true)
 	r.storeMany()
 	conn := r.rawStream(historyRequest)
@@ -356,16 +356,16 @@ func TestAReaderThatGoesEndsItsHistory(t *testing.T) {
 	})
 }
 
-func TestTheHistoryHasWhatTheGrantCovers(t *testing.T) {
+func TestHTTPHistoryIsFilteredByGrant(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	r.members.set("c1", "carol", true)
 	for _, category := range []string{"engine", "tool", "info"} {
 		r.store("c1", category, category)
 	}
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(user string, claims *jwt.UserClaims) {
 			switch {
 			case !claims.Sub.Allow.Contains("status.c1.*"):

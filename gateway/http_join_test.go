@@ -17,9 +17,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
+func TestHTTPJoinReturnsConversationState(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for _, text := range []string{"old", "last"} {
 		r.store("c1", "engine", text)
@@ -47,11 +47,11 @@ func TestAConversationSaysOverHTTPHowItStands(t *testing.T) {
 }
 
 // Who may see a single category hears over HTTP of no other one, as on a socket.
-func TestAConversationTellsOverHTTPOnlyWhatIsGranted(t *testing.T) {
+func TestHTTPJoinIsFilteredByGrant(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(co *callout) {
+	r.callout.set(func(co *fakeCallout) {
 		co.grant = func(_ string, claims *jwt.UserClaims) {
 			if claims.Sub.Allow.Contains("status.c1.*") {
 				claims.Sub.Allow.Remove("status.c1.*")
@@ -59,7 +59,7 @@ func TestAConversationTellsOverHTTPOnlyWhatIsGranted(t *testing.T) {
 			}
 		}
 	})
-	r.answers(&nats.Msg{Data: []byte(wholeWelcome)})
+	r.replyToJoin(&nats.Msg{Data: []byte(fullJoinReply)})
 	body, err := io.ReadAll(r.get("c1", bearer("alice")).Body)
 	testkit.Must(t, err)
 	if !strings.Contains(string(body), `"status.c1.engine"`) || strings.Contains(string(body), "secret") || strings.Contains(string(body), "status.c1.tool") {
@@ -67,9 +67,9 @@ func TestAConversationTellsOverHTTPOnlyWhatIsGranted(t *testing.T) {
 	}
 }
 
-func TestWithoutAnEdgeAConversationIsNotAvailable(t *testing.T) {
+func TestHTTPJoinIsUnavailableWithoutEdge(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{RequestTimeout: 200 * time.Millisecond})
+	r := newFixture(t, gateway.Options{RequestTimeout: 200 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.mustRefuseHTTP("c1", 503, 20030, "not available just now", bearer("alice"))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // comeAndGo logs in with the token and leaves again.
-func (r *rig) comeAndGo(token string) {
+func (r *fixture) loginAndDisconnect(token string) {
 	r.t.Helper()
 	before := r.gateway.Stats().Sockets
 	b := r.login(token)
@@ -19,7 +19,7 @@ func (r *rig) comeAndGo(token string) {
 }
 
 // costs is how many login decisions there are while do runs.
-func (r *rig) costs(do func()) int {
+func (r *fixture) countCallouts(do func()) int {
 	before := r.callout.count()
 	do()
 	return r.callout.count() - before
@@ -27,55 +27,59 @@ func (r *rig) costs(do func()) int {
 
 // A user with ever new tokens filled the memory with grants, 190 KiB each, and took the
 // place of everybody's.
-func TestAUserOfManyTokensKeepsNoMoreIdleGrantsThanAllowed(t *testing.T) {
+func TestIdleGrantsAreLimitedPerUser(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Idle: access.IdleOptions{Grants: 6, PerUser: 4}})
-	r.comeAndGo("bob/phone")
+	r := newFixture(t, gateway.Options{Idle: access.IdleOptions{Grants: 6, PerUser: 4}})
+	r.loginAndDisconnect("bob/phone")
 	for i := range 10 {
-		r.comeAndGo(fmt.Sprintf("alice/%d", i))
+		r.loginAndDisconnect(fmt.Sprintf("alice/%d", i))
 	}
 	if n := r.gateway.Stats().IdleGrants; n != 1+4 {
 		t.Fatalf("%d grants are kept", n)
 	}
-	if n := r.costs(func() { r.comeAndGo("bob/phone"); r.comeAndGo("alice/9"); r.comeAndGo("alice/6") }); n != 0 {
+	if n := r.countCallouts(func() {
+		r.loginAndDisconnect("bob/phone")
+		r.loginAndDisconnect("alice/9")
+		r.loginAndDisconnect("alice/6")
+	}); n != 0 {
 		t.Fatalf("%d login decisions for grants that are kept", n)
 	}
 	// Now the least recently used of alice's is 7.
-	r.comeAndGo("alice/new")
-	if n := r.costs(func() { r.comeAndGo("alice/6") }); n != 0 {
+	r.loginAndDisconnect("alice/new")
+	if n := r.countCallouts(func() { r.loginAndDisconnect("alice/6") }); n != 0 {
 		t.Fatal("a grant was dropped that was used just before")
 	}
-	if n := r.costs(func() { r.comeAndGo("alice/7") }); n != 1 {
+	if n := r.countCallouts(func() { r.loginAndDisconnect("alice/7") }); n != 1 {
 		t.Fatal("the grant that was not used for longest is kept")
 	}
 }
 
-func TestIdleGrantsOfAllTogetherAreBoundedTheLeastRecentFirst(t *testing.T) {
+func TestIdleGrantsEvictLeastRecentlyUsed(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Idle: access.IdleOptions{Grants: 3}})
+	r := newFixture(t, gateway.Options{Idle: access.IdleOptions{Grants: 3}})
 	for _, user := range []string{"ann", "bob", "cid", "ann", "dora"} {
-		r.comeAndGo(user)
+		r.loginAndDisconnect(user)
 	}
 	if n := r.gateway.Stats().IdleGrants; n != 3 {
 		t.Fatalf("%d grants are kept", n)
 	}
-	if n := r.costs(func() { r.comeAndGo("ann"); r.comeAndGo("cid"); r.comeAndGo("dora") }); n != 0 {
+	if n := r.countCallouts(func() { r.loginAndDisconnect("ann"); r.loginAndDisconnect("cid"); r.loginAndDisconnect("dora") }); n != 0 {
 		t.Fatalf("%d login decisions for grants that are kept", n)
 	}
-	if n := r.costs(func() { r.comeAndGo("bob") }); n != 1 {
+	if n := r.countCallouts(func() { r.loginAndDisconnect("bob") }); n != 1 {
 		t.Fatal("the grant that was not used for longest is kept")
 	}
 }
 
-func TestIdleGrantsAreBoundedByWhatTheyTake(t *testing.T) {
+func TestIdleGrantsAreLimitedBySize(t *testing.T) {
 	t.Parallel()
 	for name, bounds := range map[string]access.IdleOptions{
 		"of all":    {Bytes: 8 << 10},
 		"of a user": {BytesPerUser: 8 << 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, gateway.Options{Idle: bounds})
-			r.many("alice", 60)
+			r := newFixture(t, gateway.Options{Idle: bounds})
+			r.addConversations("alice", 60)
 			for i := range 4 {
 				b := r.login(fmt.Sprintf("alice/%d", i))
 				for c := range 50 {

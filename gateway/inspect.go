@@ -6,10 +6,12 @@ import (
 )
 
 // Sessions returns the connections of this node that are logged in, by ID.
-func (g *Gateway) Sessions(f session.Filter) []session.Info { return g.browsers.Sessions(f) }
+func (g *Gateway) Sessions(f session.Filter) []session.Info { return g.hub.Sessions(f) }
 
 // ConversationUse returns who listens in the conversation on this node.
-func (g *Gateway) ConversationUse(c status.ConversationID) session.Usage { return g.browsers.Use(c) }
+func (g *Gateway) ConversationUse(c status.ConversationID) session.Usage {
+	return g.hub.ConversationUse(c)
+}
 
 // Kick closes the connections of the user on this node, with the reason as the
 // close frame's, and forgets the grants that the user's tokens hold here, so
@@ -17,5 +19,5 @@ func (g *Gateway) ConversationUse(c status.ConversationID) session.Usage { retur
 // closed. by is who kicks, for the audit. An empty reason is a plain one.
 func (g *Gateway) Kick(user status.UserID, reason, by string) int {
 	g.access.InvalidateGrants(user)
-	return g.browsers.Kick(user, reason, by)
+	return g.hub.Kick(user, reason, by)
 }

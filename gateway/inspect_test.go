@@ -14,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestSessionsSayWhatEachConnectionHas(t *testing.T) {
-	r := newRig(t, gateway.Options{})
+func TestSessionsDescribeEachConnection(t *testing.T) {
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	begin := time.Now()
@@ -60,9 +60,9 @@ func TestSessionsSayWhatEachConnectionHas(t *testing.T) {
 	testkit.Eventually(t, "bob's connection is gone", func() bool { return len(r.gateway.Sessions(session.Filter{User: "bob"})) == 0 })
 }
 
-func TestUseCountsConnectionsByCategory(t *testing.T) {
+func TestConversationUseCountsConnectionsByCategory(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	r.members.set("c11", "bob", true)
@@ -82,9 +82,9 @@ func TestUseCountsConnectionsByCategory(t *testing.T) {
 	}
 }
 
-func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
+func TestKickClosesConnectionsAndForcesReauthorization(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, a2, b := r.login("alice"), r.login("alice/phone"), r.login("bob")
 	a.sub("status.c1.*", "1")
@@ -92,18 +92,18 @@ func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
 	if n := r.gateway.Kick("alice", "please log in again", "operator"); n != 2 {
 		t.Fatalf("kicked %d", n)
 	}
-	for _, kicked := range []*browser{a, a2} {
-		if errs := kicked.expectClosed(ws.StatusGoingAway); len(errs) != 0 || kicked.why != "please log in again" {
-			t.Fatalf("closed with %q after %q", kicked.why, errs)
+	for _, kicked := range []*testClient{a, a2} {
+		if errs := kicked.expectClosed(ws.StatusGoingAway); len(errs) != 0 || kicked.closeReason != "please log in again" {
+			t.Fatalf("closed with %q after %q", kicked.closeReason, errs)
 		}
 	}
 	b.send("PING")
 	b.expect("PONG")
-	again := r.login("alice")
+	reconnected := r.login("alice")
 	if n := r.callout.count(); n != before+1 {
 		t.Fatalf("the callout was asked %d times for the login after the kick", n-before)
 	}
-	again.sub("status.c1.*", "1")
+	reconnected.sub("status.c1.*", "1")
 	testkit.Eventually(t, "what was kicked is gone", func() bool { return r.gateway.Stats().Sockets == 2 && r.gateway.Stats().Credentials == 2 })
 	if n := r.gateway.Kick("nobody", "", "operator"); n != 0 {
 		t.Errorf("kicked %d of nobody's", n)
@@ -111,22 +111,22 @@ func TestAKickClosesPlainlyAndTheNextLoginIsDecidedAnew(t *testing.T) {
 	if n := r.gateway.Kick("alice", strings.Repeat("ü", 100), "operator"); n != 1 {
 		t.Errorf("kicked %d", n)
 	}
-	again.expectClosed(ws.StatusGoingAway)
-	if again.why != strings.Repeat("ü", 57) {
-		t.Errorf("a reason that is too long came as %q", again.why)
+	reconnected.expectClosed(ws.StatusGoingAway)
+	if reconnected.closeReason != strings.Repeat("ü", 57) {
+		t.Errorf("a reason that is too long came as %q", reconnected.closeReason)
 	}
 	if n := r.gateway.Kick("bob", "", "operator"); n != 1 {
 		t.Errorf("kicked %d", n)
 	}
 	b.expectClosed(ws.StatusGoingAway)
-	if b.why != "connection ended by an operator: reconnect" {
-		t.Errorf("without a reason bob is told %q", b.why)
+	if b.closeReason != "connection ended by an operator: reconnect" {
+		t.Errorf("without a reason bob is told %q", b.closeReason)
 	}
 }
 
-func TestAKickedGrantThatNoSocketHoldsIsForgotten(t *testing.T) {
+func TestKickDropsIdleGrant(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	a := r.login("alice")
 	_ = a.conn.Close()
 	testkit.Eventually(t, "alice is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
@@ -138,9 +138,9 @@ func TestAKickedGrantThatNoSocketHoldsIsForgotten(t *testing.T) {
 	}
 }
 
-func TestTheRoundTripOfAPingIsTold(t *testing.T) {
+func TestSessionsReportPingRTT(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond})
+	r := newFixture(t, gateway.Options{PingInterval: 50 * time.Millisecond})
 	b := r.login("alice")
 	if rtt := r.gateway.Sessions(session.Filter{})[0].RTTMilliseconds; rtt != 0 {
 		t.Errorf("before any ping it is %v ms", rtt)
@@ -150,11 +150,11 @@ func TestTheRoundTripOfAPingIsTold(t *testing.T) {
 	if h.OpCode != ws.OpPing {
 		t.Fatalf("got opcode %d", h.OpCode)
 	}
-	const late = 30 * time.Millisecond
-	time.Sleep(late) // a slow answer
+	const delay = 30 * time.Millisecond
+	time.Sleep(delay) // a slow answer
 	testkit.Must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(nil))))
 	testkit.Eventually(t, "the round trip is known", func() bool {
 		rtt := r.gateway.Sessions(session.Filter{})[0].RTTMilliseconds
-		return rtt >= float64(late.Milliseconds())
+		return rtt >= float64(delay.Milliseconds())
 	})
 }

@@ -18,7 +18,7 @@ type KeyFailures struct {
 func (f KeyFailures) slot(r *http.Request) *slot {
 	g := f.Gateway()
 	remote := g.clientAddress(r)
-	return &slot{admission: g.admission, from: remote, network: limit.Network(remote.Addr()), stream: true}
+	return &slot{admission: g.admission, from: remote, network: limit.Network(remote.Addr()), rejectsWithHTTP: true}
 }
 
 // MayFail asks whether the client's address is within limits.failed_logins.

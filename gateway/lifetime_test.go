@@ -20,16 +20,16 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
+func TestExpiredGrantClosesNormallyAndAllowsReconnect(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
-	r.callout.set(func(c *callout) { c.lifetime = shortLife })
+	r := newFixture(t, gateway.Options{})
+	r.callout.set(func(c *fakeCallout) { c.lifetime = shortLifetime })
 	b := r.login("alice")
 	if errs := b.expectClosed(1000); len(errs) > 0 {
 		t.Fatalf("got %q", errs)
 	}
-	if !strings.Contains(b.why, "expired") {
-		t.Fatalf("reason %q", b.why)
+	if !strings.Contains(b.closeReason, "expired") {
+		t.Fatalf("reason %q", b.closeReason)
 	}
 	if st := r.gateway.Stats(); st.Verdicts != 1 {
 		t.Fatalf("%+v", st)
@@ -40,15 +40,15 @@ func TestAnExpiredGrantIsAPlainCloseAfterWhichTheClientComesBack(t *testing.T) {
 	}
 }
 
-func TestAFreshTokenRenewsInPlace(t *testing.T) {
+func TestTokenRefreshKeepsConnection(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.lifetime = 10 * time.Minute })
+	r.callout.set(func(c *fakeCallout) { c.lifetime = 10 * time.Minute })
 	b := r.login("alice/old")
 	b.sub("_INBOX.a", "1")
 	b.sub("status.c1.engine", "2")
-	r.callout.set(func(c *callout) { c.lifetime = time.Hour })
+	r.callout.set(func(c *fakeCallout) { c.lifetime = time.Hour })
 	calls := r.callout.count()
 	b.send("PUB gateway.token _INBOX.a 9", "alice/new")
 	var answer struct {
@@ -75,9 +75,9 @@ func TestAFreshTokenRenewsInPlace(t *testing.T) {
 	b.expectMsg("status.c1.engine 2 ")
 }
 
-func TestAFreshTokenThatIsRefusedChangesNothing(t *testing.T) {
+func TestRejectedTokenRefreshChangesNothing(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("_INBOX.a", "1")
@@ -87,7 +87,7 @@ func TestAFreshTokenThatIsRefusedChangesNothing(t *testing.T) {
 		{"mallory", "token has a wrong signature"},
 		{"", "no token"},
 	} {
-		r.callout.set(func(c *callout) {
+		r.callout.set(func(c *fakeCallout) {
 			c.deny = func(user string) *session.Denial {
 				if user == "mallory" {
 					return &session.Denial{Reason: "token has a wrong signature", Final: true}
@@ -104,68 +104,68 @@ func TestAFreshTokenThatIsRefusedChangesNothing(t *testing.T) {
 	b.expectMsg("status.c1.engine 2 ")
 }
 
-func TestAKeptLinkLivesAndDiesWithItsSocket(t *testing.T) {
+func TestKeepLinksTiesCalloutConnectionToSocket(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{KeepLinks: true})
+	r := newFixture(t, gateway.Options{KeepLinks: true})
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
-	if st := r.links.Stats(); st.Kept != 2 {
+	if st := r.calloutConns.Stats(); st.Kept != 2 {
 		t.Fatalf("%+v: one for each socket", st)
 	}
 	b.sub("status.c1.engine", "1") // a regrant replaces the link
-	testkit.Eventually(t, "two links again", func() bool { return r.links.Stats().Kept == 2 })
+	testkit.Eventually(t, "two links again", func() bool { return r.calloutConns.Stats().Kept == 2 })
 	a.send("PING")
 	a.expect("PONG")
 	_ = a.conn.Close()
-	testkit.Eventually(t, "the link has gone with its socket", func() bool { return r.links.Stats().Kept == 1 })
+	testkit.Eventually(t, "the link has gone with its socket", func() bool { return r.calloutConns.Stats().Kept == 1 })
 }
 
 // A grant was on its way that nobody had asked for who was still there: its link stayed until
 // the grant ended.
-func TestALinkThatComesWhenItsSocketHasGoneIsClosed(t *testing.T) {
+func TestLateCalloutConnectionIsClosedAfterDisconnect(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{KeepLinks: true})
+	r := newFixture(t, gateway.Options{KeepLinks: true})
 	r.members.set("c1", "alice", true)
 	a := r.login("alice")
 	a.sub("status.c1.engine", "1")
-	opened, hold := r.links.Stats().Opened, make(chan struct{})
+	opened, hold := r.calloutConns.Stats().Opened, make(chan struct{})
 	r.callout.mu.Lock()
 	r.callout.hold = hold
 	r.callout.mu.Unlock()
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
-	testkit.Eventually(t, "another grant is asked for", func() bool { return r.links.Stats().Opened > opened })
+	testkit.Eventually(t, "another grant is asked for", func() bool { return r.calloutConns.Stats().Opened > opened })
 	_ = a.conn.Close()
 	testkit.Eventually(t, "the socket has gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	close(hold)
-	testkit.Eventually(t, "its links are closed", func() bool { return r.links.Stats().Kept == 0 })
+	testkit.Eventually(t, "its links are closed", func() bool { return r.calloutConns.Stats().Kept == 0 })
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	testkit.Must(t, r.gateway.Stop(ctx)) // when the grant has come
-	if n := r.links.Stats().Kept; n != 0 {
+	if n := r.calloutConns.Stats().Kept; n != 0 {
 		t.Errorf("%d links are left", n)
 	}
 }
 
-func TestANewServerInsideTellsKeptBrowsersToComeBackAndKicksNobody(t *testing.T) {
+func TestServerRestartWithKeepLinksClosesWithRetryableCode(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{KeepLinks: true})
+	r := newFixture(t, gateway.Options{KeepLinks: true})
 	r.members.set("c1", "alice", true)
 	a := r.login("alice")
 	if _, err := r.engine.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	a.expectClosed(1013)
-	for _, rec := range r.records() {
+	for _, rec := range r.auditRecords() {
 		if rec.Kind == audit.KindKicked {
 			t.Errorf("recorded %+v", rec)
 		}
 	}
 }
 
-func TestANewServerInsideLeavesBrowsersConnectedAndLogsInOthers(t *testing.T) {
+func TestServerRestartKeepsClientsConnected(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "bob", true)
 	a := r.login("alice")
@@ -181,20 +181,20 @@ func TestANewServerInsideLeavesBrowsersConnectedAndLogsInOthers(t *testing.T) {
 	b.expectMsg("status.c2.engine 1 ")
 }
 
-func TestAWebSocketPingFindsTheDeadAndSparesTheIdle(t *testing.T) {
+func TestPingClosesDeadClientsAndKeepsIdleOnes(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond, PongTimeout: 2 * time.Second})
+	r := newFixture(t, gateway.Options{PingInterval: 50 * time.Millisecond, PongTimeout: 2 * time.Second})
 	alive, dead := r.login("alice"), r.login("bob")
-	dead.pong = false
+	dead.autoPong = false
 	go alive.answerPings() // ends with the socket
 	dead.expectClosed(1001)
 	testkit.Eventually(t, "only the idle one is left", func() bool { return r.gateway.Stats().Sockets == 1 })
 
 }
 
-func TestStopTellsBrowsersToComeBack(t *testing.T) {
+func TestStopTellsClientsToReconnect(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	a, b := r.login("alice"), r.login("bob")
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
@@ -214,9 +214,9 @@ func TestStopTellsBrowsersToComeBack(t *testing.T) {
 	}
 }
 
-func TestAStoppedReaderDelaysNobodyAndIsClosedAtItsBound(t *testing.T) {
+func TestStalledReaderIsClosedWithoutDelayingOthers(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
+	r := newFixture(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	stopped, good := r.login("alice"), r.login("alice")
 	testkit.Must(t, stopped.conn.(*net.TCPConn).SetReadBuffer(4096))
@@ -235,9 +235,9 @@ func TestAStoppedReaderDelaysNobodyAndIsClosedAtItsBound(t *testing.T) {
 	good.expectMsg("status.c1.engine 1 ")
 }
 
-func TestASlowReaderThatCatchesUpMissesNothing(t *testing.T) {
+func TestSlowReaderCatchesUpWithoutLoss(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxQueueBytes: 64 << 20})
+	r := newFixture(t, gateway.Options{MaxQueueBytes: 64 << 20})
 	r.members.set("c1", "alice", true)
 	slow := r.login("alice")
 	slow.sub("status.c1.engine", "1")
@@ -254,9 +254,9 @@ func TestASlowReaderThatCatchesUpMissesNothing(t *testing.T) {
 	testkit.Eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
 }
 
-func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
+func TestLowPriorityStatusesAreDroppedForSlowReader(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxQueueBytes: 24 << 20})
+	r := newFixture(t, gateway.Options{MaxQueueBytes: 24 << 20})
 	r.members.set("c1", "alice", true)
 	slow := r.login("alice")
 	testkit.Must(t, slow.conn.(*net.TCPConn).SetReadBuffer(64<<10)) // the kernel is to hold little
@@ -295,8 +295,8 @@ func TestASlowReaderIsSparedWhatIsLow(t *testing.T) {
 	slow.expectMsg("status.c1.progress 1")
 }
 
-func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
-	r := newRig(t, gateway.Options{})
+func TestManyClientsDoNotLeakResources(t *testing.T) {
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	// The first browser makes the server start what it starts once.
 	first := r.login("alice")
@@ -309,7 +309,7 @@ func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
 	subs := r.upstream.NumSubscriptions()
 	heap := heapInUse()
 
-	all := make([]*browser, 1000)
+	all := make([]*testClient, 1000)
 	for i := range all {
 		all[i] = r.login("alice")
 		all[i].sub("status.c1.engine", "1")
@@ -328,7 +328,7 @@ func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
 	if got := r.upstream.NumSubscriptions() - subs; got != 1000 {
 		t.Fatalf("%d upstream subscriptions for 1,000 subjects", got)
 	}
-	held := heapInUse() - heap
+	heapGrowth := heapInUse() - heap
 	for _, b := range all {
 		_ = b.conn.Close()
 	}
@@ -336,7 +336,7 @@ func TestAThousandBrowsersLeaveNothingBehind(t *testing.T) {
 	testkit.Eventually(t, "upstream subscriptions are gone", func() bool { return r.upstream.NumSubscriptions() == subs })
 	clear(all)
 	// The test's own side of each connection lives until its end, and maps do not shrink.
-	testkit.Eventually(t, "memory is back", func() bool { return heapInUse() < heap+held/4 })
+	testkit.Eventually(t, "memory is back", func() bool { return heapInUse() < heap+heapGrowth/4 })
 	testkit.Eventually(t, fmt.Sprintf("goroutines are %d again", goroutines), func() bool { return runtime.NumGoroutine() <= goroutines })
 }
 

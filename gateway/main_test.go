@@ -48,40 +48,40 @@ func TestMain(m *testing.M) {
 
 // shortLife is that of a token or a grant whose end a test waits for. A JWT's end is cut to
 // the second, and a login on a busy machine takes seconds of the rest.
-const shortLife = 5 * time.Second
+const shortLifetime = 5 * time.Second
 
 // rig is a gateway on the real server, with a callout that the test steers.
-type rig struct {
-	t        testing.TB
-	engine   *engine.Engine
-	gateway  *gateway.Gateway
-	links    *calloutconn.Dialer
-	sessions *session.Registry
-	fanout   *fanout.Fanout
-	callout  *callout
-	members  *members
-	ingest   *nats.Conn
-	edge     *nats.Conn
-	url      string // ws://…
-	log      *logtest.Log
-	upstream *nats.Conn
+type fixture struct {
+	t            testing.TB
+	engine       *engine.Engine
+	gateway      *gateway.Gateway
+	calloutConns *calloutconn.Dialer
+	sessions     *session.Registry
+	fanout       *fanout.Fanout
+	callout      *fakeCallout
+	members      *fakeDirectory
+	ingest       *nats.Conn
+	edge         *nats.Conn
+	url          string // ws://…
+	log          *logtest.Log
+	upstream     *nats.Conn
 
-	attendance *attendance
-	marks      *checkpoint.Store
-	reads      *repair
-	audit      *audit.Recorder
-	keys       *keys.Set
+	presence    *presenceRecorder
+	checkpoints *checkpoint.Store
+	reads       *faultyRepair
+	audit       *audit.Recorder
+	keys        *keys.Set
 }
 
 // patientConfig allows more time for a login: the default 2 s are little on a busy machine.
-var patientConfig = fmt.Appendf(nil, "authorization { timeout: %.0f }\n", testkit.WaitLimit.Seconds())
+var longAuthTimeoutConfig = fmt.Appendf(nil, "authorization { timeout: %.0f }\n", testkit.WaitLimit.Seconds())
 
-func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *rig {
+func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *fixture {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(t, err)
-	e, err := engine.New(engine.Options{Config: patientConfig, LineBytes: calloutconn.MaxConnectLineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
+	e, err := engine.New(engine.Options{Config: longAuthTimeoutConfig, LineBytes: calloutconn.MaxConnectLineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })
@@ -90,9 +90,9 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 		testkit.Must(t, err)
 		return nc
 	}
-	r := &rig{t: t, engine: e, log: &logtest.Log{}, ingest: connect(natsconf.ComponentBroadcaster), edge: connect(natsconf.ComponentEdge)}
-	r.members = &members{of: map[status.ConversationID]map[status.UserID]bool{}}
-	r.attendance = &attendance{}
+	r := &fixture{t: t, engine: e, log: &logtest.Log{}, ingest: connect(natsconf.ComponentBroadcaster), edge: connect(natsconf.ComponentEdge)}
+	r.members = &fakeDirectory{membership: map[status.ConversationID]map[status.UserID]bool{}}
+	r.presence = &presenceRecorder{}
 	r.keys = set
 	r.audit, err = audit.New(connect(natsconf.ComponentAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
 	testkit.Must(t, err)
@@ -102,16 +102,16 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 	r.sessions = registry
 	issuer, err := set.Issuer.PublicKey()
 	testkit.Must(t, err)
-	r.links = calloutconn.New(e, registry, calloutconn.Options{Authority: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
+	r.calloutConns = calloutconn.New(e, registry, calloutconn.Options{Authority: session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}})
 	r.callout = newCallout(t, connect(natsconf.ComponentCallout), set, registry, r.members)
 	r.upstream = connect(natsconf.ComponentFanout)
 	reader := history.NewReader(connect(natsconf.ComponentFanout))
-	r.reads = &repair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
+	r.reads = &faultyRepair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
 	// The default Patience would take long, and a periodic check would hide a lost delivery.
 	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second, CheckEvery: time.Hour})
 	testkit.Must(t, r.fanout.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, r.fanout.Stop(context.Background())) })
-	opts.Limits = generous(opts.Limits)
+	opts.Limits = withHighLimits(opts.Limits)
 	if opts.VerdictTimeout == 0 {
 		opts.VerdictTimeout = testkit.WaitLimit // the default is little on a busy machine
 	}
@@ -125,11 +125,11 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 		opts.CloseSpread = time.Millisecond
 	}
 	opts.Logger = slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	r.marks, err = checkpoint.New(checkpoint.Options{})
+	r.checkpoints, err = checkpoint.New(checkpoint.Options{})
 	testkit.Must(t, err)
 	deps := gateway.Deps{
-		Verdicts: r.callout, Links: r.links, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.ComponentGateway), Node: r.engine.Node(),
-		Presence: r.attendance, Audit: r.audit, Marks: r.marks,
+		Verdicts: r.callout, Links: r.calloutConns, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.ComponentGateway), Node: r.engine.Node(),
+		Presence: r.presence, Audit: r.audit, Marks: r.checkpoints,
 	}
 	for _, f := range change {
 		f(&deps)
@@ -152,7 +152,7 @@ func newRig(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *
 }
 
 // generous fills in limits that no test hits that is not about them.
-func generous(o limit.Options) limit.Options {
+func withHighLimits(o limit.Options) limit.Options {
 	for rule, value := range map[*limit.Rule]int{
 		&o.Categories: 10_000, &o.SubscriptionChanges: 10_000, &o.GrantChanges: 10_000, &o.Operations: 100_000,
 		&o.ConnectionsPerUser: 100_000, &o.ConnectionsPerAddress: 100_000,
@@ -164,14 +164,14 @@ func generous(o limit.Options) limit.Options {
 }
 
 // store puts a status into the stream.
-func (r *rig) store(conversation, category, text string) {
+func (r *fixture) store(conversation, category, text string) {
 	r.t.Helper()
 	_, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), testkit.WaitLimit)
 	testkit.Must(r.t, err)
 }
 
 // storeUnheard stores a status that the stream does not republish, as it may happen.
-func (r *rig) storeUnheard(conversation, category, text string) {
+func (r *fixture) storeWithoutRepublish(conversation, category, text string) {
 	r.t.Helper()
 	nc, err := r.engine.Connect(natsconf.ComponentStreams)
 	testkit.Must(r.t, err)
@@ -191,7 +191,7 @@ func (r *rig) storeUnheard(conversation, category, text string) {
 }
 
 // answerJoin serves edge.<c>.join.<user>.<node> with the user token.
-func (r *rig) answerJoin() {
+func (r *fixture) handleJoin() {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) {
 		_ = m.Respond([]byte(strings.Split(m.Subject, ".")[3]))
@@ -201,23 +201,23 @@ func (r *rig) answerJoin() {
 }
 
 // repair reads the stream, unless the test has it fail.
-type repair struct {
+type faultyRepair struct {
 	historyadapter.Repair
-	mu    sync.Mutex
-	err   error // of replays
-	blind error // of positions
+	mu          sync.Mutex
+	replayErr   error // of replays
+	positionErr error // of positions
 }
 
 // hide has everything fail.
-func (r *repair) hide(err error) {
+func (r *faultyRepair) failAll(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.err, r.blind = err, err
+	r.replayErr, r.positionErr = err, err
 }
 
-func (r *repair) LastSequences(ctx context.Context, subjects ...string) (map[string]uint64, uint64, error) {
+func (r *faultyRepair) LastSequences(ctx context.Context, subjects ...string) (map[string]uint64, uint64, error) {
 	r.mu.Lock()
-	err := r.blind
+	err := r.positionErr
 	r.mu.Unlock()
 	if err != nil {
 		return nil, 0, err
@@ -225,28 +225,28 @@ func (r *repair) LastSequences(ctx context.Context, subjects ...string) (map[str
 	return r.Repair.LastSequences(ctx, subjects...)
 }
 
-func (r *repair) fail(err error) {
+func (r *faultyRepair) failReplays(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.err = err
+	r.replayErr = err
 }
 
-func (r *repair) Replay(subject string, place streampos.Position) fanout.Replay {
-	return replay{r.Repair.Replay(subject, place), r}
+func (r *faultyRepair) Replay(subject string, place streampos.Position) fanout.Replay {
+	return faultyReplay{r.Repair.Replay(subject, place), r}
 }
 
-func (r *repair) Mend(subject string, place streampos.Position) fanout.Replay {
-	return replay{r.Repair.Mend(subject, place), r}
+func (r *faultyRepair) Mend(subject string, place streampos.Position) fanout.Replay {
+	return faultyReplay{r.Repair.Mend(subject, place), r}
 }
 
-type replay struct {
+type faultyReplay struct {
 	fanout.Replay
-	repair *repair
+	repair *faultyRepair
 }
 
-func (r replay) Next(ctx context.Context) (fanout.Piece, error) {
+func (r faultyReplay) Next(ctx context.Context) (fanout.Piece, error) {
 	r.repair.mu.Lock()
-	err := r.repair.err
+	err := r.repair.replayErr
 	r.repair.mu.Unlock()
 	if err != nil {
 		return fanout.Piece{}, err
@@ -255,21 +255,21 @@ func (r replay) Next(ctx context.Context) (fanout.Piece, error) {
 }
 
 // members is a directory in memory.
-type members struct {
-	mu  sync.Mutex
-	of  map[status.ConversationID]map[status.UserID]bool
-	err error
+type fakeDirectory struct {
+	mu         sync.Mutex
+	membership map[status.ConversationID]map[status.UserID]bool
+	err        error
 
 	categories []status.Category // nil: the default ones
 }
 
-func (m *members) Admits(_ context.Context, c status.ConversationID, u status.UserID) (bool, error) {
+func (m *fakeDirectory) Admits(_ context.Context, c status.ConversationID, u status.UserID) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.of[c][u], m.err
+	return m.membership[c][u], m.err
 }
 
-func (m *members) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
+func (m *fakeDirectory) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.categories != nil {
@@ -278,20 +278,20 @@ func (m *members) Categories(context.Context, status.ConversationID) ([]status.C
 	return status.DefaultCategories(), nil
 }
 
-func (m *members) set(c status.ConversationID, u status.UserID, in bool) {
+func (m *fakeDirectory) set(c status.ConversationID, u status.UserID, isMember bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.of[c] == nil {
-		m.of[c] = map[status.UserID]bool{}
+	if m.membership[c] == nil {
+		m.membership[c] = map[status.UserID]bool{}
 	}
-	m.of[c][u] = in
+	m.membership[c][u] = isMember
 }
 
 // callout signs what the test says: the token is "<user>" or "<user>/<anything>",
 // the grant covers what the members admit, unless grant or deny say otherwise.
-type callout struct {
+type fakeCallout struct {
 	keys    *keys.Set
-	members *members
+	members *fakeDirectory
 	subject string // of the JWTs that the gateway asks for in the process
 
 	mu       sync.Mutex
@@ -302,12 +302,12 @@ type callout struct {
 	lifetime time.Duration
 	hold     chan struct{} // if set, each answer waits for it
 	hosts    []string
-	around   func() func() // called at the beginning of each decision, its result at the end
+	onDecide func() func() // called at the beginning of each decision, its result at the end
 }
 
-func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Registry, m *members) *callout {
+func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Registry, m *fakeDirectory) *fakeCallout {
 	t.Helper()
-	c := &callout{lifetime: time.Hour, keys: set, members: m}
+	c := &fakeCallout{lifetime: time.Hour, keys: set, members: m}
 	user, err := nkeys.CreateUser()
 	testkit.Must(t, err)
 	c.subject, err = user.PublicKey()
@@ -350,7 +350,7 @@ func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Re
 }
 
 // Decide implements gateway.Verdicts: as the server would have it, and nearer.
-func (c *callout) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
+func (c *fakeCallout) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	userJWT, denial := c.decide(c.subject, login.Remote.Addr().Unmap().String(), login.Token, ask)
 	if denial != nil {
 		return nil, denial
@@ -362,11 +362,11 @@ func (c *callout) Decide(_ context.Context, login session.Login, ask session.Acc
 	return session.Authority{Issuer: issuer, Account: natsconf.AccountStatus}.Grant(userJWT, time.Now())
 }
 
-func (c *callout) decide(userNkey, host, token string, ask session.AccessRequest) (string, *session.Denial) {
+func (c *fakeCallout) decide(userNkey, host, token string, ask session.AccessRequest) (string, *session.Denial) {
 	c.mu.Lock()
 	c.calls++
 	c.hosts = append(c.hosts, host)
-	hold, deny, grant, lifetime, around := c.hold, c.deny, c.grant, c.lifetime, c.around
+	hold, deny, grant, lifetime, around := c.hold, c.deny, c.grant, c.lifetime, c.onDecide
 	c.mu.Unlock()
 	if around != nil {
 		defer around()()
@@ -410,30 +410,30 @@ func (c *callout) decide(userNkey, host, token string, ask session.AccessRequest
 	return signed, nil
 }
 
-func (c *callout) count() int {
+func (c *fakeCallout) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.calls
 }
 
-func (c *callout) set(change func(*callout)) {
+func (c *fakeCallout) set(change func(*fakeCallout)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change(c)
 }
 
 // browser is a raw WebSocket that speaks NATS lines, so that a test sees every byte.
-type browser struct {
-	t    testing.TB
-	conn net.Conn
-	in   *bufio.Reader
-	buf  bytes.Buffer // protocol bytes not yet read
-	code ws.StatusCode
-	why  string
-	pong bool // answer pings
+type testClient struct {
+	t           testing.TB
+	conn        net.Conn
+	in          *bufio.Reader
+	buf         bytes.Buffer // protocol bytes not yet read
+	closeCode   ws.StatusCode
+	closeReason string
+	autoPong    bool // answer pings
 }
 
-func (r *rig) dial() *browser {
+func (r *fixture) dial() *testClient {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), testkit.WaitLimit)
 	defer cancel()
@@ -442,21 +442,21 @@ func (r *rig) dial() *browser {
 	if br == nil {
 		br = bufio.NewReader(conn)
 	}
-	b := &browser{t: r.t, conn: conn, in: br, pong: true}
+	b := &testClient{t: r.t, conn: conn, in: br, autoPong: true}
 	r.t.Cleanup(func() { _ = conn.Close() })
 	b.expect("INFO {")
 	return b
 }
 
 // login dials and connects with the token as auth_token.
-func (r *rig) login(token string) *browser {
+func (r *fixture) login(token string) *testClient {
 	r.t.Helper()
 	b := r.dial()
 	b.connect(map[string]any{"auth_token": token})
 	return b
 }
 
-func (b *browser) connect(extra map[string]any) {
+func (b *testClient) connect(extra map[string]any) {
 	b.t.Helper()
 	o := map[string]any{"headers": true, "no_responders": true, "protocol": 1, "lang": "test", "name": "b"}
 	for k, v := range extra {
@@ -470,22 +470,22 @@ func (b *browser) connect(extra map[string]any) {
 }
 
 // send writes lines as one masked frame.
-func (b *browser) send(lines ...string) {
+func (b *testClient) send(lines ...string) {
 	b.t.Helper()
-	b.raw([]byte(strings.Join(lines, "\r\n") + "\r\n"))
+	b.sendRaw([]byte(strings.Join(lines, "\r\n") + "\r\n"))
 }
 
-func (b *browser) raw(p []byte) {
+func (b *testClient) sendRaw(p []byte) {
 	b.t.Helper()
 	testkit.Must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewBinaryFrame(append([]byte(nil), p...)))))
 }
 
 // line returns the next protocol line; a message's payload is appended to it
 // after a tab. It is "" when the socket was closed; then code and why are set.
-func (b *browser) line() string {
+func (b *testClient) readLine() string {
 	b.t.Helper()
 	for {
-		if line, ok := b.take(); ok {
+		if line, ok := b.popOperation(); ok {
 			return line
 		}
 		testkit.Must(b.t, b.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
@@ -499,13 +499,13 @@ func (b *browser) line() string {
 		testkit.Must(b.t, err)
 		switch h.OpCode {
 		case ws.OpClose:
-			b.code, b.why = ws.ParseCloseFrameData(body)
-			if b.why != "" {
-				b.why = withoutCode(b.t, b.why)
+			b.closeCode, b.closeReason = ws.ParseCloseFrameData(body)
+			if b.closeReason != "" {
+				b.closeReason = withoutCode(b.t, b.closeReason)
 			}
 			return ""
 		case ws.OpPing:
-			if b.pong {
+			if b.autoPong {
 				testkit.Must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(body))))
 			}
 		case ws.OpPong:
@@ -517,7 +517,7 @@ func (b *browser) line() string {
 }
 
 // answerPings does nothing but that, as a frozen tab does.
-func (b *browser) answerPings() {
+func (b *testClient) answerPings() {
 	for {
 		h, err := ws.ReadHeader(b.in)
 		if err != nil || h.Length > 125 {
@@ -534,7 +534,7 @@ func (b *browser) answerPings() {
 }
 
 // take cuts a whole operation off what has arrived.
-func (b *browser) take() (string, bool) {
+func (b *testClient) popOperation() (string, bool) {
 	all := b.buf.Bytes()
 	end := bytes.Index(all, []byte("\r\n"))
 	if end < 0 {
@@ -561,31 +561,31 @@ func (b *browser) take() (string, bool) {
 }
 
 // expect reads one line and holds that it starts so.
-func (b *browser) expect(prefix string) string {
+func (b *testClient) expect(prefix string) string {
 	b.t.Helper()
-	line := b.line()
+	line := b.readLine()
 	if !strings.HasPrefix(line, prefix) || line == "" && prefix != "" {
-		b.t.Fatalf("got %.300q (closed %d %q), want %q", line, b.code, b.why, prefix)
+		b.t.Fatalf("got %.300q (closed %d %q), want %q", line, b.closeCode, b.closeReason, prefix)
 	}
 	return line
 }
 
 // expectMsg reads one MSG or HMSG and holds that it goes on so.
-func (b *browser) expectMsg(rest string) string {
+func (b *testClient) expectMsg(rest string) string {
 	b.t.Helper()
-	line := b.line()
+	line := b.readLine()
 	if !strings.HasPrefix(strings.TrimPrefix(line, "H"), "MSG "+rest) {
-		b.t.Fatalf("got %.300q (closed %d %q), want a message on %q", line, b.code, b.why, rest)
+		b.t.Fatalf("got %.300q (closed %d %q), want a message on %q", line, b.closeCode, b.closeReason, rest)
 	}
 	return line
 }
 
 // expectClosed reads to the end and returns the -ERR lines before it.
-func (b *browser) expectClosed(code ws.StatusCode) []string {
+func (b *testClient) expectClosed(code ws.StatusCode) []string {
 	b.t.Helper()
 	var errs []string
 	for {
-		line := b.line()
+		line := b.readLine()
 		if line == "" {
 			break
 		}
@@ -593,14 +593,14 @@ func (b *browser) expectClosed(code ws.StatusCode) []string {
 			errs = append(errs, line)
 		}
 	}
-	if b.code != code {
-		b.t.Fatalf("closed with %d %q after %q, want %d", b.code, b.why, errs, code)
+	if b.closeCode != code {
+		b.t.Fatalf("closed with %d %q after %q, want %d", b.closeCode, b.closeReason, errs, code)
 	}
 	return errs
 }
 
 // sub subscribes and returns when it has taken effect.
-func (b *browser) sub(subject, sid string) {
+func (b *testClient) sub(subject, sid string) {
 	b.t.Helper()
 	b.send("SUB "+subject+" "+sid, "PING")
 	b.expect("PONG")

@@ -16,15 +16,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func limits(change func(*limit.Options)) gateway.Options {
+func withLimits(change func(*limit.Options)) gateway.Options {
 	var o limit.Options
 	change(&o)
 	return gateway.Options{Limits: o}
 }
 
-func TestCategoriesAreCountedByPair(t *testing.T) {
+func TestCategoryLimitCountsDistinctSubjects(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.Categories.Value = 7 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Categories.Value = 7 }))
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	b := r.login("alice")
@@ -46,9 +46,9 @@ func TestCategoriesAreCountedByPair(t *testing.T) {
 	b.expectMsg("status.c2.tool 6")
 }
 
-func TestAWildcardGrowsWithTheConversation(t *testing.T) {
+func TestWildcardCountsNewlyAddedCategories(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.Categories.Value = 7 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Categories.Value = 7 }))
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	b := r.login("alice")
@@ -59,7 +59,7 @@ func TestAWildcardGrowsWithTheConversation(t *testing.T) {
 	r.gateway.AccessChanged("c1")
 	testkit.Eventually(t, "the new category counts", func() bool {
 		b.send("SUB _INBOX.a 9", "PUB gateway.subscriptions _INBOX.a 0", "", "UNSUB 9", "PING")
-		used := listed(t, b).Limits["categories"].Used
+		used := readListing(t, b).Limits["categories"].Used
 		b.expect("PONG")
 		return used == 7
 	})
@@ -77,7 +77,7 @@ type listing struct {
 	Limits map[string]struct{ Limit, Used, Left int }
 }
 
-func listed(t *testing.T, b *browser) listing {
+func readListing(t *testing.T, b *testClient) listing {
 	t.Helper()
 	_, body, _ := strings.Cut(b.expectMsg("_INBOX.a "), "\t")
 	var l listing
@@ -85,9 +85,9 @@ func listed(t *testing.T, b *browser) listing {
 	return l
 }
 
-func TestAConnectionListsWhatItHasAndWhatIsLeft(t *testing.T) {
+func TestSubscriptionsRequestListsSubscriptionsAndLimits(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.DefaultOptions()})
+	r := newFixture(t, gateway.Options{Limits: limit.DefaultOptions()})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -95,7 +95,7 @@ func TestAConnectionListsWhatItHasAndWhatIsLeft(t *testing.T) {
 	r.store("c1", "engine", "one")
 	b.expectMsg("status.c1.engine 1")
 	b.send("PUB gateway.subscriptions _INBOX.a 0", "")
-	l := listed(t, b)
+	l := readListing(t, b)
 	if len(l.Subscriptions) != 2 || l.Subscriptions[1].Subject != "status.c1.engine" || l.Subscriptions[1].Delivered != 1 {
 		t.Fatalf("%+v", l.Subscriptions)
 	}
@@ -107,7 +107,7 @@ func TestAConnectionListsWhatItHasAndWhatIsLeft(t *testing.T) {
 }
 
 // useFirstChanges makes the free first change in each conversation, so that the next ones count.
-func (b *browser) useFirstChanges(conversations ...string) {
+func (b *testClient) spendFreeChanges(conversations ...string) {
 	b.t.Helper()
 	for _, c := range conversations {
 		b.sub("status."+c+".workflow", "first-"+c)
@@ -115,14 +115,14 @@ func (b *browser) useFirstChanges(conversations ...string) {
 	time.Sleep(limit.BatchPeriod) // until then, more would belong to the same change
 }
 
-func TestChangesAreCountedOverAllConnectionsOfAUser(t *testing.T) {
+func TestSubscriptionChangesAreCountedPerUser(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 4 }))
-	r.many("alice", 4)
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 4 }))
+	r.addConversations("alice", 4)
 	r.members.set("c1", "bob", true)
 	a, b, other := r.login("alice"), r.login("alice/second"), r.login("bob")
-	a.useFirstChanges("c1", "c2", "c3")
-	b.useFirstChanges("c1", "c2")
+	a.spendFreeChanges("c1", "c2", "c3")
+	b.spendFreeChanges("c1", "c2")
 	for i, c := range []string{"c1", "c2"} {
 		a.sub("status."+c+".engine", fmt.Sprint(i))
 		b.sub("status."+c+".engine", fmt.Sprint(i))
@@ -137,34 +137,34 @@ func TestChangesAreCountedOverAllConnectionsOfAUser(t *testing.T) {
 }
 
 // A click in a filter of six categories cost 11 of the 30 changes that a minute has.
-func TestAFilterIsOneChangeAtAClick(t *testing.T) {
-	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 30 }))
+func TestSubscriptionBurstCountsAsOneChange(t *testing.T) {
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 30 }))
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("_INBOX.a", "9")
-	b.useFirstChanges("c1")
-	began := time.Now()
+	b.spendFreeChanges("c1")
+	startedAt := time.Now()
 	b.sub("status.c1.*", "0")
 	click := []string{"UNSUB 0"}
 	for i, c := range []string{"engine", "tool", "workflow", "progress", "error"} {
 		click = append(click, fmt.Sprintf("SUB status.c1.%s %d", c, i+1))
 	}
 	b.send(append(click, "PUB gateway.subscriptions _INBOX.a 0", "")...)
-	used := listed(t, b).Limits["subscription_changes"].Used
-	if most := 1 + int(time.Since(began)/limit.BatchPeriod); used < 1 || used > most {
-		t.Fatalf("%d changes are counted, want %d at most", used, most)
+	used := readListing(t, b).Limits["subscription_changes"].Used
+	if maxChanges := 1 + int(time.Since(startedAt)/limit.BatchPeriod); used < 1 || used > maxChanges {
+		t.Fatalf("%d changes are counted, want %d at most", used, maxChanges)
 	}
 }
 
 // The first SUB has the grant grow, and the others lie unread for as long as that takes.
-func TestWhatIsSentTogetherIsOneChangeHoweverLongTheServerTakes(t *testing.T) {
+func TestSubscriptionBatchIsOneChangeDespiteSlowCallout(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
 	b := r.login("alice")
 	r.members.set("c1", "alice", true)
 	calls := r.callout.count()
-	r.callout.set(func(c *callout) {
-		c.around = func() func() { return func() { time.Sleep(2 * limit.BatchPeriod) } }
+	r.callout.set(func(c *fakeCallout) {
+		c.onDecide = func() func() { return func() { time.Sleep(2 * limit.BatchPeriod) } }
 	})
 	b.send("SUB status.c1.engine 1", "SUB status.c1.tool 2", "PING")
 	b.expect("PONG")
@@ -173,13 +173,13 @@ func TestWhatIsSentTogetherIsOneChangeHoweverLongTheServerTakes(t *testing.T) {
 	}
 }
 
-func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
+func TestResubscribeAfterReconnectIsNotCounted(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
-	r.many("alice", 4)
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
+	r.addConversations("alice", 4)
 	for range 3 {
 		b := r.login("alice")
-		b.useFirstChanges("c1", "c2")
+		b.spendFreeChanges("c1", "c2")
 		b.sub("status.c1.engine", "1")
 		b.sub("status.c2.engine", "2")
 		_ = b.conn.Close()
@@ -192,25 +192,25 @@ func TestTheSameSetAfterAReconnectIsFree(t *testing.T) {
 	b.expect("PONG")
 }
 
-func TestTooManyOperationsEndTheSocketWithTheReason(t *testing.T) {
+func TestOperationRateLimitClosesSocket(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.Operations.Value = 20 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Operations.Value = 20 }))
 	b := r.login("alice")
-	b.raw([]byte(strings.Repeat("PING\r\n", 200)))
+	b.sendRaw([]byte(strings.Repeat("PING\r\n", 200)))
 	errs := b.expectClosed(1008)
 	if len(errs) != 1 || errs[0] != "-ERR 'too many operations: at most 20 a second'" {
 		t.Fatalf("got %q", errs)
 	}
 }
 
-func TestACategoryThatComesWhileAWildcardIsAdmittedCounts(t *testing.T) {
+func TestCategoryAddedDuringWildcardSubscribeIsCounted(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("_INBOX.a", "9")
 	hold := make(chan struct{})
-	r.callout.set(func(c *callout) { c.hold = hold })
+	r.callout.set(func(c *fakeCallout) { c.hold = hold })
 	calls := r.callout.count()
 	b.send("SUB status.c1.* 1", "PING")
 	testkit.Eventually(t, "the login is decided", func() bool { return r.callout.count() > calls })
@@ -221,14 +221,14 @@ func TestACategoryThatComesWhileAWildcardIsAdmittedCounts(t *testing.T) {
 	close(hold)
 	b.expect("PONG")
 	b.send("PUB gateway.subscriptions _INBOX.a 0", "")
-	if got := listed(t, b).Limits["categories"].Used; got != 7 {
+	if got := readListing(t, b).Limits["categories"].Used; got != 7 {
 		t.Fatalf("%d categories are counted", got)
 	}
 }
 
-func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
+func TestDryRunSubscriptionLimitsCountWithoutRejecting(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) {
+	r := newFixture(t, withLimits(func(o *limit.Options) {
 		o.Categories = limit.Rule{Value: 1, DryRun: true}
 		o.SubscriptionChanges = limit.Rule{Value: 1, DryRun: true}
 		o.Operations = limit.Rule{Value: 1, DryRun: true}
@@ -240,17 +240,17 @@ func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
 	}
 	b.sub("_INBOX.a", "9")
 	b.send("PUB gateway.subscriptions _INBOX.a 0", "")
-	if got := listed(t, b).Limits["categories"]; got.Used != 3 || got.Limit != 1 {
+	if got := readListing(t, b).Limits["categories"]; got.Used != 3 || got.Limit != 1 {
 		t.Fatalf("%+v", got)
 	}
 }
 
-func TestAGrantMaySetOtherLimits(t *testing.T) {
+func TestGrantOverridesLimits(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.DefaultOptions()})
+	r := newFixture(t, gateway.Options{Limits: limit.DefaultOptions()})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Tags = jwt.TagList{"categories:1", "changes:1"} }
 	})
 	b := r.login("alice")
@@ -267,9 +267,9 @@ func TestAGrantMaySetOtherLimits(t *testing.T) {
 	b.expect("PONG")
 }
 
-func TestARefusedSubCountsForNoLimit(t *testing.T) {
+func TestRejectedSubDoesNotCountTowardLimits(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, limits(func(o *limit.Options) { o.SubscriptionChanges.Value, o.Categories.Value = 1, 1 }))
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value, o.Categories.Value = 1, 1 }))
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	for range 5 {
@@ -281,33 +281,33 @@ func TestARefusedSubCountsForNoLimit(t *testing.T) {
 }
 
 // attendance notes what presence is told.
-type attendance struct {
-	mu   sync.Mutex
-	said []string
+type presenceRecorder struct {
+	mu     sync.Mutex
+	events []string
 }
 
-func (a *attendance) note(what string, c status.ConversationID, u status.UserID, n uint64) {
+func (a *presenceRecorder) record(kind string, c status.ConversationID, u status.UserID, n uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.said = append(a.said, fmt.Sprintf("%s %s %s %d", what, c, u, n))
+	a.events = append(a.events, fmt.Sprintf("%s %s %s %d", kind, c, u, n))
 }
 
-func (a *attendance) Join(c status.ConversationID, u status.UserID, n uint64) {
-	a.note("join", c, u, n)
+func (a *presenceRecorder) Join(c status.ConversationID, u status.UserID, n uint64) {
+	a.record("join", c, u, n)
 }
-func (a *attendance) Leave(c status.ConversationID, u status.UserID, n uint64) {
-	a.note("leave", c, u, n)
+func (a *presenceRecorder) Leave(c status.ConversationID, u status.UserID, n uint64) {
+	a.record("leave", c, u, n)
 }
 
-func (a *attendance) all() string {
+func (a *presenceRecorder) all() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return strings.Join(a.said, ", ")
+	return strings.Join(a.events, ", ")
 }
 
-func TestPresenceHearsOfTheFirstAndTheLastSubscription(t *testing.T) {
+func TestPresenceJoinsOnFirstAndLeavesOnLastSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	b := r.login("alice")
@@ -318,21 +318,21 @@ func TestPresenceHearsOfTheFirstAndTheLastSubscription(t *testing.T) {
 	b.sub("status.c2.engine", "3")
 	b.send("UNSUB 2", "PING")
 	b.expect("PONG")
-	if got, want := r.attendance.all(), "join c1 alice 1, join c2 alice 1, leave c1 alice 1"; got != want {
+	if got, want := r.presence.all(), "join c1 alice 1, join c2 alice 1, leave c1 alice 1"; got != want {
 		t.Fatalf("got %s, want %s", got, want)
 	}
 	_ = b.conn.Close()
-	testkit.Eventually(t, "the end is a leave", func() bool { return strings.HasSuffix(r.attendance.all(), ", leave c2 alice 1") })
+	testkit.Eventually(t, "the end is a leave", func() bool { return strings.HasSuffix(r.presence.all(), ", leave c2 alice 1") })
 }
 
-func TestLostAccessIsALeave(t *testing.T) {
+func TestAccessLossLeavesPresence(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
 	b.expect("-ERR")
-	testkit.Eventually(t, "a leave", func() bool { return strings.HasSuffix(r.attendance.all(), "leave c1 alice 1") })
+	testkit.Eventually(t, "a leave", func() bool { return strings.HasSuffix(r.presence.all(), "leave c1 alice 1") })
 }

@@ -184,7 +184,7 @@ func (o Options) withDefaults() Options {
 }
 
 // access are those of package access.
-func (o Options) access() access.Options {
+func (o Options) accessOptions() access.Options {
 	return access.Options{
 		KeepCalloutConns:       o.KeepLinks,
 		MaxTokenBytes:          o.MaxControlLineBytes,
@@ -198,23 +198,23 @@ func (o Options) access() access.Options {
 }
 
 // browsers are those of package browser.
-func (o Options) browsers() clientconn.Options {
+func (o Options) sessionOptions() clientconn.Options {
 	return clientconn.Options{
-		Node:            o.Node,
-		Limits:          o.Limits,
-		MaxQueueBytes:   o.MaxQueueBytes,
-		Stall:           o.PingInterval + o.PongTimeout,
-		MaxRequests:     o.MaxRequests,
-		MaxLatest:       o.MaxLatest,
-		SettleTimeout:   o.SettleTimeout,
-		ReceiptInterval: o.ReceiptInterval,
-		CloseSpread:     o.CloseSpread,
-		Logger:          o.Logger,
+		Node:          o.Node,
+		Limits:        o.Limits,
+		MaxQueueBytes: o.MaxQueueBytes,
+		WriteTimeout:  o.PingInterval + o.PongTimeout,
+		MaxRequests:   o.MaxRequests,
+		MaxLatest:     o.MaxLatest,
+		SettleTimeout: o.SettleTimeout,
+		AckInterval:   o.ReceiptInterval,
+		CloseSpread:   o.CloseSpread,
+		Logger:        o.Logger,
 	}
 }
 
 // sockets are those of package natsocket.
-func (o Options) sockets() natsws.Options {
+func (o Options) socketOptions() natsws.Options {
 	return natsws.Options{
 		MaxControlLineBytes: o.MaxControlLineBytes,
 		MaxPayloadBytes:     o.MaxPayloadBytes,
@@ -228,7 +228,7 @@ func (o Options) sockets() natsws.Options {
 }
 
 // streams are those of package sse.
-func (o Options) streams() sse.Options {
+func (o Options) streamOptions() sse.Options {
 	return sse.Options{PingInterval: o.PingInterval, PongTimeout: o.PongTimeout, Logger: o.Logger}
 }
 

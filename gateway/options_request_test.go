@@ -12,14 +12,14 @@ import (
 )
 
 // setOptions sends a request to gateway.options and returns the reply.
-func (b *browser) setOptions(payload string) string {
+func (b *testClient) setOptions(payload string) string {
 	b.t.Helper()
 	b.send(fmt.Sprintf("PUB gateway.options _INBOX.a %d", len(payload)), payload)
 	_, reply, _ := strings.Cut(b.expectMsg("_INBOX.a "), "\t")
 	return reply
 }
 
-func (r *rig) storeUrgent(category, text string) {
+func (r *fixture) storeUrgent(category, text string) {
 	r.t.Helper()
 	_, err := r.ingest.RequestMsg(&nats.Msg{
 		Subject: "ingest.c1." + category, Header: nats.Header{status.HeaderPriority: {"urgent"}},
@@ -30,7 +30,7 @@ func (r *rig) storeUrgent(category, text string) {
 
 func TestInvalidOptionsChangeNothing(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
+	r := newResumeFixture(t)
 	b := r.login("alice")
 	b.sub("_INBOX.a", "9")
 	b.sub("status.c1.*", "1")
@@ -49,20 +49,20 @@ func TestInvalidOptionsChangeNothing(t *testing.T) {
 	b.expectTexts("1", "plain")
 }
 
-func TestOptionsOfOneSubjectSurviveAReconnect(t *testing.T) {
+func TestSubjectOptionsSurviveReconnect(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("_INBOX.a", "9")
 	b.sub("status.c1.engine", "1")
 	b.sub("status.c1.tool", "2")
 	b.setOptions(`{"subject":"status.c1.engine","min_priority":"high"}`)
-	r.cut(b)
+	r.resetConn(b)
 	r.store("c1", "engine", "skipped")
 	r.storeUrgent("engine", "urgent")
 	r.store("c1", "tool", "unfiltered")
 
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "urgent")
 	b.send("SUB status.c1.tool 2")

@@ -11,11 +11,11 @@ import (
 
 // originPattern is one entry of Options.AllowedOrigins.
 type originPattern struct {
-	any    bool   // "*": every web page; no page that is none
-	null   bool   // "null": sandboxed pages and local files, which anybody can make
-	scheme string // "https"
-	host   string // "app.example.com:8443", or ".example.com" when below is true
-	below  bool   // every host below, not the host itself
+	any        bool   // "*": every web page; no page that is none
+	null       bool   // "null": sandboxed pages and local files, which anybody can make
+	scheme     string // "https"
+	host       string // "app.example.com:8443", or ".example.com" when below is true
+	subdomains bool   // every host below, not the host itself
 }
 
 // parseOriginPattern reads "https://app.example.com", "https://*.example.com", "*" or
@@ -27,36 +27,36 @@ func parseOriginPattern(s string) (originPattern, error) {
 	case "null":
 		return originPattern{null: true}, nil
 	}
-	bad := func(why string) (originPattern, error) {
-		return originPattern{}, fmt.Errorf("allowed origin %q: %s; write it like \"https://app.example.com\" or \"https://*.example.com\"", s, why)
+	bad := func(reason string) (originPattern, error) {
+		return originPattern{}, fmt.Errorf("allowed origin %q: %s; write it like \"https://app.example.com\" or \"https://*.example.com\"", s, reason)
 	}
 	scheme, host, ok := strings.Cut(strings.ToLower(s), "://")
 	if !ok || (scheme != "http" && scheme != "https") {
 		return bad("it does not start with http:// or https://")
 	}
-	rest, below := strings.CutPrefix(host, "*.")
+	rest, subdomains := strings.CutPrefix(host, "*.")
 	if u, err := url.Parse(scheme + "://" + rest); err != nil || u.Host != rest || rest == "" || strings.ContainsAny(rest, "*@") {
 		return bad("after the scheme only a host and a port may follow")
 	}
-	if below {
+	if subdomains {
 		if !strings.Contains(rest, ".") {
 			return bad("a wildcard over a whole top-level domain is not allowed")
 		}
-		return originPattern{scheme: scheme, host: "." + rest, below: true}, nil
+		return originPattern{scheme: scheme, host: "." + rest, subdomains: true}, nil
 	}
 	return originPattern{scheme: scheme, host: stripDefaultPort(scheme, rest)}, nil
 }
 
 // anybodys is true for a pattern that lets in pages which anybody can make.
-func (p originPattern) anybodys() bool { return p.any || p.null }
+func (p originPattern) allowsUntrustedPages() bool { return p.any || p.null }
 
 func (p originPattern) matches(scheme, host string) bool {
 	switch {
-	case p.anybodys():
+	case p.allowsUntrustedPages():
 		return p.any
 	case p.scheme != scheme:
 		return false
-	case p.below:
+	case p.subdomains:
 		return strings.HasSuffix(host, p.host) && len(host) > len(p.host)
 	}
 	return p.host == host
@@ -77,7 +77,7 @@ func checkOrigins(origins []string, cookie string) error {
 		if err != nil {
 			return err
 		}
-		if p.anybodys() && cookie != "" {
+		if p.allowsUntrustedPages() && cookie != "" {
 			return fmt.Errorf("allowed origin %q together with the cookie %q would let any website log in with a visitor's cookie: list specific origins, or disable the cookie", o, cookie)
 		}
 	}
@@ -85,25 +85,25 @@ func checkOrigins(origins []string, cookie string) error {
 }
 
 // page is the web page that a request comes from, as far as the browser tells.
-type page struct {
-	origin  string // "" for what is no browser, or a request of the gateway's own page
-	cookies bool   // its requests may use the user's cookie
+type pageOrigin struct {
+	origin       string // "" for what is no browser, or a request of the gateway's own page
+	allowCookies bool   // its requests may use the user's cookie
 }
 
 // pageOf is false when the page is none that may ask: for an upgrade (RFC 6455,
 // section 10.2) as for a request. A request without Origin is no browser's, or one
 // of a page of the gateway's own: when a browser fetches this for a page elsewhere,
 // as an image or a link, it tells so in Sec-Fetch-Site alone (W3C Fetch Metadata).
-func (g *Gateway) pageOf(r *http.Request) (page, bool) {
+func (g *Gateway) pageOf(r *http.Request) (pageOrigin, bool) {
 	origins := r.Header["Origin"]
 	switch {
 	case len(origins) == 0:
 		site := r.Header.Get("Sec-Fetch-Site")
-		return page{cookies: true}, site == "" || site == "same-origin" || site == "none"
+		return pageOrigin{allowCookies: true}, site == "" || site == "same-origin" || site == "none"
 	case len(origins) > 1:
-		return page{}, false
+		return pageOrigin{}, false
 	}
-	p := page{origin: origins[0]}
+	p := pageOrigin{origin: origins[0]}
 	if p.origin == "null" {
 		return p, slices.ContainsFunc(g.origins, func(o originPattern) bool { return o.null })
 	}
@@ -113,14 +113,14 @@ func (g *Gateway) pageOf(r *http.Request) (page, bool) {
 	}
 	host = stripDefaultPort(scheme, host)
 	if scheme == g.scheme(r) && host == ownHost(scheme, r) {
-		p.cookies = true
+		p.allowCookies = true
 		return p, true
 	}
 	allowed := false
 	for _, o := range g.origins {
 		if o.matches(scheme, host) {
 			allowed = true
-			p.cookies = p.cookies || !o.anybodys()
+			p.allowCookies = p.allowCookies || !o.allowsUntrustedPages()
 		}
 	}
 	return p, allowed
@@ -132,11 +132,11 @@ func (g *Gateway) scheme(r *http.Request) string {
 	if r.TLS != nil {
 		return "https"
 	}
-	told := r.Header["X-Forwarded-Proto"]
-	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err != nil || len(told) != 1 || !g.trusts(peer.Addr()) {
+	protos := r.Header["X-Forwarded-Proto"]
+	if peer, err := netip.ParseAddrPort(r.RemoteAddr); err != nil || len(protos) != 1 || !g.isTrustedProxy(peer.Addr()) {
 		return "http"
 	}
-	if strings.EqualFold(told[0], "https") {
+	if strings.EqualFold(protos[0], "https") {
 		return "https"
 	}
 	return "http"

@@ -9,22 +9,22 @@ import (
 
 // knocks has a page ask for a socket and for a stream of events, and says whether
 // each was refused for its origin; and whether the socket logs in with the cookie.
-func (r *rig) knocks(lines ...string) (socket, stream, loggedIn bool) {
+func (r *fixture) tryOrigin(lines ...string) (socket, stream, loggedIn bool) {
 	r.t.Helper()
-	resp, _, conn, in := r.shake(append([]string{"GET /ws HTTP/1.1", "Host: app.example.com", "Upgrade: websocket", "Connection: Upgrade",
+	resp, _, conn, in := r.handshake(append([]string{"GET /ws HTTP/1.1", "Host: app.example.com", "Upgrade: websocket", "Connection: Upgrade",
 		"Sec-WebSocket-Version: 13", exampleKey, "Cookie: app=alice"}, lines...)...)
 	if socket = resp.StatusCode == 101; socket {
-		b := &browser{t: r.t, conn: conn, in: in, pong: true}
+		b := &testClient{t: r.t, conn: conn, in: in, autoPong: true}
 		b.expect("INFO {")
 		b.send("CONNECT {}", "PING")
-		loggedIn = strings.HasPrefix(b.next(), "PONG")
+		loggedIn = strings.HasPrefix(b.nextNonPing(), "PONG")
 	}
 	_ = conn.Close()
-	resp, _, _, _ = r.shake(append([]string{"GET /v1/conversations/c.1/events HTTP/1.1", "Host: app.example.com"}, lines...)...)
+	resp, _, _, _ = r.handshake(append([]string{"GET /v1/conversations/c.1/events HTTP/1.1", "Host: app.example.com"}, lines...)...)
 	return socket, resp.StatusCode != 403, loggedIn
 }
 
-func TestSocketsAndRequestsHaveOneRuleForOrigins(t *testing.T) {
+func TestOriginCheckAppliesToSocketsAndRequests(t *testing.T) {
 	t.Parallel()
 	const own = "Origin: https://app.example.com"
 	tls := "X-Forwarded-Proto: https"
@@ -34,7 +34,7 @@ func TestSocketsAndRequestsHaveOneRuleForOrigins(t *testing.T) {
 		origins []string
 		cookie  string
 		lines   []string
-		let     bool
+		allowed bool
 	}{
 		{"the own page, behind a proxy with TLS", true, nil, "app", []string{own, tls}, true},
 		{"the own page with its port", true, nil, "app", []string{"Origin: https://app.example.com:443", tls}, true},
@@ -62,19 +62,19 @@ func TestSocketsAndRequestsHaveOneRuleForOrigins(t *testing.T) {
 			if tt.trusted {
 				opts.TrustedProxies = loopback
 			}
-			r := newRig(t, opts)
-			socket, stream, loggedIn := r.knocks(tt.lines...)
-			if socket != tt.let || stream != tt.let {
-				t.Errorf("socket: %v, stream: %v, want both %v", socket, stream, tt.let)
+			r := newFixture(t, opts)
+			socket, stream, loggedIn := r.tryOrigin(tt.lines...)
+			if socket != tt.allowed || stream != tt.allowed {
+				t.Errorf("socket: %v, stream: %v, want both %v", socket, stream, tt.allowed)
 			}
-			if loggedIn != (tt.let && tt.cookie != "") {
+			if loggedIn != (tt.allowed && tt.cookie != "") {
 				t.Errorf("logged in with the cookie: %v", loggedIn)
 			}
 		})
 	}
 }
 
-func TestACookieIsNotForPagesThatAnybodyCanMake(t *testing.T) {
+func TestTokenCookieConflictsWithWildcardAndNullOrigins(t *testing.T) {
 	t.Parallel()
 	for _, origin := range []string{"*", "null"} {
 		o := gateway.Options{AllowedOrigins: []string{"https://app.example.com", origin}, TokenCookie: "app"}
@@ -88,15 +88,15 @@ func TestACookieIsNotForPagesThatAnybodyCanMake(t *testing.T) {
 	}
 }
 
-func TestTheLogSaysThatTheSchemeIsWhatIsWrong(t *testing.T) {
+func TestOriginSchemeMismatchLogsHint(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
-	r.knocks("Origin: https://app.example.com")
+	r := newFixture(t, gateway.Options{})
+	r.tryOrigin("Origin: https://app.example.com")
 	if !strings.Contains(r.log.String(), "configure the proxy to send X-Forwarded-Proto") {
 		t.Errorf("no hint in\n%s", r.log)
 	}
 	before := strings.Count(r.log.String(), "X-Forwarded-Proto")
-	r.knocks("Origin: https://evil.example")
+	r.tryOrigin("Origin: https://evil.example")
 	if strings.Count(r.log.String(), "X-Forwarded-Proto") != before {
 		t.Error("a hint for a foreign page")
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // grants are the permission lists of the table below.
-func grants() map[string]jwt.Permissions {
+func testGrants() map[string]jwt.Permissions {
 	return map[string]jwt.Permissions{
 		"browser": { // what our callout gives
 			Sub: jwt.Permission{Allow: []string{"_INBOX.>", "status.c1.*", "presence.c1", "status.c2.*", "presence.c2"}},
@@ -46,7 +46,7 @@ func grants() map[string]jwt.Permissions {
 
 // operations lists, for each grant, what is tried with it; SUB without its sid,
 // PUB without its size.
-func operations() map[string][]string {
+func testOperations() map[string][]string {
 	return map[string][]string{
 		"browser": {
 			"SUB status.c1.engine", "SUB status.c1.*", "SUB status.c2.tool", "SUB presence.c1", "SUB presence.c2",
@@ -88,14 +88,14 @@ func operations() map[string][]string {
 
 // TestTheGatewayDecidesAsAPlainServerDoes tries each operation with the same
 // permissions through the gateway and on a nats-server over TCP.
-func TestTheGatewayDecidesAsAPlainServerDoes(t *testing.T) {
+func TestPermissionsMatchNATSServer(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
-	plain := newPlainServer(t)
+	r := newFixture(t, gateway.Options{})
+	plain := newReferenceServer(t)
 	tried := 0
-	for name, ops := range operations() {
-		perms := grants()[name]
-		r.callout.set(func(c *callout) {
+	for name, ops := range testOperations() {
+		perms := testGrants()[name]
+		r.callout.set(func(c *fakeCallout) {
 			c.grant = func(_ string, claims *jwt.UserClaims) {
 				claims.Permissions = perms
 				claims.Subs = -1
@@ -112,8 +112,8 @@ func TestTheGatewayDecidesAsAPlainServerDoes(t *testing.T) {
 					line = op + " 0\r\n"
 				}
 				b.send(line, "PING")
-				got := verdict(func() string { return b.line() })
-				want := verdict(p.try(t, line))
+				got := readOutcome(func() string { return b.readLine() })
+				want := readOutcome(p.try(t, line))
 				if got != want {
 					t.Fatalf("the gateway says %q, nats-server %q", got, want)
 				}
@@ -128,28 +128,28 @@ func TestTheGatewayDecidesAsAPlainServerDoes(t *testing.T) {
 
 // verdict reads up to the PONG: "yes", or the first words of the refusal. The
 // gateway may add a reason behind a colon.
-func verdict(next func() string) string {
-	said := "yes"
+func readOutcome(next func() string) string {
+	outcome := "yes"
 	for {
 		line := next()
 		switch {
 		case line == "PONG":
-			return said
+			return outcome
 		case line == "":
 			return "closed"
 		case strings.HasPrefix(line, "-ERR"):
-			said, _, _ = strings.Cut(strings.TrimSuffix(line, "'"), `": `)
-			said = strings.TrimSuffix(said, `"`)
+			outcome, _, _ = strings.Cut(strings.TrimSuffix(line, "'"), `": `)
+			outcome = strings.TrimSuffix(outcome, `"`)
 		}
 	}
 }
 
-type plainServer struct{ srv *server.Server }
+type referenceServer struct{ srv *server.Server }
 
-func newPlainServer(t *testing.T) *plainServer {
+func newReferenceServer(t *testing.T) *referenceServer {
 	t.Helper()
 	var users []*server.User
-	for name, p := range grants() {
+	for name, p := range testGrants() {
 		users = append(users, &server.User{Username: name, Password: "x", Permissions: &server.Permissions{
 			Subscribe: &server.SubjectPermission{Allow: p.Sub.Allow, Deny: p.Sub.Deny},
 			Publish:   &server.SubjectPermission{Allow: p.Pub.Allow, Deny: p.Pub.Deny},
@@ -162,28 +162,28 @@ func newPlainServer(t *testing.T) *plainServer {
 	if !srv.ReadyForConnections(testkit.WaitLimit) {
 		t.Fatal("the plain server does not start")
 	}
-	return &plainServer{srv}
+	return &referenceServer{srv}
 }
 
-type plainClient struct {
+type referenceClient struct {
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-func (s *plainServer) login(t *testing.T, user string) *plainClient {
+func (s *referenceServer) login(t *testing.T, user string) *referenceClient {
 	t.Helper()
 	conn, err := net.Dial("tcp", s.srv.Addr().String())
 	testkit.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	c := &plainClient{conn, bufio.NewReader(conn)}
+	c := &referenceClient{conn, bufio.NewReader(conn)}
 	next := c.try(t, fmt.Sprintf(`CONNECT {"user":%q,"pass":"x","headers":true,"no_responders":true,"protocol":1}`, user))
-	if got := verdict(next); got != "yes" {
+	if got := readOutcome(next); got != "yes" {
 		t.Fatalf("the plain server says %q", got)
 	}
 	return c
 }
 
-func (c *plainClient) try(t *testing.T, line string) func() string {
+func (c *referenceClient) try(t *testing.T, line string) func() string {
 	t.Helper()
 	testkit.Must(t, c.conn.SetDeadline(time.Now().Add(testkit.WaitLimit)))
 	_, err := c.conn.Write([]byte(line + "\r\nPING\r\n"))
@@ -194,11 +194,11 @@ func (c *plainClient) try(t *testing.T, line string) func() string {
 	}
 }
 
-func TestADenyListIsHeldAtTheDeliveryToo(t *testing.T) {
+func TestDenyListAppliesOnDelivery(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) {
 			claims.Sub = jwt.Permission{Allow: []string{"status.c1.*"}, Deny: []string{"status.c1.error"}}
 		}
@@ -211,10 +211,10 @@ func TestADenyListIsHeldAtTheDeliveryToo(t *testing.T) {
 	testkit.Eventually(t, "one is delivered", func() bool { return r.fanout.Stats().Delivered == 1 })
 }
 
-func TestEvenAGrantOfEverythingReachesNothingInside(t *testing.T) {
+func TestUnrestrictedGrantCannotReachInternalSubjects(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
-	r.callout.set(func(c *callout) {
+	r := newFixture(t, gateway.Options{})
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Permissions = jwt.Permissions{} }
 	})
 	b := r.login("alice")

@@ -56,7 +56,7 @@ func (g *Gateway) MountPhoenix(mux *http.ServeMux) {
 		return
 	}
 	endpoint := phoenix.New(phoenix.Deps{
-		Hub: g.browsers, Fanout: g.deps.Fanout, Directory: g.deps.Directory, Members: g.deps.Members,
+		Hub: g.hub, Fanout: g.deps.Fanout, Directory: g.deps.Directory, Members: g.deps.Members,
 	}, phoenix.Options{
 		QueryToken: o.QueryToken, Compression: g.opts.Compression, MaxMessageBytes: g.opts.MaxPayloadBytes,
 		Frames: g.opts.Limits.Frames, PingInterval: g.opts.PingInterval, PongTimeout: g.opts.PongTimeout,
@@ -70,19 +70,19 @@ func (g *Gateway) MountPhoenix(mux *http.ServeMux) {
 
 // servePhoenix is ServeHTTP for a Phoenix client. The socket logs in before it upgrades.
 func (g *Gateway) servePhoenix(w http.ResponseWriter, r *http.Request, endpoint *phoenix.Endpoint) {
-	remote, cookie, ok := g.screenUpgrade(w, r)
+	remote, cookie, ok := g.precheckUpgrade(w, r)
 	if !ok {
 		return
 	}
-	hs, wrong := endpoint.Check(r, cookie)
-	if wrong != nil {
+	hs, rejection := endpoint.Check(r, cookie)
+	if rejection != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
-		refuseUpgrade(w, r, wrong)
+		refuseUpgrade(w, r, rejection)
 		return
 	}
-	if t, ok := g.takeOver(w, r, remote); ok {
-		t.slot.stream = true // a refused login is an HTTP status
-		g.serve(t, &endpoint.Socket(t.conn, t.in, hs, remote, t.slot).Browser)
+	if t, ok := g.hijack(w, r, remote); ok {
+		t.slot.rejectsWithHTTP = true // a refused login is an HTTP status
+		g.serveSession(t, &endpoint.NewSocket(t.conn, t.in, hs, remote, t.slot).Session)
 	}
 }
 

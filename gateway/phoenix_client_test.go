@@ -21,19 +21,19 @@ import (
 )
 
 // phoenixRig is a rig with the Phoenix endpoint, in which alice is a member of c1.
-type phoenixRig struct {
-	*rig
+type phoenixFixture struct {
+	*fixture
 	endpoint string // http://…/socket
 }
 
-func newPhoenixRig(t *testing.T, opts gateway.Options, change ...func(*gateway.Deps)) phoenixRig {
+func newPhoenixFixture(t *testing.T, opts gateway.Options, change ...func(*gateway.Deps)) phoenixFixture {
 	t.Helper()
 	opts.Phoenix.Enabled = true
-	r := newRig(t, opts, change...)
+	r := newFixture(t, opts, change...)
 	r.members.set("c1", "alice", true)
 	mux := http.NewServeMux()
 	r.gateway.MountPhoenix(mux)
-	return phoenixRig{r, newHTTPServer(t, mux).URL + "/socket"}
+	return phoenixFixture{r, newHTTPServer(t, mux).URL + "/socket"}
 }
 
 func tokenProtocol(token string) string {
@@ -47,9 +47,11 @@ type phoenixSocket struct {
 	in   io.Reader
 }
 
-func (r phoenixRig) connect(token string) *phoenixSocket { return r.connectWith("?vsn=2.0.0", token) }
+func (r phoenixFixture) connect(token string) *phoenixSocket {
+	return r.connectWith("?vsn=2.0.0", token)
+}
 
-func (r phoenixRig) connectWith(query, token string) *phoenixSocket {
+func (r phoenixFixture) connectWith(query, token string) *phoenixSocket {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), testkit.WaitLimit)
 	defer cancel()

@@ -28,8 +28,8 @@ import (
 
 func TestPhoenixHandshake(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{TokenCookie: "sw"})
-	r.callout.set(func(c *callout) {
+	r := newPhoenixFixture(t, gateway.Options{TokenCookie: "sw"})
+	r.callout.set(func(c *fakeCallout) {
 		c.deny = func(user string) *session.Denial {
 			if user == "alice" {
 				return nil
@@ -72,7 +72,7 @@ func TestPhoenixHandshake(t *testing.T) {
 			t.Errorf("%+v: got %d %s", tt, resp.StatusCode, body)
 		}
 	}
-	if logged := r.log.String() + fmt.Sprint(r.records()); strings.Contains(logged, "in-the-query") {
+	if logged := r.log.String() + fmt.Sprint(r.auditRecords()); strings.Contains(logged, "in-the-query") {
 		t.Errorf("the query was logged: %s", logged)
 	}
 }
@@ -93,7 +93,7 @@ func TestPhoenixCategories(t *testing.T) {
 	t.Parallel()
 	var limits limit.Options
 	limits.CategoriesPerConversation.Value = 3
-	r := newPhoenixRig(t, gateway.Options{Limits: limits})
+	r := newPhoenixFixture(t, gateway.Options{Limits: limits})
 	s := r.connect("alice")
 	s.push("phx_join", `{"other":1}`, `{"status":"ok","response":{"available_categories":["engine","tool","workflow","progress","error","info"]}}]`)
 	s.expect(`["1",null,"status:c1","presence_state",{}]`)
@@ -133,7 +133,7 @@ func TestPhoenixCategories(t *testing.T) {
 }
 
 // laggingNode is the directory of a node that learns of the category "added" only by asking the leader.
-type laggingNode struct{ *members }
+type laggingNode struct{ *fakeDirectory }
 
 func (laggingNode) MayFindCategory(status.ConversationID, status.Category) bool { return true }
 
@@ -146,9 +146,9 @@ func (n laggingNode) FindCategory(_ context.Context, _ status.ConversationID, c 
 	return c == "added"
 }
 
-func TestPhoenixAcceptsACategoryThatAnotherNodeHasJustAdded(t *testing.T) {
+func TestPhoenixAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{}, func(d *gateway.Deps) { d.Directory = laggingNode{d.Directory.(*members)} })
+	r := newPhoenixFixture(t, gateway.Options{}, func(d *gateway.Deps) { d.Directory = laggingNode{d.Directory.(*fakeDirectory)} })
 	s := r.connect("alice")
 	s.push("phx_join", `{"categories":["nope"]}`, `"invalid_categories"`)
 	s.push("phx_join", `{"categories":["added"]}`, `"status":"ok"`, `"info","added"]`)
@@ -156,7 +156,7 @@ func TestPhoenixAcceptsACategoryThatAnotherNodeHasJustAdded(t *testing.T) {
 
 func TestPhoenixChannelLifecycle(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{})
+	r := newPhoenixFixture(t, gateway.Options{})
 	s := r.connect("alice")
 	s.send(`["1","1","room:1","phx_join",{}]`)
 	s.expect(`[null,"1","room:1","phx_reply",{"status":"error","response":{"reason":"unmatched topic"`)
@@ -215,8 +215,8 @@ func TestPhoenixChannelLifecycle(t *testing.T) {
 
 func TestPhoenixResumeAndFilters(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{})
-	events := r.listen("c1/events", bearer("alice"))
+	r := newPhoenixFixture(t, gateway.Options{})
+	events := r.openSSE("c1/events", bearer("alice"))
 	live := r.connect("alice")
 	opening := eventIDIn(t, live.join(`{"categories":["tool","info"]}`))
 	high := r.connect("alice")
@@ -273,23 +273,23 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 	s.expectStatus("four")
 }
 
-func TestPhoenixFailedReplayMakesTheClientRejoin(t *testing.T) {
+func TestPhoenixFailedReplayTriggersRejoin(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{})
+	r := newPhoenixFixture(t, gateway.Options{})
 	r.store("c1", "tool", "one")
-	r.reads.fail(errors.New("the stream is away"))
+	r.reads.failReplays(errors.New("the stream is away"))
 	s := r.connect("alice")
 	s.join(`{"categories":["tool"],"last_event_id":"0"}`)
 	s.expect(`["1","1","status:c1","phx_error",{}]`)
-	r.reads.fail(nil)
+	r.reads.failReplays(nil)
 	s.join(`{"categories":["tool"],"last_event_id":"0"}`)
 	s.expectStatus("one")
 }
 
-func TestPhoenixLostAccessClosesOnlyTheChannel(t *testing.T) {
+func TestPhoenixAccessLossClosesOnlyChannel(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{SettleTimeout: time.Hour})
-	reached, release := r.holdUp("status.c1.*")
+	r := newPhoenixFixture(t, gateway.Options{SettleTimeout: time.Hour})
+	reached, release := r.blockDelivery("status.c1.*")
 	idle, s := r.connect("alice"), r.connect("alice")
 	idle.join(`{}`)
 	s.join(`{"categories":["tool","info"]}`)
@@ -305,11 +305,11 @@ func TestPhoenixLostAccessClosesOnlyTheChannel(t *testing.T) {
 	s.push("phx_join", `{}`, `"reason":"unauthorized","code":"not_theirs"`)
 }
 
-func TestPhoenixRetriedJoinCostsBoundedWork(t *testing.T) {
+func TestPhoenixRepeatedDeniedJoinsAreThrottled(t *testing.T) {
 	t.Parallel()
 	var limits limit.Options
 	limits.GrantChanges.Value = 30
-	r := newPhoenixRig(t, gateway.Options{Limits: limits})
+	r := newPhoenixFixture(t, gateway.Options{Limits: limits})
 	s := r.connect("bob")
 	for range 200 {
 		s.push("phx_join", `{}`, `"unauthorized"`)
@@ -318,7 +318,7 @@ func TestPhoenixRetriedJoinCostsBoundedWork(t *testing.T) {
 	r.gateway.AccessChanged("c1")
 	s.join(`{}`)
 	refused := 0
-	for _, record := range r.records() {
+	for _, record := range r.auditRecords() {
 		if record.Kind == audit.KindRefused {
 			refused += record.Count
 		}
@@ -328,14 +328,14 @@ func TestPhoenixRetriedJoinCostsBoundedWork(t *testing.T) {
 	}
 }
 
-func TestPhoenixSlowJoinDelaysNothingElse(t *testing.T) {
+func TestPhoenixSlowJoinDoesNotBlockOtherChannels(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{})
+	r := newPhoenixFixture(t, gateway.Options{})
 	r.members.set("c2", "alice", true)
 	s := r.connect("alice")
 	s.join(`{}`)
 	hold := make(chan struct{})
-	r.callout.set(func(c *callout) { c.hold = hold })
+	r.callout.set(func(c *fakeCallout) { c.hold = hold })
 	s.send(`["3","3","status:c2","phx_join",{}]`)
 	s.send(`["3","4","status:c2","get_subscriptions",{}]`)
 	s.expectQuiet()
@@ -346,10 +346,10 @@ func TestPhoenixSlowJoinDelaysNothingElse(t *testing.T) {
 	s.expect(`["3","4"`, `"ok"`)
 }
 
-func TestPhoenixRejoinOfAllChannelsFitsTheDefaultLimits(t *testing.T) {
+func TestPhoenixRejoinOfAllChannelsFitsDefaultLimits(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{Limits: limit.DefaultOptions()})
-	r.callout.set(func(c *callout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 256 } })
+	r := newPhoenixFixture(t, gateway.Options{Limits: limit.DefaultOptions()})
+	r.callout.set(func(c *fakeCallout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 256 } })
 	const channels = 100
 	s := r.connect("alice")
 	for _, request := range []string{`"phx_join",{}`, `"subscribe_categories",{"categories":["tool"]}`} {
@@ -373,7 +373,7 @@ func TestPhoenixRateLimits(t *testing.T) {
 	t.Parallel()
 	var limits limit.Options
 	limits.SubscriptionChanges.Value, limits.Operations.Value = 1, 500
-	r := newPhoenixRig(t, gateway.Options{Limits: limits})
+	r := newPhoenixFixture(t, gateway.Options{Limits: limits})
 	s := r.connect("alice")
 	s.join(`{}`)
 	testkit.Eventually(t, "a change is refused", func() bool {
@@ -395,8 +395,8 @@ func TestPhoenixRateLimits(t *testing.T) {
 
 func TestPhoenixGrantOfSingleCategories(t *testing.T) {
 	t.Parallel()
-	r := newPhoenixRig(t, gateway.Options{})
-	r.callout.set(func(c *callout) {
+	r := newPhoenixFixture(t, gateway.Options{})
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Sub.Allow = jwt.StringList{"status.c1.tool"} }
 	})
 	s := r.connect("alice")
@@ -415,7 +415,7 @@ func TestPhoenixPresenceFollowsAnnouncements(t *testing.T) {
 	var mu sync.Mutex
 	since := time.UnixMilli(16)
 	members := []presence.Member{{User: "alice", Connections: 1, Since: since}, {User: "bob", Connections: 2, Since: since}}
-	r := newPhoenixRig(t, gateway.Options{}, func(d *gateway.Deps) {
+	r := newPhoenixFixture(t, gateway.Options{}, func(d *gateway.Deps) {
 		d.Members = func(status.ConversationID) []presence.Member {
 			mu.Lock()
 			defer mu.Unlock()

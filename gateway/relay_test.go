@@ -19,15 +19,15 @@ import (
 )
 
 // answerHistory serves edge.<c>.history.<user>.<node>; tell gets each request.
-func (r *rig) answerHistory(tell func(m *nats.Msg)) {
+func (r *fixture) handleHistory(handler func(m *nats.Msg)) {
 	r.t.Helper()
-	_, err := r.edge.Subscribe("edge.*.history.*.*", tell)
+	_, err := r.edge.Subscribe("edge.*.history.*.*", handler)
 	testkit.Must(r.t, err)
 	testkit.Must(r.t, r.edge.Flush())
 }
 
 // part is one status of an answer, with a subject to tell that there is room on.
-func (r *rig) part(to *nats.Msg, seq int, data, flow string) {
+func (r *fixture) replyStatus(to *nats.Msg, seq int, data, flow string) {
 	r.reply(&nats.Msg{Subject: to.Reply, Reply: flow, Data: []byte(data), Header: nats.Header{
 		status.HeaderSequence: {fmt.Sprint(seq)}, status.HeaderSubject: {"status.c1.engine"},
 		status.HeaderTimeStamp: {"2026-01-19T12:00:00Z"}, "Description": {"the publisher's own"},
@@ -35,14 +35,14 @@ func (r *rig) part(to *nats.Msg, seq int, data, flow string) {
 }
 
 // reply publishes an answer. One that is under way when the test ends is for nobody.
-func (r *rig) reply(m *nats.Msg) {
+func (r *fixture) reply(m *nats.Msg) {
 	if err := r.edge.PublishMsg(m); !errors.Is(err, nats.ErrConnectionClosed) {
 		testkit.Must(r.t, err)
 	}
 }
 
 // last ends an answer.
-func (r *rig) last(to *nats.Msg, header nats.Header) {
+func (r *fixture) replyEnd(to *nats.Msg, header nats.Header) {
 	if header == nil {
 		header = nats.Header{}
 	}
@@ -51,48 +51,48 @@ func (r *rig) last(to *nats.Msg, header nats.Header) {
 	r.reply(&nats.Msg{Subject: to.Reply, Header: header})
 }
 
-func TestAnAnswerInParts(t *testing.T) {
+func TestMultiMessageReply(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxRequests: 1})
+	r := newFixture(t, gateway.Options{MaxRequests: 1})
 	r.members.set("c1", "alice", true)
-	asked := make(chan *nats.Msg, 10)
-	r.answerHistory(func(m *nats.Msg) { asked <- m })
+	requests := make(chan *nats.Msg, 10)
+	r.handleHistory(func(m *nats.Msg) { requests <- m })
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 11", `{"after":5}`)
-	m := <-asked
+	m := <-requests
 	if string(m.Data) != `{"after":5}` || m.Subject != "edge.c1.history.alice.statuswire" {
 		t.Fatalf("asked %s %s", m.Subject, m.Data)
 	}
-	r.part(m, 6, "six", "")
+	r.replyStatus(m, 6, "six", "")
 	head := "NATS/1.0\r\nDescription: the publisher's own\r\nNats-Sequence: 6\r\nNats-Subject: status.c1.engine\r\nNats-Time-Stamp: 2026-01-19T12:00:00Z\r\n\r\n"
 	if got, want := b.expectMsg("_INBOX.a 1 "), fmt.Sprintf("HMSG _INBOX.a 1 %d %d\t%ssix", len(head), len(head)+3, head); got != want {
 		t.Fatalf("got  %q\nwant %q", got, want)
 	}
-	r.part(m, 7, "", "") // an empty status is a part all the same
+	r.replyStatus(m, 7, "", "") // an empty status is a part all the same
 	b.expectMsg("_INBOX.a 1 ")
 
 	// It counts until its last message.
 	b.send("PUB edge.c1.join _INBOX.a 0", "")
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c1.join": 1 requests wait`)
-	r.last(m, nats.Header{status.HeaderCount: {"2"}, status.HeaderNextAfter: {"9"}})
+	r.replyEnd(m, nats.Header{status.HeaderCount: {"2"}, status.HeaderNextAfter: {"9"}})
 	head = "NATS/1.0 204 EOB\r\nStatus-Count: 2\r\nStatus-Next-After: 9\r\n\r\n"
 	if got, want := b.expectMsg("_INBOX.a 1 "), fmt.Sprintf("HMSG _INBOX.a 1 %d %d\t%s", len(head), len(head), head); got != want {
 		t.Fatalf("got  %q\nwant %q", got, want)
 	}
-	r.part(m, 8, "too late", "")
+	r.replyStatus(m, 8, "too late", "")
 	b.send("PUB edge.c1.history _INBOX.a 0", "")
-	m = <-asked
-	r.last(m, nil)
+	m = <-requests
+	r.replyEnd(m, nil)
 	b.expect("HMSG _INBOX.a 1 20 20\tNATS/1.0 204 EOB") // and not what came too late
 }
 
 // A login decision of somebody's own may grant single categories: a history brings
 // no others.
-func TestAHistoryBringsOnlyWhatIsGranted(t *testing.T) {
+func TestHistoryIsFilteredByGrant(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) {
 			if claims.Sub.Allow.Contains("status.c1.*") {
 				claims.Sub.Allow.Remove("status.c1.*")
@@ -101,17 +101,17 @@ func TestAHistoryBringsOnlyWhatIsGranted(t *testing.T) {
 			}
 		}
 	})
-	asked := make(chan *nats.Msg, 1)
-	r.answerHistory(func(m *nats.Msg) { asked <- m })
+	requests := make(chan *nats.Msg, 1)
+	r.handleHistory(func(m *nats.Msg) { requests <- m })
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
-	m := <-asked
+	m := <-requests
 	for i, category := range []string{"secret", "engine", "tool", "engine"} {
 		testkit.Must(t, r.edge.PublishMsg(&nats.Msg{Subject: m.Reply, Data: []byte(category), Header: nats.Header{
 			status.HeaderSequence: {fmt.Sprint(i)}, status.HeaderSubject: {"status.c1." + category},
 		}}))
 	}
-	r.last(m, nats.Header{status.HeaderCount: {"4"}})
+	r.replyEnd(m, nats.Header{status.HeaderCount: {"4"}})
 	for range 2 {
 		if got := b.expectMsg("_INBOX.a 1 "); !strings.HasSuffix(got, "\r\n\r\nengine") {
 			t.Errorf("got %q", got)
@@ -122,47 +122,47 @@ func TestAHistoryBringsOnlyWhatIsGranted(t *testing.T) {
 	}
 }
 
-func TestTheGatewayTellsThatThereIsRoomAndNothingElse(t *testing.T) {
+func TestGatewayRepliesOnlyToFlowControlSubjects(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	asked, told := make(chan *nats.Msg, 10), make(chan *nats.Msg, 10)
-	r.answerHistory(func(m *nats.Msg) { asked <- m })
+	requests, published := make(chan *nats.Msg, 10), make(chan *nats.Msg, 10)
+	r.handleHistory(func(m *nats.Msg) { requests <- m })
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) {
 		if !strings.HasPrefix(m.Subject, "edge.c1.history.") {
-			told <- m
+			published <- m
 		}
 	})
 	testkit.Must(t, err)
 	testkit.Must(t, r.edge.Flush())
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
-	m := <-asked
-	r.part(m, 1, "x", "edge.c1.join.bob") // it asks nothing in the gateway's name
-	r.part(m, 2, "x", "edge.c1.flow.abc")
-	r.part(m, 3, "x", "edge.c1.flow.abc.statuswire")
+	m := <-requests
+	r.replyStatus(m, 1, "x", "edge.c1.join.bob") // it asks nothing in the gateway's name
+	r.replyStatus(m, 2, "x", "edge.c1.flow.abc")
+	r.replyStatus(m, 3, "x", "edge.c1.flow.abc.statuswire")
 	for range 3 {
 		if got := b.expectMsg("_INBOX.a 1 "); strings.Contains(got, "flow") {
 			t.Errorf("the browser sees %q", got)
 		}
 	}
-	if got := <-told; got.Subject != "edge.c1.flow.abc.statuswire" || len(got.Data) > 0 || got.Reply != "" {
+	if got := <-published; got.Subject != "edge.c1.flow.abc.statuswire" || len(got.Data) > 0 || got.Reply != "" {
 		t.Errorf("told %s %q", got.Subject, got.Data)
 	}
-	r.last(m, nil)
+	r.replyEnd(m, nil)
 	b.expectMsg("_INBOX.a 1 ")
-	r.part(m, 4, "x", "edge.c1.join.late")
-	r.part(m, 5, "x", "edge.c1.flow.late.statuswire")
-	if got := <-told; got.Subject != "edge.c1.flow.late.statuswire" || string(got.Data) != "gone" || got.Reply != "" {
+	r.replyStatus(m, 4, "x", "edge.c1.join.late")
+	r.replyStatus(m, 5, "x", "edge.c1.flow.late.statuswire")
+	if got := <-published; got.Subject != "edge.c1.flow.late.statuswire" || string(got.Data) != "gone" || got.Reply != "" {
 		t.Errorf("when nobody waits any more: told %s %q", got.Subject, got.Data)
 	}
 }
 
 // pacedHistory answers with batches, each when it is told that there is room. It
 // counts what it has sent.
-func (r *rig) pacedHistory(batches, size int) *atomic.Int64 {
+func (r *fixture) pacedHistory(batches, size int) *atomic.Int64 {
 	var sent atomic.Int64
-	room, done := make(chan struct{}, 1), make(chan struct{})
+	ready, done := make(chan struct{}, 1), make(chan struct{})
 	end := sync.OnceFunc(func() { close(done) })
 	r.t.Cleanup(end)
 	_, err := r.edge.Subscribe("edge.*.flow.*.*", func(m *nats.Msg) {
@@ -170,16 +170,16 @@ func (r *rig) pacedHistory(batches, size int) *atomic.Int64 {
 			end()
 			return
 		}
-		room <- struct{}{}
+		ready <- struct{}{}
 	})
 	testkit.Must(r.t, err)
 	data := strings.Repeat("x", size/10)
-	r.answerHistory(func(m *nats.Msg) {
+	r.handleHistory(func(m *nats.Msg) {
 		go func() { // ends with the last batch, with the request, or with the test
 			for batch := range batches {
 				if batch > 0 {
 					select {
-					case <-room:
+					case <-ready:
 					case <-done:
 						return
 					}
@@ -189,19 +189,19 @@ func (r *rig) pacedHistory(batches, size int) *atomic.Int64 {
 					if i == 9 {
 						flow = "edge.c1.flow.abc.statuswire"
 					}
-					r.part(m, 1+batch*10+i, data, flow)
+					r.replyStatus(m, 1+batch*10+i, data, flow)
 					sent.Add(int64(len(data)))
 				}
 			}
-			r.last(m, nil)
+			r.replyEnd(m, nil)
 		}()
 	})
 	return &sent
 }
 
-func TestABrowserThatStopsReadingStopsItsHistory(t *testing.T) {
+func TestHistoryPausesWhenClientStopsReading(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	const batches, size = 400, 128 << 10 // 50 MiB
 	sent := r.pacedHistory(batches, size)
@@ -213,12 +213,12 @@ func TestABrowserThatStopsReadingStopsItsHistory(t *testing.T) {
 	testkit.Eventually(t, "the history stands", func() bool {
 		time.Sleep(100 * time.Millisecond)
 		now := sent.Load()
-		stands := now == before && r.gateway.Stats().Sheltered > 256<<10
+		paused := now == before && r.gateway.Stats().Sheltered > 256<<10
 		before = now
-		return stands
+		return paused
 	})
-	if waits := r.gateway.Stats().Sheltered; waits > 512<<10 || before > 30<<20 {
-		t.Errorf("%d bytes wait in the gateway, %d were sent in all", waits, before)
+	if queued := r.gateway.Stats().Sheltered; queued > 512<<10 || before > 30<<20 {
+		t.Errorf("%d bytes wait in the gateway, %d were sent in all", queued, before)
 	}
 	// It lives, and others are not held up.
 	other := r.login("alice")
@@ -240,9 +240,9 @@ func TestABrowserThatStopsReadingStopsItsHistory(t *testing.T) {
 	}
 }
 
-func TestASocketThatGoesWhileItsHistoryWaitsLeavesNothing(t *testing.T) {
+func TestDisconnectDuringPausedHistoryDoesNotLeak(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.pacedHistory(400, 128<<10)
 	b := r.login("alice")

@@ -13,12 +13,12 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestARequestCarriesTheUserAndTheAnswerStaysInTheSocket(t *testing.T) {
+func TestRequestCarriesUserAndReplyIsPrivateToSocket(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice@example.com", true)
 	r.members.set("c1", "bob", true)
-	r.answerJoin()
+	r.handleJoin()
 	a, b := r.login("alice@example.com"), r.login("bob")
 	// Both listen to the same inbox, and bob to every inbox there is.
 	a.sub("_INBOX.same.*", "1")
@@ -35,11 +35,11 @@ func TestARequestCarriesTheUserAndTheAnswerStaysInTheSocket(t *testing.T) {
 	b.expectMsg("_INBOX.same.7 ") // both of bob's subscriptions match
 }
 
-func TestARequestIsAJoinToo(t *testing.T) {
+func TestRequestExtendsGrant(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.answerJoin()
+	r.handleJoin()
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.join _INBOX.a 0", "")
 	b.expectMsg("_INBOX.a 1 5\talice")
@@ -47,12 +47,12 @@ func TestARequestIsAJoinToo(t *testing.T) {
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c2.join": conversation "c2" is not found or not yours'`)
 }
 
-func TestABrowserPublishesNothingButRequests(t *testing.T) {
+func TestClientCanPublishOnlyRequests(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	heard := make(chan string, 100)
-	_, err := r.ingest.Subscribe("submit.>", func(m *nats.Msg) { heard <- m.Subject })
+	received := make(chan string, 100)
+	_, err := r.ingest.Subscribe("submit.>", func(m *nats.Msg) { received <- m.Subject })
 	testkit.Must(t, err)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -67,14 +67,14 @@ func TestABrowserPublishesNothingButRequests(t *testing.T) {
 	b.send("PING")
 	b.expect("PONG")
 	testkit.Must(t, r.ingest.Flush())
-	if len(heard) > 0 {
-		t.Fatalf("a service heard %q", <-heard)
+	if len(received) > 0 {
+		t.Fatalf("a service heard %q", <-received)
 	}
 }
 
-func TestNobodyThereIsToldToThoseWhoWant(t *testing.T) {
+func TestNoRespondersIsSentOnlyWhenRequested(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.dial()
 	b.connect(map[string]any{"auth_token": "alice"})
@@ -88,9 +88,9 @@ func TestNobodyThereIsToldToThoseWhoWant(t *testing.T) {
 	plain.expect("PONG")
 }
 
-func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
+func TestPendingRequestsAreLimited(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxRequests: 2, RequestTimeout: time.Second})
+	r := newFixture(t, gateway.Options{MaxRequests: 2, RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never answers
 	testkit.Must(t, err)
@@ -100,7 +100,7 @@ func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c1.join": 2 requests wait`)
 	testkit.Eventually(t, "the old ones are given up", func() bool {
 		b.send("PUB edge.c1.join _INBOX.a 0", "", "PING")
-		line := b.line()
+		line := b.readLine()
 		if line == "PONG" {
 			return true
 		}
@@ -109,12 +109,14 @@ func TestRequestsWithoutAnAnswerAreBounded(t *testing.T) {
 	})
 }
 
-func TestAGrantMayLowerThePayload(t *testing.T) {
+func TestGrantLowersPayloadLimit(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.NatsLimits.Payload = 10 } })
-	r.answerJoin()
+	r.callout.set(func(c *fakeCallout) {
+		c.grant = func(_ string, claims *jwt.UserClaims) { claims.NatsLimits.Payload = 10 }
+	})
+	r.handleJoin()
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.join _INBOX.a 10", strings.Repeat("x", 10))
 	b.expectMsg("_INBOX.a 1")
@@ -124,9 +126,9 @@ func TestAGrantMayLowerThePayload(t *testing.T) {
 	}
 }
 
-func TestAPayloadAboveTheLimitEndsTheSocketWithTheReason(t *testing.T) {
+func TestOversizedPayloadClosesSocket(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxPayloadBytes: 100})
+	r := newFixture(t, gateway.Options{MaxPayloadBytes: 100})
 	b := r.login("alice")
 	b.send("PUB edge.c1.join 101", strings.Repeat("x", 101))
 	errs := b.expectClosed(1009)

@@ -25,16 +25,16 @@ import (
 // tabName is a unique id, as a page makes one for each tab.
 const tabName = "0b0a5ac8-8d3b-4b0e-9a0f-2b5a3a6f2c11"
 
-func newResumeRig(t testing.TB) *rig {
+func newResumeFixture(t testing.TB) *fixture {
 	t.Helper()
-	r := newRig(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
+	r := newFixture(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	return r
 }
 
 // tab logs in with the name.
-func (r *rig) tab(token, name string) *browser {
+func (r *fixture) loginNamed(token, name string) *testClient {
 	r.t.Helper()
 	b := r.dial()
 	b.connect(map[string]any{"auth_token": token, "name": name})
@@ -42,7 +42,7 @@ func (r *rig) tab(token, name string) *browser {
 }
 
 // cut ends the connection without a word, and waits until the gateway has seen it.
-func (r *rig) cut(b *browser) {
+func (r *fixture) resetConn(b *testClient) {
 	r.t.Helper()
 	open := r.gateway.Stats().Sockets
 	testkit.Must(r.t, b.conn.(*net.TCPConn).SetLinger(0))
@@ -51,7 +51,7 @@ func (r *rig) cut(b *browser) {
 }
 
 // storeAll stores statuses with the texts.
-func (r *rig) storeAll(category string, texts ...string) {
+func (r *fixture) storeAll(category string, texts ...string) {
 	r.t.Helper()
 	for _, text := range texts {
 		r.store("c1", category, text)
@@ -59,21 +59,21 @@ func (r *rig) storeAll(category string, texts ...string) {
 }
 
 // expectTexts reads messages with the texts in this order, and nothing else but PINGs.
-func (b *browser) expectTexts(sid string, texts ...string) {
+func (b *testClient) expectTexts(sid string, texts ...string) {
 	b.t.Helper()
 	for _, text := range texts {
-		line := b.line()
+		line := b.readLine()
 		for line == "PING" {
-			line = b.line()
+			line = b.readLine()
 		}
 		if fields := strings.Fields(line); len(fields) < 3 || fields[2] != sid || !strings.HasSuffix(line, fmt.Sprintf(`{"text":%q}`, text)) {
-			b.t.Fatalf("got %.300q (closed %d %q), want %q for %s", line, b.code, b.why, text, sid)
+			b.t.Fatalf("got %.300q (closed %d %q), want %q for %s", line, b.closeCode, b.closeReason, text, sid)
 		}
 	}
 }
 
 // receipt answers the PING that comes, and waits until that took effect.
-func (b *browser) receipt() {
+func (b *testClient) ackPing() {
 	b.t.Helper()
 	b.expect("PING")
 	b.send("PONG", "PING")
@@ -81,29 +81,29 @@ func (b *browser) receipt() {
 }
 
 // expectNothing holds that all that came before now is nothing.
-func (b *browser) expectNothing() {
+func (b *testClient) expectNothing() {
 	b.t.Helper()
 	b.send("PING")
 	b.expect("PONG")
 }
 
-func TestANewSocketOfTheSameNameGoesOnFromTheLastReceipt(t *testing.T) {
+func TestResumeContinuesFromLastAck(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	for _, text := range []string{"1", "2"} { // one by one: a PING may come between two
 		r.storeAll("engine", text)
 		b.expectTexts("1", text)
-		b.receipt()
+		b.ackPing()
 	}
 	r.storeAll("engine", "3")
 	b.expectTexts("1", "3")
 	b.expect("PING") // is not answered
-	r.cut(b)
+	r.resetConn(b)
 	r.storeAll("engine", "4", "5")
 
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 7")
 	b.expectTexts("7", "3", "4", "5")
 	r.storeAll("engine", "6")
@@ -111,10 +111,10 @@ func TestANewSocketOfTheSameNameGoesOnFromTheLastReceipt(t *testing.T) {
 	testkit.Eventually(t, "one is resumed", func() bool { return r.gateway.Stats().Resumed == 1 })
 }
 
-func TestAReceiptDoesNotConfirmWhatWasWrittenBehindThePing(t *testing.T) {
+func TestPongDoesNotAckStatusesSentAfterPing(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
@@ -122,60 +122,60 @@ func TestAReceiptDoesNotConfirmWhatWasWrittenBehindThePing(t *testing.T) {
 	r.storeAll("engine", "2")
 	b.expectTexts("1", "2")
 	b.send("PONG") // of what came before the PING
-	b.expectNothingButPings()
-	r.cut(b)
-	b = r.tab("alice", tabName)
+	b.expectOnlyPings()
+	r.resetConn(b)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "2")
 }
 
-func TestWithoutAReceiptEverythingSinceTheSubscriptionComesAgain(t *testing.T) {
+func TestResumeWithoutAckReplaysFromSubscribe(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
+	r := newResumeFixture(t)
 	r.storeAll("engine", "before")
-	b := r.tab("alice", tabName)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	b.send("PONG", "PING") // nobody asked for the first
 	b.expect("PONG")       // it was read before anything can be confirmed with it
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
-	r.cut(b)
+	r.resetConn(b)
 	r.storeAll("engine", "2")
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "1", "2")
 }
 
-func TestWhatWasPublishedWhileAwayComesToOneThatHadNothingYet(t *testing.T) {
+func TestResumeWithoutPriorDeliveryReplaysMissedStatuses(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
+	r := newResumeFixture(t)
 	r.storeAll("engine", "before")
-	b := r.tab("alice", tabName)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.*", "1")
-	r.cut(b)
+	r.resetConn(b)
 	r.storeAll("engine", "1")
 	r.storeAll("tool", "2")
 	r.storeAll("engine", "3")
-	b = r.tab("alice", tabName)
-	r.cut(b) // before it had subscribed
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
+	r.resetConn(b) // before it had subscribed
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.* 1")
 	b.expectTexts("1", "1", "2", "3")
 }
 
-func TestOnlyTheSameUserNameAndSubjectGoOn(t *testing.T) {
+func TestResumeRequiresSameUserNameAndSubject(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	short := r.tab("alice", "my application")
+	short := r.loginNamed("alice", "my application")
 	short.sub("status.c1.engine", "1")
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
 	short.expectTexts("1", "1")
-	b.receipt() // the other one was passed over
-	r.cut(b)
-	r.cut(short)
+	b.ackPing() // the other one was passed over
+	r.resetConn(b)
+	r.resetConn(short)
 	r.storeAll("engine", "2")
 
 	for _, c := range []struct{ user, name, subject string }{
@@ -185,52 +185,52 @@ func TestOnlyTheSameUserNameAndSubjectGoOn(t *testing.T) {
 		{"alice", tabName, "status.c1.*"},
 		{"alice", tabName, "status.c1.engine q"},
 	} {
-		other := r.tab(c.user, c.name)
+		other := r.loginNamed(c.user, c.name)
 		other.sub(c.subject, "1")
 		other.expectNothing()
-		r.cut(other)
+		r.resetConn(other)
 	}
 	if got := r.gateway.Stats().Resumed; got != 0 {
 		t.Fatalf("%d resumed", got)
 	}
 }
 
-func TestAPingIsSentOnlyWhenThereIsSomethingToConfirm(t *testing.T) {
+func TestAckPingIsSentOnlyAfterDeliveries(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	clock := r.tab("bob", tabName)
+	r := newResumeFixture(t)
+	clock := r.loginNamed("bob", tabName)
 	clock.sub("status.c1.tool", "1")
-	idle, deaf := r.tab("alice", tabName), r.tab("alice", "another-"+tabName)
+	idle, unresponsive := r.loginNamed("alice", tabName), r.loginNamed("alice", "another-"+tabName)
 	idle.sub("status.c1.engine", "1")
-	deaf.sub("status.c1.engine", "1")
+	unresponsive.sub("status.c1.engine", "1")
 	r.storeAll("engine", "1")
 	idle.expectTexts("1", "1")
-	idle.receipt()
-	deaf.expectTexts("1", "1")
-	deaf.expect("PING")
+	idle.ackPing()
+	unresponsive.expectTexts("1", "1")
+	unresponsive.expect("PING")
 	r.storeAll("engine", "2")
 	idle.expectTexts("1", "2")
-	idle.receipt()
+	idle.ackPing()
 	for i := range 3 { // the clock has gone round thrice
 		r.storeAll("tool", fmt.Sprint(i))
 		clock.expectTexts("1", fmt.Sprint(i))
-		clock.receipt()
+		clock.ackPing()
 	}
 	idle.expectNothing()
-	deaf.expectTexts("1", "2")
-	deaf.expectNothing() // its first PING is unanswered
-	deaf.send("PONG")    // the next may come at once
-	deaf.receipt()
+	unresponsive.expectTexts("1", "2")
+	unresponsive.expectNothing() // its first PING is unanswered
+	unresponsive.send("PONG")    // the next may come at once
+	unresponsive.ackPing()
 }
 
-func TestAnEndedSubscriptionIsForgotten(t *testing.T) {
+func TestEndedSubscriptionIsNotResumed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
-		end  func(r *rig, b *browser)
+		end  func(r *fixture, b *testClient)
 	}{
-		{"by UNSUB", func(_ *rig, b *browser) { b.send("UNSUB 1") }},
-		{"by UNSUB with a maximum", func(r *rig, b *browser) {
+		{"by UNSUB", func(_ *fixture, b *testClient) { b.send("UNSUB 1") }},
+		{"by UNSUB with a maximum", func(r *fixture, b *testClient) {
 			b.send("UNSUB 1 2", "PING")
 			b.expect("PONG")
 			r.storeAll("engine", "2")
@@ -239,7 +239,7 @@ func TestAnEndedSubscriptionIsForgotten(t *testing.T) {
 				return len(r.gateway.Sessions(session.Filter{})[0].Subscriptions) == 0
 			})
 		}},
-		{"by the loss of access", func(r *rig, b *browser) {
+		{"by the loss of access", func(r *fixture, b *testClient) {
 			r.members.set("c1", "alice", false)
 			r.gateway.AccessChanged("c1")
 			b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.engine"`)
@@ -249,18 +249,18 @@ func TestAnEndedSubscriptionIsForgotten(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newResumeRig(t)
-			b := r.tab("alice", tabName)
+			r := newResumeFixture(t)
+			b := r.loginNamed("alice", tabName)
 			b.sub("status.c1.engine", "1")
 			r.storeAll("engine", "1")
 			b.expectTexts("1", "1")
-			b.receipt()
+			b.ackPing()
 			c.end(r, b)
-			b.expectNothingButPings()
-			r.cut(b)
+			b.expectOnlyPings()
+			r.resetConn(b)
 			r.storeAll("engine", "3")
 			r.members.set("c1", "alice", true)
-			b = r.tab("alice", tabName)
+			b = r.loginNamed("alice", tabName)
 			b.sub("status.c1.engine", "1")
 			b.expectNothing()
 			r.storeAll("engine", "4")
@@ -270,58 +270,58 @@ func TestAnEndedSubscriptionIsForgotten(t *testing.T) {
 }
 
 // expectNothingButPings returns when all before took effect.
-func (b *browser) expectNothingButPings() {
+func (b *testClient) expectOnlyPings() {
 	b.t.Helper()
 	b.send("PING")
-	line := b.line()
+	line := b.readLine()
 	for line == "PING" {
-		line = b.line()
+		line = b.readLine()
 	}
 	if line != "PONG" {
 		b.t.Fatalf("got %q", line)
 	}
 }
 
-func TestASubjectThatWasLostIsRefusedAndNotReplayed(t *testing.T) {
+func TestResumeIsRejectedAfterAccessLoss(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	r.cut(b)
+	r.resetConn(b)
 	r.storeAll("engine", "1")
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
 	testkit.Eventually(t, "the grant is gone", func() bool { return r.gateway.Stats().Credentials == 0 })
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.engine": conversation "c1" is not found or not yours`)
 	b.expect("PONG")
 	b.expectNothing()
 }
 
-func TestTwoSubscriptionsOfOneSubjectBothGoOn(t *testing.T) {
+func TestDuplicateSubscriptionsBothResume(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
 	b.expect("PING")
 	b.sub("status.c1.engine", "2") // begins behind the first status
 	b.send("PONG")
-	b.expectNothingButPings()
-	r.cut(b)
+	b.expectOnlyPings()
+	r.resetConn(b)
 	r.storeAll("engine", "2")
 
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "2")
 	b.send("SUB status.c1.engine 2")
 	b.expectTexts("2", "2")
 	b.send("SUB status.c1.engine 3") // there were two
-	b.expectNothingButPings()
+	b.expectOnlyPings()
 	r.storeAll("engine", "3")
-	got := []string{b.next(), b.next(), b.next()}
+	got := []string{b.nextNonPing(), b.nextNonPing(), b.nextNonPing()}
 	slices.Sort(got)
 	for i, line := range got {
 		if !strings.Contains(line, fmt.Sprintf("MSG status.c1.engine %d ", i+1)) {
@@ -331,26 +331,26 @@ func TestTwoSubscriptionsOfOneSubjectBothGoOn(t *testing.T) {
 }
 
 // next returns the next line that is no PING.
-func (b *browser) next() string {
+func (b *testClient) nextNonPing() string {
 	b.t.Helper()
 	for {
-		if line := b.line(); line != "PING" {
+		if line := b.readLine(); line != "PING" {
 			return line
 		}
 	}
 }
 
-func TestASocketWhoseEndWasNotSeenIsNotWaitedForAndNotClosed(t *testing.T) {
+func TestResumeWhileOldSocketIsStillOpen(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	old := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	old := r.loginNamed("alice", tabName)
 	old.sub("status.c1.engine", "1")
 	r.storeAll("engine", "1")
 	old.expectTexts("1", "1")
-	old.receipt()
+	old.ackPing()
 	r.storeAll("engine", "2") // on its way to nobody
 
-	b := r.tab("alice", tabName)
+	b := r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "2")
 	r.storeAll("engine", "3")
@@ -360,87 +360,87 @@ func TestASocketWhoseEndWasNotSeenIsNotWaitedForAndNotClosed(t *testing.T) {
 }
 
 // An -ERR would end the subscription for good, and its browser come back for nothing.
-func TestABrowserWhoseReplayFailsIsClosedAndMissesNothingWhenItIsBack(t *testing.T) {
+func TestFailedReplayClosesClientWithoutLoss(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	r.cut(b)
+	r.resetConn(b)
 	r.storeAll("engine", "1")
-	r.reads.fail(errors.New("the stream is away"))
-	b = r.tab("alice", tabName)
+	r.reads.failReplays(errors.New("the stream is away"))
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	if errs := b.expectClosed(1013); len(errs) > 0 {
 		t.Errorf("it was told %q", errs)
 	}
 	testkit.Eventually(t, "it is no subscription any more", func() bool { return r.fanout.Stats().Topics == 0 })
-	r.reads.fail(nil)
-	b = r.tab("alice", tabName)
+	r.reads.failReplays(nil)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "1")
 }
 
-func TestTheFirstStatusBehindAGapSaysWhereItBegins(t *testing.T) {
+func TestFirstStatusAfterGapHasTruncatedHeader(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
-	b.receipt()
-	r.cut(b)
+	b.ackPing()
+	r.resetConn(b)
 	r.storeAll("engine", "2", "3", "4")
 	r.purge(4)
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
-	if line := b.next(); !strings.Contains(line, "Status-Truncated: 4\r\n") || !strings.Contains(line, "Nats-Sequence: 4\r\n") {
+	if line := b.nextNonPing(); !strings.Contains(line, "Status-Truncated: 4\r\n") || !strings.Contains(line, "Nats-Sequence: 4\r\n") {
 		t.Fatalf("got %q", line)
 	}
 	r.storeAll("engine", "5")
-	if line := b.next(); strings.Contains(line, "Status-Truncated") || !strings.Contains(line, "Nats-Sequence: 5\r\n") {
+	if line := b.nextNonPing(); strings.Contains(line, "Status-Truncated") || !strings.Contains(line, "Nats-Sequence: 5\r\n") {
 		t.Fatalf("got %q", line)
 	}
 }
 
-func TestRestoringASetIsStillFree(t *testing.T) {
+func TestResumedSubscriptionsAreNotCountedAsChanges(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{
+	r := newFixture(t, gateway.Options{
 		ReceiptInterval: 20 * time.Millisecond,
 		Limits:          limit.Options{SubscriptionChanges: limit.Rule{Value: 2}},
 	})
-	r.many("alice", 4)
+	r.addConversations("alice", 4)
 	for range 3 {
-		b := r.tab("alice", tabName)
-		b.useFirstChanges("c1", "c2")
+		b := r.loginNamed("alice", tabName)
+		b.spendFreeChanges("c1", "c2")
 		b.sub("status.c1.engine", "1")
 		b.sub("status.c2.engine", "2")
-		r.cut(b)
+		r.resetConn(b)
 	}
-	b := r.tab("alice", tabName)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	b.sub("status.c2.engine", "2")
 	b.send("SUB status.c2.tool 3")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c2.tool": more than 2 subscription changes`)
 }
 
-func TestAfterStopTheMarksAreAway(t *testing.T) {
+func TestStopMarksCheckpointsDisconnected(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	testkit.Must(t, r.gateway.Stop(ctx))
-	if st := r.marks.Stats(); st.Keys != 1 || st.Away != 1 {
+	if st := r.checkpoints.Stats(); st.Keys != 1 || st.Away != 1 {
 		t.Fatalf("%+v", st)
 	}
 }
 
-func TestOverManyCutsNothingIsLostAndOrderIsKept(t *testing.T) {
+func TestRepeatedReconnectsPreserveStatusesAndOrder(t *testing.T) {
 	t.Parallel()
 	const statuses = 500
-	r := newResumeRig(t)
-	b := r.tab("alice", tabName)
+	r := newResumeFixture(t)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.*", "1")
 	var publishing sync.WaitGroup
 	publishing.Go(func() {
@@ -451,43 +451,43 @@ func TestOverManyCutsNothingIsLostAndOrderIsKept(t *testing.T) {
 	})
 	defer publishing.Wait()
 
-	had := map[int]bool{} // by sequence
-	cuts := 0
-	for ; len(had) < statuses; cuts++ {
-		if cuts > 0 {
-			b = r.tab("alice", tabName)
+	seen := map[int]bool{} // by sequence
+	reconnects := 0
+	for ; len(seen) < statuses; reconnects++ {
+		if reconnects > 0 {
+			b = r.loginNamed("alice", tabName)
 			b.send("SUB status.c1.* 1")
 		}
 		newest := map[string]int{} // by subject
-		confirms, least := rand.IntN(3) > 0, rand.IntN(60)
-		for n := 0; n < least || confirms; {
-			line := b.line()
+		willAck, minReads := rand.IntN(3) > 0, rand.IntN(60)
+		for n := 0; n < minReads || willAck; {
+			line := b.readLine()
 			if line == "PING" {
-				if confirms {
+				if willAck {
 					b.send("PONG")
-					confirms = false
+					willAck = false
 				}
-				if len(had) == statuses {
+				if len(seen) == statuses {
 					break
 				}
 				continue
 			}
-			subject, seq := place(t, line)
+			subject, seq := parsePosition(t, line)
 			if seq <= newest[subject] {
 				t.Fatalf("%s: %d comes after %d", subject, seq, newest[subject])
 			}
-			newest[subject], had[seq] = seq, true
-			if n++; len(had) == statuses {
+			newest[subject], seen[seq] = seq, true
+			if n++; len(seen) == statuses {
 				break
 			}
 		}
 		_ = b.conn.Close() // the gateway may see it before the next one comes, or not
 	}
-	t.Logf("%d statuses over %d cuts", len(had), cuts)
+	t.Logf("%d statuses over %d cuts", len(seen), reconnects)
 }
 
 // place is the subject and the sequence of a message.
-func place(t testing.TB, line string) (subject string, seq int) {
+func parsePosition(t testing.TB, line string) (subject string, seq int) {
 	t.Helper()
 	fields := strings.Fields(line)
 	_, rest, ok := strings.Cut(line, "Nats-Sequence: ")
@@ -499,45 +499,45 @@ func place(t testing.TB, line string) (subject string, seq int) {
 	return fields[1], seq
 }
 
-func TestAGapBeforeAStatusThatIsDeniedIsToldByTheNextOne(t *testing.T) {
+func TestTruncatedHeaderSkipsDeniedStatus(t *testing.T) {
 	t.Parallel()
-	r := newResumeRig(t)
-	r.callout.set(func(c *callout) {
+	r := newResumeFixture(t)
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Sub.Deny.Add("status.c1.secret") }
 	})
-	b := r.tab("alice", tabName)
+	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.*", "1")
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
-	b.receipt()
-	r.cut(b)
+	b.ackPing()
+	r.resetConn(b)
 	r.storeAll("engine", "2", "3")
 	r.storeAll("secret", "4")
 	r.storeAll("engine", "5", "6")
 	r.purge(4)
-	b = r.tab("alice", tabName)
+	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.* 1")
-	if line := b.next(); !strings.Contains(line, "Status-Truncated: 4\r\n") || !strings.Contains(line, "Nats-Sequence: 5\r\n") {
+	if line := b.nextNonPing(); !strings.Contains(line, "Status-Truncated: 4\r\n") || !strings.Contains(line, "Nats-Sequence: 5\r\n") {
 		t.Fatalf("got %q", line)
 	}
-	if line := b.next(); strings.Contains(line, "Status-Truncated") || !strings.Contains(line, "Nats-Sequence: 6\r\n") {
+	if line := b.nextNonPing(); strings.Contains(line, "Status-Truncated") || !strings.Contains(line, "Nats-Sequence: 6\r\n") {
 		t.Fatalf("got %q", line)
 	}
 }
 
 // A restart had each browser decided twice: at the login, and at its first SUB.
-func TestAResumedBrowserIsDecidedOnce(t *testing.T) {
+func TestResumedClientNeedsOneCallout(t *testing.T) {
 	t.Parallel()
-	r, _ := newScreened(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
+	r, _ := newPrevalidatingFixture(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
-	b := r.tab("alice/first", tabName)
+	b := r.loginNamed("alice/first", tabName)
 	b.sub("status.c1.engine", "1")
 	b.sub("status.c2.engine", "2")
-	r.cut(b)
+	r.resetConn(b)
 	calls := r.callout.count()
-	r.members.set("c2", "alice", false) // what is hers no more is left out
-	b = r.tab("alice/second", tabName)  // nothing is held for this token
+	r.members.set("c2", "alice", false)       // what is hers no more is left out
+	b = r.loginNamed("alice/second", tabName) // nothing is held for this token
 	b.sub("status.c1.engine", "1")
 	if got := r.callout.count() - calls; got != 1 {
 		t.Errorf("%d verdicts", got)
@@ -549,26 +549,26 @@ func TestAResumedBrowserIsDecidedOnce(t *testing.T) {
 	// Another user of that name has nothing of it, and a stranger's name tells nothing.
 	calls = r.callout.count()
 	r.members.set("c1", "bob", true)
-	r.tab("bob", tabName).sub("status.c1.engine", "1")
+	r.loginNamed("bob", tabName).sub("status.c1.engine", "1")
 	if got := r.callout.count() - calls; got != 2 {
 		t.Errorf("%d verdicts for bob, want one for the login and one for the SUB", got)
 	}
 }
 
-func TestMoreMarksThanAGrantHoldsAreNoHindrance(t *testing.T) {
+func TestLoginWithMoreCheckpointsThanGrantCapacity(t *testing.T) {
 	t.Parallel()
-	r, _ := newScreened(t, gateway.Options{})
-	r.many("alice", 120)
+	r, _ := newPrevalidatingFixture(t, gateway.Options{})
+	r.addConversations("alice", 120)
 	k := checkpoint.Key{User: "alice", Name: tabName}
-	h := r.marks.Open(k)
+	h := r.checkpoints.Open(k)
 	for i := range 120 {
 		h.Set(map[string]checkpoint.Mark{fmt.Sprintf("status.c%d.engine", i): {Place: streampos.Position{After: 1}, Subscriptions: 1}})
 	}
 	h.Close()
-	if got := len(r.marks.Subjects(k)); got != 120 {
+	if got := len(r.checkpoints.Subjects(k)); got != 120 {
 		t.Fatalf("%d marks", got)
 	}
-	r.tab("alice", tabName)
+	r.loginNamed("alice", tabName)
 	if got := r.callout.count(); got != 1 {
 		t.Errorf("%d verdicts", got)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestStreamCutBeforeFirstEventLosesNothing(t *testing.T) {
+func TestSSEDisconnectBeforeFirstEventLosesNothing(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	for i, c := range []struct {
 		name, query string
 		stored      []string // categories, before the stream opens
@@ -37,18 +37,18 @@ func TestStreamCutBeforeFirstEventLosesNothing(t *testing.T) {
 			r.store(id, category, strconv.Itoa(n))
 		}
 		path := id + "/events?" + c.query
-		cut := r.listen(path, bearer("alice"))
+		cut := r.openSSE(path, bearer("alice"))
 		cut.close()
-		if !strings.Contains(cut.opening.id, "-") {
-			t.Fatalf("%s: the stream opens with %+v, want an id with an epoch", c.name, cut.opening)
+		if !strings.Contains(cut.firstBlock.id, "-") {
+			t.Fatalf("%s: the stream opens with %+v, want an id with an epoch", c.name, cut.firstBlock)
 		}
 		r.store(id, "tool", "during the cut")
-		for _, l := range []*listener{
-			r.listen(path, bearer("alice"), "Last-Event-ID: "+cut.opening.id),
-			r.listen(path+"&last_event_id=0&lastEventId="+cut.opening.id, bearer("alice")),
+		for _, l := range []*sseClient{
+			r.openSSE(path, bearer("alice"), "Last-Event-ID: "+cut.firstBlock.id),
+			r.openSSE(path+"&last_event_id=0&lastEventId="+cut.firstBlock.id, bearer("alice")),
 		} {
-			if l.opening.id != cut.opening.id {
-				t.Errorf("%s: resumed after %s, it opens with %s", c.name, cut.opening.id, l.opening.id)
+			if l.firstBlock.id != cut.firstBlock.id {
+				t.Errorf("%s: resumed after %s, it opens with %s", c.name, cut.firstBlock.id, l.firstBlock.id)
 			}
 			for _, text := range append(c.want, "during the cut") {
 				l.expect(text)
@@ -58,11 +58,11 @@ func TestStreamCutBeforeFirstEventLosesNothing(t *testing.T) {
 	}
 }
 
-func TestOpeningIDOfSharedTopicRepeatsNothing(t *testing.T) {
+func TestSSEOpeningIDCausesNoDuplicatesOnSharedTopic(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	first := r.listen("c1/events?lastEventId=", bearer("alice")) // as polyfills begin
+	first := r.openSSE("c1/events?lastEventId=", bearer("alice")) // as polyfills begin
 	r.store("c1", "tool", "before")
 	first.expect("before")
 	opening, err := readEvent(bufio.NewReader(r.get("c1/events?position=true", bearer("alice")).Body))
@@ -71,12 +71,12 @@ func TestOpeningIDOfSharedTopicRepeatsNothing(t *testing.T) {
 		t.Fatalf("the stream opens with %+v, want the event position", opening)
 	}
 	r.store("c1", "tool", "after")
-	r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+opening.id).expect("after")
+	r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+opening.id).expect("after")
 }
 
-func TestHistoryOverHTTPReturnsTheLastStatuses(t *testing.T) {
+func TestHTTPHistoryLastParameter(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for i := range 6 {
 		r.store("c1", []string{"engine", "tool"}[i%2], "x")

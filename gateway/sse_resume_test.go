@@ -18,19 +18,19 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {
+func TestSSEResumesAfterLastEventID(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for i := 1; i <= 5; i++ {
 		r.store("c1", []string{"engine", "tool"}[i%2], strconv.Itoa(i))
 		r.store("c2", "engine", "another's")
 	}
-	byHeader := r.listen("c1/events", bearer("alice"), "Last-Event-ID: 4")
-	byQuery := r.listen("c1/events?last_event_id=4", bearer("alice"))
-	both := r.listen("c1/events?last_event_id=1", bearer("alice"), "Last-Event-ID: 4")
+	byHeader := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 4")
+	byQuery := r.openSSE("c1/events?last_event_id=4", bearer("alice"))
+	both := r.openSSE("c1/events?last_event_id=1", bearer("alice"), "Last-Event-ID: 4")
 	r.store("c1", "info", "live")
-	for _, l := range []*listener{byHeader, byQuery, both} {
+	for _, l := range []*sseClient{byHeader, byQuery, both} {
 		for i := 3; i <= 5; i++ {
 			if e := l.expect(strconv.Itoa(i)); e.seq() != strconv.Itoa(2*i-1) {
 				t.Errorf("%d has the id %s", i, e.id)
@@ -38,7 +38,7 @@ func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {
 		}
 		l.expect("live")
 	}
-	beginning := r.listen("c1/events?last_event_id=0&categories=engine", bearer("alice"))
+	beginning := r.openSSE("c1/events?last_event_id=0&categories=engine", bearer("alice"))
 	for _, text := range []string{"2", "4"} {
 		beginning.expect(text)
 	}
@@ -46,9 +46,9 @@ func TestAStreamGoesOnBehindTheLastEvent(t *testing.T) {
 	beginning.expect("and live")
 }
 
-func TestNothingIsLostOverManyCuts(t *testing.T) {
+func TestSSERepeatedReconnectsLoseNothing(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	const total = 600
 	stored := make(chan struct{})
@@ -58,9 +58,9 @@ func TestNothingIsLostOverManyCuts(t *testing.T) {
 			r.store("c1", []string{"engine", "tool", "info"}[rand.N(3)], strconv.Itoa(i))
 		}
 	}()
-	id, cuts := "0", 0
-	for next := 0; next < total; cuts++ {
-		l := r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+	id, reconnects := "0", 0
+	for next := 0; next < total; reconnects++ {
+		l := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 		for range 1 + rand.N(60) {
 			if next == total {
 				break
@@ -71,11 +71,11 @@ func TestNothingIsLostOverManyCuts(t *testing.T) {
 		l.close()
 	}
 	<-stored
-	t.Logf("%d statuses over %d streams", total, cuts)
+	t.Logf("%d statuses over %d streams", total, reconnects)
 }
 
 // purge drops what is before the sequence, as retention does.
-func (r *rig) purge(before uint64) {
+func (r *fixture) purge(before uint64) {
 	r.t.Helper()
 	nc, err := r.engine.Connect(natsconf.ComponentAdmin)
 	testkit.Must(r.t, err)
@@ -88,22 +88,22 @@ func (r *rig) purge(before uint64) {
 	}
 }
 
-func (l *listener) expectTruncated(first int) {
+func (l *sseClient) expectTruncated(first int) {
 	l.t.Helper()
 	if e := l.next(); e != (event{name: "truncated", data: fmt.Sprintf(`{"first_seq":%d}`, first)}) {
 		l.t.Fatalf("got %+v, want it truncated before %d", e, first)
 	}
 }
 
-func TestWhatRetentionDroppedIsTold(t *testing.T) {
+func TestSSEReportsTruncationByRetention(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for i := 1; i <= 9; i++ {
 		r.store("c1", []string{"engine", "tool"}[i%2], strconv.Itoa(i))
 	}
 	r.purge(6)
-	all := r.listen("c1/events", bearer("alice"), "Last-Event-ID: 2")
+	all := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 2")
 	all.expectTruncated(6)
 	for i := 6; i <= 9; i++ {
 		all.expect(strconv.Itoa(i))
@@ -111,21 +111,21 @@ func TestWhatRetentionDroppedIsTold(t *testing.T) {
 	// Another user's: of alice's own stream it might not be known yet how far it is, and
 	// then too much is told.
 	r.members.set("c1", "bob", true)
-	exact := r.listen("c1/events", bearer("bob"), "Last-Event-ID: 5")
+	exact := r.openSSE("c1/events", bearer("bob"), "Last-Event-ID: 5")
 	exact.expect("6")
 	// The first that is there may be none that is wanted.
-	some := r.listen("c1/events?categories=tool,info", bearer("alice"), "Last-Event-ID: 2")
+	some := r.openSSE("c1/events?categories=tool,info", bearer("alice"), "Last-Event-ID: 2")
 	some.expectTruncated(6)
 	some.expect("7")
 }
 
-func TestAnIDFromOtherDataBeginsAnew(t *testing.T) {
+func TestSSEIDBeyondStreamRestartsFromBeginning(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.store("c1", "engine", "one")
 	r.store("c1", "tool", "two")
-	l := r.listen("c1/events", bearer("alice"), "Last-Event-ID: 4711")
+	l := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 4711")
 	l.expectTruncated(1)
 	l.expect("one")
 	l.expect("two")
@@ -133,9 +133,9 @@ func TestAnIDFromOtherDataBeginsAnew(t *testing.T) {
 	l.expect("live")
 }
 
-func TestAReplayWaitsForAStreamThatDoesNotRead(t *testing.T) {
+func TestSSEReplayWaitsForSlowReader(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
+	r := newFixture(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	text := strings.Repeat("x", 16<<10)
 	const total = 1200 // twenty megabytes: more than the kernel's buffers and the queue
@@ -143,9 +143,9 @@ func TestAReplayWaitsForAStreamThatDoesNotRead(t *testing.T) {
 		r.store("c1", "engine", strconv.Itoa(i)+text)
 	}
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\nLast-Event-ID: 0\r\n\r\n")
-	full := func() int { return r.gateway.Stats().Sheltered }
-	testkit.Eventually(t, "the replay waits", func() bool { return full() > 0 })
-	if got := full(); got > 256<<10 {
+	queuedBytes := func() int { return r.gateway.Stats().Sheltered }
+	testkit.Eventually(t, "the replay waits", func() bool { return queuedBytes() > 0 })
+	if got := queuedBytes(); got > 256<<10 {
 		t.Fatalf("%d bytes wait", got)
 	}
 	in := bufio.NewReader(conn)
@@ -168,26 +168,26 @@ func TestAReplayWaitsForAStreamThatDoesNotRead(t *testing.T) {
 
 // losesOne has status 1 arrive, 2 get lost on its way to the gateway and 3 arrive, of
 // which it returns the id.
-func (r *rig) losesOne(l *listener) (id string) {
+func (r *fixture) dropSecondStatus(l *sseClient) (id string) {
 	r.t.Helper()
 	l.expect("1")
-	r.storeUnheard("c1", "engine", "2")
+	r.storeWithoutRepublish("c1", "engine", "2")
 	r.store("c1", "tool", "3")
 	return l.expect("3").id
 }
 
-func TestWhatWasNotFoundBeforeTheCutComesAfterIt(t *testing.T) {
+func TestSSEResumeRecoversUndetectedGap(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	l := r.listen("c1/events", bearer("alice"))
+	l := r.openSSE("c1/events", bearer("alice"))
 	r.store("c1", "engine", "1")
-	id := r.losesOne(l)
+	id := r.dropSecondStatus(l)
 	l.close()
 	testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 	r.store("c1", "tool", "4")
 	for range 2 { // the second one is not misled by the first
-		l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+		l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 		for _, text := range []string{"2", "4"} {
 			l.expect(text)
 		}
@@ -195,20 +195,20 @@ func TestWhatWasNotFoundBeforeTheCutComesAfterIt(t *testing.T) {
 		testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 	}
 	// Who is somewhere else is not touched.
-	l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: 4")
+	l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 4")
 	r.store("c1", "info", "5")
 	l.expect("5")
 }
 
-func TestWhatWasFoundButNotReadBeforeTheCutComesAfterIt(t *testing.T) {
+func TestSSEResumeRedeliversUnreadRecoveredStatus(t *testing.T) {
 	t.Parallel()
 	for name, ends := range map[string]bool{"the end is seen": true, "the end is not seen": false} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, gateway.Options{})
+			r := newFixture(t, gateway.Options{})
 			r.members.set("c1", "alice", true)
-			l := r.listen("c1/events", bearer("alice"))
+			l := r.openSSE("c1/events", bearer("alice"))
 			r.store("c1", "engine", "1")
-			r.storeUnheard("c1", "engine", "2")
+			r.storeWithoutRepublish("c1", "engine", "2")
 			r.store("c1", "tool", "3")
 			l.expect("1")
 			id := l.expect("3").id
@@ -218,7 +218,7 @@ func TestWhatWasFoundButNotReadBeforeTheCutComesAfterIt(t *testing.T) {
 				l.close()
 				testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 			}
-			l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+			l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 			l.expect("2")
 			for l.next().seq() != "4" { // at least once: what was read already may come again
 			}
@@ -227,49 +227,49 @@ func TestWhatWasFoundButNotReadBeforeTheCutComesAfterIt(t *testing.T) {
 }
 
 // A browser may be back before the end of its old stream is seen.
-func TestWhatIsNotFoundYetComesToABrowserWhoseOldStreamIsStillOpen(t *testing.T) {
+func TestSSEResumeRecoversGapWhileOldStreamIsOpen(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	old := r.listen("c1/events", bearer("alice"))
+	old := r.openSSE("c1/events", bearer("alice"))
 	r.store("c1", "engine", "1")
-	id := r.losesOne(old)
-	l := r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+	id := r.dropSecondStatus(old)
+	l := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 	l.expect("2")
 	r.store("c1", "tool", "4")
 	l.expect("4")
 }
 
 // The place that a stream began with says nothing when that was of other data.
-func TestAfterAnIDFromOtherDataAPlaceIsOfTheNewData(t *testing.T) {
+func TestSSEPositionIsResetAfterIDBeyondStream(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.store("c1", "engine", "1")
-	old := r.listen("c1/events", bearer("alice"), "Last-Event-ID: 4711")
+	old := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 4711")
 	old.expectTruncated(1)
-	id := r.losesOne(old)
-	l := r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+	id := r.dropSecondStatus(old)
+	l := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 	l.expect("2")
 }
 
 // The stream has more than the id says: only the epoch tells.
-func TestAnIDOfAnotherEpochBeginsAnew(t *testing.T) {
+func TestSSEIDFromOtherEpochRestartsFromBeginning(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for i := 1; i <= 4; i++ {
 		r.store("c1", []string{"engine", "tool"}[i%2], strconv.Itoa(i))
 	}
-	shot := r.listen("c1/events?snapshot=true", bearer("alice"))
-	shot.expect("3")
-	id := shot.expect("4").id
-	same := r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
-	for name, l := range map[string]*listener{
-		"all":              r.listen("c1/events", bearer("alice"), "Last-Event-ID: 2-another"),
-		"one category":     r.listen("c1/events?categories=tool,engine&last_event_id=4-another", bearer("alice")),
-		"with a snapshot":  r.listen("c1/events?snapshot=true", bearer("alice"), "Last-Event-ID: 0-another"),
-		"above the stream": r.listen("c1/events", bearer("alice"), "Last-Event-ID: 99-"+strings.TrimPrefix(id, "4-")),
+	snapshot := r.openSSE("c1/events?snapshot=true", bearer("alice"))
+	snapshot.expect("3")
+	id := snapshot.expect("4").id
+	same := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+	for name, l := range map[string]*sseClient{
+		"all":              r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 2-another"),
+		"one category":     r.openSSE("c1/events?categories=tool,engine&last_event_id=4-another", bearer("alice")),
+		"with a snapshot":  r.openSSE("c1/events?snapshot=true", bearer("alice"), "Last-Event-ID: 0-another"),
+		"above the stream": r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 99-"+strings.TrimPrefix(id, "4-")),
 	} {
 		t.Log(name)
 		l.expectTruncated(1)
@@ -285,21 +285,21 @@ func TestAnIDOfAnotherEpochBeginsAnew(t *testing.T) {
 	}
 }
 
-func TestASnapshotComesFirstWhenItIsAskedFor(t *testing.T) {
+func TestSSESnapshotPrecedesLiveEvents(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	for i, category := range []string{"engine", "tool", "engine", "info", "tool"} {
 		r.store("c1", category, strconv.Itoa(i+1))
 	}
 	r.store("c2", "engine", "another's")
-	all := r.listen("c1/events?snapshot=true", bearer("alice"))
-	some := r.listen("c1/events?snapshot=true&categories=tool,engine", bearer("alice"))
-	again := r.listen("c1/events?snapshot=true", bearer("alice"), "Last-Event-ID: 4")
-	none := r.listen("c1/events?snapshot=false", bearer("alice"))
+	all := r.openSSE("c1/events?snapshot=true", bearer("alice"))
+	some := r.openSSE("c1/events?snapshot=true&categories=tool,engine", bearer("alice"))
+	reconnected := r.openSSE("c1/events?snapshot=true", bearer("alice"), "Last-Event-ID: 4")
+	none := r.openSSE("c1/events?snapshot=false", bearer("alice"))
 	r.store("c1", "engine", "live")
-	for l, texts := range map[*listener][]string{
-		all: {"3", "4", "5", "live"}, some: {"3", "5", "live"}, again: {"5", "live"}, none: {"live"},
+	for l, texts := range map[*sseClient][]string{
+		all: {"3", "4", "5", "live"}, some: {"3", "5", "live"}, reconnected: {"5", "live"}, none: {"live"},
 	} {
 		for _, text := range texts {
 			if e := l.expect(text); text != "live" && e.seq() != text {
@@ -309,26 +309,26 @@ func TestASnapshotComesFirstWhenItIsAskedFor(t *testing.T) {
 	}
 	r.mustRefuseHTTP("c1/events?snapshot=yes", 400, 20101, `parameter snapshot is "yes"`, bearer("alice"))
 	r.members.set("empty", "alice", true)
-	empty := r.listen("empty/events?snapshot=true", bearer("alice"))
+	empty := r.openSSE("empty/events?snapshot=true", bearer("alice"))
 	r.store("empty", "engine", "first")
 	empty.expect("first")
 }
 
 // What one answer of the edge has no room for came not at all.
-func TestASnapshotOfManyLargeStatusesIsWhole(t *testing.T) {
+func TestSSELargeSnapshotIsComplete(t *testing.T) {
 	t.Parallel()
-	r := newRigWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	r.members.set("c1", "alice", true)
 	const n = 8
-	text := func(i int, what string) string {
-		return fmt.Sprintf("%s of %d %s", what, i, strings.Repeat("x", 60<<10))
+	text := func(i int, label string) string {
+		return fmt.Sprintf("%s of %d %s", label, i, strings.Repeat("x", 60<<10))
 	}
 	for i := range n {
 		r.store("c1", fmt.Sprintf("cat%d", i), text(i, "older"))
 		r.store("c1", fmt.Sprintf("cat%d", i), text(i, "last"))
 	}
-	all := r.listen("c1/events?snapshot=true", bearer("alice"))
-	some := r.listen("c1/events?snapshot=true&categories=cat0,cat7", bearer("alice"))
+	all := r.openSSE("c1/events?snapshot=true", bearer("alice"))
+	some := r.openSSE("c1/events?snapshot=true&categories=cat0,cat7", bearer("alice"))
 	r.store("c1", "engine", "live")
 	r.store("c1", "cat0", "live too")
 	for i := range n {
@@ -341,38 +341,38 @@ func TestASnapshotOfManyLargeStatusesIsWhole(t *testing.T) {
 	some.expect("live too")
 }
 
-func TestASnapshotThatCannotBeHadIsAStatus(t *testing.T) {
+func TestSSEUnavailableSnapshotReturns503(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{RequestTimeout: 100 * time.Millisecond})
+	r := newFixture(t, gateway.Options{RequestTimeout: 100 * time.Millisecond})
 	r.members.set("c1", "alice", true)
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
 	_, err := r.edge.Subscribe("edge.*.join.*.*", func(*nats.Msg) {})
 	testkit.Must(t, err)
 	testkit.Must(t, r.edge.Flush())
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
-	if r.fanout.Stats().Topics != 0 || r.attendance.all() != "" {
-		t.Errorf("%+v, and presence heard %q", r.fanout.Stats(), r.attendance.all())
+	if r.fanout.Stats().Topics != 0 || r.presence.all() != "" {
+		t.Errorf("%+v, and presence heard %q", r.fanout.Stats(), r.presence.all())
 	}
-	r.listen("c1/events", bearer("alice"))
+	r.openSSE("c1/events", bearer("alice"))
 }
 
-func TestWhoBeganInTheMiddleGoesOnThere(t *testing.T) {
+func TestSSELateSubscriberResumesFromOwnPosition(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	old := r.listen("c1/events", bearer("alice")) // keeps the topic: it knows nothing of what the next one has
+	old := r.openSSE("c1/events", bearer("alice")) // keeps the topic: it knows nothing of what the next one has
 	for i, category := range []string{"engine", "tool", "info"} {
 		r.store("c1", category, strconv.Itoa(i+1))
 		old.expect(strconv.Itoa(i + 1))
 	}
 	for range 5 {
-		l := r.listen("c1/events", bearer("alice"))
+		l := r.openSSE("c1/events", bearer("alice"))
 		r.store("c1", "info", "seen")
 		id := l.expect("seen").id
 		l.close()
 		testkit.Eventually(t, "one listens", func() bool { return r.gateway.Stats().Sockets == 1 })
 		r.store("c1", "engine", "missed")
-		l = r.listen("c1/events", bearer("alice"), "Last-Event-ID: "+id)
+		l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 		l.expect("missed")
 		l.close()
 		testkit.Eventually(t, "one listens", func() bool { return r.gateway.Stats().Sockets == 1 })

@@ -30,45 +30,45 @@ type event struct {
 }
 
 // listener is a client of a stream of events.
-type listener struct {
-	t       testing.TB
-	resp    *http.Response
-	events  chan event // closed at the end of the stream
-	opening event      // the first block
+type sseClient struct {
+	t          testing.TB
+	resp       *http.Response
+	events     chan event // closed at the end of the stream
+	firstBlock event      // the first block
 }
 
 // get asks for what stands below /v1/conversations/; fields are of the header.
-func (r *rig) get(path string, fields ...string) *http.Response {
+func (r *fixture) get(path string, fields ...string) *http.Response {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.base()+"/v1/conversations/"+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, r.baseURL()+"/v1/conversations/"+path, nil)
 	testkit.Must(r.t, err)
 	for _, f := range fields {
 		name, value, _ := strings.Cut(f, ": ")
 		req.Header.Add(name, value)
 	}
-	begun := time.AfterFunc(testkit.WaitLimit, cancel)
+	timer := time.AfterFunc(testkit.WaitLimit, cancel)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Do(req)
 	testkit.Must(r.t, err)
-	begun.Stop()
+	timer.Stop()
 	r.t.Cleanup(func() { cancel(); _ = resp.Body.Close() })
 	return resp
 }
 
-func (r *rig) base() string { return "http" + strings.TrimPrefix(r.url, "ws") }
+func (r *fixture) baseURL() string { return "http" + strings.TrimPrefix(r.url, "ws") }
 
 func bearer(token string) string { return "Authorization: Bearer " + token }
 
 // listen opens a stream that must be there.
-func (r *rig) listen(path string, fields ...string) *listener {
+func (r *fixture) openSSE(path string, fields ...string) *sseClient {
 	r.t.Helper()
 	resp := r.get(path, fields...)
 	if resp.StatusCode != http.StatusOK {
 		body, _ := io.ReadAll(resp.Body)
 		r.t.Fatalf("%s: %s %s", path, resp.Status, body)
 	}
-	l := &listener{t: r.t, resp: resp, events: make(chan event, 10_000)}
+	l := &sseClient{t: r.t, resp: resp, events: make(chan event, 10_000)}
 	go func() { // ends with the stream
 		defer close(l.events)
 		in := bufio.NewReader(resp.Body)
@@ -80,8 +80,8 @@ func (r *rig) listen(path string, fields ...string) *listener {
 			l.events <- e
 		}
 	}()
-	if l.opening = l.next(); l.opening.retry == "" || l.opening.name != "" {
-		r.t.Fatalf("the first thing is %+v, want how long to wait", l.opening)
+	if l.firstBlock = l.next(); l.firstBlock.retry == "" || l.firstBlock.name != "" {
+		r.t.Fatalf("the first thing is %+v, want how long to wait", l.firstBlock)
 	}
 	return l
 }
@@ -125,7 +125,7 @@ func readEvent(in *bufio.Reader) (e event, err error) {
 }
 
 // next is the next event or comment; the zero event at the end of the stream.
-func (l *listener) next() event {
+func (l *sseClient) next() event {
 	l.t.Helper()
 	select {
 	case e := <-l.events:
@@ -137,7 +137,7 @@ func (l *listener) next() event {
 }
 
 // expect reads one status with the text.
-func (l *listener) expect(text string) event {
+func (l *sseClient) expect(text string) event {
 	l.t.Helper()
 	e := l.next()
 	var m struct{ Text string }
@@ -148,10 +148,10 @@ func (l *listener) expect(text string) event {
 }
 
 // expectEnd reads the last event and the end behind it.
-func (l *listener) expectEnd(code, errCode int, text string) event {
+func (l *sseClient) expectEnd(code, errCode int, text string) event {
 	l.t.Helper()
 	e := l.next()
-	checkWire(l.t, e.data, code, errCode, text)
+	checkErrorBody(l.t, e.data, code, errCode, text)
 	if e.name != "error" || e.retry == "" {
 		l.t.Fatalf("the last event is %+v", e)
 	}
@@ -161,9 +161,9 @@ func (l *listener) expectEnd(code, errCode int, text string) event {
 	return e
 }
 
-func (l *listener) close() { _ = l.resp.Body.Close() }
+func (l *sseClient) close() { _ = l.resp.Body.Close() }
 
-func checkWire(t testing.TB, body string, code, errCode int, text string) {
+func checkErrorBody(t testing.TB, body string, code, errCode int, text string) {
 	t.Helper()
 	var refused struct{ Error status.Error }
 	if err := json.Unmarshal([]byte(body), &refused); err != nil {
@@ -175,7 +175,7 @@ func checkWire(t testing.TB, body string, code, errCode int, text string) {
 }
 
 // mustRefuseHTTP holds that a request is refused, and returns the answer.
-func (r *rig) mustRefuseHTTP(path string, code, errCode int, text string, fields ...string) *http.Response {
+func (r *fixture) mustRefuseHTTP(path string, code, errCode int, text string, fields ...string) *http.Response {
 	r.t.Helper()
 	resp := r.get(path, fields...)
 	body, err := io.ReadAll(resp.Body)
@@ -183,15 +183,15 @@ func (r *rig) mustRefuseHTTP(path string, code, errCode int, text string, fields
 	if resp.StatusCode != code || resp.Header.Get("Content-Type") != "application/json" || resp.Header.Get("Cache-Control") != "no-store" {
 		r.t.Fatalf("%s: %s %v %s, want %d", path, resp.Status, resp.Header, body, code)
 	}
-	checkWire(r.t, string(body), code, errCode, text)
+	checkErrorBody(r.t, string(body), code, errCode, text)
 	return resp
 }
 
-func TestStatusesArriveAsEvents(t *testing.T) {
+func TestSSEDeliversStatusesAsEvents(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	l := r.listen("c1/events", bearer("alice"))
+	l := r.openSSE("c1/events", bearer("alice"))
 	for name, want := range map[string]string{
 		"Content-Type": "text/event-stream", "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no",
 		"X-Content-Type-Options": "nosniff", "Vary": "Origin", "Access-Control-Allow-Origin": "",
@@ -215,25 +215,25 @@ func TestStatusesArriveAsEvents(t *testing.T) {
 	}
 }
 
-func TestEverythingAfterTheHeadArrives(t *testing.T) {
+func TestSSEDeliversEverythingAfterResponseHeaders(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for i := range 20 {
-		l := r.listen("c1/events", bearer("alice"))
+		l := r.openSSE("c1/events", bearer("alice"))
 		r.store("c1", "engine", strconv.Itoa(i))
 		l.expect(strconv.Itoa(i))
 		l.close()
 	}
 }
 
-func TestCategoriesAreFilteredAndCounted(t *testing.T) {
+func TestSSECategoriesAreFilteredAndCounted(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 6}}}})
+	r := newFixture(t, gateway.Options{Limits: limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 6}}}})
 	r.members.set("c1", "alice", true)
-	two := r.listen("c1/events?categories=engine,tool,engine", bearer("alice"))
-	one := r.listen("c1/events?categories=tool", bearer("alice"))
-	all := r.listen("c1/events", bearer("alice"))
+	two := r.openSSE("c1/events?categories=engine,tool,engine", bearer("alice"))
+	one := r.openSSE("c1/events?categories=tool", bearer("alice"))
+	all := r.openSSE("c1/events", bearer("alice"))
 	for _, category := range []string{"engine", "info", "tool"} {
 		r.store("c1", category, category)
 		all.expect(category)
@@ -265,35 +265,35 @@ func TestCategoriesAreFilteredAndCounted(t *testing.T) {
 		t.Errorf("c1 is used so: %+v", use)
 	}
 	r.mustRefuseHTTP("c1/events?categories=a,b,c,d,e,f,g", 400, 20205, "a stream may have 6 categories: name fewer", bearer("alice"))
-	r.listen("c1/events?categories=a,b,c,d,e,f", bearer("alice"))
+	r.openSSE("c1/events?categories=a,b,c,d,e,f", bearer("alice"))
 }
 
-func TestAStreamIsAConnectionForPresence(t *testing.T) {
+func TestSSEStreamJoinsAndLeavesPresence(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	l := r.listen("c1/events?categories=engine,tool", bearer("alice"))
-	if got := r.attendance.all(); got != "join c1 alice 1" {
+	l := r.openSSE("c1/events?categories=engine,tool", bearer("alice"))
+	if got := r.presence.all(); got != "join c1 alice 1" {
 		t.Fatalf("presence heard %s", got)
 	}
 	l.close()
-	testkit.Eventually(t, "the end is a leave", func() bool { return r.attendance.all() == "join c1 alice 1, leave c1 alice 1" })
+	testkit.Eventually(t, "the end is a leave", func() bool { return r.presence.all() == "join c1 alice 1, leave c1 alice 1" })
 	if r.gateway.Stats().Sockets != 0 || r.fanout.Stats().Topics != 0 {
 		testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Stats().Sockets == 0 && r.fanout.Stats().Topics == 0 })
 	}
-	if held := r.gateway.Held(); held != (gateway.Held{}) {
-		t.Fatalf("%+v is held", held)
+	if usage := r.gateway.Held(); usage != (gateway.Held{}) {
+		t.Fatalf("%+v is held", usage)
 	}
 }
 
-func TestTheTokenComesByHeaderOrCookieAndNeverByTheURL(t *testing.T) {
+func TestSSEAcceptsTokenInHeaderOrCookieOnly(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TokenCookie: "app"})
+	r := newFixture(t, gateway.Options{TokenCookie: "app"})
 	r.members.set("c1", "alice", true)
-	r.listen("c1/events", bearer("alice"))
-	r.listen("c1/events", "Authorization: bearer  alice")
-	r.listen("c1/events", "Cookie: app=alice")
-	r.listen("c1/events", "Cookie: app=alice", "Authorization: Basic YTpi")
+	r.openSSE("c1/events", bearer("alice"))
+	r.openSSE("c1/events", "Authorization: bearer  alice")
+	r.openSSE("c1/events", "Cookie: app=alice")
+	r.openSSE("c1/events", "Cookie: app=alice", "Authorization: Basic YTpi")
 	if calls := r.callout.count(); calls > 2 {
 		t.Errorf("%d callouts: they share a grant", calls)
 	}
@@ -317,12 +317,12 @@ func TestTheTokenComesByHeaderOrCookieAndNeverByTheURL(t *testing.T) {
 	}
 }
 
-func TestAStrangersConversationLooksLikeOneThatIsNotThere(t *testing.T) {
+func TestSSEForbiddenAndMissingConversationsLookIdentical(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("bobs", "bob", true)
 	r.members.set("mine", "alice", true)
-	r.listen("mine/events", bearer("alice")) // the grant is there already
+	r.openSSE("mine/events", bearer("alice")) // the grant is there already
 	answer := func(c string) string {
 		resp := r.get(c+"/events", bearer("alice"))
 		body, err := io.ReadAll(resp.Body)
@@ -336,11 +336,11 @@ func TestAStrangersConversationLooksLikeOneThatIsNotThere(t *testing.T) {
 	}
 }
 
-func TestWhatIsPassingSaysWhenToComeBack(t *testing.T) {
+func TestSSETransientErrorsSetRetryAfter(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	passing := func(code, errCode int, text string) {
+	expectTransient := func(code, errCode int, text string) {
 		t.Helper()
 		resp := r.mustRefuseHTTP("c1/events", code, errCode, text, bearer("alice"))
 		if n, err := strconv.Atoi(resp.Header.Get("Retry-After")); err != nil || n < 1 {
@@ -350,15 +350,15 @@ func TestWhatIsPassingSaysWhenToComeBack(t *testing.T) {
 	r.members.mu.Lock()
 	r.members.err = fmt.Errorf("no directory")
 	r.members.mu.Unlock()
-	passing(503, 20030, "not available just now")
+	expectTransient(503, 20030, "not available just now")
 	r.members.mu.Lock()
 	r.members.err = nil
 	r.members.mu.Unlock()
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.deny = func(string) *session.Denial { return &session.Denial{Reason: "busy"} }
 	})
-	passing(503, 20030, "not available just now")
-	r.callout.set(func(c *callout) {
+	expectTransient(503, 20030, "not available just now")
+	r.callout.set(func(c *fakeCallout) {
 		c.deny = func(string) *session.Denial { return &session.Denial{Reason: "token expired", Final: true} }
 	})
 	resp := r.mustRefuseHTTP("c1/events", 401, 20201, "token expired", bearer("bob"))
@@ -367,15 +367,15 @@ func TestWhatIsPassingSaysWhenToComeBack(t *testing.T) {
 	}
 }
 
-func TestPagesOfOtherOriginsAreAskedByCORS(t *testing.T) {
+func TestSSECORS(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{TokenCookie: "app", AllowedOrigins: []string{"https://app.example.com"}})
+	r := newFixture(t, gateway.Options{TokenCookie: "app", AllowedOrigins: []string{"https://app.example.com"}})
 	r.members.set("c1", "alice", true)
-	own := r.listen("c1/events", "Cookie: app=alice", "Origin: "+r.base())
-	if got := own.resp.Header.Get("Access-Control-Allow-Origin"); got != r.base() {
+	own := r.openSSE("c1/events", "Cookie: app=alice", "Origin: "+r.baseURL())
+	if got := own.resp.Header.Get("Access-Control-Allow-Origin"); got != r.baseURL() {
 		t.Errorf("its own origin: %q", got)
 	}
-	allowed := r.listen("c1/events", "Cookie: app=alice", "Origin: https://app.example.com")
+	allowed := r.openSSE("c1/events", "Cookie: app=alice", "Origin: https://app.example.com")
 	for name, want := range map[string]string{
 		"Access-Control-Allow-Origin": "https://app.example.com", "Access-Control-Allow-Credentials": "true", "Vary": "Origin",
 	} {
@@ -388,29 +388,29 @@ func TestPagesOfOtherOriginsAreAskedByCORS(t *testing.T) {
 	if h := foreign.Header; h.Get("Access-Control-Allow-Origin") != "*" || h.Get("Access-Control-Allow-Credentials") != "" {
 		t.Errorf("a foreign page is to read why it is refused, without a cookie: %v", h)
 	}
-	for site, let := range map[string]bool{"same-origin": true, "none": true, "cross-site": false, "same-site": false} {
+	for site, wantAllowed := range map[string]bool{"same-origin": true, "none": true, "cross-site": false, "same-site": false} {
 		resp := r.get("c1/events", "Cookie: app=alice", "Sec-Fetch-Site: "+site)
-		if (resp.StatusCode == 200) != let || !let && resp.StatusCode != 403 {
+		if (resp.StatusCode == 200) != wantAllowed || !wantAllowed && resp.StatusCode != 403 {
 			t.Errorf("without an origin, from %s: %s", site, resp.Status)
 		}
 	}
 }
 
-func TestAnyOriginMayReadWithATokenOfItsOwn(t *testing.T) {
+func TestSSEWildcardOriginAllowsBearerTokenOnly(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{AllowedOrigins: []string{"*"}})
+	r := newFixture(t, gateway.Options{AllowedOrigins: []string{"*"}})
 	r.members.set("c1", "alice", true)
-	any := r.listen("c1/events", bearer("alice"), "Origin: https://else.example.com")
+	any := r.openSSE("c1/events", bearer("alice"), "Origin: https://else.example.com")
 	if h := any.resp.Header; h.Get("Access-Control-Allow-Origin") != "https://else.example.com" || h.Get("Access-Control-Allow-Credentials") != "" {
 		t.Errorf("anybody gets %v", h)
 	}
 }
 
-func TestABrowserMayAskWhatItMaySend(t *testing.T) {
+func TestSSEPreflight(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{AllowedOrigins: []string{"https://app.example.com"}})
+	r := newFixture(t, gateway.Options{AllowedOrigins: []string{"https://app.example.com"}})
 	ask := func(method, origin string) *http.Response {
-		req, err := http.NewRequestWithContext(t.Context(), method, r.base()+"/v1/conversations/c1/events", nil)
+		req, err := http.NewRequestWithContext(t.Context(), method, r.baseURL()+"/v1/conversations/c1/events", nil)
 		testkit.Must(t, err)
 		req.Header.Set("Origin", origin)
 		req.Header.Set("Access-Control-Request-Method", "GET")
@@ -436,9 +436,9 @@ func TestABrowserMayAskWhatItMaySend(t *testing.T) {
 	}
 }
 
-func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
+func TestSSEInvalidRequestErrors(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	for path, text := range map[string]string{
 		"c1/events?categorys=engine":                           `unknown parameter \"categorys\": valid parameters are categories, last_event_id, snapshot`,
@@ -470,13 +470,13 @@ func TestARequestThatMakesNoSenseIsToldWhy(t *testing.T) {
 	}
 }
 
-func TestLimitsOnStreamsAreExact(t *testing.T) {
+func TestSSELimitsAreExact(t *testing.T) {
 	t.Parallel()
 	t.Run("connections of a user", func(t *testing.T) {
-		r := newRig(t, gateway.Options{Limits: limit.Options{ConnectionsPerUser: limit.Rule{Value: 2}}})
+		r := newFixture(t, gateway.Options{Limits: limit.Options{ConnectionsPerUser: limit.Rule{Value: 2}}})
 		r.members.set("c1", "alice", true)
 		r.login("alice")
-		second := r.listen("c1/events", bearer("alice"))
+		second := r.openSSE("c1/events", bearer("alice"))
 		resp := r.mustRefuseHTTP("c1/events", 429, 20206, "this user has 2 connections", bearer("alice"))
 		if resp.Header.Get("Retry-After") != "5" {
 			t.Errorf("Retry-After %q", resp.Header.Get("Retry-After"))
@@ -485,15 +485,15 @@ func TestLimitsOnStreamsAreExact(t *testing.T) {
 		testkit.Eventually(t, "room", func() bool { return r.get("c1/events", bearer("alice")).StatusCode == 200 })
 	})
 	t.Run("connections of an address", func(t *testing.T) {
-		r := newRig(t, gateway.Options{Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 2}}})
+		r := newFixture(t, gateway.Options{Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 2}}})
 		r.members.set("c1", "alice", true)
 		r.login("alice")
-		r.listen("c1/events", bearer("alice"))
+		r.openSSE("c1/events", bearer("alice"))
 		r.mustRefuseHTTP("c1/events", 429, 20206, "this address has 2 connections", bearer("alice"))
 	})
 	t.Run("failed logins", func(t *testing.T) {
-		r := newRig(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 2}}})
-		r.callout.set(func(c *callout) {
+		r := newFixture(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 2}}})
+		r.callout.set(func(c *fakeCallout) {
 			c.deny = func(string) *session.Denial { return &session.Denial{Reason: "no", Final: true, BadToken: true} }
 		})
 		for range 2 {
@@ -502,23 +502,23 @@ func TestLimitsOnStreamsAreExact(t *testing.T) {
 		r.mustRefuseHTTP("c1/events", 429, 20206, "2 failed logins from this address", bearer("mallory"))
 	})
 	t.Run("categories per conversation; a stream is a connection's first change, which is free", func(t *testing.T) {
-		r := newRig(t, gateway.Options{Limits: limit.Options{
+		r := newFixture(t, gateway.Options{Limits: limit.Options{
 			SubscriptionChanges: limit.Rule{Value: 1}, MeterRules: limit.MeterRules{CategoriesPerConversation: limit.Rule{Value: 2}},
 		}})
 		r.members.set("c1", "alice", true)
 		for _, categories := range []string{"engine,tool", "error,info", "progress"} {
-			r.listen("c1/events?categories="+categories, bearer("alice"))
+			r.openSSE("c1/events?categories="+categories, bearer("alice"))
 		}
 		r.mustRefuseHTTP("c1/events?categories=engine,tool,info", 400, 20205, "a stream may have 2 categories", bearer("alice"))
 	})
 }
 
 // TestStressLostAccessEndsWithinASecond measures how soon the stream ends.
-func TestLostAccessEndsTheStreamInWords(t *testing.T) {
-	r := newRig(t, gateway.Options{})
+func TestSSEAccessLossSendsErrorEvent(t *testing.T) {
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
-	one, two, other := r.listen("c1/events", bearer("alice")), r.listen("c1/events?categories=engine,tool", bearer("alice")), r.listen("c2/events", bearer("alice"))
+	one, two, other := r.openSSE("c1/events", bearer("alice")), r.openSSE("c1/events?categories=engine,tool", bearer("alice")), r.openSSE("c2/events", bearer("alice"))
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
 	one.expectEnd(404, 20102, `your access to conversation "c1" has ended`)
@@ -528,33 +528,33 @@ func TestLostAccessEndsTheStreamInWords(t *testing.T) {
 	r.mustRefuseHTTP("c1/events", 404, 20102, "not found or not yours", bearer("alice"))
 }
 
-func TestAStreamEndsWithItsGrant(t *testing.T) {
+func TestSSEEndsWhenGrantExpires(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.lifetime = shortLife })
-	r.listen("c1/events", bearer("alice")).expectEnd(401, 20202, "grant expired: reconnect with a fresh token")
+	r.callout.set(func(c *fakeCallout) { c.lifetime = shortLifetime })
+	r.openSSE("c1/events", bearer("alice")).expectEnd(401, 20202, "grant expired: reconnect with a fresh token")
 }
 
-func TestAKickEndsStreams(t *testing.T) {
+func TestKickEndsSSEStreams(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	l := r.listen("c1/events", bearer("alice"))
+	l := r.openSSE("c1/events", bearer("alice"))
 	if n := r.gateway.Kick("alice", "go home", "operator"); n != 1 {
 		t.Fatalf("%d connections were kicked", n)
 	}
 	l.expectEnd(503, 20207, "go home")
 }
 
-func TestAKickReachesAStreamThatHasNotBegun(t *testing.T) {
+func TestKickEndsSSEStreamBeforeResponseStarts(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	joins, hold := make(chan struct{}), make(chan struct{})
 	calls := 0
-	r.callout.set(func(c *callout) {
-		c.around = func() func() {
+	r.callout.set(func(c *fakeCallout) {
+		c.onDecide = func() func() {
 			if calls++; calls == 2 { // the join, after the login
 				close(joins)
 				<-hold
@@ -575,19 +575,19 @@ func TestAKickReachesAStreamThatHasNotBegun(t *testing.T) {
 	if resp.StatusCode != 503 {
 		t.Fatalf("%s %s", resp.Status, body)
 	}
-	checkWire(t, string(body), 503, 20207, "go home")
+	checkErrorBody(t, string(body), 503, 20207, "go home")
 }
 
-func TestStopEndsStreamsWithAHint(t *testing.T) {
+func TestStopEndsSSEStreamsWithRetryHint(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	a, b := r.listen("c1/events", bearer("alice")), r.listen("c1/events", bearer("alice"))
+	a, b := r.openSSE("c1/events", bearer("alice")), r.openSSE("c1/events", bearer("alice"))
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- r.gateway.Stop(ctx) }()
-	for _, l := range []*listener{a, b} {
+	for _, l := range []*sseClient{a, b} {
 		e := l.expectEnd(503, 20030, "server is stopping: reconnect")
 		if n, err := strconv.Atoi(e.retry); err != nil || n < 1000 || n >= 3000 {
 			t.Errorf("retry is %q, want 1 to 3 s", e.retry)
@@ -600,10 +600,10 @@ func TestStopEndsStreamsWithAHint(t *testing.T) {
 	}
 }
 
-func TestAnIdleStreamHasAHeartbeat(t *testing.T) {
-	r := newRig(t, gateway.Options{PingInterval: 50 * time.Millisecond})
+func TestSSESendsHeartbeatWhenIdle(t *testing.T) {
+	r := newFixture(t, gateway.Options{PingInterval: 50 * time.Millisecond})
 	r.members.set("c1", "alice", true)
-	l := r.listen("c1/events", bearer("alice"))
+	l := r.openSSE("c1/events", bearer("alice"))
 	begin := time.Now()
 	for range 3 {
 		if e := l.next(); e != (event{comment: ":"}) {
@@ -618,7 +618,7 @@ func TestAnIdleStreamHasAHeartbeat(t *testing.T) {
 }
 
 // rawStream asks by hand, so that the test sees the bytes and decides what to read.
-func (r *rig) rawStream(request string) net.Conn {
+func (r *fixture) rawStream(request string) net.Conn {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
 	testkit.Must(r.t, err)
@@ -628,9 +628,9 @@ func (r *rig) rawStream(request string) net.Conn {
 	return conn
 }
 
-func TestWhoSendsIntoAStreamIsShownOut(t *testing.T) {
+func TestSSEClientInputClosesStream(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
 	in := bufio.NewReader(conn)
@@ -648,9 +648,9 @@ func TestWhoSendsIntoAStreamIsShownOut(t *testing.T) {
 	}
 }
 
-func TestAnOldClientIsServed(t *testing.T) {
+func TestSSEServesHTTP10Client(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	conn := r.rawStream("GET /v1/conversations/c1/events HTTP/1.0\r\nAuthorization: Bearer alice\r\n\r\n")
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -670,9 +670,9 @@ func TestAnOldClientIsServed(t *testing.T) {
 // unhijackable is what HTTP/2 gives: an answer whose connection is others' too.
 type unhijackable struct{ http.ResponseWriter }
 
-func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
+func TestSSEWithoutHijackerReturns505(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	server := newHTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		r.gateway.API().ServeHTTP(unhijackable{w}, req)
 	}))
@@ -683,17 +683,17 @@ func TestWhatCannotBeServedIsSaidInWords(t *testing.T) {
 	if resp.StatusCode != 505 {
 		t.Fatalf("%s %s", resp.Status, body)
 	}
-	checkWire(t, string(body), 505, 20101, "use HTTP/1.1")
+	checkErrorBody(t, string(body), 505, 20101, "use HTTP/1.1")
 }
 
-func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {
+func TestSSESlowClientIsClosedWithoutAffectingOthers(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxQueueBytes: 80 << 10})
+	r := newFixture(t, gateway.Options{MaxQueueBytes: 80 << 10})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
 	testkit.Must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
-	quick := r.listen("c1/events", bearer("bob"))
+	quick := r.openSSE("c1/events", bearer("bob"))
 	testkit.Eventually(t, "both are there", func() bool { return r.gateway.ConversationUse("c1").Connections == 2 })
 	text := strings.Repeat("x", 32<<10)
 	testkit.Eventually(t, "the slow one is closed", func() bool {
@@ -704,9 +704,9 @@ func TestASlowStreamIsClosedAndTheOthersGoOn(t *testing.T) {
 	testkit.Eventually(t, "it is gone", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
 }
 
-func TestASlowStreamIsSparedWhatIsLow(t *testing.T) {
+func TestSSEDropsLowPriorityForSlowClient(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{MaxQueueBytes: 256 << 10})
+	r := newFixture(t, gateway.Options{MaxQueueBytes: 256 << 10})
 	r.members.set("c1", "alice", true)
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
 	testkit.Must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
@@ -725,20 +725,20 @@ func TestASlowStreamIsSparedWhatIsLow(t *testing.T) {
 	})
 }
 
-func TestAGrantOfSingleCategoriesIsAllThatAStreamGets(t *testing.T) {
+func TestSSEDeliversOnlyGrantedCategories(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) {
 			if claims.Sub.Allow.Contains("status.c1.*") {
 				claims.Sub.Allow = jwt.StringList{"_INBOX.>", "status.c1.engine", "status.c1.info"}
 			}
 		}
 	})
-	l := r.listen("c1/events", bearer("alice"))
+	l := r.openSSE("c1/events", bearer("alice"))
 	r.mustRefuseHTTP("c1/events?categories=engine,tool", 403, 20204, "the login does not cover it", bearer("alice"))
-	named := r.listen("c1/events?categories=info", bearer("alice"))
+	named := r.openSSE("c1/events?categories=info", bearer("alice"))
 	for _, category := range []string{"engine", "tool", "info"} {
 		r.store("c1", category, category)
 	}
@@ -747,14 +747,14 @@ func TestAGrantOfSingleCategoriesIsAllThatAStreamGets(t *testing.T) {
 	named.expect("info")
 }
 
-func TestADeniedCategoryIsLeftOut(t *testing.T) {
+func TestSSEOmitsDeniedCategory(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.grant = func(_ string, claims *jwt.UserClaims) { claims.Sub.Deny.Add("status.*.tool") }
 	})
-	l := r.listen("c1/events", bearer("alice"))
+	l := r.openSSE("c1/events", bearer("alice"))
 	for _, category := range []string{"engine", "tool", "info"} {
 		r.store("c1", category, category)
 	}
@@ -762,15 +762,15 @@ func TestADeniedCategoryIsLeftOut(t *testing.T) {
 	l.expect("info")
 }
 
-func TestRefusalsOfStreamsLeaveOneRecordEach(t *testing.T) {
+func TestSSERejectionsAreAuditedOnce(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{Limits: limit.Options{
+	r := newFixture(t, gateway.Options{Limits: limit.Options{
 		MeterRules:         limit.MeterRules{Categories: limit.Rule{Value: 6}},
 		ConnectionsPerUser: limit.Rule{Value: 2},
 	}})
 	r.members.set("c1", "alice", true)
 	token := bearer("alice/secret-token")
-	r.callout.set(func(c *callout) {
+	r.callout.set(func(c *fakeCallout) {
 		c.deny = func(user string) *session.Denial {
 			if user == "mallory" {
 				return &session.Denial{Reason: "token expired", Final: true, User: "mallory"}
@@ -785,8 +785,8 @@ func TestRefusalsOfStreamsLeaveOneRecordEach(t *testing.T) {
 	r.mustRefuseHTTP("c1/events?categories=a,b,c,d,e,f,g", 400, 20205, "", token)
 	r.mustRefuseHTTP("c1/events?secret-token", 400, 20101, "", token) // no denial
 	testkit.Eventually(t, "what was refused holds no place", func() bool { return r.gateway.Stats().Sockets == 0 })
-	one := r.listen("c1/events?categories=engine", token)
-	two := r.listen("c1/events?categories=tool", token)
+	one := r.openSSE("c1/events?categories=engine", token)
+	two := r.openSSE("c1/events?categories=tool", token)
 	r.mustRefuseHTTP("c1/events", 429, 20206, "", token)
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
@@ -794,7 +794,7 @@ func TestRefusalsOfStreamsLeaveOneRecordEach(t *testing.T) {
 	two.expectEnd(404, 20102, "")
 
 	got := map[string]int{}
-	for _, rec := range r.records() {
+	for _, rec := range r.auditRecords() {
 		got[fmt.Sprintf("%s|%s|%s|%s|%d", rec.Kind, rec.User, rec.Subject, rec.Limit, rec.Code)] += rec.Count
 		if all, _ := json.Marshal(rec); strings.Contains(string(all), "secret") || strings.Contains(string(all), "Violation") {
 			t.Errorf("a record: %s", all)

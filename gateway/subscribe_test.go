@@ -13,9 +13,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestSubIsTheJoin(t *testing.T) {
+func TestSubJoinsConversation(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -29,9 +29,9 @@ func TestSubIsTheJoin(t *testing.T) {
 	}
 }
 
-func TestDeliveredHeadersAreWhatABrowserNeeds(t *testing.T) {
+func TestDeliveryOmitsInternalHeaders(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.dial()
 	b.connect(map[string]any{"auth_token": "alice", "headers": true})
@@ -45,16 +45,16 @@ func TestDeliveredHeadersAreWhatABrowserNeeds(t *testing.T) {
 			t.Errorf("no %q in %q", want, got)
 		}
 	}
-	for _, leave := range []string{"Nats-Stream", "Nats-Subject", "Nats-Time-Stamp"} {
-		if strings.Contains(got, leave) {
-			t.Errorf("%q in %q", leave, got)
+	for _, omitted := range []string{"Nats-Stream", "Nats-Subject", "Nats-Time-Stamp"} {
+		if strings.Contains(got, omitted) {
+			t.Errorf("%q in %q", omitted, got)
 		}
 	}
 }
 
-func TestRefusedSubsNameTheSubscriptionAndLeaveTheRest(t *testing.T) {
+func TestRejectedSubNamesSubjectAndKeepsOthers(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "bob", true)
 	b := r.login("alice")
@@ -71,7 +71,7 @@ func TestRefusedSubsNameTheSubscriptionAndLeaveTheRest(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			b.send("SUB " + tt.sub)
-			if got := b.line(); got != tt.want {
+			if got := b.readLine(); got != tt.want {
 				t.Fatalf("got  %s\nwant %s", got, tt.want)
 			}
 		})
@@ -83,9 +83,9 @@ func TestRefusedSubsNameTheSubscriptionAndLeaveTheRest(t *testing.T) {
 	}
 }
 
-func TestUnsubStopsAtOnceAndAfterItsMaximum(t *testing.T) {
+func TestUnsubImmediatelyAndWithMaximum(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -105,9 +105,9 @@ func TestUnsubStopsAtOnceAndAfterItsMaximum(t *testing.T) {
 	testkit.Eventually(t, "no topic is left", func() bool { return r.fanout.Stats().Topics == 0 })
 }
 
-func TestASidIsTakenOnce(t *testing.T) {
+func TestDuplicateSIDIsIgnored(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -117,11 +117,11 @@ func TestASidIsTakenOnce(t *testing.T) {
 	b.expectMsg("status.c1.engine 1")
 }
 
-func TestSubscriptionsAreBoundedByTheGrant(t *testing.T) {
+func TestGrantLimitsSubscriptions(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *callout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 2 } })
+	r.callout.set(func(c *fakeCallout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 2 } })
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
 	b.sub("_INBOX.a.*", "2")
@@ -133,29 +133,29 @@ func TestSubscriptionsAreBoundedByTheGrant(t *testing.T) {
 
 // One user had the same subscription 64 times on each of 45 connections: a status to them took
 // so long that everybody else's came seconds later.
-func TestOneUsersCopiesOfASubscriptionAreBoundedOnAllConnections(t *testing.T) {
+func TestDuplicateSubscriptionsAreLimitedPerUser(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
-	r.callout.set(func(c *callout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 3 } })
+	r.callout.set(func(c *fakeCallout) { c.grant = func(_ string, claims *jwt.UserClaims) { claims.Subs = 3 } })
 	first := r.login("alice/1")
-	for _, b := range []*browser{first, r.login("alice/2"), r.login("alice/3")} {
+	for _, b := range []*testClient{first, r.login("alice/2"), r.login("alice/3")} {
 		b.sub("status.c1.*", "1")
 		b.sub("status.c1.*", "2")
 		b.sub("status.c1.>", "3") // the same
 	}
 	b, other := r.login("alice/4"), r.login("bob")
 	b.sub("status.c1.engine", "1") // its first one is none
-	copies := func() string {
+	subscribeDuplicate := func() string {
 		b.send("SUB status.c1.engine 2", "PING")
-		line := b.line()
+		line := b.readLine()
 		if line != "PONG" {
 			b.expect("PONG")
 		}
 		return line
 	}
-	if got, want := copies(), `-ERR 'Permissions Violation for Subscription to "status.c1.engine": your connections have 6 duplicate subscriptions`; !strings.HasPrefix(got, want) {
+	if got, want := subscribeDuplicate(), `-ERR 'Permissions Violation for Subscription to "status.c1.engine": your connections have 6 duplicate subscriptions`; !strings.HasPrefix(got, want) {
 		t.Errorf("one more: %q, want %q", got, want)
 	}
 	other.sub("status.c1.*", "1")
@@ -166,16 +166,16 @@ func TestOneUsersCopiesOfASubscriptionAreBoundedOnAllConnections(t *testing.T) {
 	b.sub("status.c1.engine", "2")
 	b = r.login("alice/5")
 	b.sub("status.c1.engine", "1")
-	if copies() == "PONG" {
+	if subscribeDuplicate() == "PONG" {
 		t.Error("there is room for one only")
 	}
 	testkit.Must(t, first.conn.Close())
-	testkit.Eventually(t, "the copies of a connection end with it", func() bool { return copies() == "PONG" })
+	testkit.Eventually(t, "the copies of a connection end with it", func() bool { return subscribeDuplicate() == "PONG" })
 }
 
-func TestLostAccessEndsItsSubscriptionsAndNothingElse(t *testing.T) {
+func TestAccessLossEndsOnlyAffectedSubscriptions(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	b, second := r.login("alice"), r.login("alice")
@@ -197,15 +197,15 @@ func TestLostAccessEndsItsSubscriptionsAndNothingElse(t *testing.T) {
 	b.sub("status.c1.engine", "4")
 }
 
-func TestLostAccessEndsThoughNoNewGrantIsToBeHad(t *testing.T) {
+func TestAccessLossAppliesWhileCalloutIsDown(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
 	b.sub("status.c2.engine", "2")
-	r.callout.set(func(c *callout) { c.deny = func(string) *session.Denial { return &session.Denial{Reason: "down"} } })
+	r.callout.set(func(c *fakeCallout) { c.deny = func(string) *session.Denial { return &session.Denial{Reason: "down"} } })
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.engine": your access to conversation "c1" has ended'`)
@@ -214,9 +214,9 @@ func TestLostAccessEndsThoughNoNewGrantIsToBeHad(t *testing.T) {
 	b.expectMsg("status.c2.engine 2")
 }
 
-func TestAGrantWithoutASocketIsForgottenWhenAccessChanges(t *testing.T) {
+func TestAccessChangeDropsIdleGrant(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
@@ -225,29 +225,29 @@ func TestAGrantWithoutASocketIsForgottenWhenAccessChanges(t *testing.T) {
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
 	testkit.Eventually(t, "the grant is gone", func() bool { return r.gateway.Stats().Credentials == 0 })
-	again := r.login("alice")
-	again.send("SUB status.c1.engine 1")
-	again.expect("-ERR")
+	reconnected := r.login("alice")
+	reconnected.send("SUB status.c1.engine 1")
+	reconnected.expect("-ERR")
 }
 
-func TestAMemberThatReachesItsMaximumTakesNothingFromItsQueueGroup(t *testing.T) {
+func TestQueueGroupLosesNothingWhenMemberAutoUnsubscribes(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
 	b.send("SUB status.c1.engine q 1", "PING")
 	b.expect("PONG")
-	const each, rounds = 30, 3
+	const perRound, rounds = 30, 3
 	for n := range rounds {
 		sid := fmt.Sprint(n)
 		a.send("SUB status.c1.* q "+sid, "UNSUB "+sid+" 2", "PING")
 		a.expect("PONG")
-		for i := range each { // nats-server gives about half of them to each pattern
+		for i := range perRound { // nats-server gives about half of them to each pattern
 			r.store("c1", "engine", fmt.Sprint(i))
 		}
 		a.expectMsg("status.c1.engine " + sid)
 		a.expectMsg("status.c1.engine " + sid)
-		for range each - 2 {
+		for range perRound - 2 {
 			b.expectMsg("status.c1.engine 1")
 		}
 	}
@@ -255,9 +255,9 @@ func TestAMemberThatReachesItsMaximumTakesNothingFromItsQueueGroup(t *testing.T)
 	a.expect("PONG")
 }
 
-func TestQueueGroupsShareOneMessage(t *testing.T) {
+func TestQueueGroupDistributesMessages(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
 	a.send("SUB status.c1.engine q 1", "PING")
@@ -270,9 +270,9 @@ func TestQueueGroupsShareOneMessage(t *testing.T) {
 	b.expectMsg("")
 }
 
-func TestAMillionSidsCannotBeHeld(t *testing.T) {
+func TestInboxSubscriptionsAreLimited(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, gateway.Options{})
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	for i := range 64 {
@@ -282,14 +282,14 @@ func TestAMillionSidsCannotBeHeld(t *testing.T) {
 	b.expect("-ERR 'Permissions Violation for Subscription to \"_INBOX.x\": this connection has 64 subscriptions")
 }
 
-func TestAUserWhoseAccessChangesAllTheTimeIsThrottled(t *testing.T) {
-	r := newRig(t, gateway.Options{})
+func TestFlappingAccessThrottlesCallouts(t *testing.T) {
+	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	a, b := r.login("alice"), r.login("bob")
 	b.sub("status.c1.engine", "1")
 	a.sub("status.c1.engine", "1")
-	before, began := r.callout.count(), time.Now()
+	before, startedAt := r.callout.count(), time.Now()
 	for range 300 {
 		r.members.set("c1", "alice", false)
 		r.gateway.AccessChanged("c1")
@@ -298,16 +298,16 @@ func TestAUserWhoseAccessChangesAllTheTimeIsThrottled(t *testing.T) {
 		time.Sleep(time.Millisecond) // the pace of the changes, not a wait for anything
 	}
 	// One at once, then one for every quarter of a second, and none for bob.
-	most := 2 + int(time.Since(began)/(250*time.Millisecond))
-	if got := r.callout.count() - before; got > most {
-		t.Fatalf("%d callouts in %v, want at most %d", got, time.Since(began), most)
+	maxCallouts := 2 + int(time.Since(startedAt)/(250*time.Millisecond))
+	if got := r.callout.count() - before; got > maxCallouts {
+		t.Fatalf("%d callouts in %v, want at most %d", got, time.Since(startedAt), maxCallouts)
 	}
 	r.members.set("c1", "alice", false)
 	lost := time.Now()
 	r.gateway.AccessChanged("c1")
 	for { // she may have lost and joined it before
 		a.send("SUB status.c1.engine 9", "PING")
-		if line := a.line(); strings.HasPrefix(line, "-ERR") {
+		if line := a.readLine(); strings.HasPrefix(line, "-ERR") {
 			break
 		}
 		if time.Since(lost) > testkit.WaitLimit {

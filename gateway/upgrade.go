@@ -21,27 +21,27 @@ import (
 // once; the socket goes on by itself. All refusals come before the connection is
 // taken from the HTTP server, which answers and closes it.
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	remote, cookie, ok := g.screenUpgrade(w, r)
+	remote, cookie, ok := g.precheckUpgrade(w, r)
 	if !ok {
 		return
 	}
-	hs, wrong := websocket.Check(r, g.opts.Compression)
-	if wrong != nil {
+	hs, rejection := websocket.Check(r, g.opts.Compression)
+	if rejection != nil {
 		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
-		refuseUpgrade(w, r, wrong)
+		refuseUpgrade(w, r, rejection)
 		return
 	}
-	if t, ok := g.takeOver(w, r, remote); ok {
-		s := g.sockets.Socket(t.conn, t.in, hs, remote, t.slot, cookie)
+	if t, ok := g.hijack(w, r, remote); ok {
+		s := g.sockets.NewSocket(t.conn, t.in, hs, remote, t.slot, cookie)
 		s.Accept(hs)
-		g.serve(t, &s.Browser)
+		g.serveSession(t, &s.Session)
 	}
 }
 
 // screenUpgrade refuses a request while the gateway stops, or from an origin that is not
 // allowed. cookie is the token in the cookie, if the page may use it.
-func (g *Gateway) screenUpgrade(w http.ResponseWriter, r *http.Request) (remote netip.AddrPort, cookie string, ok bool) {
-	if g.browsers.IsStopping() {
+func (g *Gateway) precheckUpgrade(w http.ResponseWriter, r *http.Request) (remote netip.AddrPort, cookie string, ok bool) {
+	if g.hub.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
 		refuseUpgrade(w, r, clienterr.UpgradeStopping())
 		return remote, "", false
@@ -49,43 +49,43 @@ func (g *Gateway) screenUpgrade(w http.ResponseWriter, r *http.Request) (remote 
 	remote = g.clientAddress(r)
 	page, ok := g.pageOf(r)
 	if !ok {
-		g.refuseOrigin(r, remote)
+		g.recordOriginRejection(r, remote)
 		refuseUpgrade(w, r, clienterr.UpgradeOrigin())
 		return remote, "", false
 	}
-	if page.cookies {
+	if page.allowCookies {
 		cookie = g.cookieToken(r)
 	}
 	return remote, cookie, true
 }
 
 // takenOver is an admitted connection that the HTTP server has handed over.
-type takenOver struct {
+type hijackedConn struct {
 	conn net.Conn
 	in   *readbuf.Reader
 	slot *slot
 }
 
 // takeOver applies the connection limits and takes the connection, or refuses the request.
-func (g *Gateway) takeOver(w http.ResponseWriter, r *http.Request, remote netip.AddrPort) (takenOver, bool) {
-	slot, v := g.admission.enter(time.Now(), remote, httpconn.From(r.Context()))
+func (g *Gateway) hijack(w http.ResponseWriter, r *http.Request, remote netip.AddrPort) (hijackedConn, bool) {
+	slot, v := g.admission.admit(time.Now(), remote, httpconn.FromContext(r.Context()))
 	if v.Refused() {
 		refuseUpgrade(w, r, clienterr.UpgradeLimited(v))
-		return takenOver{}, false
+		return hijackedConn{}, false
 	}
-	conn, in, wrong := websocket.TakeOver(w)
-	if wrong != nil {
-		slot.Leave()
-		refuseUpgrade(w, r, wrong)
-		return takenOver{}, false
+	conn, in, rejection := websocket.Hijack(w)
+	if rejection != nil {
+		slot.Release()
+		refuseUpgrade(w, r, rejection)
+		return hijackedConn{}, false
 	}
-	return takenOver{conn, in, slot}, true
+	return hijackedConn{conn, in, slot}, true
 }
 
 // serve starts the client's goroutine, or closes the connection if the gateway has stopped.
-func (g *Gateway) serve(t takenOver, b *clientconn.Browser) {
-	if !g.browsers.Serve(b) {
-		t.slot.Leave()
+func (g *Gateway) serveSession(t hijackedConn, b *clientconn.Session) {
+	if !g.hub.Serve(b) {
+		t.slot.Release()
 		_ = t.conn.Close()
 	}
 }
@@ -95,7 +95,7 @@ func (g *Gateway) serve(t takenOver, b *clientconn.Browser) {
 func IsUpgrade(r *http.Request) bool { return websocket.IsUpgrade(r) }
 
 // refuseOrigin notes that a page of another origin was refused.
-func (g *Gateway) refuseOrigin(r *http.Request, remote netip.AddrPort) {
+func (g *Gateway) recordOriginRejection(r *http.Request, remote netip.AddrPort) {
 	origin := r.Header.Get("Origin")
 	attrs := []any{"origin", origin, "remote", remote}
 	if hint := g.originHint(r); hint != "" {
@@ -110,9 +110,9 @@ func (g *Gateway) refuseOrigin(r *http.Request, remote netip.AddrPort) {
 
 // refuseUpgrade rejects a request to a WebSocket route and closes its connection. A WebSocket
 // client gets the reason as text, which released clients match. Any other client gets JSON.
-func refuseUpgrade(w http.ResponseWriter, r *http.Request, why *clienterr.Upgrade) {
+func refuseUpgrade(w http.ResponseWriter, r *http.Request, reason *clienterr.Upgrade) {
 	h := w.Header()
-	switch why.Code {
+	switch reason.Code {
 	case http.StatusMethodNotAllowed:
 		h.Set("Allow", http.MethodGet)
 	case http.StatusUpgradeRequired: // RFC 9110, section 15.5.22; RFC 6455, section 4.4
@@ -121,14 +121,14 @@ func refuseUpgrade(w http.ResponseWriter, r *http.Request, why *clienterr.Upgrad
 		h.Set("Sec-WebSocket-Version", websocket.Version)
 	}
 	if !websocket.IsUpgrade(r) {
-		e := httpError(why)
-		e.Err.Description = why.Tagged()
+		e := httpError(reason)
+		e.Err.Description = reason.Tagged()
 		httpapi.Fail(w, r, e)
 		return
 	}
-	if why.RetryAfter > 0 {
-		h.Set("Retry-After", strconv.Itoa(why.RetryAfter))
+	if reason.RetryAfter > 0 {
+		h.Set("Retry-After", strconv.Itoa(reason.RetryAfter))
 	}
 	httpapi.CloseConnection(h)
-	http.Error(w, why.Tagged(), why.Code)
+	http.Error(w, reason.Tagged(), reason.Code)
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // records stops the recorder, which writes what waits, and reads both streams.
-func (r *rig) records() (all []string) {
+func (r *fixture) auditRecords() (all []string) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	defer cancel()
@@ -45,43 +45,43 @@ func (r *rig) records() (all []string) {
 	return all
 }
 
-func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
-	r := newRig(t, limited(func(o *limit.Options) { o.Categories.Value = 3 }))
-	r.member("alice", "c1", "c2")
-	r.denied = &session.Denial{Reason: "expired", Final: true, User: "mallory"}
+func TestRefusalsAndClosesAreAudited(t *testing.T) {
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Categories.Value = 3 }))
+	r.addMember("alice", "c1", "c2")
+	r.denial = &session.Denial{Reason: "expired", Final: true, User: "mallory"}
 	denied := r.connect(true)
-	denied.Close(ended(denied.LogIn(session.Login{Token: "x"}, "")))
-	r.set(func() { r.denied = nil })
+	denied.Close(closingOf(denied.LogIn(session.Login{Token: "x"}, "")))
+	r.set(func() { r.denial = nil })
 
-	waits := r.connect(true)
-	waits.fails = limit.Result{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // who counts them notes it
-	if err := waits.LogIn(session.Login{Token: "x"}, ""); err == nil {
+	throttled := r.connect(true)
+	throttled.mayFailResult = limit.Result{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // who counts them notes it
+	if err := throttled.LogIn(session.Login{Token: "x"}, ""); err == nil {
 		t.Error("a bad token too many is looked at")
 	}
-	waits.hangUp()
+	throttled.disconnect()
 
-	s := r.in("alice")
-	s.Note("status.c9.engine", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"})
-	s.Note("status.c1.tool", clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
-	s.Limited(limit.Result{Name: limit.Operations, Also: limit.Categories}, "", "too fast")
-	s.hearing("status.c1.engine", "1")
-	s.hearing("status.c1.tool", "2")
-	s.hearing("status.c2.engine", "3")
+	s := r.login("alice")
+	s.RecordRefusal("status.c9.engine", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"})
+	s.RecordRefusal("status.c1.tool", clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
+	s.RecordLimitHit(limit.Result{Name: limit.Operations, Also: limit.Categories}, "", "too fast")
+	s.mustSubscribe("status.c1.engine", "1")
+	s.mustSubscribe("status.c1.tool", "2")
+	s.mustSubscribe("status.c2.engine", "3")
 	if refused := s.subscribe("status.c2.tool", "4"); refused.Limit != limit.Categories { // the dialect notes it
 		t.Errorf("a fourth category: %+v", refused)
 	}
-	r.removed("alice", "c1")
-	testkit.Eventually(t, "both have ended", func() bool { return len(s.endings()) == 2 })
+	r.removeMember("alice", "c1")
+	testkit.Eventually(t, "both have ended", func() bool { return len(s.endedSubs()) == 2 })
 	if n := r.hub.Kick("alice", "go away", "operator"); n != 1 {
 		t.Errorf("%d were closed", n)
 	}
-	plain := r.in("bob")
+	plain := r.login("bob")
 	plain.Close(clienterr.CloseDone()) // is no event
-	why := clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100})
-	fast := r.in("carol")
-	fast.Close(why)
-	for _, s := range []*speaker{denied, s, plain, fast} {
-		testkit.Eventually(t, "it has left", s.hasLeft)
+	closing := clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100})
+	fast := r.login("carol")
+	fast.Close(closing)
+	for _, s := range []*testSession{denied, s, plain, fast} {
+		testkit.Eventually(t, "it has left", s.isReleased)
 	}
 	limited := clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
 	want := []string{
@@ -90,12 +90,12 @@ func TestWhatIsRefusedAndWhoWasClosedIsInTheAudit(t *testing.T) {
 		"limited 1 alice  [] categories too fast 0 ",
 		"limited 1 alice  [] operations too fast 0 ",
 		"limited 1 alice c1 [status.c1.tool] categories " + limited + " 0 ",
-		fmt.Sprintf("limited 1 carol  [] operations %s %d ", why.Reason, why.Code),
+		fmt.Sprintf("limited 1 carol  [] operations %s %d ", closing.Reason, closing.Code),
 		"refused 1 alice c9 [status.c9.engine]  not theirs 0 ",
 		"revoked 2 alice c1 [status.c1.engine status.c1.tool]  " + clienterr.ReasonLostAccess("c1") + " 0 ",
 	}
 	slices.Sort(want)
-	if got := r.records(); !slices.Equal(got, want) {
+	if got := r.auditRecords(); !slices.Equal(got, want) {
 		t.Errorf("the audit has\n%q, want\n%q", got, want)
 	}
 }

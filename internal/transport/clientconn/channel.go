@@ -12,33 +12,35 @@ import (
 // remove subscriptions that share one upstream subscription.
 
 // Enter extends the grant to the conversation, if it does not reach into it yet.
-func (b *Browser) Enter(c status.ConversationID) clienterr.Refusal {
-	g, subject := b.Grant(), status.PresenceSubject(c)
+func (s *Session) JoinConversation(c status.ConversationID) clienterr.Refusal {
+	g, subject := s.Grant(), status.PresenceSubject(c)
 	if g.CanSubscribe(subject, "") || g.CanSubscribe(status.ConversationSubjects(c), "") {
 		return clienterr.Refusal{}
 	}
-	_, r := b.join(subject, g, func() clienterr.Refusal { return clienterr.Refusal{} })
+	_, r := s.join(subject, g, func() clienterr.Refusal { return clienterr.Refusal{} })
 	return r
 }
 
 // Abandon releases what Admit counted for subscriptions that will not be kept.
-func (b *Browser) Abandon(subs ...*Subscription) { b.uncount(subs...) }
+func (s *Session) ReleaseAdmitted(subs ...*Subscription) { s.refundLimits(subs...) }
 
 // DirectoryVersion changes whenever access to any conversation may have changed.
-func (b *Browser) DirectoryVersion() uint64 { return b.hub.deps.Access.Changes() }
+func (s *Session) DirectoryVersion() uint64 { return s.hub.deps.Access.Changes() }
 
 // Borrow names the upstream subscription that must catch up before lost access ends sub.
 // The transport owns it, and may replace it. Call Borrow before Keep.
-func (sub *Subscription) Borrow(up *atomic.Pointer[fanout.Subscription]) { sub.borrowed = up }
+func (sub *Subscription) BorrowUpstream(up *atomic.Pointer[fanout.Subscription]) {
+	sub.borrowedUpstream = up
+}
 
 // Prepaid makes sub part of a subscription change that was counted earlier. Call it before
 // Admit.
-func (sub *Subscription) Prepaid() { sub.prepaid = true }
+func (sub *Subscription) SetChangeCounted() { sub.changeCounted = true }
 
 // source is the upstream subscription that delivers for sub, or nil.
 func (sub *Subscription) source() *fanout.Subscription {
-	if sub.borrowed != nil {
-		return sub.borrowed.Load()
+	if sub.borrowedUpstream != nil {
+		return sub.borrowedUpstream.Load()
 	}
 	return sub.upstream
 }

@@ -14,7 +14,7 @@ type filters struct {
 }
 
 // of returns the filter for a subscription to the subject, and false if none was set.
-func (f *filters) of(subject string) (fanout.Filter, bool) {
+func (f *filters) forSubject(subject string) (fanout.Filter, bool) {
 	if f == nil {
 		return fanout.Filter{}, false
 	}
@@ -27,46 +27,46 @@ func (f *filters) of(subject string) (fanout.Filter, bool) {
 // SetFilter applies a filter to the present and later subscriptions to exactly this subject.
 // An empty subject means all subscriptions, and replaces the filters of single subjects. Call
 // it from the connection's goroutine. The error is for the client.
-func (b *Browser) SetFilter(subject string, f fanout.Filter) error {
-	changed, err := b.rememberFilter(subject, f)
+func (s *Session) SetFilter(subject string, f fanout.Filter) error {
+	changed, err := s.storeFilter(subject, f)
 	for _, sub := range changed {
 		sub.upstream.SetFilter(f) // delivers, so mu must not be held
 	}
 	return err
 }
 
-func (b *Browser) rememberFilter(subject string, f fanout.Filter) (changed []*Subscription, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.filters == nil {
-		b.filters = &filters{bySubject: map[string]fanout.Filter{}}
+func (s *Session) storeFilter(subject string, f fanout.Filter) (changed []*Subscription, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.filters == nil {
+		s.filters = &filters{bySubject: map[string]fanout.Filter{}}
 	}
 	if subject == "" {
-		b.filters.all = &f
-		clear(b.filters.bySubject)
-	} else if err := b.rememberSubjectLocked(subject, f); err != nil {
+		s.filters.all = &f
+		clear(s.filters.bySubject)
+	} else if err := s.storeSubjectFilterLocked(subject, f); err != nil {
 		return nil, err
 	}
 	var subjects []string
-	for _, sub := range b.subs {
+	for _, sub := range s.subs {
 		if sub.resumable() && sub.upstream != nil && (subject == "" || sub.subject == subject) {
 			sub.filter = &f
 			changed, subjects = append(changed, sub), append(subjects, sub.subject)
 		}
 	}
-	b.markLocked(subjects...)
+	s.checkpointLocked(subjects...)
 	return changed, nil
 }
 
 // maxFilteredSubjects bounds the per-subject filters that are kept without a subscription.
 const maxFilteredSubjects = 256
 
-func (b *Browser) rememberSubjectLocked(subject string, f fanout.Filter) error {
+func (s *Session) storeSubjectFilterLocked(subject string, f fanout.Filter) error {
 	if !isStatusSubject(subject) {
 		return fmt.Errorf("subject is %s: it must be status.<conversation>.<category> or status.<conversation>.*", status.Quote(subject))
 	}
-	set := b.filters.bySubject
-	if _, known := set[subject]; !known && len(set) >= maxFilteredSubjects+len(b.subs) {
+	set := s.filters.bySubject
+	if _, known := set[subject]; !known && len(set) >= maxFilteredSubjects+len(s.subs) {
 		return fmt.Errorf("this connection has options for %d subjects: send options without a subject to reset them", len(set))
 	}
 	set[subject] = f
@@ -83,12 +83,12 @@ func isStatusSubject(subject string) bool {
 
 // chooseFilter gives a new subscription the connection's filter, or else the one that it had
 // before a reconnect: NATS clients resubscribe before the application can set it again.
-func (b *Browser) chooseFilter(sub *Subscription, before fanout.Filter) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	f, set := b.filters.of(sub.subject)
+func (s *Session) chooseFilter(sub *Subscription, previous fanout.Filter) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f, set := s.filters.forSubject(sub.subject)
 	if !set {
-		f = before
+		f = previous
 	}
 	if f != (fanout.Filter{}) {
 		chosen := f // allocates only if there is a filter
@@ -108,6 +108,6 @@ func (sub *Subscription) Filter() fanout.Filter {
 // Skip implements fanout.FilteredReceiver. It requests an acknowledgement, so that a
 // resumed connection starts after the skipped status.
 func (sub *Subscription) Skip(m *fanout.Message) {
-	sub.keepGap(m)
-	sub.browser.out.SetFresh()
+	sub.saveGap(m)
+	sub.session.out.SetUnacked()
 }

@@ -13,19 +13,19 @@ func GapBefore(m *fanout.Message) string { return m.Header.Get(status.HeaderTrun
 
 // KeepGap takes note of a message that the browser may not have: it is no delivery,
 // and a gap before it is still to be told.
-func (sub *Subscription) KeepGap(m *fanout.Message) {
+func (sub *Subscription) Withhold(m *fanout.Message) {
 	m.Decline()
-	sub.keepGap(m)
+	sub.saveGap(m)
 }
 
-func (sub *Subscription) keepGap(m *fanout.Message) {
+func (sub *Subscription) saveGap(m *fanout.Message) {
 	if gap := GapBefore(m); len(gap) > 0 {
 		sub.gap.Store(&gap)
 	}
 }
 
 // TellGap returns the message with the gap that is still to be told.
-func (sub *Subscription) TellGap(m *fanout.Message) *fanout.Message {
+func (sub *Subscription) AttachGap(m *fanout.Message) *fanout.Message {
 	gap := sub.gap.Swap(nil)
 	if gap == nil || len(GapBefore(m)) > 0 {
 		return m

@@ -14,22 +14,22 @@ import (
 type HTTPTransport struct{}
 
 // Transport implements Dialect. Operators see all such sessions under one released name.
-func (HTTPTransport) Transport() string { return "sse" }
+func (HTTPTransport) TransportName() string { return "sse" }
 
 // Told implements Dialect.
-func (HTTPTransport) Told(why clienterr.Closing) (reason string, code int) {
-	if why.Wire == nil {
-		return why.Reason, 0
+func (HTTPTransport) CloseReason(closing clienterr.Closing) (reason string, code int) {
+	if closing.Wire == nil {
+		return closing.Reason, 0
 	}
-	return why.Wire.Description, why.Wire.Code
+	return closing.Wire.Description, closing.Wire.Code
 }
 
 // LastWait implements Dialect. An HTTP client does not reply to the end of a response.
-func (HTTPTransport) LastWait() time.Duration { return 0 }
+func (HTTPTransport) CloseTimeout() time.Duration { return 0 }
 
 // LogInWithBearer is LogIn for the token of an HTTP request, which may be empty. Operators see
 // lang as the client's language.
-func (b *Browser) LogInWithBearer(token, lang string) error {
+func (b *Session) LogInWithBearer(token, lang string) error {
 	if token == "" {
 		return clienterr.End(clienterr.CloseDenied(clienterr.ReasonNoBearer))
 	}
@@ -37,7 +37,7 @@ func (b *Browser) LogInWithBearer(token, lang string) error {
 }
 
 // GrantedCategories returns the categories of a conversation that the grant allows one by one.
-func (b *Browser) GrantedCategories(c status.ConversationID) (granted []status.Category) {
+func (b *Session) GrantedCategories(c status.ConversationID) (granted []status.Category) {
 	grant := b.Grant()
 	for _, name := range b.Categories(c) {
 		if category := status.Category(name); grant.CanSubscribe(status.Subject(c, category), "") {
@@ -48,7 +48,7 @@ func (b *Browser) GrantedCategories(c status.ConversationID) (granted []status.C
 }
 
 // ServeAndWait is Serve that returns when the session has ended.
-func (h *Hub) ServeAndWait(b *Browser) bool {
+func (h *Hub) ServeAndWait(b *Session) bool {
 	if !h.register(b) {
 		return false
 	}

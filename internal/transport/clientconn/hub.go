@@ -37,7 +37,7 @@ type Deps struct {
 	// Latest may be nil: then latest feeds are refused.
 	Latest *latest.Hub
 	// Marks may be nil: then no connection is resumable.
-	Marks *checkpoint.Store
+	Checkpoints *checkpoint.Store
 	// Presence, Audit and Metrics may be nil: then nobody hears.
 	Presence Presence
 	Audit    *audit.Recorder
@@ -48,16 +48,16 @@ type Deps struct {
 
 // Options are the settings of a Hub. All are required, but for Node and CloseSpread.
 type Options struct {
-	Node            string        // names this node in the ids of sessions
-	Limits          limit.Options // of a connection and a user; a grant may say otherwise
-	MaxQueueBytes   int           // that wait for a browser
-	Stall           time.Duration // longest time that one write of these may take
-	MaxRequests     int           // of a browser that wait for an answer
-	MaxLatest       int           // conversations in a latest feed
-	SettleTimeout   time.Duration // for one whose access has ended to get what was stored before
-	ReceiptInterval time.Duration // between two rounds of asking what a resumable browser has
-	CloseSpread     time.Duration // over which Stop spreads its closes
-	Logger          *slog.Logger
+	Node          string        // names this node in the ids of sessions
+	Limits        limit.Options // of a connection and a user; a grant may say otherwise
+	MaxQueueBytes int           // that wait for a browser
+	WriteTimeout  time.Duration // longest time that one write of these may take
+	MaxRequests   int           // of a browser that wait for an answer
+	MaxLatest     int           // conversations in a latest feed
+	SettleTimeout time.Duration // for one whose access has ended to get what was stored before
+	AckInterval   time.Duration // between two rounds of asking what a resumable browser has
+	CloseSpread   time.Duration // over which Stop spreads its closes
+	Logger        *slog.Logger
 }
 
 // Hub is what the browsers of a node share. Safe for concurrent use.
@@ -65,11 +65,11 @@ type Hub struct {
 	deps Deps
 	opts Options
 
-	changes  *limit.Changes               // subscription changes of each user
-	receipts *stagger.Scheduler[*Browser] // of those that are resumable
+	changes      *limit.Changes               // subscription changes of each user
+	ackScheduler *stagger.Scheduler[*Session] // of those that are resumable
 
 	mu       sync.Mutex // guards what follows
-	browsers map[*Browser]struct{}
+	sessions map[*Session]struct{}
 	stopping bool
 
 	ctx     context.Context // ends when Stop gives up waiting
@@ -78,31 +78,31 @@ type Hub struct {
 
 	lastID     atomic.Uint64
 	slowCloses atomic.Uint64
-	shed       atomic.Uint64
+	dropped    atomic.Uint64
 	resumed    atomic.Uint64
 }
 
 // Stats counts what a hub holds now, and what it did since it was made.
 type Stats struct {
-	Browsers   int    // connections that are open
-	SlowCloses uint64 // of them closed because they read too slowly
-	Shed       uint64 // statuses of low priority left out because a browser was slow
-	Sheltered  int    // bytes that wait for slow browsers
-	Resumed    uint64 // subscriptions that went on where an earlier connection was
+	Sessions    int    // connections that are open
+	SlowCloses  uint64 // of them closed because they read too slowly
+	Shed        uint64 // statuses of low priority left out because a browser was slow
+	QueuedBytes int    // bytes that wait for slow browsers
+	Resumed     uint64 // subscriptions that went on where an earlier connection was
 }
 
 // NewHub makes a hub. It starts nothing.
 func NewHub(deps Deps, opts Options) *Hub {
 	h := &Hub{
-		deps: deps, opts: opts, browsers: map[*Browser]struct{}{},
-		changes: limit.NewChanges(), receipts: stagger.New(opts.ReceiptInterval, (*Browser).askReceipt),
+		deps: deps, opts: opts, sessions: map[*Session]struct{}{},
+		changes: limit.NewChanges(), ackScheduler: stagger.New(opts.AckInterval, (*Session).requestAck),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
 }
 
 // Start begins to ask for receipts.
-func (h *Hub) Start() { h.running.Go(h.receipts.Run) }
+func (h *Hub) Start() { h.running.Go(h.ackScheduler.Run) }
 
 // Stop refuses new browsers, closes the open ones over Options.CloseSpread, and
 // returns when all have ended or ctx has. Stopping twice, or without Start, is fine.
@@ -110,9 +110,9 @@ func (h *Hub) Stop(ctx context.Context) error {
 	h.mu.Lock()
 	h.stopping = true
 	h.mu.Unlock()
-	open := h.all()
-	h.closeSpread(ctx, open)
-	h.receipts.Stop()
+	open := h.allSessions()
+	h.closeGradually(ctx, open)
+	h.ackScheduler.Stop()
 	defer h.cancel()
 	done := make(chan struct{})
 	go func() { h.running.Wait(); close(done) }()
@@ -121,9 +121,9 @@ func (h *Hub) Stop(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
-	err := fmt.Errorf("%d clients are still connected: %w", h.Stats().Browsers, ctx.Err())
-	for _, b := range open {
-		b.abort()
+	err := fmt.Errorf("%d clients are still connected: %w", h.Stats().Sessions, ctx.Err())
+	for _, s := range open {
+		s.abort()
 	}
 	h.cancel()
 	<-done
@@ -131,11 +131,11 @@ func (h *Hub) Stop(ctx context.Context) error {
 }
 
 // closeSpread tells every browser to go, a few at a time.
-func (h *Hub) closeSpread(ctx context.Context, open []*Browser) {
+func (h *Hub) closeGradually(ctx context.Context, open []*Session) {
 	const steps = 20
 	pause := h.opts.CloseSpread / steps
-	for i, b := range open {
-		b.Close(clienterr.CloseStopping())
+	for i, s := range open {
+		s.Close(clienterr.CloseStopping())
 		if i%(len(open)/steps+1) != 0 || i == len(open)-1 {
 			continue
 		}
@@ -150,40 +150,40 @@ func (h *Hub) closeSpread(ctx context.Context, open []*Browser) {
 // Serve has the browser live, in a goroutine of its own, until it ends: so the HTTP
 // server's, with its stack and buffers, is gone meanwhile. It is false, and the browser
 // is the caller's still, when the hub is not serving.
-func (h *Hub) Serve(b *Browser) bool {
-	if !h.register(b) {
+func (h *Hub) Serve(s *Session) bool {
+	if !h.register(s) {
 		return false
 	}
 	go func() { // ends with the session
 		defer h.running.Done()
-		b.serve()
+		s.serve()
 	}()
 	return true
 }
 
 // register adds a session to the hub and to h.running, unless the hub is stopping.
-func (h *Hub) register(b *Browser) bool {
+func (h *Hub) register(b *Session) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stopping {
 		return false
 	}
-	h.browsers[b] = struct{}{}
+	h.sessions[b] = struct{}{}
 	h.running.Add(1)
 	return true
 }
 
-func (h *Hub) remove(b *Browser) {
+func (h *Hub) remove(s *Session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.browsers, b)
+	delete(h.sessions, s)
 }
 
 // all returns the browsers of now.
-func (h *Hub) all() []*Browser {
+func (h *Hub) allSessions() []*Session {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Collect(maps.Keys(h.browsers))
+	return slices.Collect(maps.Keys(h.sessions))
 }
 
 // IsStopping is true once Stop has begun.
@@ -198,10 +198,10 @@ func (h *Hub) Stats() Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	st := Stats{
-		Browsers: len(h.browsers), SlowCloses: h.slowCloses.Load(), Shed: h.shed.Load(), Resumed: h.resumed.Load(),
+		Sessions: len(h.sessions), SlowCloses: h.slowCloses.Load(), Shed: h.dropped.Load(), Resumed: h.resumed.Load(),
 	}
-	for b := range h.browsers {
-		st.Sheltered += b.out.Backlog()
+	for s := range h.sessions {
+		st.QueuedBytes += s.out.Backlog()
 	}
 	return st
 }

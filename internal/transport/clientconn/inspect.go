@@ -18,9 +18,9 @@ import (
 func (h *Hub) Sessions(f session.Filter) []session.Info {
 	list := []session.Info{}
 	for {
-		first, gone := h.first(f), 0
-		for _, b := range first {
-			if info, ok := b.info(); ok {
+		page, gone := h.selectSessions(f), 0
+		for _, s := range page {
+			if info, ok := s.info(); ok {
 				list = append(list, info)
 			} else {
 				gone++
@@ -29,27 +29,27 @@ func (h *Hub) Sessions(f session.Filter) []session.Info {
 		if gone == 0 || f.Limit == 0 {
 			return list
 		}
-		f.After, f.Limit = first[len(first)-1].id, gone // a short page would end the list
+		f.After, f.Limit = page[len(page)-1].id, gone // a short page would end the list
 	}
 }
 
 // first returns the browsers that f selects, by id. With a limit, it sorts only twice that many
 // at a time.
-func (h *Hub) first(f session.Filter) (list []*Browser) {
+func (h *Hub) selectSessions(f session.Filter) (list []*Session) {
 	text, highest := strings.ToLower(f.Text), uint64(math.MaxUint64)
 	trim := func() {
-		slices.SortFunc(list, func(a, b *Browser) int { return cmp.Compare(a.id, b.id) })
+		slices.SortFunc(list, func(a, b *Session) int { return cmp.Compare(a.id, b.id) })
 		if f.Limit > 0 && len(list) > f.Limit {
 			list, highest = list[:f.Limit], list[f.Limit-1].id
 		}
 	}
-	for _, b := range h.all() {
+	for _, b := range h.allSessions() {
 		if b.id <= f.After || b.id > highest {
 			continue
 		}
 		user, ok := b.user()
 		if !ok || f.User != "" && user != f.User || text != "" && !strings.Contains(strings.ToLower(string(user)), text) ||
-			f.Conversation != "" && !b.subscribesIn(f.Conversation) {
+			f.Conversation != "" && !b.hasSubscriptionIn(f.Conversation) {
 			continue
 		}
 		if list = append(list, b); len(list) == 2*f.Limit {
@@ -60,10 +60,10 @@ func (h *Hub) first(f session.Filter) (list []*Browser) {
 	return list
 }
 
-func (b *Browser) subscribesIn(c status.ConversationID) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, sub := range b.subs {
+func (s *Session) hasSubscriptionIn(c status.ConversationID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sub := range s.subs {
 		if sub.conversation == c {
 			return true
 		}
@@ -72,60 +72,60 @@ func (b *Browser) subscribesIn(c status.ConversationID) bool {
 }
 
 // LoggedIn returns the browsers of the user, "" for everybody, by id.
-func (h *Hub) LoggedIn(user status.UserID) []*Browser {
-	return h.first(session.Filter{User: user})
+func (h *Hub) LoggedIn(user status.UserID) []*Session {
+	return h.selectSessions(session.Filter{User: user})
 }
 
 // user is who has logged in; false before that, and after the end.
-func (b *Browser) user() (status.UserID, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.credential == nil || b.grant == nil || b.closing {
+func (s *Session) user() (status.UserID, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.credential == nil || s.grant == nil || s.closing {
 		return "", false
 	}
-	return b.grant.User, true
+	return s.grant.User, true
 }
 
 // info is false when the browser has gone meanwhile.
-func (b *Browser) info() (session.Info, bool) {
+func (s *Session) info() (session.Info, bool) {
 	now := time.Now()
-	b.mu.Lock()
-	if b.credential == nil || b.grant == nil || b.changes == nil {
-		b.mu.Unlock()
+	s.mu.Lock()
+	if s.credential == nil || s.grant == nil || s.changes == nil {
+		s.mu.Unlock()
 		return session.Info{}, false
 	}
 	info := session.Info{
-		ID:                  b.SessionID(),
-		User:                b.grant.User,
-		Address:             b.remote.Addr().Unmap().String(),
-		Transport:           b.dialect.Transport(),
-		ConnectedAt:         b.opened.UTC(),
-		Name:                b.login.Name,
-		Lang:                b.login.Lang,
-		Version:             b.login.Version,
-		RTTMilliseconds:     float64(b.rtt.Load()/1e3) / 1e3,
-		SubscriptionChanges: b.changes.Usage(now).Used,
+		ID:                  s.SessionID(),
+		User:                s.grant.User,
+		Address:             s.remote.Addr().Unmap().String(),
+		Transport:           s.transport.TransportName(),
+		ConnectedAt:         s.openedAt.UTC(),
+		Name:                s.login.Name,
+		Lang:                s.login.Lang,
+		Version:             s.login.Version,
+		RTTMilliseconds:     float64(s.rtt.Load()/1e3) / 1e3,
+		SubscriptionChanges: s.changes.Usage(now).Used,
 	}
-	if !b.grant.Expires.IsZero() {
-		info.Expires = b.grant.Expires.UTC()
+	if !s.grant.Expires.IsZero() {
+		info.Expires = s.grant.Expires.UTC()
 	}
-	subs := slices.Collect(maps.Values(b.subs))
-	b.mu.Unlock()
+	subs := slices.Collect(maps.Values(s.subs))
+	s.mu.Unlock()
 
 	used := map[status.ConversationID]struct{}{}
 	info.Subscriptions = make([]session.Subscription, len(subs))
 	for i, sub := range subs {
-		delivered, _ := b.out.Counts(&sub.tally)
+		delivered, _ := s.out.Counts(&sub.tally)
 		info.Subscriptions[i] = session.Subscription{Subject: sub.subject, Queue: sub.queue, Delivered: delivered}
 		info.Delivered += delivered
 		if sub.conversation != "" {
 			used[sub.conversation] = struct{}{}
 		}
 	}
-	slices.SortFunc(info.Subscriptions, func(a, b session.Subscription) int { return strings.Compare(a.Subject, b.Subject) })
+	slices.SortFunc(info.Subscriptions, func(a, s session.Subscription) int { return strings.Compare(a.Subject, s.Subject) })
 	info.Conversations = slices.AppendSeq([]status.ConversationID{}, maps.Keys(used))
 	slices.Sort(info.Conversations)
-	info.QueueBytes = b.out.Backlog()
+	info.QueueBytes = s.out.Backlog()
 	return info, true
 }
 
@@ -133,17 +133,17 @@ func (b *Browser) info() (session.Info, bool) {
 // returns how many it closed. by is who kicks, for the audit. An empty reason is a plain
 // one.
 func (h *Hub) Kick(user status.UserID, reason, by string) int {
-	why := clienterr.CloseByOperator()
+	closing := clienterr.CloseByOperator()
 	if reason != "" {
-		why = clienterr.CloseKicked(reason)
+		closing = clienterr.CloseKicked(reason)
 	}
-	why.Kind = "" // noted here, with who did it
+	closing.Kind = "" // noted here, with who did it
 	n := 0
-	for _, b := range h.LoggedIn(user) {
-		e := b.event(audit.KindKicked)
+	for _, s := range h.LoggedIn(user) {
+		e := s.auditEvent(audit.KindKicked)
 		e.Actor = by
-		e.Reason, e.Code = b.dialect.Told(why)
-		b.Close(why)
+		e.Reason, e.Code = s.transport.CloseReason(closing)
+		s.Close(closing)
 		h.deps.Audit.Record(e)
 		n++
 	}
@@ -151,12 +151,12 @@ func (h *Hub) Kick(user status.UserID, reason, by string) int {
 }
 
 // Use returns who listens in the conversation.
-func (h *Hub) Use(c status.ConversationID) session.Usage {
+func (h *Hub) ConversationUse(c status.ConversationID) session.Usage {
 	use := session.Usage{Categories: map[status.Category]int{}}
 	users := map[status.UserID]struct{}{}
 	var covered []string // by a wildcard; read when the first one is met
-	for _, b := range h.first(session.Filter{Conversation: c}) {
-		user, categories, wildcard := b.listensIn(c)
+	for _, s := range h.selectSessions(session.Filter{Conversation: c}) {
+		user, categories, wildcard := s.subscribedCategories(c)
 		if len(categories) == 0 && !wildcard {
 			continue
 		}
@@ -180,14 +180,14 @@ func (h *Hub) Use(c status.ConversationID) session.Usage {
 
 // listensIn returns the categories of the conversation that the browser subscribes
 // to by name, and whether it has a wildcard there.
-func (b *Browser) listensIn(c status.ConversationID) (user status.UserID, categories map[status.Category]struct{}, wildcard bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.grant == nil {
+func (s *Session) subscribedCategories(c status.ConversationID) (user status.UserID, categories map[status.Category]struct{}, wildcard bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.grant == nil {
 		return "", nil, false
 	}
 	categories = map[status.Category]struct{}{}
-	for _, sub := range b.subs {
+	for _, sub := range s.subs {
 		name, ok := strings.CutPrefix(sub.subject, "status."+string(c)+".")
 		switch {
 		case !ok:
@@ -197,5 +197,5 @@ func (b *Browser) listensIn(c status.ConversationID) (user status.UserID, catego
 			categories[status.Category(name)] = struct{}{}
 		}
 	}
-	return b.grant.User, categories, wildcard
+	return s.grant.User, categories, wildcard
 }

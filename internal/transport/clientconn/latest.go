@@ -16,42 +16,42 @@ const maxFeeds = 16
 
 // SubscribeLatest subscribes to a latest feed; see session.IsLatest. Unless it is refused, the
 // caller starts the feed, which ends with the subscription.
-func (b *Browser) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Feed, clienterr.Refusal) {
-	defer b.changes.ExcludeBusyTime(time.Now(), time.Now)
-	if b.hub.deps.Latest == nil {
+func (s *Session) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Feed, clienterr.Refusal) {
+	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
+	if s.hub.deps.Latest == nil {
 		return nil, clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
-	if b.countFeeds() >= maxFeeds {
+	if s.countFeeds() >= maxFeeds {
 		return nil, clienterr.ManyFeeds(maxFeeds)
 	}
-	if r := b.Admit(sub); r.Is() {
+	if r := s.Admit(sub); r.Is() {
 		return nil, r
 	}
 	categories, _ := session.LatestCategories(sub.subject) // Admit has checked them
-	ctx, cancel := b.hub.deps.Access.WithLoginTimeout(b.ctx)
+	ctx, cancel := s.hub.deps.Access.WithLoginTimeout(s.ctx)
 	defer cancel()
-	feed, err := b.hub.deps.Latest.Open(ctx, latest.Request{User: b.Grant().User, Categories: categories, Limit: b.hub.opts.MaxLatest}, to)
+	feed, err := s.hub.deps.Latest.Open(ctx, latest.Request{User: s.Grant().User, Categories: categories, Limit: s.hub.opts.MaxLatest}, to)
 	if err != nil {
-		b.uncount(sub)
+		s.refundLimits(sub)
 		if errors.Is(err, latest.ErrCannotList) {
 			return nil, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: err.Error()}
 		}
-		if b.ctx.Err() == nil {
-			b.hub.opts.Logger.Warn("failed to open a latest feed", "remote", b.remote, "error", err)
+		if s.ctx.Err() == nil {
+			s.hub.opts.Logger.Warn("failed to open a latest feed", "remote", s.remote, "error", err)
 		}
 		return nil, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 	}
 	sub.feed = feed
-	if !b.Keep(sub) {
-		b.endSub(sub)
-		b.uncount(sub)
+	if !s.Register(sub) {
+		s.stopDelivery(sub)
+		s.refundLimits(sub)
 		return nil, clienterr.LostAccess("")
 	}
 	return feed, clienterr.Refusal{}
 }
 
-func (b *Browser) countFeeds() (n int) {
-	for _, sub := range b.Subs() {
+func (s *Session) countFeeds() (n int) {
+	for _, sub := range s.Subs() {
 		if sub.feed != nil {
 			n++
 		}
@@ -62,10 +62,10 @@ func (b *Browser) countFeeds() (n int) {
 // recheckFeedsLocked makes the feeds ask the directory again, as a renewed grant does for other
 // subscriptions. That bounds access with a directory that reports no changes. mu is held, and
 // a feed may take it while holding its own lock, hence the goroutine.
-func (b *Browser) recheckFeedsLocked() {
-	for _, sub := range b.subs {
+func (s *Session) recheckFeedsLocked() {
+	for _, sub := range s.subs {
 		if sub.feed != nil {
-			b.hub.running.Go(sub.feed.Recheck)
+			s.hub.running.Go(sub.feed.Recheck)
 		}
 	}
 }

@@ -14,87 +14,87 @@ import (
 
 // LogIn finds the credential of the token and takes its grant, which covers join if that
 // is not "". The error is made by clienterr.End.
-func (b *Browser) LogIn(login session.Login, join status.ConversationID) error {
-	login.Remote = b.remote
-	b.setLogin(login)
-	cred, err := b.hub.deps.Access.Login(b.ctx, b, b.id, b.slot, login, join)
+func (s *Session) LogIn(login session.Login, join status.ConversationID) error {
+	login.Remote = s.remote
+	s.setLogin(login)
+	cred, err := s.hub.deps.Access.Login(s.ctx, s, s.id, s.slot, login, join)
 	if err != nil {
-		return b.refusedLogin(err)
+		return s.loginError(err)
 	}
-	if !b.attach(cred) {
+	if !s.attach(cred) {
 		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 	}
-	if v := b.slot.LoggedIn(b.Grant().User); v.Refused() {
+	if v := s.slot.LoggedIn(s.Grant().User); v.Refused() {
 		return clienterr.End(clienterr.CloseLimited(clienterr.ReasonLimited(v), clienterr.RetryAfterOthers))
 	}
-	b.startMeters()
+	s.startMeters()
 	return nil
 }
 
 // attach has the browser share the credential's grant. It is false when that has been
 // taken back meanwhile.
-func (b *Browser) attach(cred *access.Credential) bool {
-	cred.Attach(b)
-	b.mu.Lock()
-	b.credential = cred
-	b.mu.Unlock()
-	return b.ApplyGrant()
+func (s *Session) attach(cred *access.Credential) bool {
+	cred.Attach(s)
+	s.mu.Lock()
+	s.credential = cred
+	s.mu.Unlock()
+	return s.ApplyGrant()
 }
 
 // refusedLogin ends the connection with why its login failed.
-func (b *Browser) refusedLogin(err error) error {
+func (s *Session) loginError(err error) error {
 	var denial *session.Denial
 	if errors.As(err, &denial) && denial.Final {
-		why := clienterr.CloseDenied(denial.Reason)
-		why.User = denial.User
-		return clienterr.End(why)
+		closing := clienterr.CloseDenied(denial.Reason)
+		closing.User = denial.User
+		return clienterr.End(closing)
 	}
 	if r := access.Refusal(err); r.Is() {
-		b.noteLimited("", r)
+		s.recordLoginLimit("", r)
 		return clienterr.End(clienterr.CloseLimited(r.Reason, cmp.Or(r.RetryAfter, clienterr.RetryAfterOthers)))
 	}
-	b.hub.opts.Logger.Warn("no authorization decision for login", "remote", b.remote, "error", err)
+	s.hub.opts.Logger.Warn("no authorization decision for login", "remote", s.remote, "error", err)
 	return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 }
 
-func (b *Browser) setLogin(login session.Login) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.login = login
+func (s *Session) setLogin(login session.Login) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.login = login
 }
 
 // Login implements access.Browser.
-func (b *Browser) Login() session.Login {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.login
+func (s *Session) Login() session.Login {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.login
 }
 
 // Switch goes on with a fresh token of the same user, and returns its grant. Errors are
 // as of access.Login; what a limit refuses is noted.
-func (b *Browser) Switch(token string) (*session.Grant, error) {
-	login, old := b.Login(), b.credentialOf()
+func (s *Session) RefreshToken(token string) (*session.Grant, error) {
+	login, old := s.Login(), s.currentCredential()
 	login.Token, login.User = strings.TrimRight(token, "\r\n"), ""
-	fresh, err := b.hub.deps.Access.SwitchToken(b.ctx, b, b.id, b.slot, old, b.Grant().User, login)
+	fresh, err := s.hub.deps.Access.SwitchToken(s.ctx, s, s.id, s.slot, old, s.Grant().User, login)
 	if err != nil {
-		b.noteLimited(status.GatewayToken, access.Refusal(err))
+		s.recordLoginLimit(status.GatewayToken, access.Refusal(err))
 		return nil, err
 	}
 	if fresh == old {
-		return b.Grant(), nil
+		return s.Grant(), nil
 	}
-	b.setLogin(login)
-	attached := b.attach(fresh)
-	old.Detach(b)
+	s.setLogin(login)
+	attached := s.attach(fresh)
+	old.Detach(s)
 	if !attached {
-		b.Close(clienterr.CloseAccessLost())
+		s.Close(clienterr.CloseAccessLost())
 	}
-	return b.Grant(), nil
+	return s.Grant(), nil
 }
 
 // noteLimited is Note for a limit on logins, but one that has noted it already.
-func (b *Browser) noteLimited(subject string, r clienterr.Refusal) {
+func (s *Session) recordLoginLimit(subject string, r clienterr.Refusal) {
 	if r.Is() && r.Limit != limit.FailedLogins {
-		b.Note(subject, r)
+		s.RecordRefusal(subject, r)
 	}
 }

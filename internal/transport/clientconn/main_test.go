@@ -38,44 +38,44 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // rig is a hub on a real server, whose verdicts and whose directory the test steers. A
 // token is the user's name, with anything behind a slash.
-type rig struct {
-	t        testing.TB
-	hub      *clientconn.Hub
-	access   *access.Access
-	engine   *engine.Engine
-	ingest   *nats.Conn
-	marks    *checkpoint.Store
-	audit    *audit.Recorder
-	log      *logtest.Log
-	operator nkeys.KeyPair
+type fixture struct {
+	t           testing.TB
+	hub         *clientconn.Hub
+	access      *access.Access
+	engine      *engine.Engine
+	ingest      *nats.Conn
+	checkpoints *checkpoint.Store
+	audit       *audit.Recorder
+	log         *logtest.Log
+	operator    nkeys.KeyPair
 
-	mu          sync.Mutex // guards what follows
-	members     map[string]bool
-	categories  []status.Category
-	denied      *session.Denial       // what a verdict says instead
-	shape       func(*jwt.UserClaims) // of each verdict
-	verdicts    int                   // that were asked for
-	present     []string              // what presence was told
-	replayTakes time.Duration         // before the stream is read for one who comes back
+	mu             sync.Mutex // guards what follows
+	members        map[string]bool
+	categories     []status.Category
+	denial         *session.Denial       // what a verdict says instead
+	editClaims     func(*jwt.UserClaims) // of each verdict
+	decisions      int                   // that were asked for
+	presenceEvents []string              // what presence was told
+	replayDelay    time.Duration         // before the stream is read for one who comes back
 }
 
 // repair reads the stream as slowly as the rig says.
-type repair struct {
+type slowRepair struct {
 	fanout.Repair
-	rig *rig
+	fixture *fixture
 }
 
 // Replay implements fanout.Repair.
-func (r repair) Replay(subject string, place streampos.Position) fanout.Replay {
-	var takes time.Duration
-	r.rig.set(func() { takes = r.rig.replayTakes })
-	time.Sleep(takes)
+func (r slowRepair) Replay(subject string, place streampos.Position) fanout.Replay {
+	var delay time.Duration
+	r.fixture.set(func() { delay = r.fixture.replayDelay })
+	time.Sleep(delay)
 	return r.Repair.Replay(subject, place)
 }
 
-func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps)) *rig {
+func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps)) *fixture {
 	t.Helper()
-	r := &rig{t: t, log: &logtest.Log{}, members: map[string]bool{}, categories: status.DefaultCategories()}
+	r := &fixture{t: t, log: &logtest.Log{}, members: map[string]bool{}, categories: status.DefaultCategories()}
 	server := enginetest.Options(t)
 	r.operator, r.engine = server.Keys.Operator, enginetest.Start(t, server)
 	connect := func(p natsconf.Component) *nats.Conn { return enginetest.Connect(t, r.engine, p) }
@@ -89,14 +89,14 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	r.access.Start()
 	t.Cleanup(func() { r.access.Stop(context.Background()) })
 	reader := history.NewReader(connect(natsconf.ComponentFanout))
-	f := fanout.New(connect(natsconf.ComponentFanout), repair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{CheckEvery: time.Hour})
+	f := fanout.New(connect(natsconf.ComponentFanout), slowRepair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{CheckEvery: time.Hour})
 	testkit.Must(t, f.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, f.Stop(context.Background())) })
 	requests := relay.New(connect(natsconf.ComponentGateway), r.engine.Node(), testkit.WaitLimit, logger)
 	testkit.Must(t, requests.Start())
 	t.Cleanup(func() { testkit.Must(t, requests.Stop()) })
 	var err error
-	r.marks, err = checkpoint.New(checkpoint.Options{})
+	r.checkpoints, err = checkpoint.New(checkpoint.Options{})
 	testkit.Must(t, err)
 
 	r.audit, err = audit.New(connect(natsconf.ComponentAudit), audit.Options{Window: 10 * time.Millisecond, FlushTimeout: testkit.WaitLimit})
@@ -104,12 +104,12 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 	testkit.Must(t, r.audit.Start(t.Context()))
 	t.Cleanup(func() { _ = r.audit.Stop(context.Background()) })
 
-	deps := clientconn.Deps{Access: r.access, Fanout: f, Relay: requests, Marks: r.marks, Presence: r, Audit: r.audit}
+	deps := clientconn.Deps{Access: r.access, Fanout: f, Relay: requests, Checkpoints: r.checkpoints, Presence: r, Audit: r.audit}
 	limits := limit.DefaultOptions()
 	limits.Categories.Value = 50 // a test that is not about them has none too few
 	opts := clientconn.Options{
-		Limits: limits, MaxQueueBytes: 1 << 20, Stall: testkit.WaitLimit, MaxRequests: 2,
-		SettleTimeout: time.Hour, ReceiptInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
+		Limits: limits, MaxQueueBytes: 1 << 20, WriteTimeout: testkit.WaitLimit, MaxRequests: 2,
+		SettleTimeout: time.Hour, AckInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
 	}
 	for _, f := range change {
 		f(&opts, &deps)
@@ -125,19 +125,19 @@ func newRig(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps))
 }
 
 // limited has a limit hold.
-func limited(set func(*limit.Options)) func(*clientconn.Options, *clientconn.Deps) {
+func withLimits(set func(*limit.Options)) func(*clientconn.Options, *clientconn.Deps) {
 	return func(o *clientconn.Options, _ *clientconn.Deps) { set(&o.Limits) }
 }
 
 // set changes what the test steers.
-func (r *rig) set(f func()) {
+func (r *fixture) set(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f()
 }
 
 // member has the user be one of the conversations.
-func (r *rig) member(user string, conversations ...string) {
+func (r *fixture) addMember(user string, conversations ...string) {
 	r.set(func() {
 		for _, c := range conversations {
 			r.members[c+" "+user] = true
@@ -146,57 +146,57 @@ func (r *rig) member(user string, conversations ...string) {
 }
 
 // removed takes the user out, as an operator does.
-func (r *rig) removed(user, conversation string) {
+func (r *fixture) removeMember(user, conversation string) {
 	r.set(func() { delete(r.members, conversation+" "+user) })
 	r.access.Changed(status.ConversationID(conversation))
 }
 
-func (r *rig) asked() int {
+func (r *fixture) decisionCount() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.verdicts
+	return r.decisions
 }
 
-func (r *rig) attendance() []string {
+func (r *fixture) presenceLog() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.present)
+	return slices.Clone(r.presenceEvents)
 }
 
 // store puts a status into the stream.
-func (r *rig) store(conversation, category, text string) {
+func (r *fixture) store(conversation, category, text string) {
 	r.t.Helper()
 	_, err := r.ingest.Request("ingest."+conversation+"."+category, []byte(text), testkit.WaitLimit)
 	testkit.Must(r.t, err)
 }
 
 // Admits implements access.Directory.
-func (r *rig) Admits(_ context.Context, c status.ConversationID, u status.UserID) (bool, error) {
+func (r *fixture) Admits(_ context.Context, c status.ConversationID, u status.UserID) (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.members[string(c)+" "+string(u)], nil
 }
 
 // Categories implements access.Directory.
-func (r *rig) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
+func (r *fixture) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.categories, nil
 }
 
 // Decide implements access.Verdicts.
-func (r *rig) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
+func (r *fixture) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.verdicts++
-	if r.denied != nil {
-		return nil, r.denied
+	r.decisions++
+	if r.denial != nil {
+		return nil, r.denial
 	}
 	user, _, _ := strings.Cut(login.Token, "/")
 	return r.grantLocked(user, append(slices.Clone(ask.Want), ask.Join)...)
 }
 
-func (r *rig) grantLocked(user string, want ...status.ConversationID) (*session.Grant, error) {
+func (r *fixture) grantLocked(user string, want ...status.ConversationID) (*session.Grant, error) {
 	claims := jwt.NewUserClaims("of a test")
 	claims.Name = user
 	claims.Sub.Allow.Add("_INBOX.>")
@@ -207,18 +207,22 @@ func (r *rig) grantLocked(user string, want ...status.ConversationID) (*session.
 			claims.Pub.Allow.Add("edge." + string(c) + ".*")
 		}
 	}
-	if r.shape != nil {
-		r.shape(claims)
+	if r.editClaims != nil {
+		r.editClaims(claims)
 	}
 	return session.GrantOf(claims)
 }
 
 // Join implements clientconn.Presence.
-func (r *rig) Join(c status.ConversationID, u status.UserID, id uint64) { r.note("join", c, u, id) }
+func (r *fixture) Join(c status.ConversationID, u status.UserID, id uint64) {
+	r.recordPresence("join", c, u, id)
+}
 
 // Leave implements clientconn.Presence.
-func (r *rig) Leave(c status.ConversationID, u status.UserID, id uint64) { r.note("leave", c, u, id) }
+func (r *fixture) Leave(c status.ConversationID, u status.UserID, id uint64) {
+	r.recordPresence("leave", c, u, id)
+}
 
-func (r *rig) note(what string, c status.ConversationID, u status.UserID, id uint64) {
-	r.set(func() { r.present = append(r.present, fmt.Sprintf("%s %s %s %d", what, c, u, id)) })
+func (r *fixture) recordPresence(kind string, c status.ConversationID, u status.UserID, id uint64) {
+	r.set(func() { r.presenceEvents = append(r.presenceEvents, fmt.Sprintf("%s %s %s %d", kind, c, u, id)) })
 }

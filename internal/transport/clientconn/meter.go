@@ -14,7 +14,7 @@ import (
 
 // rules are the limits that hold for a connection with the grant: what the
 // grant says, else the settings. Whether a limit only counts is the settings'.
-func (h *Hub) rules(grant *session.Grant) (meter limit.MeterRules, changes limit.Rule) {
+func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes limit.Rule) {
 	meter, changes = h.opts.Limits.MeterRules, h.opts.Limits.SubscriptionChanges
 	meter.Subscriptions.Value = grant.MaxSubscriptions
 	meter.Categories.Value = cmp.Or(grant.MaxCategories, meter.Categories.Value)
@@ -25,43 +25,43 @@ func (h *Hub) rules(grant *session.Grant) (meter limit.MeterRules, changes limit
 }
 
 // startMeters begins to count for the browser: its user is known.
-func (b *Browser) startMeters() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	meter, changes := b.hub.rules(b.grant)
-	b.changes = b.hub.changes.Open(time.Now(), string(b.grant.User), changes)
-	b.changes.ExemptFirstChanges()
-	b.meter = b.changes.NewMeter(meter)
+func (s *Session) startMeters() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	meter, changes := s.hub.limitRules(s.grant)
+	s.changes = s.hub.changes.Open(time.Now(), string(s.grant.User), changes)
+	s.changes.ExemptFirstChanges()
+	s.meter = s.changes.NewMeter(meter)
 }
 
 // setRulesLocked has the limits of another grant hold; mu is held.
-func (b *Browser) setRulesLocked(grant *session.Grant) {
-	if b.meter == nil {
+func (s *Session) setRulesLocked(grant *session.Grant) {
+	if s.meter == nil {
 		return // the first grant: startMeters follows
 	}
-	meter, changes := b.hub.rules(grant)
-	b.meter.SetRules(meter)
-	b.changes.SetRule(changes)
+	meter, changes := s.hub.limitRules(grant)
+	s.meter.SetRules(meter)
+	s.changes.SetRule(changes)
 }
 
 // count asks the limits for more subscriptions of one conversation, all or none of them,
 // and counts them. What the verdict refuses is not counted. A limit in dry-run that was hit
 // is reported here; a refusal is the caller's to report.
-func (b *Browser) count(subs []*Subscription) limit.Result {
+func (s *Session) chargeLimits(subs []*Subscription) limit.Result {
 	var changes []string
 	for i, sub := range subs {
-		b.mu.Lock()
-		v := b.meter.Sub(sub.op)
-		b.meter.RefundGrowth()
-		b.mu.Unlock()
+		s.mu.Lock()
+		v := s.meter.Sub(sub.op)
+		s.meter.RefundGrowth()
+		s.mu.Unlock()
 		if v.Hit() && v.Dry {
-			b.Limited(v, sub.subject, "")
+			s.RecordLimitHit(v, sub.subject, "")
 		}
 		if v.Refused() {
-			b.uncount(subs[:i]...)
+			s.refundLimits(subs[:i]...)
 			return v
 		}
-		if countsAsChange(sub.subject) && !sub.prepaid {
+		if countsAsChange(sub.subject) && !sub.changeCounted {
 			changes = append(changes, changeSubject(sub.subject))
 		}
 	}
@@ -69,26 +69,26 @@ func (b *Browser) count(subs []*Subscription) limit.Result {
 		return limit.Result{}
 	}
 	now := time.Now()
-	v := b.changes.Sub(now, changes...)
+	v := s.changes.Sub(now, changes...)
 	if v.Hit() && v.Dry {
-		b.Limited(v, changes[0], "")
+		s.RecordLimitHit(v, changes[0], "")
 	}
 	if v.Refused() {
-		b.uncount(subs...)
+		s.refundLimits(subs...)
 		return v
 	}
 	if v.Counted {
-		b.changed(now)
+		s.recordChange(now)
 	}
 	return limit.Result{}
 }
 
 // uncount gives back what count took for subscriptions that did not come about.
-func (b *Browser) uncount(subs ...*Subscription) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (s *Session) refundLimits(subs ...*Subscription) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, sub := range subs {
-		b.meter.Unsub(sub.op)
+		s.meter.Unsub(sub.op)
 	}
 }
 
@@ -102,52 +102,52 @@ func countsAsChange(subject string) bool {
 }
 
 // countUnsub counts an UNSUB of the browser's: as a change, or with one of a moment ago.
-func (b *Browser) countUnsub(sub *Subscription) {
+func (s *Session) countUnsub(sub *Subscription) {
 	if !countsAsChange(sub.subject) {
 		return
 	}
-	if now := time.Now(); b.changes.Unsub(now, changeSubject(sub.subject)) {
-		b.changed(now)
+	if now := time.Now(); s.changes.Unsub(now, changeSubject(sub.subject)) {
+		s.recordChange(now)
 	}
 }
 
 // settled is how old a connection is when its changes count on other nodes as well. One
 // that comes from another node restores what it had there, which nobody knows here: that
 // must not count everywhere it goes.
-const settled = 10 * time.Second
+const sharedChangesAfter = 10 * time.Second
 
 // changed notes a change that was counted.
-func (b *Browser) changed(now time.Time) {
-	b.mu.Lock() // a transport may run several requests at once
-	b.figures.Changed(now)
-	b.mu.Unlock()
-	if b.hub.deps.Changed != nil && now.Sub(b.opened) > settled {
-		b.hub.deps.Changed(b.Grant().User)
+func (s *Session) recordChange(now time.Time) {
+	s.mu.Lock() // a transport may run several requests at once
+	s.connMetrics.Changed(now)
+	s.mu.Unlock()
+	if s.hub.deps.Changed != nil && now.Sub(s.openedAt) > sharedChangesAfter {
+		s.hub.deps.Changed(s.Grant().User)
 	}
 }
 
 // ChangedElsewhere counts subscription changes that the user has made on another node.
-func (h *Hub) ChangedElsewhere(u status.UserID, n int) {
+func (h *Hub) AddRemoteChanges(u status.UserID, n int) {
 	h.changes.AddRemote(time.Now(), string(u), n, h.opts.Limits.SubscriptionChanges)
 }
 
 // closeMeters ends the counting and remembers which subscriptions the user may
 // restore for free after a reconnect.
-func (b *Browser) closeMeters(subs map[string]*Subscription) {
-	if b.changes == nil {
+func (s *Session) stopMeters(subs map[string]*Subscription) {
+	if s.changes == nil {
 		return // never logged in
 	}
-	var held []string
+	var subjects []string
 	for _, sub := range subs {
 		if countsAsChange(sub.subject) {
-			held = append(held, changeSubject(sub.subject))
+			subjects = append(subjects, changeSubject(sub.subject))
 		}
 	}
-	b.changes.Close(time.Now(), held)
+	s.changes.Close(time.Now(), subjects)
 }
 
 // Resize implements access.Browser: the meter counts what a wildcard covers.
-func (b *Browser) SetCategories(c status.ConversationID, covered []string) {
+func (b *Session) SetCategories(c status.ConversationID, covered []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.meter != nil {
@@ -158,12 +158,12 @@ func (b *Browser) SetCategories(c status.ConversationID, covered []string) {
 // recount has the meter see the categories of now, if some may have come or gone
 // since there were so many changes: it was not told of them while the subscription
 // was not counted, or the grant did not cover the conversation.
-func (b *Browser) recount(subs []*Subscription, changes uint64) {
-	for changes != b.hub.deps.Access.Changes() {
-		changes = b.hub.deps.Access.Changes()
+func (s *Session) refreshWildcards(subs []*Subscription, changes uint64) {
+	for changes != s.hub.deps.Access.Changes() {
+		changes = s.hub.deps.Access.Changes()
 		for _, sub := range subs {
 			if sub.op.Category == limit.Wildcard {
-				b.SetCategories(sub.conversation, b.hub.deps.Access.Categories(b.ctx, sub.conversation))
+				s.SetCategories(sub.conversation, s.hub.deps.Access.Categories(s.ctx, sub.conversation))
 			}
 		}
 	}
@@ -185,7 +185,7 @@ func (h *Hub) subOp(ctx context.Context, subject string) limit.SubOp {
 }
 
 // AddUsed implements access.Browser.
-func (b *Browser) AddActiveConversations(used map[status.ConversationID]struct{}) {
+func (b *Session) AddActiveConversations(used map[status.ConversationID]struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, sub := range b.subs {
@@ -193,37 +193,37 @@ func (b *Browser) AddActiveConversations(used map[status.ConversationID]struct{}
 			used[sub.conversation] = struct{}{}
 		}
 	}
-	for c := range b.asking {
+	for c := range b.pendingRequests {
 		used[c] = struct{}{}
 	}
 }
 
 // usedLocked notes that the conversation was used until now; mu is held.
-func (b *Browser) usedLocked(c status.ConversationID) {
-	if b.credential != nil && c != "" {
-		b.credential.Touch(c)
+func (s *Session) touchLocked(c status.ConversationID) {
+	if s.credential != nil && c != "" {
+		s.credential.Touch(c)
 	}
 }
 
 // MeterUsage is where the limits of the connection stand. It has logged in.
-func (b *Browser) MeterUsage(now time.Time) limit.MeterUsage {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.meter.Usage(now)
+func (s *Session) MeterUsage(now time.Time) limit.MeterUsage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.meter.Usage(now)
 }
 
 // UserUsage is where the limits of its user stand. It has logged in.
-func (b *Browser) UserUsage(now time.Time) []limit.Usage {
-	return []limit.Usage{b.changes.Usage(now), b.hub.deps.Access.GrantChanges(now, b.Grant().User)}
+func (s *Session) UserUsage(now time.Time) []limit.Usage {
+	return []limit.Usage{s.changes.Usage(now), s.hub.deps.Access.GrantChanges(now, s.Grant().User)}
 }
 
 // Operation counts one operation of the browser's.
-func (b *Browser) Operation() limit.Result {
-	b.mu.Lock()
-	v := b.meter.Operation(time.Now())
-	b.mu.Unlock()
+func (s *Session) CountOperation() limit.Result {
+	s.mu.Lock()
+	v := s.meter.Operation(time.Now())
+	s.mu.Unlock()
 	if v.Hit() && v.Dry {
-		b.Limited(v, "", "")
+		s.RecordLimitHit(v, "", "")
 	}
 	return v
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // exposed is what Prometheus reads.
-func exposed(m *metrics.Metrics) string {
+func scrape(m *metrics.Metrics) string {
 	w := httptest.NewRecorder()
 	m.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	return w.Body.String()

@@ -5,22 +5,22 @@ import "github.com/statuswire/statuswire/status"
 // presentLocked notes n more subscriptions of the browser in a conversation, and
 // tells presence of the first and the last one; mu is held, so that it hears
 // them in order.
-func (b *Browser) presentLocked(c status.ConversationID, n int) {
+func (s *Session) updatePresenceLocked(c status.ConversationID, n int) {
 	if c == "" {
 		return
 	}
-	before := b.present[c]
+	before := s.subsByConversation[c]
 	after := before + n
 	if after > 0 {
-		b.present[c] = after
+		s.subsByConversation[c] = after
 	} else {
-		delete(b.present, c)
+		delete(s.subsByConversation, c)
 	}
-	switch p := b.hub.deps.Presence; {
+	switch p := s.hub.deps.Presence; {
 	case p == nil:
 	case before == 0:
-		p.Join(c, b.grant.User, b.id)
+		p.Join(c, s.grant.User, s.id)
 	case after == 0:
-		p.Leave(c, b.grant.User, b.id)
+		p.Leave(c, s.grant.User, s.id)
 	}
 }

@@ -17,38 +17,38 @@ import (
 
 // MayPublish decides on a PUB, which may be a request to the edge: that has the grant
 // grow as a SUB does.
-func (b *Browser) MayPublish(subject string) clienterr.Refusal {
-	return access.Publish(b.Grant(), subject, func(g *session.Grant) (*session.Grant, clienterr.Refusal) {
-		return b.join(subject, g, func() clienterr.Refusal { return clienterr.Refusal{} })
+func (s *Session) MayPublish(subject string) clienterr.Refusal {
+	return access.Publish(s.Grant(), subject, func(g *session.Grant) (*session.Grant, clienterr.Refusal) {
+		return s.join(subject, g, func() clienterr.Refusal { return clienterr.Refusal{} })
 	})
 }
 
 // MayAsk is a refusal when too many requests wait for an answer.
-func (b *Browser) MayAsk() clienterr.Refusal {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.requests < b.hub.opts.MaxRequests {
+func (s *Session) CheckRequestLimit() clienterr.Refusal {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.requests < s.hub.opts.MaxRequests {
 		return clienterr.Refusal{}
 	}
-	return clienterr.Refusal{Why: metrics.RefusalRequests, Limit: "requests", Reason: clienterr.ReasonTooManyRequests(b.hub.opts.MaxRequests)}
+	return clienterr.Refusal{Why: metrics.RefusalRequests, Limit: "requests", Reason: clienterr.ReasonTooManyRequests(s.hub.opts.MaxRequests)}
 }
 
 // Forward sends a request, edge.<c>.<verb>, that was let pass to the edge, with the
 // user's name. The answer is for to, or for nobody if that is nil.
-func (b *Browser) Forward(subject string, body []byte, to relay.Receiver) error {
-	err := b.hub.deps.Relay.Forward(b, b.Grant().User, subject, b.headerFor(subject), body, to)
+func (s *Session) Forward(subject string, body []byte, to relay.Receiver) error {
+	err := s.hub.deps.Relay.Forward(s, s.Grant().User, subject, s.requestHeader(subject), body, to)
 	if err != nil {
-		b.hub.opts.Logger.Error("failed to forward request", "subject", subject, "error", err)
+		s.hub.opts.Logger.Error("failed to forward request", "subject", subject, "error", err)
 	}
 	return err
 }
 
 // headerFor identifies the token in a run request, which is authorized again when it commits.
-func (b *Browser) headerFor(subject string) nats.Header {
+func (s *Session) requestHeader(subject string) nats.Header {
 	if !strings.HasSuffix(subject, "."+status.EdgeRun) {
 		return nil
 	}
-	claims := identity.RevocableClaims(b.Login().Token)
+	claims := identity.RevocableClaims(s.Login().Token)
 	if claims == nil {
 		return nil
 	}
@@ -56,18 +56,18 @@ func (b *Browser) headerFor(subject string) nats.Header {
 }
 
 // Asking implements relay.Asker.
-func (b *Browser) Asking(c status.ConversationID, n int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.requests += n
+func (s *Session) AddPendingRequests(c status.ConversationID, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.requests += n
 	if c == "" {
 		return
 	}
-	if b.asking == nil {
-		b.asking = map[status.ConversationID]int{}
+	if s.pendingRequests == nil {
+		s.pendingRequests = map[status.ConversationID]int{}
 	}
-	if b.asking[c] += n; b.asking[c] <= 0 {
-		delete(b.asking, c)
+	if s.pendingRequests[c] += n; s.pendingRequests[c] <= 0 {
+		delete(s.pendingRequests, c)
 	}
-	b.usedLocked(c)
+	s.touchLocked(c)
 }

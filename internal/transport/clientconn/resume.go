@@ -19,36 +19,36 @@ type resumption struct {
 	ping   func() // sends a PING behind all that was delivered
 
 	// Guarded by Browser.mu.
-	asked     []receipt // what the PING that is unanswered asks for; nil when none is
-	refreshed time.Time // when the places were last taken
+	pending     []pendingAck // what the PING that is unanswered asks for; nil when none is
+	refreshedAt time.Time    // when the places were last taken
 }
 
 // BeginResumption makes the browser resumable, if the name of its login says so. Its user
 // is known. ping sends a PING, whose PONG is told by Receipted.
-func (b *Browser) BeginResumption(ping func()) {
-	marks := b.hub.deps.Marks
-	if marks == nil || !checkpoint.Resumable(b.login.Name) {
+func (s *Session) BeginResumption(ping func()) {
+	checkpoints := s.hub.deps.Checkpoints
+	if checkpoints == nil || !checkpoint.Resumable(s.login.Name) {
 		return
 	}
-	h := marks.Open(checkpoint.Key{User: b.Grant().User, Name: b.login.Name})
+	h := checkpoints.Open(checkpoint.Key{User: s.Grant().User, Name: s.login.Name})
 	if h == nil {
 		return // no room
 	}
-	b.changes.AddRestorable(time.Now(), h.Subjects()) // another node may have had them
-	b.mu.Lock()
-	b.resumption = &resumption{holder: h, ping: ping, refreshed: time.Now()}
-	b.mu.Unlock()
-	b.hub.receipts.Add(b.id, b)
+	s.changes.AddRestorable(time.Now(), h.Subjects()) // another node may have had them
+	s.mu.Lock()
+	s.resumption = &resumption{holder: h, ping: ping, refreshedAt: time.Now()}
+	s.mu.Unlock()
+	s.hub.ackScheduler.Add(s.id, s)
 }
 
 // Likely implements access.Browser: where a browser of that name will go on, the verdict
 // at its login is to cover.
-func (b *Browser) LikelyConversations(u status.UserID) (all []status.ConversationID) {
+func (b *Session) LikelyConversations(u status.UserID) (all []status.ConversationID) {
 	name := b.Login().Name
-	if b.hub.deps.Marks == nil || !checkpoint.Resumable(name) {
+	if b.hub.deps.Checkpoints == nil || !checkpoint.Resumable(name) {
 		return nil
 	}
-	for _, subject := range b.hub.deps.Marks.Subjects(checkpoint.Key{User: u, Name: name}) {
+	for _, subject := range b.hub.deps.Checkpoints.Subjects(checkpoint.Key{User: u, Name: name}) {
 		if c, ok := status.ConversationOf(subject); ok {
 			all = append(all, c)
 		}
@@ -57,33 +57,33 @@ func (b *Browser) LikelyConversations(u status.UserID) (all []status.Conversatio
 }
 
 // EndResumption leaves the marks to the next connection.
-func (b *Browser) EndResumption() {
-	if b.resumption != nil {
-		b.hub.receipts.Remove(b.id, b)
-		b.resumption.holder.Close()
+func (s *Session) EndResumption() {
+	if s.resumption != nil {
+		s.hub.ackScheduler.Remove(s.id, s)
+		s.resumption.holder.Close()
 	}
 }
 
 // Heard notes that the browser has sent something.
-func (b *Browser) Heard() {
-	if b.resumption != nil {
-		b.resumption.holder.Heard()
+func (s *Session) RecordActivity() {
+	if s.resumption != nil {
+		s.resumption.holder.Heard()
 	}
 }
 
 // listen subscribes upstream for one that was admitted: from where an earlier connection
 // was, if that is known (resumed), else from now. What comes is for to.
-func (b *Browser) listen(sub *Subscription, to fanout.Receiver) (resumed bool, err error) {
-	f := b.hub.deps.Fanout
-	b.chooseFilter(sub, fanout.Filter{})
-	if b.resumption == nil || !sub.resumable() {
-		up, err := f.Subscribe(b.ctx, sub.subject, sub.queue, sub.sid, to)
+func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (resumed bool, err error) {
+	f := s.hub.deps.Fanout
+	s.chooseFilter(sub, fanout.Filter{})
+	if s.resumption == nil || !sub.resumable() {
+		up, err := f.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
 		sub.upstream = up
 		return false, err
 	}
-	from, known := b.resumption.holder.Take(sub.subject)
+	from, known := s.resumption.holder.Take(sub.subject)
 	if !known {
-		up, err := f.Subscribe(b.ctx, sub.subject, "", sub.sid, to)
+		up, err := f.Subscribe(s.ctx, sub.subject, "", sub.sid, to)
 		if err != nil {
 			return false, err
 		}
@@ -91,19 +91,19 @@ func (b *Browser) listen(sub *Subscription, to fanout.Receiver) (resumed bool, e
 		// The browser knows of nothing before it subscribed, so no receipt is
 		// needed for where it began.
 		if p, ok := f.Began(up); ok {
-			b.setPlace(sub, p)
+			s.setPosition(sub, p)
 		}
 		return false, nil
 	}
-	b.chooseFilter(sub, b.resumption.holder.Filter(sub.subject))
-	b.setPlace(sub, from)
-	up, err := f.SubscribeAfter(b.ctx, sub.subject, sub.sid, to, from)
+	s.chooseFilter(sub, s.resumption.holder.Filter(sub.subject))
+	s.setPosition(sub, from)
+	up, err := f.SubscribeAfter(s.ctx, sub.subject, sub.sid, to, from)
 	if err != nil {
-		b.resumption.holder.Leave(sub.subject, from)
+		s.resumption.holder.Leave(sub.subject, from)
 		return false, err
 	}
 	sub.upstream = up
-	b.hub.resumed.Add(1)
+	s.hub.resumed.Add(1)
 	return true, nil
 }
 
@@ -112,42 +112,42 @@ func (sub *Subscription) resumable() bool {
 	return sub.queue == "" && status.CarriesStatuses(sub.subject)
 }
 
-func (b *Browser) setPlace(sub *Subscription, p streampos.Position) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	sub.place, sub.placed = p, true
+func (s *Session) setPosition(sub *Subscription, p streampos.Position) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sub.position, sub.hasPosition = p, true
 }
 
 // markLocked enters how far the subscriptions of the subjects are; mu is held. Of
 // several of one subject the lowest counts, and without any it is forgotten.
-func (b *Browser) markLocked(subjects ...string) {
-	if b.resumption == nil {
+func (s *Session) checkpointLocked(subjects ...string) {
+	if s.resumption == nil {
 		return
 	}
-	marks := make(map[string]checkpoint.Mark, len(subjects))
+	checkpoints := make(map[string]checkpoint.Mark, len(subjects))
 	for _, subject := range subjects {
-		marks[subject] = checkpoint.Mark{}
+		checkpoints[subject] = checkpoint.Mark{}
 	}
-	for _, sub := range b.subs {
-		m, asked := marks[sub.subject]
-		if !asked || !sub.placed || sub.lostWith.Load() != nil {
+	for _, sub := range s.subs {
+		m, wanted := checkpoints[sub.subject]
+		if !wanted || !sub.hasPosition || sub.lastGrant.Load() != nil {
 			continue
 		}
-		if own := (checkpoint.Mark{Place: sub.place, Filter: sub.Filter()}); m.Subscriptions == 0 {
+		if own := (checkpoint.Mark{Place: sub.position, Filter: sub.Filter()}); m.Subscriptions == 0 {
 			m = own
 		} else {
 			m.Lower(own)
 		}
 		m.Subscriptions++
-		marks[sub.subject] = m
+		checkpoints[sub.subject] = m
 	}
-	b.resumption.holder.Set(marks)
+	s.resumption.holder.Set(checkpoints)
 }
 
 // leaveMarkLocked keeps the place of a subscription that has ended though its
 // browser did not end it, for when that subscribes again; mu is held.
-func (b *Browser) leaveMarkLocked(sub *Subscription) {
-	if sub.placed {
-		b.resumption.holder.Leave(sub.subject, sub.place)
+func (s *Session) retainCheckpointLocked(sub *Subscription) {
+	if sub.hasPosition {
+		s.resumption.holder.Leave(sub.subject, sub.position)
 	}
 }

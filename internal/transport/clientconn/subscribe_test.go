@@ -14,16 +14,16 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 )
 
-func TestASubscriptionGetsWhatIsStoredUntilItEnds(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
-	one, all := s.hearing("status.c1.engine", "1"), s.hearing("status.c1.*", "2")
+func TestSubscriptionDeliversUntilUnsubscribed(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
+	one, all := s.mustSubscribe("status.c1.engine", "1"), s.mustSubscribe("status.c1.*", "2")
 	r.store("c1", "tool", "a")
-	s.hears("MSG 2 a")
+	s.expectLines("MSG 2 a")
 	s.Unsubscribe(all, 0)
 	r.store("c1", "engine", "b")
-	s.hears("MSG 2 a", "MSG 1 b")
+	s.expectLines("MSG 2 a", "MSG 1 b")
 	if s.Sub("2") != nil || s.Sub("1") != one || len(s.Subs()) != 1 {
 		t.Errorf("it holds %v", s.Subs())
 	}
@@ -32,22 +32,22 @@ func TestASubscriptionGetsWhatIsStoredUntilItEnds(t *testing.T) {
 	}
 }
 
-func TestASubscriptionEndsWithTheMessageThatIsItsLast(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
-	sub := s.hearing("status.c1.*", "1")
+func TestSubscriptionEndsAtMessageLimit(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
+	sub := s.mustSubscribe("status.c1.*", "1")
 	s.Unsubscribe(sub, 2)
-	if _, most := sub.Counts(); most != 2 || s.Sub("1") == nil {
-		t.Fatalf("it may get %d, and is held: %v", most, s.Sub("1") != nil)
+	if _, maxMessages := sub.Counts(); maxMessages != 2 || s.Sub("1") == nil {
+		t.Fatalf("it may get %d, and is held: %v", maxMessages, s.Sub("1") != nil)
 	}
 	for _, text := range []string{"a", "b", "c"} {
 		r.store("c1", "engine", text)
 	}
 	testkit.Eventually(t, "it has ended", func() bool { return s.Sub("1") == nil })
-	s.hearing("status.c1.engine", "2")
+	s.mustSubscribe("status.c1.engine", "2")
 	r.store("c1", "engine", "d")
-	s.hears("MSG 1 a", "MSG 1 b", "MSG 2 d")
+	s.expectLines("MSG 1 a", "MSG 1 b", "MSG 2 d")
 
 	// One that has had as many already ends at once.
 	s.Unsubscribe(s.Sub("2"), 1)
@@ -56,30 +56,30 @@ func TestASubscriptionEndsWithTheMessageThatIsItsLast(t *testing.T) {
 	}
 }
 
-func TestSubIsTheJoin(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
-	before := r.asked()
-	stranger, nobody := s.subscribe("status.c2.*", "1"), s.subscribe("status.c3.*", "1")
-	if stranger.Why != metrics.RefusalConversation || strings.Replace(stranger.Reason, "c2", "c3", 1) != nobody.Reason {
-		t.Errorf("a stranger's conversation and none: %+v, %+v", stranger, nobody)
+func TestSubscribeJoinsConversation(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
+	before := r.decisionCount()
+	forbidden, missing := s.subscribe("status.c2.*", "1"), s.subscribe("status.c3.*", "1")
+	if forbidden.Why != metrics.RefusalConversation || strings.Replace(forbidden.Reason, "c2", "c3", 1) != missing.Reason {
+		t.Errorf("a stranger's conversation and none: %+v, %+v", forbidden, missing)
 	}
-	if r.asked() != before {
+	if r.decisionCount() != before {
 		t.Error("a verdict was asked for what the directory refuses")
 	}
-	s.hearing("status.c1.engine", "1")
-	if s.hearing("status.c1.tool", "2"); r.asked() != before+1 || !s.Grant().Covers("c1") {
-		t.Errorf("%d verdicts for two SUBs of one conversation", r.asked()-before)
+	s.mustSubscribe("status.c1.engine", "1")
+	if s.mustSubscribe("status.c1.tool", "2"); r.decisionCount() != before+1 || !s.Grant().Covers("c1") {
+		t.Errorf("%d verdicts for two SUBs of one conversation", r.decisionCount()-before)
 	}
 }
 
-func TestWhatTheGrantDeniesIsKeptBack(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	r.shape = func(c *jwt.UserClaims) { c.Sub.Deny.Add("status.c1.secret") }
-	s := r.in("alice")
-	sub := s.hearing("status.c1.*", "1")
+func TestDeniedSubjectsAreWithheld(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	r.editClaims = func(c *jwt.UserClaims) { c.Sub.Deny.Add("status.c1.secret") }
+	s := r.login("alice")
+	sub := s.mustSubscribe("status.c1.*", "1")
 	if !sub.Filtered() || sub.MayReceive("status.c1.secret") || !sub.MayReceive("status.c1.tool") {
 		t.Errorf("filtered %v", sub.Filtered())
 	}
@@ -88,16 +88,16 @@ func TestWhatTheGrantDeniesIsKeptBack(t *testing.T) {
 	}
 	r.store("c1", "secret", "a")
 	r.store("c1", "tool", "b")
-	s.hears("MSG 1 b")
+	s.expectLines("MSG 1 b")
 }
 
-func TestAnInboxGetsWhatMatchesIt(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
-	s.useFirstChanges("c1")
-	all, one := s.hearing("_INBOX.a.>", "1"), s.hearing("_INBOX.a.b", "2")
-	s.hearing("status.c1.*", "3")
+func TestInboxesReturnsMatchingSubscriptions(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
+	s.spendFreeChanges("c1")
+	all, one := s.mustSubscribe("_INBOX.a.>", "1"), s.mustSubscribe("_INBOX.a.b", "2")
+	s.mustSubscribe("status.c1.*", "3")
 	match := s.Inboxes("_INBOX.a.b")
 	if len(match) != 2 || !slices.Contains(match, all) || !slices.Contains(match, one) {
 		t.Errorf("both: %v", match)
@@ -114,46 +114,46 @@ func TestAnInboxGetsWhatMatchesIt(t *testing.T) {
 }
 
 // meters are the limits of a connection, by name.
-func meters(s *speaker) map[string]int {
+func limitUsage(s *testSession) map[string]int {
 	u := s.MeterUsage(time.Now())
 	return map[string]int{"subscriptions": u.Subscriptions.Used, "categories": u.Categories.Used, "changes": s.UserUsage(time.Now())[0].Used}
 }
 
-func (s *speaker) counts(what string, subscriptions, categories, changes int) {
-	s.rig.t.Helper()
-	s.holds(what, subscriptions, categories)
-	if got := meters(s)["changes"]; got != changes {
-		s.rig.t.Errorf("%s: %d changes, want %d", what, got, changes)
+func (s *testSession) expectUsage(label string, subscriptions, categories, changes int) {
+	s.fixture.t.Helper()
+	s.expectSubUsage(label, subscriptions, categories)
+	if got := limitUsage(s)["changes"]; got != changes {
+		s.fixture.t.Errorf("%s: %d changes, want %d", label, got, changes)
 	}
 }
 
 // holds is for who changed one conversation twice: it depends on the time between whether
 // these are two changes.
-func (s *speaker) holds(what string, subscriptions, categories int) {
-	s.rig.t.Helper()
-	got := meters(s)
+func (s *testSession) expectSubUsage(label string, subscriptions, categories int) {
+	s.fixture.t.Helper()
+	got := limitUsage(s)
 	if got["subscriptions"] != subscriptions || got["categories"] != categories {
-		s.rig.t.Errorf("%s: %v, want %d subscriptions, %d categories", what, got, subscriptions, categories)
+		s.fixture.t.Errorf("%s: %v, want %d subscriptions, %d categories", label, got, subscriptions, categories)
 	}
 }
 
 // useFirstChanges makes the free first change in each conversation, so that the next ones count.
-func (s *speaker) useFirstChanges(conversations ...string) {
+func (s *testSession) spendFreeChanges(conversations ...string) {
 	for _, c := range conversations {
-		s.hearing("presence."+c, "first").Drop() // not an UNSUB, which could be a change
+		s.mustSubscribe("presence."+c, "first").Drop() // not an UNSUB, which could be a change
 	}
 	time.Sleep(limit.BatchPeriod) // until then, more would belong to the same change
 }
 
-func TestALimitLetsAllPassOrNone(t *testing.T) {
-	r := newRig(t, limited(func(o *limit.Options) { o.Categories.Value = 3 }))
-	r.member("alice", "c1", "c2")
-	s := r.in("alice")
-	before := r.asked()
+func TestAdmitIsAllOrNothing(t *testing.T) {
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.Categories.Value = 3 }))
+	r.addMember("alice", "c1", "c2")
+	s := r.login("alice")
+	before := r.decisionCount()
 	admit := func(conversation string, categories ...string) (all []*clientconn.Subscription, name limit.Name) {
 		for i, category := range categories {
 			sub := &subscription{}
-			sub.Init(&s.Browser, "status."+conversation+"."+category, "", conversation+string(rune('a'+i)))
+			sub.Init(&s.Session, "status."+conversation+"."+category, "", conversation+string(rune('a'+i)))
 			all = append(all, &sub.Subscription)
 		}
 		return all, s.Admit(all...).Limit
@@ -161,58 +161,58 @@ func TestALimitLetsAllPassOrNone(t *testing.T) {
 	if _, refused := admit("c1", "engine", "tool", "info", "error"); refused != limit.Categories {
 		t.Fatalf("four of three: %q", refused)
 	}
-	s.counts("after a refusal", 0, 0, 0)
-	if r.asked() != before {
+	s.expectUsage("after a refusal", 0, 0, 0)
+	if r.decisionCount() != before {
 		t.Error("a verdict was asked for what a limit refuses")
 	}
 	if _, refused := admit("c1", "engine", "tool"); refused != "" {
 		t.Fatalf("two of three: %q", refused)
 	}
-	s.counts("two at once, which are the free first change", 2, 2, 0)
+	s.expectUsage("two at once, which are the free first change", 2, 2, 0)
 	if _, refused := admit("c2", "engine", "tool"); refused != limit.Categories {
 		t.Errorf("two more: %q", refused)
 	}
-	s.counts("after one more refusal", 2, 2, 0)
+	s.expectUsage("after one more refusal", 2, 2, 0)
 }
 
-func TestSubscriptionChangesOfAUserAreLimited(t *testing.T) {
-	r := newRig(t, limited(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
-	r.member("alice", "c1", "c2", "c3")
-	s, other := r.in("alice"), r.in("alice")
-	s.useFirstChanges("c1", "c3")
-	other.useFirstChanges("c2")
-	s.hearing("status.c1.*", "1")
-	other.hearing("presence.c2", "1")
+func TestSubscriptionChangesAreLimitedPerUser(t *testing.T) {
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 2 }))
+	r.addMember("alice", "c1", "c2", "c3")
+	s, other := r.login("alice"), r.login("alice")
+	s.spendFreeChanges("c1", "c3")
+	other.spendFreeChanges("c2")
+	s.mustSubscribe("status.c1.*", "1")
+	other.mustSubscribe("presence.c2", "1")
 	refused := s.subscribe("status.c3.*", "2")
 	if refused.Limit != limit.SubscriptionChanges || refused.RetryAfter <= 0 {
 		t.Errorf("the third change: %+v", refused)
 	}
-	s.counts("after it", 1, 6, 2)
-	s.hearing("_INBOX.x", "3")
+	s.expectUsage("after it", 1, 6, 2)
+	s.mustSubscribe("_INBOX.x", "3")
 	s.Unsubscribe(s.Sub("3"), 0)
-	s.counts("an inbox", 1, 6, 2)
+	s.expectUsage("an inbox", 1, 6, 2)
 	s.Unsubscribe(s.Sub("1"), 0) // always passes
 	if s.Sub("1") != nil {
 		t.Error("the limit has kept a subscription")
 	}
 }
 
-func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
+func TestDryRunLimitsCountWithoutRejecting(t *testing.T) {
 	m := metrics.New(metrics.Options{})
-	r := newRig(t, limited(func(o *limit.Options) {
+	r := newFixture(t, withLimits(func(o *limit.Options) {
 		o.Categories = limit.Rule{Value: 1, DryRun: true}
 		o.SubscriptionChanges = limit.Rule{Value: 1, DryRun: true}
 		o.Operations = limit.Rule{Value: 1, DryRun: true}
 	}), func(_ *clientconn.Options, d *clientconn.Deps) { d.Metrics = m })
-	r.member("alice", "c1", "c2")
-	s := r.in("alice")
-	s.useFirstChanges("c1", "c2")
-	s.hearing("status.c1.engine", "1")
-	s.hearing("status.c2.engine", "2")
+	r.addMember("alice", "c1", "c2")
+	s := r.login("alice")
+	s.spendFreeChanges("c1", "c2")
+	s.mustSubscribe("status.c1.engine", "1")
+	s.mustSubscribe("status.c2.engine", "2")
 	for range 5 {
-		s.Operation()
+		s.CountOperation()
 	}
-	text := exposed(m)
+	text := scrape(m)
 	for _, name := range []string{"categories", "subscription_changes", "operations"} {
 		if !slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
 			return strings.Contains(line, "refus") && strings.Contains(line, `"`+name+`"`) && strings.Contains(line, `dry_run="true"`) && !strings.HasSuffix(line, " 0")
@@ -222,19 +222,19 @@ func TestALimitInDryRunCountsAndLetsPass(t *testing.T) {
 	}
 }
 
-func TestTheGrantMaySetOtherLimits(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	r.shape = func(c *jwt.UserClaims) {
+func TestGrantOverridesLimits(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	r.editClaims = func(c *jwt.UserClaims) {
 		c.Limits.Subs = 2
 		c.Tags.Add("categories:1", "changes:7")
 	}
-	s := r.in("alice")
-	s.hearing("status.c1.engine", "1")
+	s := r.login("alice")
+	s.mustSubscribe("status.c1.engine", "1")
 	if refused := s.subscribe("status.c1.tool", "2"); refused.Limit != limit.Categories {
 		t.Errorf("the second category: %+v", refused)
 	}
-	s.hearing("_INBOX.x.*", "3") // is no category
+	s.mustSubscribe("_INBOX.x.*", "3") // is no category
 	if refused := s.subscribe("_INBOX.y.*", "4"); refused.Limit != limit.Subscriptions {
 		t.Errorf("the third subscription: %+v", refused)
 	}
@@ -243,150 +243,150 @@ func TestTheGrantMaySetOtherLimits(t *testing.T) {
 	}
 }
 
-func TestAWildcardCountsTheCategoriesOfNow(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
-	s.hearing("status.c1.*", "1")
-	s.counts("the default ones", 1, 6, 0)
+func TestWildcardCountsCurrentCategories(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
+	s.mustSubscribe("status.c1.*", "1")
+	s.expectUsage("the default ones", 1, 6, 0)
 	r.set(func() { r.categories = append(slices.Clone(r.categories), "render") })
 	r.access.Changed("c1")
-	testkit.Eventually(t, "one more is counted", func() bool { return meters(s)["categories"] == 7 })
-	s.hearing("status.c1.render", "2")
-	s.holds("one that it covers", 2, 7)
+	testkit.Eventually(t, "one more is counted", func() bool { return limitUsage(s)["categories"] == 7 })
+	s.mustSubscribe("status.c1.render", "2")
+	s.expectSubUsage("one that it covers", 2, 7)
 	s.Unsubscribe(s.Sub("1"), 0)
-	s.holds("that one alone", 1, 1)
+	s.expectSubUsage("that one alone", 1, 1)
 }
 
-func TestPresenceHearsOfTheFirstSubscriptionAndTheLast(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1", "c2")
-	s := r.in("alice")
-	s.hearing("status.c1.engine", "1")
-	s.hearing("status.c1.tool", "2")
-	s.hearing("presence.c2", "3")
-	s.hearing("_INBOX.x", "4")
+func TestPresenceJoinsOnFirstAndLeavesOnLastSubscription(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1", "c2")
+	s := r.login("alice")
+	s.mustSubscribe("status.c1.engine", "1")
+	s.mustSubscribe("status.c1.tool", "2")
+	s.mustSubscribe("presence.c2", "3")
+	s.mustSubscribe("_INBOX.x", "4")
 	s.Unsubscribe(s.Sub("1"), 0)
 	want := []string{"join c1 alice 1", "join c2 alice 1"}
-	if got := r.attendance(); !slices.Equal(got, want) {
+	if got := r.presenceLog(); !slices.Equal(got, want) {
 		t.Errorf("presence heard %q, want %q", got, want)
 	}
 	s.Unsubscribe(s.Sub("2"), 0)
-	if got := r.attendance(); !slices.Equal(got, append(want, "leave c1 alice 1")) {
+	if got := r.presenceLog(); !slices.Equal(got, append(want, "leave c1 alice 1")) {
 		t.Errorf("presence heard %q", got)
 	}
-	s.hangUp()
-	if got := r.attendance(); !slices.Equal(got, append(want, "leave c1 alice 1", "leave c2 alice 1")) {
+	s.disconnect()
+	if got := r.presenceLog(); !slices.Equal(got, append(want, "leave c1 alice 1", "leave c2 alice 1")) {
 		t.Errorf("presence heard %q", got)
 	}
 }
 
-func TestWhoLosesAccessGetsWhatWasStoredAndKeepsTheRest(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1", "c2")
-	s := r.in("alice")
-	s.hearing("status.c1.*", "1")
-	s.hearing("status.c2.*", "2")
+func TestAccessLossDeliversStoredStatusesAndKeepsOtherSubscriptions(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1", "c2")
+	s := r.login("alice")
+	s.mustSubscribe("status.c1.*", "1")
+	s.mustSubscribe("status.c2.*", "2")
 	for range 3 {
 		r.store("c1", "engine", "x")
 	}
-	r.removed("alice", "c1")
+	r.removeMember("alice", "c1")
 	testkit.Eventually(t, "the subscription has ended", func() bool { return s.Sub("1") == nil })
-	testkit.Eventually(t, "it is told", func() bool { return len(s.endings()) == 1 })
-	if got := s.endings()[0]; !strings.HasPrefix(got, "1 ") || !strings.Contains(got, "c1") {
+	testkit.Eventually(t, "it is told", func() bool { return len(s.endedSubs()) == 1 })
+	if got := s.endedSubs()[0]; !strings.HasPrefix(got, "1 ") || !strings.Contains(got, "c1") {
 		t.Errorf("it is told %q", got)
 	}
 	r.store("c1", "engine", "not theirs")
 	r.store("c2", "engine", "y")
-	s.hears("MSG 1 x", "MSG 1 x", "MSG 1 x", "MSG 2 y")
-	s.counts("what is left", 1, 6, 0)
+	s.expectLines("MSG 1 x", "MSG 1 x", "MSG 1 x", "MSG 2 y")
+	s.expectUsage("what is left", 1, 6, 0)
 	if strings.Contains(r.log.String(), "access ended") {
 		t.Errorf("not all was delivered: %s", r.log)
 	}
-	if got := r.attendance(); !slices.Contains(got, "leave c1 alice 1") || slices.Contains(got, "leave c2 alice 1") {
+	if got := r.presenceLog(); !slices.Contains(got, "leave c1 alice 1") || slices.Contains(got, "leave c2 alice 1") {
 		t.Errorf("presence heard %q", got)
 	}
 }
 
-func TestWhatWasHeldBeforeAReconnectIsRestoredForFree(t *testing.T) {
+func TestResubscribeAfterReconnectIsNotCounted(t *testing.T) {
 	m := metrics.New(metrics.Options{})
-	r := newRig(t, limited(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }), func(_ *clientconn.Options, d *clientconn.Deps) { d.Metrics = m })
-	r.member("alice", "c1", "c2")
-	s := r.in("alice")
-	s.useFirstChanges("c1")
-	s.hearing("status.c1.*", "1")
-	s.hangUp()
-	s = r.in("alice")
-	s.hearing("status.c1.*", "1")
+	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }), func(_ *clientconn.Options, d *clientconn.Deps) { d.Metrics = m })
+	r.addMember("alice", "c1", "c2")
+	s := r.login("alice")
+	s.spendFreeChanges("c1")
+	s.mustSubscribe("status.c1.*", "1")
+	s.disconnect()
+	s = r.login("alice")
+	s.mustSubscribe("status.c1.*", "1")
 	if refused := s.subscribe("presence.c1", "2"); refused.Limit != limit.SubscriptionChanges {
 		t.Errorf("another one: %+v", refused)
 	}
-	s.hangUp()
-	if text := exposed(m); !strings.Contains(text, "statuswire_connection_subscription_changes_sum 1\n") || !strings.Contains(text, "statuswire_connection_subscription_changes_count 2\n") {
+	s.disconnect()
+	if text := scrape(m); !strings.Contains(text, "statuswire_connection_subscription_changes_sum 1\n") || !strings.Contains(text, "statuswire_connection_subscription_changes_count 2\n") {
 		t.Errorf("the figures count otherwise than the limit: %s", text)
 	}
 }
 
 // An -ERR would end the subscription for good.
-func TestTheUpstreamThatFailsClosesTheBrowserWhichComesBack(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
+func TestUpstreamFailureClosesSession(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
 	testkit.Must(t, r.hub.Deps().Fanout.Stop(t.Context()))
 	refused := s.subscribe("status.c1.*", "1")
 	if refused.Is() || s.Sub("1") != nil {
 		t.Errorf("it is %+v", refused)
 	}
-	s.hears("END the service is not available just now: try again")
+	s.expectLines("END the service is not available just now: try again")
 	if !strings.Contains(r.log.String(), "failed to subscribe upstream") {
 		t.Errorf("the log: %s", r.log)
 	}
 }
 
-func TestASubscriptionThatTheFanOutEndsGivesBackWhatItCounted(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
-	sub := s.hearing("status.c1.*", "1")
+func TestSubscriptionEndedByFanoutReleasesLimits(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
+	sub := s.mustSubscribe("status.c1.*", "1")
 	sub.Ended(nil, "a hole")
-	s.counts("it", 0, 0, 0)
-	if got := s.endings(); s.Sub("1") != nil || !slices.Equal(got, []string{"1 a hole"}) {
+	s.expectUsage("it", 0, 0, 0)
+	if got := s.endedSubs(); s.Sub("1") != nil || !slices.Equal(got, []string{"1 a hole"}) {
 		t.Errorf("it is held: %v, the dialect was told %q", s.Sub("1") != nil, got)
 	}
-	if got := r.attendance(); !slices.Equal(got, []string{"join c1 alice 1", "leave c1 alice 1"}) {
+	if got := r.presenceLog(); !slices.Equal(got, []string{"join c1 alice 1", "leave c1 alice 1"}) {
 		t.Errorf("presence heard %q", got)
 	}
 	// Of an earlier one of the same name the present one knows nothing.
-	s.hearing("status.c1.*", "1")
+	s.mustSubscribe("status.c1.*", "1")
 	sub.Ended(nil, "again")
 	if s.Sub("1") == nil {
 		t.Error("another one of its name has ended")
 	}
-	s.holds("the other one", 1, 6)
+	s.expectSubUsage("the other one", 1, 6)
 
 	early := &subscription{}
-	early.Init(&s.Browser, "status.c1.engine", "", "2")
+	early.Init(&s.Session, "status.c1.engine", "", "2")
 	if refused := s.Admit(&early.Subscription); refused.Is() {
 		t.Fatalf("refused: %+v", refused)
 	}
 	early.Ended(nil, "before it was entered")
-	if s.Keep(&early.Subscription) || s.Sub("2") != nil {
+	if s.Register(&early.Subscription) || s.Sub("2") != nil {
 		t.Error("one that has ended is entered")
 	}
 }
 
-func TestACategoryThatComesDuringTheJoinIsCounted(t *testing.T) {
-	r := newRig(t)
-	r.member("alice", "c1")
-	s := r.in("alice")
+func TestCategoryAddedDuringJoinIsCounted(t *testing.T) {
+	r := newFixture(t)
+	r.addMember("alice", "c1")
+	s := r.login("alice")
 	r.set(func() {
-		r.shape = func(*jwt.UserClaims) { // called when the verdict is given, with mu held
+		r.editClaims = func(*jwt.UserClaims) { // called when the verdict is given, with mu held
 			r.categories = append(slices.Clone(r.categories), "render")
 			r.access.Changed("c2") // that something has changed: a look at c1 would tell the browser
 		}
 	})
-	s.hearing("status.c1.*", "1")
-	if n := meters(s)["categories"]; n != 7 {
+	s.mustSubscribe("status.c1.*", "1")
+	if n := limitUsage(s)["categories"]; n != 7 {
 		t.Errorf("%d categories are counted, want 7", n)
 	}
 }

@@ -19,37 +19,37 @@ import (
 // Subscription is one subscription of a browser.
 type Subscription struct {
 	// What a delivery reads stands together, as in Outbox.
-	browser *Browser
+	session *Session
 	sid     string
 	tally   sendqueue.Tally
 
 	gap atomic.Pointer[string] // of statuses, not told to the browser yet
 
-	op           limit.SubOp // as the meter sees it
-	subject      string
-	queue        string
-	conversation status.ConversationID                // "" for an inbox
-	upstream     *fanout.Subscription                 // nil for an inbox
-	feed         *latest.Feed                         // of a subscription to latest.<user>, which has no conversation and no upstream
-	borrowed     *atomic.Pointer[fanout.Subscription] // see Borrow; nil for none
+	op               limit.SubOp // as the meter sees it
+	subject          string
+	queue            string
+	conversation     status.ConversationID                // "" for an inbox
+	upstream         *fanout.Subscription                 // nil for an inbox
+	feed             *latest.Feed                         // of a subscription to latest.<user>, which has no conversation and no upstream
+	borrowedUpstream *atomic.Pointer[fanout.Subscription] // see Borrow; nil for none
 
 	filter *fanout.Filter // nil for none; written with Browser.mu held
 
 	// lostWith is the last grant that covered it, from when access was lost until it
 	// ends; else nil.
-	lostWith atomic.Pointer[session.Grant]
+	lastGrant atomic.Pointer[session.Grant]
 
 	// Of a resumable browser; guarded by Browser.mu.
-	place  streampos.Position // how far it has arrived
-	placed bool               // that is known
-	over   bool               // the fan-out has ended it
+	position    streampos.Position // how far it has arrived
+	hasPosition bool               // that is known
+	ended       bool               // the fan-out has ended it
 
-	prepaid bool // see Prepaid
+	changeCounted bool // see Prepaid
 }
 
 // Init makes the zero value a subscription of the browser that nothing knows yet.
-func (sub *Subscription) Init(b *Browser, subject, queue, sid string) {
-	sub.browser, sub.sid, sub.subject, sub.queue = b, sid, subject, queue
+func (sub *Subscription) Init(s *Session, subject, queue, sid string) {
+	sub.session, sub.sid, sub.subject, sub.queue = s, sid, subject, queue
 	sub.conversation, _ = status.ConversationOf(subject)
 }
 
@@ -66,57 +66,59 @@ func (sub *Subscription) SID() string { return sub.sid }
 func (sub *Subscription) Conversation() status.ConversationID { return sub.conversation }
 
 // ListenBy has the subscription share what another receiver has of the fan-out.
-func (sub *Subscription) ListenBy(up *fanout.Subscription) { sub.upstream = up }
+func (sub *Subscription) ShareUpstream(up *fanout.Subscription) { sub.upstream = up }
 
 // Tally counts its messages, for Outbox.
 func (sub *Subscription) Tally() *sendqueue.Tally { return &sub.tally }
 
 // Outbox is where its messages go.
-func (sub *Subscription) Outbox() *sendqueue.Outbox { return &sub.browser.out }
+func (sub *Subscription) Outbox() *sendqueue.Outbox { return &sub.session.out }
 
 // Counts returns how many messages it got, and how many it may get in all, 0 for any.
-func (sub *Subscription) Counts() (delivered, most int) { return sub.browser.out.Counts(&sub.tally) }
+func (sub *Subscription) Counts() (delivered, maxMessages int) {
+	return sub.session.out.Counts(&sub.tally)
+}
 
 // Drop ends it.
-func (sub *Subscription) Drop() { sub.browser.drop(sub) }
+func (sub *Subscription) Drop() { sub.session.drop(sub) }
 
 // MayReceive is false for a message that the grant denies, although it allows the
 // subscription.
 func (sub *Subscription) MayReceive(subject string) bool {
-	g := sub.browser.filter.Load()
-	return g == nil || cmp.Or(sub.lostWith.Load(), g).CanReceive(subject, sub.queue)
+	g := sub.session.filter.Load()
+	return g == nil || cmp.Or(sub.lastGrant.Load(), g).CanReceive(subject, sub.queue)
 }
 
 // Filtered is true when MayReceive is false for some messages.
-func (sub *Subscription) Filtered() bool { return sub.browser.filter.Load() != nil }
+func (sub *Subscription) Filtered() bool { return sub.session.filter.Load() != nil }
 
 // HasRoom implements fanout.Pacer.
-func (sub *Subscription) HasRoom() bool { return sub.browser.out.HasRoom() }
+func (sub *Subscription) HasRoom() bool { return sub.session.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (sub *Subscription) Ready(ctx context.Context) error {
-	return sub.browser.out.ReadyOrGone(ctx, sub, fanout.PieceBytes)
+	return sub.session.out.WaitForCapacityOrCancel(ctx, sub, fanout.PieceBytes)
 }
 
 // User implements fanout.Pacer.
-func (sub *Subscription) User() status.UserID { return sub.browser.Grant().User }
+func (sub *Subscription) User() status.UserID { return sub.session.Grant().User }
 
 // Ended implements fanout.Receiver. The browser may subscribe again and go on. One that is
 // resumable does so by itself when it comes back, which an -ERR would keep it from.
 func (sub *Subscription) Ended(up *fanout.Subscription, reason string) {
-	b := sub.browser
-	b.mu.Lock()
-	sub.over = true
-	if b.subs[sub.sid] == sub {
-		b.forgetLocked(sub)
-		b.leaveMarkLocked(sub)
+	s := sub.session
+	s.mu.Lock()
+	sub.ended = true
+	if s.subs[sub.sid] == sub {
+		s.unregisterLocked(sub)
+		s.retainCheckpointLocked(sub)
 	}
-	comesBack := sub.placed && up.Unread()
-	b.mu.Unlock()
-	b.out.End(&sub.tally)
-	if comesBack {
-		b.Close(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+	canResume := sub.hasPosition && up.Unread()
+	s.mu.Unlock()
+	s.out.End(&sub.tally)
+	if canResume {
+		s.Close(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 		return
 	}
-	b.dialect.SubEnded(sub, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: reason})
+	s.transport.SubscriptionEnded(sub, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: reason})
 }

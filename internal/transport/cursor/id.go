@@ -49,7 +49,7 @@ func idAt(seq uint64, epoch string, p streampos.Position) ID {
 func plainID(seq uint64, epoch string) ID { return ID{seq: seq, epoch: epoch, after: seq} }
 
 // Place is the position at which a client that has the event resumes.
-func (id ID) Place(c status.ConversationID) streampos.Position {
+func (id ID) Position(c status.ConversationID) streampos.Position {
 	p := streampos.Position{Epoch: id.epoch, After: id.after, Seen: make(map[string]uint64, len(id.seen))}
 	for category, seq := range id.seen {
 		p.Seen[status.Subject(c, category)] = seq
@@ -84,19 +84,19 @@ const maxIDCategories = 128
 // Parse reads what Append makes. Whether there is such an epoch is not its
 // question.
 func Parse(text string) (id ID, ok bool) {
-	seq, rest, dashed := strings.Cut(text, "-")
+	seq, rest, hasEpoch := strings.Cut(text, "-")
 	n, err := strconv.ParseUint(seq, 10, 64)
 	if err != nil {
 		return ID{}, false
 	}
-	epoch, positions, more := strings.Cut(rest, "-")
+	epoch, positions, hasPositions := strings.Cut(rest, "-")
 	id = plainID(n, epoch)
 	switch {
-	case !dashed:
+	case !hasEpoch:
 		return id, true
 	case !isEpoch(epoch):
 		return ID{}, false
-	case !more:
+	case !hasPositions:
 		return id, true
 	}
 	return id.withPositions(strings.Split(positions, "."))
@@ -114,11 +114,11 @@ func (id ID) withPositions(fields []string) (ID, bool) {
 		if err != nil {
 			return ID{}, false
 		}
-		further, err := strconv.ParseUint(pair[1], 10, 64)
-		if err != nil || id.after+further < id.after {
+		offset, err := strconv.ParseUint(pair[1], 10, 64)
+		if err != nil || id.after+offset < id.after {
 			return ID{}, false
 		}
-		id.seen[category] = id.after + further
+		id.seen[category] = id.after + offset
 	}
 	return id, true
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 )
 
-func TestWhereAnIDLetsSomebodyBegin(t *testing.T) {
+func TestParseResolvesResumePosition(t *testing.T) {
 	for id, want := range map[string]streampos.Position{
 		"0":                {Seen: map[string]uint64{}},
 		"53-ep":            {Epoch: "ep", After: 53, Seen: map[string]uint64{}},
@@ -17,8 +17,8 @@ func TestWhereAnIDLetsSomebodyBegin(t *testing.T) {
 		// One that was late, behind what the tool has.
 		"53-ep-3.engine.3.tool.20": {Epoch: "ep", After: 50, Seen: map[string]uint64{"status.c1.engine": 53, "status.c1.tool": 70}},
 	} {
-		if got, ok := cursor.Parse(id); !ok || !reflect.DeepEqual(got.Place("c1"), want) {
-			t.Errorf("%s: %+v, want %+v", id, got.Place("c1"), want)
+		if got, ok := cursor.Parse(id); !ok || !reflect.DeepEqual(got.Position("c1"), want) {
+			t.Errorf("%s: %+v, want %+v", id, got.Position("c1"), want)
 		}
 	}
 	for _, id := range []string{"", "x", "53-", "53-ep-", "53-ep-54", "53-ep-x", "53-ep-3.", "53-ep-3.engine", "53-ep-3.Engine.3", "53-ep-3.engine.-1", "53-ep-3.engine.18446744073709551615"} {

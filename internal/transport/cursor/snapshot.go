@@ -29,7 +29,7 @@ type snapshot struct {
 
 // before is the place after which the stream has the statuses of the snapshot, those
 // that were left out too, and everything newer, and nothing else of these categories.
-func (s snapshot) before(c status.ConversationID) streampos.Position {
+func (s snapshot) startPosition(c status.ConversationID) streampos.Position {
 	p := streampos.Position{Epoch: s.Epoch, After: s.UpTo, Seen: map[string]uint64{}}
 	for _, st := range s.LeftOut {
 		p.Seen[status.Subject(c, st.Category)] = st.Sequence - 1
@@ -44,18 +44,18 @@ func (s snapshot) before(c status.ConversationID) streampos.Position {
 }
 
 // readSnapshot asks the edge. The error is made by clienterr.End.
-func readSnapshot(b *clientconn.Browser, c status.ConversationID) (snapshot, error) {
-	m, err := b.Welcome(c)
+func readSnapshot(b *clientconn.Session, c status.ConversationID) (snapshot, error) {
+	m, err := b.RequestJoin(c)
 	if err != nil {
 		return snapshot{}, err
 	}
-	var welcome struct {
+	var reply struct {
 		Epoch    string
 		Snapshot *snapshot
 	}
-	if err := json.Unmarshal(m.Data, &welcome); err != nil || welcome.Snapshot == nil {
+	if err := json.Unmarshal(m.Data, &reply); err != nil || reply.Snapshot == nil {
 		return snapshot{}, clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 	}
-	welcome.Snapshot.Epoch = welcome.Epoch
-	return *welcome.Snapshot, nil
+	reply.Snapshot.Epoch = reply.Epoch
+	return *reply.Snapshot, nil
 }

@@ -19,10 +19,10 @@ type Request struct {
 // Start is how one subscription starts: Subscribe, then send OpeningID and Snapshot, then
 // what the subscription delivers.
 type Start struct {
-	request Request
-	shot    snapshot
-	before  *streampos.Position // precedes shot; nil without one
-	place   *streampos.Position // deliveries follow it; nil for now
+	request        Request
+	snapshot       snapshot
+	beforeSnapshot *streampos.Position // precedes shot; nil without one
+	position       *streampos.Position // deliveries follow it; nil for now
 }
 
 // Stored is a status of a snapshot.
@@ -34,26 +34,26 @@ type Stored struct {
 
 // Begin resolves a request, and fetches the snapshot if it needs one. The error is made by
 // clienterr.End.
-func Begin(b *clientconn.Browser, c status.ConversationID, r Request) (Start, error) {
+func Begin(b *clientconn.Session, c status.ConversationID, r Request) (Start, error) {
 	switch {
 	case r.Resumed:
-		from := r.After.Place(c)
-		return Start{request: r, place: &from}, nil
+		from := r.After.Position(c)
+		return Start{request: r, position: &from}, nil
 	case r.Snapshot:
-		shot, err := readSnapshot(b, c)
-		before := shot.before(c)
-		if len(shot.LeftOut) > 0 { // too large for one reply: replay it instead
-			return Start{place: &before}, err
+		snap, err := readSnapshot(b, c)
+		before := snap.startPosition(c)
+		if len(snap.LeftOut) > 0 { // too large for one reply: replay it instead
+			return Start{position: &before}, err
 		}
-		return Start{shot: shot, before: &before, place: &streampos.Position{Epoch: shot.Epoch, After: shot.UpTo}}, err
+		return Start{snapshot: snap, beforeSnapshot: &before, position: &streampos.Position{Epoch: snap.Epoch, After: snap.UpTo}}, err
 	}
 	return Start{}, nil
 }
 
 // Subscribe subscribes upstream, and returns when the server has the interest.
 func (s Start) Subscribe(ctx context.Context, f *fanout.Fanout, subject string, to fanout.Receiver) (*fanout.Subscription, error) {
-	if s.place != nil {
-		return f.SubscribeAfter(ctx, subject, "", to, *s.place)
+	if s.position != nil {
+		return f.SubscribeAfter(ctx, subject, "", to, *s.position)
 	}
 	return f.Subscribe(ctx, subject, "", "", to)
 }
@@ -65,8 +65,8 @@ func (s Start) OpeningID(up *fanout.Subscription, wants func(subject string) boo
 		return s.request.After
 	}
 	p, _ := up.Began() // known for the statuses of one conversation
-	if s.before != nil {
-		p = *s.before
+	if s.beforeSnapshot != nil {
+		p = *s.beforeSnapshot
 	}
 	seen := make(map[string]uint64, len(p.Seen))
 	for subject, seq := range p.Seen {
@@ -79,9 +79,9 @@ func (s Start) OpeningID(up *fanout.Subscription, wants func(subject string) boo
 
 // Snapshot returns the statuses of the snapshot that the client wants, oldest first.
 func (s Start) Snapshot(wants func(subject string) bool, f fanout.Filter) (all []Stored) {
-	for _, st := range s.shot.Statuses {
+	for _, st := range s.snapshot.Statuses {
 		if wants(st.Subject) && f.PassesStored(st.Status) {
-			all = append(all, Stored{plainID(st.Sequence, s.shot.Epoch), st.Subject, st.Status})
+			all = append(all, Stored{plainID(st.Sequence, s.snapshot.Epoch), st.Subject, st.Status})
 		}
 	}
 	return all

@@ -14,32 +14,32 @@ type Conn struct {
 	counter *Counter
 
 	// Guarded by Counter.mu.
-	conn      net.Conn     // nil once it is taken over
-	network   netip.Prefix // invalid for one that is nobody's
-	counted   bool         // among Options.Addresses
-	spare     bool         // above the limit of its address
-	served    bool         // it has had a request
-	exempted  bool         // its last request was exempt, so it does not count for its address
-	takenOver bool
-	gone      bool
+	conn     net.Conn     // nil once it is taken over
+	network  netip.Prefix // invalid for one that is nobody's
+	counted  bool         // among Options.Addresses
+	spare    bool         // above the limit of its address
+	served   bool         // it has had a request
+	exempted bool         // its last request was exempt, so it does not count for its address
+	hijacked bool
+	released bool
 
-	idle, idleOfNetwork *list.Element // nil while it is busy
+	idle, idleInNetwork *list.Element // nil while it is busy
 }
 
 // Room says whether there is room for it among all. The Verdict is Refused for every
 // connection while there are too many.
-func (c *Conn) Room() limit.Result {
+func (c *Conn) CheckTotalLimit() limit.Result {
 	if c == nil {
 		return limit.Result{}
 	}
 	c.counter.mu.Lock()
 	defer c.counter.mu.Unlock()
-	return c.counter.roomLocked()
+	return c.counter.checkTotalLocked()
 }
 
 // CountsFor is true when it is counted for the address, or is now: one above the
 // limit when it came is, if there is room meanwhile or an idle one gives way.
-func (c *Conn) CountsFor(network netip.Prefix) bool {
+func (c *Conn) IsCountedFor(network netip.Prefix) bool {
 	if c == nil {
 		return false
 	}
@@ -47,7 +47,7 @@ func (c *Conn) CountsFor(network netip.Prefix) bool {
 	var idle *Conn
 	if c.spare && c.network == network {
 		if idle, _ = c.countLocked(); c.counted {
-			c.giveSpareLocked()
+			c.releaseSpareLocked()
 		}
 	}
 	counts := c.counted && c.network == network
@@ -58,54 +58,54 @@ func (c *Conn) CountsFor(network netip.Prefix) bool {
 
 // Ended tells of the end of a connection that was taken over from the HTTP server.
 // Of any other it changes nothing.
-func (c *Conn) Ended() {
+func (c *Conn) Release() {
 	if c == nil {
 		return
 	}
 	c.counter.mu.Lock()
 	defer c.counter.mu.Unlock()
-	if c.takenOver {
-		c.goneLocked()
+	if c.hijacked {
+		c.releaseLocked()
 	}
 }
 
-func (c *Conn) surplus() bool {
+func (c *Conn) isOverLimit() bool {
 	if c == nil {
 		return false
 	}
 	c.counter.mu.Lock()
 	defer c.counter.mu.Unlock()
-	return c.surplusLocked()
+	return c.isOverLimitLocked()
 }
 
-func (c *Conn) surplusLocked() bool { return c.spare || c.counter.roomLocked().Refused() }
+func (c *Conn) isOverLimitLocked() bool { return c.spare || c.counter.checkTotalLocked().Refused() }
 
 // close closes one that has given way.
 func (c *Conn) close() {
 	if c != nil {
-		hangUp(c.conn)
+		closeImmediately(c.conn)
 	}
 }
 
-func (c *Conn) idleLocked() {
-	if c.gone || c.idle != nil {
+func (c *Conn) setIdleLocked() {
+	if c.released || c.idle != nil {
 		return
 	}
 	c.idle = c.counter.idle.PushBack(c)
 	if c.counted {
-		c.idleOfNetwork = c.networkLocked().idle.PushBack(c)
+		c.idleInNetwork = c.networkLocked().idle.PushBack(c)
 	}
 }
 
-func (c *Conn) busyLocked() {
+func (c *Conn) setBusyLocked() {
 	if c.idle != nil {
 		c.counter.idle.Remove(c.idle)
 		c.idle = nil
 	}
-	if c.idleOfNetwork != nil {
-		c.networkLocked().idle.Remove(c.idleOfNetwork)
-		c.idleOfNetwork = nil
-		c.forgetNetworkLocked()
+	if c.idleInNetwork != nil {
+		c.networkLocked().idle.Remove(c.idleInNetwork)
+		c.idleInNetwork = nil
+		c.pruneNetworkLocked()
 	}
 }
 
@@ -114,8 +114,8 @@ func (c *Conn) busyLocked() {
 func (c *Conn) countLocked() (idle *Conn, v limit.Result) {
 	v = c.counter.opts.Addresses.Take(c.network)
 	if n := c.counter.networks[c.network]; v.Refused() && n != nil {
-		if idle = oldest(n.idle); idle != nil {
-			idle.goneLocked()
+		if idle = longestIdle(n.idle); idle != nil {
+			idle.releaseLocked()
 			v = c.counter.opts.Addresses.Take(c.network)
 		}
 	}
@@ -135,58 +135,58 @@ func (c *Conn) takeSpareLocked() bool {
 	return true
 }
 
-func (c *Conn) giveSpareLocked() {
+func (c *Conn) releaseSpareLocked() {
 	if c.spare {
 		c.spare = false
 		c.networkLocked().spare--
-		c.forgetNetworkLocked()
+		c.pruneNetworkLocked()
 	}
 }
 
 // takenOverLocked: who took it over has counted it for the address if it was above
 // the limit there, and tells of its end.
-func (c *Conn) takenOverLocked() {
-	c.busyLocked()
-	c.giveSpareLocked()
-	c.takenOver = true
+func (c *Conn) setHijackedLocked() {
+	c.setBusyLocked()
+	c.releaseSpareLocked()
+	c.hijacked = true
 	delete(c.counter.conns, c.conn)
 	c.conn = nil
 }
 
 // goneLocked gives everything back. Again it does nothing.
-func (c *Conn) goneLocked() {
-	if c.gone {
+func (c *Conn) releaseLocked() {
+	if c.released {
 		return
 	}
-	c.gone = true
-	c.leaveAddressLocked()
-	c.counter.together--
-	if !c.takenOver {
+	c.released = true
+	c.releaseAddressLocked()
+	c.counter.total--
+	if !c.hijacked {
 		delete(c.counter.conns, c.conn)
 	}
-	pause.Wake(c.counter.left)
+	pause.Wake(c.counter.released)
 }
 
 // leaveAddressLocked gives back what it takes of its address.
-func (c *Conn) leaveAddressLocked() {
-	c.busyLocked()
-	c.giveSpareLocked()
+func (c *Conn) releaseAddressLocked() {
+	c.setBusyLocked()
+	c.releaseSpareLocked()
 	if c.counted {
 		c.counted = false
 		c.counter.opts.Addresses.Release(c.network)
 	}
 }
 
-func (c *Conn) networkLocked() *network {
+func (c *Conn) networkLocked() *networkState {
 	n := c.counter.networks[c.network]
 	if n == nil {
-		n = &network{idle: list.New()}
+		n = &networkState{idle: list.New()}
 		c.counter.networks[c.network] = n
 	}
 	return n
 }
 
-func (c *Conn) forgetNetworkLocked() {
+func (c *Conn) pruneNetworkLocked() {
 	if n := c.counter.networks[c.network]; n != nil && n.idle.Len() == 0 && n.spare == 0 {
 		delete(c.counter.networks, c.network)
 	}

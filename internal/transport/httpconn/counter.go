@@ -27,14 +27,14 @@ type Options struct {
 	Addresses *limit.Counters[netip.Prefix]
 
 	// Together is the limit on all. Default: none.
-	Together limit.Rule
+	Total limit.Rule
 
 	// Spare is how many more than Together are taken, to be told so. Default 64.
 	Spare int
 
 	// Turns has connections and requests of an address come one after the other, when
 	// they are more than that lets pass. Default: nobody waits.
-	Turns *limit.Rates[netip.Prefix]
+	RequestRates *limit.Rates[netip.Prefix]
 
 	// Exempt is true for an address that counts only together with all: a proxy's.
 	// Default: none is.
@@ -48,35 +48,35 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	unlimited := limit.Rule{Value: limit.Unlimited}
 	return options.Fill(o, Options{
-		Addresses: limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, unlimited),
-		Together:  unlimited,
-		Spare:     DefaultSpare,
-		Turns:     limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, unlimited),
-		Exempt:    func(netip.Addr) bool { return false },
-		OnHit:     func(limit.Result, netip.AddrPort) {},
+		Addresses:    limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, unlimited),
+		Total:        unlimited,
+		Spare:        DefaultSpare,
+		RequestRates: limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, unlimited),
+		Exempt:       func(netip.Addr) bool { return false },
+		OnHit:        func(limit.Result, netip.AddrPort) {},
 	})
 }
 
 // Counter counts the connections of an http.Server: its State, Context and Handler
 // belong there. Safe for concurrent use.
 type Counter struct {
-	opts    Options
-	lingers chan struct{} // holds a value for each connection that lingers
-	left    chan struct{} // has a value when a connection has gone
-	waits   atomic.Uint64 // for their turn, so far
+	opts        Options
+	lingerSlots chan struct{} // holds a value for each connection that lingers
+	released    chan struct{} // has a value when a connection has gone
+	waits       atomic.Uint64 // for their turn, so far
 
 	authenticated func(*http.Request) bool // see ExemptRequests; nil for none
 
-	mu       sync.Mutex // guards what follows and the fields of every Conn
-	conns    map[net.Conn]*Conn
-	together int
-	idle     *list.List // of *Conn, the one that is idle for longest in front
-	networks map[netip.Prefix]*network
-	stuck    bool // the last one above Options.Spare waited in vain
+	mu           sync.Mutex // guards what follows and the fields of every Conn
+	conns        map[net.Conn]*Conn
+	total        int
+	idle         *list.List // of *Conn, the one that is idle for longest in front
+	networks     map[netip.Prefix]*networkState
+	waitTimedOut bool // the last one above Options.Spare waited in vain
 }
 
 // network is what an address has beside its count.
-type network struct {
+type networkState struct {
 	idle  *list.List // as Counter.idle
 	spare int        // connections above the limit
 }
@@ -84,12 +84,12 @@ type network struct {
 // New returns a Counter that has counted nothing.
 func New(opts Options) *Counter {
 	return &Counter{
-		opts:     opts.withDefaults(),
-		lingers:  make(chan struct{}, lingersMost),
-		left:     make(chan struct{}, 1),
-		conns:    map[net.Conn]*Conn{},
-		idle:     list.New(),
-		networks: map[netip.Prefix]*network{},
+		opts:        opts.withDefaults(),
+		lingerSlots: make(chan struct{}, maxLingering),
+		released:    make(chan struct{}, 1),
+		conns:       map[net.Conn]*Conn{},
+		idle:        list.New(),
+		networks:    map[netip.Prefix]*networkState{},
 	}
 }
 
@@ -99,98 +99,98 @@ type contextKey struct{}
 func (c *Counter) Context(ctx context.Context, conn net.Conn) context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return context.WithValue(ctx, contextKey{}, c.newLocked(conn))
+	return context.WithValue(ctx, contextKey{}, c.entryLocked(conn))
 }
 
 // From is the connection of a request; nil where none is counted, which counts for
 // nothing.
-func From(ctx context.Context) *Conn {
+func FromContext(ctx context.Context) *Conn {
 	conn, _ := ctx.Value(contextKey{}).(*Conn)
 	return conn
 }
 
 // newLocked is the connection's entry: Context and StateNew come in this order, and
 // the first one makes it.
-func (c *Counter) newLocked(conn net.Conn) *Conn {
-	held := c.conns[conn]
-	if held == nil {
-		held = &Conn{counter: c, conn: conn}
-		c.conns[conn] = held
-		c.together++
+func (c *Counter) entryLocked(conn net.Conn) *Conn {
+	entry := c.conns[conn]
+	if entry == nil {
+		entry = &Conn{counter: c, conn: conn}
+		c.conns[conn] = entry
+		c.total++
 	}
-	return held
+	return entry
 }
 
 // State is http.Server.ConnState.
 func (c *Counter) State(conn net.Conn, s http.ConnState) {
-	settle(conn, s)
+	setLingerState(conn, s)
 	if s == http.StateNew {
-		c.arrive(conn)
+		c.admit(conn)
 		return
 	}
 	c.mu.Lock()
-	held := c.conns[conn]
-	if held == nil { // it has given way, and is closed
+	entry := c.conns[conn]
+	if entry == nil { // it has given way, and is closed
 		c.mu.Unlock()
 		return
 	}
-	surplus := false
+	overLimit := false
 	switch s {
 	case http.StateActive:
-		held.busyLocked()
+		entry.setBusyLocked()
 	case http.StateIdle:
-		if surplus = held.surplusLocked(); !surplus {
-			held.idleLocked()
+		if overLimit = entry.isOverLimitLocked(); !overLimit {
+			entry.setIdleLocked()
 		}
 	case http.StateHijacked:
-		held.takenOverLocked()
+		entry.setHijackedLocked()
 	case http.StateClosed:
-		held.goneLocked()
+		entry.releaseLocked()
 	}
 	c.mu.Unlock()
-	if surplus { // there is no room to wait for another request
-		hangUp(conn)
+	if overLimit { // there is no room to wait for another request
+		closeImmediately(conn)
 	}
 }
 
 // arrive counts a new connection, and makes room for it or closes it.
-func (c *Counter) arrive(conn net.Conn) {
+func (c *Counter) admit(conn net.Conn) {
 	var from netip.AddrPort
-	if !isLate(conn) {
+	if !hasDeferredAddr(conn) {
 		from = addrPort(conn.RemoteAddr())
 	}
 	c.mu.Lock()
-	c.newLocked(conn)
+	c.entryLocked(conn)
 	var idle *Conn
-	v := c.roomLocked()
+	v := c.checkTotalLocked()
 	if v.Hit() {
-		if idle = oldest(c.idle); idle != nil {
-			idle.goneLocked()
-			v = c.roomLocked()
+		if idle = longestIdle(c.idle); idle != nil {
+			idle.releaseLocked()
+			v = c.checkTotalLocked()
 		}
 	}
-	over := v.Refused() && c.overLocked()
-	c.stuck = c.stuck && over
+	reject := v.Refused() && c.spareExhaustedLocked()
+	c.waitTimedOut = c.waitTimedOut && reject
 	c.mu.Unlock()
 
 	idle.close()
-	over = over && !c.awaitSpare()
-	if v.Dry || over {
+	reject = reject && !c.awaitSpare()
+	if v.Dry || reject {
 		c.opts.OnHit(v, from)
 	}
-	if over {
-		hangUp(conn)
+	if reject {
+		closeImmediately(conn)
 		return
 	}
-	c.locate(conn, from)
+	c.admitAddress(conn, from)
 }
 
 // overLocked is true while there are more than can be told that there is no room.
-func (c *Counter) overLocked() bool { return c.together > c.opts.Together.Value+c.opts.Spare }
+func (c *Counter) spareExhaustedLocked() bool { return c.total > c.opts.Total.Value+c.opts.Spare }
 
 // spareTime is how long one above Options.Spare waits for another to go. Who was answered
 // and whose end the server has not come to yet is among those.
-const spareTime = time.Second
+const spareWaitTimeout = time.Second
 
 // awaitSpare is true once there are no more than can be answered. The listener waits
 // meanwhile, and who comes then waits in the kernel, where it takes no descriptor: there is
@@ -199,72 +199,72 @@ const spareTime = time.Second
 func (c *Counter) awaitSpare() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	end := time.NewTimer(spareTime)
-	defer end.Stop()
-	for c.overLocked() && !c.stuck {
+	timer := time.NewTimer(spareWaitTimeout)
+	defer timer.Stop()
+	for c.spareExhaustedLocked() && !c.waitTimedOut {
 		c.mu.Unlock()
-		inVain := false
+		timedOut := false
 		select {
-		case <-c.left:
-		case <-end.C:
-			inVain = true
+		case <-c.released:
+		case <-timer.C:
+			timedOut = true
 		}
 		c.mu.Lock()
-		c.stuck = inVain
+		c.waitTimedOut = timedOut
 	}
-	return !c.overLocked()
+	return !c.spareExhaustedLocked()
 }
 
 // locate counts a connection for its address, and makes room for it there or closes
 // it.
-func (c *Counter) locate(conn net.Conn, from netip.AddrPort) (closed bool) {
+func (c *Counter) admitAddress(conn net.Conn, from netip.AddrPort) (closed bool) {
 	if !from.IsValid() || c.opts.Exempt(from.Addr()) {
 		return false
 	}
 	c.mu.Lock()
-	held := c.conns[conn]
-	if held == nil {
+	entry := c.conns[conn]
+	if entry == nil {
 		c.mu.Unlock()
 		return false
 	}
-	held.network = limit.Network(from.Addr())
-	idle, v := held.countLocked()
-	over := v.Refused() && !held.takeSpareLocked()
+	entry.network = limit.Network(from.Addr())
+	idle, v := entry.countLocked()
+	reject := v.Refused() && !entry.takeSpareLocked()
 	c.mu.Unlock()
 
 	idle.close()
-	if v.Dry || over {
+	if v.Dry || reject {
 		c.opts.OnHit(v, from)
 	}
-	if over {
-		hangUp(conn)
+	if reject {
+		closeImmediately(conn)
 	}
-	return over
+	return reject
 }
 
 // roomLocked says whether there are more than there may be together.
-func (c *Counter) roomLocked() limit.Result {
-	rule := c.opts.Together
-	if rule.Value < 0 || c.together <= rule.Value {
+func (c *Counter) checkTotalLocked() limit.Result {
+	rule := c.opts.Total
+	if rule.Value < 0 || c.total <= rule.Value {
 		return limit.Result{}
 	}
-	return limit.Result{Name: limit.Connections, Limit: rule.Value, Used: c.together - 1, Wanted: 1, Dry: rule.DryRun}
+	return limit.Result{Name: limit.Connections, Limit: rule.Value, Used: c.total - 1, Wanted: 1, Dry: rule.DryRun}
 }
 
 // Handler has requests wait for their turn, and the answers of next end a connection that
 // there is no room for.
 func (c *Counter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn := From(r.Context())
+		conn := FromContext(r.Context())
 		switch {
 		case c.authenticated != nil && c.authenticated(r):
 			conn.exempt()
 		case conn.endExemption():
-			conn.awaitTurn(r.Context().Done())
+			conn.throttle(r.Context().Done())
 		default:
 			return // the connection was closed
 		}
-		if conn.surplus() {
+		if conn.isOverLimit() {
 			w.Header().Set("Connection", "close")
 		}
 		next.ServeHTTP(w, r)
@@ -275,10 +275,10 @@ func (c *Counter) Handler(next http.Handler) http.Handler {
 func (c *Counter) Usage() limit.Usage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return limit.Usage{Name: limit.Connections, Limit: c.opts.Together.Value, Used: c.together, DryRun: c.opts.Together.DryRun}
+	return limit.Usage{Name: limit.Connections, Limit: c.opts.Total.Value, Used: c.total, DryRun: c.opts.Total.DryRun}
 }
 
-func oldest(idle *list.List) *Conn {
+func longestIdle(idle *list.List) *Conn {
 	if e := idle.Front(); e != nil {
 		return e.Value.(*Conn)
 	}

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // rig is a real HTTP server whose connections are counted. /ok answers, /last
 // does and closes, /wait answers once released, /take has its connection taken over.
-type rig struct {
+type fixture struct {
 	t         *testing.T
 	counter   *httpconn.Counter
 	addresses *limit.Counters[netip.Prefix]
@@ -34,35 +34,35 @@ type rig struct {
 	server    *http.Server
 	release   chan struct{}
 	waited    atomic.Int64 // requests of /wait that were handled
-	taken     chan func()  // ends one that was taken over
+	hijacked  chan func()  // ends one that was taken over
 
 	mu   sync.Mutex // guards hits
 	hits []limit.Result
 }
 
 type options struct {
-	perAddress, together, spare int
-	turns                       int // connections and requests a second; 0 for any number
-	dry                         bool
-	exempt                      func(netip.Addr) bool
-	wrap                        func(net.Listener, *httpconn.Counter) net.Listener
+	perAddress, total, spare int
+	rate                     int // connections and requests a second; 0 for any number
+	dry                      bool
+	exempt                   func(netip.Addr) bool
+	wrap                     func(net.Listener, *httpconn.Counter) net.Listener
 }
 
-func newRig(t *testing.T, o options) *rig {
+func newFixture(t *testing.T, o options) *fixture {
 	t.Helper()
 	if o.perAddress == 0 {
 		o.perAddress = limit.Unlimited
 	}
-	r := &rig{
-		t: t, release: make(chan struct{}), taken: make(chan func(), 100),
+	r := &fixture{
+		t: t, release: make(chan struct{}), hijacked: make(chan func(), 100),
 		addresses: limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, limit.Rule{Value: o.perAddress, DryRun: o.dry}),
 	}
-	if o.turns == 0 {
-		o.turns = limit.Unlimited
+	if o.rate == 0 {
+		o.rate = limit.Unlimited
 	}
 	r.counter = httpconn.New(httpconn.Options{
-		Turns:     limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, limit.Rule{Value: o.turns}),
-		Addresses: r.addresses, Together: limit.Rule{Value: o.together, DryRun: o.dry}, Spare: o.spare, Exempt: o.exempt,
+		RequestRates: limit.NewRates[netip.Prefix](limit.UpgradesPerAddress, limit.Rule{Value: o.rate}),
+		Addresses:    r.addresses, Total: limit.Rule{Value: o.total, DryRun: o.dry}, Spare: o.spare, Exempt: o.exempt,
 		OnHit: func(v limit.Result, _ netip.AddrPort) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -76,11 +76,11 @@ func newRig(t *testing.T, o options) *rig {
 		_, _ = io.WriteString(w, "last")
 	})
 	mux.HandleFunc("/room", func(w http.ResponseWriter, req *http.Request) {
-		_, _ = fmt.Fprint(w, httpconn.From(req.Context()).Room().Name)
+		_, _ = fmt.Fprint(w, httpconn.FromContext(req.Context()).CheckTotalLimit().Name)
 	})
 	mux.HandleFunc("/counts", func(w http.ResponseWriter, req *http.Request) {
 		network := limit.Network(netip.MustParseAddr("127.0.0.1"))
-		_, _ = fmt.Fprint(w, httpconn.From(req.Context()).CountsFor(network))
+		_, _ = fmt.Fprint(w, httpconn.FromContext(req.Context()).IsCountedFor(network))
 	})
 	mux.HandleFunc("/wait", func(w http.ResponseWriter, _ *http.Request) {
 		r.waited.Add(1)
@@ -88,14 +88,14 @@ func newRig(t *testing.T, o options) *rig {
 		_, _ = io.WriteString(w, "waited")
 	})
 	mux.HandleFunc("/take", func(w http.ResponseWriter, req *http.Request) {
-		c := httpconn.From(req.Context())
+		c := httpconn.FromContext(req.Context())
 		conn, _, err := w.(http.Hijacker).Hijack()
 		if err != nil {
 			t.Error(err)
 			return
 		}
 		_, _ = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\n\r\n")
-		r.taken <- func() { _ = conn.Close(); c.Ended(); c.Ended() }
+		r.hijacked <- func() { _ = conn.Close(); c.Release(); c.Release() }
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -111,8 +111,8 @@ func newRig(t *testing.T, o options) *rig {
 	t.Cleanup(func() {
 		_ = r.server.Close()
 		<-done
-		for len(r.taken) > 0 {
-			(<-r.taken)()
+		for len(r.hijacked) > 0 {
+			(<-r.hijacked)()
 		}
 	})
 	return r
@@ -124,7 +124,7 @@ type client struct {
 	in   *bufio.Reader
 }
 
-func (r *rig) dial() *client {
+func (r *fixture) dial() *client {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", r.addr)
 	if err != nil {
@@ -134,12 +134,12 @@ func (r *rig) dial() *client {
 	return &client{r.t, conn, bufio.NewReader(conn)}
 }
 
-func (c *client) ask(path string) {
+func (c *client) send(path string) {
 	_, _ = fmt.Fprintf(c.conn, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
 }
 
 // answer is the body, "closed" when there is none, and whether the connection ends.
-func (c *client) answer() (body string, last bool) {
+func (c *client) readResponse() (body string, last bool) {
 	_ = c.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit))
 	resp, err := http.ReadResponse(c.in, nil)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -157,8 +157,8 @@ func (c *client) answer() (body string, last bool) {
 }
 
 func (c *client) get(path string) (string, bool) {
-	c.ask(path)
-	return c.answer()
+	c.send(path)
+	return c.readResponse()
 }
 
 func (c *client) mustGet(path, want string) {
@@ -168,9 +168,9 @@ func (c *client) mustGet(path, want string) {
 	}
 }
 
-func (c *client) mustAnswer(want string) {
+func (c *client) expectResponse(want string) {
 	c.t.Helper()
-	if got, _ := c.answer(); got != want {
+	if got, _ := c.readResponse(); got != want {
 		c.t.Fatalf("answer %q, want %q", got, want)
 	}
 }
@@ -183,20 +183,20 @@ func (c *client) isClosed(wait time.Duration) bool {
 }
 
 // idles waits until so many connections are idle.
-func (r *rig) idles(n int) {
+func (r *fixture) waitIdle(n int) {
 	r.t.Helper()
-	testkit.Eventually(r.t, fmt.Sprint(n, " are idle"), func() bool { _, idle, _ := r.counter.Held(); return idle == n })
+	testkit.Eventually(r.t, fmt.Sprint(n, " are idle"), func() bool { _, idle, _ := r.counter.Tracked(); return idle == n })
 }
 
-func (r *rig) nothingLeft() {
+func (r *fixture) waitAllReleased() {
 	r.t.Helper()
 	testkit.Eventually(r.t, "nothing is left", func() bool {
-		conns, idle, networks := r.counter.Held()
+		conns, idle, networks := r.counter.Tracked()
 		return conns+idle+networks+r.counter.Usage().Used+r.addresses.Len() == 0
 	})
 }
 
-func (r *rig) heard() string {
+func (r *fixture) limitHits() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var names []string
@@ -206,13 +206,13 @@ func (r *rig) heard() string {
 	return strings.Join(names, "; ")
 }
 
-func TestThreeHundredIdleConnectionsOfOneAddressAreNoMoreThanItMayHave(t *testing.T) {
-	r := newRig(t, options{perAddress: 20})
+func TestIdleConnectionsAreEvictedAtAddressLimit(t *testing.T) {
+	r := newFixture(t, options{perAddress: 20})
 	var all []*client
 	for i := range 300 {
 		c := r.dial()
 		c.mustGet("/ok", "ok")
-		r.idles(min(i+1, 20))
+		r.waitIdle(min(i+1, 20))
 		all = append(all, c)
 	}
 	for i, c := range all { // the newest are those that are left
@@ -223,52 +223,52 @@ func TestThreeHundredIdleConnectionsOfOneAddressAreNoMoreThanItMayHave(t *testin
 			c.mustGet("/ok", "ok")
 		}
 	}
-	if got := r.heard(); got != "" {
+	if got := r.limitHits(); got != "" {
 		t.Errorf("making room is no refusal: %s", got)
 	}
 	for _, c := range all {
 		_ = c.conn.Close()
 	}
-	r.nothingLeft()
+	r.waitAllReleased()
 }
 
-func TestAnAddressHasSoManyConnectionsAtWork(t *testing.T) {
-	r := newRig(t, options{perAddress: 2})
+func TestAddressLimitCapsActiveConnections(t *testing.T) {
+	r := newFixture(t, options{perAddress: 2})
 	var all []*client
 	for i := range 2 + httpconn.SparePerAddress {
 		c := r.dial()
-		c.ask("/wait")
+		c.send("/wait")
 		all = append(all, c)
 		testkit.Eventually(r.t, "it is there", func() bool { return r.counter.Usage().Used == i+1 })
 	}
 	if got, _ := r.dial().get("/ok"); got != "closed" {
 		t.Errorf("one more: %q", got)
 	}
-	if got := r.heard(); got != "connections_per_address 2/2 dry=false" {
+	if got := r.limitHits(); got != "connections_per_address 2/2 dry=false" {
 		t.Errorf("heard %q", got)
 	}
 	close(r.release)
 	for i, c := range all { // those above the limit are answered and closed
-		if body, last := c.answer(); body != "waited" || last != (i >= 2) {
+		if body, last := c.readResponse(); body != "waited" || last != (i >= 2) {
 			t.Errorf("connection %d: %q, the last answer: %v", i, body, last)
 		}
 	}
-	r.idles(2)
+	r.waitIdle(2)
 }
 
-func TestOneAboveTheLimitCountsOnceThereIsRoom(t *testing.T) {
-	r := newRig(t, options{perAddress: 1})
+func TestSpareConnectionIsCountedOnceSlotIsFree(t *testing.T) {
+	r := newFixture(t, options{perAddress: 1})
 	first := r.dial()
-	first.ask("/wait")
+	first.send("/wait")
 	testkit.Eventually(r.t, "it is there", func() bool { return r.counter.Usage().Used == 1 })
 	second := r.dial()
-	testkit.Eventually(r.t, "the second too", func() bool { _, _, networks := r.counter.Held(); return networks == 1 })
+	testkit.Eventually(r.t, "the second too", func() bool { _, _, networks := r.counter.Tracked(); return networks == 1 })
 	if got, last := r.dial().get("/counts"); got != "false" || !last {
 		t.Errorf("a third one beside one at work counts: %s, the last answer: %v", got, last)
 	}
 	close(r.release)
-	first.mustAnswer("waited")
-	r.idles(1)
+	first.expectResponse("waited")
+	r.waitIdle(1)
 	if got, _ := second.get("/counts"); got != "true" {
 		t.Errorf("the second one counts: %s", got)
 	}
@@ -277,8 +277,8 @@ func TestOneAboveTheLimitCountsOnceThereIsRoom(t *testing.T) {
 	}
 }
 
-func TestSilentConnectionsCountFromTheirBeginning(t *testing.T) {
-	r := newRig(t, options{perAddress: 3})
+func TestSilentConnectionsCountFromAccept(t *testing.T) {
+	r := newFixture(t, options{perAddress: 3})
 	for range 3 + httpconn.SparePerAddress {
 		r.dial()
 	}
@@ -287,12 +287,12 @@ func TestSilentConnectionsCountFromTheirBeginning(t *testing.T) {
 	}
 }
 
-func TestWhatWasTakenOverCountsUntilItHasEnded(t *testing.T) {
-	r := newRig(t, options{perAddress: 2, together: 2, spare: 2})
+func TestHijackedConnectionCountsUntilReleased(t *testing.T) {
+	r := newFixture(t, options{perAddress: 2, total: 2, spare: 2})
 	var ends []func()
 	for range 2 {
 		r.dial().mustGet("/take", "101")
-		ends = append(ends, <-r.taken)
+		ends = append(ends, <-r.hijacked)
 	}
 	c := r.dial()
 	if got, last := c.get("/room"); got != "connections" || !last {
@@ -306,16 +306,16 @@ func TestWhatWasTakenOverCountsUntilItHasEnded(t *testing.T) {
 	}
 	_ = c.conn.Close()
 	ends[1]()
-	r.nothingLeft()
+	r.waitAllReleased()
 }
 
-func TestAllTogetherAreBounded(t *testing.T) {
-	r := newRig(t, options{together: 3, spare: 2})
+func TestTotalConnectionLimit(t *testing.T) {
+	r := newFixture(t, options{total: 3, spare: 2})
 	idle := r.dial()
 	idle.mustGet("/ok", "ok")
-	r.idles(1)
+	r.waitIdle(1)
 	for range 3 {
-		r.dial().ask("/wait")
+		r.dial().send("/wait")
 	}
 	if !idle.isClosed(testkit.WaitLimit) {
 		t.Fatal("the idle one did not give way")
@@ -334,36 +334,36 @@ func TestAllTogetherAreBounded(t *testing.T) {
 	if !r.dial().isClosed(testkit.WaitLimit) {
 		t.Error("a sixth is open")
 	}
-	if got := r.heard(); got != "connections 5/3 dry=false" {
+	if got := r.limitHits(); got != "connections 5/3 dry=false" {
 		t.Errorf("heard %q", got)
 	}
 	close(r.release)
 }
 
-func TestInDryRunNobodyIsClosed(t *testing.T) {
-	r := newRig(t, options{perAddress: 1, together: 1, spare: 1, dry: true})
+func TestDryRunClosesNoConnections(t *testing.T) {
+	r := newFixture(t, options{perAddress: 1, total: 1, spare: 1, dry: true})
 	for range 10 {
 		c := r.dial()
-		c.ask("/wait")
+		c.send("/wait")
 		defer func() {
-			if body, last := c.answer(); body != "waited" || last {
+			if body, last := c.readResponse(); body != "waited" || last {
 				t.Errorf("%q, the last answer: %v", body, last)
 			}
 		}()
 	}
 	testkit.Eventually(r.t, "all are counted", func() bool { return r.counter.Usage().Used == 10 })
-	if got := r.heard(); !strings.Contains(got, "connections 1/1 dry=true") || !strings.Contains(got, "connections_per_address 1/1 dry=true") {
+	if got := r.limitHits(); !strings.Contains(got, "connections 1/1 dry=true") || !strings.Contains(got, "connections_per_address 1/1 dry=true") {
 		t.Errorf("heard %q", got)
 	}
 	close(r.release)
 }
 
-func TestAProxyCountsOnlyTogetherWithAll(t *testing.T) {
-	r := newRig(t, options{perAddress: 1, together: 50, exempt: netip.Addr.IsLoopback})
+func TestProxyCountsOnlyTowardTotal(t *testing.T) {
+	r := newFixture(t, options{perAddress: 1, total: 50, exempt: netip.Addr.IsLoopback})
 	for range 20 {
 		r.dial().mustGet("/ok", "ok")
 	}
-	r.idles(20)
+	r.waitIdle(20)
 	if r.addresses.Len() != 0 {
 		t.Error("the proxy is counted as an address")
 	}
@@ -377,15 +377,15 @@ type headerConn struct {
 	from net.Addr
 }
 
-func (h *headerConn) head() {
+func (h *headerConn) readHeader() {
 	h.once.Do(func() {
 		b := make([]byte, len("192.0.2.1\n"))
 		_, _ = io.ReadFull(h.Conn, b)
 		h.from = &net.TCPAddr{IP: net.ParseIP(strings.TrimSpace(string(b))), Port: 1}
 	})
 }
-func (h *headerConn) RemoteAddr() net.Addr       { h.head(); return h.from }
-func (h *headerConn) Read(b []byte) (int, error) { h.head(); return h.Conn.Read(b) }
+func (h *headerConn) RemoteAddr() net.Addr       { h.readHeader(); return h.from }
+func (h *headerConn) Read(b []byte) (int, error) { h.readHeader(); return h.Conn.Read(b) }
 
 type headerListener struct {
 	net.Listener
@@ -400,34 +400,34 @@ func (l headerListener) Accept() (net.Conn, error) {
 	return l.counter.Late(&headerConn{Conn: conn}, nil), nil
 }
 
-func TestAnAddressThatIsToldLaterCountsBeforeAnyRequest(t *testing.T) {
-	r := newRig(t, options{perAddress: 2, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener { return headerListener{l, c} }})
+func TestDeferredAddressIsCountedBeforeFirstRequest(t *testing.T) {
+	r := newFixture(t, options{perAddress: 2, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener { return headerListener{l, c} }})
 	r.dial() // says nothing, and holds up nobody
-	say := func(from string) *client {
+	dialFrom := func(from string) *client {
 		c := r.dial()
 		_, _ = io.WriteString(c.conn, from+"\n")
 		return c
 	}
 	for range 2 + httpconn.SparePerAddress {
-		say("192.0.2.1")
+		dialFrom("192.0.2.1")
 	}
 	testkit.Eventually(r.t, "the address is counted", func() bool {
 		return r.addresses.Usage(limit.Network(netip.MustParseAddr("192.0.2.1"))).Used == 2
 	})
-	say("192.0.2.2").mustGet("/ok", "ok")
+	dialFrom("192.0.2.2").mustGet("/ok", "ok")
 	// Which of the silent ones came last is the server's to know.
-	testkit.Eventually(r.t, "one more is closed", func() bool { return say("192.0.2.1").isClosed(50 * time.Millisecond) })
+	testkit.Eventually(r.t, "one more is closed", func() bool { return dialFrom("192.0.2.1").isClosed(50 * time.Millisecond) })
 }
 
 // What had been read together with the PROXY header was handled although its connection was
 // closed, and without waiting for a turn.
-func TestTheRequestOfWhoIsClosedAtTheLimitIsNotHandled(t *testing.T) {
-	const taken, closed = 1 + httpconn.SparePerAddress, 3
-	r := newRig(t, options{perAddress: 1, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener {
+func TestRejectedConnectionRequestIsNotHandled(t *testing.T) {
+	const accepted, closed = 1 + httpconn.SparePerAddress, 3
+	r := newFixture(t, options{perAddress: 1, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener {
 		return c.Listener(httpconn.BehindProxy(l, testkit.WaitLimit, netip.Addr.IsLoopback), nil)
 	}})
 	var all []*client
-	for range taken + closed {
+	for range accepted + closed {
 		c := r.dial()
 		_, _ = io.WriteString(c.conn, "PROXY TCP4 192.0.2.1 192.0.2.2 1 80\r\nGET /wait HTTP/1.1\r\nHost: h\r\n\r\n")
 		all = append(all, c)
@@ -441,14 +441,14 @@ func TestTheRequestOfWhoIsClosedAtTheLimitIsNotHandled(t *testing.T) {
 	for _, c := range all {
 		_ = c.conn.Close()
 	}
-	r.nothingLeft()
-	if n := r.waited.Load(); n != taken {
-		t.Errorf("%d requests were handled, want %d", n, taken)
+	r.waitAllReleased()
+	if n := r.waited.Load(); n != accepted {
+		t.Errorf("%d requests were handled, want %d", n, accepted)
 	}
 }
 
-func TestNothingIsLeftAfterAStorm(t *testing.T) {
-	r := newRig(t, options{perAddress: 5, together: 8, spare: 2})
+func TestAllSlotsAreReleasedAfterChurn(t *testing.T) {
+	r := newFixture(t, options{perAddress: 5, total: 8, spare: 2})
 	close(r.release)
 	var all sync.WaitGroup
 	for i := range 12 {
@@ -461,14 +461,14 @@ func TestNothingIsLeftAfterAStorm(t *testing.T) {
 				c := &client{t, conn, bufio.NewReader(conn)}
 				switch (i + j) % 4 {
 				case 0:
-					c.ask("/take")
+					c.send("/take")
 					select {
-					case end := <-r.taken:
+					case end := <-r.hijacked:
 						end()
 					case <-time.After(20 * time.Millisecond):
 					}
 				case 1:
-					c.ask("/ok")
+					c.send("/ok")
 					c.isClosed(5 * time.Millisecond)
 				case 2:
 					_, _ = io.WriteString(conn, "GET /o")
@@ -481,7 +481,7 @@ func TestNothingIsLeftAfterAStorm(t *testing.T) {
 	go func() { // the server may come to a request long after its client has gone
 		for {
 			select {
-			case end := <-r.taken:
+			case end := <-r.hijacked:
 				end()
 			case <-t.Context().Done():
 				return
@@ -493,5 +493,5 @@ func TestNothingIsLeftAfterAStorm(t *testing.T) {
 		return err == nil && resp.Body.Close() == nil
 	})
 	http.DefaultClient.CloseIdleConnections()
-	r.nothingLeft()
+	r.waitAllReleased()
 }

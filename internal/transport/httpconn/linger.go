@@ -11,43 +11,43 @@ import (
 
 // Bounds of what is still read of a connection that the server ends behind its answer.
 const (
-	lingerTime  = time.Second
-	lingerBytes = 256 << 10
-	lingersMost = 16 // connections at a time; one more is closed at once
+	lingerTime   = time.Second
+	lingerBytes  = 256 << 10
+	maxLingering = 16 // connections at a time; one more is closed at once
 )
 
 // lingering is a connection that is not closed while its last answer is on its way:
 // closing with input unread resets it, and a reset takes from the other side what it has
 // not read yet (RFC 9112, section 9.6). http.Server thinks of that for some answers, and
 // not for what it refuses by itself.
-type lingering struct {
+type lingerConn struct {
 	net.Conn
-	counter *Counter
-	shown   net.Conn    // what the HTTP server knows it by
-	late    bool        // it is not counted for its address before it is read
-	begun   sync.Once   // something was to be read
-	refused bool        // it was closed when it was counted; set by begun
-	said    atomic.Bool // something was written
-	settled atomic.Bool // no answer is on its way: it is idle, or taken over
+	counter      *Counter
+	outer        net.Conn    // what the HTTP server knows it by
+	deferredAddr bool        // it is not counted for its address before it is read
+	firstRead    sync.Once   // something was to be read
+	refused      bool        // it was closed when it was counted; set by begun
+	written      atomic.Bool // something was written
+	skipLinger   atomic.Bool // no answer is on its way: it is idle, or taken over
 }
 
 // Lingering wraps a connection so that the answer before its end arrives. The HTTP server
 // must get what is returned, which over has made of the wrapped one; nil leaves it as it
 // is.
-func (c *Counter) Lingering(conn net.Conn, over func(net.Conn) net.Conn) net.Conn {
-	return (&lingering{Conn: conn, counter: c}).shownBy(over)
+func (c *Counter) Lingering(conn net.Conn, wrap func(net.Conn) net.Conn) net.Conn {
+	return (&lingerConn{Conn: conn, counter: c}).wrapWith(wrap)
 }
 
-func (l *lingering) shownBy(over func(net.Conn) net.Conn) net.Conn {
-	l.shown = l
-	if over != nil {
-		l.shown = over(l)
+func (l *lingerConn) wrapWith(wrap func(net.Conn) net.Conn) net.Conn {
+	l.outer = l
+	if wrap != nil {
+		l.outer = wrap(l)
 	}
-	return l.shown
+	return l.outer
 }
 
-func (l *lingering) Read(b []byte) (int, error) {
-	l.begun.Do(l.begin)
+func (l *lingerConn) Read(b []byte) (int, error) {
+	l.firstRead.Do(l.onFirstRead)
 	if l.refused { // what was read along with its PROXY header may be a whole request
 		return 0, io.EOF
 	}
@@ -55,23 +55,23 @@ func (l *lingering) Read(b []byte) (int, error) {
 }
 
 // begin comes before the first byte is read.
-func (l *lingering) begin() {
-	if l.late {
-		l.refused = l.counter.locate(l.shown, addrPort(l.RemoteAddr()))
+func (l *lingerConn) onFirstRead() {
+	if l.deferredAddr {
+		l.refused = l.counter.admitAddress(l.outer, addrPort(l.RemoteAddr()))
 	}
 	l.counter.mu.Lock()
-	held := l.counter.conns[l.shown]
+	entry := l.counter.conns[l.outer]
 	l.counter.mu.Unlock()
-	held.awaitTurn(nil)
+	entry.throttle(nil)
 }
 
-func (l *lingering) Write(b []byte) (int, error) {
-	l.said.Store(true)
+func (l *lingerConn) Write(b []byte) (int, error) {
+	l.written.Store(true)
 	return l.Conn.Write(b)
 }
 
 // CloseWrite is what http.Server looks for where it waits by itself.
-func (l *lingering) CloseWrite() error {
+func (l *lingerConn) CloseWrite() error {
 	if tcp, ok := l.TCPConn(); ok {
 		return tcp.CloseWrite()
 	}
@@ -79,58 +79,58 @@ func (l *lingering) CloseWrite() error {
 }
 
 // Close waits, bounded, until the other side has closed its own.
-func (l *lingering) Close() error {
-	if tcp, ok := l.TCPConn(); ok && l.said.Load() && !l.settled.Load() {
-		l.counter.linger(l.shown, tcp)
+func (l *lingerConn) Close() error {
+	if tcp, ok := l.TCPConn(); ok && l.written.Load() && !l.skipLinger.Load() {
+		l.counter.linger(l.outer, tcp)
 	}
 	return l.Conn.Close()
 }
 
 // NetConn is the connection below, as tls.Conn has it: closing that waits for nobody.
-func (l *lingering) NetConn() net.Conn { return l.Conn }
+func (l *lingerConn) NetConn() net.Conn { return l.Conn }
 
 // TCPConn is the TCP connection below, as the wrapper that reads a PROXY header tells it.
-func (l *lingering) TCPConn() (*net.TCPConn, bool) {
-	if below, ok := l.Conn.(interface{ TCPConn() (*net.TCPConn, bool) }); ok {
-		return below.TCPConn()
+func (l *lingerConn) TCPConn() (*net.TCPConn, bool) {
+	if inner, ok := l.Conn.(interface{ TCPConn() (*net.TCPConn, bool) }); ok {
+		return inner.TCPConn()
 	}
 	tcp, ok := l.Conn.(*net.TCPConn)
 	return tcp, ok
 }
 
 // settle notes whether an answer may be on its way in the state.
-func (l *lingering) settle(s http.ConnState) {
-	l.settled.Store(s == http.StateIdle || s == http.StateHijacked)
+func (l *lingerConn) setState(s http.ConnState) {
+	l.skipLinger.Store(s == http.StateIdle || s == http.StateHijacked)
 }
 
 // settle is that of what Lingering or Late has returned, and nothing for any other.
-func settle(conn net.Conn, s http.ConnState) {
+func setLingerState(conn net.Conn, s http.ConnState) {
 	for {
-		if l, ok := conn.(interface{ settle(http.ConnState) }); ok {
-			l.settle(s)
+		if l, ok := conn.(interface{ setState(http.ConnState) }); ok {
+			l.setState(s)
 			return
 		}
-		below, ok := conn.(interface{ NetConn() net.Conn })
+		inner, ok := conn.(interface{ NetConn() net.Conn })
 		if !ok {
 			return
 		}
-		conn = below.NetConn()
+		conn = inner.NetConn()
 	}
 }
 
 // linger ends this side and reads on until the other one has ended too. Meanwhile the
 // connection counts together with all, as it takes a descriptor, and no more for its
 // address, which may come again at once.
-func (c *Counter) linger(shown net.Conn, tcp *net.TCPConn) {
+func (c *Counter) linger(outer net.Conn, tcp *net.TCPConn) {
 	select {
-	case c.lingers <- struct{}{}:
-		defer func() { <-c.lingers }()
+	case c.lingerSlots <- struct{}{}:
+		defer func() { <-c.lingerSlots }()
 	default:
 		return
 	}
 	c.mu.Lock()
-	if held := c.conns[shown]; held != nil {
-		held.leaveAddressLocked()
+	if entry := c.conns[outer]; entry != nil {
+		entry.releaseAddressLocked()
 	}
 	c.mu.Unlock()
 	if tcp.CloseWrite() == nil {

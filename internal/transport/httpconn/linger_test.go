@@ -23,18 +23,18 @@ func (l lingeringListener) Accept() (net.Conn, error) {
 	return l.counter.Lingering(conn, nil), nil
 }
 
-func linger(l net.Listener, c *httpconn.Counter) net.Listener { return lingeringListener{l, c} }
+func withLinger(l net.Listener, c *httpconn.Counter) net.Listener { return lingeringListener{l, c} }
 
-func TestWhoStaysAfterTheLastAnswerIsLeftBehind(t *testing.T) {
-	r := newRig(t, options{perAddress: 100, together: 100, wrap: linger})
+func TestLingerEndsWhenClientNeverCloses(t *testing.T) {
+	r := newFixture(t, options{perAddress: 100, total: 100, wrap: withLinger})
 	for range 40 { // more than are waited for at a time
 		r.dial().mustGet("/last", "last")
 	}
-	r.nothingLeft()
+	r.waitAllReleased()
 }
 
-func TestWhoHasTheLastAnswerMayComeAgainAtOnce(t *testing.T) {
-	r := newRig(t, options{perAddress: 1, together: 100, wrap: linger})
+func TestLingeringConnectionReleasesAddressSlot(t *testing.T) {
+	r := newFixture(t, options{perAddress: 1, total: 100, wrap: withLinger})
 	testkit.Eventually(r.t, "it counts for its address no more while it is there", func() bool {
 		r.dial().mustGet("/last", "last")
 		for r.counter.Usage().Used > 0 {
@@ -46,49 +46,49 @@ func TestWhoHasTheLastAnswerMayComeAgainAtOnce(t *testing.T) {
 	})
 }
 
-func TestIdleConnectionsDoNotHoldUpTheShutdown(t *testing.T) {
-	r := newRig(t, options{together: 100, wrap: linger})
+func TestIdleConnectionsDoNotDelayShutdown(t *testing.T) {
+	r := newFixture(t, options{total: 100, wrap: withLinger})
 	for range 50 {
 		r.dial().mustGet("/ok", "ok")
 	}
-	r.idles(50)
+	r.waitIdle(50)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
-	began := time.Now()
-	if err := r.server.Shutdown(ctx); err != nil || time.Since(began) > 25*time.Second { // lingering on each takes 50 s
-		t.Errorf("%v after %v", err, time.Since(began))
+	start := time.Now()
+	if err := r.server.Shutdown(ctx); err != nil || time.Since(start) > 25*time.Second { // lingering on each takes 50 s
+		t.Errorf("%v after %v", err, time.Since(start))
 	}
 }
 
-func TestOneAboveThoseWhoAreAnsweredWaitsUntilOneHasGone(t *testing.T) {
-	r := newRig(t, options{together: 1, spare: 1})
+func TestConnectionBeyondSpareWaitsForFreeSlot(t *testing.T) {
+	r := newFixture(t, options{total: 1, spare: 1})
 	for range 2 {
-		r.dial().ask("/wait")
+		r.dial().send("/wait")
 	}
 	testkit.Eventually(r.t, "they are there", func() bool { return r.counter.Usage().Used == 2 })
 	c := r.dial()
-	c.ask("/ok")
+	c.send("/ok")
 	testkit.Eventually(r.t, "one more has come", func() bool { return r.counter.Usage().Used == 3 })
 	close(r.release)
-	c.mustAnswer("ok")
-	if got := r.heard(); got != "" {
+	c.expectResponse("ok")
+	if got := r.limitHits(); got != "" {
 		t.Errorf("heard %q", got)
 	}
 }
 
-func TestSilentConnectionsHoldUpTheListenerOnce(t *testing.T) {
-	r := newRig(t, options{together: 1, spare: 1})
+func TestSilentConnectionsStallListenerOnlyOnce(t *testing.T) {
+	r := newFixture(t, options{total: 1, spare: 1})
 	for range 2 {
 		r.dial()
 	}
 	testkit.Eventually(r.t, "they are there", func() bool { return r.counter.Usage().Used == 2 })
-	began := time.Now()
+	start := time.Now()
 	for range 20 {
 		if !r.dial().isClosed(testkit.WaitLimit) {
 			t.Fatal("one more is open")
 		}
 	}
-	if took := time.Since(began); took > 15*time.Second { // waiting for each takes 20 s
+	if took := time.Since(start); took > 15*time.Second { // waiting for each takes 20 s
 		t.Errorf("twenty were closed after %v", took)
 	}
 }

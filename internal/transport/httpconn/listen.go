@@ -10,8 +10,8 @@ import (
 // calls for each that comes: the server ends those that are idle, and whoever takes one
 // over pings.
 func Listen(address string) (*net.TCPListener, error) {
-	quiet := net.ListenConfig{KeepAlive: -1}
-	l, err := quiet.Listen(context.Background(), "tcp", address)
+	config := net.ListenConfig{KeepAlive: -1}
+	l, err := config.Listen(context.Background(), "tcp", address)
 	if err != nil {
 		return nil, err
 	}

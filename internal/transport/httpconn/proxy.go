@@ -13,12 +13,12 @@ import (
 // guess whether it is present", says its section 5. From anybody else such a header is no
 // HTTP, and answered with 400. It comes before TLS, so what it says is seen by who stands
 // between. A proxy may take so long for it as is given.
-func BehindProxy(l net.Listener, within time.Duration, trusts func(netip.Addr) bool) net.Listener {
+func BehindProxy(l net.Listener, headerTimeout time.Duration, isTrusted func(netip.Addr) bool) net.Listener {
 	return &proxyproto.Listener{
 		Listener:          l,
-		ReadHeaderTimeout: within,
+		ReadHeaderTimeout: headerTimeout,
 		ConnPolicy: func(o proxyproto.ConnPolicyOptions) (proxyproto.Policy, error) {
-			if trusts(addrPort(o.Upstream).Addr()) {
+			if isTrusted(addrPort(o.Upstream).Addr()) {
 				return proxyproto.REQUIRE, nil
 			}
 			return proxyproto.SKIP, nil
@@ -27,25 +27,25 @@ func BehindProxy(l net.Listener, within time.Duration, trusts func(netip.Addr) b
 }
 
 // counted is a listener whose connections count.
-type counted struct {
+type countingListener struct {
 	net.Listener
 	counter *Counter
-	over    func(net.Conn) net.Conn
+	wrap    func(net.Conn) net.Conn
 }
 
 // Listener has the last answer on each connection arrive, and connections count for the
 // address in their PROXY header, once that is read. over goes on top of each, if not nil.
-func (c *Counter) Listener(l net.Listener, over func(net.Conn) net.Conn) net.Listener {
-	return counted{l, c, over}
+func (c *Counter) Listener(l net.Listener, wrap func(net.Conn) net.Conn) net.Listener {
+	return countingListener{l, c, wrap}
 }
 
-func (l counted) Accept() (net.Conn, error) {
+func (l countingListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
 	if _, wrapped := conn.(*proxyproto.Conn); wrapped {
-		return l.counter.Late(conn, l.over), nil
+		return l.counter.Late(conn, l.wrap), nil
 	}
-	return l.counter.Lingering(conn, l.over), nil
+	return l.counter.Lingering(conn, l.wrap), nil
 }

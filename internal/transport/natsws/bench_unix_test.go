@@ -56,7 +56,7 @@ func BenchmarkDeliver(b *testing.B) {
 			reportDeliveries(b, sockets)
 		})
 		b.Run(kind.name+"/gateway", func(b *testing.B) {
-			all := receivers(b, judge{}, kind.open(b, sockets), func(i int) string { return strconv.Itoa(1 + i%sids) })
+			all := receivers(b, fakeAuthorizer{}, kind.open(b, sockets), func(i int) string { return strconv.Itoa(1 + i%sids) })
 			b.ReportAllocs()
 			for b.Loop() {
 				m := benchMessage()
@@ -80,20 +80,20 @@ func openTCP(b *testing.B, n int) []net.Conn {
 	defer listener.Close()
 	var conns []net.Conn
 	for range n {
-		far, err := net.Dial("tcp", listener.Addr().String())
+		clientConn, err := net.Dial("tcp", listener.Addr().String())
 		testkit.Must(b, err)
-		near, err := listener.Accept()
+		serverConn, err := listener.Accept()
 		testkit.Must(b, err)
-		conns = append(conns, near)
+		conns = append(conns, serverConn)
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			_, _ = io.Copy(io.Discard, far)
+			_, _ = io.Copy(io.Discard, clientConn)
 		}()
 		b.Cleanup(func() {
-			_ = near.Close()
+			_ = serverConn.Close()
 			<-done
-			_ = far.Close()
+			_ = clientConn.Close()
 		})
 	}
 	return conns

@@ -34,7 +34,7 @@ func deflated(content string) []byte {
 func masked(b0 byte, body []byte) []byte { return frame(b0, true, uint64(len(body)), body) }
 
 // readCompressed is readFrames for a socket that has negotiated compression.
-func readCompressed(e *natsws.Endpoint, pieces ...[]byte) clienterr.Closing {
+func readCompressed(e *natsws.Endpoint, chunks ...[]byte) clienterr.Closing {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Connection", "Upgrade")
 	r.Header.Set("Upgrade", "websocket")
@@ -42,16 +42,16 @@ func readCompressed(e *natsws.Endpoint, pieces ...[]byte) clienterr.Closing {
 	r.Header.Set("Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ==")
 	r.Header.Set("Sec-WebSocket-Extensions", "permessage-deflate")
 	hs, _ := websocket.Check(r, true)
-	conn := &deafConn{pieces: pieces}
-	return e.Socket(conn, readbuf.New(nil, conn), hs, netip.AddrPort{}, noSlot{}, "").ReadAll()
+	conn := &scriptedConn{chunks: chunks}
+	return e.NewSocket(conn, readbuf.New(nil, conn), hs, netip.AddrPort{}, noSlot{}, "").ReadAll()
 }
 
 func TestCompressedInput(t *testing.T) {
-	e := newEndpoint(t, judge{})
-	const most = 2 * (4096 + 65536)
+	e := newEndpoint(t, fakeAuthorizer{})
+	const maxSize = 2 * (4096 + 65536)
 	login := masked(0xC2, deflated("CONNECT {\"auth_token\":\"token\"}\r\n"))
 	hello := deflated("HELLO\r\n") // that it is refused shows that it was understood
-	const understood = "NATS protocol violation"
+	const violation = "NATS protocol violation"
 	const misplaced = "only the first frame of a data message may set RSV1"
 	for _, tt := range []struct {
 		name string
@@ -59,9 +59,9 @@ func TestCompressedInput(t *testing.T) {
 		code ws.StatusCode
 		why  string
 	}{
-		{"whole", [][]byte{login, masked(0xC1, hello)}, 1008, understood},
-		{"in fragments around a ping", [][]byte{login, masked(0x42, hello[:3]), masked(0x89, nil), masked(0x00, nil), masked(0x80, hello[3:])}, 1008, understood},
-		{"plain after compressed", [][]byte{login, masked(0x82, []byte("HELLO\r\n"))}, 1008, understood},
+		{"whole", [][]byte{login, masked(0xC1, hello)}, 1008, violation},
+		{"in fragments around a ping", [][]byte{login, masked(0x42, hello[:3]), masked(0x89, nil), masked(0x00, nil), masked(0x80, hello[3:])}, 1008, violation},
+		{"plain after compressed", [][]byte{login, masked(0x82, []byte("HELLO\r\n"))}, 1008, violation},
 		{"an operation across both kinds", [][]byte{login, masked(0x82, []byte("PI")), masked(0xC2, deflated("NG\r\n"))}, 1000, ""},
 		{"empty", [][]byte{login, masked(0xC2, nil), masked(0xC2, []byte{0})}, 1000, ""},
 		{"RSV1 on a continuation", [][]byte{masked(0x42, hello[:3]), masked(0xC0, hello[3:])}, 1002, misplaced},
@@ -70,12 +70,12 @@ func TestCompressedInput(t *testing.T) {
 		{"corrupt", [][]byte{masked(0xC2, []byte{7})}, 1002, "compressed message cannot be inflated"},
 		{"a text that inflates to invalid UTF-8", [][]byte{masked(0xC1, deflated("CONNECT \xff"))}, 1007, "a text that is not UTF-8"},
 		{"a text that ends inside a character", [][]byte{masked(0xC1, deflated("CONNECT \xe2\x82"))}, 1007, "a text that is not UTF-8"},
-		{"the largest", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", most-7)))}, 1008, understood},
-		{"one byte more", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", most-6)))}, 1009, "too large"},
+		{"the largest", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", maxSize-7)))}, 1008, violation},
+		{"one byte more", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", maxSize-6)))}, 1009, "too large"},
 		{"a bomb", [][]byte{login, masked(0xC2, deflated(strings.Repeat("\x00", 16<<20)))}, 1009, "too large"},
-		{"too long, before its payload comes", [][]byte{login, frame(0xC2, true, most+1, nil)}, 1009, "too large"},
-		{"too long in fragments", [][]byte{login, masked(0x42, make([]byte, most)), frame(0x00, true, 1, nil)}, 1009, "too large"},
-		{"too long before the login", [][]byte{frame(0xC2, true, most/4+1, nil)}, 1009, "too large"},
+		{"too long, before its payload comes", [][]byte{login, frame(0xC2, true, maxSize+1, nil)}, 1009, "too large"},
+		{"too long in fragments", [][]byte{login, masked(0x42, make([]byte, maxSize)), frame(0x00, true, 1, nil)}, 1009, "too large"},
+		{"too long before the login", [][]byte{frame(0xC2, true, maxSize/4+1, nil)}, 1009, "too large"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if end := readCompressed(e, slices.Concat(tt.in...)); end.Code != tt.code || end.Reason != tt.why {
@@ -88,7 +88,7 @@ func TestCompressedInput(t *testing.T) {
 // FuzzCompressedFrames holds that no input ends in a panic, and that the cut of the stream
 // changes nothing.
 func FuzzCompressedFrames(f *testing.F) {
-	e := newEndpoint(f, judge{})
+	e := newEndpoint(f, fakeAuthorizer{})
 	connect := deflated("CONNECT {}\r\n")
 	f.Add(masked(0xC1, connect), 3)
 	f.Add(append(masked(0x42, connect[:4]), masked(0x80, connect[4:])...), 11)
@@ -101,7 +101,7 @@ func FuzzCompressedFrames(f *testing.F) {
 	})
 }
 
-func TestAStatusIsCompressedOnceForAllSids(t *testing.T) {
+func TestStatusIsCompressedOnceForAllSIDs(t *testing.T) {
 	m := &fanout.Message{Subject: "status.c1.engine", Header: []byte("Nats-Sequence: 7\r\n"), Data: bytes.Repeat([]byte("step "), 400)}
 	const sids = 40 // more than a message keeps forms for
 	var want [sids][]byte

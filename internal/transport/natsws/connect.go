@@ -60,7 +60,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	if opts.Headers {
 		s.variant, s.noResponders = variantHeaders, opts.NoResponders
 	}
-	if s.ws.Deflates() {
+	if s.ws.IsCompressed() {
 		s.variant |= variantDeflate
 	}
 	login := session.Login{Token: strings.TrimRight(opts.AuthToken, "\r\n"), User: opts.User, Name: opts.Name, Lang: opts.Lang, Version: opts.Version}
@@ -69,7 +69,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	}
 	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) })
 	s.connected, s.parser.ConnectOnly = true, false
-	s.ws.LoggedIn()
-	s.ok()
+	s.ws.SetLoggedIn()
+	s.sendOK()
 	return nil
 }

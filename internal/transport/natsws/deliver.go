@@ -15,11 +15,11 @@ type receiver struct {
 // Deliver implements fanout.Receiver.
 func (r *receiver) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	if !r.MayReceive(m.Subject) {
-		r.KeepGap(m)
+		r.Withhold(m)
 		return
 	}
 	if r.HasGap() {
-		m = r.TellGap(m)
+		m = r.AttachGap(m)
 	}
 	if r.Write(m, r.SID(), r.variant, encodeMessage) {
 		r.Drop()
@@ -41,7 +41,7 @@ func (r *receiver) Offer(m *fanout.Message, _ *fanout.Subscription) bool {
 // DeliverRun implements fanout.RunReceiver: one write for all, unless each has to
 // be looked at.
 func (r *receiver) DeliverRun(run *fanout.Run, up *fanout.Subscription) {
-	if !r.Filtered() && !r.HasGap() && r.WriteRun(run, r.SID(), r.variant, encodeMessage) {
+	if !r.Filtered() && !r.HasGap() && r.WriteBatch(run, r.SID(), r.variant, encodeMessage) {
 		return
 	}
 	for _, m := range run.Messages {

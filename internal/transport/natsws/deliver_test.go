@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
-func TestARunIsWrittenAtOnceButForWhatTheBrowserMayNotHave(t *testing.T) {
+func TestDeliverRunHonorsMessageLimitAndDenyList(t *testing.T) {
 	run := &fanout.Run{}
 	var frames [][]byte
 	for _, category := range []string{"engine", "secret", "tool"} {
@@ -24,10 +24,10 @@ func TestARunIsWrittenAtOnceButForWhatTheBrowserMayNotHave(t *testing.T) {
 		frames = append(frames, natsws.Encode(m, "7"))
 	}
 	for _, c := range []struct {
-		name string
-		most int
-		deny string
-		want [][]byte
+		name        string
+		maxMessages int
+		deny        string
+		want        [][]byte
 	}{
 		{"without a bound all of it", 0, "", frames},
 		{"with a maximum within the run what is due", 2, "", frames[:2]},
@@ -35,25 +35,25 @@ func TestARunIsWrittenAtOnceButForWhatTheBrowserMayNotHave(t *testing.T) {
 		{"with a subject denied the others", 0, "status.c1.secret", [][]byte{frames[0], frames[2]}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			conn, browser := net.Pipe() // not the kernel's: all goes through the queue
-			defer browser.Close()
+			conn, client := net.Pipe() // not the kernel's: all goes through the queue
+			defer client.Close()
 			defer conn.Close()
-			everything := judge{jwt.Permission{Allow: jwt.StringList{"status.c1.*"}}}
+			auth := fakeAuthorizer{jwt.Permission{Allow: jwt.StringList{"status.c1.*"}}}
 			if c.deny != "" {
-				everything.sub.Deny.Add(c.deny)
+				auth.sub.Deny.Add(c.deny)
 			}
-			all := receivers(t, everything, []net.Conn{conn}, func(int) string { return "7" })
+			all := receivers(t, auth, []net.Conn{conn}, func(int) string { return "7" })
 			r := all[0].(interface {
 				fanout.RunReceiver
 				Tally() *sendqueue.Tally
 				Outbox() *sendqueue.Outbox
 			})
-			r.Outbox().Limit(r.Tally(), c.most)
+			r.Outbox().SetMaxMessages(r.Tally(), c.maxMessages)
 			r.DeliverRun(run, nil)
-			testkit.Must(t, browser.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
+			testkit.Must(t, client.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 			want := bytes.Join(c.want, nil)
 			got := make([]byte, len(want))
-			_, err := io.ReadFull(browser, got)
+			_, err := io.ReadFull(client, got)
 			testkit.Must(t, err)
 			if !bytes.Equal(got, want) {
 				t.Fatalf("got %q, want %q", got, want)

@@ -19,9 +19,9 @@ func Shared(m *fanout.Message, sid string, compressed bool) []byte {
 // Receiver is a subscription of a browser that reads headers.
 func (s *Socket) Receiver(subject, sid string) fanout.Receiver {
 	r := &receiver{variant: variantHeaders}
-	r.Init(&s.Browser, subject, "", sid)
+	r.Init(&s.Session, subject, "", sid)
 	return r
 }
 
 // ReadAll reads until the socket ends, and says why.
-func (s *Socket) ReadAll() clienterr.Closing { return *s.ending(s.ws.ReadAll()) }
+func (s *Socket) ReadAll() clienterr.Closing { return *s.closingFor(s.ws.ReadAll()) }

@@ -46,8 +46,8 @@ func encodeBody(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 }
 
 // ownFrame wraps a message that no other socket gets.
-func (s *Socket) ownFrame(m natsproto.Msg) []byte {
-	if !s.ws.Deflates() {
+func (s *Socket) unsharedFrame(m natsproto.Msg) []byte {
+	if !s.ws.IsCompressed() {
 		return appendMessageFrame(nil, m)
 	}
 	return s.ws.AppendMessage(nil, ws.OpBinary, natsproto.AppendMsg(make([]byte, 0, natsproto.MsgBytes(m)), m))

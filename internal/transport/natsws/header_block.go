@@ -14,8 +14,8 @@ import (
 // the subject and the time, which the status has itself. That is 90 of 155 bytes.
 func appendDeliveredHeader(dst []byte, h natsproto.Header) []byte {
 	type field struct{ name, value []byte }
-	var few [12]field
-	fields := few[:0]
+	var buf [12]field
+	fields := buf[:0]
 	for name, value := range h.All() {
 		switch string(name) {
 		case "Nats-Stream", "Nats-Subject", "Nats-Time-Stamp":
@@ -50,8 +50,8 @@ func appendHeaderBlock(dst []byte, h nats.Header) []byte {
 	}
 	dst = append(dst, "\r\n"...)
 	empty := status == ""
-	var few [16]string // as many names as a status has are sorted without an allocation
-	names := few[:0]
+	var buf [16]string // as many names as a status has are sorted without an allocation
+	names := buf[:0]
 	for name := range h {
 		names = append(names, name)
 	}

@@ -16,21 +16,21 @@ type latestSink struct {
 // subscribeLatest handles a SUB of latest.<user>.
 func (s *Socket) subscribeLatest(subject, queue, sid string) {
 	to := &latestSink{socket: s}
-	to.Init(&s.Browser, subject, queue, sid)
+	to.Init(&s.Session, subject, queue, sid)
 	switch feed, r := s.SubscribeLatest(&to.Subscription, to); {
 	case r.Passing(): // clients repeat a SUB only after a reconnect
 		s.Close(clienterr.ClosePassing(r.Reason))
 	case r.Is():
 		s.refuseSub(subject, queue, r)
 	default:
-		s.ok()
+		s.sendOK()
 		feed.Start()
 	}
 }
 
 // Send implements latest.Sink.
 func (l *latestSink) Send(e latest.Event) {
-	frame := l.socket.ownFrame(natsproto.Msg{Subject: l.Subject(), SID: l.SID(), Payload: e.JSON})
+	frame := l.socket.unsharedFrame(natsproto.Msg{Subject: l.Subject(), SID: l.SID(), Payload: e.JSON})
 	if l.Outbox().Deliver(l.Tally(), frame, false) {
 		l.Drop()
 	}

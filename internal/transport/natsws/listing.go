@@ -10,12 +10,12 @@ import (
 )
 
 // subscriptionsAnswer is what a request to gateway.subscriptions gets.
-type subscriptionsAnswer struct {
-	Subscriptions []listedSub               `json:"subscriptions"` // by subject
-	Limits        map[limit.Name]listedUsed `json:"limits"`
+type subscriptionsReply struct {
+	Subscriptions []subscriptionInfo       `json:"subscriptions"` // by subject
+	Limits        map[limit.Name]limitInfo `json:"limits"`
 }
 
-type listedSub struct {
+type subscriptionInfo struct {
 	Subject   string `json:"subject"`
 	Queue     string `json:"queue,omitempty"`
 	SID       string `json:"sid"`
@@ -24,7 +24,7 @@ type listedSub struct {
 }
 
 // listedUsed is where a limit stands; -1 for limit and left when there is none.
-type listedUsed struct {
+type limitInfo struct {
 	Limit int `json:"limit"`
 	Used  int `json:"used"`
 	Left  int `json:"left"`
@@ -37,21 +37,21 @@ func (s *Socket) listSubscriptions(reply string) {
 		return
 	}
 	now := time.Now()
-	answer := subscriptionsAnswer{Subscriptions: []listedSub{}, Limits: map[limit.Name]listedUsed{}}
+	response := subscriptionsReply{Subscriptions: []subscriptionInfo{}, Limits: map[limit.Name]limitInfo{}}
 	for _, sub := range s.Subs() {
-		delivered, most := sub.Counts()
-		answer.Subscriptions = append(answer.Subscriptions, listedSub{
-			Subject: sub.Subject(), Queue: sub.Queue(), SID: sub.SID(), Delivered: delivered, Max: most,
+		delivered, maxMessages := sub.Counts()
+		response.Subscriptions = append(response.Subscriptions, subscriptionInfo{
+			Subject: sub.Subject(), Queue: sub.Queue(), SID: sub.SID(), Delivered: delivered, Max: maxMessages,
 		})
 	}
-	slices.SortFunc(answer.Subscriptions, func(a, b listedSub) int {
+	slices.SortFunc(response.Subscriptions, func(a, b subscriptionInfo) int {
 		return strings.Compare(a.Subject+" "+a.SID, b.Subject+" "+b.SID)
 	})
 	usage := s.MeterUsage(now)
 	for _, u := range append(s.UserUsage(now), usage.Subscriptions, usage.Categories, usage.CategoriesPerConversation, usage.Operations) {
-		answer.Limits[u.Name] = listedUsed{Limit: max(u.Limit, limit.Unlimited), Used: u.Used, Left: u.Left()}
+		response.Limits[u.Name] = limitInfo{Limit: max(u.Limit, limit.Unlimited), Used: u.Used, Left: u.Left()}
 	}
-	if body, err := strictjson.Encode(answer); err == nil {
-		s.answer(reply, body)
+	if body, err := strictjson.Encode(response); err == nil {
+		s.sendReply(reply, body)
 	}
 }

@@ -28,20 +28,20 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // judge grants everybody the same, who may see nothing else.
-type judge struct{ sub jwt.Permission }
+type fakeAuthorizer struct{ sub jwt.Permission }
 
-func (j judge) Decide(context.Context, session.Login, session.AccessRequest) (*session.Grant, error) {
+func (j fakeAuthorizer) Decide(context.Context, session.Login, session.AccessRequest) (*session.Grant, error) {
 	claims := jwt.NewUserClaims("of a test")
 	claims.Name = "alice"
 	claims.Sub = j.sub
 	return session.GrantOf(claims)
 }
 
-func (judge) Admits(context.Context, status.ConversationID, status.UserID) (bool, error) {
+func (fakeAuthorizer) Admits(context.Context, status.ConversationID, status.UserID) (bool, error) {
 	return false, nil
 }
 
-func (judge) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
+func (fakeAuthorizer) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
 	return status.DefaultCategories(), nil
 }
 
@@ -52,10 +52,10 @@ func (noSlot) CheckFailures() limit.Result         { return limit.Result{} }
 func (noSlot) RecordFailure()                      {}
 func (noSlot) LoggedIn(status.UserID) limit.Result { return limit.Result{} }
 func (noSlot) LogOut()                             {}
-func (noSlot) Leave()                              {}
+func (noSlot) Release()                            {}
 
 // newEndpoint is one without anything behind it.
-func newEndpoint(tb testing.TB, j judge) *natsws.Endpoint {
+func newEndpoint(tb testing.TB, j fakeAuthorizer) *natsws.Endpoint {
 	e, _ := newEndpointWith(tb, access.Deps{Authorizer: j, Directory: j})
 	return e
 }
@@ -74,7 +74,7 @@ func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *client
 		GrantChanges: limits.GrantChanges, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 	})
 	hub := clientconn.NewHub(clientconn.Deps{Access: a, Relay: new(relay.Relay)}, clientconn.Options{
-		Limits: limits, MaxQueueBytes: 1 << 20, Stall: time.Hour, ReceiptInterval: time.Second, Logger: logger,
+		Limits: limits, MaxQueueBytes: 1 << 20, WriteTimeout: time.Hour, AckInterval: time.Second, Logger: logger,
 	})
 	limits.Frames.Value = limit.Unlimited // it is by the clock, and the same input is to have the same end
 	e, err := natsws.New(hub, natsws.Options{
@@ -89,20 +89,20 @@ func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *client
 }
 
 // readFrames reads the pieces as one socket's input and says how the socket ends.
-func readFrames(e *natsws.Endpoint, pieces ...[]byte) (err string, code uint16, reason string) {
-	conn := &deafConn{pieces: pieces}
-	s := e.Socket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
+func readFrames(e *natsws.Endpoint, chunks ...[]byte) (err string, code uint16, reason string) {
+	conn := &scriptedConn{chunks: chunks}
+	s := e.NewSocket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 	end := s.ReadAll()
 	return end.Err, uint16(end.Code), end.Reason
 }
 
 // receivers are subscriptions that write to the connections, each to its own, for
 // browsers that were granted what j grants.
-func receivers(tb testing.TB, j judge, conns []net.Conn, sid func(i int) string) []fanout.Receiver {
+func receivers(tb testing.TB, j fakeAuthorizer, conns []net.Conn, sid func(i int) string) []fanout.Receiver {
 	e := newEndpoint(tb, j)
 	all := make([]fanout.Receiver, len(conns))
 	for i, conn := range conns {
-		s := e.Socket(conn, nil, websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
+		s := e.NewSocket(conn, nil, websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 		if err := s.LogIn(session.Login{Token: "token"}, ""); err != nil {
 			tb.Fatal(err)
 		}
@@ -112,17 +112,17 @@ func receivers(tb testing.TB, j judge, conns []net.Conn, sid func(i int) string)
 }
 
 // deafConn gives its pieces one after the other and takes whatever is written.
-type deafConn struct {
+type scriptedConn struct {
 	net.Conn
-	pieces [][]byte
+	chunks [][]byte
 }
 
-func (c *deafConn) Read(p []byte) (int, error) {
-	for len(c.pieces) > 0 {
-		n := copy(p, c.pieces[0])
-		c.pieces[0] = c.pieces[0][n:]
-		if len(c.pieces[0]) == 0 {
-			c.pieces = c.pieces[1:]
+func (c *scriptedConn) Read(p []byte) (int, error) {
+	for len(c.chunks) > 0 {
+		n := copy(p, c.chunks[0])
+		c.chunks[0] = c.chunks[0][n:]
+		if len(c.chunks[0]) == 0 {
+			c.chunks = c.chunks[1:]
 		}
 		if n > 0 {
 			return n, nil
@@ -131,7 +131,7 @@ func (c *deafConn) Read(p []byte) (int, error) {
 	return 0, io.EOF
 }
 
-func (c *deafConn) Write(p []byte) (int, error)      { return len(p), nil }
-func (c *deafConn) Close() error                     { return nil }
-func (c *deafConn) SetReadDeadline(time.Time) error  { return nil }
-func (c *deafConn) SetWriteDeadline(time.Time) error { return nil }
+func (c *scriptedConn) Write(p []byte) (int, error)      { return len(p), nil }
+func (c *scriptedConn) Close() error                     { return nil }
+func (c *scriptedConn) SetReadDeadline(time.Time) error  { return nil }
+func (c *scriptedConn) SetWriteDeadline(time.Time) error { return nil }

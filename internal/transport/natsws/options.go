@@ -20,16 +20,16 @@ type deliveryOptions struct {
 
 // setOptions handles gateway.options. An invalid request changes nothing.
 func (s *Socket) setOptions(reply string, body []byte) {
-	answer, err := s.applyOptions(body)
+	response, err := s.applyOptions(body)
 	if err != nil {
-		answer = clienterr.JSON(status.ErrBadRequest.Withf("%v", err), 0)
+		response = clienterr.JSON(status.ErrBadRequest.Withf("%v", err), 0)
 	}
 	if reply != "" {
-		s.answer(reply, answer)
+		s.sendReply(reply, response)
 	}
 }
 
-func (s *Socket) applyOptions(body []byte) (answer []byte, err error) {
+func (s *Socket) applyOptions(body []byte) (response []byte, err error) {
 	var o deliveryOptions
 	if len(bytes.TrimSpace(body)) > 0 {
 		dec := json.NewDecoder(bytes.NewReader(body))

@@ -24,34 +24,34 @@ func (s *Socket) doPub(op *natsproto.Operation) error {
 		s.refusePub(subject, r)
 		return nil
 	}
-	if most := s.Grant().MaxPayloadBytes; most >= 0 && len(op.Payload) > most && subject != status.GatewayToken {
-		return clienterr.End(clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, most))
+	if maxSize := s.Grant().MaxPayloadBytes; maxSize >= 0 && len(op.Payload) > maxSize && subject != status.GatewayToken {
+		return clienterr.End(clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, maxSize))
 	}
 	body := append([]byte(nil), op.Payload[op.HeaderBytes:]...)
-	s.ok()
+	s.sendOK()
 	switch subject {
 	case status.GatewayToken:
-		s.renewToken(reply, string(body))
+		s.handleTokenRefresh(reply, string(body))
 	case status.GatewaySubscriptions:
 		s.listSubscriptions(reply)
 	case status.GatewayOptions:
 		s.setOptions(reply, body)
 	default:
-		s.ask(subject, reply, body)
+		s.forwardRequest(subject, reply, body)
 	}
 	return nil
 }
 
 // ask forwards a request to the edge. The browser's headers stay behind: the edge has no
 // use for them.
-func (s *Socket) ask(subject, reply string, body []byte) {
-	if r := s.MayAsk(); r.Is() {
+func (s *Socket) forwardRequest(subject, reply string, body []byte) {
+	if r := s.CheckRequestLimit(); r.Is() {
 		s.refusePub(subject, r)
 		return
 	}
 	var to relay.Receiver
 	if reply != "" {
-		to = &inboxAnswer{socket: s, asked: subject, reply: reply}
+		to = &inboxReply{socket: s, subject: subject, reply: reply}
 	}
 	if err := s.Forward(subject, body, to); err != nil {
 		s.refusePub(subject, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable})
@@ -61,58 +61,58 @@ func (s *Socket) ask(subject, reply string, body []byte) {
 // inboxAnswer brings an answer to the browser's own inbox: of statuses those that the
 // browser might subscribe to. A login decision of somebody's own may grant single
 // categories, of which the edge knows nothing.
-type inboxAnswer struct {
-	socket *Socket
-	asked  string // edge.<c>.<verb>
-	reply  string // the browser's reply subject
-	count  int    // parts that were let through
-	cut    bool   // others were not
+type inboxReply struct {
+	socket   *Socket
+	subject  string // edge.<c>.<verb>
+	reply    string // the browser's reply subject
+	count    int    // parts that were let through
+	filtered bool   // others were not
 }
 
-func (a *inboxAnswer) Part(header nats.Header, body []byte) {
+func (a *inboxReply) OnPart(header nats.Header, body []byte) {
 	if g := a.socket.Grant(); g == nil || !g.CanSubscribe(header.Get(status.HeaderSubject), "") {
-		a.cut = true
+		a.filtered = true
 		return
 	}
 	a.count++
-	a.socket.inbox(a.reply, header, body)
+	a.socket.deliverToInbox(a.reply, header, body)
 }
 
-func (a *inboxAnswer) Last(header nats.Header, body []byte) {
-	if a.cut && header.Get(status.HeaderCount) != "" {
+func (a *inboxReply) OnLast(header nats.Header, body []byte) {
+	if a.filtered && header.Get(status.HeaderCount) != "" {
 		header.Set(status.HeaderCount, strconv.Itoa(a.count))
 	}
-	switch c, _ := status.ConversationOf(a.asked); {
-	case relay.IsNobody(header):
+	switch c, _ := status.ConversationOf(a.subject); {
+	case relay.IsNoResponders(header):
 		if !a.socket.noResponders {
 			return
 		}
-	case a.asked == status.EdgeSubject(c, status.EdgeJoin):
+	case a.subject == status.EdgeSubject(c, status.EdgeJoin):
 		g := a.socket.Grant()
-		header, body = relay.Welcomed(g, c, header, body)
+		header, body = relay.FilterJoinReply(g, c, header, body)
 	}
-	a.socket.inbox(a.reply, header, body)
+	a.socket.deliverToInbox(a.reply, header, body)
 }
 
 // NoAnswer leaves it to the browser's own patience.
-func (*inboxAnswer) NoAnswer() {}
+func (*inboxReply) OnTimeout() {}
 
 // mostCopies is how many subscriptions of a socket get the same answer. Of 64 that all
 // matched, one request of 30 bytes had 16 MB sent.
-const mostCopies = 4
+const maxReplyCopies = 4
 
 // inbox delivers an answer to those of the socket's own inbox subscriptions
 // that match, and says how many bytes it took. It goes nowhere else.
-func (s *Socket) inbox(subject string, header nats.Header, body []byte) (bytes int) {
+func (s *Socket) deliverToInbox(subject string, header nats.Header, body []byte) (bytes int) {
 	var block []byte
 	if s.variant&variantHeaders != 0 && len(header) > 0 {
 		block = appendHeaderBlock(nil, header)
 	}
 	subs := s.Inboxes(subject)
-	for _, sub := range subs[:min(len(subs), mostCopies)] {
+	for _, sub := range subs[:min(len(subs), maxReplyCopies)] {
 		m := natsproto.Msg{Subject: subject, SID: sub.SID(), Header: block, Payload: body}
 		bytes += natsproto.MsgBytes(m) // before compression, which costs time too
-		frame := s.ownFrame(m)
+		frame := s.unsharedFrame(m)
 		if s.Outbox().Deliver(sub.Tally(), frame, false) {
 			sub.Drop()
 		}
@@ -122,9 +122,9 @@ func (s *Socket) inbox(subject string, header nats.Header, body []byte) (bytes i
 
 // answer is inbox for what the socket answers itself. The edge sees to it that its answers
 // to a user are no more than a share; here the socket handles nothing until these are.
-func (s *Socket) answer(subject string, body []byte) {
-	rest := s.endpoint.answers.Spend(time.Now(), s.Grant().User, s.inbox(subject, nil, body))
-	if rest > 0 {
-		pause.For(s.Context().Done(), rest)
+func (s *Socket) sendReply(subject string, body []byte) {
+	wait := s.endpoint.replyBudget.Spend(time.Now(), s.Grant().User, s.deliverToInbox(subject, nil, body))
+	if wait > 0 {
+		pause.For(s.Context().Done(), wait)
 	}
 }

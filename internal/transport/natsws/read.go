@@ -9,13 +9,13 @@ import (
 )
 
 // MessagePart implements websocket.Handler.
-func (s *Socket) MessagePart(part []byte) error { return s.parser.Feed(part, s.operate) }
+func (s *Socket) MessagePart(part []byte) error { return s.parser.Feed(part, s.dispatch) }
 
 // MessageEnd implements websocket.Handler. An operation may span messages.
 func (*Socket) MessageEnd(bool) error { return nil }
 
 // ending is how a socket ends that could not be read on.
-func (s *Socket) ending(err error) *clienterr.Closing {
+func (s *Socket) closingFor(err error) *clienterr.Closing {
 	var tooLarge *natsproto.PayloadError
 	var c clienterr.Closing
 	switch {
@@ -30,7 +30,7 @@ func (s *Socket) ending(err error) *clienterr.Closing {
 	case errors.Is(err, natsproto.ErrUnknownOperation):
 		c = clienterr.CloseProtocol(err)
 	default:
-		return websocket.Ending(err)
+		return websocket.ClosingFor(err)
 	}
 	return &c
 }

@@ -34,14 +34,14 @@ func frame(b0 byte, masked bool, length uint64, body []byte) []byte {
 }
 
 // closeWith is a browser's close frame.
-func closeWith(code uint16, reason string) []byte {
+func closeFrame(code uint16, reason string) []byte {
 	body := append(binary.BigEndian.AppendUint16(nil, code), reason...)
 	return frame(0x88, true, uint64(len(body)), body)
 }
 
-func TestFramesThatBreakTheRules(t *testing.T) {
-	e := newEndpoint(t, judge{})
-	ping, begun := []byte("PING\r\n"), []byte("CONNEC")
+func TestInvalidFrames(t *testing.T) {
+	e := newEndpoint(t, fakeAuthorizer{})
+	ping, partial := []byte("PING\r\n"), []byte("CONNEC")
 	tests := []struct {
 		name string
 		in   []byte
@@ -54,21 +54,21 @@ func TestFramesThatBreakTheRules(t *testing.T) {
 		{"a ping of 126 bytes", frame(0x89, true, 126, make([]byte, 126)), 1002, "control frame is too long or fragmented"},
 		{"a ping in pieces", frame(0x09, true, 6, ping), 1002, "control frame is too long or fragmented"},
 		{"a continuation of nothing", frame(0x80, true, 6, ping), 1002, "new message inside a fragmented message"},
-		{"a message inside another", append(frame(0x02, true, 2, begun[:2]), frame(0x82, true, 4, begun[2:])...), 1002, "new message inside a fragmented message"},
+		{"a message inside another", append(frame(0x02, true, 2, partial[:2]), frame(0x82, true, 4, partial[2:])...), 1002, "new message inside a fragmented message"},
 		{"a length beyond 63 bits", frame(0x82, true, 1<<63, nil), 1002, "frame length has the highest bit set"},
 		{"a close", frame(0x88, true, 2, []byte{3, 232}), 1000, ""},
 		{"a close without a code", frame(0x88, true, 0, nil), 1000, ""},
-		{"a close with a reason", closeWith(1001, "going, élan"), 1000, ""},
-		{"a close of an application's own", closeWith(4999, ""), 1000, ""},
+		{"a close with a reason", closeFrame(1001, "going, élan"), 1000, ""},
+		{"a close of an application's own", closeFrame(4999, ""), 1000, ""},
 		{"a close with half a code", frame(0x88, true, 1, []byte{3}), 1002, "close frame has a truncated close code"},
-		{"a close code of nobody", closeWith(999, ""), 1002, "close code 999 is not allowed"},
-		{"a close code without a meaning", closeWith(1004, ""), 1002, "close code 1004 is not allowed"},
-		{"a close code for no code", closeWith(1005, ""), 1002, "close code 1005 is not allowed"},
-		{"a close code for no close", closeWith(1006, ""), 1002, "close code 1006 is not allowed"},
-		{"a close code for no TLS", closeWith(1015, ""), 1002, "close code 1015 is not allowed"},
-		{"a close code that is not given out", closeWith(2999, ""), 1002, "close code 2999 is not allowed"},
-		{"a close code above all", closeWith(5000, ""), 1002, "close code 5000 is not allowed"},
-		{"a close whose reason is not UTF-8", closeWith(1000, "caf\xe9"), 1007, "a text that is not UTF-8"},
+		{"a close code of nobody", closeFrame(999, ""), 1002, "close code 999 is not allowed"},
+		{"a close code without a meaning", closeFrame(1004, ""), 1002, "close code 1004 is not allowed"},
+		{"a close code for no code", closeFrame(1005, ""), 1002, "close code 1005 is not allowed"},
+		{"a close code for no close", closeFrame(1006, ""), 1002, "close code 1006 is not allowed"},
+		{"a close code for no TLS", closeFrame(1015, ""), 1002, "close code 1015 is not allowed"},
+		{"a close code that is not given out", closeFrame(2999, ""), 1002, "close code 2999 is not allowed"},
+		{"a close code above all", closeFrame(5000, ""), 1002, "close code 5000 is not allowed"},
+		{"a close whose reason is not UTF-8", closeFrame(1000, "caf\xe9"), 1007, "a text that is not UTF-8"},
 		{"a text that is not UTF-8", frame(0x81, true, 11, []byte("CONNECT \xff\r\n")), 1007, "a text that is not UTF-8"},
 		{"a text that ends inside a character", frame(0x81, true, 10, []byte("CONNECT \xe2\x82")), 1007, "a text that is not UTF-8"},
 		{"a text whose character goes on in the next frame", append(frame(0x01, true, 10, []byte("CONNECT \xe2\x82")), frame(0x80, true, 3, []byte("\xac\r\n"))...), 1008, "authorization violation"},
@@ -76,14 +76,14 @@ func TestFramesThatBreakTheRules(t *testing.T) {
 		{"a frame longer than a second's operations, whose payload never comes", frame(0x82, true, 100*(4096+65536)+1, nil), 1009, "too large"},
 		{"a text of the largest size that can be told", frame(0x81, true, 1<<63-1, nil), 1009, "too large"},
 		{"a frame as long as a second's operations", frame(0x82, true, 100*(4096+65536), nil), 1000, ""},
-		{"an end in the middle", frame(0x82, true, 100, begun)[:9], 1000, ""},
+		{"an end in the middle", frame(0x82, true, 100, partial)[:9], 1000, ""},
 		{"an operation before CONNECT, in pieces", append(frame(0x02, true, 2, ping[:2]), frame(0x80, true, 4, ping[2:])...), 1008, "authorization violation"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, code, why := readFrames(e, tt.in)
-			if code != tt.code || why != tt.why {
-				t.Fatalf("got %d %q, want %d %q", code, why, tt.code, tt.why)
+			_, code, reason := readFrames(e, tt.in)
+			if code != tt.code || reason != tt.why {
+				t.Fatalf("got %d %q, want %d %q", code, reason, tt.code, tt.why)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestFramesThatBreakTheRules(t *testing.T) {
 // FuzzFrames holds that no input ends in a panic, that the cut of the stream
 // changes nothing, and that what is answered may stand in a close frame.
 func FuzzFrames(f *testing.F) {
-	e := newEndpoint(f, judge{})
+	e := newEndpoint(f, fakeAuthorizer{})
 	for _, seed := range [][]byte{
 		frame(0x82, true, 6, []byte("PING\r\n")),
 		frame(0x89, true, 2, []byte("hi")),
@@ -101,9 +101,9 @@ func FuzzFrames(f *testing.F) {
 		frame(0x88, true, 0, nil),
 		{0x82, 0xff, 0, 0, 0, 0},
 		frame(0x82, true, 1<<40, nil),
-		closeWith(1000, "bye"),
-		closeWith(1006, ""),
-		closeWith(1000, "caf\xe9"),
+		closeFrame(1000, "bye"),
+		closeFrame(1006, ""),
+		closeFrame(1000, "caf\xe9"),
 		frame(0x81, true, 11, []byte("CONNECT \xff\r\n")),
 		frame(0x81, true, 15, []byte("CONNECT €\xe2\x82\r\n")),
 		append(frame(0x01, true, 10, []byte("CONNECT \xe2\x82")), frame(0x80, true, 3, []byte("\xac\r\n"))...),
@@ -111,17 +111,17 @@ func FuzzFrames(f *testing.F) {
 		f.Add(seed, 3)
 	}
 	f.Fuzz(func(t *testing.T, in []byte, cut int) {
-		wholeErr, wholeCode, wholeWhy := readFrames(e, bytes.Clone(in))
+		wholeErr, wholeCode, wholeReason := readFrames(e, bytes.Clone(in))
 		cut = min(max(cut, 0), len(in))
-		err, code, why := readFrames(e, bytes.Clone(in[:cut]), bytes.Clone(in[cut:]))
-		if err != wholeErr || code != wholeCode || why != wholeWhy {
-			t.Fatalf("cut at %d: %q %d %q, whole: %q %d %q", cut, err, code, why, wholeErr, wholeCode, wholeWhy)
+		err, code, reason := readFrames(e, bytes.Clone(in[:cut]), bytes.Clone(in[cut:]))
+		if err != wholeErr || code != wholeCode || reason != wholeReason {
+			t.Fatalf("cut at %d: %q %d %q, whole: %q %d %q", cut, err, code, reason, wholeErr, wholeCode, wholeReason)
 		}
-		if answer := closeWith(code, why); len(answer) > 125+6 || !utf8.ValidString(why) {
-			t.Fatalf("the answer %d %q is no close frame", code, why)
+		if response := closeFrame(code, reason); len(response) > 125+6 || !utf8.ValidString(reason) {
+			t.Fatalf("the answer %d %q is no close frame", code, reason)
 		}
-		if _, answered, _ := readFrames(e, closeWith(code, why)); answered != 1000 {
-			t.Fatalf("our own answer %d %q is answered with %d", code, why, answered)
+		if _, replyCode, _ := readFrames(e, closeFrame(code, reason)); replyCode != 1000 {
+			t.Fatalf("our own answer %d %q is answered with %d", code, reason, replyCode)
 		}
 	})
 }

@@ -56,11 +56,11 @@ func (o Options) websocket() websocket.Options {
 
 // Endpoint makes sockets of connections that were upgraded.
 type Endpoint struct {
-	hub     *clientconn.Hub
-	opts    Options
-	ws      websocket.Options
-	info    []byte                          // the INFO that every browser gets, framed
-	answers *limit.Allowance[status.UserID] // of bytes, in what sockets answer themselves
+	hub         *clientconn.Hub
+	opts        Options
+	ws          websocket.Options
+	info        []byte                          // the INFO that every browser gets, framed
+	replyBudget *limit.Allowance[status.UserID] // of bytes, in what sockets answer themselves
 }
 
 // protocolVersion is the version of the NATS protocol that clients find in
@@ -94,13 +94,13 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 	}
 	return &Endpoint{
 		hub: hub, opts: opts, ws: opts.websocket(), info: linesFrame(natsproto.AppendInfo(nil, info)),
-		answers: limit.NewAllowance[status.UserID](limit.ByteRate{Peak: 64 << 20, Steady: 256 << 10, Burst: 1 << 20}),
+		replyBudget: limit.NewAllowance[status.UserID](limit.ByteRate{Peak: 64 << 20, Steady: 256 << 10, Burst: 1 << 20}),
 	}, nil
 }
 
 // Socket is a browser that speaks the NATS client protocol over WebSocket.
 type Socket struct {
-	clientconn.Browser
+	clientconn.Session
 	endpoint *Endpoint
 	cookie   string // token from the cookie; "" for none
 	parser   natsproto.Parser
@@ -116,7 +116,7 @@ type Socket struct {
 
 // Socket makes a socket of a connection, of which in has read the request. cookie is the
 // token of the request's cookie, "" for none. Accept comes next.
-func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, hs websocket.Handshake, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
+func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs websocket.Handshake, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
 	s := &Socket{
 		endpoint: e,
 		cookie:   cookie,
@@ -129,7 +129,7 @@ func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, hs websocket.Handsh
 		},
 	}
 	s.Init(e.hub, conn, remote, slot, s)
-	s.ws.Init(&s.Browser, in, hs, &e.ws, s)
+	s.ws.Init(&s.Session, in, hs, &e.ws, s)
 	return s
 }
 
@@ -144,34 +144,34 @@ func (s *Socket) Accept(hs websocket.Handshake) {
 func (s *Socket) Run() *clienterr.Closing {
 	err := s.ws.ReadAll()
 	s.EndResumption()
-	return s.ending(err)
+	return s.closingFor(err)
 }
 
 // Rest implements clientconn.Dialect.
-func (s *Socket) Rest(scrap []byte) (int, error) { return s.ws.Rest(scrap) }
+func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) }
 
 // Last implements clientconn.Dialect: a last -ERR, if there is one, and the close frame.
-func (s *Socket) Last(why clienterr.Closing) []byte {
+func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
 	var b []byte
-	if why.Err != "" {
-		b = linesFrame(natsproto.AppendErr(nil, why.TaggedErr()))
+	if closing.Err != "" {
+		b = linesFrame(natsproto.AppendErr(nil, closing.TaggedErr()))
 	}
-	return websocket.AppendClose(b, why.Code, why.TaggedReason())
+	return websocket.AppendClose(b, closing.Code, closing.TaggedReason())
 }
 
 // LastWait implements clientconn.Dialect: the browser answers with a close frame.
-func (*Socket) LastWait() time.Duration { return clientconn.LingerTime }
+func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
 
 // Transport implements clientconn.Dialect.
-func (*Socket) Transport() string { return "websocket" }
+func (*Socket) TransportName() string { return "websocket" }
 
 // Told implements clientconn.Dialect.
-func (*Socket) Told(why clienterr.Closing) (reason string, code int) {
-	return cmp.Or(why.Err, why.Reason), int(why.Code)
+func (*Socket) CloseReason(closing clienterr.Closing) (reason string, code int) {
+	return cmp.Or(closing.Err, closing.Reason), int(closing.Code)
 }
 
 // SubEnded implements clientconn.Dialect: the rest goes on.
-func (s *Socket) SubEnded(sub *clientconn.Subscription, r clienterr.Refusal) {
+func (s *Socket) SubscriptionEnded(sub *clientconn.Subscription, r clienterr.Refusal) {
 	s.sendErr(clienterr.SubText(sub.Subject(), sub.Queue(), r.Tagged()))
 }
 
@@ -183,11 +183,11 @@ func (s *Socket) sendErr(text string) { s.send(natsproto.AppendErr(nil, text)) }
 // refuseSub tells the browser that the SUB is refused, and notes it.
 func (s *Socket) refuseSub(subject, queue string, r clienterr.Refusal) {
 	s.sendErr(clienterr.SubText(subject, queue, r.Tagged()))
-	s.Note(subject, r)
+	s.RecordRefusal(subject, r)
 }
 
 // refusePub tells the browser that the PUB is refused, and notes it.
 func (s *Socket) refusePub(subject string, r clienterr.Refusal) {
 	s.sendErr(clienterr.PubText(subject, r.Tagged()))
-	s.Note(subject, r)
+	s.RecordRefusal(subject, r)
 }

@@ -5,7 +5,7 @@ import "github.com/statuswire/statuswire/internal/auth/session"
 // doSub handles SUB. A refusal names the subscription and leaves the rest alone.
 func (s *Socket) doSub(subject, queue, sid string) {
 	if s.Sub(sid) != nil {
-		s.ok() // as nats-server: the first one stays
+		s.sendOK() // as nats-server: the first one stays
 		return
 	}
 	if session.IsLatest(subject) {
@@ -13,21 +13,21 @@ func (s *Socket) doSub(subject, queue, sid string) {
 		return
 	}
 	to := &receiver{variant: s.variant}
-	to.Init(&s.Browser, subject, queue, sid)
-	r, kept := s.Subscribe(&to.Subscription, to)
+	to.Init(&s.Session, subject, queue, sid)
+	r, ok := s.Subscribe(&to.Subscription, to)
 	if r.Is() {
 		s.refuseSub(subject, queue, r)
 		return
 	}
-	if kept {
-		s.ok()
+	if ok {
+		s.sendOK()
 	}
 }
 
 // doUnsub handles UNSUB, which always passes.
-func (s *Socket) doUnsub(sid string, most int) {
+func (s *Socket) doUnsub(sid string, maxMessages int) {
 	if sub := s.Sub(sid); sub != nil {
-		s.Unsubscribe(sub, most)
+		s.Unsubscribe(sub, maxMessages)
 	}
-	s.ok()
+	s.sendOK()
 }

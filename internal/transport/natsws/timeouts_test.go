@@ -30,19 +30,19 @@ import (
 const grantLifetime = 10 * time.Minute
 
 // expiring decides on tokens that are durations: "1m" expires a minute after the start.
-type expiring struct {
-	judge
+type expiringAuthorizer struct {
+	fakeAuthorizer
 	start  time.Time
-	lookUp func(context.Context) error // the directory's result for any conversation
+	lookup func(context.Context) error // the directory's result for any conversation
 }
 
-func (expiring) Admits(context.Context, status.ConversationID, status.UserID) (bool, error) {
+func (expiringAuthorizer) Admits(context.Context, status.ConversationID, status.UserID) (bool, error) {
 	return true, nil
 }
 
-func (e expiring) Decide(ctx context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
+func (e expiringAuthorizer) Decide(ctx context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	if ask.Join != "" || len(ask.Want) > 0 {
-		return nil, e.lookUp(ctx)
+		return nil, e.lookup(ctx)
 	}
 	valid, err := time.ParseDuration(login.Token)
 	if err != nil {
@@ -65,13 +65,13 @@ type pipeClient struct {
 	closed   chan []byte // the payload of the close frame
 }
 
-func dialPipe(t *testing.T, lookUp func(context.Context) error) *pipeClient {
+func dialPipe(t *testing.T, lookup func(context.Context) error) *pipeClient {
 	client, server := net.Pipe()
 	c := &pipeClient{t: t, conn: client, start: time.Now(), closed: make(chan []byte, 1)}
-	decider := expiring{start: c.start, lookUp: lookUp}
+	decider := expiringAuthorizer{start: c.start, lookup: lookup}
 	e, hub := newEndpointWith(t, access.Deps{Authorizer: decider, Directory: decider})
-	s := e.Socket(server, readbuf.New(nil, server), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
-	if !hub.Serve(&s.Browser) {
+	s := e.NewSocket(server, readbuf.New(nil, server), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
+	if !hub.Serve(&s.Session) {
 		t.Fatal("the hub rejects the socket")
 	}
 	t.Cleanup(func() {
@@ -129,7 +129,7 @@ func (c *pipeClient) expectClose(after time.Duration, code ws.StatusCode, reason
 	}
 }
 
-func TestAGrantIsRenewedUntilItsTokenExpires(t *testing.T) {
+func TestGrantIsRenewedUntilTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialPipe(t, nil)
 		c.send(`CONNECT {"auth_token":"5h30m"}`) // many grants and several pings
@@ -137,7 +137,7 @@ func TestAGrantIsRenewedUntilItsTokenExpires(t *testing.T) {
 	})
 }
 
-func TestAFreshTokenOutlastsTheOldOne(t *testing.T) {
+func TestTokenRefreshExtendsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialPipe(t, nil)
 		c.send(`CONNECT {"auth_token":"1m"}`, "SUB _INBOX.* 1")
@@ -152,15 +152,15 @@ func TestAFreshTokenOutlastsTheOldOne(t *testing.T) {
 }
 
 // No client repeats a SUB that was denied, but all of them subscribe again after a close.
-func TestASUBThatCannotBeDecidedClosesTheSocketAfterTheLoginTimeout(t *testing.T) {
-	for name, lookUp := range map[string]func(context.Context) error{
+func TestUndecidedSubClosesSocketAfterLoginTimeout(t *testing.T) {
+	for name, lookup := range map[string]func(context.Context) error{
 		"down":   func(context.Context) error { return directory.ErrUnavailable },
 		"slow":   func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
 		"broken": func(context.Context) error { return errors.New("no such table") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := dialPipe(t, lookUp)
+				c := dialPipe(t, lookup)
 				c.send(`CONNECT {"auth_token":"1h"}`)
 				c.send("SUB status.c1.engine 1")
 				c.expectClose(loginTimeout, 1013, "not available just now: try again")
@@ -169,7 +169,7 @@ func TestASUBThatCannotBeDecidedClosesTheSocketAfterTheLoginTimeout(t *testing.T
 	}
 }
 
-func TestAClientThatMissesAPongIsClosed(t *testing.T) {
+func TestMissedPongClosesSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialPipe(t, nil)
 		c.dead.Store(true)

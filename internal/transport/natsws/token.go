@@ -12,29 +12,29 @@ import (
 )
 
 // tokenAnswer is the reply to a request to gateway.token that succeeded.
-type tokenAnswer struct {
+type tokenReply struct {
 	Expires   *time.Time `json:"expires,omitempty"`    // when the new grant ends, RFC 3339
 	ExpiresIn *int       `json:"expires_in,omitempty"` // in how many seconds: the browser's clock may be wrong
 }
 
 // renewToken takes a fresh token of the same user: the socket goes on with the
 // new token's grant. A token that is refused changes nothing.
-func (s *Socket) renewToken(reply, token string) {
-	g, err := s.Switch(token)
+func (s *Socket) handleTokenRefresh(reply, token string) {
+	g, err := s.RefreshToken(token)
 	if err != nil {
 		if body := s.tokenError(err); reply != "" {
-			s.answer(reply, body)
+			s.sendReply(reply, body)
 		}
 		return
 	}
-	answer := tokenAnswer{}
+	response := tokenReply{}
 	if !g.Expires.IsZero() {
 		t := g.Expires.UTC()
 		left := max(0, int(time.Until(t)/time.Second))
-		answer.Expires, answer.ExpiresIn = &t, &left
+		response.Expires, response.ExpiresIn = &t, &left
 	}
-	if body, err := strictjson.Encode(answer); err == nil && reply != "" {
-		s.answer(reply, body)
+	if body, err := strictjson.Encode(response); err == nil && reply != "" {
+		s.sendReply(reply, body)
 	}
 }
 

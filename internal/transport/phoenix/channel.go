@@ -25,16 +25,16 @@ type channel struct {
 	upstream     atomic.Pointer[fanout.Subscription] // of feed
 
 	// Used by requests alone.
-	params  joinParams
-	prepaid bool // the join's subscription change also covers the first categories, however late they come
+	params        joinParams
+	changeCounted bool // the join's subscription change also covers the first categories, however late they come
 
-	mu         sync.Mutex // guards what follows; held while replying, so that nothing follows the end
-	joined     bool       // the join has its reply
-	ended      bool
-	present    *clientconn.Subscription // to presence; nil if the grant lacks it
-	roster     *roster                  // nil if present is
-	categories []category               // in order of subscription; replaced, never modified
-	feed       *feed                    // nil without categories
+	mu          sync.Mutex // guards what follows; held while replying, so that nothing follows the end
+	joined      bool       // the join has its reply
+	ended       bool
+	presenceSub *clientconn.Subscription // to presence; nil if the grant lacks it
+	roster      *roster                  // nil if present is
+	categories  []category               // in order of subscription; replaced, never modified
+	feed        *statusFeed              // nil without categories
 }
 
 // category is a subscription to one category.
@@ -45,29 +45,29 @@ type category struct {
 
 func (ch *channel) subscription(subject string) *clientconn.Subscription {
 	sub := &clientconn.Subscription{}
-	sub.Init(&ch.socket.Browser, subject, "", subject)
-	sub.Borrow(&ch.upstream)
+	sub.Init(&ch.socket.Session, subject, "", subject)
+	sub.BorrowUpstream(&ch.upstream)
 	return sub
 }
 
 // handle runs a request of this join.
 func (ch *channel) handle(f frame) {
 	s := ch.socket
-	var wrong *failure
+	var failed *failure
 	switch f.event {
 	case "subscribe_categories":
-		wrong = ch.subscribe(f)
+		failed = ch.subscribe(f)
 	case "unsubscribe_categories":
-		wrong = ch.unsubscribe(f)
+		failed = ch.unsubscribe(f)
 	case "get_subscriptions":
 		s.replyOK(f, map[string]any{"subscribed_categories": ch.subscribed()})
 	case "phx_leave":
 		ch.leave(f)
 	default:
-		wrong = unknownEvent(f.event)
+		failed = unknownEvent(f.event)
 	}
-	if wrong != nil {
-		s.replyError(f, wrong)
+	if failed != nil {
+		s.replyError(f, failed)
 	}
 }
 
@@ -88,30 +88,30 @@ func names(categories []category) []status.Category {
 
 // readChange returns the categories that a request names, and those of them that are not
 // subscribed. Only these must exist: a subscribed one may have been retired since.
-func (ch *channel) readChange(f frame) (named, others []status.Category, wrong *failure) {
-	if named, wrong = parseChange(f.payload); wrong != nil {
-		return nil, nil, wrong
+func (ch *channel) readChange(f frame) (named, unsubscribed []status.Category, failed *failure) {
+	if named, failed = parseChange(f.payload); failed != nil {
+		return nil, nil, failed
 	}
-	held := ch.subscribed()
-	others = slices.DeleteFunc(slices.Clone(named), func(c status.Category) bool { return slices.Contains(held, c) })
-	if len(others) > 0 {
-		_, wrong = ch.checkCategories(others)
+	current := ch.subscribed()
+	unsubscribed = slices.DeleteFunc(slices.Clone(named), func(c status.Category) bool { return slices.Contains(current, c) })
+	if len(unsubscribed) > 0 {
+		_, failed = ch.checkCategories(unsubscribed)
 	}
-	return named, others, wrong
+	return named, unsubscribed, failed
 }
 
 func (ch *channel) subscribe(f frame) *failure {
-	_, fresh, wrong := ch.readChange(f)
-	if wrong != nil {
-		return wrong
+	_, added, failed := ch.readChange(f)
+	if failed != nil {
+		return failed
 	}
-	return ch.add(addition{request: f, categories: fresh})
+	return ch.add(subscribeOp{request: f, categories: added})
 }
 
 func (ch *channel) unsubscribe(f frame) *failure {
-	named, _, wrong := ch.readChange(f)
-	if wrong != nil {
-		return wrong
+	named, _, failed := ch.readChange(f)
+	if failed != nil {
+		return failed
 	}
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -159,7 +159,7 @@ func (ch *channel) replace() bool {
 }
 
 // lose closes the channel, if sub is one of its subscriptions.
-func (ch *channel) lose(sub *clientconn.Subscription) {
+func (ch *channel) endIfOwns(sub *clientconn.Subscription) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	if slices.Contains(ch.subsLocked(), sub) && ch.endLocked((*clientconn.Subscription).Drop) {
@@ -187,16 +187,18 @@ func (ch *channel) endLocked(endSub func(*clientconn.Subscription)) (wasOpen boo
 	for _, sub := range ch.subsLocked() {
 		endSub(sub)
 	}
-	ch.categories, ch.present, ch.roster = nil, nil, nil
+	ch.categories, ch.presenceSub, ch.roster = nil, nil, nil
 	ch.socket.unregister(ch)
 	return ch.joined
 }
 
-func (ch *channel) subsLocked() []*clientconn.Subscription { return subsOf(ch.present, ch.categories) }
+func (ch *channel) subsLocked() []*clientconn.Subscription {
+	return subsOf(ch.presenceSub, ch.categories)
+}
 
-func subsOf(present *clientconn.Subscription, categories []category) (all []*clientconn.Subscription) {
-	if present != nil {
-		all = append(all, present)
+func subsOf(presenceSub *clientconn.Subscription, categories []category) (all []*clientconn.Subscription) {
+	if presenceSub != nil {
+		all = append(all, presenceSub)
 	}
 	for _, c := range categories {
 		all = append(all, c.sub)

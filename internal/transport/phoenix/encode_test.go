@@ -9,13 +9,13 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
-func TestAStatusIsEncodedOnceForEachFormat(t *testing.T) {
+func TestStatusIsEncodedOncePerFormat(t *testing.T) {
 	m := &fanout.Message{Subject: "status.c1.tool", Sequence: 1, Data: []byte(`{"text":"` + strings.Repeat("x", 2000) + `"}`)}
 	deliver := func(f format) []byte {
 		ch := &channel{socket: &Socket{}}
-		to := &feed{format: f, out: &sendqueue.Outbox{}, holding: true, categories: []category{{"tool", ch.subscription(m.Subject)}}}
+		to := &statusFeed{format: f, out: &sendqueue.Outbox{}, buffering: true, categories: []category{{"tool", ch.subscription(m.Subject)}}}
 		to.Deliver(m, nil)
-		return to.held[0].frames
+		return to.buffered[0].frames
 	}
 	for f, start := range map[format]string{formatBase: `[null,null,`, formatBase | formatV1: `{"topic"`, formatBase | formatDeflate: ""} {
 		first, second := deliver(f), deliver(f)
@@ -25,7 +25,7 @@ func TestAStatusIsEncodedOnceForEachFormat(t *testing.T) {
 	}
 }
 
-func TestAStatusWithARepeatedFieldIsDelivered(t *testing.T) {
+func TestStatusWithDuplicateFieldIsDelivered(t *testing.T) {
 	for data, want := range map[string]string{
 		`{"text":"a","x":1,"x":2}`:           `"text":"a","x":2}`,
 		`{"text":"a","x":1,"\u0078":2}`:      `"text":"a","x":2}`,
@@ -37,7 +37,7 @@ func TestAStatusWithARepeatedFieldIsDelivered(t *testing.T) {
 	}
 }
 
-func TestAStatusThatIsNoJSONObjectIsSkipped(t *testing.T) {
+func TestNonObjectStatusIsSkipped(t *testing.T) {
 	for _, data := range []string{"", "[]", `{"text":`, "{\"text\":\"\xff\"}"} {
 		if got := encodeStatus(nil, &fanout.Message{Subject: "status.c1.tool", Data: []byte(data)}, "", uint8(formatBase)); len(got) > 0 {
 			t.Errorf("%q is sent as %q", data, got)

@@ -14,14 +14,14 @@ import (
 
 // feed delivers a channel's statuses. It subscribes to the whole conversation and filters by
 // category, so that statuses are in stream order and one event id resumes all categories.
-type feed struct {
+type statusFeed struct {
 	// What a delivery reads comes first.
 	mu         sync.Mutex // guards categories, holding and held
 	categories []category // empty once stopped
-	holding    bool       // the reply is not written yet
+	buffering  bool       // the reply is not written yet
 	format     format
 	out        *sendqueue.Outbox
-	held       []delivery
+	buffered   []delivery
 
 	channel *channel
 	filter  fanout.Filter
@@ -36,20 +36,20 @@ type delivery struct {
 	low    bool
 }
 
-func (f *feed) set(categories []category) {
+func (f *statusFeed) set(categories []category) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.categories = categories
 }
 
 // stop ends the feed: nothing is written after it returns.
-func (f *feed) stop() {
+func (f *statusFeed) stop() {
 	f.set(nil)
 	f.up.Unsubscribe()
 }
 
 // subLocked is the subscription that gets statuses on the subject, or nil.
-func (f *feed) subLocked(subject string) *clientconn.Subscription {
+func (f *statusFeed) subLocked(subject string) *clientconn.Subscription {
 	for _, c := range f.categories {
 		if c.sub.Subject() == subject && c.sub.MayReceive(subject) {
 			return c.sub
@@ -58,34 +58,34 @@ func (f *feed) subLocked(subject string) *clientconn.Subscription {
 	return nil
 }
 
-func (f *feed) wantsLocked(subject string) bool { return f.subLocked(subject) != nil }
+func (f *statusFeed) wantsLocked(subject string) bool { return f.subLocked(subject) != nil }
 
 // openingID is the event id that resumes before the feed's first status.
-func (f *feed) openingID() string {
+func (f *statusFeed) openingID() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return string(f.start.OpeningID(f.up, f.wantsLocked).Append(nil))
 }
 
 // release writes the snapshot and what arrived before the reply.
-func (f *feed) release() {
+func (f *statusFeed) flush() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.holding = false
+	f.buffering = false
 	for _, st := range f.start.Snapshot(f.wantsLocked, f.filter) {
 		f.writeLocked(delivery{to: f.subLocked(st.Subject), frames: f.format.appendStatus(nil, st)})
 	}
-	for _, d := range f.held {
+	for _, d := range f.buffered {
 		f.writeLocked(d)
 	}
-	f.start, f.held = cursor.Start{}, nil
+	f.start, f.buffered = cursor.Start{}, nil
 }
 
-func (f *feed) writeLocked(d delivery) {
+func (f *statusFeed) writeLocked(d delivery) {
 	switch {
 	case len(d.frames) == 0:
-	case f.holding:
-		f.held = append(f.held, d)
+	case f.buffering:
+		f.buffered = append(f.buffered, d)
 	case d.to == nil:
 		f.out.Put(d.frames)
 	default:
@@ -94,13 +94,13 @@ func (f *feed) writeLocked(d delivery) {
 }
 
 // Deliver implements fanout.Receiver.
-func (f *feed) Deliver(m *fanout.Message, _ *fanout.Subscription) {
+func (f *statusFeed) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.deliverLocked(m)
 }
 
-func (f *feed) deliverLocked(m *fanout.Message) {
+func (f *statusFeed) deliverLocked(m *fanout.Message) {
 	sub := f.subLocked(m.Subject)
 	if sub == nil {
 		m.Decline()
@@ -112,10 +112,10 @@ func (f *feed) deliverLocked(m *fanout.Message) {
 }
 
 // DeliverRun implements fanout.RunReceiver: one write, if the channel wants every status.
-func (f *feed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
+func (f *statusFeed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.holding && f.writeRunLocked(r) {
+	if !f.buffering && f.writeRunLocked(r) {
 		return
 	}
 	for _, m := range r.Messages {
@@ -123,20 +123,20 @@ func (f *feed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
 	}
 }
 
-func (f *feed) writeRunLocked(r *fanout.Run) bool {
-	first, ofFirst := f.subLocked(r.Messages[0].Subject), 0
+func (f *statusFeed) writeRunLocked(r *fanout.Run) bool {
+	first, firstCount := f.subLocked(r.Messages[0].Subject), 0
 	for _, m := range r.Messages {
 		switch f.subLocked(m.Subject) {
 		case nil:
 			return false
 		case first:
-			ofFirst++
+			firstCount++
 		}
 	}
-	if !f.out.DeliverRun(first.Tally(), ofFirst, r.Encoded("", uint8(f.format), encodeStatus)) {
+	if !f.out.DeliverBatch(first.Tally(), firstCount, r.Encoded("", uint8(f.format), encodeStatus)) {
 		return false
 	}
-	if ofFirst < len(r.Messages) {
+	if firstCount < len(r.Messages) {
 		for _, m := range r.Messages {
 			if sub := f.subLocked(m.Subject); sub != nil && sub != first {
 				f.out.Count(sub.Tally())
@@ -147,23 +147,23 @@ func (f *feed) writeRunLocked(r *fanout.Run) bool {
 }
 
 // Filter implements fanout.FilteredReceiver.
-func (f *feed) Filter() fanout.Filter { return f.filter }
+func (f *statusFeed) Filter() fanout.Filter { return f.filter }
 
 // Skip implements fanout.FilteredReceiver: a gap before the status is still reported.
-func (f *feed) Skip(m *fanout.Message) {
+func (f *statusFeed) Skip(m *fanout.Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.skipLocked(m)
 }
 
-func (f *feed) skipLocked(m *fanout.Message) {
+func (f *statusFeed) skipLocked(m *fanout.Message) {
 	if len(f.categories) > 0 {
 		f.writeLocked(delivery{frames: f.format.appendGap(nil, m)})
 	}
 }
 
 // Gap implements fanout.GapReceiver.
-func (f *feed) Gap(first uint64) {
+func (f *statusFeed) Gap(first uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.categories) > 0 {
@@ -172,16 +172,18 @@ func (f *feed) Gap(first uint64) {
 }
 
 // HasRoom implements fanout.Pacer.
-func (f *feed) HasRoom() bool { return f.out.HasRoom() }
+func (f *statusFeed) HasRoom() bool { return f.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
-func (f *feed) Ready(ctx context.Context) error { return f.out.ReadyOrGone(ctx, f, fanout.PieceBytes) }
+func (f *statusFeed) Ready(ctx context.Context) error {
+	return f.out.WaitForCapacityOrCancel(ctx, f, fanout.PieceBytes)
+}
 
 // User implements fanout.Pacer.
-func (f *feed) User() status.UserID { return f.channel.socket.Grant().User }
+func (f *statusFeed) User() status.UserID { return f.channel.socket.Grant().User }
 
 // Ended implements fanout.Receiver. The client rejoins after phx_error.
-func (f *feed) Ended(*fanout.Subscription, string) {
+func (f *statusFeed) Ended(*fanout.Subscription, string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.categories) > 0 {

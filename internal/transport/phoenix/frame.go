@@ -64,15 +64,15 @@ func (z serializer) parse(data []byte, isText bool) (frame, error) {
 
 func newFrame(joinRef, ownRef, topic, event, payload json.RawMessage) (frame, error) {
 	f := frame{payload: payload}
-	var first, second bool
-	f.joinRef, first = parseRef(joinRef)
-	f.ref, second = parseRef(ownRef)
-	if !first || !second {
+	var ok1, ok2 bool
+	f.joinRef, ok1 = parseRef(joinRef)
+	f.ref, ok2 = parseRef(ownRef)
+	if !ok1 || !ok2 {
 		return frame{}, errRef
 	}
-	f.topic, first = strictjson.Text(topic)
-	f.event, second = strictjson.Text(event)
-	if !first || !second || max(len(f.topic), len(f.event)) > maxNameBytes {
+	f.topic, ok1 = strictjson.Text(topic)
+	f.event, ok2 = strictjson.Text(event)
+	if !ok1 || !ok2 || max(len(f.topic), len(f.event)) > maxNameBytes {
 		return frame{}, errName
 	}
 	return f, nil

@@ -30,12 +30,12 @@ type Handshake struct {
 
 // Check validates an upgrade request. cookie is the token in its cookie, or "".
 func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.Upgrade) {
-	ws, wrong := websocket.Check(r, e.opts.Compression)
-	if wrong != nil {
-		if !websocket.IsUpgrade(r) && wrong.Code == http.StatusUpgradeRequired {
-			wrong.Code = http.StatusBadRequest // as Phoenix answers
+	ws, rejection := websocket.Check(r, e.opts.Compression)
+	if rejection != nil {
+		if !websocket.IsUpgrade(r) && rejection.Code == http.StatusUpgradeRequired {
+			rejection.Code = http.StatusBadRequest // as Phoenix answers
 		}
-		return Handshake{}, wrong
+		return Handshake{}, rejection
 	}
 	hs, query := Handshake{ws: ws, format: formatBase}, r.URL.Query()
 	vsn := cmp.Or(query.Get("vsn"), "1.0.0")
@@ -46,8 +46,8 @@ func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.
 		hs.format |= formatV1
 	}
 	if offered := websocket.Subprotocols(r); len(offered) > 0 {
-		if hs.token, wrong = offeredToken(offered); wrong != nil {
-			return Handshake{}, wrong
+		if hs.token, rejection = offeredToken(offered); rejection != nil {
+			return Handshake{}, rejection
 		}
 		hs.ws.Subprotocol = subprotocol
 	}

@@ -26,16 +26,16 @@ func (s *Socket) join(f frame, old *channel) {
 	}
 	version := s.DirectoryVersion()
 	s.mu.Lock()
-	wrong := s.refusals.recall(f.topic, time.Now(), version)
+	failed := s.refusals.lookup(f.topic, time.Now(), version)
 	s.mu.Unlock()
-	if wrong == nil {
-		wrong = s.openChannel(f)
+	if failed == nil {
+		failed = s.openChannel(f)
 		s.mu.Lock()
-		s.refusals.remember(f.topic, time.Now(), version, wrong)
+		s.refusals.record(f.topic, time.Now(), version, failed)
 		s.mu.Unlock()
 	}
-	if wrong != nil {
-		s.replyError(f, wrong)
+	if failed != nil {
+		s.replyError(f, failed)
 	}
 }
 
@@ -45,18 +45,18 @@ func (s *Socket) openChannel(f frame) *failure {
 	if err != nil {
 		return s.refuse("", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: err.Error()})
 	}
-	params, wrong := parseJoinParams(f.payload)
-	if wrong != nil {
-		return wrong
+	params, failed := parseJoinParams(f.payload)
+	if failed != nil {
+		return failed
 	}
 	ch := &channel{socket: s, conversation: c, topic: f.topic, joinRef: f.joinRef, params: params}
 	if !s.register(ch) {
 		return tooManyChannels()
 	}
-	if wrong = ch.join(f); wrong != nil {
+	if failed = ch.join(f); failed != nil {
 		ch.end("")
 	}
-	return wrong
+	return failed
 }
 
 func (s *Socket) register(ch *channel) bool {
@@ -81,28 +81,28 @@ func (s *Socket) unregister(ch *channel) {
 func (ch *channel) join(f frame) *failure {
 	s, subject := ch.socket, status.PresenceSubject(ch.conversation)
 	// The presence and snapshots of many rejoins must not overflow the queue together.
-	if out := s.Outbox(); !out.HasRoom() && out.Ready(s.Context(), s, 0) != nil {
+	if out := s.Outbox(); !out.HasCapacity() && out.WaitForCapacity(s.Context(), s, 0) != nil {
 		return unavailable()
 	}
-	if r := s.Enter(ch.conversation); r.Is() {
+	if r := s.JoinConversation(ch.conversation); r.Is() {
 		return s.refuse(subject, r)
 	}
-	available, wrong := ch.checkCategories(ch.params.categories)
-	if wrong != nil {
-		return wrong
+	available, failed := ch.checkCategories(ch.params.categories)
+	if failed != nil {
+		return failed
 	}
 	g := s.Grant()
 	available = slices.DeleteFunc(append([]status.Category{}, available...), func(c status.Category) bool {
 		return !g.CanSubscribe(status.Subject(ch.conversation, c), "")
 	})
-	var present *clientconn.Subscription
+	var presenceSub *clientconn.Subscription
 	switch {
 	case g.CanSubscribe(subject, ""):
-		present = ch.subscription(subject)
+		presenceSub = ch.subscription(subject)
 	case len(available) == 0: // an external auth callout may grant categories without presence
 		return s.refuse(subject, clienterr.Refusal{Why: metrics.RefusalPermission})
 	}
-	return ch.add(addition{request: f, categories: ch.params.categories, present: present, available: available})
+	return ch.add(subscribeOp{request: f, categories: ch.params.categories, presenceSub: presenceSub, available: available})
 }
 
 // categoryFinder is a replicated directory. It finds a category that another node has just added.

@@ -15,7 +15,7 @@ type joinParams struct {
 	categories []status.Category
 	from       cursor.Request
 	filter     fanout.Filter
-	resumes    bool // a param asks for more than the original channel had, so replies do too
+	extended   bool // a param asks for more than the original channel had, so replies do too
 }
 
 func parseJoinParams(payload []byte) (joinParams, *failure) {
@@ -26,7 +26,7 @@ func parseJoinParams(payload []byte) (joinParams, *failure) {
 	if err != nil {
 		return joinParams{}, invalidPayload("the params must be a JSON object")
 	}
-	p := joinParams{resumes: fields["categories"] != nil || fields["last_event_id"] != nil || fields["snapshot"] != nil}
+	p := joinParams{extended: fields["categories"] != nil || fields["last_event_id"] != nil || fields["snapshot"] != nil}
 	var id, minPriority string
 	var conflateMillis int64
 	for _, param := range []struct {
@@ -48,11 +48,11 @@ func parseJoinParams(payload []byte) (joinParams, *failure) {
 	if p.from.After, p.from.Resumed = cursor.Parse(id); id != "" && !p.from.Resumed {
 		return joinParams{}, invalidPayload("last_event_id %s is not an event id: use the event_id of a status_update", status.Quote(id))
 	}
-	var wrong *failure
+	var failed *failure
 	if raw := fields["categories"]; raw != nil {
-		p.categories, wrong = parseCategories(raw)
+		p.categories, failed = parseCategories(raw)
 	}
-	return p, wrong
+	return p, failed
 }
 
 // parseChange reads the payload of subscribe_categories and unsubscribe_categories.
@@ -62,7 +62,7 @@ func parseChange(payload []byte) ([]status.Category, *failure) {
 }
 
 // parseCategories returns the names in their order, each once.
-func parseCategories(raw json.RawMessage) (all []status.Category, wrong *failure) {
+func parseCategories(raw json.RawMessage) (all []status.Category, failed *failure) {
 	names, ok := strictjson.Texts(raw)
 	if !ok {
 		return nil, invalidPayload(`categories must be a list of strings, as in {"categories":["tool"]}`)

@@ -40,7 +40,7 @@ func metasOf(members []presence.Member) (all []meta) {
 }
 
 // without returns the metas of a that b lacks.
-func without(a, b []meta) (rest []meta) {
+func difference(a, b []meta) (rest []meta) {
 	has := make(map[meta]bool, len(b))
 	for _, m := range b {
 		has[m] = true
@@ -77,7 +77,7 @@ func (ch *channel) sendPresenceState(metas []meta) {
 }
 
 // rosters are those of the conversations that have a channel.
-type rosters struct {
+type rosterSet struct {
 	fanout  *fanout.Fanout
 	members func(status.ConversationID) []presence.Member // may be nil
 
@@ -88,9 +88,9 @@ type rosters struct {
 // roster is what all channels of a conversation have been told about its presence. An
 // announcement only prompts it to list the members again, so a lost one corrupts nothing.
 type roster struct {
-	all          *rosters
+	set          *rosterSet
 	conversation status.ConversationID
-	holders      int
+	refs         int
 
 	subscribing sync.Mutex // guards up while there are holders
 	up          *fanout.Subscription
@@ -103,14 +103,14 @@ type roster struct {
 }
 
 // acquire returns the conversation's roster once it hears announcements. Call release after it.
-func (all *rosters) acquire(ctx context.Context, c status.ConversationID) (*roster, error) {
+func (all *rosterSet) acquire(ctx context.Context, c status.ConversationID) (*roster, error) {
 	all.mu.Lock()
 	r := all.open[c]
 	if r == nil {
-		r = &roster{all: all, conversation: c, watchers: map[*channel]*clientconn.Subscription{}}
+		r = &roster{set: all, conversation: c, watchers: map[*channel]*clientconn.Subscription{}}
 		all.open[c] = r
 	}
-	r.holders++
+	r.refs++
 	all.mu.Unlock()
 
 	var err error
@@ -134,22 +134,22 @@ func (r *roster) release(ch *channel) {
 	}
 	r.mu.Unlock()
 
-	r.all.mu.Lock()
-	r.holders--
-	last := r.holders == 0
+	r.set.mu.Lock()
+	r.refs--
+	last := r.refs == 0
 	if last {
-		r.forgetLocked()
+		r.removeLocked()
 	}
-	r.all.mu.Unlock()
+	r.set.mu.Unlock()
 	if last && r.up != nil {
 		r.up.Unsubscribe()
 	}
 }
 
 // forgetLocked has later joins make a new roster; rosters.mu is held.
-func (r *roster) forgetLocked() {
-	if r.all.open[r.conversation] == r {
-		delete(r.all.open, r.conversation)
+func (r *roster) removeLocked() {
+	if r.set.open[r.conversation] == r {
+		delete(r.set.open, r.conversation)
 	}
 }
 
@@ -174,11 +174,11 @@ func (r *roster) update() {
 }
 
 func (r *roster) updateLocked() {
-	if r.all.members == nil {
+	if r.set.members == nil {
 		return
 	}
-	now := metasOf(r.all.members(r.conversation))
-	joins, leaves := without(now, r.metas), without(r.metas, now)
+	now := metasOf(r.set.members(r.conversation))
+	joins, leaves := difference(now, r.metas), difference(r.metas, now)
 	r.metas = now
 	if len(joins)+len(leaves) == 0 || len(r.watchers) == 0 {
 		return
@@ -208,9 +208,9 @@ func (r *roster) Deliver(*fanout.Message, *fanout.Subscription) {
 
 // Ended implements fanout.Receiver. The clients rejoin after phx_error.
 func (r *roster) Ended(*fanout.Subscription, string) {
-	r.all.mu.Lock()
-	r.forgetLocked()
-	r.all.mu.Unlock()
+	r.set.mu.Lock()
+	r.removeLocked()
+	r.set.mu.Unlock()
 
 	r.mu.Lock()
 	defer r.mu.Unlock()

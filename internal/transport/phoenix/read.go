@@ -11,8 +11,8 @@ import (
 
 // MessagePart implements websocket.Handler.
 func (s *Socket) MessagePart(part []byte) error {
-	if most := s.endpoint.opts.MaxMessageBytes; len(s.message)+len(part) > most {
-		return clienterr.End(clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, most))
+	if maxBytes := s.endpoint.opts.MaxMessageBytes; len(s.message)+len(part) > maxBytes {
+		return clienterr.End(clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, maxBytes))
 	}
 	s.message = append(s.message, part...)
 	return nil
@@ -25,14 +25,14 @@ func (s *Socket) MessageEnd(isText bool) error {
 	if err != nil {
 		return clienterr.End(clienterr.CloseFrame(err.Error()))
 	}
-	s.ws.Operated()
-	if err := s.pace(); err != nil {
+	s.ws.RecordOperation()
+	if err := s.throttleOperation(); err != nil {
 		return err
 	}
 	switch {
 	case f.topic == "phoenix" && f.event == "heartbeat":
 		s.replyOK(f, struct{}{})
-	case !s.lanes.add(f, s.handle):
+	case !s.requests.add(f, s.handle):
 		s.replyError(f, tooManyRequests())
 	}
 	return nil
@@ -50,15 +50,15 @@ type throttle struct {
 }
 
 // pace counts an operation, and pauses reading while the client is above its rate.
-func (s *Socket) pace() error {
-	v := s.Operation()
+func (s *Socket) throttleOperation() error {
+	v := s.CountOperation()
 	if v.Refused() {
 		if time.Since(s.throttle.last) > time.Second {
 			s.throttle.count = 0
 		}
 		s.throttle.count++
 	}
-	for ; v.Refused(); v = s.Operation() {
+	for ; v.Refused(); v = s.CountOperation() {
 		if s.throttle.count > maxThrottled || v.RetryAfter <= 0 {
 			return clienterr.End(clienterr.CloseOverLimit(v))
 		}

@@ -4,19 +4,19 @@ import "time"
 
 const (
 	// freeRefusals is how many joins of a topic are decided before refusals are repeated.
-	freeRefusals = 3
+	uncachedRefusals = 3
 
-	minRepeat = time.Second
-	maxRepeat = time.Minute
+	minRefusalTTL = time.Second
+	maxRefusalTTL = time.Minute
 )
 
 // refusals remembers unauthorized joins, by topic. The client retries those forever, and
 // each decision costs a directory lookup, an audit event and one of the user's grant changes,
 // which other joins need. So a refusal is repeated from memory for half its age, unless the
 // directory changes. The zero value is empty.
-type refusals map[string]refusal
+type refusalCache map[string]cachedRefusal
 
-type refusal struct {
+type cachedRefusal struct {
 	failure      *failure
 	count        int
 	since, until time.Time
@@ -24,15 +24,15 @@ type refusal struct {
 }
 
 // recall returns the refusal to repeat, or nil if the join must be decided.
-func (all refusals) recall(topic string, now time.Time, version uint64) *failure {
-	if r := all[topic]; r.count >= freeRefusals && now.Before(r.until) && r.version == version {
+func (all refusalCache) lookup(topic string, now time.Time, version uint64) *failure {
+	if r := all[topic]; r.count >= uncachedRefusals && now.Before(r.until) && r.version == version {
 		return r.failure
 	}
 	return nil
 }
 
 // remember notes the result of a decision; f is nil for success.
-func (all *refusals) remember(topic string, now time.Time, version uint64, f *failure) {
+func (all *refusalCache) record(topic string, now time.Time, version uint64, f *failure) {
 	if f == nil {
 		delete(*all, topic)
 		return
@@ -42,11 +42,11 @@ func (all *refusals) remember(topic string, now time.Time, version uint64, f *fa
 		return
 	}
 	if *all == nil {
-		*all = refusals{}
+		*all = refusalCache{}
 	}
 	if !known {
 		r.since = now
 	}
-	repeat := min(max(now.Sub(r.since)/2, minRepeat), maxRepeat)
-	(*all)[topic] = refusal{failure: f, count: r.count + 1, since: r.since, until: now.Add(repeat), version: version}
+	ttl := min(max(now.Sub(r.since)/2, minRefusalTTL), maxRefusalTTL)
+	(*all)[topic] = cachedRefusal{failure: f, count: r.count + 1, since: r.since, until: now.Add(ttl), version: version}
 }

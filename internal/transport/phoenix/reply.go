@@ -50,17 +50,17 @@ func tooManyRequests() *failure {
 func unavailable() *failure { return failureOf(clienterr.ClosePassing(clienterr.ReasonUnavailable)) }
 
 // failureOf translates what would end an SSE stream.
-func failureOf(why clienterr.Closing) *failure {
-	e := why.Wire
+func failureOf(closing clienterr.Closing) *failure {
+	e := closing.Wire
 	if e == nil { // the socket is closing
 		return unavailable()
 	}
-	f := &failure{Reason: "unavailable", Code: why.ErrorCode, Message: e.Description}
+	f := &failure{Reason: "unavailable", Code: closing.ErrorCode, Message: e.Description}
 	switch {
 	case e.ErrCode == status.ErrTooManyCategories.ErrCode:
 		f.Reason = "too_many_categories"
 	case e.Code == http.StatusTooManyRequests:
-		f.Reason, f.RetryAfter = "rate_limited", cmp.Or(why.RetryAfter, 1)
+		f.Reason, f.RetryAfter = "rate_limited", cmp.Or(closing.RetryAfter, 1)
 	case e.Code == http.StatusUnauthorized, e.Code == http.StatusForbidden, e.Code == http.StatusNotFound:
 		f.Reason = reasonUnauthorized
 	}
@@ -70,7 +70,7 @@ func failureOf(why clienterr.Closing) *failure {
 // refuse records a refusal in the metrics and the audit log, and translates it.
 func (s *Socket) refuse(subject string, r clienterr.Refusal) *failure {
 	r = r.InWords()
-	s.Note(subject, r)
+	s.RecordRefusal(subject, r)
 	return failureOf(clienterr.CloseRefused(r))
 }
 

@@ -51,7 +51,7 @@ type Endpoint struct {
 	deps    Deps
 	opts    Options
 	ws      websocket.Options
-	rosters rosters
+	rosters rosterSet
 }
 
 // New makes an endpoint whose sockets are clients of the hub.
@@ -62,13 +62,13 @@ func New(deps Deps, opts Options) *Endpoint {
 			MaxFrameBytes: int64(opts.MaxMessageBytes), MaxInflatedBytes: opts.MaxMessageBytes,
 			Frames: opts.Frames, PingInterval: opts.PingInterval, PongTimeout: opts.PongTimeout,
 		},
-		rosters: rosters{fanout: deps.Fanout, members: deps.Members, open: map[status.ConversationID]*roster{}},
+		rosters: rosterSet{fanout: deps.Fanout, members: deps.Members, open: map[status.ConversationID]*roster{}},
 	}
 }
 
 // Socket is a client that speaks the Phoenix Channels protocol.
 type Socket struct {
-	clientconn.Browser
+	clientconn.Session
 	endpoint *Endpoint
 	format   format
 	upgraded atomic.Bool
@@ -79,21 +79,21 @@ type Socket struct {
 	message   []byte // received so far
 	throttle  throttle
 
-	lanes lanes
+	requests topicQueue
 
 	mu       sync.Mutex          // guards what follows
 	channels map[string]*channel // by topic; includes those that are joining
-	refusals refusals
+	refusals refusalCache
 }
 
 // Socket makes a socket of a connection, of which in has read the request. Nothing is
 // written before the login: a client that is accepted and then closed retries after 10 ms.
-func (e *Endpoint) Socket(conn net.Conn, in *readbuf.Reader, hs Handshake, remote netip.AddrPort, slot clientconn.Slot) *Socket {
+func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, remote netip.AddrPort, slot clientconn.Slot) *Socket {
 	s := &Socket{endpoint: e, format: hs.format, handshake: hs, channels: map[string]*channel{}}
 	s.Init(e.deps.Hub, conn, remote, slot, s)
 	s.Outbox().Hold()
-	s.ws.Init(&s.Browser, in, hs.ws, &e.ws, s)
-	if s.ws.Deflates() {
+	s.ws.Init(&s.Session, in, hs.ws, &e.ws, s)
+	if s.ws.IsCompressed() {
 		s.format |= formatDeflate
 	}
 	return s
@@ -121,18 +121,18 @@ func (s *Socket) upgrade() error {
 		return clienterr.End(clienterr.CloseDone())
 	}
 	s.upgraded.Store(true)
-	s.ws.LoggedIn()
+	s.ws.SetLoggedIn()
 	return nil
 }
 
 // finish waits for running requests and stops all deliveries. It leaves the subscriptions to
 // the session, which remembers them so that a reconnect restores them for free.
 func (s *Socket) finish(err error) *clienterr.Closing {
-	why := websocket.Ending(err)
-	if s.lanes.busy() {
-		s.Close(*why) // cancels them
+	closing := websocket.ClosingFor(err)
+	if s.requests.isBusy() {
+		s.Close(*closing) // cancels them
 	}
-	s.lanes.wait()
+	s.requests.wait()
 	s.mu.Lock()
 	channels := s.channels
 	s.channels = nil
@@ -140,28 +140,28 @@ func (s *Socket) finish(err error) *clienterr.Closing {
 	for _, ch := range channels {
 		ch.detach()
 	}
-	return why
+	return closing
 }
 
 // Rest implements clientconn.Dialect.
-func (s *Socket) Rest(scrap []byte) (int, error) { return s.ws.Rest(scrap) }
+func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) }
 
 // Last implements clientconn.Dialect: a close frame, or an HTTP error before the upgrade.
-func (s *Socket) Last(why clienterr.Closing) []byte {
+func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
 	if s.Outbox().Seal() {
-		return websocket.AppendClose(nil, closeCode(why), why.TaggedReason())
+		return websocket.AppendClose(nil, closeCode(closing), closing.TaggedReason())
 	}
-	if why.Wire == nil {
+	if closing.Wire == nil {
 		return nil
 	}
-	body := why.Wire.Description + " [" + string(why.ErrorCode) + "]\n"
+	body := closing.Wire.Description + " [" + string(closing.ErrorCode) + "]\n"
 	response := http.Response{
-		StatusCode: httpStatus(why), ProtoMajor: 1, ProtoMinor: 1, Close: true,
+		StatusCode: httpStatus(closing), ProtoMajor: 1, ProtoMinor: 1, Close: true,
 		Header: http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Content-Type-Options": {"nosniff"}},
 		Body:   io.NopCloser(strings.NewReader(body)), ContentLength: int64(len(body)),
 	}
-	if why.RetryAfter > 0 {
-		response.Header.Set("Retry-After", strconv.Itoa(why.RetryAfter))
+	if closing.RetryAfter > 0 {
+		response.Header.Set("Retry-After", strconv.Itoa(closing.RetryAfter))
 	}
 	var b bytes.Buffer
 	_ = response.Write(&b) // a buffer does not fail
@@ -172,38 +172,38 @@ func (s *Socket) Last(why clienterr.Closing) []byte {
 const serviceRestart ws.StatusCode = 1012
 
 // closeCode is never 1000, after which clients up to 1.8.12 do not reconnect.
-func closeCode(why clienterr.Closing) ws.StatusCode {
-	if why.ErrorCode == "server_stopping" {
+func closeCode(closing clienterr.Closing) ws.StatusCode {
+	if closing.ErrorCode == "server_stopping" {
 		return serviceRestart
 	}
-	return max(why.Code, ws.StatusGoingAway)
+	return max(closing.Code, ws.StatusGoingAway)
 }
 
-func httpStatus(why clienterr.Closing) int {
-	if why.Wire.Code == http.StatusUnauthorized {
+func httpStatus(closing clienterr.Closing) int {
+	if closing.Wire.Code == http.StatusUnauthorized {
 		return http.StatusForbidden
 	}
-	return why.Wire.Code
+	return closing.Wire.Code
 }
 
 // LastWait implements clientconn.Dialect: the client answers with a close frame.
-func (*Socket) LastWait() time.Duration { return clientconn.LingerTime }
+func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
 
 // Transport implements clientconn.Dialect.
-func (*Socket) Transport() string { return "phoenix" }
+func (*Socket) TransportName() string { return "phoenix" }
 
 // Told implements clientconn.Dialect.
-func (s *Socket) Told(why clienterr.Closing) (reason string, code int) {
-	if !s.upgraded.Load() && why.Wire != nil {
-		return why.Wire.Description, httpStatus(why)
+func (s *Socket) CloseReason(closing clienterr.Closing) (reason string, code int) {
+	if !s.upgraded.Load() && closing.Wire != nil {
+		return closing.Wire.Description, httpStatus(closing)
 	}
-	return cmp.Or(why.Err, why.Reason), int(closeCode(why))
+	return cmp.Or(closing.Err, closing.Reason), int(closeCode(closing))
 }
 
 // SubEnded implements clientconn.Dialect: access was lost, which closes the channel for good.
-func (s *Socket) SubEnded(sub *clientconn.Subscription, _ clienterr.Refusal) {
+func (s *Socket) SubscriptionEnded(sub *clientconn.Subscription, _ clienterr.Refusal) {
 	if ch := s.channel(topicPrefix + string(sub.Conversation())); ch != nil {
-		ch.lose(sub)
+		ch.endIfOwns(sub)
 	}
 }
 

@@ -11,93 +11,93 @@ import (
 )
 
 // addition is what a join or subscribe_categories adds to a channel, entirely or not at all.
-type addition struct {
-	request    frame
-	categories []status.Category        // none is subscribed yet
-	present    *clientconn.Subscription // of a join that may see presence
-	available  []status.Category        // not nil for a join
+type subscribeOp struct {
+	request     frame
+	categories  []status.Category        // none is subscribed yet
+	presenceSub *clientconn.Subscription // of a join that may see presence
+	available   []status.Category        // not nil for a join
 
 	// Set by add.
 	added  []category
 	roster *roster
-	feed   *feed // nil unless these are the channel's only categories
+	feed   *statusFeed // nil unless these are the channel's only categories
 }
 
 // add subscribes and replies, or changes nothing and returns why not.
-func (ch *channel) add(a addition) *failure {
+func (ch *channel) add(a subscribeOp) *failure {
 	s := ch.socket
 	for _, name := range a.categories {
 		sub := ch.subscription(status.Subject(ch.conversation, name))
-		if ch.prepaid {
-			sub.Prepaid()
+		if ch.changeCounted {
+			sub.SetChangeCounted()
 		}
 		a.added = append(a.added, category{name, sub})
 	}
-	subs := subsOf(a.present, a.added)
+	subs := subsOf(a.presenceSub, a.added)
 	if r := s.Admit(subs...); r.Is() {
 		return s.refuse(subs[len(subs)-1].Subject(), r)
 	}
-	wrong := ch.connect(&a)
-	if wrong != nil {
-		s.Abandon(subs...)
+	failed := ch.connect(&a)
+	if failed != nil {
+		s.ReleaseAdmitted(subs...)
 	} else {
-		wrong = ch.commit(a, subs)
+		failed = ch.commit(a, subs)
 	}
-	if wrong != nil && a.feed != nil {
+	if failed != nil && a.feed != nil {
 		a.feed.stop()
 	}
-	if wrong != nil && a.roster != nil {
+	if failed != nil && a.roster != nil {
 		a.roster.release(ch)
 	}
-	return wrong
+	return failed
 }
 
 // connect subscribes upstream for what the channel lacks. It may wait, so it holds no lock.
-func (ch *channel) connect(a *addition) *failure {
+func (ch *channel) connect(a *subscribeOp) *failure {
 	s := ch.socket
 	var err error
-	if a.present != nil {
+	if a.presenceSub != nil {
 		if a.roster, err = s.endpoint.rosters.acquire(s.Context(), ch.conversation); err != nil {
-			return ch.upstreamFailed(a.present.Subject(), err)
+			return ch.upstreamFailure(a.presenceSub.Subject(), err)
 		}
 	}
 	if len(a.added) == 0 || ch.upstream.Load() != nil {
 		return nil
 	}
-	f := &feed{channel: ch, out: s.Outbox(), format: s.format, filter: ch.params.filter, categories: a.added, holding: true}
-	if f.start, err = cursor.Begin(&s.Browser, ch.conversation, ch.params.from); err != nil {
-		return failureOf(*websocket.Ending(err))
+	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, filter: ch.params.filter, categories: a.added, buffering: true}
+	if f.start, err = cursor.Begin(&s.Session, ch.conversation, ch.params.from); err != nil {
+		return failureOf(*websocket.ClosingFor(err))
 	}
 	subject := status.ConversationSubjects(ch.conversation)
 	if f.up, err = f.start.Subscribe(s.Context(), s.endpoint.deps.Fanout, subject, f); err != nil {
-		return ch.upstreamFailed(subject, err)
+		return ch.upstreamFailure(subject, err)
 	}
 	a.feed = f
 	return nil
 }
 
-func (ch *channel) upstreamFailed(subject string, err error) *failure {
+func (ch *channel) upstreamFailure(subject string, err error) *failure {
 	s := ch.socket
 	if s.IsClosing() {
 		return unavailable()
 	}
-	return s.refuse(subject, s.UpstreamFailed(subject, err))
+	return s.refuse(subject, s.UpstreamRefusal(subject, err))
 }
 
 // commit enters the admitted subscriptions, replies, and starts the deliveries.
-func (ch *channel) commit(a addition, subs []*clientconn.Subscription) *failure {
+func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failure {
 	s := ch.socket
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	if ch.ended {
-		s.Abandon(subs...)
+		s.ReleaseAdmitted(subs...)
 		return unavailable()
 	}
 	for i, sub := range subs {
-		if !s.Keep(sub) {
-			s.Abandon(subs[i:]...)
-			for _, kept := range subs[:i] {
-				kept.Drop()
+		if !s.Register(sub) {
+			s.ReleaseAdmitted(subs[i:]...)
+			for _, registered := range subs[:i] {
+				registered.Drop()
 			}
 			return s.refuse(sub.Subject(), clienterr.LostAccess(ch.conversation))
 		}
@@ -109,32 +109,32 @@ func (ch *channel) commit(a addition, subs []*clientconn.Subscription) *failure 
 	}
 	s.replyOK(a.request, ch.responseLocked(a))
 	switch {
-	case a.present != nil:
-		ch.present, ch.roster, ch.prepaid = a.present, a.roster, true
-		a.roster.watch(ch, a.present)
+	case a.presenceSub != nil:
+		ch.presenceSub, ch.roster, ch.changeCounted = a.presenceSub, a.roster, true
+		a.roster.watch(ch, a.presenceSub)
 	case a.available != nil:
 		ch.sendPresenceState(nil)
 	}
 	switch {
 	case a.feed != nil:
-		ch.feed, ch.prepaid = a.feed, false
+		ch.feed, ch.changeCounted = a.feed, false
 		ch.params.from = cursor.Request{} // later categories start when they are subscribed
-		a.feed.release()
+		a.feed.flush()
 	case ch.feed != nil:
 		ch.feed.set(ch.categories)
 	}
 	return nil
 }
 
-func (ch *channel) responseLocked(a addition) map[string]any {
+func (ch *channel) responseLocked(a subscribeOp) map[string]any {
 	response := map[string]any{}
 	if a.available != nil {
 		response["available_categories"] = a.available
 	}
-	if a.available == nil || ch.params.resumes {
+	if a.available == nil || ch.params.extended {
 		response["subscribed"] = names(ch.categories)
 	}
-	if a.feed != nil && ch.params.resumes {
+	if a.feed != nil && ch.params.extended {
 		response["event_id"] = a.feed.openingID()
 	}
 	return response

@@ -38,13 +38,13 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 const line = `{"category":"tool","text":"a"}` + "\n"
 
 // memory is a stream that forgets every deduplication id.
-type memory struct {
+type fakeStream struct {
 	mu     sync.Mutex
 	stored []Stored
 	failAt int // it fails once when it holds so many; 0 for never
 }
 
-func (*memory) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
+func (*fakeStream) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
 	m := nats.NewMsg("")
 	for name, values := range s.Header {
 		m.Header[name] = values
@@ -52,14 +52,14 @@ func (*memory) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status
 	return m, nil
 }
 
-func (s *memory) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
+func (s *fakeStream) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
 	if refusal := authorize(); refusal != nil {
 		return nil, refusal
 	}
 	return s.Store(msgs)
 }
 
-func (s *memory) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
+func (s *fakeStream) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range msgs {
@@ -73,22 +73,22 @@ func (s *memory) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
 	return acks, nil
 }
 
-func (*memory) Admit(context.Context, status.ConversationID) *status.Error { return nil }
+func (*fakeStream) Admit(context.Context, status.ConversationID) *status.Error { return nil }
 
-func (*memory) Rejected(*status.Error)                {}
-func (*memory) Epoch(context.Context) (string, error) { return "e", nil }
+func (*fakeStream) Rejected(*status.Error)                {}
+func (*fakeStream) Epoch(context.Context) (string, error) { return "e", nil }
 
-func (s *memory) all() []Stored {
+func (s *fakeStream) all() []Stored {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.stored)
 }
 
-func (s *memory) Sample(ctx context.Context, c status.ConversationID, visit func(Stored)) error {
+func (s *fakeStream) Sample(ctx context.Context, c status.ConversationID, visit func(Stored)) error {
 	return s.Newest(ctx, c, 1, visit)
 }
 
-func (s *memory) Newest(_ context.Context, _ status.ConversationID, n int, visit func(Stored)) error {
+func (s *fakeStream) Newest(_ context.Context, _ status.ConversationID, n int, visit func(Stored)) error {
 	all := s.all()
 	for _, m := range all[max(0, len(all)-n):] {
 		visit(m)
@@ -110,7 +110,7 @@ func TestAPI(t *testing.T) {
 
 	const listenerTimeout = 300 * time.Millisecond
 	// post sends a request to a server of its own, and checks parts of the response.
-	post := func(t *testing.T, stream *memory, opts Options, body io.Reader, header http.Header, want ...string) {
+	post := func(t *testing.T, stream *fakeStream, opts Options, body io.Reader, header http.Header, want ...string) {
 		t.Helper()
 		mux := &httpapi.Router{}
 		New(auth, stream, stream, opts).Mount(mux)
@@ -164,7 +164,7 @@ func TestAPI(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				post(t, &memory{}, c.opts, &pacedBody{pacing: c.body, done: t.Context().Done()}, c.header, c.want...)
+				post(t, &fakeStream{}, c.opts, &pacedBody{pacing: c.body, done: t.Context().Done()}, c.header, c.want...)
 			})
 		})
 	}
@@ -174,14 +174,14 @@ func TestAPI(t *testing.T) {
 		"application/json":     {"[" + strings.Repeat(line+",", 999) + line + "]", `"index":700`},
 	} {
 		t.Run("a retry continues where the stream failed: "+form, func(t *testing.T) {
-			stream, header := &memory{failAt: 700}, http.Header{"Content-Type": {form}, "Idempotency-Key": {"k"}}
+			stream, header := &fakeStream{failAt: 700}, http.Header{"Content-Type": {form}, "Idempotency-Key": {"k"}}
 			post(t, stream, Options{}, strings.NewReader(c.body), header, "503", "Retry-After 1", c.position+`,"stored":700`)
 			post(t, stream, Options{}, strings.NewReader(c.body), header, `"seq":1000`, `"stored":1000,"duplicates":700`)
 		})
 	}
 
 	t.Run("a reused key does not acknowledge what cannot be the stored body", func(t *testing.T) {
-		stream, header := &memory{}, http.Header{"Content-Type": ndjson["Content-Type"], "Idempotency-Key": {"k"}}
+		stream, header := &fakeStream{}, http.Header{"Content-Type": ndjson["Content-Type"], "Idempotency-Key": {"k"}}
 		post(t, stream, Options{}, strings.NewReader(strings.Repeat(line, 1000)), header, "200 OK")
 		post(t, stream, Options{}, strings.NewReader(line+"junk\n"), header, "400", "not_json", `"line":2`)
 		post(t, stream, Options{}, strings.NewReader(line), header, "400", "belongs to a longer request")
@@ -190,14 +190,14 @@ func TestAPI(t *testing.T) {
 	t.Run("several statuses in the wrong form are told the right one", func(t *testing.T) {
 		for n, code := range map[int]string{2: "400", 10_000: "413"} {
 			lines := strings.Repeat(line, n)
-			post(t, &memory{}, Options{}, strings.NewReader(lines), http.Header{}, code, "Content-Type: application/x-ndjson")
-			post(t, &memory{}, Options{}, strings.NewReader(strings.ReplaceAll(lines, "\n", "")), ndjson, code, "--data-binary", `"line":1`)
+			post(t, &fakeStream{}, Options{}, strings.NewReader(lines), http.Header{}, code, "Content-Type: application/x-ndjson")
+			post(t, &fakeStream{}, Options{}, strings.NewReader(strings.ReplaceAll(lines, "\n", "")), ndjson, code, "--data-binary", `"line":1`)
 		}
-		post(t, &memory{}, Options{}, strings.NewReader(line+"}"), http.Header{}, "400", "want nothing after the object")
+		post(t, &fakeStream{}, Options{}, strings.NewReader(line+"}"), http.Header{}, "400", "want nothing after the object")
 	})
 
 	t.Run("only trace headers are passed on", func(t *testing.T) {
-		stream := &memory{}
+		stream := &fakeStream{}
 		post(t, stream, Options{}, strings.NewReader(line), http.Header{"Traceparent": {"00-1-2-01"}, "Tracestate": {"a=1", "b=2"}, "Cookie": {"a=b"}}, "200 OK")
 		if got := fmt.Sprint(stream.all()); got != "[{1 map[traceparent:[00-1-2-01] tracestate:[a=1,b=2]]}]" {
 			t.Error(got)
@@ -226,22 +226,22 @@ type pacing struct {
 
 type pacedBody struct {
 	pacing
-	done  <-chan struct{}
-	begun bool
+	done    <-chan struct{}
+	started bool
 }
 
 func (b *pacedBody) Read(p []byte) (int, error) {
 	if len(b.parts) == 0 {
 		return 0, io.EOF
 	}
-	if b.begun {
+	if b.started {
 		select {
 		case <-time.After(b.pause):
 		case <-b.done:
 		}
 	}
 	n := copy(p, b.parts[0])
-	b.parts, b.begun = b.parts[1:], true
+	b.parts, b.started = b.parts[1:], true
 	return n, nil
 }
 

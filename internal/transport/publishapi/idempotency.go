@@ -28,10 +28,10 @@ const (
 	maxKeyBytes = 255
 	// searched is how many of a conversation's newest statuses a retry reads: the last burst,
 	// and what other publishers have added since.
-	searched      = 2 * ingest.MaxBurst
+	searchDepth   = 2 * ingest.MaxBurst
 	searchTimeout = 10 * time.Second
 	// afterRestart is how long JetStream's deduplication table may lack ids after a start.
-	afterRestart = 2 * time.Minute
+	dedupRecoveryWindow = 2 * time.Minute
 )
 
 var errKeyReused = status.ErrBadID.Withf("the Idempotency-Key belongs to a longer request: retry with the whole body, or use a new key for a new body")
@@ -58,8 +58,8 @@ func (p *publication) statusID(ordinal int) string {
 }
 
 // markProgress sets headerProgress on the burst that follows the stored statuses.
-func (p *publication) markProgress(burst []*nats.Msg) {
-	if p.key == "" || p.form == single {
+func (p *publication) setProgressHeaders(burst []*nats.Msg) {
+	if p.key == "" || p.format == formatSingle {
 		return
 	}
 	acknowledged := "." + strconv.Itoa(p.stored)
@@ -86,8 +86,8 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	anyStored := false
 	visit := func(s Stored) {
 		anyStored = true
-		rest, ours := strings.CutPrefix(s.Header.Get(headerProgress), prefix)
-		if !ours {
+		rest, sameKey := strings.CutPrefix(s.Header.Get(headerProgress), prefix)
+		if !sameKey {
 			return
 		}
 		first, second, _ := strings.Cut(rest, ".")
@@ -100,8 +100,8 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	}
 	// Most requests are not retries, so the search, which is expensive, needs a reason.
 	err := p.api.history.Sample(ctx, p.conversation, visit)
-	if err == nil && (len(found.sequences) > 0 || anyStored && time.Since(p.api.started) < afterRestart) {
-		err = p.api.history.Newest(ctx, p.conversation, searched, visit)
+	if err == nil && (len(found.sequences) > 0 || anyStored && time.Since(p.api.started) < dedupRecoveryWindow) {
+		err = p.api.history.Newest(ctx, p.conversation, searchDepth, visit)
 	}
 	if err != nil {
 		return progress{}, asStatusError(err)
@@ -116,7 +116,7 @@ func (p *publication) findProgress() (progress, *status.Error) {
 func (p *publication) skip(earlier progress, runSum string) *status.Error {
 	if stored := earlier.sums[p.stored]; stored != "" && stored != runSum {
 		p.stored, p.duplicates, p.sequence = 0, 0, 0 // the difference may be anywhere before
-		return errOtherContent
+		return errContentMismatch
 	}
 	p.sequence = earlier.sequences[p.stored]
 	p.stored++

@@ -18,10 +18,10 @@ const (
 )
 
 var (
-	errBodyTooLarge = status.ErrTooLarge.Withf("the body has more than %d bytes: split it, or send it as application/x-ndjson", maxArrayBytes)
-	errArrayTooLong = status.ErrTooLarge.Withf("the array has more than %d statuses: split it, or send it as application/x-ndjson", maxArrayLength)
-	errArrayOpen    = status.ErrNotJSON.Withf("the body is not valid JSON: the array does not end with ]")
-	errAfterArray   = status.ErrNotJSON.Withf("the body is not valid JSON: want nothing after the array")
+	errBodyTooLarge      = status.ErrTooLarge.Withf("the body has more than %d bytes: split it, or send it as application/x-ndjson", maxArrayBytes)
+	errArrayTooLong      = status.ErrTooLarge.Withf("the array has more than %d statuses: split it, or send it as application/x-ndjson", maxArrayLength)
+	errUnterminatedArray = status.ErrNotJSON.Withf("the body is not valid JSON: the array does not end with ]")
+	errAfterArray        = status.ErrNotJSON.Withf("the body is not valid JSON: want nothing after the array")
 )
 
 var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
@@ -29,11 +29,11 @@ var readers = sync.Pool{New: func() any { return bufio.NewReader(nil) }}
 // readJSON publishes a body that is one status or an array of them.
 func (p *publication) readJSON() *failure {
 	if p.request.ContentLength > maxArrayBytes {
-		return p.reject(errBodyTooLarge, nowhere)
+		return p.reject(errBodyTooLarge, noPosition)
 	}
 	p.request.SetReadTimeout(p.api.opts.BodyTimeout)
 	r := readers.Get().(*bufio.Reader)
-	r.Reset(&capped{p.request, maxArrayBytes})
+	r.Reset(&limitedReader{p.request, maxArrayBytes})
 	defer func() {
 		r.Reset(nil)
 		readers.Put(r)
@@ -48,20 +48,20 @@ func (p *publication) readJSON() *failure {
 	}
 	switch {
 	case err != nil && err != io.EOF:
-		return p.reject(asStatusError(err), nowhere)
+		return p.reject(asStatusError(err), noPosition)
 	case first == '[':
-		p.form = array
+		p.format = formatArray
 		return p.readArray(r)
 	}
 	payload, err := io.ReadAll(io.LimitReader(r, maxLineBytes+1))
 	if err != nil {
-		return p.reject(asStatusError(err), nowhere)
+		return p.reject(asStatusError(err), noPosition)
 	}
 	if len(payload) <= maxLineBytes {
 		payload = httpapi.TrimJSON(payload)
 	}
-	if refusal := p.add(payload, nowhere); refusal != nil {
-		return p.reject(p.explain(refusal, payload), nowhere)
+	if refusal := p.add(payload, noPosition); refusal != nil {
+		return p.reject(p.improveError(refusal, payload), noPosition)
 	}
 	return p.flush()
 }
@@ -74,7 +74,7 @@ func (p *publication) readArray(r *bufio.Reader) *failure {
 	if len(p.pending) > p.api.burst {
 		earlier, refusal := p.findProgress()
 		if refusal != nil {
-			return p.reject(refusal, nowhere)
+			return p.reject(refusal, noPosition)
 		}
 		for len(p.pending) > 0 && p.stored < earlier.stored {
 			if refusal := p.skip(earlier, p.pending[0].Header.Get(headerRunSum)); refusal != nil {
@@ -103,11 +103,11 @@ func splitArray(r *bufio.Reader, add func(element []byte, index int) *status.Err
 		}
 		switch {
 		case err == io.EOF:
-			return index, errArrayOpen
+			return index, errUnterminatedArray
 		case err != nil:
 			return index, asStatusError(err)
 		case index == maxArrayLength:
-			return nowhere, errArrayTooLong
+			return noPosition, errArrayTooLong
 		}
 		if refusal := add(bytes.TrimRight(element, whiteSpace), index); refusal != nil {
 			return index, refusal
@@ -115,11 +115,11 @@ func splitArray(r *bufio.Reader, add func(element []byte, index int) *status.Err
 	}
 	switch _, err := peekToken(r); err {
 	case io.EOF:
-		return nowhere, nil
+		return noPosition, nil
 	case nil:
-		return nowhere, errAfterArray
+		return noPosition, errAfterArray
 	default:
-		return nowhere, asStatusError(err)
+		return noPosition, asStatusError(err)
 	}
 }
 
@@ -167,14 +167,14 @@ func peekToken(r *bufio.Reader) (byte, error) {
 }
 
 // capped fails with errBodyTooLarge once more than left bytes were read.
-type capped struct {
-	source io.Reader
-	left   int
+type limitedReader struct {
+	source    io.Reader
+	remaining int
 }
 
-func (c *capped) Read(p []byte) (int, error) {
+func (c *limitedReader) Read(p []byte) (int, error) {
 	n, err := c.source.Read(p)
-	if c.left -= n; c.left < 0 {
+	if c.remaining -= n; c.remaining < 0 {
 		return 0, errBodyTooLarge
 	}
 	return n, err

@@ -25,20 +25,20 @@ var errStatusTooLarge = status.ErrTooLarge.Withf("status has more than %d bytes:
 func (p *publication) readStream() *failure {
 	earlier, refusal := p.findProgress()
 	if refusal != nil {
-		return p.reject(refusal, nowhere)
+		return p.reject(refusal, noPosition)
 	}
 	buf := make([]byte, 0, minBufferBytes) // the beginning of a line
 	line := 1
 	p.request.SetReadTimeout(p.api.opts.IdleTimeout)
 	for {
-		begun, firstLine := len(buf), line
-		n, err := p.request.Read(buf[begun:cap(buf)])
-		buf = buf[:begun+n]
+		carried, firstLine := len(buf), line
+		n, err := p.request.Read(buf[carried:cap(buf)])
+		buf = buf[:carried+n]
 		complete := 0
 		if err == io.EOF { // only then is a line without a line feed known to be whole
 			complete = len(buf)
-		} else if i := bytes.LastIndexByte(buf[begun:], '\n'); i >= 0 {
-			complete = begun + i + 1
+		} else if i := bytes.LastIndexByte(buf[carried:], '\n'); i >= 0 {
+			complete = carried + i + 1
 		}
 		for text := range bytes.Lines(buf[:complete]) {
 			if refusal = p.addLine(text, line, earlier); refusal != nil {
@@ -58,10 +58,10 @@ func (p *publication) readStream() *failure {
 		case err != nil:
 			return p.reject(asStatusError(err), line)
 		case len(rest) > maxLineBytes:
-			return p.reject(p.explain(errStatusTooLarge, rest), line)
+			return p.reject(p.improveError(errStatusTooLarge, rest), line)
 		case len(rest) == 0:
 			p.request.SetReadTimeout(p.api.opts.IdleTimeout)
-		case begun == 0 || line > firstLine: // a new line has begun
+		case carried == 0 || line > firstLine: // a new line has begun
 			p.request.SetReadTimeout(p.api.opts.BodyTimeout)
 		}
 		if len(buf) == cap(buf) && cap(buf) < maxBufferBytes {
@@ -76,19 +76,19 @@ func (p *publication) addLine(text []byte, line int, earlier progress) *status.E
 		return nil
 	}
 	if p.stored >= earlier.stored {
-		return p.explain(p.add(text, line), text)
+		return p.improveError(p.add(text, line), text)
 	}
 	category, err := status.CategoryOf(text)
 	if err != nil { // it cannot be the line that was stored
-		return p.explain(asStatusError(err), text)
+		return p.improveError(asStatusError(err), text)
 	}
-	p.taken++
+	p.statusesRead++
 	return p.skip(earlier, p.runSumOf(text, category))
 }
 
 // explain replaces the refusal of a payload that holds several statuses with one that names the
 // likely cause.
-func (p *publication) explain(refusal *status.Error, payload []byte) *status.Error {
+func (p *publication) improveError(refusal *status.Error, payload []byte) *status.Error {
 	if refusal == nil || !refusal.Is(status.ErrNotJSON) && refusal != errStatusTooLarge {
 		return refusal
 	}
@@ -97,7 +97,7 @@ func (p *publication) explain(refusal *status.Error, payload []byte) *status.Err
 	if values.Decode(&first) != nil || first[0] != '{' || !bytes.HasPrefix(httpapi.TrimJSON(payload[values.InputOffset():]), []byte("{")) {
 		return refusal
 	}
-	if p.form == stream {
+	if p.format == formatStream {
 		return refusal.Withf("the line has more than one status: end each with a line feed, which curl --data-binary keeps and curl -d removes")
 	}
 	return refusal.Withf("the body has more than one status: send an array, or one per line with Content-Type: application/x-ndjson")

@@ -17,12 +17,12 @@ import (
 const maxBurstBytes = 256 << 10
 
 // form is the kind of a request's body.
-type form int
+type bodyFormat int
 
 const (
-	single form = iota
-	array
-	stream
+	formatSingle bodyFormat = iota
+	formatArray
+	formatStream
 )
 
 // publication is one authenticated request.
@@ -32,17 +32,17 @@ type publication struct {
 	request  *httpapi.Request
 	identity bearer.Identity
 
-	form         form
+	format       bodyFormat
 	conversation status.ConversationID
 	header       nats.Header     // for every status
 	key          string          // hash of the Idempotency-Key; empty without one
 	permitted    status.Category // the last category that passed the permission check
 	epoch        string
 
-	taken     int         // statuses read so far
-	runSum    uint32      // of those that name a run
-	pending   []*nats.Msg // checked, but not sent yet
-	positions []int       // of pending
+	statusesRead int         // statuses read so far
+	runSum       uint32      // of those that name a run
+	pending      []*nats.Msg // checked, but not sent yet
+	positions    []int       // of pending
 
 	stored     int    // the first so many statuses are in the stream
 	duplicates int    // of stored
@@ -51,23 +51,23 @@ type publication struct {
 
 func (p *publication) run() *failure {
 	if isNDJSON(p.request.Header.Get("Content-Type")) {
-		p.form = stream
+		p.format = formatStream
 	}
-	if err := p.begin(); err != nil {
-		return p.reject(err, nowhere)
+	if err := p.validateRequest(); err != nil {
+		return p.reject(err, noPosition)
 	}
 	read := p.readJSON
-	if p.form == stream {
+	if p.format == formatStream {
 		read = p.readStream
 	}
 	if f := read(); f != nil || p.sequence > 0 {
 		return f
 	}
 	if p.stored > 0 { // all were skipped, and the earlier request went on long after them
-		return p.reject(errKeyReused, nowhere)
+		return p.reject(errKeyReused, noPosition)
 	}
 	if err := p.api.sink.Admit(p.ctx, p.conversation); err != nil { // the body had no status
-		return &failure{err, nowhere}
+		return &failure{err, noPosition}
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func isNDJSON(contentType string) bool {
 }
 
 // begin checks everything but the body.
-func (p *publication) begin() *status.Error {
+func (p *publication) validateRequest() *status.Error {
 	r := p.request
 	var err error
 	if p.conversation, err = r.Conversation(); err != nil {
@@ -111,8 +111,8 @@ func (p *publication) begin() *status.Error {
 	return nil
 }
 
-func (p *publication) forbid(what string) *status.Error {
-	return p.api.auth.Forbid(p.request.Request, p.identity, "the key may not publish to "+what).Err
+func (p *publication) forbid(target string) *status.Error {
+	return p.api.auth.Forbid(p.request.Request, p.identity, "the key may not publish to "+target).Err
 }
 
 // reject counts a failure that the sink has not seen.
@@ -138,18 +138,18 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 		p.permitted = category
 	}
 	m, refusal := p.api.sink.Check(p.ctx, ingest.Submission{
-		Conversation: p.conversation, Category: category, Payload: payload, Header: p.header, DefaultID: p.statusID(p.taken),
+		Conversation: p.conversation, Category: category, Payload: payload, Header: p.header, DefaultID: p.statusID(p.statusesRead),
 	})
 	if refusal != nil {
 		return refusal
 	}
-	if check := p.api.opts.CheckRun; check != nil && p.form == array {
+	if check := p.api.opts.CheckRun; check != nil && p.format == formatArray {
 		if refusal := check(p.ctx, p.conversation, category, m.Data); refusal != nil {
 			return refusal
 		}
 	}
-	p.markRun(m)
-	p.taken++
+	p.setRunHeaders(m)
+	p.statusesRead++
 	p.pending, p.positions = append(p.pending, m), append(p.positions, position)
 	return nil
 }
@@ -179,7 +179,7 @@ func (p *publication) flush() *failure {
 		for size := 0; n < min(len(pending), p.api.burst) && size < maxBurstBytes; n++ {
 			size += len(pending[n].Data)
 		}
-		p.markProgress(pending[:n])
+		p.setProgressHeaders(pending[:n])
 		acks, err := p.api.sink.StoreIf(pending[:n], p.authorize)
 		for _, ack := range acks {
 			p.stored, p.sequence = p.stored+1, ack.Sequence

@@ -12,7 +12,7 @@ import (
 var errStopping = status.ErrUnavailable.Withf("the server is shutting down: publish again with the same Idempotency-Key")
 
 // nowhere is the position of a failure that concerns the whole request.
-const nowhere = -1
+const noPosition = -1
 
 // failure ends a request.
 type failure struct {
@@ -29,8 +29,8 @@ func asStatusError(err error) *status.Error {
 
 // result is the body of a successful response.
 func (p *publication) result() []byte {
-	if saw := p.api.opts.OnSequence; saw != nil {
-		saw(p.sequence)
+	if onSequence := p.api.opts.OnSequence; onSequence != nil {
+		onSequence(p.sequence)
 	}
 	out := append(make([]byte, 0, 112), `{"seq":`...)
 	out = strconv.AppendUint(out, p.sequence, 10)
@@ -38,7 +38,7 @@ func (p *publication) result() []byte {
 	out = strconv.AppendQuote(out, p.epoch)
 	out = append(out, `,"duplicate":`...)
 	out = strconv.AppendBool(out, p.stored > 0 && p.duplicates == p.stored)
-	if p.form != single {
+	if p.format != formatSingle {
 		out = fmt.Appendf(out, `,"stored":%d,"duplicates":%d`, p.stored, p.duplicates)
 	}
 	return append(out, '}')
@@ -55,13 +55,13 @@ func (p *publication) httpError(f *failure) *httpapi.Error {
 		e = e.Withf("%s, and keep an idle stream open with empty lines", e.Description)
 	}
 	switch {
-	case f.position == nowhere:
-	case p.form == array:
+	case f.position == noPosition:
+	case p.format == formatArray:
 		e, fields = e.Withf("index %d: %s", f.position, e.Description), fmt.Sprintf(`,"index":%d`, f.position)
-	case p.form == stream:
+	case p.format == formatStream:
 		e, fields = e.Withf("line %d: %s", f.position, e.Description), fmt.Sprintf(`,"line":%d`, f.position)
 	}
-	if p.form != single {
+	if p.format != formatSingle {
 		fields += fmt.Sprintf(`,"stored":%d`, p.stored)
 	}
 	return &httpapi.Error{Err: e, Fields: fields}

@@ -15,10 +15,10 @@ import (
 // the statuses that a retry skips, so this is how a reused Idempotency-Key is noticed.
 const headerRunSum = "Status-Progress-Sum"
 
-var errOtherContent = status.ErrRunIDReused.Withf("the Idempotency-Key belongs to a request with other content: use a new key for a new body")
+var errContentMismatch = status.ErrRunIDReused.Withf("the Idempotency-Key belongs to a request with other content: use a new key for a new body")
 
 // markRun adds the headers of a checked status that names a run.
-func (p *publication) markRun(m *nats.Msg) {
+func (p *publication) setRunHeaders(m *nats.Msg) {
 	fields := status.RunFieldsOf(m.Data)
 	if fields.Run == "" {
 		return
@@ -27,7 +27,7 @@ func (p *publication) markRun(m *nats.Msg) {
 		m.Header = nats.Header{}
 	}
 	m.Header.Set(ingest.HeaderKey, string(p.identity.Key.Name))
-	if p.key != "" && p.form != single {
+	if p.key != "" && p.format != formatSingle {
 		m.Header.Set(headerRunSum, p.addToRunSum(fields))
 	}
 }

@@ -16,7 +16,7 @@ const (
 	// Size is that of a buffer, in bytes: what Peek can return.
 	Size = 4096
 	// few is what is waited for. A ping, a pong and a header of a WebSocket fit.
-	few = 32
+	smallSize = 32
 	// maxEmptyReads is how often a Read may return neither bytes nor an error.
 	maxEmptyReads = 100
 )
@@ -26,43 +26,43 @@ var buffers = sync.Pool{New: func() any { return new([Size]byte) }}
 // Reader reads a connection. It is a bufio.Reader as far as it goes, and like that
 // not safe for concurrent use.
 type Reader struct {
-	from  io.Reader
-	first *bufio.Reader // reads from, until there is something; then nil
-	rest  []byte        // what was read and not taken: of first, of small, or of large
-	large *[Size]byte   // of the pool; nil while small is enough
-	small [few]byte
+	src     io.Reader
+	initial *bufio.Reader // reads from, until there is something; then nil
+	unread  []byte        // what was read and not taken: of first, of small, or of large
+	large   *[Size]byte   // of the pool; nil while small is enough
+	small   [smallSize]byte
 }
 
 // New reads what is in the buffer of in, and then from, from which in has read so far.
 // Nobody else may use in any more: its buffer, which is there already, takes the first
 // bytes that come, and is let go of with them. in may be nil.
-func New(in *bufio.Reader, from io.Reader) *Reader {
+func New(in *bufio.Reader, src io.Reader) *Reader {
 	switch {
 	case in == nil:
-		return &Reader{from: from}
+		return &Reader{src: src}
 	case in.Size() > Size:
-		return &Reader{from: io.MultiReader(io.LimitReader(in, int64(in.Buffered())), from)}
+		return &Reader{src: io.MultiReader(io.LimitReader(in, int64(in.Buffered())), src)}
 	case in.Buffered() == 0:
-		return &Reader{from: from, first: in}
+		return &Reader{src: src, initial: in}
 	}
-	early, _ := in.Peek(in.Buffered()) // there is no error in what is buffered
-	return &Reader{from: from, rest: early}
+	buffered, _ := in.Peek(in.Buffered()) // there is no error in what is buffered
+	return &Reader{src: src, unread: buffered}
 }
 
 // hold has what is there be in a large buffer, at its beginning.
-func (r *Reader) hold() {
+func (r *Reader) moveToLarge() {
 	if r.large == nil {
 		r.large = buffers.Get().(*[Size]byte)
 	}
-	r.rest = r.large[:copy(r.large[:], r.rest)]
+	r.unread = r.large[:copy(r.large[:], r.unread)]
 }
 
 // release gives the buffer back if it is empty.
 func (r *Reader) release() {
-	if len(r.rest) > 0 {
+	if len(r.unread) > 0 {
 		return
 	}
-	r.rest = nil
+	r.unread = nil
 	if r.large != nil {
 		buffers.Put(r.large)
 		r.large = nil
@@ -70,52 +70,52 @@ func (r *Reader) release() {
 }
 
 // Buffered is how many bytes can be had without a read.
-func (r *Reader) Buffered() int { return len(r.rest) }
+func (r *Reader) Buffered() int { return len(r.unread) }
 
 // Peek returns the next n bytes without taking them; they are valid until the next
 // call. With fewer it returns the error of the read as well, and the next Peek reads
 // on; more than Size is bufio.ErrBufferFull.
 func (r *Reader) Peek(n int) ([]byte, error) {
 	if n > Size {
-		return r.rest, bufio.ErrBufferFull
+		return r.unread, bufio.ErrBufferFull
 	}
-	for empty := 0; len(r.rest) < n; {
-		had := len(r.rest)
-		if err := r.fill(); err != nil && len(r.rest) < n {
-			return r.rest, err
+	for empty := 0; len(r.unread) < n; {
+		before := len(r.unread)
+		if err := r.fill(); err != nil && len(r.unread) < n {
+			return r.unread, err
 		}
-		if len(r.rest) > had {
+		if len(r.unread) > before {
 			empty = 0
 			continue
 		}
 		if empty++; empty == maxEmptyReads {
-			return r.rest, io.ErrNoProgress
+			return r.unread, io.ErrNoProgress
 		}
 	}
-	return r.rest[:n], nil
+	return r.unread[:n], nil
 }
 
 // fill reads once.
 func (r *Reader) fill() error {
 	r.release()
 	switch {
-	case len(r.rest) > 0:
-	case r.first != nil:
-		_, err := r.first.Peek(1)
-		if n := r.first.Buffered(); n > 0 {
-			r.rest, _ = r.first.Peek(n)
-			r.first = nil
+	case len(r.unread) > 0:
+	case r.initial != nil:
+		_, err := r.initial.Peek(1)
+		if n := r.initial.Buffered(); n > 0 {
+			r.unread, _ = r.initial.Peek(n)
+			r.initial = nil
 		}
 		return err
 	default:
-		n, err := r.from.Read(r.small[:])
-		r.rest = r.small[:n]
+		n, err := r.src.Read(r.small[:])
+		r.unread = r.small[:n]
 		return err
 	}
-	r.hold()
-	had := len(r.rest)
-	n, err := r.from.Read(r.large[had:])
-	r.rest = r.large[:had+n]
+	r.moveToLarge()
+	before := len(r.unread)
+	n, err := r.src.Read(r.large[before:])
+	r.unread = r.large[:before+n]
 	return err
 }
 
@@ -125,24 +125,24 @@ func (r *Reader) Discard(n int) (int, error) {
 	if n < 0 {
 		return 0, bufio.ErrNegativeCount
 	}
-	taken := min(n, len(r.rest))
-	r.rest = r.rest[taken:]
+	discarded := min(n, len(r.unread))
+	r.unread = r.unread[discarded:]
 	r.release()
-	if taken < n {
-		return taken, errShort
+	if discarded < n {
+		return discarded, errShort
 	}
-	return taken, nil
+	return discarded, nil
 }
 
 var errShort = errors.New("readbuf: cannot discard more bytes than are buffered")
 
 // Read implements io.Reader.
 func (r *Reader) Read(b []byte) (int, error) {
-	if len(r.rest) == 0 {
-		return r.from.Read(b)
+	if len(r.unread) == 0 {
+		return r.src.Read(b)
 	}
-	n := copy(b, r.rest)
-	r.rest = r.rest[n:]
+	n := copy(b, r.unread)
+	r.unread = r.unread[n:]
 	r.release()
 	return n, nil
 }

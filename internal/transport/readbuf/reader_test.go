@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
 )
 
-func TestWhatTheHTTPServerHasReadComesFirst(t *testing.T) {
+func TestBufferedInputIsReadFirst(t *testing.T) {
 	in := bufio.NewReaderSize(strings.NewReader("GET / and the frames behind it"), readbuf.Size)
 	if _, err := in.Discard(len("GET / and ")); err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestWhatTheHTTPServerHasReadComesFirst(t *testing.T) {
 	}
 }
 
-func TestALargerBufferIsReadToItsEndFirst(t *testing.T) {
+func TestOversizedInitialBufferIsDrainedFirst(t *testing.T) {
 	early := strings.Repeat("early ", readbuf.Size)
 	in := bufio.NewReaderSize(strings.NewReader(early), 8*readbuf.Size)
 	if _, err := in.Peek(len(early)); err != nil {
@@ -42,7 +42,7 @@ func TestALargerBufferIsReadToItsEndFirst(t *testing.T) {
 	}
 }
 
-func TestPeekBringsWhatIsAskedForAndTakesNothing(t *testing.T) {
+func TestPeekDoesNotConsume(t *testing.T) {
 	text := strings.Repeat("0123456789", 500)
 	for name, from := range map[string]io.Reader{
 		"at once":      strings.NewReader(text),
@@ -70,14 +70,14 @@ func TestPeekBringsWhatIsAskedForAndTakesNothing(t *testing.T) {
 }
 
 // A deadline that has passed loses nothing, and the next Peek reads on.
-func TestAPeekThatIsCutShortGoesOn(t *testing.T) {
+func TestPeekResumesAfterTimeout(t *testing.T) {
 	for _, first := range []bool{false, true} {
-		t.Run(fmt.Sprintf("the HTTP server's buffer %v", first), func(t *testing.T) { testAPeekThatIsCutShort(t, first) })
+		t.Run(fmt.Sprintf("the HTTP server's buffer %v", first), func(t *testing.T) { testPeekResumesAfterTimeout(t, first) })
 	}
 }
 
-func testAPeekThatIsCutShort(t *testing.T, first bool) {
-	from := &script{steps: []any{os.ErrDeadlineExceeded, "abc", os.ErrDeadlineExceeded, os.ErrDeadlineExceeded, "def", io.EOF}}
+func testPeekResumesAfterTimeout(t *testing.T, first bool) {
+	from := &scriptedReader{steps: []any{os.ErrDeadlineExceeded, "abc", os.ErrDeadlineExceeded, os.ErrDeadlineExceeded, "def", io.EOF}}
 	var in *bufio.Reader
 	if first {
 		in = bufio.NewReaderSize(from, readbuf.Size)
@@ -99,13 +99,13 @@ func testAPeekThatIsCutShort(t *testing.T, first bool) {
 	}
 }
 
-func TestReadsThatBringNothingEnd(t *testing.T) {
-	if _, err := readbuf.New(nil, &script{}).Peek(1); !errors.Is(err, io.ErrNoProgress) {
+func TestEmptyReadsReturnErrNoProgress(t *testing.T) {
+	if _, err := readbuf.New(nil, &scriptedReader{}).Peek(1); !errors.Is(err, io.ErrNoProgress) {
 		t.Error(err)
 	}
 }
 
-func TestOnlyWhatIsBufferedCanBeDiscarded(t *testing.T) {
+func TestDiscardIsLimitedToBufferedBytes(t *testing.T) {
 	r := readbuf.New(nil, strings.NewReader("abc"))
 	if n, err := r.Discard(1); n != 0 || err == nil {
 		t.Errorf("%d, %v", n, err)
@@ -125,9 +125,9 @@ func TestOnlyWhatIsBufferedCanBeDiscarded(t *testing.T) {
 }
 
 // script is a reader whose reads bring strings and errors in their order, then nothing.
-type script struct{ steps []any }
+type scriptedReader struct{ steps []any }
 
-func (s *script) Read(b []byte) (int, error) {
+func (s *scriptedReader) Read(b []byte) (int, error) {
 	if len(s.steps) == 0 {
 		return 0, nil
 	}
@@ -147,18 +147,18 @@ func (s *script) Read(b []byte) (int, error) {
 }
 
 // However it is cut and taken, it reads what a bufio.Reader reads.
-func FuzzReaderIsABufioReader(f *testing.F) {
+func FuzzReaderMatchesBufio(f *testing.F) {
 	f.Add([]byte("some bytes"), uint64(1))
 	f.Add(bytes.Repeat([]byte("x"), 9000), uint64(2))
 	f.Fuzz(func(t *testing.T, text []byte, seed uint64) {
-		cuts := rand.New(rand.NewPCG(seed, 0))
+		rng := rand.New(rand.NewPCG(seed, 0))
 		var steps, same []any
 		for rest := text; len(rest) > 0; {
-			n := 1 + cuts.IntN(min(len(rest), 1+cuts.IntN(5000)))
+			n := 1 + rng.IntN(min(len(rest), 1+rng.IntN(5000)))
 			steps, same = append(steps, string(rest[:n])), append(same, string(rest[:n]))
 			rest = rest[n:]
 		}
-		from := &script{append(steps, io.EOF)}
+		from := &scriptedReader{append(steps, io.EOF)}
 		var in *bufio.Reader
 		if seed%3 > 0 {
 			in = bufio.NewReaderSize(from, readbuf.Size)
@@ -167,25 +167,25 @@ func FuzzReaderIsABufioReader(f *testing.F) {
 			_, _ = in.Peek(1)
 		}
 		r := readbuf.New(in, from)
-		want := bufio.NewReaderSize(&script{append(same, io.EOF)}, readbuf.Size)
+		want := bufio.NewReaderSize(&scriptedReader{append(same, io.EOF)}, readbuf.Size)
 		for taken := 0; taken < len(text); {
-			n := cuts.IntN(1 + min(readbuf.Size, cuts.IntN(6000)))
+			n := rng.IntN(1 + min(readbuf.Size, rng.IntN(6000)))
 			got, err := r.Peek(n)
-			expected, wanted := want.Peek(n)
-			if string(got) != string(expected) || (err == nil) != (wanted == nil) {
-				t.Fatalf("peek %d after %d: %d bytes, %v, in place of %d, %v", n, taken, len(got), err, len(expected), wanted)
+			expected, wantErr := want.Peek(n)
+			if string(got) != string(expected) || (err == nil) != (wantErr == nil) {
+				t.Fatalf("peek %d after %d: %d bytes, %v, in place of %d, %v", n, taken, len(got), err, len(expected), wantErr)
 			}
 			if err != nil {
 				return
 			}
-			n = cuts.IntN(len(got) + 1)
+			n = rng.IntN(len(got) + 1)
 			if _, err := r.Discard(n); err != nil {
 				t.Fatal(err)
 			}
 			_, _ = want.Discard(n)
 			taken += n
-			if cuts.IntN(4) == 0 && r.Buffered() > 0 {
-				b := make([]byte, 1+cuts.IntN(r.Buffered()))
+			if rng.IntN(4) == 0 && r.Buffered() > 0 {
+				b := make([]byte, 1+rng.IntN(r.Buffered()))
 				n, err := r.Read(b)
 				if err != nil || n != len(b) {
 					t.Fatalf("%d of %d, %v", n, len(b), err)
@@ -202,7 +202,7 @@ func FuzzReaderIsABufioReader(f *testing.F) {
 
 func BenchmarkPong(b *testing.B) {
 	frame := []byte{0x8a, 0x80, 1, 2, 3, 4}
-	r := readbuf.New(nil, loop{frame})
+	r := readbuf.New(nil, repeatReader{frame})
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := r.Peek(2); err != nil {
@@ -216,6 +216,6 @@ func BenchmarkPong(b *testing.B) {
 }
 
 // loop is the same bytes again and again.
-type loop struct{ text []byte }
+type repeatReader struct{ text []byte }
 
-func (l loop) Read(b []byte) (int, error) { return copy(b, l.text), nil }
+func (l repeatReader) Read(b []byte) (int, error) { return copy(b, l.text), nil }

@@ -9,11 +9,11 @@ import (
 
 // NewWithoutConn makes a relay that hears nobody.
 func NewWithoutConn(timeout time.Duration) *Relay {
-	return &Relay{timeout: timeout, logger: slog.New(slog.DiscardHandler), prefix: "inbox.", waiting: map[string]*waiting{}}
+	return &Relay{timeout: timeout, logger: slog.New(slog.DiscardHandler), prefix: "inbox.", pending: map[string]*pendingRequest{}}
 }
 
 // Await is a request of a.
-func (r *Relay) Await(a Asker, to Receiver) (reply string) { return r.await(a, "", to) }
+func (r *Relay) Register(a Requester, to Receiver) (reply string) { return r.register(a, "", to) }
 
 // Answer is an answer that comes.
-func (r *Relay) Answer(m *nats.Msg) { r.answer(m) }
+func (r *Relay) HandleReply(m *nats.Msg) { r.handleReply(m) }

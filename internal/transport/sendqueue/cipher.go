@@ -12,14 +12,14 @@ type Cipher interface {
 	// Encrypt appends to dst what is to be sent for the plain bytes. It must not wait.
 	Encrypt(dst, plain []byte) ([]byte, error)
 	// Carrier is where that is sent.
-	Carrier() net.Conn
+	RawConn() net.Conn
 }
 
 // What waits is not encrypted yet: many queues share the bytes of one message, and
 // each would have its own.
 const (
-	pieceBytes   = 64 << 10 // of one write of the queue
-	scratchBytes = 4 << 10  // of most messages
+	maxWriteBytes = 64 << 10 // of one write of the queue
+	scratchBytes  = 4 << 10  // of most messages
 )
 
 var scratch = sync.Pool{New: func() any {
@@ -28,8 +28,8 @@ var scratch = sync.Pool{New: func() any {
 }}
 
 // giveScratch gives back what scratch has grown to, unless that is much.
-func giveScratch(b *[]byte, grown []byte) {
-	if cap(grown) <= pieceBytes {
+func putScratch(b *[]byte, grown []byte) {
+	if cap(grown) <= maxWriteBytes {
 		*b = grown[:0]
 		scratch.Put(b)
 	}
@@ -40,7 +40,7 @@ func giveScratch(b *[]byte, grown []byte) {
 func (o *Outbox) encryptDirectLocked(plain []byte) (rest []byte) {
 	b := scratch.Get().(*[]byte)
 	sealed, err := o.cipher.Encrypt((*b)[:0], plain)
-	defer giveScratch(b, sealed)
+	defer putScratch(b, sealed)
 	if err != nil {
 		o.closed = true
 		o.finishLocked()
@@ -51,20 +51,20 @@ func (o *Outbox) encryptDirectLocked(plain []byte) (rest []byte) {
 }
 
 // write writes the queue: what is encrypted already, and the batch.
-func (o *Outbox) write(rest []byte, batch net.Buffers) error {
+func (o *Outbox) write(ciphertext []byte, batch net.Buffers) error {
 	if o.cipher == nil {
 		_, err := batch.WriteTo(o.conn)
 		return err
 	}
 	b := scratch.Get().(*[]byte)
-	out := append((*b)[:0], rest...)
-	defer func() { giveScratch(b, out) }()
+	out := append((*b)[:0], ciphertext...)
+	defer func() { putScratch(b, out) }()
 	for _, plain := range batch {
 		var err error
 		if out, err = o.cipher.Encrypt(out, plain); err != nil {
 			return err
 		}
-		if len(out) < pieceBytes {
+		if len(out) < maxWriteBytes {
 			continue
 		}
 		if _, err := o.conn.Write(out); err != nil {

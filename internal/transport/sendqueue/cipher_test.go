@@ -32,7 +32,7 @@ func tlsPair(t testing.TB) (*tlsconn.Conn, *tls.Conn) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	below, err := net.Dial("tcp", listener.Addr().String())
+	tcpConn, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,25 +40,25 @@ func tlsPair(t testing.TB) (*tlsconn.Conn, *tls.Conn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	browser, server := tls.Client(below, ca.Client()), tlsconn.Server(accepted, &tls.Config{Certificates: []tls.Certificate{cert}})
-	shaken := make(chan error, 1)
-	go func() { shaken <- server.Handshake() }()
-	if err := browser.Handshake(); err != nil {
+	client, server := tls.Client(tcpConn, ca.Client()), tlsconn.Server(accepted, &tls.Config{Certificates: []tls.Certificate{cert}})
+	handshakeErr := make(chan error, 1)
+	go func() { handshakeErr <- server.Handshake() }()
+	if err := client.Handshake(); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-shaken; err != nil {
+	if err := <-handshakeErr; err != nil {
 		t.Fatal(err)
 	}
 	conn, ok := tlsconn.TakeOver(server)
 	if !ok {
 		t.Fatal("not taken over")
 	}
-	t.Cleanup(func() { _ = conn.Close(); _ = below.Close() })
-	return conn, browser
+	t.Cleanup(func() { _ = conn.Close(); _ = tcpConn.Close() })
+	return conn, client
 }
 
-func TestOverTLSWhatTheKernelTakesGoesAtOnceAndTheRestInOrder(t *testing.T) {
-	conn, browser := tlsPair(t)
+func TestTLSWritesDirectlyAndQueuesRemainderInOrder(t *testing.T) {
+	conn, client := tlsPair(t)
 	out := newOutbox(conn, 64<<20, time.Minute)
 	out.Put([]byte("a"))
 	if n := out.Backlog(); n != 0 {
@@ -75,7 +75,7 @@ func TestOverTLSWhatTheKernelTakesGoesAtOnceAndTheRestInOrder(t *testing.T) {
 		<-finished
 		_ = conn.CloseWrite()
 	}()
-	got, err := io.ReadAll(browser)
+	got, err := io.ReadAll(client)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,9 +86,9 @@ func TestOverTLSWhatTheKernelTakesGoesAtOnceAndTheRestInOrder(t *testing.T) {
 
 // Several deliver at once, to a browser that reads now and then: each message comes
 // whole, and each one's in their order.
-func TestOverTLSManyDeliverToAReaderThatStops(t *testing.T) {
+func TestTLSConcurrentWritersWithStalledReader(t *testing.T) {
 	const writers, messages, size = 4, 3000, 2000
-	conn, browser := tlsPair(t)
+	conn, client := tlsPair(t)
 	out := newOutbox(conn, 1<<30, time.Minute)
 	var all sync.WaitGroup
 	for w := range writers {
@@ -106,7 +106,7 @@ func TestOverTLSManyDeliverToAReaderThatStops(t *testing.T) {
 		if i%2000 == 1000 {
 			all.Wait() // with the kernel's buffers full and most of it in the queue
 		}
-		if _, err := io.ReadFull(browser, b); err != nil {
+		if _, err := io.ReadFull(client, b); err != nil {
 			t.Fatal(err)
 		}
 		w, n := b[0], binary.BigEndian.Uint32(b[1:])
@@ -119,8 +119,8 @@ func TestOverTLSManyDeliverToAReaderThatStops(t *testing.T) {
 	testkit.Eventually(t, "nothing waits", func() bool { return out.Backlog() == 0 })
 }
 
-func TestOverTLSWhatIsHeldComesAfterTheFirst(t *testing.T) {
-	conn, browser := tlsPair(t)
+func TestTLSBeginWritesBeforeHeldData(t *testing.T) {
+	conn, client := tlsPair(t)
 	out := newOutbox(conn, 1<<20, time.Minute)
 	out.Hold()
 	out.Put([]byte("second "))
@@ -132,21 +132,21 @@ func TestOverTLSWhatIsHeldComesAfterTheFirst(t *testing.T) {
 		<-finished
 		_ = conn.CloseWrite()
 	}()
-	if got, err := io.ReadAll(browser); err != nil || string(got) != "first second last" {
+	if got, err := io.ReadAll(client); err != nil || string(got) != "first second last" {
 		t.Errorf("%q, %v", got, err)
 	}
 }
 
-func TestOverTLSMoreThanTheBoundEndsIt(t *testing.T) {
+func TestTLSOverflowClosesOutbox(t *testing.T) {
 	conn, _ := tlsPair(t)
-	var told counting
+	var owner countingOwner
 	var out sendqueue.Outbox
-	out.Init(conn, sendqueue.Bounds{MaxBytes: 1 << 20, Stall: time.Hour}, &told)
+	out.Init(conn, sendqueue.Limits{MaxBytes: 1 << 20, WriteTimeout: time.Hour}, &owner)
 	for range 1000 {
 		out.Put(make([]byte, 64<<10))
 	}
-	if told.overflows != 1 || out.Backlog() > 1<<20 {
-		t.Errorf("told %+v, %d bytes wait", told, out.Backlog())
+	if owner.overflows != 1 || out.Backlog() > 1<<20 {
+		t.Errorf("told %+v, %d bytes wait", owner, out.Backlog())
 	}
 }
 
@@ -154,8 +154,8 @@ func TestOverTLSMoreThanTheBoundEndsIt(t *testing.T) {
 // and in the clear.
 func BenchmarkDirect(b *testing.B) {
 	message := bytes.Repeat([]byte("m"), 250)
-	run := func(b *testing.B, conn net.Conn, browser io.Reader) {
-		go io.Copy(io.Discard, browser) // ends with the connection
+	run := func(b *testing.B, conn net.Conn, client io.Reader) {
+		go io.Copy(io.Discard, client) // ends with the connection
 		out := newOutbox(conn, 64<<20, time.Minute)
 		b.ReportAllocs()
 		for b.Loop() {
@@ -163,11 +163,11 @@ func BenchmarkDirect(b *testing.B) {
 		}
 	}
 	b.Run("clear", func(b *testing.B) {
-		conn, browser := tcpPair(b)
-		run(b, conn, browser)
+		conn, client := tcpPair(b)
+		run(b, conn, client)
 	})
 	b.Run("tls", func(b *testing.B) {
-		conn, browser := tlsPair(b)
-		run(b, conn, browser)
+		conn, client := tlsPair(b)
+		run(b, conn, client)
 	})
 }

@@ -13,44 +13,44 @@ import (
 )
 
 const (
-	bound = 1000
-	half  = bound / 2
+	queueLimit = 1000
+	half       = queueLimit / 2
 )
 
 // counting is an owner that counts what it is told.
-type counting struct{ overflows, shed int }
+type countingOwner struct{ overflows, dropped int }
 
-func (c *counting) Overflow() { c.overflows++ }
-func (c *counting) Shed()     { c.shed++ }
+func (c *countingOwner) OnOverflow() { c.overflows++ }
+func (c *countingOwner) OnDrop()     { c.dropped++ }
 
 // box is an outbox on a pipe, which takes nothing until it is read: what is written is
 // in the queue, and its first part in the hands of the goroutine that writes.
-type box struct {
+type pipeOutbox struct {
 	sendqueue.Outbox
-	told counting
-	conn net.Conn
+	owner countingOwner
+	conn  net.Conn
 }
 
 // inABox runs the test in a synctest bubble.
-func inABox(t *testing.T, test func(t *testing.T, b *box)) {
+func withPipeOutbox(t *testing.T, test func(t *testing.T, b *pipeOutbox)) {
 	synctest.Test(t, func(t *testing.T) {
-		conn, browser := net.Pipe()
-		b := &box{conn: browser}
-		b.Init(conn, sendqueue.Bounds{MaxBytes: bound, Stall: time.Hour}, &b.told)
+		conn, client := net.Pipe()
+		b := &pipeOutbox{conn: client}
+		b.Init(conn, sendqueue.Limits{MaxBytes: queueLimit, WriteTimeout: time.Hour}, &b.owner)
 		test(t, b)
-		browser.Close()
+		client.Close()
 		conn.Close()
 	})
 }
 
 // fill has n bytes wait.
-func (b *box) fill(n int) {
+func (b *pipeOutbox) fill(n int) {
 	b.Put(make([]byte, n))
 	synctest.Wait()
 }
 
 // drain reads all there is until now.
-func (b *box) drain(t *testing.T) string {
+func (b *pipeOutbox) drain(t *testing.T) string {
 	t.Helper()
 	n := b.Backlog()
 	got := make([]byte, n)
@@ -61,10 +61,10 @@ func (b *box) drain(t *testing.T) string {
 	return string(got)
 }
 
-func TestASubscriptionGetsAsManyAsItAskedFor(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestDeliverStopsAtMessageLimit(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var two, all sendqueue.Tally
-		if b.Limit(&two, 2) {
+		if b.SetMaxMessages(&two, 2) {
 			t.Error("reached before anything came")
 		}
 		for i, last := range []bool{false, true, false} {
@@ -85,33 +85,33 @@ func TestASubscriptionGetsAsManyAsItAskedFor(t *testing.T) {
 		if got, want := b.drain(t), "axbxx"; got != want {
 			t.Errorf("written: %q, want %q", got, want)
 		}
-		if n, most := b.Counts(&two); n != 2 || most != 2 {
-			t.Errorf("counted %d of %d", n, most)
+		if n, maxMessages := b.Counts(&two); n != 2 || maxMessages != 2 {
+			t.Errorf("counted %d of %d", n, maxMessages)
 		}
-		if n, most := b.Counts(&all); n != 3 || most != 0 {
-			t.Errorf("counted %d of %d", n, most)
+		if n, maxMessages := b.Counts(&all); n != 3 || maxMessages != 0 {
+			t.Errorf("counted %d of %d", n, maxMessages)
 		}
 	})
 }
 
-func TestALimitMayHaveBeenReachedBefore(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestSetMaxMessagesReportsLimitAlreadyReached(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally
 		for range 3 {
 			b.Deliver(&tally, []byte("m"), false)
 		}
-		for most, reached := range map[int]bool{2: true, 3: true, 4: false} {
-			if got := b.Limit(&tally, most); got != reached {
-				t.Errorf("%d of 3: %v", most, got)
+		for maxMessages, reached := range map[int]bool{2: true, 3: true, 4: false} {
+			if got := b.SetMaxMessages(&tally, maxMessages); got != reached {
+				t.Errorf("%d of 3: %v", maxMessages, got)
 			}
 		}
 	})
 }
 
-func TestAQueueGroupIsOfferedToWhoCanTakeIt(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestOfferDeclinesWhenEndedCongestedOrClosed(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally
-		b.Limit(&tally, 2)
+		b.SetMaxMessages(&tally, 2)
 		for i, want := range []struct{ taken, last bool }{{true, false}, {true, true}, {false, false}} {
 			if taken, last := b.Offer(&tally, []byte("m"), false); taken != want.taken || last != want.last {
 				t.Errorf("offer %d: taken %v, last %v", i, taken, last)
@@ -132,15 +132,15 @@ func TestAQueueGroupIsOfferedToWhoCanTakeIt(t *testing.T) {
 	})
 }
 
-func TestLowPriorityIsLeftOutAboveHalf(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestLowPriorityIsDroppedAboveHalfFull(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally
 		b.fill(half)
 		b.Deliver(&tally, []byte("l"), true) // half is not more than half
 		b.Deliver(&tally, []byte("m"), true)
 		b.Deliver(&tally, []byte("n"), false)
-		if n, _ := b.Counts(&tally); n != 2 || b.told.shed != 1 || b.told.overflows != 0 {
-			t.Errorf("%d delivered, told %+v", n, b.told)
+		if n, _ := b.Counts(&tally); n != 2 || b.owner.dropped != 1 || b.owner.overflows != 0 {
+			t.Errorf("%d delivered, told %+v", n, b.owner)
 		}
 		if got := b.drain(t)[half:]; got != "ln" {
 			t.Errorf("written: %q", got)
@@ -148,45 +148,45 @@ func TestLowPriorityIsLeftOutAboveHalf(t *testing.T) {
 	})
 }
 
-func TestMoreThanTheBoundEndsIt(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
-		b.fill(bound)
-		if b.told.overflows != 0 {
+func TestOverflowClosesOutbox(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
+		b.fill(queueLimit)
+		if b.owner.overflows != 0 {
 			t.Fatal("the bound itself is too much")
 		}
 		b.Put([]byte("x"))
 		b.Put([]byte("x"))
-		if b.told.overflows != 1 || b.Backlog() != bound {
-			t.Errorf("told %+v, %d wait", b.told, b.Backlog())
+		if b.owner.overflows != 1 || b.Backlog() != queueLimit {
+			t.Errorf("told %+v, %d wait", b.owner, b.Backlog())
 		}
 		var tally sendqueue.Tally
 		b.Deliver(&tally, []byte("y"), false)
-		if b.told.overflows != 1 {
-			t.Errorf("told %+v", b.told)
+		if b.owner.overflows != 1 {
+			t.Errorf("told %+v", b.owner)
 		}
 	})
 }
 
-func TestARunIsWrittenAtOnceOrNotAtAll(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestDeliverBatchIsAllOrNothing(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally
-		if !b.DeliverRun(&tally, 3, []byte("abc")) {
+		if !b.DeliverBatch(&tally, 3, []byte("abc")) {
 			t.Error("not written")
 		}
 		if n, _ := b.Counts(&tally); n != 3 {
 			t.Errorf("%d are counted", n)
 		}
 		var limited, ended sendqueue.Tally
-		b.Limit(&limited, 1)
-		if b.DeliverRun(&limited, 2, []byte("no")) {
+		b.SetMaxMessages(&limited, 1)
+		if b.DeliverBatch(&limited, 2, []byte("no")) {
 			t.Error("one with a limit was not counted one by one")
 		}
 		b.End(&ended)
-		if !b.DeliverRun(&ended, 2, []byte("no")) {
+		if !b.DeliverBatch(&ended, 2, []byte("no")) {
 			t.Error("what has ended is to be counted one by one")
 		}
 		b.fill(half + 1 - b.Backlog())
-		if b.DeliverRun(&tally, 2, []byte("no")) {
+		if b.DeliverBatch(&tally, 2, []byte("no")) {
 			t.Error("more than half full, and what may be left out was not looked for")
 		}
 		if got := b.drain(t); len(got) != half+1 || got[:3] != "abc" {
@@ -195,35 +195,35 @@ func TestARunIsWrittenAtOnceOrNotAtAll(t *testing.T) {
 	})
 }
 
-func TestFreshIsWhatWasDelivered(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestUnackedFlagTracksDeliveries(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally
 		b.Put([]byte("PONG"))
-		if b.IsFresh() || b.TakeFresh() {
+		if b.HasUnacked() || b.TakeUnacked() {
 			t.Error("what nobody subscribed to asks for no receipt")
 		}
 		b.Deliver(&tally, []byte("m"), false)
-		if !b.IsFresh() || !b.TakeFresh() || b.IsFresh() || b.TakeFresh() {
+		if !b.HasUnacked() || !b.TakeUnacked() || b.HasUnacked() || b.TakeUnacked() {
 			t.Error("it is taken once")
 		}
-		b.SetFresh()
-		if !b.TakeFresh() {
+		b.SetUnacked()
+		if !b.TakeUnacked() {
 			t.Error("it was put back")
 		}
-		b.DeliverRun(&tally, 2, []byte("mm"))
-		if !b.TakeFresh() {
+		b.DeliverBatch(&tally, 2, []byte("mm"))
+		if !b.TakeUnacked() {
 			t.Error("a run was delivered")
 		}
 		b.End(&tally)
 		b.Deliver(&tally, []byte("m"), false)
-		if b.TakeFresh() {
+		if b.TakeUnacked() {
 			t.Error("nothing was delivered")
 		}
 	})
 }
 
-func TestWhatIsHeldComesAfterTheFirst(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestBeginWritesBeforeHeldData(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		b.Hold()
 		b.Put([]byte("second "))
 		synctest.Wait()
@@ -246,8 +246,8 @@ func TestWhatIsHeldComesAfterTheFirst(t *testing.T) {
 	})
 }
 
-func TestWhatIsSealedSaysItsLastWordAlone(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestSealedOutboxWritesOnlyCloseBytes(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		b.Hold()
 		b.Put([]byte("never"))
 		if b.Seal() {
@@ -265,8 +265,8 @@ func TestWhatIsSealedSaysItsLastWordAlone(t *testing.T) {
 	})
 }
 
-func TestNothingBeginsWhenItIsClosed(t *testing.T) {
-	inABox(t, func(t *testing.T, b *box) {
+func TestBeginFailsWhenClosedOrNotHeld(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		b.Hold()
 		<-b.Close(nil)
 		if b.Begin([]byte("never")) {
@@ -277,7 +277,7 @@ func TestNothingBeginsWhenItIsClosed(t *testing.T) {
 			t.Errorf("%d bytes wait", n)
 		}
 	})
-	inABox(t, func(t *testing.T, b *box) { // not held: there is nothing to begin
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) { // not held: there is nothing to begin
 		if b.Begin([]byte("never")) {
 			t.Error("begun although it was not held")
 		}
@@ -285,8 +285,8 @@ func TestNothingBeginsWhenItIsClosed(t *testing.T) {
 }
 
 // With a socket of the kernel's nothing waits in between.
-func TestASocketThatTakesItGetsItAtOnce(t *testing.T) {
-	conn, browser := tcpPair(t)
+func TestWritableSocketBypassesQueue(t *testing.T) {
+	conn, client := tcpPair(t)
 	out := newOutbox(conn, 64<<20, time.Minute)
 	out.Put([]byte("a"))
 	if n := out.Backlog(); n != 0 {
@@ -299,16 +299,16 @@ func TestASocketThatTakesItGetsItAtOnce(t *testing.T) {
 		t.Errorf("%d of %d bytes wait", n, len(large))
 	}
 	out.Put([]byte("c"))
-	if got := closed(t, out, conn, browser, "d"); len(got) != len(large)+3 || got[0] != 'a' || !bytes.Equal(got[1:len(got)-2], large) || string(got[len(got)-2:]) != "cd" {
+	if got := closeAndReadAll(t, out, conn, client, "d"); len(got) != len(large)+3 || got[0] != 'a' || !bytes.Equal(got[1:len(got)-2], large) || string(got[len(got)-2:]) != "cd" {
 		t.Errorf("%d bytes, the first %q, the last %q", len(got), got[:1], got[len(got)-2:])
 	}
 }
 
-func TestASocketThatIsGoneTakesNothing(t *testing.T) {
-	conn, browser := tcpPair(t)
+func TestResetSocketFinishesOutbox(t *testing.T) {
+	conn, client := tcpPair(t)
 	out := newOutbox(conn, 1<<20, time.Minute)
-	testkit.Must(t, browser.(*net.TCPConn).SetLinger(0))
-	testkit.Must(t, browser.Close()) // a reset
+	testkit.Must(t, client.(*net.TCPConn).SetLinger(0))
+	testkit.Must(t, client.Close()) // a reset
 	testkit.Eventually(t, "the socket is seen to be gone", func() bool {
 		out.Put([]byte("x"))
 		select {
@@ -323,26 +323,26 @@ func TestASocketThatIsGoneTakesNothing(t *testing.T) {
 	}
 }
 
-func tcpPair(t testing.TB) (conn, browser net.Conn) {
+func tcpPair(t testing.TB) (conn, client net.Conn) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(t, err)
 	defer listener.Close()
-	browser, err = net.Dial("tcp", listener.Addr().String())
+	client, err = net.Dial("tcp", listener.Addr().String())
 	testkit.Must(t, err)
 	conn, err = listener.Accept()
 	testkit.Must(t, err)
-	t.Cleanup(func() { conn.Close(); browser.Close() })
-	return conn, browser
+	t.Cleanup(func() { conn.Close(); client.Close() })
+	return conn, client
 }
 
 // closed closes the outbox with its last words, and returns all that the browser gets.
-func closed(t *testing.T, out *sendqueue.Outbox, conn, browser net.Conn, last string) []byte {
+func closeAndReadAll(t *testing.T, out *sendqueue.Outbox, conn, client net.Conn, last string) []byte {
 	t.Helper()
 	finished := out.Close([]byte(last))
 	all := make(chan []byte, 1)
 	go func() { // ends with the connection
-		got, _ := io.ReadAll(browser)
+		got, _ := io.ReadAll(client)
 		all <- got
 	}()
 	<-finished

@@ -12,16 +12,16 @@ import (
 )
 
 // The queue was written, and the kernel had no room for one byte more.
-func TestASocketThatIsFullIsNotGivenUp(t *testing.T) {
-	conn, browser := tcpPair(t)
+func TestFullSocketQueuesInsteadOfClosing(t *testing.T) {
+	conn, client := tcpPair(t)
 	raw, err := conn.(syscall.Conn).SyscallConn()
 	testkit.Must(t, err)
 	out := newOutbox(conn, 1<<20, time.Minute)
-	much := make([]byte, 64<<10)
+	payload := make([]byte, 64<<10)
 	testkit.Eventually(t, "the kernel takes nothing", func() bool {
 		testkit.Must(t, raw.Control(func(fd uintptr) {
 			for err == nil {
-				_, err = syscall.Write(int(fd), much)
+				_, err = syscall.Write(int(fd), payload)
 			}
 		}))
 		err = nil
@@ -33,7 +33,7 @@ func TestASocketThatIsFullIsNotGivenUp(t *testing.T) {
 		}
 		return out.Backlog() > 0
 	})
-	if got := closed(t, out, conn, browser, "last"); !bytes.HasSuffix(got, []byte("ylast")) {
+	if got := closeAndReadAll(t, out, conn, client, "last"); !bytes.HasSuffix(got, []byte("ylast")) {
 		t.Errorf("the last of %d bytes are %q", len(got), got[max(0, len(got)-8):])
 	}
 }

@@ -18,17 +18,17 @@ type Outbox struct {
 	mu      sync.Mutex      // guards all up to finished, and each Tally
 	writing bool            // a goroutine writes the queue
 	closed  bool            // nothing is taken any more
-	fresh   bool            // something was delivered that no receipt was asked for
+	unacked bool            // something was delivered that no receipt was asked for
 
 	// Arguments and results of the one direct write at a time, so that it needs
 	// no allocation.
-	try func(fd uintptr)
-	buf []byte
-	n   int
-	err error
+	sendFunc func(fd uintptr)
+	buf      []byte
+	n        int
+	err      error
 
-	cipher Cipher // nil: what is written is sent as it is
-	rest   []byte // sent before the queue: it is encrypted already
+	cipher     Cipher // nil: what is written is sent as it is
+	ciphertext []byte // sent before the queue: it is encrypted already
 
 	queue    net.Buffers
 	queued   int           // bytes in the queue, in rest and in the hands of that goroutine
@@ -37,56 +37,56 @@ type Outbox struct {
 	finished chan struct{} // closed when all is written, or nothing can be any more
 
 	conn   net.Conn
-	bounds Bounds
+	limits Limits
 	owner  Owner
 
-	pace *pace // nil until somebody replays; guarded by mu
+	pacer *pacer // nil until somebody replays; guarded by mu
 }
 
 // Bounds are those of one outbox.
-type Bounds struct {
-	MaxBytes int           // of what waits
-	Stall    time.Duration // the longest time that one write of the queue may take
+type Limits struct {
+	MaxBytes     int           // of what waits
+	WriteTimeout time.Duration // the longest time that one write of the queue may take
 }
 
 // Owner is whose outbox it is. What it is told by must not block.
 type Owner interface {
 	// Overflow is called once, when what waits would exceed its bound: nothing more
 	// is taken from then on.
-	Overflow()
+	OnOverflow()
 	// Shed is called for each message of low priority that is left out.
-	Shed()
+	OnDrop()
 }
 
 // Tally counts the messages of one subscription, and ends them. It belongs to one
 // outbox, whose lock guards it. The zero value has no maximum.
 type Tally struct {
-	most      int  // 0: none
-	delivered int  // messages written
-	ended     bool // none is written any more
+	maxMessages int  // 0: none
+	delivered   int  // messages written
+	ended       bool // none is written any more
 }
 
 // Init makes the zero value ready. It must not be copied afterwards.
 // A conn that is a Cipher is sent nothing that it has not encrypted.
-func (o *Outbox) Init(conn net.Conn, bounds Bounds, owner Owner) {
+func (o *Outbox) Init(conn net.Conn, limits Limits, owner Owner) {
 	if c, ok := conn.(Cipher); ok {
-		o.cipher, conn = c, c.Carrier()
+		o.cipher, conn = c, c.RawConn()
 	}
-	o.conn, o.bounds, o.owner, o.finished = conn, bounds, owner, make(chan struct{})
+	o.conn, o.limits, o.owner, o.finished = conn, limits, owner, make(chan struct{})
 	if sc, ok := conn.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
 			o.raw = raw
-			boundUnsent(raw)
+			limitUnsent(raw)
 		}
 	}
-	o.try = func(fd uintptr) { o.n, o.err = sendNow(fd, o.buf) }
+	o.sendFunc = func(fd uintptr) { o.n, o.err = sendNonblocking(fd, o.buf) }
 }
 
 // LimitUnsent limits the kernel's send buffer as Init does, for a socket that an Outbox writes to
 // only through a wrapper.
 func LimitUnsent(conn syscall.Conn) {
 	if raw, err := conn.SyscallConn(); err == nil {
-		boundUnsent(raw)
+		limitUnsent(raw)
 	}
 }
 
@@ -110,7 +110,7 @@ func (o *Outbox) Begin(first []byte) bool {
 
 // Seal is true once Begin was; if it was not yet, it will not be, and Close
 // writes nothing but its own last bytes.
-func (o *Outbox) Seal() (begun bool) {
+func (o *Outbox) Seal() (started bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.sealed = true
@@ -141,7 +141,7 @@ func (o *Outbox) Put(b []byte) {
 	full := o.writeLocked(b)
 	o.mu.Unlock()
 	if full {
-		o.owner.Overflow()
+		o.owner.OnOverflow()
 	}
 }
 
@@ -159,20 +159,20 @@ func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 		o.mu.Unlock()
 		return false
 	}
-	if low && o.crowdedLocked() {
+	if low && o.isCongestedLocked() {
 		o.mu.Unlock()
-		o.owner.Shed()
+		o.owner.OnDrop()
 		return false
 	}
-	o.fresh = true
-	waiting := len(o.queue)
+	o.unacked = true
+	queueLen := len(o.queue)
 	last, full := o.deliverLocked(t, b)
 	if borrowed {
-		o.copyQueuedLocked(waiting)
+		o.copyQueuedLocked(queueLen)
 	}
 	o.mu.Unlock()
 	if full {
-		o.owner.Overflow()
+		o.owner.OnOverflow()
 	}
 	return last
 }
@@ -181,14 +181,14 @@ func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 // any more, another one may.
 func (o *Outbox) Offer(t *Tally, b []byte, low bool) (taken, last bool) {
 	o.mu.Lock()
-	if t.ended || o.closed || low && o.crowdedLocked() {
+	if t.ended || o.closed || low && o.isCongestedLocked() {
 		o.mu.Unlock()
 		return false, false
 	}
 	last, full := o.deliverLocked(t, b)
 	o.mu.Unlock()
 	if full {
-		o.owner.Overflow()
+		o.owner.OnOverflow()
 	}
 	return true, last
 }
@@ -197,39 +197,39 @@ func (o *Outbox) Offer(t *Tally, b []byte, low bool) (taken, last bool) {
 // held. full is as of writeLocked.
 func (o *Outbox) deliverLocked(t *Tally, b []byte) (last, full bool) {
 	t.delivered++
-	last = t.most > 0 && t.delivered >= t.most
+	last = t.maxMessages > 0 && t.delivered >= t.maxMessages
 	t.ended = last
 	return last, o.writeLocked(b)
 }
 
 // DeliverRun writes n messages at once for the subscription, unless that has
 // ended. It is false, and nothing is written, when they have to be counted one by one.
-func (o *Outbox) DeliverRun(t *Tally, n int, b []byte) bool { return o.deliverRun(t, n, b, false) }
+func (o *Outbox) DeliverBatch(t *Tally, n int, b []byte) bool { return o.deliverBatch(t, n, b, false) }
 
-func (o *Outbox) deliverRun(t *Tally, n int, b []byte, borrowed bool) bool {
+func (o *Outbox) deliverBatch(t *Tally, n int, b []byte, borrowed bool) bool {
 	o.mu.Lock()
-	ended, counted := t.ended, t.most > 0 || o.crowdedLocked()
-	if ended || counted {
+	ended, oneByOne := t.ended, t.maxMessages > 0 || o.isCongestedLocked()
+	if ended || oneByOne {
 		o.mu.Unlock()
 		return ended
 	}
-	o.fresh = true
+	o.unacked = true
 	t.delivered += n
-	waiting := len(o.queue)
+	queueLen := len(o.queue)
 	full := o.writeLocked(b)
 	if borrowed {
-		o.copyQueuedLocked(waiting)
+		o.copyQueuedLocked(queueLen)
 	}
 	o.mu.Unlock()
 	if full {
-		o.owner.Overflow()
+		o.owner.OnOverflow()
 	}
 	return true
 }
 
 // crowdedLocked is true while so much waits that low priority is left out; mu is
 // held.
-func (o *Outbox) crowdedLocked() bool { return o.queued > o.bounds.MaxBytes/2 }
+func (o *Outbox) isCongestedLocked() bool { return o.queued > o.limits.MaxBytes/2 }
 
 // End marks the subscription as ended: after it returns, no message for it is written.
 func (o *Outbox) End(t *Tally) {
@@ -240,11 +240,11 @@ func (o *Outbox) End(t *Tally) {
 
 // Limit sets how many messages in all the subscription may get. It is true when
 // it has had them already.
-func (o *Outbox) Limit(t *Tally, most int) (reached bool) {
+func (o *Outbox) SetMaxMessages(t *Tally, maxMessages int) (reached bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	t.most = most
-	return t.delivered >= most
+	t.maxMessages = maxMessages
+	return t.delivered >= maxMessages
 }
 
 // writeLocked is true when the queue would exceed its bound: then nothing more
@@ -259,12 +259,12 @@ func (o *Outbox) writeLocked(b []byte) (full bool) {
 			return false
 		}
 	}
-	if o.queued+len(b) > o.bounds.MaxBytes {
+	if o.queued+len(b) > o.limits.MaxBytes {
 		o.closed = true
 		return true
 	}
 	if isEncrypted {
-		o.rest = b
+		o.ciphertext = b
 	} else {
 		o.queue = append(o.queue, b)
 	}
@@ -290,7 +290,7 @@ func (o *Outbox) sendLocked(b []byte) []byte {
 	o.buf = b
 	// Control holds the descriptor, as Write does, and costs less: nothing here
 	// waits for the socket, and mu keeps other writers off.
-	err := o.raw.Control(o.try)
+	err := o.raw.Control(o.sendFunc)
 	o.buf = nil
 	switch {
 	case err != nil: // the socket is closed
@@ -309,29 +309,29 @@ func (o *Outbox) sendLocked(b []byte) []byte {
 func (o *Outbox) drain() {
 	for {
 		o.mu.Lock()
-		if len(o.queue) == 0 && len(o.rest) == 0 {
+		if len(o.queue) == 0 && len(o.ciphertext) == 0 {
 			o.writing = false
 			o.queue = nil
 			o.finishLocked()
 			o.mu.Unlock()
 			return
 		}
-		rest, batch := o.rest, o.queue
-		o.rest, o.queue = nil, nil
+		rest, batch := o.ciphertext, o.queue
+		o.ciphertext, o.queue = nil, nil
 		o.mu.Unlock()
 
 		size := len(rest)
 		for _, b := range batch {
 			size += len(b)
 		}
-		_ = o.conn.SetWriteDeadline(time.Now().Add(o.bounds.Stall))
+		_ = o.conn.SetWriteDeadline(time.Now().Add(o.limits.WriteTimeout))
 		err := o.write(rest, batch)
 
 		o.mu.Lock()
 		o.queued -= size
-		o.easedLocked()
+		o.signalSpaceLocked()
 		if err != nil {
-			o.closed, o.writing, o.queue, o.rest = true, false, nil, nil
+			o.closed, o.writing, o.queue, o.ciphertext = true, false, nil, nil
 			o.finishLocked()
 			o.mu.Unlock()
 			_ = o.conn.Close() // the reader wakes up and ends the socket
@@ -372,33 +372,33 @@ func (o *Outbox) Close(last []byte) <-chan struct{} {
 }
 
 // Counts returns how many messages the subscription got, and its limit.
-func (o *Outbox) Counts(t *Tally) (delivered, most int) {
+func (o *Outbox) Counts(t *Tally) (delivered, maxMessages int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return t.delivered, t.most
+	return t.delivered, t.maxMessages
 }
 
 // TakeFresh is true when something was delivered since the last time.
-func (o *Outbox) TakeFresh() bool {
+func (o *Outbox) TakeUnacked() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	fresh := o.fresh
-	o.fresh = false
-	return fresh
+	unacked := o.unacked
+	o.unacked = false
+	return unacked
 }
 
 // IsFresh is true when something was delivered since TakeFresh.
-func (o *Outbox) IsFresh() bool {
+func (o *Outbox) HasUnacked() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.fresh
+	return o.unacked
 }
 
 // SetFresh undoes TakeFresh.
-func (o *Outbox) SetFresh() {
+func (o *Outbox) SetUnacked() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.fresh = true
+	o.unacked = true
 }
 
 // Backlog is how many bytes wait.

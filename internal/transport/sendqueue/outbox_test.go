@@ -15,29 +15,29 @@ import (
 
 // A socket keeps the write deadline that its queue was last written under. When
 // that had passed, direct writes failed for it, and the frames were lost unseen.
-func TestABrowserThatWasSlowOnceStillGetsWhatIsWrittenLongAfter(t *testing.T) {
+func TestDirectWriteIgnoresExpiredDeadline(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(t, err)
 	defer listener.Close()
-	browser, err := net.Dial("tcp", listener.Addr().String())
+	client, err := net.Dial("tcp", listener.Addr().String())
 	testkit.Must(t, err)
-	defer browser.Close()
+	defer client.Close()
 	conn, err := listener.Accept()
 	testkit.Must(t, err)
 	defer conn.Close()
 	raw, err := conn.(*net.TCPConn).SyscallConn()
 	testkit.Must(t, err)
 
-	const stall = 500 * time.Millisecond
-	out := newOutbox(conn, 64<<20, stall)
-	testkit.Must(t, browser.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
+	const writeTimeout = 500 * time.Millisecond
+	out := newOutbox(conn, 64<<20, writeTimeout)
+	testkit.Must(t, client.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 	frame := bytes.Repeat([]byte("x"), 64<<10)
 	sent := 0
 	for out.Backlog() == 0 { // until the kernel takes no more
 		out.Put(frame)
 		sent += len(frame)
 	}
-	_, err = io.CopyN(io.Discard, browser, int64(sent))
+	_, err = io.CopyN(io.Discard, client, int64(sent))
 	testkit.Must(t, err)
 	testkit.Eventually(t, "the queue is empty and its deadline has passed", func() bool {
 		return out.Backlog() == 0 && errors.Is(raw.Write(func(uintptr) bool { return true }), os.ErrDeadlineExceeded)
@@ -45,21 +45,21 @@ func TestABrowserThatWasSlowOnceStillGetsWhatIsWrittenLongAfter(t *testing.T) {
 
 	out.Put([]byte("later"))
 	got := make([]byte, len("later"))
-	_, err = io.ReadFull(browser, got)
+	_, err = io.ReadFull(client, got)
 	testkit.Must(t, err)
 	if string(got) != "later" {
 		t.Fatalf("got %q", got)
 	}
 }
 
-func newOutbox(conn net.Conn, maxBytes int, stall time.Duration) *sendqueue.Outbox {
+func newOutbox(conn net.Conn, maxBytes int, writeTimeout time.Duration) *sendqueue.Outbox {
 	var out sendqueue.Outbox
-	out.Init(conn, sendqueue.Bounds{MaxBytes: maxBytes, Stall: stall}, nobody{})
+	out.Init(conn, sendqueue.Limits{MaxBytes: maxBytes, WriteTimeout: writeTimeout}, noopOwner{})
 	return &out
 }
 
 // nobody owns an outbox.
-type nobody struct{}
+type noopOwner struct{}
 
-func (nobody) Overflow() {}
-func (nobody) Shed()     {}
+func (noopOwner) OnOverflow() {}
+func (noopOwner) OnDrop()     {}

@@ -14,7 +14,7 @@ import (
 )
 
 // batch is what each that asks would send, in bytes.
-const batch = 128 << 10
+const batchBytes = 128 << 10
 
 // pacedReader is a browser that reads when it is told to.
 type pacedReader struct {
@@ -25,13 +25,13 @@ type pacedReader struct {
 
 // newPacedReader is for a synctest bubble: the pipe takes nothing until it is read.
 func newPacedReader(t *testing.T) pacedReader {
-	conn, browser := net.Pipe()
-	t.Cleanup(func() { browser.Close(); synctest.Wait() })
-	return pacedReader{t, newOutbox(conn, 1<<20, time.Hour), browser}
+	conn, client := net.Pipe()
+	t.Cleanup(func() { client.Close(); synctest.Wait() })
+	return pacedReader{t, newOutbox(conn, 1<<20, time.Hour), client}
 }
 
 // wait queues bytes.
-func (r pacedReader) wait(n int) { r.out.Put(bytes.Repeat([]byte("x"), n)) }
+func (r pacedReader) enqueue(n int) { r.out.Put(bytes.Repeat([]byte("x"), n)) }
 
 func (r pacedReader) read(n int) {
 	r.t.Helper()
@@ -42,11 +42,11 @@ func (r pacedReader) read(n int) {
 }
 
 // ask asks for room for each of who; the channel brings those that got it.
-func (r pacedReader) ask(ctx context.Context, who ...string) <-chan string {
-	got := make(chan string, len(who))
-	for _, w := range who {
+func (r pacedReader) requestCapacity(ctx context.Context, senders ...string) <-chan string {
+	got := make(chan string, len(senders))
+	for _, w := range senders {
 		go func() { // ends with the room, the context or the socket
-			if err := r.out.Ready(ctx, w, batch); err != nil {
+			if err := r.out.WaitForCapacity(ctx, w, batchBytes); err != nil {
 				w = err.Error()
 			}
 			got <- w
@@ -76,14 +76,14 @@ func (r pacedReader) expect(got <-chan string, want ...string) {
 	}
 }
 
-func TestAReplayWaitsForABrowserThatDoesNotRead(t *testing.T) {
+func TestWaitForCapacityBlocksUntilClientReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		r.expect(r.ask(t.Context(), "a"), "a") // nothing waits
-		r.wait(256 << 10)
-		r.expect(r.ask(t.Context(), "a"), "a") // a quarter of the queue
-		r.wait(1)
-		got := r.ask(t.Context(), "a")
+		r.expect(r.requestCapacity(t.Context(), "a"), "a") // nothing waits
+		r.enqueue(256 << 10)
+		r.expect(r.requestCapacity(t.Context(), "a"), "a") // a quarter of the queue
+		r.enqueue(1)
+		got := r.requestCapacity(t.Context(), "a")
 		time.Sleep(30 * time.Minute)
 		r.expect(got)
 		r.read(256 << 10)
@@ -92,33 +92,33 @@ func TestAReplayWaitsForABrowserThatDoesNotRead(t *testing.T) {
 }
 
 // Who has missed little is served at once, or else has to wait for its turn.
-func TestThereIsRoomWhileAQuarterWaits(t *testing.T) {
+func TestHasCapacityUpToQuarterFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		r.wait(256 << 10)
-		if !r.out.HasRoom() {
+		r.enqueue(256 << 10)
+		if !r.out.HasCapacity() {
 			t.Error("none with a quarter")
 		}
-		r.wait(1)
-		if r.out.HasRoom() {
+		r.enqueue(1)
+		if r.out.HasCapacity() {
 			t.Error("some with more than that")
 		}
 		r.read(256<<10 + 1)
 		r.out.Close(nil)
-		if r.out.HasRoom() {
+		if r.out.HasCapacity() {
 			t.Error("some on a socket that is closed")
 		}
 	})
 }
 
-func TestReplaysDoNotAllTakeTheSameRoom(t *testing.T) {
+func TestWaitForCapacityCountsReservations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		got := r.ask(t.Context(), "a", "b", "c", "d", "e")
+		got := r.requestCapacity(t.Context(), "a", "b", "c", "d", "e")
 		r.expect(got, "a", "b", "c")
-		r.out.Settle("b")
+		r.out.ReleaseReservation("b")
 		r.expect(got, "d")
-		again := r.ask(t.Context(), "a") // has sent its batch: e may, and then a
+		again := r.requestCapacity(t.Context(), "a") // has sent its batch: e may, and then a
 		r.expect(got, "e")
 		r.expect(again)
 		time.Sleep(time.Second) // c, d and e send nothing
@@ -126,12 +126,12 @@ func TestReplaysDoNotAllTakeTheSameRoom(t *testing.T) {
 	})
 }
 
-func TestAReplayEndsWithTheSocketOrItsContext(t *testing.T) {
+func TestWaitForCapacityFailsOnCloseOrCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		r.wait(512 << 10)
+		r.enqueue(512 << 10)
 		ctx, cancel := context.WithCancel(t.Context())
-		got := r.ask(ctx, "first", "second in line")
+		got := r.requestCapacity(ctx, "first", "second in line")
 		cancel()
 		synctest.Wait()
 		for range 2 {
@@ -139,7 +139,7 @@ func TestAReplayEndsWithTheSocketOrItsContext(t *testing.T) {
 				t.Errorf("got %q, want the context's error", err)
 			}
 		}
-		got = r.ask(t.Context(), "a", "b")
+		got = r.requestCapacity(t.Context(), "a", "b")
 		r.conn.Close()
 		synctest.Wait()
 		for range 2 {
@@ -147,28 +147,28 @@ func TestAReplayEndsWithTheSocketOrItsContext(t *testing.T) {
 				t.Errorf("got %q, want that the socket is closed", err)
 			}
 		}
-		if err := r.out.Ready(t.Context(), "c", batch); !errors.Is(err, net.ErrClosed) {
+		if err := r.out.WaitForCapacity(t.Context(), "c", batchBytes); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("afterwards: %v", err)
 		}
 	})
 }
 
-func TestDrainedWaitsUntilAllIsWritten(t *testing.T) {
+func TestWaitDrainedBlocksUntilQueueIsEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		r.out.Drained(t.Context()) // there is nothing
-		r.wait(100)
-		r.wait(50)
+		r.out.WaitDrained(t.Context()) // there is nothing
+		r.enqueue(100)
+		r.enqueue(50)
 		drained := func(ctx context.Context) <-chan struct{} {
 			done := make(chan struct{})
 			go func() { // ends with the queue or the context
-				r.out.Drained(ctx)
+				r.out.WaitDrained(ctx)
 				close(done)
 			}()
 			synctest.Wait()
 			return done
 		}
-		over := func(done <-chan struct{}) bool {
+		isDone := func(done <-chan struct{}) bool {
 			synctest.Wait()
 			select {
 			case <-done:
@@ -179,23 +179,23 @@ func TestDrainedWaitsUntilAllIsWritten(t *testing.T) {
 		}
 		all := drained(t.Context())
 		r.read(100)
-		if over(all) {
+		if isDone(all) {
 			t.Error("drained while half waits")
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		given := drained(ctx)
+		canceled := drained(ctx)
 		cancel()
-		if !over(given) {
+		if !isDone(canceled) {
 			t.Error("waits beyond its context")
 		}
 		r.read(50)
-		if !over(all) {
+		if !isDone(all) {
 			t.Error("all is written, and it waits")
 		}
-		r.wait(10)
+		r.enqueue(10)
 		closed := drained(t.Context())
 		r.conn.Close()
-		if !over(closed) {
+		if !isDone(closed) {
 			t.Error("nothing will be written, and it waits")
 		}
 	})

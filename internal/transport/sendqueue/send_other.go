@@ -6,4 +6,4 @@ import "syscall"
 
 // sendNow takes nothing: there is no write that never waits, so everything goes
 // through the queue.
-func sendNow(uintptr, []byte) (int, error) { return 0, syscall.EAGAIN }
+func sendNonblocking(uintptr, []byte) (int, error) { return 0, syscall.EAGAIN }

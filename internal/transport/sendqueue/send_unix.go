@@ -5,4 +5,4 @@ package sendqueue
 import "syscall"
 
 // sendNow gives the kernel what it takes of b at once; fd does not block.
-func sendNow(fd uintptr, b []byte) (int, error) { return syscall.Write(int(fd), b) }
+func sendNonblocking(fd uintptr, b []byte) (int, error) { return syscall.Write(int(fd), b) }

@@ -5,4 +5,4 @@ package sendqueue
 import "syscall"
 
 // boundUnsent leaves it to the kernel how much it takes.
-func boundUnsent(syscall.RawConn) {}
+func limitUnsent(syscall.RawConn) {}

@@ -7,7 +7,7 @@ import (
 )
 
 // A line end in the data would end the event, wherever it stands.
-func TestAStatusInSeveralLinesIsOneEvent(t *testing.T) {
+func TestMultilineStatusIsOneEvent(t *testing.T) {
 	for in, want := range map[string]string{
 		`{"a":1}`:         `{"a":1}`,
 		"\n{\"a\":1}":     ` {"a":1}`,

@@ -44,21 +44,21 @@ func Events(r *httpapi.Request) (Source, error) {
 func (e *events) open(s *Stream) error {
 	e.stream = s
 	if r := e.admit(); r.Is() {
-		s.Note(e.wanted(), r)
+		s.RecordRefusal(e.auditSubject(), r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
-	start, err := cursor.Begin(&s.Browser, e.conversation, e.query.from)
+	start, err := cursor.Begin(&s.Session, e.conversation, e.query.from)
 	if err != nil {
 		return err
 	}
 	if e.up, err = start.Subscribe(s.Context(), s.endpoint.fanout, e.subject(), e); err != nil {
-		return clienterr.End(clienterr.ClosePassing(s.UpstreamFailed(e.subject(), err).Reason))
+		return clienterr.End(clienterr.ClosePassing(s.UpstreamRefusal(e.subject(), err).Reason))
 	}
 	for _, sub := range e.subs {
-		sub.ListenBy(e.up) // when one ends, all do
-		if !s.Keep(sub) {
+		sub.ShareUpstream(e.up) // when one ends, all do
+		if !s.Register(sub) {
 			r := clienterr.LostAccess(e.conversation)
-			s.Note(sub.Subject(), r)
+			s.RecordRefusal(sub.Subject(), r)
 			return clienterr.End(clienterr.CloseRefused(r))
 		}
 	}
@@ -85,7 +85,7 @@ func (e *events) release(s *Stream) {
 }
 
 // wanted is the subject that stands for all that is asked for, in the audit.
-func (e *events) wanted() string {
+func (e *events) auditSubject() string {
 	if len(e.query.categories) == 1 {
 		return status.Subject(e.conversation, e.query.categories[0])
 	}
@@ -96,35 +96,35 @@ func (e *events) wanted() string {
 func (e *events) admit() clienterr.Refusal {
 	s := e.stream
 	if len(e.query.categories) > 0 {
-		return e.take(e.query.categories)
+		return e.admitCategories(e.query.categories)
 	}
 	e.all = s.subscription(status.ConversationSubjects(e.conversation), "")
 	e.subs = []*clientconn.Subscription{e.all}
 	r := s.Admit(e.subs...)
 	if r != (clienterr.Refusal{Why: metrics.RefusalPermission}) {
-		return e.inWords(r)
+		return e.describeRefusal(r)
 	}
 	// A login decision of somebody's own may grant single categories.
 	if granted := s.GrantedCategories(e.conversation); len(granted) > 0 {
 		e.all = nil
-		return e.take(granted)
+		return e.admitCategories(granted)
 	}
-	return e.inWords(r)
+	return e.describeRefusal(r)
 }
 
 // take has a subscription for each category.
-func (e *events) take(categories []status.Category) clienterr.Refusal {
+func (e *events) admitCategories(categories []status.Category) clienterr.Refusal {
 	s := e.stream
 	e.subs = make([]*clientconn.Subscription, len(categories))
 	for i, c := range categories {
 		subject := status.Subject(e.conversation, c)
 		e.subs[i] = s.subscription(subject, string(c))
 	}
-	return e.inWords(s.Admit(e.subs...))
+	return e.describeRefusal(s.Admit(e.subs...))
 }
 
 // inWords is the refusal in words that make sense here.
-func (e *events) inWords(r clienterr.Refusal) clienterr.Refusal {
+func (e *events) describeRefusal(r clienterr.Refusal) clienterr.Refusal {
 	switch {
 	case r.Limit == limit.Categories:
 		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Categories.Limit)
@@ -152,8 +152,8 @@ func (s *Stream) sendHeartbeats() clienterr.Closing {
 		if s.IsClosing() {
 			return clienterr.CloseDone() // the deadline just set would have undone close's
 		}
-		if why, ended := s.awaitInput(); ended {
-			return why
+		if closing, ended := s.awaitInput(); ended {
+			return closing
 		}
 		s.Outbox().Put(heartbeat)
 	}
@@ -205,7 +205,7 @@ func (e *events) Skip(m *fanout.Message) {
 
 // DeliverRun implements fanout.RunReceiver.
 func (e *events) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
-	if e.all != nil && !e.all.Filtered() && e.all.WriteRun(r, "", variantEvent, encodeEvent) {
+	if e.all != nil && !e.all.Filtered() && e.all.WriteBatch(r, "", variantEvent, encodeEvent) {
 		return
 	}
 	for _, m := range r.Messages {
@@ -214,11 +214,11 @@ func (e *events) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
 }
 
 // HasRoom implements fanout.Pacer.
-func (e *events) HasRoom() bool { return e.stream.Outbox().HasRoom() }
+func (e *events) HasRoom() bool { return e.stream.Outbox().HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (e *events) Ready(ctx context.Context) error {
-	return e.stream.Outbox().ReadyOrGone(ctx, e, fanout.PieceBytes)
+	return e.stream.Outbox().WaitForCapacityOrCancel(ctx, e, fanout.PieceBytes)
 }
 
 // User implements fanout.Pacer.

@@ -20,9 +20,9 @@ func ParseEventsQuery(r *http.Request) (categories []string, after string, resum
 }
 
 // From is where somebody begins who has the event with the id.
-func From(c status.ConversationID, id string) (streampos.Position, bool) {
-	has, ok := cursor.Parse(id)
-	return has.Place(c), ok
+func ResumePosition(c status.ConversationID, id string) (streampos.Position, bool) {
+	parsed, ok := cursor.Parse(id)
+	return parsed.Position(c), ok
 }
 
 // OneLine is the JSON as it stands in an event.

@@ -46,7 +46,7 @@ func (l *latestEvents) open(s *Stream) error {
 	l.Subscription = s.subscription(subject, "")
 	feed, r := s.SubscribeLatest(l.Subscription, l)
 	if r = r.InWords(); r.Is() {
-		s.Note(subject, r)
+		s.RecordRefusal(subject, r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
 	if err := s.begin(append(appendRetry(nil, reconnectAfter()), '\n')); err != nil {
@@ -65,7 +65,7 @@ func (l *latestEvents) serve(s *Stream) clienterr.Closing {
 	defer cancel()
 	select {
 	case <-l.complete:
-		s.Outbox().Drained(ctx)
+		s.Outbox().WaitDrained(ctx)
 		return clienterr.CloseDone()
 	case <-ctx.Done():
 		return clienterr.ClosePassing(clienterr.ReasonUnavailable)

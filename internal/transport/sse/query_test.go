@@ -52,25 +52,25 @@ func FuzzEventsQuery(f *testing.F) {
 		if given == "" {
 			given = values.Get("last_event_id")
 		}
-		seq, rest, dashed := strings.Cut(given, "-")
-		epoch, positions, positioned := strings.Cut(rest, "-")
+		seq, rest, hasEpoch := strings.Cut(given, "-")
+		epoch, positions, hasPositions := strings.Cut(rest, "-")
 		n, err := strconv.ParseUint(seq, 10, 64)
 		want := strconv.FormatUint(n, 10)
-		if dashed {
+		if hasEpoch {
 			want += "-" + epoch
 		}
-		if resumed != (given != "") || resumed && err != nil || after != want && !(positioned && strings.HasPrefix(after, want+"-")) {
+		if resumed != (given != "") || resumed && err != nil || after != want && !(hasPositions && strings.HasPrefix(after, want+"-")) {
 			t.Fatalf("%q and %q give %s, %v", query, id, after, resumed)
 		}
-		if place, ok := sse.From("c1", given); resumed && (!ok || place.After > n || len(place.Seen) > strings.Count(positions, ".")) {
-			t.Fatalf("%q and %q begin at %+v", query, id, place)
+		if position, ok := sse.ResumePosition("c1", given); resumed && (!ok || position.After > n || len(position.Seen) > strings.Count(positions, ".")) {
+			t.Fatalf("%q and %q begin at %+v", query, id, position)
 		}
-		if again, ok := sse.From("c1", after); resumed && after != given {
-			if place, _ := sse.From("c1", given); !ok || !reflect.DeepEqual(again, place) {
+		if again, ok := sse.ResumePosition("c1", after); resumed && after != given {
+			if position, _ := sse.ResumePosition("c1", given); !ok || !reflect.DeepEqual(again, position) {
 				t.Fatalf("%q becomes %s, which is another place", given, after)
 			}
 		}
-		if strings.Trim(epoch, "0123456789abcdefghijklmnopqrstuvwxyz") != "" || len(epoch) > 32 || dashed && epoch == "" {
+		if strings.Trim(epoch, "0123456789abcdefghijklmnopqrstuvwxyz") != "" || len(epoch) > 32 || hasEpoch && epoch == "" {
 			t.Fatalf("%q and %q give the epoch %q", query, id, epoch)
 		}
 	})

@@ -41,7 +41,7 @@ func New(hub *clientconn.Hub, f *fanout.Fanout, opts Options) *Endpoint {
 // Stream is a session that serves one request for events. It owns its connection, which net/http
 // has handed over.
 type Stream struct {
-	clientconn.Browser
+	clientconn.Session
 	clientconn.HTTPTransport
 	endpoint *Endpoint
 	token    string      // "" for none
@@ -71,14 +71,14 @@ func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientc
 	if err != nil {
 		return status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
 	}
-	conn = httpconn.Unwrapped(conn)
+	conn = httpconn.Unwrap(conn)
 	_ = conn.SetDeadline(time.Time{})
 	s := &Stream{endpoint: e, token: token, header: r.Writer.Header().Clone(), source: source}
 	s.Init(e.hub, conn, remote, slot, s)
 	s.Outbox().Hold()
-	giveUpAfter(conn, e.opts.PingInterval+e.opts.PongTimeout)
-	if !e.hub.Serve(&s.Browser) {
-		slot.Leave()
+	setUserTimeout(conn, e.opts.PingInterval+e.opts.PongTimeout)
+	if !e.hub.Serve(&s.Session) {
+		slot.Release()
 		_ = conn.Close()
 	}
 	return nil
@@ -111,19 +111,19 @@ func (s *Stream) begin(first []byte) error {
 // Last implements clientconn.Dialect. It returns a whole error response if none has begun, and
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
 // permanent error as an HTTP status.
-func (s *Stream) Last(why clienterr.Closing) []byte {
+func (s *Stream) EncodeClose(closing clienterr.Closing) []byte {
 	begun := s.Outbox().Seal()
-	if why.Wire == nil {
+	if closing.Wire == nil {
 		return nil
 	}
 	if begun {
-		delay := reconnectAfter() + time.Duration(why.RetryAfter)*time.Second
-		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(why.Wire, why.RetryAfter))
+		delay := reconnectAfter() + time.Duration(closing.RetryAfter)*time.Second
+		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(closing.Wire, closing.RetryAfter))
 	}
 	h := s.header.Clone()
-	body := append((&httpapi.Error{Err: why.Wire, RetryAfter: why.RetryAfter}).Encode(h), '\n')
+	body := append((&httpapi.Error{Err: closing.Wire, RetryAfter: closing.RetryAfter}).Encode(h), '\n')
 	h.Set("Content-Length", strconv.Itoa(len(body)))
-	return rawResponse(why.Wire.Code, h, body)
+	return rawResponse(closing.Wire.Code, h, body)
 }
 
 // rawResponse encodes an HTTP/1.1 response that ends with its connection. body may be only the
@@ -140,13 +140,13 @@ func rawResponse(code int, h http.Header, body []byte) []byte {
 }
 
 // SubEnded implements clientconn.Dialect: without it there is nothing to stay for.
-func (s *Stream) SubEnded(_ *clientconn.Subscription, r clienterr.Refusal) {
+func (s *Stream) SubscriptionEnded(_ *clientconn.Subscription, r clienterr.Refusal) {
 	s.Close(clienterr.CloseRefused(r))
 }
 
 // awaitInput reads until the read deadline. ended is true if the client has closed the connection
 // or sent something, or if the stream was closed.
-func (s *Stream) awaitInput() (why clienterr.Closing, ended bool) {
+func (s *Stream) awaitInput() (closing clienterr.Closing, ended bool) {
 	var buf [512]byte
 	n, err := s.Conn().Read(buf[:])
 	switch {
@@ -159,11 +159,11 @@ func (s *Stream) awaitInput() (why clienterr.Closing, ended bool) {
 }
 
 // Rest implements clientconn.Dialect.
-func (s *Stream) Rest(scrap []byte) (int, error) { return s.Conn().Read(scrap) }
+func (s *Stream) DrainInput(buf []byte) (int, error) { return s.Conn().Read(buf) }
 
 // subscription is one of the stream's own, which the browser knows by sid.
 func (s *Stream) subscription(subject, sid string) *clientconn.Subscription {
 	sub := &clientconn.Subscription{}
-	sub.Init(&s.Browser, subject, "", sid)
+	sub.Init(&s.Session, subject, "", sid)
 	return sub
 }

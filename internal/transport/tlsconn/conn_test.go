@@ -18,7 +18,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // pair is both sides of a connection after the handshake, the server's taken over.
-func pair(t *testing.T, version uint16) (*tlsconn.Conn, *tls.Conn) {
+func connPair(t *testing.T, version uint16) (*tlsconn.Conn, *tls.Conn) {
 	t.Helper()
 	dir := t.TempDir()
 	ca := certificatetest.New(t, dir)
@@ -33,11 +33,11 @@ func pair(t *testing.T, version uint16) (*tlsconn.Conn, *tls.Conn) {
 	defer l.Close()
 	config := ca.Client()
 	config.MinVersion, config.MaxVersion = version, version
-	below, err := net.Dial("tcp", l.Addr().String())
+	tcpConn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := tls.Client(below, config)
+	client := tls.Client(tcpConn, config)
 	accepted, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -51,25 +51,25 @@ func pair(t *testing.T, version uint16) (*tlsconn.Conn, *tls.Conn) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	taken, ok := tlsconn.TakeOver(server)
+	conn, ok := tlsconn.TakeOver(server)
 	if !ok {
 		t.Fatal("not taken over")
 	}
-	t.Cleanup(func() { taken.Close(); below.Close() })
-	return taken, client
+	t.Cleanup(func() { conn.Close(); tcpConn.Close() })
+	return conn, client
 }
 
-func versions(t *testing.T, test func(t *testing.T, c *tlsconn.Conn, client *tls.Conn)) {
+func forEachTLSVersion(t *testing.T, test func(t *testing.T, c *tlsconn.Conn, client *tls.Conn)) {
 	for name, version := range map[string]uint16{"1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13} {
 		t.Run("TLS "+name, func(t *testing.T) {
-			c, client := pair(t, version)
+			c, client := connPair(t, version)
 			test(t, c, client)
 		})
 	}
 }
 
-func TestWhatIsEncryptedIsSentByWhoAskedForIt(t *testing.T) {
-	versions(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
+func TestEncryptReturnsCiphertextWithoutSending(t *testing.T) {
+	forEachTLSVersion(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
 		text := bytes.Repeat([]byte("a status "), 20_000) // more than one record
 		before := []byte("what stands before")
 		b, err := c.Encrypt(bytes.Clone(before), text)
@@ -85,7 +85,7 @@ func TestWhatIsEncryptedIsSentByWhoAskedForIt(t *testing.T) {
 		}
 		client.SetReadDeadline(time.Time{})
 		go func() { // ends with the connection
-			_, _ = c.Carrier().Write(b[len(before):])
+			_, _ = c.RawConn().Write(b[len(before):])
 			_, _ = c.Write([]byte("and this"))
 			_ = c.CloseWrite()
 		}()
@@ -96,8 +96,8 @@ func TestWhatIsEncryptedIsSentByWhoAskedForIt(t *testing.T) {
 	})
 }
 
-func TestReadingGoesOnAfterADeadline(t *testing.T) {
-	versions(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
+func TestReadWorksAfterTimeout(t *testing.T) {
+	forEachTLSVersion(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
 		var b [16]byte
 		for range 3 {
 			c.SetReadDeadline(time.Now())
@@ -121,8 +121,8 @@ func TestReadingGoesOnAfterADeadline(t *testing.T) {
 
 // What is no record ends the connection with an alert, which goes out with the last
 // words and waits for nobody.
-func TestJunkIsAnsweredWithAnAlert(t *testing.T) {
-	versions(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
+func TestInvalidRecordTriggersAlert(t *testing.T) {
+	forEachTLSVersion(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
 		if _, err := client.NetConn().Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
 			t.Fatal(err)
 		}
@@ -141,7 +141,7 @@ func TestJunkIsAnsweredWithAnAlert(t *testing.T) {
 	})
 }
 
-func TestOnlyItsOwnConnectionsAreTakenOver(t *testing.T) {
+func TestTakeOverRejectsForeignConnections(t *testing.T) {
 	a, b := net.Pipe()
 	defer a.Close()
 	defer b.Close()
@@ -154,8 +154,8 @@ func TestOnlyItsOwnConnectionsAreTakenOver(t *testing.T) {
 
 // A client of crypto/tls never asks for new keys, so what it would have written comes
 // from the connection itself here: what crypto/tls writes of its own accord.
-func TestNewKeysWithoutEndEndTheConnection(t *testing.T) {
-	c, _ := pair(t, tls.VersionTLS13)
+func TestPendingKeyUpdateRepliesAreLimited(t *testing.T) {
+	c, _ := connPair(t, tls.VersionTLS13)
 	wire := c.NetConn()
 	written := 0
 	for {

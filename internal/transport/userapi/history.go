@@ -29,7 +29,7 @@ func History(s *Session) error {
 	}
 	subject := status.EdgeSubject(c, status.EdgeHistory)
 	if r := query.authorize(s, c, subject); r.Is() {
-		s.Note(subject, r)
+		s.RecordRefusal(subject, r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
 	body, err := json.Marshal(query)
@@ -38,7 +38,7 @@ func History(s *Session) error {
 	}
 	s.response.describe("application/x-ndjson", unknownLength)
 	h := &historyWriter{session: s, ended: make(chan clienterr.Closing, 1)}
-	if err := s.Ask(subject, body, h); err != nil {
+	if err := s.SendRequest(subject, body, h); err != nil {
 		return err
 	}
 	// The request's context is of no use here: it also ends when a client closes only its sending
@@ -46,7 +46,7 @@ func History(s *Session) error {
 	select {
 	case why := <-h.ended:
 		// Closing waits only a second for queued data, and the client may need longer.
-		s.Outbox().Drained(s.Context())
+		s.Outbox().WaitDrained(s.Context())
 		return clienterr.End(why)
 	case <-s.Outbox().Finished():
 	case <-s.Context().Done():
@@ -115,7 +115,7 @@ type historyWriter struct {
 }
 
 // Part implements relay.Receiver.
-func (h *historyWriter) Part(header nats.Header, data []byte) {
+func (h *historyWriter) OnPart(header nats.Header, data []byte) {
 	s, subject := h.session, header.Get(status.HeaderSubject)
 	s.begin()
 	if g := s.Grant(); g.Filters() && !g.CanReceive(subject, "") {
@@ -130,10 +130,10 @@ func (h *historyWriter) Part(header nats.Header, data []byte) {
 }
 
 // Last implements relay.Receiver.
-func (h *historyWriter) Last(header nats.Header, data []byte) {
-	switch failure := relay.RefusedBy(header, data); {
-	case relay.IsNobody(header):
-		h.NoAnswer()
+func (h *historyWriter) OnLast(header nats.Header, data []byte) {
+	switch failure := relay.ReplyError(header, data); {
+	case relay.IsNoResponders(header):
+		h.OnTimeout()
 	case failure != nil:
 		h.ended <- clienterr.CloseError(failure)
 	default:
@@ -143,7 +143,7 @@ func (h *historyWriter) Last(header nats.Header, data []byte) {
 }
 
 // NoAnswer implements relay.Receiver.
-func (h *historyWriter) NoAnswer() { h.ended <- clienterr.ClosePassing(clienterr.ReasonUnavailable) }
+func (h *historyWriter) OnTimeout() { h.ended <- clienterr.ClosePassing(clienterr.ReasonUnavailable) }
 
 // historyLine is one status:
 //

@@ -20,12 +20,12 @@ func State(s *Session) error {
 	if _, err := httpapi.ParseQuery(s.request.URL.RawQuery); err != nil {
 		return err
 	}
-	m, err := s.Welcome(c)
+	m, err := s.RequestJoin(c)
 	if err != nil {
 		return err
 	}
-	header, state := relay.Welcomed(s.Grant(), c, m.Header, m.Data)
-	if failure := relay.RefusedBy(header, state); failure != nil {
+	header, state := relay.FilterJoinReply(s.Grant(), c, m.Header, m.Data)
+	if failure := relay.ReplyError(header, state); failure != nil {
 		return failure
 	}
 	return s.reply(state)

@@ -35,7 +35,7 @@ type response struct {
 }
 
 func newResponse(r *httpapi.Request) *response {
-	w := &response{request: r, control: http.NewResponseController(r.Writer), tcp: httpconn.From(r.Context()).TCP()}
+	w := &response{request: r, control: http.NewResponseController(r.Writer), tcp: httpconn.FromContext(r.Context()).TCP()}
 	if w.tcp != nil {
 		sendqueue.LimitUnsent(w.tcp)
 	}

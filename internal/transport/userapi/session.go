@@ -36,7 +36,7 @@ type Endpoint struct {
 
 // Session is the client session of one request. It implements clientconn.Dialect.
 type Session struct {
-	clientconn.Browser
+	clientconn.Session
 	clientconn.HTTPTransport
 	request   *httpapi.Request
 	token     string
@@ -52,8 +52,8 @@ func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientco
 	s := &Session{request: r, token: token, operation: op, logger: e.Logger, response: newResponse(r), failure: errInterrupted}
 	s.Init(e.Hub, s.response, remote, slot, s)
 	s.Outbox().Hold()
-	if !e.Hub.ServeAndWait(&s.Browser) {
-		slot.Leave()
+	if !e.Hub.ServeAndWait(&s.Session) {
+		slot.Release()
 		return &httpapi.Error{Err: clienterr.CloseStopping().Wire, RetryAfter: clienterr.UpgradeStopping().RetryAfter}
 	}
 	if s.response.hasStarted() {
@@ -87,7 +87,7 @@ func (s *Session) reply(content []byte) error {
 	for chunk := range slices.Chunk(content, chunkBytes) {
 		s.Outbox().Put(chunk)
 		s.begin()
-		if s.Outbox().Drained(s.Context()); s.Context().Err() != nil {
+		if s.Outbox().WaitDrained(s.Context()); s.Context().Err() != nil {
 			break // Content-Length shows that the reply is incomplete
 		}
 	}
@@ -95,7 +95,7 @@ func (s *Session) reply(content []byte) error {
 }
 
 // Last implements clientconn.Dialect. It returns the last line of a history that has begun.
-func (s *Session) Last(why clienterr.Closing) []byte {
+func (s *Session) EncodeClose(why clienterr.Closing) []byte {
 	s.failure = &httpapi.Error{Err: cmp.Or(why.Wire, errInterrupted), RetryAfter: why.RetryAfter}
 	switch {
 	case !s.Outbox().Seal() || s.response.hasLength():
@@ -109,7 +109,7 @@ func (s *Session) Last(why clienterr.Closing) []byte {
 var errInterrupted = status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
 
 // SubEnded implements clientconn.Dialect. A request has no subscriptions.
-func (*Session) SubEnded(*clientconn.Subscription, clienterr.Refusal) {}
+func (*Session) SubscriptionEnded(*clientconn.Subscription, clienterr.Refusal) {}
 
 // Rest implements clientconn.Dialect. Further input belongs to net/http.
-func (*Session) Rest([]byte) (int, error) { return 0, io.EOF }
+func (*Session) DrainInput([]byte) (int, error) { return 0, io.EOF }

@@ -31,45 +31,45 @@ type Handler interface {
 // Conn reads one client's frames. It is a field of a transport's socket, and belongs to
 // that socket's goroutine.
 type Conn struct {
-	client  *clientconn.Browser
+	session *clientconn.Session
 	in      *readbuf.Reader
 	opts    *Options
 	handler Handler
 
-	started    time.Time
-	pingedAt   time.Time
-	idle       limit.FrameMeter // frames that brought no operation
-	text       textState
-	compressed *compressedMessage // nil except while one arrives
+	started     time.Time
+	pingedAt    time.Time
+	emptyFrames limit.FrameMeter // frames that brought no operation
+	text        utf8Validator
+	compressed  *compressedMessage // nil except while one arrives
 
-	deflates   bool // permessage-deflate was negotiated; set by Init
-	loggedIn   bool
-	fragmented bool // a message has begun and not ended
-	isText     bool // that message, or the last one
-	pinged     bool // a ping is unanswered
-	operated   bool // the current frame has brought an operation
+	deflates     bool // permessage-deflate was negotiated; set by Init
+	loggedIn     bool
+	fragmented   bool // a message has begun and not ended
+	isText       bool // that message, or the last one
+	awaitingPong bool // a ping is unanswered
+	hasOperation bool // the current frame has brought an operation
 }
 
 // Init makes the zero value ready to read from in, which has read the request.
-func (c *Conn) Init(client *clientconn.Browser, in *readbuf.Reader, hs Handshake, opts *Options, h Handler) {
-	c.client, c.in, c.opts, c.handler = client, in, opts, h
+func (c *Conn) Init(session *clientconn.Session, in *readbuf.Reader, hs Handshake, opts *Options, h Handler) {
+	c.session, c.in, c.opts, c.handler = session, in, opts, h
 	c.deflates = hs.extensions != ""
 }
 
 // LoggedIn ends Options.ConnectTimeout: from now on a silent client is pinged.
-func (c *Conn) LoggedIn() { c.loggedIn = true }
+func (c *Conn) SetLoggedIn() { c.loggedIn = true }
 
 // Operated notes that the current frame has brought an operation, which the transport
 // counts. Other frames count against Options.Frames.
-func (c *Conn) Operated() { c.operated = true }
+func (c *Conn) RecordOperation() { c.hasOperation = true }
 
 // Rest reads raw bytes after ReadAll has returned.
-func (c *Conn) Rest(scrap []byte) (int, error) { return c.in.Read(scrap) }
+func (c *Conn) ReadRaw(buf []byte) (int, error) { return c.in.Read(buf) }
 
 // Ending returns how to close a connection whose ReadAll has returned err.
-func Ending(err error) *clienterr.Closing {
-	if why, ok := errors.AsType[*clienterr.EndError](err); ok {
-		return &why.Closing
+func ClosingFor(err error) *clienterr.Closing {
+	if end, ok := errors.AsType[*clienterr.EndError](err); ok {
+		return &end.Closing
 	}
 	done := clienterr.CloseDone() // the connection is gone
 	return &done

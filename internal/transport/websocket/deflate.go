@@ -79,7 +79,7 @@ func AppendDeflatedFrame(dst []byte, op ws.OpCode, prefix, body []byte) []byte {
 }
 
 // Deflates is true if the client has negotiated compression. Safe from any goroutine.
-func (c *Conn) Deflates() bool { return c.deflates }
+func (c *Conn) IsCompressed() bool { return c.deflates }
 
 // AppendMessage appends a message for this client alone, compressed if that was negotiated
 // and makes it smaller. Safe from any goroutine.

@@ -24,9 +24,9 @@ func TestNegotiation(t *testing.T) {
 		r.Header.Set("Sec-WebSocket-Version", "13")
 		r.Header.Set("Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ==")
 		r.Header["Sec-Websocket-Extensions"] = strings.Split(offers, "\n")
-		hs, wrong := websocket.Check(r, compression)
-		if wrong != nil {
-			t.Fatalf("%q: refused with %d", offers, wrong.Code)
+		hs, rejection := websocket.Check(r, compression)
+		if rejection != nil {
+			t.Fatalf("%q: refused with %d", offers, rejection.Code)
 		}
 		_, value, _ := strings.Cut(string(hs.AppendResponse(nil)), "Sec-WebSocket-Extensions: ")
 		return strings.TrimSpace(value)
@@ -59,7 +59,7 @@ func TestNegotiation(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotGetSmallerIsLeftAlone(t *testing.T) {
+func TestSmallOrIncompressibleDataIsNotDeflated(t *testing.T) {
 	noise := make([]byte, 4096)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	for name, data := range map[string][]byte{"small": make([]byte, websocket.MinDeflateBytes-1), "noise": noise} {
@@ -70,7 +70,7 @@ func TestWhatDoesNotGetSmallerIsLeftAlone(t *testing.T) {
 }
 
 // The standard library inflates here, so that the compressor is not its own judge.
-func TestABodyIsSharedBetweenPrefixes(t *testing.T) {
+func TestDeflatedBodyIsSharedBetweenPrefixes(t *testing.T) {
 	content := strings.Repeat("Processing the query. ", 100)
 	body := websocket.AppendDeflated(nil, []byte(content[:7]), []byte(content[7:]))
 	for _, prefix := range []string{"", "MSG a 1 2200\r\n", content, strings.Repeat("p", 1<<16+1)} {
@@ -98,7 +98,7 @@ func TestInflate(t *testing.T) {
 		if got, err := websocket.Inflate([]byte(message), 5); err != nil || string(got) != "Hello" {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
-		if _, err := websocket.Inflate([]byte(message), 4); err == nil || websocket.Ending(err).Code != ws.StatusMessageTooBig {
+		if _, err := websocket.Inflate([]byte(message), 4); err == nil || websocket.ClosingFor(err).Code != ws.StatusMessageTooBig {
 			t.Errorf("%s, one byte too large: got %v", name, err)
 		}
 	}
@@ -107,7 +107,7 @@ func TestInflate(t *testing.T) {
 		t.Errorf("data after a final block: got %q, %v", got, err)
 	}
 	for name, message := range map[string]string{"reserved block type": "\x07", "many final blocks": strings.Repeat(final, 100)} {
-		if _, err := websocket.Inflate([]byte(message), 1000); err == nil || websocket.Ending(err).Code != ws.StatusProtocolError {
+		if _, err := websocket.Inflate([]byte(message), 1000); err == nil || websocket.ClosingFor(err).Code != ws.StatusProtocolError {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -121,9 +121,9 @@ func FuzzInflate(f *testing.F) {
 	}
 	f.Add(websocket.AppendDeflated(nil, make([]byte, 1<<20)))
 	f.Fuzz(func(t *testing.T, in []byte) {
-		const most = 1000
-		got, err := websocket.Inflate(bytes.Clone(in), most)
-		if len(got) > most || err != nil && websocket.Ending(err).ErrorCode == "" {
+		const maxBytes = 1000
+		got, err := websocket.Inflate(bytes.Clone(in), maxBytes)
+		if len(got) > maxBytes || err != nil && websocket.ClosingFor(err).ErrorCode == "" {
 			t.Fatalf("%d bytes, %v", len(got), err)
 		}
 		content := bytes.Repeat(in, 64)

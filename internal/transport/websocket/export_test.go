@@ -2,12 +2,12 @@ package websocket
 
 // ValidText feeds a text in pieces; it says how many bytes can be UTF-8, and whether
 // all of it is.
-func ValidText(pieces ...[]byte) (n int, whole bool) {
-	var s textState
-	for _, piece := range pieces {
-		valid := s.valid(piece)
+func ValidText(chunks ...[]byte) (n int, whole bool) {
+	var s utf8Validator
+	for _, chunk := range chunks {
+		valid := s.validPrefix(chunk)
 		n += valid
-		if valid < len(piece) {
+		if valid < len(chunk) {
 			return n, false
 		}
 	}

@@ -17,7 +17,7 @@ func checkClose(body []byte) clienterr.Closing {
 	case len(body) == 1:
 		return clienterr.CloseFrame("close frame has a truncated close code")
 	}
-	if code := binary.BigEndian.Uint16(body); !mayBeSent(code) {
+	if code := binary.BigEndian.Uint16(body); !isValidCloseCode(code) {
 		return clienterr.CloseFrame(fmt.Sprintf("close code %d is not allowed", code))
 	}
 	if !utf8.Valid(body[2:]) {
@@ -29,7 +29,7 @@ func checkClose(body []byte) clienterr.Closing {
 // mayBeSent is true for the close codes that may stand in a frame (RFC 6455,
 // section 7.4, and the registry that it opens): not those for what no frame said
 // (1005, 1006, 1015), nor those that nobody has given a meaning.
-func mayBeSent(code uint16) bool {
+func isValidCloseCode(code uint16) bool {
 	switch {
 	case code >= 1000 && code <= 1003, code >= 1007 && code <= 1014:
 		return true
@@ -39,34 +39,34 @@ func mayBeSent(code uint16) bool {
 
 // textState is where a text message stands, which must be UTF-8 (RFC 6455, section
 // 8.1). The zero value is between two characters.
-type textState struct {
-	missing     int  // bytes of the character that is under way
-	least, most byte // what the next of them may be
+type utf8Validator struct {
+	missing int  // bytes of the character that is under way
+	lo, hi  byte // what the next of them may be
 }
 
 // valid returns how many bytes of the piece, which goes on where the last one
 // ended, can be UTF-8: all of them, or those before the first that cannot.
-func (s *textState) valid(piece []byte) int {
-	for i, b := range piece {
+func (s *utf8Validator) validPrefix(chunk []byte) int {
+	for i, b := range chunk {
 		switch {
 		case s.missing > 0:
-			if b < s.least || b > s.most {
+			if b < s.lo || b > s.hi {
 				return i
 			}
 			s.missing--
-			s.least, s.most = 0x80, 0xBF
+			s.lo, s.hi = 0x80, 0xBF
 		case b < utf8.RuneSelf:
-		case !s.begin(b):
+		case !s.startRune(b):
 			return i
 		}
 	}
-	return len(piece)
+	return len(chunk)
 }
 
 // begin takes the first byte of a character of several (RFC 3629, section 4): what
 // may follow leaves out surrogates, what is too large, and what has a shorter form.
-func (s *textState) begin(b byte) bool {
-	s.least, s.most = 0x80, 0xBF
+func (s *utf8Validator) startRune(b byte) bool {
+	s.lo, s.hi = 0x80, 0xBF
 	switch {
 	case b >= 0xC2 && b <= 0xDF:
 		s.missing = 1
@@ -79,13 +79,13 @@ func (s *textState) begin(b byte) bool {
 	}
 	switch b {
 	case 0xE0:
-		s.least = 0xA0
+		s.lo = 0xA0
 	case 0xED:
-		s.most = 0x9F
+		s.hi = 0x9F
 	case 0xF0:
-		s.least = 0x90
+		s.lo = 0x90
 	case 0xF4:
-		s.most = 0x8F
+		s.hi = 0x8F
 	}
 	return true
 }

@@ -26,14 +26,14 @@ func FuzzText(f *testing.F) {
 			return
 		}
 		// What stands before the bad byte can be made whole, what has it cannot.
-		if !beginsUTF8(text[:valid]) || beginsUTF8(text[:valid+1]) {
+		if !isUTF8Prefix(text[:valid]) || isUTF8Prefix(text[:valid+1]) {
 			t.Fatalf("%q is refused at byte %d", text, valid)
 		}
 	})
 }
 
 // beginsUTF8 is true for what some bytes more would make UTF-8.
-func beginsUTF8(text []byte) bool {
+func isUTF8Prefix(text []byte) bool {
 	for len(text) > 0 && utf8.FullRune(text) {
 		r, n := utf8.DecodeRune(text)
 		if r == utf8.RuneError && n == 1 {

@@ -70,7 +70,7 @@ func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
 
 // TakeOver takes the connection of a request whose handshake is good from the HTTP
 // server. What is refused has been taken from nobody: the HTTP server answers.
-func TakeOver(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrade) {
+func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrade) {
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
 		return nil, nil, clienterr.UpgradeProto()
@@ -80,7 +80,7 @@ func TakeOver(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgr
 		return nil, nil, clienterr.UpgradeUnavailable()
 	}
 	in := readbuf.New(rw.Reader, conn) // nothing of the HTTP server's is held once CONNECT has come
-	conn = httpconn.Unwrapped(conn)
+	conn = httpconn.Unwrap(conn)
 	_ = conn.SetDeadline(time.Time{})
 	return conn, in, nil
 }
@@ -91,7 +91,7 @@ func Subprotocols(r *http.Request) []string { return headerList(r.Header, "Sec-W
 // AppendResponse appends the 101 response that completes the handshake.
 func (h Handshake) AppendResponse(dst []byte) []byte {
 	sum := sha1.Sum([]byte(h.Key + acceptGUID)) // as section 4.2.2 has it; it keeps no secret
-	dst = base64.StdEncoding.AppendEncode(append(dst, handshakeAnswer...), sum[:])
+	dst = base64.StdEncoding.AppendEncode(append(dst, responsePrefix...), sum[:])
 	if h.Subprotocol != "" {
 		dst = append(append(dst, "\r\nSec-WebSocket-Protocol: "...), h.Subprotocol...)
 	}
@@ -101,7 +101,7 @@ func (h Handshake) AppendResponse(dst []byte) []byte {
 	return append(dst, "\r\n\r\n"...)
 }
 
-const handshakeAnswer = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: "
+const responsePrefix = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: "
 
 // headerHasToken is true when one of the comma-separated values of the header
 // is token, in any case (RFC 9110, section 5.6.1).

@@ -22,11 +22,11 @@ func FuzzHandshake(f *testing.F) {
 		if err != nil {
 			return
 		}
-		hs, wrong := websocket.Check(req, true)
+		hs, rejection := websocket.Check(req, true)
 		got := hs.Key
 		code := 0
-		if wrong != nil {
-			code = wrong.Code
+		if rejection != nil {
+			code = rejection.Code
 		}
 		switch {
 		case code != 0 && (code < 400 || code > 505):

@@ -31,7 +31,7 @@ var inflaters = sync.Pool{New: func() any {
 
 // inflate returns the content of a compressed message. It stops as soon as that exceeds
 // most bytes. It may append to message.
-func inflate(message []byte, most int) ([]byte, error) {
+func inflate(message []byte, maxBytes int) ([]byte, error) {
 	if len(message) == 0 {
 		return nil, nil
 	}
@@ -43,10 +43,10 @@ func inflate(message []byte, most int) ([]byte, error) {
 	for range maxStreams {
 		err := f.r.(flate.Resetter).Reset(&f.in, out.Bytes())
 		if err == nil {
-			_, err = out.ReadFrom(io.LimitReader(f.r, int64(most+1-out.Len())))
+			_, err = out.ReadFrom(io.LimitReader(f.r, int64(maxBytes+1-out.Len())))
 		}
-		if out.Len() > most {
-			return nil, clienterr.End(clienterr.CloseLongFrame(int64(most)))
+		if out.Len() > maxBytes {
+			return nil, clienterr.End(clienterr.CloseLongFrame(int64(maxBytes)))
 		}
 		if err != nil {
 			break

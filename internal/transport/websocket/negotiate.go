@@ -17,7 +17,7 @@ const fullWindow = "15"
 // honoured (RFC 7692, section 7.1), or "" if there is none.
 func negotiate(h http.Header) string {
 	for _, offer := range headerList(h, "Sec-WebSocket-Extensions") {
-		if response := answerOffer(offer); response != "" {
+		if response := acceptOffer(offer); response != "" {
 			return response
 		}
 	}
@@ -26,7 +26,7 @@ func negotiate(h http.Header) string {
 
 // answerOffer returns "" to decline. A value is a token even when quoted (RFC 6455,
 // section 9.1), so it contains no separator.
-func answerOffer(offer string) string {
+func acceptOffer(offer string) string {
 	parts := strings.Split(strings.ToLower(offer), ";")
 	if strings.TrimSpace(parts[0]) != "permessage-deflate" {
 		return ""

@@ -33,7 +33,7 @@ func (c *Conn) ReadAll() error {
 
 // awaitFrame returns when a frame has begun.
 func (c *Conn) awaitFrame() error {
-	_, err := c.await(2)
+	_, err := c.peek(2)
 	return err
 }
 
@@ -45,10 +45,10 @@ func (c *Conn) readFrame() error {
 		return err
 	}
 	if h.OpCode.IsControl() {
-		if err := c.idleFrame(); err != nil {
+		if err := c.countEmptyFrame(); err != nil {
 			return err
 		}
-		return c.controlFrame(h)
+		return c.handleControlFrame(h)
 	}
 	if (h.OpCode == ws.OpContinuation) != c.fragmented {
 		return clienterr.End(clienterr.CloseFrame("new message inside a fragmented message"))
@@ -59,37 +59,37 @@ func (c *Conn) readFrame() error {
 			c.compressed = &compressedMessage{}
 		}
 	}
-	if most := c.maxCompressedBytes(); c.compressed != nil && h.Length > int64(most-len(c.compressed.data)) {
-		return clienterr.End(clienterr.CloseLongFrame(int64(most)))
+	if maxBytes := c.maxCompressedBytes(); c.compressed != nil && h.Length > int64(maxBytes-len(c.compressed.data)) {
+		return clienterr.End(clienterr.CloseLongFrame(int64(maxBytes)))
 	}
 	c.fragmented = !h.Fin
-	c.operated = false
+	c.hasOperation = false
 	for pos := int64(0); pos < h.Length; {
-		if _, err := c.await(1); err != nil {
+		if _, err := c.peek(1); err != nil {
 			return err
 		}
-		piece, err := c.in.Peek(int(min(int64(c.in.Buffered()), h.Length-pos)))
+		chunk, err := c.in.Peek(int(min(int64(c.in.Buffered()), h.Length-pos)))
 		if err != nil {
 			return err
 		}
-		ws.Cipher(piece, h.Mask, int(pos&3))
+		ws.Cipher(chunk, h.Mask, int(pos&3))
 		if c.compressed != nil {
-			c.compressed.data = append(c.compressed.data, piece...)
-		} else if err := c.feed(piece); err != nil {
+			c.compressed.data = append(c.compressed.data, chunk...)
+		} else if err := c.feed(chunk); err != nil {
 			return err
 		}
-		if _, err := c.in.Discard(len(piece)); err != nil {
+		if _, err := c.in.Discard(len(chunk)); err != nil {
 			return err
 		}
-		pos += int64(len(piece))
+		pos += int64(len(chunk))
 	}
 	if h.Fin {
 		if err := c.endMessage(); err != nil {
 			return err
 		}
 	}
-	if !c.operated {
-		return c.idleFrame()
+	if !c.hasOperation {
+		return c.countEmptyFrame()
 	}
 	return nil
 }
@@ -109,28 +109,28 @@ func (c *Conn) endMessage() error {
 
 // feed handles a piece of a message. What stands before a byte that cannot be in a
 // text is handled still, wherever the network has cut it.
-func (c *Conn) feed(piece []byte) error {
-	valid := len(piece)
+func (c *Conn) feed(chunk []byte) error {
+	valid := len(chunk)
 	if c.isText {
-		valid = c.text.valid(piece)
+		valid = c.text.validPrefix(chunk)
 	}
-	if err := c.handler.MessagePart(piece[:valid]); err != nil {
+	if err := c.handler.MessagePart(chunk[:valid]); err != nil {
 		return err
 	}
-	if valid < len(piece) {
+	if valid < len(chunk) {
 		return clienterr.End(clienterr.CloseNotUTF8())
 	}
 	return nil
 }
 
 // idleFrame counts a frame that brings no operation, before the login as well.
-func (c *Conn) idleFrame() error {
-	v := c.idle.Take(time.Now(), c.opts.Frames)
+func (c *Conn) countEmptyFrame() error {
+	v := c.emptyFrames.Take(time.Now(), c.opts.Frames)
 	switch {
 	case v.Refused():
 		return clienterr.End(clienterr.CloseOverLimit(v))
 	case v.Hit():
-		c.client.Limited(v, "", "")
+		c.session.RecordLimitHit(v, "", "")
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (c *Conn) idleFrame() error {
 // readFrameHeader reads a header and checks it (RFC 6455, section 5.2). Bytes
 // are only taken when the header is whole, so that a deadline loses none.
 func (c *Conn) readFrameHeader() (ws.Header, error) {
-	b, err := c.await(2)
+	b, err := c.peek(2)
 	if err != nil {
 		return ws.Header{}, err
 	}
@@ -164,7 +164,7 @@ func (c *Conn) readFrameHeader() (ws.Header, error) {
 	case h.OpCode.IsControl() && (size > 2 || !h.Fin):
 		return h, clienterr.End(clienterr.CloseFrame("control frame is too long or fragmented"))
 	}
-	if b, err = c.await(size + 4); err != nil {
+	if b, err = c.peek(size + 4); err != nil {
 		return h, err
 	}
 	switch size {
@@ -177,26 +177,26 @@ func (c *Conn) readFrameHeader() (ws.Header, error) {
 		}
 		h.Length = int64(n)
 	}
-	if most := c.opts.MaxFrameBytes; h.Length > most {
-		return h, clienterr.End(clienterr.CloseLongFrame(most))
+	if maxBytes := c.opts.MaxFrameBytes; h.Length > maxBytes {
+		return h, clienterr.End(clienterr.CloseLongFrame(maxBytes))
 	}
 	copy(h.Mask[:], b[size:])
 	_, err = c.in.Discard(size + 4)
 	return h, err
 }
 
-func (c *Conn) controlFrame(h ws.Header) error {
-	body, err := c.await(int(h.Length))
+func (c *Conn) handleControlFrame(h ws.Header) error {
+	body, err := c.peek(int(h.Length))
 	if err != nil {
 		return err
 	}
 	ws.Cipher(body, h.Mask, 0)
 	switch h.OpCode {
 	case ws.OpPing:
-		c.client.Outbox().Put(AppendFrame(nil, ws.OpPong, body))
+		c.session.Outbox().Put(AppendFrame(nil, ws.OpPong, body))
 	case ws.OpPong:
 		if !c.pingedAt.IsZero() {
-			c.client.Answered(time.Since(c.pingedAt))
+			c.session.RecordRTT(time.Since(c.pingedAt))
 			c.pingedAt = time.Time{}
 		}
 	case ws.OpClose:
@@ -208,60 +208,60 @@ func (c *Conn) controlFrame(h ws.Header) error {
 
 // await returns the next n bytes without taking them. A browser that is silent
 // gets a ping; one that stays silent is taken for dead.
-func (c *Conn) await(n int) ([]byte, error) {
+func (c *Conn) peek(n int) ([]byte, error) {
 	for {
 		if c.in.Buffered() >= n {
 			return c.in.Peek(n)
 		}
-		if err := c.client.Conn().SetReadDeadline(c.patience()); err != nil {
+		if err := c.session.Conn().SetReadDeadline(c.readDeadline()); err != nil {
 			return nil, err
 		}
-		if c.client.IsClosing() {
+		if c.session.IsClosing() {
 			return nil, io.EOF // the deadline just set would have undone close's
 		}
-		had := c.in.Buffered()
+		before := c.in.Buffered()
 		b, err := c.in.Peek(n)
-		if len(b) > had {
-			c.pinged = false // it lives
-			c.client.Heard()
+		if len(b) > before {
+			c.awaitingPong = false // it lives
+			c.session.RecordActivity()
 		}
 		if err == nil {
 			return b, nil
 		}
-		if !errors.Is(err, os.ErrDeadlineExceeded) || c.client.IsClosing() {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || c.session.IsClosing() {
 			return nil, err
 		}
-		if len(b) > had {
+		if len(b) > before {
 			continue
 		}
-		if err := c.silent(); err != nil {
+		if err := c.handleReadTimeout(); err != nil {
 			return nil, err
 		}
 	}
 }
 
 // silent is for a browser that has said nothing for as long as it may.
-func (c *Conn) silent() error {
+func (c *Conn) handleReadTimeout() error {
 	switch {
 	case !c.loggedIn:
 		return clienterr.End(clienterr.CloseConnectTimeout())
-	case c.pinged:
+	case c.awaitingPong:
 		return clienterr.End(clienterr.CloseDead())
 	}
-	c.pinged = true
+	c.awaitingPong = true
 	if c.pingedAt.IsZero() {
 		c.pingedAt = time.Now()
 	}
-	c.client.Outbox().Put(AppendFrame(nil, ws.OpPing, nil))
+	c.session.Outbox().Put(AppendFrame(nil, ws.OpPing, nil))
 	return nil
 }
 
 // patience is until when the browser may be silent.
-func (c *Conn) patience() time.Time {
+func (c *Conn) readDeadline() time.Time {
 	switch {
 	case !c.loggedIn:
 		return c.started.Add(c.opts.ConnectTimeout)
-	case c.pinged:
+	case c.awaitingPong:
 		return time.Now().Add(c.opts.PongTimeout)
 	}
 	return time.Now().Add(c.opts.PingInterval)

@@ -1,0 +1,37 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/status"
+)
+
+// tokenExplainer implements admin.TokenExplainer.
+type tokenExplainer struct{ *App }
+
+func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session.Explanation, error) {
+	var x session.Explanation
+	if a.opts.ExternalCallout {
+		return x, status.ErrBadRequest.Withf("only your authorization service can verify a token, because callout { external: true } is set")
+	}
+	var denial *session.Denial
+	if maxLen := cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes); len(token) > maxLen {
+		denial = &session.Denial{Reason: clienterr.ReasonTokenTooLong(maxLen), Final: true}
+	} else {
+		x.User, denial = a.callout.CheckToken(ctx, token) // first, because it may fetch keys
+		for _, f := range a.verifier.Describe(token, time.Now()) {
+			x.Steps = append(x.Steps, session.Step{Name: f.Name, Found: f.Text, From: "the token and the settings"})
+		}
+	}
+	decision := session.Step{Name: "verdict", Found: "allowed", From: "length, signature, claims and revocations"}
+	if x.Allowed = denial == nil; !x.Allowed {
+		x.Answer, decision.Found = denial.Reason, "refused: "+denial.Reason
+	}
+	x.Steps = append(x.Steps, decision)
+	return x, nil
+}

@@ -1,0 +1,64 @@
+package clientconn
+
+import (
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/transport/relay"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Ask sends the edge a request that a transport makes for its client, and that MayPublish
+// has allowed. The error is made by clienterr.End.
+func (s *Session) SendRequest(subject string, body []byte, to relay.Receiver) error {
+	if maxBytes := s.Grant().MaxPayloadBytes; maxBytes >= 0 && len(body) > maxBytes {
+		return clienterr.End(clienterr.CloseError(status.ErrBadRequest.Withf("the request has %d bytes, at most %d are allowed", len(body), maxBytes)))
+	}
+	if err := s.Forward(subject, body, to); err != nil {
+		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+	}
+	return nil
+}
+
+// Welcome returns the successful reply to edge.<c>.join, not yet filtered by the grant. The
+// error is made by clienterr.End.
+func (s *Session) RequestJoin(c status.ConversationID) (*nats.Msg, error) {
+	return s.Request(status.EdgeSubject(c, status.EdgeJoin), nil)
+}
+
+// Request sends the edge a request, if the grant allows it, and returns the successful reply,
+// which must be a single message. The error is made by clienterr.End.
+func (s *Session) Request(subject string, body []byte) (*nats.Msg, error) {
+	if r := s.MayPublish(subject).InWords(); r.Is() {
+		s.RecordRefusal(subject, r)
+		return nil, clienterr.End(clienterr.CloseRefused(r))
+	}
+	to := make(singleReply, 1)
+	if err := s.SendRequest(subject, body, to); err != nil {
+		return nil, err
+	}
+	select {
+	case m := <-to:
+		if refused := relay.ReplyError(m.Header, m.Data); refused != nil {
+			return nil, clienterr.End(clienterr.CloseError(refused))
+		}
+		if len(m.Data) == 0 { // nobody answers
+			return nil, clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+		}
+		return m, nil
+	case <-s.ctx.Done():
+		return nil, clienterr.End(clienterr.CloseDone())
+	}
+}
+
+// oneAnswer receives a reply that has no parts, or an empty message if none comes. Its
+// capacity must be one.
+type singleReply chan *nats.Msg
+
+func (singleReply) OnPart(nats.Header, []byte) {}
+
+func (a singleReply) OnLast(header nats.Header, data []byte) {
+	a <- &nats.Msg{Header: header, Data: data}
+}
+
+func (a singleReply) OnTimeout() { a <- &nats.Msg{} }

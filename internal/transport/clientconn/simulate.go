@@ -1,0 +1,114 @@
+package clientconn
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Outcome is what a SUB or a PUB would come to, by the functions that decide it.
+type Outcome struct {
+	Refused clienterr.Refusal
+	Grant   *session.Grant // that decided
+	Joined  bool           // the grant held did not do: it would grow
+	Usage   []limit.Usage  // where the limits stand
+}
+
+// Sign is what the callout would grant the user now. A denial is a *session.Denial.
+type PreviewFunc func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error)
+
+// Would decides as for a browser with the grant, without doing it. b is nil for a
+// connection that is not there yet. The error is of sign.
+func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.Grant, s *Session, preview PreviewFunc) (o Outcome, previewErr error) {
+	o.Grant = grant
+	var v limit.Result
+	v, o.Usage = h.simulateLimits(ctx, q, grant, s)
+	counted := func() clienterr.Refusal {
+		if q.Action == session.Publish || !v.Refused() {
+			return clienterr.Refusal{}
+		}
+		return clienterr.By(v)
+	}
+	extend := func(g *session.Grant) (*session.Grant, clienterr.Refusal) {
+		next, r, err := h.simulateJoin(ctx, q.Subject, g, s, v.Free, counted, preview)
+		previewErr = err
+		if next != g {
+			o.Grant, o.Joined = next, true
+		}
+		return next, r
+	}
+	if q.Action == session.Publish {
+		if o.Refused = access.Publish(grant, q.Subject, extend); !o.Refused.Is() && access.IsRequest(q.Subject) && s != nil {
+			o.Refused = s.CheckRequestLimit()
+		}
+		return o, previewErr
+	}
+	if o.Refused = access.Subscribe(grant, q.Subject, q.Queue, extend); !o.Refused.Is() {
+		o.Refused = counted()
+	}
+	return o, previewErr
+}
+
+// wouldJoin is what join comes to, without a verdict. restored says that it would bring
+// back what was there before a reconnect.
+func (h *Hub) simulateJoin(ctx context.Context, subject string, g *session.Grant, s *Session, restored bool, beforeCallout func() clienterr.Refusal, preview PreviewFunc) (*session.Grant, clienterr.Refusal, error) {
+	c, ok := status.ConversationOf(subject)
+	if !ok || g.Covers(c) {
+		return g, clienterr.Refusal{}, nil
+	}
+	var cred *access.Credential
+	if s != nil {
+		cred = s.currentCredential()
+	}
+	if r := h.deps.Access.CheckJoin(ctx, c, g.User, cred, restored); r.Is() {
+		return g, r, nil
+	}
+	if r := beforeCallout(); r.Is() {
+		return g, r, nil
+	}
+	want := []status.ConversationID{c}
+	if cred != nil {
+		var err error
+		if want, err = cred.PlanGrant(c); err != nil {
+			return g, access.Refusal(err), nil
+		}
+	}
+	next, err := preview(ctx, g.User, session.AccessRequest{Want: want})
+	if err != nil {
+		return g, clienterr.Refusal{}, err
+	}
+	return next, clienterr.Refusal{}, nil
+}
+
+// wouldCount says what the limits would say of the SUB, and where they stand.
+func (h *Hub) simulateLimits(ctx context.Context, q session.Question, grant *session.Grant, s *Session) (limit.Result, []limit.Usage) {
+	op, now := h.subOp(ctx, q.Subject), time.Now()
+	meterRules, changeRule := h.limitRules(grant)
+	var v, c limit.Result
+	var usage limit.MeterUsage
+	var changes limit.Usage
+	counting := false
+	if s != nil {
+		s.mu.Lock()
+		if counting = s.meter != nil; counting {
+			v, usage = s.meter.Check(op), s.meter.Usage(now)
+			c, changes = s.changes.Check(now, changeSubject(q.Subject)), s.changes.Usage(now)
+		}
+		s.mu.Unlock()
+	}
+	if !counting {
+		meter := limit.NewMeter(meterRules)
+		v, usage = meter.Check(op), meter.Usage(now)
+		c, changes = h.changes.Check(now, string(q.User), changeSubject(q.Subject), changeRule)
+		c = limit.Result{Free: c.Free} // a new connection's first change always passes
+	}
+	if !v.Refused() && countsAsChange(q.Subject) {
+		v = c
+	}
+	return v, []limit.Usage{usage.Subscriptions, usage.Categories, usage.CategoriesPerConversation, changes, h.deps.Access.GrantChanges(now, q.User)}
+}

@@ -1,0 +1,258 @@
+package clientconn_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/status"
+)
+
+// speaker is a browser that speaks lines, and is told by the test what to ask for:
+//
+//	MSG <sid> <data>    a message of a subscription
+//	PING                is answered by Receipted
+//	END <reason>        the last line
+type testSession struct {
+	clientconn.Session
+	fixture      *fixture
+	clientConn   net.Conn      // the browser's end
+	started      chan struct{} // closed when its goroutine runs: then the test acts in its place
+	disconnected chan struct{}
+	holdOpen     chan struct{} // it ends no sooner than that is closed; nil: at once
+
+	fakeSlot
+
+	mu    sync.Mutex // guards what follows
+	lines []string   // that have come at the browser's end
+	ended []string   // what SubEnded was told: sid and reason
+}
+
+// place notes what the browser takes and gives back.
+type fakeSlot struct {
+	mu            sync.Mutex // guards what follows
+	loginResult   limit.Result
+	mayFailResult limit.Result // what MayFail says; is set before the login
+	users         []status.UserID
+	releases      int
+}
+
+func (p *fakeSlot) CheckFailures() limit.Result { return p.mayFailResult }
+func (p *fakeSlot) RecordFailure()              {}
+func (p *fakeSlot) LogOut()                     {}
+
+func (p *fakeSlot) LoggedIn(u status.UserID) limit.Result {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.users = append(p.users, u)
+	return p.loginResult
+}
+
+func (p *fakeSlot) Release() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.releases++
+}
+
+func (p *fakeSlot) isReleased() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.releases == 1
+}
+
+// connect has a browser live in the hub. With read false nobody reads at its end.
+func (r *fixture) connect(read bool) *testSession { return r.connectHeld(read, nil) }
+
+// staying is connect for one that ends no sooner than stay is closed.
+func (r *fixture) connectHeld(read bool, holdOpen chan struct{}) *testSession {
+	r.t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	testkit.Must(r.t, err)
+	defer listener.Close()
+	clientConn, err := net.Dial("tcp", listener.Addr().String())
+	testkit.Must(r.t, err)
+	serverConn, err := listener.Accept()
+	testkit.Must(r.t, err)
+	s := &testSession{fixture: r, clientConn: clientConn, started: make(chan struct{}), disconnected: make(chan struct{}), holdOpen: holdOpen}
+	s.Init(r.hub, serverConn, netip.MustParseAddrPort("192.0.2.7:1234"), &s.fakeSlot, s)
+	if !r.hub.Serve(&s.Session) {
+		r.t.Fatal("the hub does not serve")
+	}
+	<-s.started
+	r.t.Cleanup(func() { clientConn.Close() })
+	if read {
+		go s.read() // ends with the connection
+	}
+	return s
+}
+
+// in connects a browser of the user and logs in.
+func (r *fixture) login(user string) *testSession {
+	r.t.Helper()
+	return r.loginNamed(user, "")
+}
+
+// named logs in with a name, which may make it resumable.
+func (r *fixture) loginNamed(user, name string) *testSession {
+	r.t.Helper()
+	s := r.connect(true)
+	testkit.Must(r.t, s.LogIn(session.Login{Token: user, Name: name}, ""))
+	s.BeginResumption(func() { s.Outbox().Put([]byte("PING\n")) })
+	return s
+}
+
+func (s *testSession) read() {
+	for in := bufio.NewScanner(s.clientConn); in.Scan(); {
+		s.mu.Lock()
+		s.lines = append(s.lines, in.Text())
+		s.mu.Unlock()
+	}
+	s.clientConn.Close()
+}
+
+// heard is what has come at the browser's end, without pings.
+func (s *testSession) received() (lines []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, line := range s.lines {
+		if line != "PING" {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+func (s *testSession) pings() (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, line := range s.lines {
+		if line == "PING" {
+			n++
+		}
+	}
+	return n
+}
+
+// hears waits until that and nothing else has come.
+func (s *testSession) expectLines(lines ...string) {
+	s.fixture.t.Helper()
+	want := strings.Join(lines, "\n")
+	testkit.Eventually(s.fixture.t, fmt.Sprintf("the browser hears %q", want), func() bool {
+		got := strings.Join(s.received(), "\n")
+		if !strings.HasPrefix(want, got) {
+			s.fixture.t.Fatalf("the browser has heard %q, want %q", got, want)
+		}
+		return got == want
+	})
+}
+
+func (s *testSession) endedSubs() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return append([]string(nil), s.ended...)
+}
+
+// hangUp ends the connection from the browser's side, and returns when all is given back.
+func (s *testSession) disconnect() {
+	s.fixture.t.Helper()
+	close(s.disconnected)
+	testkit.Eventually(s.fixture.t, "the browser has left", s.isReleased)
+}
+
+// subscribe has a subscription be made and returns why not.
+func (s *testSession) subscribe(subject, sid string) clienterr.Refusal {
+	sub := &subscription{}
+	sub.Init(&s.Session, subject, "", sid)
+	r, _ := s.Subscribe(&sub.Subscription, sub)
+	return r
+}
+
+// hearing subscribes, which must succeed.
+func (s *testSession) mustSubscribe(subject, sid string) *clientconn.Subscription {
+	s.fixture.t.Helper()
+	if r := s.subscribe(subject, sid); r.Is() {
+		s.fixture.t.Fatalf("%s is refused: %+v", subject, r)
+	}
+	return s.Sub(sid)
+}
+
+// Run implements clientconn.Dialect: the test asks in its place.
+func (s *testSession) Run() *clienterr.Closing {
+	close(s.started)
+	select {
+	case <-s.disconnected:
+	case <-s.Context().Done():
+	}
+	if s.holdOpen != nil {
+		<-s.holdOpen
+	}
+	s.EndResumption()
+	closing := clienterr.CloseDone()
+	return &closing
+}
+
+func (s *testSession) DrainInput(buf []byte) (int, error) { return s.Conn().Read(buf) }
+func (s *testSession) EncodeClose(closing clienterr.Closing) []byte {
+	return []byte("END " + closing.Reason + "\n")
+}
+func (s *testSession) CloseTimeout() time.Duration { return 0 }
+func (*testSession) TransportName() string         { return "test" }
+
+func (s *testSession) CloseReason(closing clienterr.Closing) (string, int) {
+	return closing.Reason, int(closing.Code)
+}
+
+func (s *testSession) SubscriptionEnded(sub *clientconn.Subscription, r clienterr.Refusal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ended = append(s.ended, sub.SID()+" "+r.Reason)
+}
+
+// subscription writes its messages as lines.
+type subscription struct{ clientconn.Subscription }
+
+// Deliver implements fanout.Receiver.
+func (s *subscription) Deliver(m *fanout.Message, _ *fanout.Subscription) {
+	if !s.MayReceive(m.Subject) {
+		s.Withhold(m)
+		return
+	}
+	m = s.AttachGap(m)
+	if s.Outbox().Deliver(s.Tally(), fmt.Appendf(nil, "MSG %s %s\n", s.SID(), m.Data), m.Low) {
+		s.Drop()
+	}
+}
+
+// answers takes the answers to a request.
+type replyRecorder chan string
+
+func (a replyRecorder) OnPart(_ nats.Header, body []byte) { a <- "part " + string(body) }
+func (a replyRecorder) OnLast(_ nats.Header, body []byte) { a <- "last " + string(body) }
+func (a replyRecorder) OnTimeout()                        { a <- "none" }
+
+func (a replyRecorder) next(t *testing.T) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
+	defer cancel()
+	select {
+	case got := <-a:
+		return got
+	case <-ctx.Done():
+		t.Fatal("no answer")
+		return ""
+	}
+}

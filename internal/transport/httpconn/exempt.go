@@ -1,0 +1,39 @@
+package httpconn
+
+import "net/http"
+
+// ExemptRequests frees requests for which authenticated returns true from the per-address
+// limits. Their connections still count toward the total. authenticated runs before any limit
+// applies, so it must be cheap and must not block. Call ExemptRequests before Handler.
+func (c *Counter) ExemptRequests(authenticated func(*http.Request) bool) {
+	c.authenticated = authenticated
+}
+
+// exempt stops counting the connection for its address, and refunds the turn that it took
+// before its first request could be read.
+func (c *Conn) exempt() {
+	if c == nil {
+		return
+	}
+	c.counter.mu.Lock()
+	network, refund := c.network, !c.served && (c.counted || c.spare)
+	c.served, c.exempted = true, network.IsValid()
+	c.releaseAddressLocked()
+	c.counter.mu.Unlock()
+	if refund {
+		c.counter.opts.RequestRates.Refund(network)
+	}
+}
+
+// endExemption counts an exempt connection for its address again. It is false if the address
+// has no room for it.
+func (c *Conn) endExemption() bool {
+	if c == nil {
+		return true
+	}
+	c.counter.mu.Lock()
+	recount, conn := c.exempted && !c.released, c.conn
+	c.served, c.exempted = true, false
+	c.counter.mu.Unlock()
+	return !recount || !c.counter.admitAddress(conn, addrPort(conn.RemoteAddr()))
+}

@@ -1,0 +1,95 @@
+package relay
+
+import (
+	"encoding/json"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Welcomed is the answer to edge.<c>.join as the holder of the grant may have it: in
+// its snapshot are statuses of what they might subscribe to, and no others. What
+// cannot be read is not passed on.
+func FilterJoinReply(g *session.Grant, c status.ConversationID, header nats.Header, body []byte) (nats.Header, []byte) {
+	if g.CanSubscribe(status.ConversationSubjects(c), "") && !g.Filters() || ReplyError(header, body) != nil {
+		return header, body
+	}
+	filtered, err := filterSnapshot(body, c, func(subject string) bool { return g.CanSubscribe(subject, "") })
+	if err != nil {
+		refused := status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
+		return nats.Header{
+			micro.ErrorHeader:     {refused.Description},
+			micro.ErrorCodeHeader: {strconv.Itoa(refused.Code)},
+		}, refused.Response()
+	}
+	return header, filtered
+}
+
+// filterWelcome leaves out of a join's answer each status on a subject that may not
+// be had, what is said of such a one, and nothing else.
+func filterSnapshot(body []byte, c status.ConversationID, allowed func(subject string) bool) ([]byte, error) {
+	var reply, snapshot map[string]json.RawMessage
+	var statuses []json.RawMessage
+	if err := json.Unmarshal(body, &reply); err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(reply["snapshot"], &snapshot); err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(snapshot["statuses"], &statuses); err != nil {
+		return nil, err
+	}
+	kept, err := filterBySubject(statuses, func(st json.RawMessage) (string, error) {
+		var entry struct{ Subject string }
+		err := json.Unmarshal(st, &entry)
+		return entry.Subject, err
+	}, allowed)
+	if err != nil {
+		return nil, err
+	}
+	if snapshot["statuses"], err = strictjson.Encode(kept); err != nil {
+		return nil, err
+	}
+	if snapshot["left_out"] != nil {
+		var leftOut []json.RawMessage
+		if err := json.Unmarshal(snapshot["left_out"], &leftOut); err != nil {
+			return nil, err
+		}
+		kept, err := filterBySubject(leftOut, func(st json.RawMessage) (string, error) {
+			var entry struct{ Category status.Category }
+			err := json.Unmarshal(st, &entry)
+			return status.Subject(c, entry.Category), err
+		}, allowed)
+		if err != nil {
+			return nil, err
+		}
+		if snapshot["left_out"], err = strictjson.Encode(kept); err != nil {
+			return nil, err
+		}
+	}
+	if reply["snapshot"], err = strictjson.Encode(snapshot); err != nil {
+		return nil, err
+	}
+	return strictjson.Encode(reply)
+}
+
+// onlyGranted is those of the list whose subject may be had.
+func filterBySubject(list []json.RawMessage, subject func(json.RawMessage) (string, error), allowed func(subject string) bool) ([]json.RawMessage, error) {
+	kept := []json.RawMessage{}
+	for _, st := range list {
+		name, err := subject(st)
+		if err != nil {
+			return nil, err
+		}
+		if allowed(name) {
+			kept = append(kept, st)
+		}
+	}
+	return kept, nil
+}
