@@ -21,16 +21,16 @@ import (
 // DefaultAdminHTTP is the default of Options.AdminHTTP.
 const DefaultAdminHTTP = "127.0.0.1:8081"
 
-// What Options.AdminHTTP may be besides an address.
+// Special values of Options.AdminHTTP.
 const (
 	AdminOnHTTP = MetricsOnHTTP
 	AdminNone   = MetricsNone
 )
 
-// maxImportErrors is how many failed lines the reply to an import lists.
+// maxImportErrors is the maximum number of failed lines listed in an import reply.
 const maxImportErrors = 1000
 
-// startAdminHTTP creates the admin API and, if it has its own listener, opens that.
+// startAdminHTTP creates the admin API and opens its listener, if it has its own.
 func (a *App) startAdminHTTP(ctx context.Context) error {
 	if a.opts.AdminHTTP == AdminNone {
 		return nil
@@ -82,7 +82,7 @@ func (a *App) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	a.adminAPI.ServeHTTP(w, r)
 }
 
-// adminOnHTTP answers requests for the admin API at the HTTP address.
+// adminOnHTTP returns the handler for admin API paths on the main HTTP listener.
 func (a *App) adminOnHTTP() http.Handler {
 	if a.opts.AdminHTTP == AdminOnHTTP {
 		return a.adminAPI
@@ -90,7 +90,7 @@ func (a *App) adminOnHTTP() http.Handler {
 	return httpapi.NotFound("the admin API is not served at this address: see the admin_http setting")
 }
 
-// adminURL returns Endpoints.Admin, given Endpoints.HTTP.
+// adminURL returns the admin API's base URL. public is the URL of the main HTTP listener.
 func (a *App) adminURL(public string) string {
 	switch {
 	case a.opts.AdminHTTP == AdminOnHTTP:

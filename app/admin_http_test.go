@@ -82,7 +82,7 @@ func (c adminCaller) want(t *testing.T, request, body string, code int, part str
 	return reply
 }
 
-// as creates a key and returns a caller with its token.
+// withNewKey creates a key and returns a caller that uses its token.
 func (c adminCaller) withNewKey(t *testing.T, name, role string) adminCaller {
 	t.Helper()
 	var created struct{ Token string }
@@ -290,7 +290,7 @@ func TestAdminAPI(t *testing.T) {
 			}
 		}
 		manager.want(t, "PUT /conversations/audited", `{"owner":"alice"}`, 201, "")
-		operator.await(t, "/audit?conversation=audited", `"audited"`) // since selects by the time of storage
+		operator.await(t, "/audit?conversation=audited", `"audited"`) // the since parameter filters by storage time
 		since := time.Now().UTC().Format(time.RFC3339Nano)
 		manager.want(t, "POST /conversations/audited/categories", `{"categories":["a","b"]}`, 200, "")
 		operator.want(t, "PUT /conversations/audited/categories/c", "", 200, "")

@@ -211,7 +211,7 @@ func TestAdminAPIInspection(t *testing.T) {
 			}
 			page = decodedReply[sequencePage](t, viewer, fmt.Sprintf("/conversations/h/history?after=%d&epoch=%s", page.UpTo, page.Epoch))
 			if len(page.Statuses) != published {
-				t.Errorf("the tail has %v after %d statuses", page.sequences(), published)
+				t.Errorf("following the history returned %v after %d statuses were published", page.sequences(), published)
 			}
 		}
 		viewer.want(t, "GET /conversations/h/history?after=1&epoch=other", "", 409, "")
@@ -249,7 +249,7 @@ func TestAdminAPIInspection(t *testing.T) {
 		viewer.wantPages(t, follow, "records", "kind", "user_unblocked")
 	})
 
-	t.Run("a search continues where a request stopped examining", func(t *testing.T) {
+	t.Run("search resumes after the scan limit", func(t *testing.T) {
 		const user = `o"<&\\ë`
 		var csv strings.Builder
 		for i := range 5100 {
@@ -336,7 +336,7 @@ func TestViewerRoleIsReadOnly(t *testing.T) {
 		allowed("POST /rpc/"+operation, reads.MatchString(operation))
 	}
 
-	operator.want(t, "PUT /users/last/block", "", 200, "") // the audit log keeps the order
+	operator.want(t, "PUT /users/last/block", "", 200, "") // audit records are written in order
 	operator.await(t, "/audit?user=last", "user_blocked")
 	for _, r := range decodedReply[struct{ Records []audit.Record }](t, operator, "/audit?actor=vera").Records {
 		if r.Kind != audit.KindConversationRead {

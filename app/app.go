@@ -62,26 +62,27 @@ const (
 	DefaultDrainTimeout = 10 * time.Second
 )
 
-// replayConns is how many connections read the stream for browsers that come back.
+// replayConns is the number of connections that read the stream for reconnecting clients.
 const replayConns = 2
 
-// Errors of the life cycle.
+// Lifecycle errors.
 var (
 	ErrStarted = errors.New("app was already started: create a new one")
-	// ErrStopped: the context of Start has ended before all had started, and all has stopped.
+	// ErrStopped is returned by Start if its context ends during startup. All components have
+	// been stopped.
 	ErrStopped = errors.New("stopped while starting")
 )
 
-// App is one Statuswire process. It has one life: Start once, then Stop.
+// App is one Statuswire process. It can be started only once.
 type App struct {
 	opts       Options
-	log        *slog.Logger      // of all parts; it goes through noise
+	log        *slog.Logger      // used by all components; writes through logLimiter
 	logLimiter *loglimit.Handler // rate-limits lines that unauthenticated clients can trigger
 	keys       *keys.Set
 
-	// gatewayUp is true from when the gateway can be told of changes.
+	// gatewayUp is set once the gateway can be notified of changes.
 	gatewayUp atomic.Bool
-	// calloutUp is true from when the callout can be told of changes of keys.
+	// calloutUp is set once the callout can be notified of key changes.
 	calloutUp atomic.Bool
 
 	engine            *engine.Engine
@@ -90,8 +91,8 @@ type App struct {
 	peers             *peers.Peers
 	quorum            *quorum.Watcher // nil without a cluster
 	directory         directoryBackend
-	conversations     *kv.Directory       // the directory, when it is in the server; else nil
-	externalDirectory *external.Directory // the directory, when it is a team's own; else nil
+	conversations     *kv.Directory       // the built-in directory; nil if it is external
+	externalDirectory *external.Directory // the external directory; nil if it is built in
 	durable           *durable.Streams
 	keyring           *keyring.Ring
 	keyGuard          *keyguard.Guard
@@ -101,10 +102,10 @@ type App struct {
 	calloutConns      *calloutconn.Dialer
 	fanout            *fanout.Fanout
 	latest            *latest.Hub
-	awaitAccessData   func(context.Context) (uint64, error) // of a doubt.Guard; nil without a cluster
+	awaitAccessData   func(context.Context) (uint64, error) // provided by the fence; nil without a cluster
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
 	callout           *authcallout.Service                  // nil with Options.ExternalCallout
-	calloutObserver   *authcallout.Witness                  // only then
+	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
 	broadcaster       *broadcaster.Broadcaster
 	runs              *runs.Service
 	edge              *edge.Service
@@ -118,9 +119,9 @@ type App struct {
 	demo              *demoRun
 	startup           startupServer
 	httpAddr          net.Addr
-	metricsAddr       net.Addr           // nil when they have no listener of their own
+	metricsAddr       net.Addr           // nil unless metrics have their own listener
 	adminAPI          *adminhttp.API     // nil with AdminNone
-	adminAddr         net.Addr           // nil when it has no listener of its own
+	adminAddr         net.Addr           // nil unless the admin API has its own listener
 	certificate       *certificate.Store // nil without TLS
 
 	mu      sync.Mutex // held while starting or stopping; guards started, steps
@@ -128,7 +129,7 @@ type App struct {
 	steps   steps
 }
 
-// New checks the options, reads or makes the keys in DataDir, and starts nothing.
+// New validates the options and loads or generates the keys in DataDir. It starts nothing.
 func New(opts Options) (*App, error) {
 	opts.DataDir = cmp.Or(opts.DataDir, DefaultDataDir)
 	opts.HTTP = cmp.Or(opts.HTTP, DefaultHTTP)
@@ -152,7 +153,7 @@ func New(opts Options) (*App, error) {
 	if err := opts.applyDescriptorBudget(); err != nil {
 		return nil, err
 	}
-	if err := datadir.Check(opts.DataDir); err != nil { // before any key is written
+	if err := datadir.Check(opts.DataDir); err != nil { // check before writing any key
 		return nil, err
 	}
 	set, err := keys.Load(opts.DataDir)
@@ -192,9 +193,9 @@ func New(opts Options) (*App, error) {
 	return a, nil
 }
 
-// Start returns when browsers and services can connect. After an error nothing
-// is left running. In a cluster it waits for the others as long as ctx lets it; /healthz
-// and /readyz answer meanwhile.
+// Start starts all components and returns when clients and services can connect. After an error
+// nothing is left running. In a cluster it waits for the other nodes until ctx ends; /healthz
+// and /readyz respond in the meantime.
 func (a *App) Start(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -237,7 +238,7 @@ func (a *App) Start(ctx context.Context) error {
 	} {
 		if err := component.start(ctx); err != nil {
 			stopErr := a.stopComponents(context.WithoutCancel(ctx))
-			if ctx.Err() != nil && stopErr == nil { // what it has broken off is no fault
+			if ctx.Err() != nil && stopErr == nil { // errors caused by the cancellation are not failures
 				return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
 			}
 			return errors.Join(fmt.Errorf("start the %s: %w", component.name, err), stopErr)
@@ -246,15 +247,15 @@ func (a *App) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends everything in order: browsers are told to come back, what was
-// accepted is stored. Stopping twice, or without Start, is fine.
+// Stop shuts the components down in order: clients are told to reconnect and accepted statuses
+// are stored. It is safe to call twice, or without Start.
 func (a *App) Stop(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.started = true
 	select {
 	case <-a.Dead():
-		a.engine.HangUp() // no server will answer any more: nobody waits for it
+		a.engine.HangUp() // the server is gone, so no step may wait for it
 	default:
 	}
 	return a.stopComponents(ctx)
@@ -272,7 +273,7 @@ func (a *App) startEngine(ctx context.Context) error {
 	return natscli.WriteContexts(a.opts.DataDir, a.engine.ClientURL())
 }
 
-// connect opens a part's connection and closes it when the part has stopped.
+// connect opens a component's NATS connection and registers a stop step that closes it.
 func (a *App) connect(part natsconf.Component, opts ...nats.Option) (*nats.Conn, error) {
 	nc, err := a.engine.Connect(part, opts...)
 	if err != nil {
@@ -290,8 +291,8 @@ func (a *App) startFanout(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The server answers a read in the read loop of the connection that asks:
-	// on one of its own it holds up no live status.
+	// The server handles a stream read in the read loop of the requesting connection, so reads
+	// get their own connection to avoid delaying live statuses.
 	reads, err := a.connect(natsconf.ComponentFanout)
 	if err != nil {
 		return err
@@ -310,7 +311,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.OnSequence = a.engine.SawSequence
 	opts.OnDelivered = a.traceDeliveries(a.onDelivered)
 	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.serverSubscriptions, a.engine.Routes
-	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // as long as a browser may come back
+	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
 	a.startFencing(&opts)
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
@@ -357,7 +358,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		Statuses:   a.broadcaster.Local(),
 		Audit:      a.audit,
 		Version:    serviceVersion(),
-		Logger:     loglimit.Always(a.log), // only operators reach it
+		Logger:     loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})
 	if err != nil {
 		return err
@@ -403,7 +404,7 @@ func (a *App) startGateway(ctx context.Context) error {
 	return nil
 }
 
-// announce makes the process known: readiness, endpoints.json, the demo.
+// markReady marks the process ready, starts the demo and writes endpoints.json.
 func (a *App) markReady(ctx context.Context) error {
 	a.peers.ListensAt(advertisedAddr(a.httpAddr))
 	a.readiness.SetServing(true)

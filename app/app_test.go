@@ -55,7 +55,7 @@ func stop(t *testing.T, a *app.App) {
 	}
 }
 
-// get returns status and body, over a connection of its own.
+// get fetches url on a new connection and returns the response and its body.
 func get(t *testing.T, url string) (*http.Response, string) {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -132,7 +132,7 @@ func testStopWithSilentConnections(t *testing.T, drainTimeout time.Duration) {
 			t.Fatal(err)
 		}
 	}
-	get(t, a.Endpoints().HTTP+"/healthz") // accepted after them
+	get(t, a.Endpoints().HTTP+"/healthz") // accepted after the silent connections
 	stop(t, a)
 }
 
@@ -162,7 +162,7 @@ func TestFailedStartCleansUp(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, app.EndpointsFile)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("endpoints.json was written: %v", err)
 	}
-	// goleak holds that nothing runs on; the folder can be used again.
+	// goleak verifies that nothing is left running. The data directory must be reusable.
 	b := newApp(t, app.Options{DataDir: dir})
 	start(t, b)
 }

@@ -26,7 +26,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// recordsIn reads a stream of the audit from its beginning.
+// readAuditRecords returns all records of an audit stream.
 func readAuditRecords(t *testing.T, nc *nats.Conn, name string) (records []audit.Record) {
 	t.Helper()
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -51,9 +51,9 @@ func readAuditRecords(t *testing.T, nc *nats.Conn, name string) (records []audit
 	return records
 }
 
-// One /64 is refused as fast as it can, from an address and an origin of its own each
-// time, while administrators change access, end a session and take access away: each
-// of their acts is a record, the refusals are a few, and so are the lines of the log.
+// One /64 network floods the server with rejected requests, each from a new address and origin,
+// while administrators add members, kick a user and revoke access. Every admin action must get
+// its own audit record, while the rejections produce only a few records and log lines.
 func TestOriginRejectionFloodDoesNotDropAdminAuditRecords(t *testing.T) {
 	t.Parallel()
 	dir, log := t.TempDir(), &logtest.Log{}
@@ -122,10 +122,10 @@ func TestOriginRejectionFloodDoesNotDropAdminAuditRecords(t *testing.T) {
 		want = append(want, fmt.Sprintf("member_added user%d", i))
 	}
 	want = append(want, "kicked user0", "sessions_ended user0", "member_removed user1", "revoked user1")
-	slices.Sort(actions) // what follows from an act may be quicker than its own record
+	slices.Sort(actions) // an action's effect may be recorded before the action
 	slices.Sort(want)
 	if got, want := strings.Join(actions, "\n"), strings.Join(want, "\n"); got != want {
-		t.Errorf("the acts are\n%s\nwant\n%s", got, want)
+		t.Errorf("got actions\n%s\nwant\n%s", got, want)
 	}
 
 	counted, records := 0, readAuditRecords(t, reader, engine.StreamAudit)
@@ -136,7 +136,7 @@ func TestOriginRejectionFloodDoesNotDropAdminAuditRecords(t *testing.T) {
 		}
 	}
 	if counted != refusals || len(records) > 20 {
-		t.Errorf("%d records tell of %d refusals, there were %d", len(records), counted, refusals)
+		t.Errorf("got %d records counting %d rejections, want %d rejections", len(records), counted, refusals)
 	}
 
 	text := log.String()

@@ -9,7 +9,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// resumeRestore puts back what a restore was replacing when the process before ended.
+// resumeRestore puts back the data that a restore was replacing when the previous process
+// exited.
 func (a *App) resumeRestore(ctx context.Context) error {
 	resumed, err := backup.Resume(ctx, a.restoreDir(), a.engine.Connect, loglimit.Always(a.log))
 	if resumed {
@@ -20,7 +21,7 @@ func (a *App) resumeRestore(ctx context.Context) error {
 
 func (a *App) restoreDir() string { return filepath.Join(a.opts.DataDir, "restore") }
 
-// startBackup lets operators take backups and restore them.
+// startBackup starts the backup and restore service.
 func (a *App) startBackup(ctx context.Context) error {
 	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.onRestored, Sync: a.durable.Sync}
 	var err error
@@ -33,7 +34,7 @@ func (a *App) startBackup(ctx context.Context) error {
 	service, err := backup.New(deps, backup.Options{
 		Dir:     a.restoreDir(),
 		Version: serviceVersion(),
-		Logger:  loglimit.Always(a.log), // only operators reach it
+		Logger:  loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})
 	if err != nil {
 		return err
@@ -41,8 +42,8 @@ func (a *App) startBackup(ctx context.Context) error {
 	return a.steps.start(ctx, service, "stop the backup service")
 }
 
-// restored has the parts of this node look at the streams again; those of others do so
-// within a second.
+// onRestored makes this node's components reload their state from the streams. Other nodes do
+// so within a second.
 func (a *App) onRestored(ctx context.Context) {
 	a.fanout.CheckEpoch()
 	a.runs.Reload()

@@ -6,7 +6,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// newBearer returns the authenticator of keys' tokens, for a keyring that has not started.
+// newBearer returns the authenticator for the bearer tokens of keys. Call it before the keyring
+// starts.
 func (a *App) newBearer() *bearer.Authenticator {
 	opts := bearer.Options{
 		Keys:     a.keys,

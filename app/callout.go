@@ -48,7 +48,7 @@ func (a *App) startCallout(ctx context.Context) error {
 	return a.steps.start(ctx, a.callout, "drain the callout")
 }
 
-// startWitness has the verdicts of somebody else's callout heard.
+// startCalloutObserver starts observing the decisions of an external auth callout.
 func (a *App) startCalloutObserver(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentCallout)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// startMarks reads back how far the browsers of an earlier process were. The last
-// marks are written when the browsers have been closed.
+// startCheckpoints loads the client positions saved by the previous process. The final
+// checkpoints are written after the clients have been disconnected.
 func (a *App) startCheckpoints(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentCheckpoints)
 	if err != nil {
@@ -30,8 +30,9 @@ func (a *App) startCheckpoints(ctx context.Context) error {
 	return nil
 }
 
-// expectBack opens what the browsers of an earlier process were subscribed to: they come
-// back all at once. Without it they are served as well, each from the stream.
+// restoreSubscriptions opens the topics that the previous process's clients subscribed to,
+// because they all reconnect at once. If it fails, each client is served from the stream
+// instead.
 func (a *App) restoreSubscriptions(ctx context.Context) {
 	if err := a.fanout.Restore(ctx, a.checkpoints.Places()); err != nil {
 		a.log.Warn("failed to restore subscriptions from checkpoints; they will be opened when clients reconnect", "error", err)

@@ -12,17 +12,17 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/descriptors"
 )
 
-// partConns is how many connections the parts may have inside the process, which
-// nats-server counts with those over TCP though they take no descriptor.
+// componentConns is the allowance for the components' in-process connections. They use no file
+// descriptors, but nats-server counts them together with TCP connections.
 const componentConns = 64
 
-// descriptors is how the process shares what it may open.
+// descriptorBudget returns how the process divides its file descriptors.
 func (o Options) descriptorBudget() descriptors.Budget {
 	return descriptors.Allocate(cmp.Or(o.Descriptors, descriptors.Available()))
 }
 
-// shareDescriptors sets how many connections there may be so that the streams have
-// descriptors left whoever comes.
+// applyDescriptorBudget sets the connection limits so that clients cannot use up the file
+// descriptors that the streams need.
 func (o *Options) applyDescriptorBudget() error {
 	b := o.descriptorBudget()
 	if b.Clients < 1 {
@@ -38,8 +38,7 @@ func (o *Options) applyDescriptorBudget() error {
 	return nil
 }
 
-// connections is how many HTTP connections there may be: what is set, as far as it
-// reaches.
+// maxConnections returns the configured HTTP connection limit, capped by the descriptor budget.
 func (o Options) maxConnections(b descriptors.Budget) int {
 	if set := o.Gateway.Limits.Connections.Value; set > 0 {
 		return min(set, b.Clients)
@@ -47,8 +46,8 @@ func (o Options) maxConnections(b descriptors.Budget) int {
 	return b.Clients
 }
 
-// Report tells an operator what follows from the options on this machine, and warns
-// of what is legal but hardly meant. It changes nothing.
+// Report logs the effective limits on this machine and warns about settings that are valid but
+// probably unintended. It has no other effect.
 func (o Options) Report(log *slog.Logger) {
 	b := o.descriptorBudget()
 	log.Info("client connection limit", "limit", o.maxConnections(b),

@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// startConsumers lets operators read the streams, each with a connection in the
-// stream's account.
+// startConsumers starts the services through which operators read the streams. Each uses a
+// connection in its stream's account.
 func (a *App) startConsumers(ctx context.Context) error {
 	for _, s := range []struct {
 		part   natsconf.Component

@@ -16,8 +16,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// demoRun is the conversation with a simulated agent run in it. Its statuses take
-// the way of every service: a TCP connection with the service key.
+// demoRun simulates an agent run in the demo conversation. It publishes like any service, over
+// TCP with the service key.
 type demoRun struct {
 	app   *App
 	nc    *nats.Conn

@@ -19,10 +19,10 @@ import (
 const (
 	wordsPerDelta = 2
 	deltaInterval = 200 * time.Millisecond
-	// approvalWait is long, so that an unattended demo publishes few deltas.
+	// approvalTimeout is long, so that an unattended demo publishes few deltas.
 	approvalTimeout = 2 * time.Minute
 	runPause        = 4 * time.Second
-	// endWait bounds how long ending a run may delay the server's shutdown.
+	// endRunTimeout limits how long ending a run may delay the server's shutdown.
 	endRunTimeout = time.Second
 )
 
@@ -36,8 +36,9 @@ var demoDraft = []struct{ progress, text string }{
 	{"Finishing the draft", "You do not need to do anything.\n\nYour support team"},
 }
 
-// playReplies plays one run after another until ctx ends. Each streams a reply to a customer, reports
-// its progress and asks for approval. A user can cancel it. Errors go to failed.
+// playReplies plays one run after another until ctx ends. Each run streams a reply to a
+// customer, reports its progress and asks for approval. A user can cancel it. Errors are passed
+// to onError.
 func playReplies(ctx context.Context, publisher *broadcaster.Publisher, onError func(error)) {
 	for {
 		if err := playReply(ctx, publisher); err != nil && ctx.Err() == nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 )
 
-// The outside programs in test/compat show that these options take effect.
+// The external programs in test/compat verify that these options take effect.
 func TestInapplicableDeprecatedOptionsAreErrors(t *testing.T) {
 	t.Parallel()
 	o := app.Options{DataDir: t.TempDir()}

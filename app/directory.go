@@ -20,13 +20,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// keeper is a directory of any kind.
+// directoryBackend is implemented by both the built-in and the external directory.
 type directoryBackend interface {
 	admin.Directory
 	authcallout.Directory
 	edge.Directory
 	broadcaster.Directory
-	KnowsCategory(status.ConversationID, status.Category) bool // optional for the broadcaster
+	KnowsCategory(status.ConversationID, status.Category) bool // the broadcaster uses this if present
 	OnChange(func(directory.Change))
 	Start(context.Context) error
 	Stop(context.Context) error
@@ -61,8 +61,9 @@ func (a *App) useDirectory(ctx context.Context, d directoryBackend) error {
 	return d.Start(ctx)
 }
 
-// hearChanges is what takes in a change that a back end posts to this node, for all nodes;
-// nil when the directory hears of changes in another way.
+// directoryWebhook returns the handler for directory changes that a back end posts to this
+// node. The handler forwards them to all nodes. It is nil if the directory learns of changes in
+// another way.
 func (a *App) directoryWebhook() func(http.Header, []byte) error {
 	receive := a.externalDirectory.WebhookHandler()
 	if receive == nil {
@@ -73,8 +74,9 @@ func (a *App) directoryWebhook() func(http.Header, []byte) error {
 	return forwarder.WrapWebhook(receive)
 }
 
-// directoryReady is nil while the directory in the server follows its bucket. One that is
-// elsewhere does not make the server unready: what is open goes on without it.
+// directoryReady returns nil while the built-in directory is in sync with its bucket. An
+// external directory never makes the server unready, because existing subscriptions work
+// without it.
 func (a *App) directoryReady() error {
 	if a.conversations != nil {
 		return a.conversations.Ready()
@@ -90,8 +92,8 @@ func (a *App) explainEvidence() gateway.Evidence {
 	return e
 }
 
-// accessChanged has the gateway look again at what may be otherwise. Before there is one,
-// nobody holds a grant.
+// accessChanged makes the gateway recheck the grants affected by c. No grants exist before the
+// gateway is up.
 func (a *App) accessChanged(c directory.Change) {
 	if a.gatewayUp.Load() {
 		a.gateway.DirectoryChanged(c)

@@ -16,8 +16,8 @@ func (a *App) startEdge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The server answers a read in the read loop of the connection that asks: two
-	// batches of a history are read at a time, and none holds up an answer.
+	// The server handles a stream read in the read loop of the requesting connection. Two extra
+	// connections let two history batches be read at once without delaying replies.
 	reads := make([]*nats.Conn, 2)
 	for i := range reads {
 		if reads[i], err = a.connect(natsconf.ComponentEdge); err != nil {
@@ -26,7 +26,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	}
 	opts := a.opts.Edge
 	opts.Logger, opts.Version = a.log, serviceVersion()
-	// A join shows what the grants say.
+	// A join reply reports the same limits as the grants.
 	opts.Limits = edge.Limits{
 		Categories:                a.opts.Callout.MaxCategories,
 		CategoriesPerConversation: a.opts.Callout.CategoriesPerConversation(),

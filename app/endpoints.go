@@ -67,7 +67,7 @@ func removeEndpoints(dir string) error {
 	return err
 }
 
-// dialableAddr turns a wildcard address into one that can be dialled from here.
+// dialableAddr replaces a wildcard IP address with the loopback address.
 func dialableAddr(addr net.Addr) string {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok || !tcp.IP.IsUnspecified() {
@@ -78,7 +78,7 @@ func dialableAddr(addr net.Addr) string {
 	return local.String()
 }
 
-// advertisedAddr is the address as other machines see it.
+// advertisedAddr returns the address at which other machines can reach addr.
 func advertisedAddr(addr net.Addr) string {
 	host, port, err := net.SplitHostPort(addr.String())
 	if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsUnspecified() {

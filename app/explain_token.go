@@ -23,7 +23,7 @@ func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session
 	if maxLen := cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes); len(token) > maxLen {
 		denial = &session.Denial{Reason: clienterr.ReasonTokenTooLong(maxLen), Final: true}
 	} else {
-		x.User, denial = a.callout.CheckToken(ctx, token) // first, because it may fetch keys
+		x.User, denial = a.callout.CheckToken(ctx, token) // do this first, because it may fetch keys
 		for _, f := range a.verifier.Describe(token, time.Now()) {
 			x.Steps = append(x.Steps, session.Step{Name: f.Name, Found: f.Text, From: "the token and the settings"})
 		}

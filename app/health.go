@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// makeStorage makes the watch over the streams. What asks it before it is started
-// hears that all is well.
+// initStorageWatchdog creates the watchdog for the streams. It reports no faults until it is
+// started.
 func (a *App) initStorageWatchdog() (err error) {
 	opts := a.opts.Storage
 	opts.Logger = a.log
@@ -27,8 +27,8 @@ func (a *App) initStorageWatchdog() (err error) {
 	return err
 }
 
-// storable says whether a stream can store, for the part that writes to it. In a cluster
-// others do while the disk of this server is full.
+// storageCheck returns a function that reports why a stream cannot be written, or nil if it
+// can. In a cluster, other nodes can still store while this node's disk is full.
 func (a *App) storageCheck(stream string) func() error {
 	return func() error {
 		if a.quorum == nil {
@@ -42,12 +42,12 @@ func (a *App) storageCheck(stream string) func() error {
 	}
 }
 
-// storageChanged tells who waits for a stream that has failed, and the audit, which
-// writes when it can.
+// storageChanged notifies the publishers that wait for a failed stream. It also records audit
+// events, which are written once storage recovers.
 func (a *App) storageChanged(c watchdog.Change) {
 	for _, f := range c.Failed {
 		if f.Stream == engine.StreamStatus {
-			// At the last look it did store, but that took a moment.
+			// The stream was writable at the last check; allow for the duration of that check.
 			a.broadcaster.StreamFailed(c.Good.Add(-a.storage.DetectionDelay()))
 		}
 		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: f.Stream, Reason: f.Error()})
@@ -56,8 +56,8 @@ func (a *App) storageChanged(c watchdog.Change) {
 		return
 	}
 	if slices.Contains(c.Anew, engine.StreamStatus) {
-		// Nothing is stored before this has returned: nobody takes a status of the new
-		// stream for one of the old. What was read of its epoch must be too old first.
+		// Nothing is stored until this function returns, so a status of the new stream cannot
+		// be mistaken for one of the old. The cached epoch must expire first.
 		time.Sleep(history.EpochCacheTTL)
 		a.fanout.CheckEpoch()
 	}
@@ -69,8 +69,8 @@ func (a *App) storageChanged(c watchdog.Change) {
 	a.audit.Record(audit.Event{Kind: audit.KindStorage, Reason: "all streams are writable again after " + c.Lasted.String()})
 }
 
-// awaitViews waits for the directory and the keyring, which read their buckets again
-// behind a restart, and write them again when they began anew.
+// awaitAccessCaches waits for the directory and the keyring. They reload their buckets after a
+// server restart, and rewrite them if the buckets were re-created.
 func (a *App) awaitAccessCaches() {
 	for deadline := time.Now().Add(accessCacheTimeout); time.Now().Before(deadline); time.Sleep(accessCachePollInterval) {
 		if a.accessCachesReady() == nil {
@@ -85,14 +85,14 @@ const (
 	accessCachePollInterval = 10 * time.Millisecond
 )
 
-// Dead is closed when only a new process can serve again; Alive says why.
+// Dead returns a channel that is closed when the process must be restarted to serve again.
+// Alive returns the reason.
 func (a *App) Dead() <-chan struct{} { return a.storage.Dead() }
 
-// Alive is nil as long as it makes sense to let the process live: it serves, or is
-// about to bring back by itself what does not.
+// Alive returns nil while the process is serving or can recover without being restarted.
 func (a *App) Alive() error { return a.storage.Alive() }
 
-// Ready is nil when /readyz passes, and otherwise the reason.
+// Ready returns nil if /readyz passes, and the reason otherwise.
 func (a *App) Ready() error { return a.readiness.Err() }
 
 func (a *App) initReadiness() {
@@ -149,8 +149,8 @@ func (a *App) storageStats() metrics.StorageStats {
 	return s
 }
 
-// startStorage comes when every part is there that hears of a change, and ends before
-// the first of them does: nothing is brought back while all ends.
+// startStorage starts the storage watchdog. It must start after the components that it notifies
+// and stop before them, so that no recovery is attempted during shutdown.
 func (a *App) startStorage(ctx context.Context) error {
 	if err := a.storage.Start(ctx); err != nil {
 		return err

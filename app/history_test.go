@@ -21,9 +21,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// valve lets a browser read, or not.
+// readGate pauses and resumes a client's reads.
 type readGate struct {
-	mu sync.Mutex // held while it is shut
+	mu sync.Mutex // held while reads are paused
 }
 
 // Dial implements nats.CustomDialer.
@@ -42,12 +42,12 @@ type gatedConn struct {
 
 func (c gatedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	c.gate.mu.Lock() // what is read does not go on while it is shut
+	c.gate.mu.Lock() // withhold the data while paused
 	defer c.gate.mu.Unlock()
 	return n, err
 }
 
-// metric reads one figure of /metrics.
+// metric returns the value of one series from /metrics.
 func metric(t *testing.T, a *app.App, name string) float64 {
 	t.Helper()
 	_, body := get(t, a.Endpoints().Metrics)
@@ -84,8 +84,8 @@ func connectOperator(t *testing.T, a *app.App, dir string) *nats.Conn {
 	return connectAs(t, a.Endpoints().NATS, key, nats.CustomInboxPrefix(status.InboxOperator))
 }
 
-// All parts together: a browser that stops in the middle of 8 MiB of history leaves
-// the rest of it in the stream, and gets it when it reads on.
+// A client stops reading in the middle of 8 MiB of history. The server must not buffer the
+// rest, and must deliver it when the client resumes reading.
 func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 	dir := t.TempDir()
 	a := newApp(t, app.Options{DataDir: dir, Demo: true})
@@ -95,7 +95,7 @@ func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 	publisher, err := broadcaster.NewPublisher(connectAs(t, a.Endpoints().NATS, service), broadcaster.PublisherOptions{})
 	testkit.Must(t, err)
 	text := strings.Repeat("x", 60<<10)
-	for range 150 { // the demo has no urgent status, and in this category none of a run, which would pass the filter
+	for range 150 { // only these pass the filter: the demo has no urgent or run statuses in this category
 		_, err := publisher.Publish(t.Context(), demo.Conversation, status.Message{Category: "tool", Text: text, Priority: status.PriorityUrgent})
 		testkit.Must(t, err)
 	}
@@ -115,19 +115,19 @@ func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 	testkit.Must(t, client.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
 
 	peak, startedAt := 0.0, time.Now()
-	var stableSince time.Time // when the queue began to stand
+	var stableSince time.Time // when the queue size last changed
 	for last := -1.0; stableSince.IsZero() || time.Since(stableSince) < time.Second; time.Sleep(20 * time.Millisecond) {
 		now := metric(t, a, "statuswire_queued_bytes")
 		if peak = max(peak, now); now == 0 || now != last {
 			stableSince = time.Now()
 		}
-		if last = now; time.Since(startedAt) > 15*time.Second { // the edge waits for 20
+		if last = now; time.Since(startedAt) > 15*time.Second { // the edge times out after 20 s
 			v.mu.Unlock()
-			t.Fatalf("the queue does not stand: %.0f bytes, at most %.0f", now, peak)
+			t.Fatalf("queue size did not stabilize: %.0f bytes, peak %.0f", now, peak)
 		}
 	}
 	if finished := metric(t, a, `statuswire_requests_total{endpoint="history-as",result="answered"}`); peak > 512<<10 || finished != 0 {
-		t.Errorf("%.0f bytes wait in the gateway, %.0f histories are over", peak, finished)
+		t.Errorf("%.0f bytes queued in the gateway, %.0f history requests finished", peak, finished)
 	}
 	v.mu.Unlock()
 
@@ -138,22 +138,22 @@ func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 		select {
 		case m = <-got:
 		case <-time.After(20 * time.Second):
-			t.Fatalf("nothing comes after %d", count)
+			t.Fatalf("timed out after %d statuses", count)
 		}
 		if len(m.Data) == 0 {
 			if m.Header.Get(status.HeaderMore) != "true" || m.Header.Get(status.HeaderCount) != fmt.Sprint(count) {
-				t.Errorf("after %d the end is %v", count, m.Header)
+				t.Errorf("end marker after %d statuses has headers %v", count, m.Header)
 			}
 			break
 		}
 		n, _ := strconv.ParseUint(m.Header.Get(status.HeaderSequence), 10, 64)
 		if n <= seq || !bytes.Contains(m.Data, []byte(text)) {
-			t.Fatalf("status %d comes after %d", n, seq)
+			t.Fatalf("got status %d after %d", n, seq)
 		}
 		seq = n
 		count++
 	}
 	if count < 100 || count > 140 {
-		t.Errorf("%d statuses of 60 KiB came, 8 MiB are due", count)
+		t.Errorf("got %d statuses of 60 KiB, want about 8 MiB", count)
 	}
 }

@@ -20,23 +20,23 @@ import (
 	"github.com/statuswire/statuswire/web"
 )
 
-// Bounds of an HTTP request, beside headTimeout: a browser that sends it slower or
-// larger has its connection closed. A socket has the gateway's bounds instead.
+// Limits on HTTP requests, in addition to headerTimeout. A slower or larger request closes the
+// connection. WebSockets use the gateway's limits instead.
 const (
-	baseHeaderBytes = 16 << 10         // beside a token, which may be in a cookie or a header
-	bodyTimeout     = 5 * time.Second  // beyond the head's; what is taken has some 4 KiB
-	writeTimeout    = 30 * time.Second // to write the answer
+	baseHeaderBytes = 16 << 10        // excluding the token in a cookie or header
+	bodyTimeout     = 5 * time.Second // added to headerTimeout; bodies are about 4 KiB
+	writeTimeout    = 30 * time.Second
 	idleTimeout     = 60 * time.Second
 )
 
-// headTimeout is how long a request may take to its whole head: as long as a
-// socket to its CONNECT.
+// headerTimeout returns the time allowed for reading a request's headers. It equals a
+// WebSocket's CONNECT timeout.
 func (a *App) headerTimeout() time.Duration {
 	return cmp.Or(a.opts.Gateway.ConnectTimeout, gateway.DefaultOptions().ConnectTimeout)
 }
 
-// startHTTP serves all that there is, on the address that startEarly has opened. Upgrades
-// go to the gateway, at / and /ws, and all below /v1/.
+// startHTTP serves all routes on the listener that startStartupServer opened. The gateway
+// handles upgrades at / and /ws, and the paths below /v1/.
 func (a *App) startHTTP(ctx context.Context) error {
 	publish, err := a.newPublishAPI()
 	if err != nil {
@@ -57,8 +57,8 @@ func (a *App) startHTTP(ctx context.Context) error {
 	return nil
 }
 
-// serveHTTP serves on the listener until stop has returned, which closes it: behind a proxy
-// with Options.ProxyProtocol, and with TLS if there is a certificate.
+// serveHTTP serves routes on l until stop is called, which closes l. It expects PROXY headers
+// if Options.ProxyProtocol is set, and uses TLS if there is a certificate.
 func (a *App) serveHTTP(l net.Listener, connections *httpconn.Counter, routes http.Handler) (stop func(context.Context) error) {
 	if a.opts.ProxyProtocol {
 		l = httpconn.BehindProxy(l, a.headerTimeout(), a.isTrustedProxy)
@@ -80,7 +80,7 @@ func (a *App) httpServer(handler http.Handler, maxHeaderBytes int) *http.Server 
 	}
 }
 
-// trusts is true for a proxy that is believed whom it speaks for.
+// isTrustedProxy reports whether from is a proxy that is trusted to supply client addresses.
 func (a *App) isTrustedProxy(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }

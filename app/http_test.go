@@ -21,9 +21,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// TestAStreamOutlivesTheBoundsOfItsRequest is about a stream of events behind a
-// proxy that tells the address in a PROXY header: it counts for that address, and
-// the time that an HTTP request may take does not end it.
+// An SSE stream is opened through a proxy that sends a PROXY header. The stream must count
+// toward the client's address, and HTTP request timeouts must not end it.
 func TestSSEStreamOutlivesRequestTimeouts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -45,7 +44,7 @@ func TestSSEStreamOutlivesRequestTimeouts(t *testing.T) {
 		t.Fatal(resp.Status)
 	}
 	if got := readResponse(t, sendRaw(t, a, request)); !strings.HasPrefix(got, "429 ") || !strings.Contains(got, "this address has 1 connections") {
-		t.Errorf("a second one gets %q", got)
+		t.Errorf("second stream: got %q", got)
 	}
 	time.Sleep(headTimeout + 5500*time.Millisecond) // more than the server's ReadTimeout
 

@@ -14,7 +14,7 @@ import (
 
 const (
 	kindKeyRevoked = "key-revoked"
-	// enforceTimeout is longer than a silent node takes to count as cut off.
+	// enforceTimeout is longer than the time after which a silent node counts as partitioned.
 	enforceTimeout = 6 * time.Second
 )
 
@@ -22,7 +22,7 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 	return keyguard.New(keyguard.Deps{
 		Ring: a.keyring, Bearer: a.bearer,
 		Disconnect: func() {
-			if a.calloutUp.Load() { // before it, or with an external callout, no named key has logged in
+			if a.calloutUp.Load() { // otherwise no named key can have logged in
 				a.callout.KeysChanged()
 			}
 		},
@@ -36,7 +36,7 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 	})
 }
 
-// startKeyGuard needs a started keyring.
+// startKeyGuard starts the key guard. The keyring must be running.
 func (a *App) startKeyGuard() {
 	peers.Handle(a.peers, kindKeyRevoked, func(ctx context.Context, name keyring.Name) (struct{}, error) {
 		return struct{}{}, a.keyGuard.Apply(ctx, name)

@@ -33,7 +33,7 @@ func (a *App) startKeyring(ctx context.Context) error {
 	return a.bearer.Start(ctx)
 }
 
-// namedKeys is what the callout needs to decide about them.
+// namedKeys returns the callout's dependencies for authorizing named keys.
 func (a *App) namedKeys() *authcallout.NamedKeys {
 	named := &authcallout.NamedKeys{Keyring: a.keyGuard, Connections: a.engine, Patterns: map[string]authcallout.Pattern{}}
 	for _, name := range keyring.Patterns() {
@@ -49,17 +49,17 @@ func (a *App) namedKeys() *authcallout.NamedKeys {
 
 var errExternalKeys = errors.New("callout { external: true } is set, so your authorization service handles every key that is not in nats.conf")
 
-// keyAvailable is an error when nats.conf does not say what such a key may do, or nobody
-// would ask us.
+// checkKeyUsable returns an error if nats.conf has no permissions for this kind of key, or if
+// an external callout would handle its login.
 func (a *App) checkKeyUsable(k keyring.Key) error {
-	if a.opts.ExternalCallout && k.TokenHash == "" { // bearer tokens do not pass the callout
+	if a.opts.ExternalCallout && k.TokenHash == "" { // bearer tokens bypass the callout
 		return errExternalKeys
 	}
 	_, _, err := a.engine.Pattern(k.Pattern())
 	return err
 }
 
-// builtInKeys are those of DIR/keys that people and services connect with.
+// builtInKeys returns the keys in DIR/keys that operators and services connect with.
 func (a *App) builtInKeys() ([]admin.BuiltInKey, error) {
 	var list []admin.BuiltInKey
 	for _, k := range []struct {

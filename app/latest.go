@@ -29,14 +29,14 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 	a.steps.add("stop the latest feeds", a.latest.Stop)
 }
 
-// recentFirst is the built-in directory as a latest.Directory.
+// builtInLister adapts the built-in directory to latest.Directory.
 type builtInLister struct{ *kv.Directory }
 
 func (d builtInLister) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
 	return d.RecentOfUser(u, limit), nil
 }
 
-// externalLister is an external directory as a latest.Directory.
+// externalLister adapts an external directory to latest.Directory.
 type externalLister struct {
 	*external.Directory
 	kind external.Kind
@@ -52,7 +52,7 @@ func (d externalLister) OfUser(ctx context.Context, u status.UserID, limit int) 
 	case external.HTTP:
 		missing = "the backend at directory.url must answer requests for the conversations of a user"
 	case external.NATS:
-		// A service that is restarting has no responders either.
+		// A restarting service also causes "no responders", so check that it is up.
 		if err := d.Check(ctx); err != nil {
 			return nil, err
 		}

@@ -24,7 +24,7 @@ func engineOnFreePort() engine.Options { return engine.Options{Listen: "127.0.0.
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
-// call opens a connection, writes all and returns it.
+// sendRaw opens a connection, writes text and returns the connection.
 func sendRaw(t *testing.T, a *app.App, text string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(a.Endpoints().HTTP, "http://"))
@@ -41,7 +41,7 @@ func sendRaw(t *testing.T, a *app.App, text string) net.Conn {
 	return conn
 }
 
-// answered is the status line and the body of the answer; "closed" when there is none.
+// readResponse returns the status code and body of the response, or "closed" if there is none.
 func readResponse(t *testing.T, conn net.Conn) string {
 	t.Helper()
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -74,7 +74,7 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 		start(t, a)
 		return a
 	}
-	// Who answers must have time to, on a busy machine too.
+	// Cases that expect a response need a long timeout on a busy machine.
 	a, shortTimeout := startWithTimeout(time.Minute), startWithTimeout(100*time.Millisecond)
 	tests := []struct {
 		name, text, want string
@@ -82,11 +82,11 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 	}{
 		{"version 1", "PROXY TCP4 192.0.2.1 127.0.0.1 5 6\r\n" + healthRequest, "200 ok", a},
 		{"version 1, IPv6", "PROXY TCP6 2001:db8::1 ::1 5 6\r\n" + healthRequest, "200 ok", a},
-		{"version 2", headerV2([4]byte{192, 0, 2, 2}) + healthRequest, "200 ok", a}, // of another address: the first may count a moment longer
+		{"version 2", headerV2([4]byte{192, 0, 2, 2}) + healthRequest, "200 ok", a}, // a new address: the first may still be counted
 		{"version 2, the proxy's own connection", localV2 + healthRequest, "200 ok", a},
 		{"no header", healthRequest, "closed", a},
 		{"half a header", "PROXY TCP4 192.0.2.1", "closed", shortTimeout},
-		{"a header that is wrong", "PROXY TCP4 nobody nowhere 5 6\r\n" + healthRequest, "closed", a},
+		{"malformed header", "PROXY TCP4 nobody nowhere 5 6\r\n" + healthRequest, "closed", a},
 		{"nothing", "", "closed", shortTimeout},
 	}
 	for _, tt := range tests {
@@ -97,7 +97,7 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 			}
 		})
 	}
-	t.Run("limits see the address that the header tells", func(t *testing.T) {
+	t.Run("limits use the address in the header", func(t *testing.T) {
 		for _, tt := range []struct {
 			from [4]byte
 			want string
@@ -127,7 +127,7 @@ func TestProxyHeaderFromUntrustedPeerIsRejected(t *testing.T) {
 		t.Errorf("without a header: %q", got)
 	}
 	if _, err := app.New(app.Options{DataDir: t.TempDir(), ProxyProtocol: true}); err == nil || !strings.Contains(err.Error(), "TrustedProxies") {
-		t.Errorf("nobody is trusted: %v", err)
+		t.Errorf("without trusted proxies: %v", err)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestPerAddressLimitCountsAllConnectionKinds(t *testing.T) {
 		t.Fatal(got)
 	}
 	var third net.Conn
-	testkit.Eventually(t, "the idle one gives way to a third socket", func() bool { // the server has to notice first that it is idle
+	testkit.Eventually(t, "the idle connection is evicted for a third socket", func() bool { // the server must first notice that it is idle
 		third = sendRaw(t, a, upgrade)
 		return readResponse(t, third) == "101"
 	})
@@ -200,11 +200,11 @@ func TestPerAddressLimitCountsAllConnectionKinds(t *testing.T) {
 		t.Errorf("a stream: %q", got)
 	}
 	if got := readResponse(t, sendRaw(t, a, healthRequest)); got != "200 ok" {
-		t.Errorf("a health check beside them: %q", got)
+		t.Errorf("health check at the limit: %q", got)
 	}
 	_ = third.Close()
-	testkit.Eventually(t, "what is closed does not count any more", func() bool { return readResponse(t, sendRaw(t, a, upgrade)) == "101" })
-	testkit.Eventually(t, "the metrics count three", func() bool { // what was refused ends a moment later
+	testkit.Eventually(t, "a closed connection frees its slot", func() bool { return readResponse(t, sendRaw(t, a, upgrade)) == "101" })
+	testkit.Eventually(t, "the metrics report three connections", func() bool { // rejected connections close slightly later
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 3\n")
 	})
@@ -213,7 +213,7 @@ func TestPerAddressLimitCountsAllConnectionKinds(t *testing.T) {
 func TestDescriptorLimitCapsTotalConnections(t *testing.T) {
 	t.Parallel()
 	log := &logtest.Log{}
-	// 110 leave 6 for browsers.
+	// 110 descriptors leave 6 for clients.
 	a := newApp(t, app.Options{Descriptors: 110, Logger: slog.New(slog.NewTextHandler(log, nil)), Gateway: gateway.Options{ConnectTimeout: time.Minute,
 		Limits: limit.Options{Connections: limit.Rule{Value: 10}}}})
 	start(t, a)
@@ -232,7 +232,7 @@ func TestDescriptorLimitCapsTotalConnections(t *testing.T) {
 		t.Errorf("a stream: %v, %v", resp, err)
 	}
 	if got := readResponse(t, sendRaw(t, a, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")); got != "200 ready" {
-		t.Errorf("a health check beside them: %q", got)
+		t.Errorf("health check at the limit: %q", got)
 	}
 	for _, want := range []string{
 		`msg="client connection limit" limit=6 descriptors=110 reserved=104`,

@@ -23,8 +23,8 @@ func localOnly(next http.Handler) http.Handler {
 	})
 }
 
-// namesThisMachine is true for a Host, with a port or without, that is a loopback
-// address or one of the names that are always this machine (RFC 6761, section 6.3).
+// isLocalHost reports whether a Host header, with or without a port, is a loopback address or a
+// localhost name (RFC 6761, section 6.3).
 func isLocalHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

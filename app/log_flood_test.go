@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// whole sends the text and waits until the server has closed the connection.
+// sendAndWaitForClose sends text and waits until the server closes the connection.
 func sendAndWaitForClose(t *testing.T, addr, text string) {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
@@ -21,19 +21,19 @@ func sendAndWaitForClose(t *testing.T, addr, text string) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_, _ = io.WriteString(conn, text) // the server may not want all of it
+	_, _ = io.WriteString(conn, text) // the server may close before reading it all
 	_, _ = io.ReadAll(conn)
 }
 
-// Whoever reaches a listener, without any login, writes little: every line is cut,
-// and of lines that are alike there are few.
+// An unauthenticated client must cause little log output: long lines are truncated and similar
+// lines are rate-limited.
 func TestUnauthenticatedClientCannotFloodLog(t *testing.T) {
 	t.Parallel()
 	log := &logtest.Log{}
 	a := newApp(t, app.Options{
 		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Gateway: gateway.Options{
-			TrustedProxies: loopback, // so that the stranger is many
+			TrustedProxies: loopback, // lets the client claim many addresses
 		},
 	})
 	start(t, a)

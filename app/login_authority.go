@@ -8,9 +8,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// verdicts is where the grants of browsers come from, and who looks at a token before
-// that: our own callout, in the process; or the server, which asks somebody else's. Of
-// that one nobody knows what it makes of a token.
+// loginAuthority returns the source of client grants and the token pre-validator. Both are the
+// built-in callout by default. With an external callout, grants come through nats-server and
+// there is no pre-validator, because that service's token rules are unknown.
 func (a *App) loginAuthority() (access.Authorizer, access.TokenScreener) {
 	if a.opts.ExternalCallout {
 		return a.calloutConns, nil
@@ -23,7 +23,7 @@ func errExternalPreview() error {
 		"query a connected user who has access to the conversation, or query that service")
 }
 
-// preview is what a user would be granted now.
+// grantPreviewer returns a function that computes the grant a user would currently receive.
 func (a *App) grantPreviewer() func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {
 	if a.opts.ExternalCallout {
 		return func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error) {

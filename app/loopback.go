@@ -2,8 +2,8 @@ package app
 
 import "net"
 
-// IsLoopback is true when only this machine can reach the address; "" is the
-// default one, DefaultHTTP.
+// IsLoopback reports whether addr is reachable only from this machine. An empty addr means
+// DefaultHTTP.
 func IsLoopback(addr string) bool {
 	if addr == "" {
 		addr = DefaultHTTP

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 
-// asHost asks under another name than the one that is called.
+// getWithHost fetches url with the given Host header.
 func getWithHost(t *testing.T, url, host string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
@@ -34,8 +34,8 @@ func getWithHost(t *testing.T, url, host string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// A page of evil.example, whose name points to this machine by now, asks under that
-// name: it must get no token of the demo.
+// A page from evil.example whose name has been rebound to this machine must not get the demo's
+// tokens.
 func TestDemoTokensRequireLocalHostHeader(t *testing.T) {
 	t.Parallel()
 	a := newApp(t, app.Options{Demo: true})
@@ -63,7 +63,7 @@ func TestPublicHTTPWithoutProxyWarns(t *testing.T) {
 		{"loopback by name", app.Options{HTTP: "localhost:8080"}, false},
 		{"the default", app.Options{}, false},
 		{"every address", app.Options{HTTP: "0.0.0.0:8080"}, true},
-		{"every address, in short", app.Options{HTTP: ":8080"}, true},
+		{"every address, port only", app.Options{HTTP: ":8080"}, true},
 		{"behind a proxy", app.Options{HTTP: ":8080", Gateway: gateway.Options{TrustedProxies: loopback}}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

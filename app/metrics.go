@@ -11,18 +11,18 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
-// What Options.Metrics may be beside an address.
+// Special values of Options.Metrics.
 const (
 	MetricsOnHTTP = "http"
 	MetricsNone   = "none"
 )
 
-// maxMetricsConns is how many connections those who ask for metrics may have, of the
-// descriptors that are the server's own.
+// maxMetricsConns limits the connections to the metrics listener, which use descriptors
+// reserved for the server.
 const maxMetricsConns = 16
 
-// startMetrics opens the listener of /metrics: what it tells is for who operates the
-// server, and each answer costs more than a page's.
+// startMetrics opens the /metrics listener. It is separate because metrics are meant for
+// operators and cost more to serve than a page.
 func (a *App) startMetrics(context.Context) error {
 	if a.opts.Metrics == MetricsOnHTTP || a.opts.Metrics == MetricsNone {
 		return nil
@@ -47,8 +47,8 @@ func (a *App) startMetrics(context.Context) error {
 	return nil
 }
 
-// listenPrivate opens the address of a setting. If that is the default and it is taken, a free
-// port is used and moved is called. Any other address must be available.
+// listenPrivate listens on the address of a setting. If that is the default address and it is
+// in use, it picks a free port and calls onFallback. Any other address must be available.
 func (a *App) listenPrivate(setting, addr, defaultAddr string, onFallback func(addr string, cause error)) (net.Listener, error) {
 	if addr != defaultAddr {
 		l, err := net.Listen("tcp", addr)
@@ -72,7 +72,7 @@ func (a *App) listenPrivate(setting, addr, defaultAddr string, onFallback func(a
 	return nil, err
 }
 
-// metricsOnHTTP answers /metrics at the HTTP address.
+// metricsOnHTTP returns the handler for /metrics on the main HTTP listener.
 func (a *App) metricsOnHTTP() http.Handler {
 	if a.opts.Metrics == MetricsOnHTTP {
 		return a.metrics.Handler()

@@ -28,11 +28,11 @@ func TestMetricsUseSeparateListener(t *testing.T) {
 		t.Errorf("%s: %s %q", e.Metrics, resp.Status, body)
 	}
 	if resp, body := get(t, e.HTTP+"/metrics"); resp.StatusCode != 404 || strings.Contains(body, "statuswire_") {
-		t.Errorf("at the HTTP address, which the public reaches: %s %q", resp.Status, body)
+		t.Errorf("/metrics on the public listener: %s %q", resp.Status, body)
 	}
 	for _, path := range []string{"/", "/healthz", "/ws", "/v1/conversations/c1/events"} {
 		if resp, _ := get(t, strings.TrimSuffix(e.Metrics, "/metrics")+path); resp.StatusCode != 404 {
-			t.Errorf("%s beside the metrics: %s", path, resp.Status)
+			t.Errorf("%s on the metrics listener: %s", path, resp.Status)
 		}
 	}
 	text, err := os.ReadFile(filepath.Join(dir, app.EndpointsFile))
@@ -44,7 +44,7 @@ func TestMetricsUseSeparateListener(t *testing.T) {
 		t.Errorf("endpoints.json is %s (%v)", text, err)
 	}
 	if code, body := getWithHost(t, e.Metrics, "evil.example:9464"); code != 403 || strings.Contains(body, "statuswire_") {
-		t.Errorf("under a stranger's name: %d %q", code, body)
+		t.Errorf("with a foreign Host header: %d %q", code, body)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestMetricsAddressSetting(t *testing.T) {
 	a := newApp(t, app.Options{Metrics: app.MetricsOnHTTP})
 	start(t, a)
 	if e := a.Endpoints(); e.Metrics != e.HTTP+"/metrics" {
-		t.Errorf("http: the endpoints say %+v", e)
+		t.Errorf("http: got endpoints %+v", e)
 	} else if _, body := get(t, e.Metrics); !strings.Contains(body, sampleMetric) {
 		t.Errorf("http: %q", body)
 	}
@@ -72,12 +72,12 @@ func TestMetricsAddressSetting(t *testing.T) {
 
 	a = newApp(t, app.Options{Metrics: taken.Addr().String()})
 	if err := a.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "setting metrics") || !strings.Contains(err.Error(), "address already in use") {
-		t.Errorf("an address that is taken: %v", err)
+		t.Errorf("address in use: %v", err)
 	}
 }
 
-// Two servers on one machine, both with what is built in: the second one says where
-// its metrics are.
+// Two servers run on one machine with default settings. The second must log the metrics address
+// it falls back to.
 func TestDefaultMetricsAddressFallsBackToFreePort(t *testing.T) {
 	t.Parallel()
 	serve := func() (*app.App, *logtest.Log) {
@@ -89,12 +89,12 @@ func TestDefaultMetricsAddressFallsBackToFreePort(t *testing.T) {
 	a, log := serve()
 	if strings.Contains(a.Endpoints().Metrics, app.DefaultMetrics) {
 		a, log = serve()
-	} // else another process had the address, and this one was the second
+	} // otherwise another process already had the address
 	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, sampleMetric) {
 		t.Errorf("%s: %q", a.Endpoints().Metrics, body)
 	}
 	if !strings.Contains(log.String(), "default metrics address is unavailable") {
-		t.Errorf("the log does not say so:\n%s", log)
+		t.Errorf("the log has no warning:\n%s", log)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestMetricsListenerLimitsConnections(t *testing.T) {
 	start(t, a)
 	addr := strings.TrimSuffix(strings.TrimPrefix(a.Endpoints().Metrics, "http://"), "/metrics")
 	var silent []net.Conn
-	for range 40 { // 16, and one that is told
+	for range 40 { // the limit is 16, plus one spare
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -112,7 +112,7 @@ func TestMetricsListenerLimitsConnections(t *testing.T) {
 		defer func() { _ = conn.Close() }()
 		silent = append(silent, conn)
 	}
-	for i, conn := range silent[17:] { // nobody says a word to the others
+	for i, conn := range silent[17:] { // these are closed without a response
 		if err := conn.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
 			t.Fatal(err)
 		}

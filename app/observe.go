@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// startAudit makes the recorder. It stops behind all that have something to record.
+// startAudit starts the audit recorder. It stops after all components that record events.
 func (a *App) startAudit(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentAudit)
 	if err != nil {
@@ -33,7 +33,7 @@ func (a *App) startAudit(ctx context.Context) error {
 }
 
 func (a *App) startPresence(ctx context.Context) error {
-	nc, err := a.connect(natsconf.ComponentPresence, nats.NoEcho()) // it need not hear itself
+	nc, err := a.connect(natsconf.ComponentPresence, nats.NoEcho()) // ignore this node's own messages
 	if err != nil {
 		return err
 	}
@@ -45,8 +45,8 @@ func (a *App) startPresence(ctx context.Context) error {
 	return a.steps.start(ctx, a.presence, "stop presence tracking")
 }
 
-// makeMetrics makes the registry; what it asks for exists by the time that
-// somebody asks it, because the HTTP listener comes last.
+// newMetrics creates the metrics registry. Its sources exist by the first scrape, because the
+// listeners start last.
 func (a *App) newMetrics() *metrics.Metrics {
 	return metrics.New(metrics.Options{
 		Logger: a.log,
@@ -70,11 +70,12 @@ func (a *App) newMetrics() *metrics.Metrics {
 	})
 }
 
-// serviceVersion is the version of this build as a micro service names it, without the
-// v of Go's versions; "" for a build that has none.
+// serviceVersion returns the build's version in the form that NATS micro services use, without
+// the leading "v". It is empty if the build has no version.
 func serviceVersion() string { return buildinfo.Read().Semantic() }
 
-// calloutStats are those of the callout, or of who watches somebody else's.
+// calloutStats returns the statistics of the callout, or of the observer of an external
+// callout.
 func (a *App) calloutStats() authcallout.Stats {
 	if a.opts.ExternalCallout {
 		return a.calloutObserver.Stats()
@@ -82,7 +83,7 @@ func (a *App) calloutStats() authcallout.Stats {
 	return a.callout.Stats()
 }
 
-// interest is what the server has for one connection.
+// serverSubscriptions returns the subscriptions that nats-server holds for a connection.
 func (a *App) serverSubscriptions(clientID uint64) ([]fanout.Interest, error) {
 	subs, err := a.engine.SubscriptionsOf(clientID)
 	all := make([]fanout.Interest, len(subs))
@@ -97,8 +98,8 @@ func (a *App) directoryStats() (metrics.DirectoryStats, bool) {
 	return metrics.DirectoryStats(s), isExternal
 }
 
-// onVerdict observes the callout. What the gateway asked for it writes to the
-// audit itself; a login that came to the server by another door only shows here.
+// onDecision records a callout decision. The gateway audits its own logins, so only denials of
+// logins that bypassed the gateway are audited here.
 func (a *App) onDecision(v authcallout.Verdict) {
 	a.metrics.CalloutTook(v.Duration)
 	if v.Denial == nil || v.Cause != authcallout.CauseNoLink && v.Cause != authcallout.CauseKey {
@@ -107,7 +108,7 @@ func (a *App) onDecision(v authcallout.Verdict) {
 	a.audit.Record(audit.Event{Kind: audit.KindDenied, Address: v.Address, User: v.User, Actor: string(v.Named), Reason: v.Denial.Reason})
 }
 
-// onDelivered counts statuses by category; presence is none.
+// onDelivered counts delivered statuses by category. Presence messages are not counted.
 func (a *App) onDelivered(m *fanout.Message, receivers int) {
 	if m.Sequence == 0 {
 		return

@@ -19,23 +19,23 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// Options are the settings of the whole process: its own, and those of each
-// part. The zero value of a field means its default.
+// Options holds the settings of the process and of each component. The zero value of a field
+// selects its default.
 type Options struct {
 	// DataDir holds keys, streams, NATS CLI contexts and endpoints.json.
 	// It is created if missing. Default "data".
 	DataDir string
 
-	// HTTP is the address of page, WebSocket endpoint and health checks.
-	// Default "127.0.0.1:8080"; port 0 picks a free one.
+	// HTTP is the listen address for the page, the WebSocket endpoint and the health checks.
+	// Default "127.0.0.1:8080"; port 0 picks a free port.
 	HTTP string
 
-	// TLS has HTTP be HTTPS. Default: it is not.
+	// TLS enables HTTPS on the HTTP listener. Default: disabled.
 	TLS TLS
 
-	// Metrics is the address of the listener for /metrics; MetricsOnHTTP is the HTTP
-	// address, MetricsNone is nowhere. Default "127.0.0.1:9464", or a free port where
-	// that is taken or HTTP is to be on one.
+	// Metrics is the listen address for /metrics. MetricsOnHTTP uses the HTTP listener, and
+	// MetricsNone disables metrics. Default "127.0.0.1:9464", or a free port if that is in use
+	// or HTTP has port 0.
 	Metrics string
 
 	// AdminHTTP is the address of the listener for the admin API; AdminOnHTTP is the HTTP
@@ -43,37 +43,37 @@ type Options struct {
 	// that is taken or HTTP has port 0.
 	AdminHTTP string
 
-	// AdminTLS makes the admin API's own listener use HTTPS. Default: it does not.
+	// AdminTLS enables HTTPS on the admin API's own listener. Default: disabled.
 	AdminTLS certificate.Files
 
-	// ProxyProtocol has every connection from one of Gateway.TrustedProxies begin
-	// with a PROXY header that says where it comes from. Default: false.
+	// ProxyProtocol requires connections from Gateway.TrustedProxies to start with a PROXY
+	// header that gives the client's address. Default: false.
 	ProxyProtocol bool
 
-	// Descriptors is how many files and sockets the process may have open, which
-	// bounds Gateway.Limits.Connections. Default: what the system says.
+	// Descriptors is the number of files and sockets the process may have open. It caps
+	// Gateway.Limits.Connections. Default: the operating system's limit.
 	Descriptors int
 
-	// Demo adds a demo conversation with a simulated agent run, and the demo
-	// users' tokens for the page. Only on a loopback address.
+	// Demo adds a demo conversation with a simulated agent run, and serves the demo users'
+	// tokens to the page. It requires a loopback HTTP address.
 	Demo bool
 
-	// ExternalCallout has a callout service of somebody else's decide logins, by links
-	// to the server; ours does not answer. nats.conf names it. Default: false.
+	// ExternalCallout disables the built-in auth callout. Logins then go through nats-server to
+	// the callout service named in nats.conf. Default: false.
 	ExternalCallout bool
 
-	// Token says which application tokens are accepted. Without Issuers, or with a sole
-	// one that has no keys, those that are signed with the development secret in DataDir.
+	// Token configures which application tokens are accepted. If there are no Issuers, or a
+	// single one without keys, tokens must be signed with the development secret in DataDir.
 	Token identity.Options
 
-	// Directory says where it is kept who may see which conversation.
+	// Directory configures the source that decides which users may see which conversation.
 	Directory external.Options
 
-	// DrainTimeout bounds each step of Stop. Default 10 s.
+	// DrainTimeout is the timeout for each step of Stop. Default 10 s.
 	DrainTimeout time.Duration
 
-	// The parts. App fills in what they need of one another: the engine's Keys
-	// and StoreDir, every Logger.
+	// Options of the components. App sets the fields that wire them together, such as the
+	// engine's Keys and StoreDir and every Logger.
 	Engine      engine.Options
 	Callout     authcallout.Options
 	Broadcaster broadcaster.Options
@@ -85,6 +85,6 @@ type Options struct {
 	Storage     watchdog.Options
 	Runs        runs.Options
 
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives log output for operators. Default: discard.
 	Logger *slog.Logger
 }

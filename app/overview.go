@@ -31,7 +31,7 @@ func (a *App) observeLatency(m *fanout.Message, receivers int) {
 	}
 }
 
-// readRuns executes an administrator's request, which can only read.
+// readRuns executes an administrator's read-only run request.
 func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
 	return a.doRunRequest(ctx, c, "", request)
 }

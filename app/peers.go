@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// startPeers comes before the parts that ask and tell other nodes. A node alone has no
-// connection for it.
+// startPeers starts node messaging. It must run before the components that use it. A single
+// node needs no connection for it.
 func (a *App) startPeers(ctx context.Context) (err error) {
 	var nc *nats.Conn
 	if a.engine.Clustered() {
@@ -42,15 +42,15 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 	return nil
 }
 
-// shared are digests of the settings that should be the same on all nodes, by their names
-// in statuswire.conf. One that is left out is as its default.
+// sharedSettings returns digests of the settings that should be equal on all nodes, keyed by
+// their names in statuswire.conf. An omitted setting has the digest of its default.
 func (a *App) sharedSettings() map[string]string {
 	o, limits := a.opts, a.opts.Gateway.Limits.WithDefaults()
-	limits.Connections = limit.Rule{} // follows from the machine
+	limits.Connections = limit.Rule{} // depends on the machine
 	var issuers []string
 	for _, is := range o.Token.Issuers {
 		issuers = append(issuers, is.Name, is.Audience, fmt.Sprint(is.Algorithms), is.UserClaim)
-		if len(is.Audiences) > 0 || is.AudienceClaim != "" { // otherwise the digest is that of older versions
+		if len(is.Audiences) > 0 || is.AudienceClaim != "" { // otherwise keep the digest of older versions
 			issuers = append(append(issuers, is.AudienceClaim), is.Audiences...)
 		}
 	}
@@ -65,7 +65,7 @@ func (a *App) sharedSettings() map[string]string {
 	})
 }
 
-// node is this one as the fleet asks it.
+// node exposes this node to cluster administration requests.
 type node struct {
 	*gateway.Gateway
 	app      *App

@@ -8,8 +8,8 @@ import (
 
 func (a *App) checkPowerLoss(ctx context.Context) error { return a.engine.CheckPowerCut(ctx, a.peers) }
 
-// reloadRunsAfterPowerCut tells the owner of the runs about a new epoch. It may be a node that has
-// been running all along.
+// reloadRunsAfterPowerLoss notifies the owner of the runs of a new epoch. The owner may be a
+// node that never went down.
 func (a *App) reloadRunsAfterPowerLoss(context.Context) error {
 	if a.engine.Clustered() && a.engine.ChangedEpoch() {
 		a.runs.Reload()
@@ -17,7 +17,8 @@ func (a *App) reloadRunsAfterPowerLoss(context.Context) error {
 	return nil
 }
 
-// syncPurges keeps a deleted conversation's text from returning, perhaps to a new owner of its id.
+// syncPurges flushes purges to disk, so that a deleted conversation's text cannot reappear,
+// possibly for a new owner of its id.
 func (a *App) syncPurges(ctx context.Context) error {
 	if err := a.durable.Sync(ctx, engine.StreamStatus); err != nil {
 		return err

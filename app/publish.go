@@ -33,8 +33,8 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 	}), nil
 }
 
-// publishPermissions applies what nats.conf allows service keys to publish, which the NATS
-// server enforces only for its own clients.
+// publishPermissions returns a check for the publish permissions that nats.conf gives service
+// keys. nats-server enforces them only for its own clients, not for HTTP requests.
 func (a *App) publishPermissions() func(keyring.Key, status.ConversationID, status.Category) bool {
 	templates := map[string]jwt.Permission{}
 	for _, name := range []string{string(keyring.RoleService), keyring.PatternLimited} {

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// makeQuorum makes the watch over the cluster, if there is one.
+// initQuorumMonitor creates the quorum monitor if this node is part of a cluster.
 func (a *App) initQuorumMonitor() {
 	if a.engine.Clustered() {
 		a.quorum = quorum.New(engine.StreamStatus, quorum.Options{
@@ -23,7 +23,8 @@ func (a *App) initQuorumMonitor() {
 	}
 }
 
-// startQuorum comes after the broadcaster, which hears of a loss.
+// startQuorum starts the quorum monitor. It must run after the broadcaster, which it notifies
+// of a lost quorum.
 func (a *App) startQuorum(context.Context) error {
 	if a.quorum == nil {
 		return nil
@@ -39,7 +40,8 @@ func (a *App) startQuorum(context.Context) error {
 	return nil
 }
 
-// guard has fan-out and edge wait while this server of a cluster may have missed who lost access.
+// startFencing makes the fan-out and the edge pause while this cluster node may have missed
+// access changes.
 func (a *App) startFencing(opts *fanout.Options) {
 	if !a.engine.Clustered() {
 		return
@@ -49,7 +51,7 @@ func (a *App) startFencing(opts *fanout.Options) {
 		views = append(views, a.conversations)
 	}
 	g := fence.Start(fence.Deps{Views: views, Contact: a.peers.Reach, OnFence: a.keyGuard.Doubt, Logger: a.log, RecheckClients: func(since time.Time) {
-		if a.gatewayUp.Load() { // before it, nobody has logged in
+		if a.gatewayUp.Load() { // otherwise no client has logged in yet
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}
 	}})

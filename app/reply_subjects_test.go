@@ -1,4 +1,4 @@
-// A quarter of a million messages are too much for the race detector: `make test` runs this
+// This test sends 250,000 messages, too many for the race detector. `make test` runs this
 // package without it.
 
 //go:build !race
@@ -31,11 +31,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// stored are the streams that nothing but their own parts may change.
+// protectedStreams are the streams that only their owning components may modify.
 var protectedStreams = []string{"STATUS", "AUDIT", "AUDIT_ADMIN", "MARKS", "KV_directory", "KV_keys", "KV_revocations"}
 
-// holder is somebody who has a key: what it may publish is read from nats.conf as it
-// is in force, so that a permission that is added is in the table by itself.
+// keyHolder is a client with a key. Its publish permissions are read from the effective
+// nats.conf, so new permissions are tested automatically.
 type keyHolder struct {
 	name    string
 	key     nkeys.KeyPair
@@ -43,7 +43,7 @@ type keyHolder struct {
 	publish []string
 }
 
-// site is a whole server with something in each stream, and all kinds of keys.
+// serverFixture is a complete server with data in each stream and a key of each kind.
 type serverFixture struct {
 	app      *app.App
 	dir      string
@@ -53,13 +53,14 @@ type serverFixture struct {
 	js       jetstream.JetStream
 	admin    *adminclient.Client
 	holders  []keyHolder
-	token    string // of a browser
+	token    string // a client's login token
 }
 
 func startServerFixture(t *testing.T) *serverFixture {
 	t.Helper()
 	s := &serverFixture{dir: t.TempDir()}
-	// The first mark of a subject is written at once; not again while this runs.
+	// A subject's first checkpoint is written immediately. The long interval prevents further
+	// writes during the test.
 	s.app = newApp(t, app.Options{DataDir: s.dir, Marks: checkpoint.Options{WriteEvery: time.Hour}})
 	start(t, s.app)
 	set, err := keys.Load(s.dir)
@@ -130,7 +131,7 @@ func (s *serverFixture) dial(t *testing.T, key nkeys.KeyPair, inbox string) *nat
 		t.Fatal(err)
 	}
 	nc, err := nats.Connect(s.app.Endpoints().NATS, nats.Nkey(public, key.Sign), nats.CustomInboxPrefix(inbox), nats.Timeout(testkit.WaitLimit),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // violations are what is wanted
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // permission violations are expected
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +139,7 @@ func (s *serverFixture) dial(t *testing.T, key nkeys.KeyPair, inbox string) *nat
 	return nc
 }
 
-// mayPublish asks the server what the connection may.
+// allowedSubjects asks the server which subjects nc may publish to.
 func (s *serverFixture) allowedSubjects(t *testing.T, nc *nats.Conn) []string {
 	t.Helper()
 	m, err := nc.Request("$SYS.REQ.USER.INFO", nil, testkit.WaitLimit)
@@ -158,7 +159,7 @@ func (s *serverFixture) allowedSubjects(t *testing.T, nc *nats.Conn) []string {
 	return info.Data.Permissions.Publish.Allow
 }
 
-// fill puts something into each stream.
+// populate writes data to each stream.
 func (s *serverFixture) populate(t *testing.T, set *keys.Set) {
 	t.Helper()
 	for _, id := range []status.ConversationID{"c1", "c2"} {
@@ -172,7 +173,7 @@ func (s *serverFixture) populate(t *testing.T, set *keys.Set) {
 	}
 	if nc, err := nats.Connect(s.app.Endpoints().WS, nats.Token("no token"), nats.Timeout(testkit.WaitLimit)); err == nil {
 		nc.Close()
-		t.Fatal("a browser without a good token is let in")
+		t.Fatal("client with an invalid token was accepted")
 	}
 	if s.token, err = identity.Issue(set.TokenSecret, "alice", time.Hour, time.Now()); err != nil {
 		t.Fatal(err)
@@ -185,12 +186,13 @@ func (s *serverFixture) populate(t *testing.T, set *keys.Set) {
 	}
 	for _, stream := range []string{"STATUS", "AUDIT", "AUDIT_ADMIN", "KV_directory"} {
 		for s.state(t, stream).State.Msgs == 0 {
-			time.Sleep(10 * time.Millisecond) // it is on its way
+			time.Sleep(10 * time.Millisecond) // the write is asynchronous
 		}
 	}
 }
 
-// mark has one more browser come, and returns when its place is stored: for three minutes.
+// writeCheckpoint connects a new client and waits until its checkpoint is stored. The
+// checkpoint expires after three minutes.
 func (s *serverFixture) writeCheckpoint(t *testing.T) {
 	t.Helper()
 	before := s.state(t, "MARKS").State.LastSeq
@@ -202,11 +204,11 @@ func (s *serverFixture) writeCheckpoint(t *testing.T) {
 	if _, err := client.SubscribeSync("status.c1.engine"); err != nil {
 		t.Fatal(err)
 	}
-	if err := client.Flush(); err != nil { // or what is published goes before it
+	if err := client.Flush(); err != nil { // subscribe before anything is published
 		t.Fatal(err)
 	}
 	for s.state(t, "MARKS").State.LastSeq == before {
-		time.Sleep(10 * time.Millisecond) // it is on its way
+		time.Sleep(10 * time.Millisecond) // the write is asynchronous
 	}
 }
 
@@ -219,25 +221,25 @@ func (s *serverFixture) state(t *testing.T, stream string) *jetstream.StreamInfo
 	return st.CachedInfo()
 }
 
-// picture is all that is stored, byte for byte.
+// snapshot returns a fingerprint of all stored data.
 func (s *serverFixture) snapshot(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	for _, name := range protectedStreams {
 		if name == "KV_keys" || name == "KV_revocations" {
-			continue // operators do not read them
+			continue // operators cannot read these
 		}
 		info := s.state(t, name)
 		config, err := json.Marshal(info.Config)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name == "MARKS" { // of which those before the last one may be too old by now
+		if name == "MARKS" { // all but the last checkpoint may have expired
 			info.State = jetstream.StreamState{FirstSeq: info.State.LastSeq, LastSeq: info.State.LastSeq}
 		}
 		all[name] = fmt.Sprintf("%s; %d messages, %d bytes, %d to %d", config, info.State.Msgs, info.State.Bytes, info.State.FirstSeq, info.State.LastSeq)
 		if name == "KV_directory" {
-			continue // by its keys, below
+			continue // compared by key below
 		}
 		h := sha256.New()
 		for seq := max(1, info.State.FirstSeq); seq <= info.State.LastSeq; seq++ {
@@ -268,12 +270,12 @@ func (s *serverFixture) snapshot(t *testing.T) map[string]string {
 	return all
 }
 
-// caughtUp waits until what was sent before has been taken by everybody who answers,
-// so that nothing is dropped for being too much at once.
+// waitForResponders waits until every service has processed the requests sent so far, so that
+// none is dropped because of overload.
 func (s *serverFixture) waitForResponders(t *testing.T) {
 	t.Helper()
 	for _, subject := range []string{"admin.conversation.list", "edge.c1.join", "$JS.API.STREAM.INFO.STATUS", "$JS.API.CONSUMER.CREATE.STATUS.x", "$JS.API.CONSUMER.CREATE.AUDIT.x"} {
-		for deadline := time.Now().Add(time.Minute); ; { // too many at once: some get no answer
+		for deadline := time.Now().Add(time.Minute); ; { // requests may be dropped under overload
 			if _, err := s.operator.Request(subject, nil, time.Second); err == nil {
 				break
 			} else if time.Now().After(deadline) {
@@ -283,8 +285,8 @@ func (s *serverFixture) waitForResponders(t *testing.T) {
 	}
 }
 
-// settled waits until nothing is under way: JetStream has no request, and every part
-// has answered one that came later than all.
+// waitIdle waits until JetStream has no pending requests and every component has replied to a
+// later request.
 func (s *serverFixture) waitIdle(t *testing.T) {
 	t.Helper()
 	for range 3 {
@@ -305,15 +307,15 @@ func (s *serverFixture) waitIdle(t *testing.T) {
 				break
 			}
 			if time.Now().After(deadline) {
-				t.Fatalf("JetStream does not end: %s", m.Data)
+				t.Fatalf("JetStream still has pending requests: %s", m.Data)
 			}
 		}
 		s.waitForResponders(t)
 	}
 }
 
-// subjects are those that the patterns of an allow list stand for: every literal
-// that somebody answers, and for what nobody has thought of everything.
+// subjects expands the patterns of an allow list to literal subjects: those that have a
+// responder, or all candidates for an unknown pattern.
 func (s *serverFixture) subjects(patterns []string) []string {
 	var all []string
 	for _, p := range patterns {
@@ -334,7 +336,7 @@ func (s *serverFixture) expand(before, rest []string) []string {
 	return all
 }
 
-// tokens are what a token of a pattern can be behind what is before it.
+// tokens returns the values to try for a pattern token that follows the prefix before.
 func (s *serverFixture) tokens(before, token string) []string {
 	if token != "*" && token != ">" {
 		return []string{token}
@@ -346,19 +348,19 @@ func (s *serverFixture) tokens(before, token string) []string {
 	monitors := []string{"CONNZ", "STATSZ", "JSZ", "ACCOUNTZ", "HEALTHZ", "PROFILEZ", "INFO"}
 	switch {
 	case before == "submit":
-		return []string{"statuswire", "nobody"} // the node
+		return []string{"statuswire", "nobody"} // node name
 	case before == "edge", strings.HasPrefix(before, "submit.") && strings.Count(before, ".") == 1:
 		return []string{"c1", "nobody"}
 	case strings.HasPrefix(before, "submit.") && strings.Count(before, ".") == 2:
 		return []string{"engine", "tool", "nonsense"}
-	case strings.HasPrefix(before, "submit."): // how the conversation is spelled, or another
+	case strings.HasPrefix(before, "submit."): // the conversation id in Letters form
 		return []string{status.Letters("c1"), status.Letters("nobody")}
 	case strings.HasPrefix(before, "edge.") && strings.Count(before, ".") == 1:
 		return status.EdgeVerbs()
 	case strings.HasPrefix(before, "edge.") && strings.Count(before, ".") == 2:
-		return []string{"alice", "nobody"} // who asks
+		return []string{"alice", "nobody"} // the requesting user
 	case strings.HasPrefix(before, "edge."):
-		return []string{"statuswire", "nobody"} // the node
+		return []string{"statuswire", "nobody"} // node name
 	case strings.HasPrefix(before, "admin."):
 		return []string{"create", "show", "add", "remove", "list", "delete", "import", "put", "retire", "kick", "end", "begin"}
 	case before == "$SRV":
@@ -386,11 +388,12 @@ func (s *serverFixture) tokens(before, token string) []string {
 	case strings.HasPrefix(before, "$JS.API."):
 		return protectedStreams
 	}
-	// Not thought of: all of it.
+	// Unknown pattern: try every candidate.
 	return slices.Concat(protectedStreams, consumers, monitors, status.EdgeVerbs(), []string{"c1", "nobody", "denied", "admin.kicked", s.serverID})
 }
 
-// dangerous are reply subjects where an answer would be taken for something else.
+// dangerousReplySubjects returns subjects on which a reply would be mistaken for data or a
+// command.
 func (s *serverFixture) dangerousReplySubjects() []string {
 	all := []string{
 		"audit.denied", "audit.admin.kicked", "marks.x", "run.c1.r.state", "runs.status", "runs.request", "$KV.directory.c1", "$KV.directory.mallorys", "$KV.keys.mallory", "$KV.revocations.block.alice", "ingest.c1.engine",
@@ -409,14 +412,14 @@ func (s *serverFixture) dangerousReplySubjects() []string {
 	return all
 }
 
-// payloads are good and bad ones, found and not found; what would be done for a good
-// reason, such as to delete a conversation that is there, is not among them.
+// payloads returns valid and invalid request bodies for subject. It omits bodies that would
+// legitimately change data, such as deleting an existing conversation.
 func payloads(subject, reply string) []string {
 	all := []string{"", "{}", "no JSON"}
 	switch {
 	case strings.HasPrefix(subject, "submit.statuswire.c1.") && strings.HasSuffix(subject, "."+status.Letters("c1")):
-		// Through the import the reply is the server's, whatever is named: a good status
-		// would be stored, and rightly.
+		// The import replaces the reply subject, so a valid status would legitimately be
+		// stored.
 	case strings.HasPrefix(subject, "submit."):
 		all = append(all, `{"text":"hi"}`)
 	case strings.Contains(subject, "CONSUMER.CREATE"):
@@ -425,7 +428,7 @@ func payloads(subject, reply string) []string {
 		if len(tokens) > 6 {
 			config = strings.Replace(config, "%s", `,"filter_subject":">"%s`, 1)
 		}
-		if tokens[5] == "view" { // one that pulls cannot be changed into one that pushes
+		if tokens[5] == "view" { // a pull consumer cannot become a push consumer
 			return append(all, fmt.Sprintf(config, ""))
 		}
 		all = append(all, fmt.Sprintf(config, `,"deliver_subject":"`+reply+`"`), fmt.Sprintf(config, `,"headers_only":true,"deliver_subject":"`+reply+`"`))
@@ -443,7 +446,7 @@ func payloads(subject, reply string) []string {
 	return all
 }
 
-// Every key × every subject that it may publish × every dangerous reply subject.
+// The test tries every combination of key, permitted subject and dangerous reply subject.
 func TestReplySubjectsCannotModifyStreams(t *testing.T) {
 	t.Parallel()
 	s := startServerFixture(t)
@@ -453,8 +456,8 @@ func TestReplySubjectsCannotModifyStreams(t *testing.T) {
 			s.waitIdle(t)
 			before := s.snapshot(t)
 			nc := s.dial(t, h.key, h.inbox)
-			// A consumer that pushes does so only while somebody hears its subject:
-			// by what an operator hears, a record of one stream would come into another.
+			// A push consumer delivers only while its subject has a subscriber. These
+			// subscriptions could let it copy records from one stream into another.
 			for _, subject := range []string{"status.>", "presence.>", "audit.>", "$JS.EVENT.>", "$SYS.ACCOUNT.>", "$SYS.SERVER.>"} {
 				if _, err := nc.Subscribe(subject, func(*nats.Msg) {}); err != nil {
 					t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// startRevocations loads what has been taken back.
+// startRevocations loads the revoked tokens and blocked users.
 func (a *App) startRevocations(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentRevocations)
 	if err != nil {
@@ -23,14 +23,14 @@ func (a *App) startRevocations(ctx context.Context) error {
 		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketRevoked)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(func(user status.UserID) {
-		if a.gatewayUp.Load() { // before it, nobody has logged in
+		if a.gatewayUp.Load() { // otherwise no client has logged in yet
 			a.gateway.Recall(user)
 		}
 	})
 	return a.steps.start(ctx, a.revocations, "stop the revocations")
 }
 
-// blocked is the denial of a user who is blocked.
+// blockedDenial returns the denial for a blocked user, or nil if the user is not blocked.
 func (a *App) blockedDenial(user status.UserID) *session.Denial {
 	e, blocked := a.revocations.Blocked(user)
 	if !blocked {

@@ -41,15 +41,18 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 }
 
 const (
-	// A node that has been silent for nodeLate has missed a heartbeat, and may be partitioned.
+	// A node that has been silent for nodeLateAfter has missed a heartbeat and may be
+	// partitioned.
 	nodeLateAfter = 1500 * time.Millisecond
-	// Workers may still be sent to it until nodeAbandoned: it stays ready for ElectionTime, and
-	// then a load balancer must notice, and requests in progress must time out.
+	// Workers may still be routed to a silent node until nodeAbandonedAfter: the node stays
+	// ready for ElectionTime, then a load balancer must notice, and requests in progress must
+	// time out.
 	nodeAbandonedAfter = readiness.ElectionGracePeriod + 10*time.Second
 )
 
-// disturbed returns a check for times in which a worker's heartbeats may not arrive: the server
-// starts or stops, storage or the directory fails, or a node has just been lost.
+// disruptionCheck returns a function that reports whether workers' heartbeats may be getting
+// lost: the server is starting or stopping, storage or the directory is failing, or a node has
+// just been lost.
 func (a *App) disruptionCheck() func() (bool, time.Time) {
 	storable, nodes := a.storageCheck(engine.StreamStatus), 0
 	var lastCheck time.Time
@@ -68,7 +71,7 @@ func (a *App) disruptionCheck() func() (bool, time.Time) {
 	}
 }
 
-// askRuns executes the request of a user, or of an operator if user is empty.
+// doRunRequest executes a run request from a user, or from an operator if user is empty.
 func (a *App) doRunRequest(ctx context.Context, c status.ConversationID, user status.UserID, body []byte) ([]byte, error) {
 	role := runs.RoleUser
 	if user == "" {

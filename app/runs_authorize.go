@@ -14,7 +14,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxConfirmTime is how long confirming the views may take before the first of them counts as stale.
+// maxConfirmTime is the longest that confirmAccessCaches may take. After that, its first result
+// may be stale, so it is repeated.
 const maxConfirmTime = time.Second
 
 var errAccessUnavailable = status.ErrUnavailable.Withf("access cannot be checked at the moment: retry")
@@ -40,7 +41,8 @@ func (a *App) authorizeRun(ctx context.Context, c status.ConversationID, sender 
 	return a.authorizeService(ctx, c, sender)
 }
 
-// confirmViews brings up to date what this node knows of the conversation and the sender.
+// confirmAccessCaches updates this node's cached access data for the conversation and the
+// sender.
 func (a *App) confirmAccessCaches(ctx context.Context, c status.ConversationID, sender runs.Sender) error {
 	if a.conversations != nil {
 		if err := a.conversations.Confirm(ctx, c); err != nil {
@@ -59,7 +61,7 @@ func (a *App) confirmAccessCaches(ctx context.Context, c status.ConversationID, 
 }
 
 func (a *App) authorizeUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
-	admitted, err := a.hasAccessNow(ctx, c, sender.User) // first, because it may wait
+	admitted, err := a.hasAccessNow(ctx, c, sender.User) // do this first, because it may block
 	if denial := a.blockedDenial(sender.User); denial != nil {
 		return status.ErrUnauthorized.Withf("%s", denial.Reason)
 	}
@@ -82,8 +84,8 @@ func (a *App) hasAccessNow(ctx context.Context, c status.ConversationID, user st
 	return user == owner || slices.Contains(members, user), nil
 }
 
-// authorizeService accepts an external directory's cached answer, as publishing does, so that
-// workers outlast its outages.
+// authorizeService accepts an external directory's cached reply, as publishing does, so that
+// workers survive a directory outage.
 func (a *App) authorizeService(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
 	_, err := a.directory.Categories(ctx, c)
 	switch {

@@ -16,7 +16,7 @@ import (
 // builtInService is the name of the key in DIR/keys/service.*.
 const builtInService = string(keyring.RoleService)
 
-// mayPublish returns runs.Deps.MayPublish.
+// runPublishCheck returns the function for runs.Deps.MayPublish.
 func (a *App) runPublishCheck() func(string, status.ConversationID, status.Category, status.Category) bool {
 	permits := a.publishPermissions()
 	return func(name string, c status.ConversationID, used, other status.Category) bool {
@@ -35,8 +35,9 @@ func (a *App) runPublishCheck() func(string, status.ConversationID, status.Categ
 	}
 }
 
-// readerOf implements runs.Deps.ReaderOf. A client can name any reply subject, but it receives
-// only those in its own inbox. For a request from another account, nats-server names the client.
+// requesterKeyName returns the name of the key that sent a run request. A client can choose any
+// reply subject, but receives only replies in its own inbox, so the inbox identifies it. For a
+// request from another account, nats-server names the client.
 func (a *App) requesterKeyName(m *nats.Msg) string {
 	root, rest, _ := strings.Cut(m.Reply, ".")
 	switch root {

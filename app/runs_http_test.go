@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// runsServer is a server with the conversation c, which alice and bob see.
+// runsServer is a server with a conversation "c" that alice and bob can access.
 type runsServer struct {
 	app                                *app.App
 	operator, service, alice, bob, eve adminCaller

@@ -66,7 +66,7 @@ func TestRunLibrary(t *testing.T) {
 		}
 		return run
 	}
-	// ask returns when the question is open.
+	// ask asks a question and returns once it is open.
 	ask := func(t *testing.T, id string, run *broadcaster.Run) (result func() (status.Answer, error)) {
 		var answer status.Answer
 		failed := make(chan error, 1)
@@ -153,11 +153,11 @@ func TestRunLibrary(t *testing.T) {
 	t.Run("heartbeats outlast the timeout", func(t *testing.T) {
 		ctx, abandon := context.WithCancel(t.Context())
 		defer abandon()
-		// A machine that stalls for a whole timeout rightly ends the run. Without heartbeats,
-		// it would end with every timeout.
+		// A machine that stalls for a whole timeout legitimately ends the run, so retry with
+		// longer timeouts. Without heartbeats, every attempt would time out.
 		for _, timeout := range []time.Duration{time.Second, 5 * time.Second, 25 * time.Second} {
 			alive, silent := fmt.Sprint("alive", timeout), fmt.Sprint("silent", timeout)
-			for _, opts := range []broadcaster.RunOptions{{Timeout: timeout}, {}} { // the second start continues it
+			for _, opts := range []broadcaster.RunOptions{{Timeout: timeout}, {}} { // the second start resumes the run
 				if _, err := publisher.StartRun(ctx, "c", alive, opts); !errors.Is(err, status.ErrRunEnded) {
 					testkit.Must(t, err)
 				}

@@ -77,7 +77,7 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 
 	stop(t, a)
 	boot()
-	send(engine, delta(0), nil) // STATUS has forgotten this id
+	send(engine, delta(0), nil) // STATUS no longer deduplicates this id
 	send(page, `{"op":"end","run":"r","state":"failed"}`, status.ErrNotGranted)
 	send(page, `{"op":"answer","run":"r","question":"q","value":"no"}`, status.ErrBadAnswer)
 	send(page, `{"op":"answer","run":"r","question":"q","value":"yes"}`, nil)

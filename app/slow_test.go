@@ -27,18 +27,18 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// attacks are what a connection may do that wants to hold its place without
-// logging in: begin, and then write piece once a second, if there is one.
+// slowAttacks are ways to hold a connection open without logging in: send begin, then send
+// trickle once a second.
 var slowAttacks = []struct {
 	name           string
 	begin, trickle string
 }{
 	{"nothing", "", ""},
 	{"garbage", "\x16\x03\x01 \xff\xfe garbage\r\n\r\n", "garbage\r\n"},
-	{"half a head", "GET /ws HTTP/1.1\r\nHost: x\r\nX-", ""},
-	{"a head, one byte a second", "GET /ws HTTP/1.1\r\nHost: x\r\nX-", "x"},
+	{"incomplete headers", "GET /ws HTTP/1.1\r\nHost: x\r\nX-", ""},
+	{"headers, one byte a second", "GET /ws HTTP/1.1\r\nHost: x\r\nX-", "x"},
 	{"a body, one byte a second", "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n", "x"},
-	{"a socket that says nothing", upgrade, ""},
+	{"a silent socket", upgrade, ""},
 	{"a socket, half a frame", upgrade + "\x82\xfe", ""},
 	{"a socket, garbage", upgrade + "garbage", "garbage"},
 	{"a socket, CONNECT one byte a second", upgrade + "\x82\xff\x00\x00\x00\x00\x00\x00\x0f\xff\x00\x00\x00\x00CONNECT {", "x"},
@@ -48,8 +48,7 @@ var slowAttacks = []struct {
 const upgrade = "GET /ws HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
 	"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
 
-// attack returns when the server has closed the connection. It never closes its
-// side before.
+// runSlowAttack runs an attack until the server closes the connection. It never closes first.
 func runSlowAttack(ctx context.Context, addr, begin, trickle string) error {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", addr)
@@ -79,7 +78,8 @@ func runSlowAttack(ctx context.Context, addr, begin, trickle string) error {
 	}
 }
 
-// line is a service and a browser of the demo conversation, through real clients.
+// deliveryProbe is a publisher and a subscriber of the demo conversation, both real NATS
+// clients.
 type deliveryProbe struct {
 	publisher *broadcaster.Publisher
 	got       <-chan *nats.Msg
@@ -108,7 +108,7 @@ func newDeliveryProbe(t testing.TB, a *app.App, dir string) deliveryProbe {
 	return deliveryProbe{publisher, got}
 }
 
-// deliver publishes and waits for the browser to have it.
+// deliver publishes text and returns how long the subscriber took to receive it.
 func (l deliveryProbe) deliver(ctx context.Context, text string) (time.Duration, error) {
 	startedAt := time.Now()
 	if _, err := l.publisher.Publish(ctx, demo.Conversation, status.Message{Category: "tool", Text: text}); err != nil {
@@ -116,7 +116,7 @@ func (l deliveryProbe) deliver(ctx context.Context, text string) (time.Duration,
 	}
 	for {
 		select {
-		case m := <-l.got: // the demo's own statuses come by as well
+		case m := <-l.got: // the demo's own statuses arrive too
 			if strings.Contains(string(m.Data), text) {
 				return time.Since(startedAt), nil
 			}
@@ -157,7 +157,7 @@ func testSlowConnections(t *testing.T, margin time.Duration) {
 		connections = 500
 		timeout     = time.Second
 	)
-	longest := timeout + 5*time.Second + margin // the body's deadline is 5 s after the head's
+	longest := timeout + 5*time.Second + margin // the body deadline is 5 s after the header deadline
 	a, l := startAttackTarget(t, timeout)
 	addr := strings.TrimPrefix(a.Endpoints().HTTP, "http://")
 	ctx, cancel := context.WithTimeout(t.Context(), longest)
@@ -205,10 +205,10 @@ func testSlowConnections(t *testing.T, margin time.Duration) {
 	}
 }
 
-// BenchmarkDeliveryBesideSlowConnections delivers one status after the other while
-// 500 connections of one address hold what they can, each coming again at once.
+// BenchmarkDeliveryWithSlowConnections delivers statuses sequentially while 500 slow
+// connections from one address stay open, reconnecting as soon as they are closed.
 //
-//	p99-ms   of publish to receipt, both through nats.go
+// It reports p99-ms, the latency from publish to receive, both through nats.go.
 func BenchmarkDeliveryWithSlowConnections(b *testing.B) {
 	for _, connections := range []int{0, 500} {
 		b.Run(fmt.Sprintf("%d", connections), func(b *testing.B) {

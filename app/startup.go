@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	// earlyPerAddress is how many connections an address may have while the server starts:
-	// each gets one answer.
+	// startupConnsPerAddress is the connection limit per address during startup, when each
+	// connection gets a single response.
 	startupConnsPerAddress = 16
-	// moment is what soon waits.
+	// quickStopTimeout is the timeout of stopQuickly.
 	quickStopTimeout = time.Second
 )
 
-// early says that the server is about to start to whoever comes before it has: in a
-// cluster that lasts until enough of the others are there.
+// startupServer tells clients and publishers that the server is still starting. In a cluster,
+// startup lasts until enough other nodes are up.
 type startupServer struct {
-	listener   httpconn.ReusableListener // of HTTP, which startHTTP goes on with
+	listener   httpconn.ReusableListener // the HTTP listener, later taken over by startHTTP
 	stop       func(context.Context) error
-	rejectConn *nats.Conn // on which statuses are refused; nil: on none
+	rejectConn *nats.Conn // rejects statuses during startup; may be nil
 }
 
-// startEarly opens the HTTP address. Health checks have their answer from now on.
+// startStartupServer opens the HTTP listener and starts responding to health checks.
 func (a *App) startStartupServer(context.Context) error {
 	l, err := httpconn.Listen(a.opts.HTTP)
 	if err != nil {
@@ -49,7 +49,7 @@ func (a *App) startStartupServer(context.Context) error {
 	}), mux)
 	a.steps.add("close the HTTP socket", func(ctx context.Context) error {
 		err := a.startup.stop(ctx)
-		if closeErr := l.Close(); !errors.Is(closeErr, net.ErrClosed) { // by startHTTP's server
+		if closeErr := l.Close(); !errors.Is(closeErr, net.ErrClosed) { // startHTTP's server may have closed it
 			err = errors.Join(err, closeErr)
 		}
 		return err
@@ -57,14 +57,14 @@ func (a *App) startStartupServer(context.Context) error {
 	return nil
 }
 
-// handOver ends the early answers, and returns the listener for all others.
+// handOver stops the startup server and returns its listener for the main server.
 func (e *startupServer) handOver(ctx context.Context) (net.Listener, error) {
 	_ = stopQuickly(e.stop)(ctx)
 	return e.listener.Reopen()
 }
 
-// soon has an HTTP server end within a moment: what is not answered by then is cut off, and
-// whoever asked asks again.
+// stopQuickly limits an HTTP server's stop function to quickStopTimeout. Requests still pending
+// then are aborted, and their clients retry.
 func stopQuickly(stop func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, quickStopTimeout)
@@ -74,8 +74,9 @@ func stopQuickly(stop func(context.Context) error) func(context.Context) error {
 	}
 }
 
-// refuseStatuses tells services of a cluster, which may come to any of its servers, that
-// this one takes nothing yet. Alone a server is there in a moment, and clients try so long.
+// rejectStatuses tells services, which may connect to any node of a cluster, that this node
+// does not accept statuses yet. A single node starts fast enough for the clients' retries to
+// cover it.
 func (a *App) rejectStatuses() {
 	if !a.engine.Clustered() {
 		return
@@ -90,7 +91,7 @@ func (a *App) rejectStatuses() {
 	}
 }
 
-// takeStatuses ends refuseStatuses, for the broadcaster to begin.
+// stopRejecting undoes rejectStatuses so that the broadcaster can start.
 func (e *startupServer) stopRejecting() {
 	if e.rejectConn != nil {
 		e.rejectConn.Close()

@@ -20,13 +20,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// refusedAsUnavailable: with the code that says to publish again.
+// isUnavailableError reports whether err has the code that tells a publisher to retry.
 func isUnavailableError(err error) bool {
 	var api *jetstream.APIError
 	return errors.As(err, &api) && int(api.ErrorCode) == status.ErrUnavailable.ErrCode && api.Code == 503
 }
 
-// TestAServerThatWaitsForItsClusterSaysSo starts one of three.
+// The test starts one node of a three-node cluster.
 func TestNodeReportsWaitingForCluster(t *testing.T) {
 	t.Parallel()
 	http1, nats1, route := addresstest.Free(t), addresstest.Free(t), addresstest.Free(t)
@@ -39,14 +39,14 @@ func TestNodeReportsWaitingForCluster(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	started := make(chan error, 1)
-	go func() { started <- a.Start(ctx) }() // ends with the context
+	go func() { started <- a.Start(ctx) }() // returns when ctx is canceled
 	defer func() {
 		cancel()
 		if err := <-started; !errors.Is(err, app.ErrStopped) {
-			t.Errorf("told to stop: %v", err)
+			t.Errorf("Start after cancel: %v", err)
 		}
 		if l, err := net.Listen("tcp", http1); err != nil {
-			t.Errorf("it has stopped, and its address is not free: %v", err)
+			t.Errorf("address is still in use after stopping: %v", err)
 		} else {
 			l.Close()
 		}
@@ -89,6 +89,6 @@ func TestNodeReportsWaitingForCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := js.Publish(t.Context(), "status.c1.tool", []byte(`{"text":"hi"}`)); !isUnavailableError(err) || !strings.Contains(err.Error(), "this server is waiting for servers") {
-		t.Errorf("a status that comes too early: %v", err)
+		t.Errorf("publish during startup: %v", err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// step undoes one thing that Start did.
+// step is a named cleanup action registered during Start.
 type step struct {
 	name string
 	stop func(context.Context) error
@@ -35,8 +35,8 @@ func (s *steps) start(ctx context.Context, c component, name string) error {
 	return nil
 }
 
-// run undoes everything, the last first, each step for at most bound. It goes
-// on behind errors and joins them.
+// run executes the steps in reverse order, each with the given timeout. It continues after
+// errors and joins them.
 func (s *steps) run(ctx context.Context, timeout time.Duration, log *slog.Logger) error {
 	var errs []error
 	for len(*s) > 0 {

@@ -32,7 +32,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// readiness waits for what /readyz says.
+// waitForReadyz waits until the /readyz response contains want.
 func waitForReadyz(t *testing.T, a *app.App, want string) {
 	t.Helper()
 	var body string
@@ -44,13 +44,13 @@ func waitForReadyz(t *testing.T, a *app.App, want string) {
 	t.Fatalf("/readyz says %q, want %q", body, want)
 }
 
-// storageCase is an app with a service and a browser that listens.
+// storageFixture is an app with a publishing service and a subscribed client.
 type storageFixture struct {
 	app     *app.App
 	service jetstream.JetStream
 	dir     string
 
-	mu       sync.Mutex // guards heard
+	mu       sync.Mutex // guards received
 	received []string
 }
 
@@ -77,7 +77,7 @@ func newStorageFixture(t *testing.T) *storageFixture {
 	}
 	client := adminclient.New(connectOperator(t, c.app, c.dir), admin.OperatorName)
 	if _, err := client.Create(t.Context(), admin.CreateRequest{ID: "c1", Owner: "alice"}); err != nil {
-		t.Fatalf("the conversation is not made: %v", err)
+		t.Fatalf("create conversation: %v", err)
 	}
 	token, err := identity.Issue(set.TokenSecret, "alice", time.Hour, time.Now())
 	if err != nil {
@@ -101,7 +101,7 @@ func newStorageFixture(t *testing.T) *storageFixture {
 	return c
 }
 
-// publish returns the status's error, if it is one.
+// publish publishes a status and returns the error, if any.
 func (c *storageFixture) publish(t *testing.T, text string) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -121,7 +121,7 @@ func (c *storageFixture) waitReceived(t *testing.T, done func([]string) bool) {
 			return
 		}
 	}
-	t.Errorf("the browser has heard %d: %.2000q", len(got), got)
+	t.Errorf("client received %d statuses: %.2000q", len(got), got)
 }
 
 func TestFullDiskIsReportedAndServerRecovers(t *testing.T) {
@@ -141,20 +141,21 @@ func TestFullDiskIsReportedAndServerRecovers(t *testing.T) {
 		ok(fmt.Sprint("before ", i))
 	}
 	free := storagetest.FullDisk(t, 1)
-	// The one that finds the disk full is told as well: JetStream answers nothing.
+	// The publish that hits the full disk must get an error too, although JetStream does not
+	// reply.
 	if err := c.publish(t, "first"); !isUnavailableError(err) {
 		t.Errorf("the first status that cannot be stored: %v", err)
 	}
 	if err := c.publish(t, "second"); !isUnavailableError(err) || !strings.Contains(err.Error(), syscall.EFBIG.Error()) {
-		t.Errorf("the next one: %v", err)
+		t.Errorf("second status: %v", err)
 	}
 	waitForReadyz(t, c.app, "not ready: ")
 	waitForReadyz(t, c.app, "stream STATUS is not writable: "+syscall.EFBIG.Error())
 	if _, body := get(t, c.app.Endpoints().HTTP+"/readyz"); strings.Contains(body, c.dir) {
-		t.Errorf("/readyz names the data folder: %q", body)
+		t.Errorf("/readyz reveals the data directory: %q", body)
 	}
 	if resp, body := get(t, c.app.Endpoints().HTTP+"/healthz"); resp.StatusCode != 200 {
-		t.Errorf("a full disk is no reason to kill the process, and /healthz says %q", body)
+		t.Errorf("a full disk must not fail liveness, but /healthz returned %q", body)
 	}
 	if metric(t, c.app, `statuswire_nats_stream_healthy{stream="STATUS"}`) != 0 {
 		t.Error("the metrics say that the stream is healthy")
@@ -165,7 +166,7 @@ func TestFullDiskIsReportedAndServerRecovers(t *testing.T) {
 	for deadline := time.Now().Add(10 * time.Second); metric(t, c.app, `statuswire_nats_stream_healthy{stream="STATUS"}`) != 1 ||
 		metric(t, c.app, "statuswire_nats_restarts_total") < 1; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("the metrics do not tell the recovery")
+			t.Fatal("the metrics do not show the recovery")
 		}
 	}
 	for i := range 20 {
@@ -187,8 +188,8 @@ func TestDeletedStreamsAreRecreated(t *testing.T) {
 	waitForReadyz(t, c.app, "ready\n")
 }
 
-// A disk that is full again and again, with services that publish all the time: what
-// was acknowledged comes to a browser in order, each once, over every new server.
+// The disk fills up repeatedly while a service publishes. The client must receive every
+// acknowledged status once and in order, across all server restarts.
 func TestRepeatedFullDiskLosesNoAcknowledgedStatus(t *testing.T) {
 	if !storagetest.InSubprocess(t) {
 		return
@@ -209,11 +210,11 @@ func TestRepeatedFullDiskLosesNoAcknowledgedStatus(t *testing.T) {
 			}
 		}
 	}
-	go func() { // ends with ctx
+	go func() { // exits when ctx is canceled
 		var all []string
 		for i := 0; ctx.Err() == nil; i++ {
 			text := fmt.Sprint("status ", i)
-			// It tries again with the same id while it is refused or not answered.
+			// Publish retries with the same id after a rejection or a timeout.
 			_, err := p.Publish(ctx, "c1", status.Message{Category: "tool", Text: text})
 			if err == nil {
 				all = append(all, text)
@@ -237,7 +238,7 @@ func TestRepeatedFullDiskLosesNoAcknowledgedStatus(t *testing.T) {
 	waitForAcks()
 	cancel()
 	sent := <-acked
-	// The last one may have been stored without an acknowledgement that came in time.
+	// The last status may have been stored without being acknowledged in time.
 	c.waitReceived(t, func(received []string) bool {
 		return len(received) >= len(sent) && len(received) <= len(sent)+1 && slices.Equal(received[:len(sent)], sent)
 	})
@@ -248,7 +249,7 @@ func TestRepeatedFullDiskLosesNoAcknowledgedStatus(t *testing.T) {
 func startUnrestartable(t *testing.T, storage watchdog.Options) *app.App {
 	t.Helper()
 	dir := t.TempDir()
-	t.Chdir(dir) // what is included is looked for there
+	t.Chdir(dir) // includes are resolved in the working directory
 	const included = "more.conf"
 	if err := os.WriteFile(included, []byte("max_traced_msg_len: 100\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -261,7 +262,7 @@ func startUnrestartable(t *testing.T, storage watchdog.Options) *app.App {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		// Not clean, but at once: nobody waits for a server that will not be.
+		// Stop may fail, but it must not wait for a server that will never start.
 		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 		defer cancel()
 		if err := a.Stop(ctx); err != nil && strings.Contains(err.Error(), "deadline") {
@@ -282,7 +283,7 @@ func TestStopDoesNotWaitForUnfinishedRestart(t *testing.T) {
 	a := startUnrestartable(t, watchdog.Options{GiveUpAfter: time.Hour})
 	waitForReadyz(t, a, "the NATS server is not running")
 	if err := a.Alive(); err != nil {
-		t.Errorf("it gave up: %v", err)
+		t.Errorf("watchdog gave up: %v", err)
 	}
 }
 
@@ -291,7 +292,7 @@ func TestFailedServerRestartFailsLiveness(t *testing.T) {
 	select {
 	case <-a.Dead():
 	case <-time.After(time.Minute):
-		t.Fatal("it does not give up")
+		t.Fatal("watchdog did not give up")
 	}
 	if err := a.Alive(); err == nil || !strings.Contains(err.Error(), "more.conf") {
 		t.Errorf("it says %v", err)

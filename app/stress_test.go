@@ -9,7 +9,7 @@ import (
 
 // These tests measure real time, so the build tag keeps them out of the unit tests.
 
-// With this margin, a slow head cannot be left to the body's deadline.
+// The margin is small enough to fail if slow headers are caught only by the body deadline.
 func TestStressSlowConnectionsAreClosedOnTime(t *testing.T) {
 	testSlowConnections(t, 4*time.Second)
 }

@@ -12,25 +12,26 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/tlsconn"
 )
 
-// TLS is that of the HTTP listener; the zero value has none.
+// TLS configures HTTPS on the HTTP listener. The zero value disables it.
 type TLS struct {
 	certificate.Files
 
-	// HSTS is for how long browsers shall ask for this host by HTTPS alone (RFC
-	// 6797). Default: nothing is said.
+	// HSTS is the max-age of the Strict-Transport-Security header (RFC 6797). Default: the
+	// header is not sent.
 	HSTS time.Duration
 }
 
-// Enabled is true when there is a certificate.
+// Enabled reports whether a certificate is configured.
 func (t TLS) Enabled() bool { return t.Files != (certificate.Files{}) }
 
-// startCertificate reads the certificate, and follows its files.
+// startCertificate loads the HTTP certificate and watches its files.
 func (a *App) startCertificate(ctx context.Context) (err error) {
 	a.certificate, err = a.watchCertificate(ctx, a.opts.TLS.Files)
 	return err
 }
 
-// followCertificate reads a certificate and reloads it until Stop. It returns nil without files.
+// watchCertificate loads a certificate and reloads it on change until Stop. It returns nil if
+// files is empty.
 func (a *App) watchCertificate(ctx context.Context, files certificate.Files) (*certificate.Store, error) {
 	if files == (certificate.Files{}) {
 		return nil, nil
@@ -47,10 +48,10 @@ func (a *App) watchCertificate(ctx context.Context, files certificate.Files) (*c
 	return store, nil
 }
 
-// secure makes the server's side of TLS of a connection; nil without a certificate.
-// HTTP/1.1 is all that is offered: a browser that has agreed on HTTP/2 opens no
-// WebSocket that is taken over. http.Server bounds the handshake as it does the head of
-// a request, and answers who speaks plain HTTP.
+// tlsWrapper returns a function that wraps a connection in server-side TLS, or nil if store is
+// nil. Only HTTP/1.1 is offered, because a WebSocket cannot be hijacked from an HTTP/2
+// connection. http.Server applies its header timeout to the handshake, and responds to clients
+// that send plain HTTP.
 func tlsWrapper(store *certificate.Store) func(net.Conn) net.Conn {
 	if store == nil {
 		return nil
@@ -63,7 +64,7 @@ func tlsWrapper(store *certificate.Store) func(net.Conn) net.Conn {
 	return func(conn net.Conn) net.Conn { return tlsconn.Server(conn, config) }
 }
 
-// strictTransport has browsers stay with HTTPS.
+// withHSTS adds the Strict-Transport-Security header if HSTS is configured.
 func (a *App) withHSTS(next http.Handler) http.Handler {
 	if !a.opts.TLS.Enabled() || a.opts.TLS.HSTS == 0 {
 		return next
@@ -75,7 +76,8 @@ func (a *App) withHSTS(next http.Handler) http.Handler {
 	})
 }
 
-// certificateEnd is when the certificate in force ends; zero without one.
+// certificateExpiry returns when the current certificate expires, or the zero time if there is
+// none.
 func (a *App) certificateExpiry() time.Time {
 	if a.certificate == nil {
 		return time.Time{}

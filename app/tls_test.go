@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// secured starts an app with a certificate of the authority, in dir.
+// startTLSApp starts an app with a certificate that is issued by ca and stored in dir.
 func startTLSApp(t *testing.T, opts app.Options) (a *app.App, ca *certificatetest.Authority, dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -39,7 +39,7 @@ func writeKeyPair(t *testing.T, ca *certificatetest.Authority, dir string) certi
 
 func hostOf(a *app.App) string { return strings.TrimPrefix(a.Endpoints().HTTP, "https://") }
 
-// plainly opens a connection to a server with TLS, and says text before any of it.
+// sendPlaintext connects to a TLS server and sends text without a handshake.
 func sendPlaintext(t *testing.T, a *app.App, text string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", hostOf(a))
@@ -54,7 +54,7 @@ func sendPlaintext(t *testing.T, a *app.App, text string) net.Conn {
 	return conn
 }
 
-// securely makes a handshake behind what was said plainly, and sends text.
+// sendTLS sends prefix unencrypted, performs the TLS handshake and sends text.
 func sendTLS(t *testing.T, a *app.App, config *tls.Config, prefix, text string) *tls.Conn {
 	t.Helper()
 	conn := tls.Client(sendPlaintext(t, a, prefix), config)
@@ -91,7 +91,7 @@ func TestTLSListenerServesOnlyHTTPS(t *testing.T) {
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
 	for name, config := range map[string]*tls.Config{"TLS 1.1": old, "HTTP/2 alone": {RootCAs: ca.Client().RootCAs, ServerName: "127.0.0.1", NextProtos: []string{"h2"}}} {
 		if err := tls.Client(sendPlaintext(t, a, ""), config).Handshake(); err == nil {
-			t.Errorf("%s was taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 	}
 	if got := readResponse(t, sendPlaintext(t, a, healthRequest)); got != "400 Client sent an HTTP request to an HTTPS server." {
@@ -99,7 +99,7 @@ func TestTLSListenerServesOnlyHTTPS(t *testing.T) {
 	}
 	resp, metrics := get(t, e.Metrics)
 	if resp.StatusCode != 200 || !strings.Contains(metrics, "\nstatuswire_certificate_end_timestamp_seconds 1") {
-		t.Error("the metrics do not say when the certificate ends")
+		t.Error("the metrics lack the certificate expiry")
 	}
 }
 
@@ -108,12 +108,12 @@ func TestIncompleteTLSHandshakesAreLimited(t *testing.T) {
 	a, ca, _ := startTLSApp(t, app.Options{Gateway: gateway.Options{
 		ConnectTimeout: time.Minute, Limits: limit.Options{ConnectionsPerAddress: limit.Rule{Value: 3}},
 	}})
-	const hello = "\x16\x03\x01\x02\x00\x01" // that of a record of 512 bytes
+	const hello = "\x16\x03\x01\x02\x00\x01" // the start of a 512-byte record
 	var open []net.Conn
 	for range 20 {
 		open = append(open, sendPlaintext(t, a, hello))
 	}
-	testkit.Eventually(t, "the metrics count what an address may have, and what is kept to answer the rest", func() bool {
+	testkit.Eventually(t, "the metrics count the address's limit plus the spare connections", func() bool {
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 7\n")
 	})
@@ -130,18 +130,18 @@ func TestIncompleteTLSHandshakesAreLimited(t *testing.T) {
 	for _, conn := range open {
 		_ = conn.Close()
 	}
-	testkit.Eventually(t, "all are gone", func() bool {
+	testkit.Eventually(t, "all connections are closed", func() bool {
 		_, metrics := get(t, a.Endpoints().Metrics)
 		return strings.Contains(metrics, "\nstatuswire_http_connections 0\n")
 	})
 	if got := readResponse(t, sendTLS(t, a, ca.Client(), "", healthRequest)); got != "200 ok" {
-		t.Errorf("there is no room again: %q", got)
+		t.Errorf("slots were not released: %q", got)
 	}
 
 	shortTimeout, _, _ := startTLSApp(t, app.Options{Gateway: gateway.Options{ConnectTimeout: 100 * time.Millisecond}})
 	conn := sendPlaintext(t, shortTimeout, hello)
 	if _, err := io.ReadAll(conn); os.IsTimeout(err) {
-		t.Error("half a handshake has all the time in the world")
+		t.Error("an incomplete handshake did not time out")
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// slowReader is a member of a topic that holds up the delivery to those behind it.
+// blockingSubscriber is a subscriber that blocks delivery to the topic's later subscribers.
 type blockingSubscriber struct {
-	reached chan struct{} // a message is there
+	reached chan struct{} // signaled when a message arrives
 	release chan struct{}
 }
 
@@ -24,7 +24,8 @@ func (s blockingSubscriber) Deliver(*fanout.Message, *fanout.Subscription) {
 
 func (blockingSubscriber) Ended(*fanout.Subscription, string) {}
 
-// holdUp has each status on the subject wait, once for all who subscribe later.
+// blockDelivery blocks statuses on the subject from reaching later subscribers until release is
+// called.
 func (r *fixture) blockDelivery(subject string) (reached <-chan struct{}, release func()) {
 	r.t.Helper()
 	slow := blockingSubscriber{make(chan struct{}, 1), make(chan struct{})}
@@ -39,7 +40,8 @@ func (r *fixture) blockDelivery(subject string) (reached <-chan struct{}, releas
 	return slow.reached, release
 }
 
-// untilRefused asks until that is refused; nothing else comes meanwhile.
+// publishUntilRejected publishes to subject until that is rejected. It fails on any other
+// output.
 func (b *testClient) publishUntilRejected(subject string) {
 	b.t.Helper()
 	testkit.Eventually(b.t, "a request is refused", func() bool {
@@ -69,7 +71,7 @@ func TestAccessLossDeliversEarlierStatusesFirst(t *testing.T) {
 	<-reached
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
-	b.publishUntilRejected("edge.c1.join") // the new grant is in force at once for all else
+	b.publishUntilRejected("edge.c1.join") // the new grant applies immediately to everything else
 	release()
 	if line := b.expectMsg("status.c1.engine 1"); !strings.Contains(line, "before") {
 		t.Fatal(line)
@@ -94,7 +96,7 @@ func TestAccessLossTakesEffectDespiteBlockedDelivery(t *testing.T) {
 	b.expect(accessLostErr)
 	release()
 	b.send("PING")
-	b.expect("PONG") // and nothing before it
+	b.expect("PONG") // no status may precede the PONG
 }
 
 func TestUnsubscribeDuringAccessLoss(t *testing.T) {

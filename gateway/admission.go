@@ -13,26 +13,27 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// admission decides who may open a socket and log in, and counts who has. Connections of
-// users and failed logins are counted for all nodes, the rest is of this one alone. Safe
-// for concurrent use.
+// admission enforces the limits on opening connections and logging in. Connections per user and
+// failed logins are counted across all nodes; the other limits are per node. It is safe for
+// concurrent use.
 //
-//	upgrade ── enter ──▶ handshake ── screen, the verdict, LoggedIn ──▶ logged in
-//	   │                     │   └ a bad token: Failed              │
-//	   ▼                     └──────────────── leave ◀───────────────────┘
-//	429, 503
+//	upgrade ── admit ──▶ handshake ── authorization, LoggedIn ──▶ logged in
+//	             │           │        └ invalid token: Failed         │
+//	             ▼           └─────────────── Release ◀───────────────┘
+//	         429, 503
 type admission struct {
 	upgradesPerAddress *limit.Rates[netip.Prefix]
-	requestsPerAddress *limit.Rates[netip.Prefix] // of connections and requests of any kind
+	requestsPerAddress *limit.Rates[netip.Prefix] // connections and requests of any kind
 	failures           *limit.Windows[netip.Prefix]
 	addresses          *limit.Counters[netip.Prefix]
 	handshakes         *limit.Counters[struct{}]
 	upgrades           *limit.Rate
 	users              *limit.Counters[status.UserID]
 
-	limitSync *limitsync.Syncer // tells the other nodes of failures and users
+	limitSync *limitsync.Syncer // shares failure and user counts with other nodes
 
-	// onHit hears of each limit that is hit, in dry-run or not. It must not block.
+	// onHit is called for each limit that is exceeded, including dry-run limits. It must not
+	// block.
 	onHit func(v limit.Result, s *slot, user status.UserID)
 }
 
@@ -49,9 +50,8 @@ func newAdmission(rules limit.Options) *admission {
 	}
 }
 
-// turnsPerUpgrade is how many connections and requests of any kind an address may send for
-// each socket that it may open: a page has more to load than one socket, and what is refused
-// costs as well.
+// requestsPerUpgrade is how many connections and requests an address may send per allowed
+// upgrade. A page loads more than one socket, and rejected requests have a cost too.
 const requestsPerUpgrade = 5
 
 func requestRule(upgrades limit.Rule) limit.Rule {
@@ -59,10 +59,9 @@ func requestRule(upgrades limit.Rule) limit.Rule {
 	return upgrades
 }
 
-// enter asks for a socket from the address, on a connection that may be counted
-// already. Unless the verdict is Refused, the caller ends with Leave of what it
-// gets. The limits of the address come first, so that one address alone does not use
-// up what is for all.
+// admit applies the connection limits to a new socket. conn may already be counted for the
+// address. Unless the result is a refusal, the caller must call Release on the slot.
+// Per-address limits come first, so that one address cannot use up the shared limits.
 func (a *admission) admit(now time.Time, from netip.AddrPort, conn *httpconn.Conn) (*slot, limit.Result) {
 	s := &slot{admission: a, from: from, network: limit.Network(from.Addr()), conn: conn}
 	if v := a.upgradesPerAddress.Take(now, s.network); s.reportHit(v) {
@@ -89,7 +88,7 @@ func (a *admission) admit(now time.Time, from netip.AddrPort, conn *httpconn.Con
 	return nil, v
 }
 
-// limitedConnection notes a hit of one of the limits here.
+// recordLimitHit records an exceeded admission limit in the metrics and the audit log.
 func (g *Gateway) recordLimitHit(v limit.Result, s *slot, user status.UserID) {
 	g.deps.Metrics.Refused(metrics.Refusal(v.Name), v.Dry)
 	reason := clienterr.UpgradeLimited(v)
@@ -102,21 +101,21 @@ func (g *Gateway) recordLimitHit(v limit.Result, s *slot, user status.UserID) {
 	})
 }
 
-// slot is what one socket takes of the limits, until it leaves. A nil slot
-// takes nothing. Not safe for concurrent use.
+// slot is one socket's share of the limits, held until Release. A nil slot holds nothing. It is
+// not safe for concurrent use.
 type slot struct {
 	admission       *admission
 	from            netip.AddrPort
 	network         netip.Prefix
 	conn            *httpconn.Conn
-	counted         bool          // for the address; otherwise conn is
+	counted         bool          // the slot, not conn, counts toward the address limit
 	user            status.UserID // "" until LoggedIn
 	handshaking     bool
 	released        bool
-	rejectsWithHTTP bool // it answers one request: what is refused is an HTTP status
+	rejectsWithHTTP bool // rejections are sent as an HTTP status
 }
 
-// hit reports a hit, and is true when it refuses.
+// reportHit calls onHit if v exceeds a limit, and reports whether v is a refusal.
 func (s *slot) reportHit(v limit.Result) bool {
 	if v.Hit() {
 		s.admission.onHit(v, s, s.user)
@@ -124,10 +123,9 @@ func (s *slot) reportHit(v limit.Result) bool {
 	return v.Refused()
 }
 
-// MayFail implements access.Tries: it asks whether the address may try a token that is bad, or that nobody
-// has looked at. It counts nothing: of several tries at the same time each may
-// pass, so the bound on failures is the limit and the address's connections
-// together.
+// MayFail implements access.Tries. It checks whether the address may try an invalid or
+// unverified token. It counts nothing, so concurrent attempts may all pass: failures are
+// bounded by the limit plus the address's connections.
 func (s *slot) CheckFailures() limit.Result {
 	if s == nil {
 		return limit.Result{}
@@ -145,7 +143,8 @@ func (s *slot) RecordFailure() {
 	}
 }
 
-// LoggedIn implements clientconn.Slot: it ends the handshake and asks for one more connection of the user.
+// LoggedIn implements clientconn.Slot. It ends the handshake and counts the connection toward
+// the user's limit.
 func (s *slot) LoggedIn(u status.UserID) limit.Result {
 	if s == nil {
 		return limit.Result{}
@@ -162,8 +161,8 @@ func (s *slot) LoggedIn(u status.UserID) limit.Result {
 	return v
 }
 
-// LogOut implements clientconn.Slot: it gives back what the user has taken. The connection goes on counting for
-// its address until it is gone.
+// LogOut implements clientconn.Slot. It releases the user's connection count. The connection
+// counts toward its address until it closes.
 func (s *slot) LogOut() {
 	if s != nil && s.user != "" {
 		s.admission.users.Release(s.user)
@@ -172,7 +171,7 @@ func (s *slot) LogOut() {
 	}
 }
 
-// Leave implements clientconn.Slot: it gives everything back. Leaving again does nothing.
+// Release implements clientconn.Slot. It releases everything the slot holds, and is idempotent.
 func (s *slot) Release() {
 	if s == nil || s.released {
 		return

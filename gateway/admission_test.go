@@ -24,14 +24,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// forwarded is an upgrade as the proxy on this machine sends it for the address.
+// forwardedDialer returns a dialer that acts as a local proxy for the given client address.
 func forwardedDialer(address string) ws.Dialer {
 	return ws.Dialer{Header: ws.HandshakeHeaderHTTP{"X-Forwarded-For": {address}}}
 }
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
-// open upgrades and returns the socket, or the answer that refused it.
+// open upgrades a connection and returns the client, or the rejection response.
 func (r *fixture) open(address string) (*testClient, *http.Response) {
 	r.t.Helper()
 	d := forwardedDialer(address)
@@ -68,12 +68,12 @@ func (r *fixture) mustOpen(address string) *testClient {
 	return b
 }
 
-// mustRefuse holds that the upgrade gets the answer, and returns Retry-After.
+// mustRefuse checks that an upgrade is rejected with code and text, and returns Retry-After.
 func (r *fixture) mustRefuse(address string, code int, text string) int {
 	r.t.Helper()
 	_, refused := r.open(address)
 	if refused == nil {
-		r.t.Fatalf("%s was let in, want %d", address, code)
+		r.t.Fatalf("%s was accepted, want %d", address, code)
 	}
 	body, _ := io.ReadAll(refused.Body)
 	if refused.StatusCode != code || !strings.Contains(string(body), text) {
@@ -86,7 +86,7 @@ func (r *fixture) mustRefuse(address string, code int, text string) int {
 	return seconds
 }
 
-// hits collects what the admission reports.
+// limitHits collects the limit hits that admission reports.
 type limitHits struct {
 	mu  sync.Mutex
 	all []string
@@ -110,7 +110,7 @@ func (h *limitHits) String() string {
 
 func (r *fixture) waitLimitsReleased() {
 	r.t.Helper()
-	testkit.Eventually(r.t, "nothing is held", func() bool {
+	testkit.Eventually(r.t, "all limits are released", func() bool {
 		return r.gateway.Stats().Sockets == 0 && r.gateway.Held() == gateway.Held{}
 	})
 }
@@ -122,7 +122,7 @@ func TestConnectionsPerAddressAreCountedAndReleased(t *testing.T) {
 	a, b := r.mustOpen("192.0.2.1"), r.mustOpen("192.0.2.1")
 	r.mustRefuse("192.0.2.1", 429, "this address has 2 connections, which is its limit: close one first")
 	c := r.mustOpen("192.0.2.2")
-	// IPv6 counts by /64.
+	// IPv6 addresses are counted per /64.
 	d, e := r.mustOpen("2001:db8:0:1::1"), r.mustOpen("2001:db8:0:1::2")
 	r.mustRefuse("2001:db8:0:1:ffff::3", 429, "this address has 2 connections")
 	f := r.mustOpen("2001:db8:0:2::1")
@@ -131,7 +131,7 @@ func TestConnectionsPerAddressAreCountedAndReleased(t *testing.T) {
 	}
 	_ = a.conn.Close()
 	var g *testClient
-	testkit.Eventually(t, "the place is free again", func() bool {
+	testkit.Eventually(t, "the slot is released", func() bool {
 		var refused *http.Response
 		g, refused = r.open("192.0.2.1")
 		return refused == nil
@@ -150,14 +150,14 @@ func TestConnectionsPerUserLimitClosesWithRetryableCode(t *testing.T) {
 	c := r.dial()
 	c.send(`CONNECT {"auth_token":"alice/3"}`, "PING")
 	if errs := c.expectClosed(1013); len(errs) > 0 || c.closeReason != "this user has 2 connections, which is the limit: close one first" {
-		t.Fatalf("%q, %q: clients would give up for good", errs, c.closeReason)
+		t.Fatalf("got errors %q, reason %q; want a retryable close", errs, c.closeReason)
 	}
 	if got := received.String(); got != "connections_per_user 127.0.0.1 alice dry=false" {
 		t.Errorf("heard %s", got)
 	}
 	bob := r.login("bob")
 	_ = a.conn.Close()
-	testkit.Eventually(t, "the place is free again", func() bool { return r.gateway.Stats().Sockets == 2 })
+	testkit.Eventually(t, "the slot is released", func() bool { return r.gateway.Stats().Sockets == 2 })
 	d := r.login("alice/4")
 	for _, x := range []*testClient{b, d, bob} {
 		_ = x.conn.Close()
@@ -165,7 +165,7 @@ func TestConnectionsPerUserLimitClosesWithRetryableCode(t *testing.T) {
 	r.waitLimitsReleased()
 }
 
-// Without anybody who looks at a token first, all of an address has to wait.
+// Without token pre-validation, every login from the address is throttled.
 func TestFailedLoginsThrottleAddress(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}})
@@ -184,7 +184,7 @@ func TestFailedLoginsThrottleAddress(t *testing.T) {
 	for range 5 {
 		b := r.mustOpen("192.0.2.1")
 		b.send(`CONNECT {"auth_token":"later"}`)
-		b.expectClosed(1013) // not their fault
+		b.expectClosed(1013) // does not count as a failed login
 	}
 	for range 3 {
 		b := r.mustOpen("192.0.2.1")
@@ -208,11 +208,11 @@ func TestConcurrentHandshakesAreLimited(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{TrustedProxies: loopback, ConnectTimeout: 2 * time.Second, Limits: limit.Options{Handshakes: limit.Rule{Value: 2}}})
 	logged := r.mustOpen("192.0.2.1")
-	logged.connect(map[string]any{"auth_token": "alice"}) // is none any more
+	logged.connect(map[string]any{"auth_token": "alice"}) // no longer counts as a handshake
 	silent := []*testClient{r.mustOpen("192.0.2.2"), r.mustOpen("192.0.2.3")}
 	r.mustRefuse("192.0.2.4", 503, "too many logins are under way: try again")
 	if got := r.gateway.Held(); got != (gateway.Held{Addresses: 3, Users: 1, Handshakes: 2}) {
-		t.Errorf("held %+v: what was refused has to be given back", got)
+		t.Errorf("held %+v: a rejected socket must release its slot", got)
 	}
 	for _, b := range silent {
 		b.expectClosed(1013)
@@ -226,7 +226,7 @@ func TestUpgradeRateIsLimitedPerNode(t *testing.T) {
 	r := newFixture(t, gateway.Options{Limits: limit.Options{Upgrades: limit.Rule{Value: 1}}})
 	r.mustOpen("")
 	refused := 0
-	for range 3 { // of three within a second, one at most is let in
+	for range 3 { // at most one of three in a second is accepted
 		if _, resp := r.open(""); resp != nil {
 			refused++
 			body, _ := io.ReadAll(resp.Body)
@@ -240,7 +240,7 @@ func TestUpgradeRateIsLimitedPerNode(t *testing.T) {
 	}
 }
 
-// One bucket for all let one address shut out everybody else.
+// One address must not be able to exhaust the node's upgrade limit for the others.
 func TestUpgradeRateIsLimitedPerAddress(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{
@@ -248,7 +248,7 @@ func TestUpgradeRateIsLimitedPerAddress(t *testing.T) {
 	}})
 	received := recordLimitHits(r.gateway)
 	refused := 0
-	for i := range 40 { // of a /64, and more than all together may
+	for i := range 40 { // all from one /64, and more than the node's limit
 		_, resp := r.open(fmt.Sprintf("2001:db8::%x", i+1))
 		if resp == nil {
 			continue
@@ -301,7 +301,7 @@ func TestDryRunLimitsReportWithoutRejecting(t *testing.T) {
 		limit.UpgradesPerAddress:    "upgrades_per_address 127.0.0.1  dry=true",
 	} {
 		if !strings.Contains(received.String(), text) {
-			t.Errorf("%s was not heard of: %s", name, received)
+			t.Errorf("%s was not reported: %s", name, received)
 		}
 	}
 	_ = silent.conn.Close()
@@ -329,7 +329,7 @@ func TestUntrustedProxyIsLoggedOnce(t *testing.T) {
 	}
 }
 
-// Sockets that come, log in and go at the same time leave nothing behind.
+// Sockets that connect, log in and disconnect concurrently must release all their slots.
 func TestLimitsAreReleasedAfterConnectionChurn(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{TrustedProxies: loopback, Limits: limit.Options{

@@ -24,7 +24,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// records stops the recorder, which writes what waits, and reads both streams.
+// auditRecords stops the recorder to flush it, and returns the records of both audit streams.
 func (r *fixture) auditRecords() []audit.Record {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
@@ -52,8 +52,8 @@ func (r *fixture) auditRecords() []audit.Record {
 	return all
 }
 
-// TestEachDenialLeavesOneRecord provokes every kind of refusal once, and holds
-// that the stream has each once, with who and why, and nothing else.
+// The test triggers each kind of rejection once, and checks that the audit log has exactly one
+// record for each, with the user and the reason.
 func TestEachDenialWritesOneAuditRecord(t *testing.T) {
 	r := newFixture(t, gateway.Options{Limits: limit.Options{
 		MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 3}, Operations: limit.Rule{Value: 1000}},
@@ -130,7 +130,7 @@ func TestEachDenialWritesOneAuditRecord(t *testing.T) {
 			t.Errorf("a token or a payload is in the audit: %+v", rec)
 		}
 		if rec.Address != "127.0.0.1" || rec.Time.IsZero() || time.Since(rec.Time) > time.Minute {
-			t.Errorf("from where and when: %+v", rec)
+			t.Errorf("wrong address or time: %+v", rec)
 		}
 		detail := rec.Subject
 		if detail == "" {
@@ -149,8 +149,7 @@ func TestEachDenialWritesOneAuditRecord(t *testing.T) {
 	}
 }
 
-// What a connection loses with its access to a conversation is one record, whatever
-// else happens to it.
+// All subscriptions that a connection loses in one conversation produce a single audit record.
 func TestLostAccessIsAuditedPerConversation(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -197,7 +196,7 @@ func TestLostAccessIsAuditedPerConversation(t *testing.T) {
 	}
 }
 
-// With links that are kept, the server ends a socket's link for more reasons than a kick.
+// With KeepLinks, the server can close a callout connection for reasons other than a kick.
 func TestOnlyKicksAreAuditedAsKicked(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -206,9 +205,9 @@ func TestOnlyKicksAreAuditedAsKicked(t *testing.T) {
 		end      func(*fixture)
 		want     []audit.Kind
 	}{
-		{"the server is told to end it", time.Hour, (*fixture).kickAll, []audit.Kind{audit.KindKicked}},
+		{"kicked through the server", time.Hour, (*fixture).kickAll, []audit.Kind{audit.KindKicked}},
 		{"the grant expires", shortLifetime, func(*fixture) {}, nil},
-		{"the server is replaced", time.Hour, func(r *fixture) {
+		{"the server restarts", time.Hour, func(r *fixture) {
 			_, err := r.engine.Restart(r.t.Context())
 			testkit.Must(r.t, err)
 		}, nil},
@@ -233,7 +232,7 @@ func TestOnlyKicksAreAuditedAsKicked(t *testing.T) {
 	}
 }
 
-// kickAll has the server end every link of alice that is kept.
+// kickAll makes nats-server close all of alice's callout connections.
 func (r *fixture) kickAll() {
 	r.t.Helper()
 	public, err := r.keys.System.PublicKey()

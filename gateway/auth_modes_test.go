@@ -25,29 +25,29 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Wherever a verdict comes from, a browser must not be able to tell: each test of this
-// file is held for all ways to our own callout.
+// Clients must see the same behaviour however the gateway reaches the built-in callout, so the
+// tests in this file run in every auth mode.
 
-// court is a gateway with our own callout, whose directory the test steers.
+// calloutFixture is a gateway with the built-in callout and a directory that the test controls.
 type calloutFixture struct {
 	*fixture
 	service    *authcallout.Service
 	directory  *calloutDirectory
-	authorizer access.Authorizer // nil where links are kept
+	authorizer access.Authorizer // nil with KeepLinks
 }
 
-// ways are those in which a gateway gets its verdicts.
+// authModes are the ways in which a gateway can obtain authorization decisions.
 var authModes = []struct {
 	name       string
 	keepLinks  bool
 	authorizer func(*calloutFixture) access.Authorizer
 }{
-	{"in the process", false, func(c *calloutFixture) access.Authorizer { return c.service }},
-	{"by a link", false, func(c *calloutFixture) access.Authorizer { return c.calloutConns }},
-	{"by a link that is kept", true, func(*calloutFixture) access.Authorizer { return nil }},
+	{"in process", false, func(c *calloutFixture) access.Authorizer { return c.service }},
+	{"callout connection", false, func(c *calloutFixture) access.Authorizer { return c.calloutConns }},
+	{"persistent callout connection", true, func(*calloutFixture) access.Authorizer { return nil }},
 }
 
-// inEachWay runs the test once for each of the ways.
+// forEachAuthMode runs test once in each auth mode.
 func forEachAuthMode(t *testing.T, opts gateway.Options, calloutOpts authcallout.Options, test func(t *testing.T, c *calloutFixture)) {
 	for _, mode := range authModes {
 		t.Run(mode.name, func(t *testing.T) {
@@ -114,10 +114,11 @@ func (c *calloutFixture) token(user status.UserID, ttl time.Duration) string {
 	return token
 }
 
-// alice is one of her tabs, logged in.
+// loginAlice logs in a new client as alice.
 func (c *calloutFixture) loginAlice() *testClient { return c.login(c.token("alice", time.Hour)) }
 
-// refused logs in and returns all that the browser is told.
+// loginRejected attempts a login, and returns the errors and close reason that the client
+// receives.
 func (c *calloutFixture) loginRejected(connect map[string]any, code ws.StatusCode) string {
 	c.t.Helper()
 	b := c.dial()
@@ -127,12 +128,13 @@ func (c *calloutFixture) loginRejected(connect map[string]any, code ws.StatusCod
 	return strings.Join(b.expectClosed(code), "") + b.closeReason
 }
 
-// book is the callout's directory: what the gateway's has, and the ways to fail.
+// calloutDirectory is the callout's view of the fixture's directory, with a hook for injecting
+// failures.
 type calloutDirectory struct {
 	members *fakeDirectory
 
 	mu   sync.Mutex
-	hook func(ctx context.Context) error // called before each answer, if set
+	hook func(ctx context.Context) error // called before each lookup, if set
 }
 
 func (b *calloutDirectory) setHook(hook func(ctx context.Context) error) {
@@ -181,15 +183,15 @@ func TestAuthModesIssueSameGrant(t *testing.T) {
 		b := c.dial()
 		b.connect(map[string]any{"auth_token": c.token("alice", time.Hour), "user": "c1"})
 		if got := c.gateway.Stats().Verdicts; got != 1 {
-			t.Fatalf("%d verdicts for a login", got)
+			t.Fatalf("%d decisions for a login", got)
 		}
-		b.sub("status.c1.engine", "1") // covered since the login
+		b.sub("status.c1.engine", "1") // already covered by the login
 		if got := c.gateway.Stats().Verdicts; got != 1 {
-			t.Fatalf("%d verdicts: CONNECT has named the conversation", got)
+			t.Fatalf("%d decisions, want 1: CONNECT named the conversation", got)
 		}
 		b.sub("status.c2.engine", "2")
 		if got := c.gateway.Stats().Verdicts; got != 2 {
-			t.Fatalf("%d verdicts: a first SUB costs one more", got)
+			t.Fatalf("%d decisions, want 2 after a SUB to a new conversation", got)
 		}
 		for operation, want := range map[string]string{
 			"SUB status.c1.tool 3": "categories of 2",
@@ -252,12 +254,12 @@ func TestAuthModesDenyIdentically(t *testing.T) {
 	})
 }
 
-// Without a screen the token is first looked at by whoever gives the verdict.
+// Without pre-validation, the callout must verify the token itself.
 func TestAuthModesVerifyTokenWithoutPrevalidation(t *testing.T) {
 	t.Parallel()
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *calloutFixture) {
 		if c.authorizer == nil {
-			return // those of kept links are the same links
+			return // persistent connections use the same code
 		}
 		login := session.Login{}
 		ask := func(token string) error {
@@ -271,15 +273,15 @@ func TestAuthModesVerifyTokenWithoutPrevalidation(t *testing.T) {
 		if !ok || !denial.Final || !denial.BadToken {
 			t.Errorf("got %v", denial)
 		}
-		// A proof is good for its own token, and for the service that has made it.
+		// A proof is valid only for its own token and for the service that created it.
 		proof, _ := c.service.Screen(t.Context(), good)
 		login.Proof = proof
 		if err := ask("letmein"); err == nil {
-			t.Error("another token passes with the proof of a good one")
+			t.Error("an invalid token was accepted with another token's proof")
 		}
 		login.Proof = fakeProof("alice")
 		if err := ask("letmein"); err == nil {
-			t.Error("a proof of somebody's own making is believed")
+			t.Error("a forged proof was accepted")
 		}
 	})
 }
@@ -297,17 +299,17 @@ func TestAuthModesTreatDirectoryFailureAsTransient(t *testing.T) {
 				connected := c.loginAlice()
 				var lookups atomic.Int32
 				c.directory.setHook(func(ctx context.Context) error { lookups.Add(1); return hook(ctx) })
-				// A plain close: after an -ERR clients would give up for good.
+				// Expect a close without -ERR, which would stop clients from reconnecting.
 				got := c.loginRejected(map[string]any{"auth_token": c.token("alice", time.Hour), "user": "c1"}, 1013)
 				if strings.Contains(got, "-ERR") || strings.Contains(got, "10.0.0.7") {
-					t.Errorf("a login is told %q", got)
+					t.Errorf("the login got %q", got)
 				}
 				// A SUB is retried. The tests of natsws cover the close after LoginTimeout.
 				lookups.Store(0)
 				connected.send("SUB status.c1.engine 1", "PING")
 				testkit.Eventually(t, "the SUB is retried", func() bool { return lookups.Load() >= 2 })
 				c.directory.setHook(nil)
-				connected.expect("PONG") // and the callout goes on
+				connected.expect("PONG") // the callout has recovered
 				c.store("c1", "engine", "hello")
 				connected.expectMsg("status.c1.engine 1 ")
 				b := c.dial()
@@ -337,11 +339,11 @@ func TestAuthModesRejectLoginWhenQueueIsFull(t *testing.T) {
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{Workers: 1, QueueLength: 1, Timeout: testkit.WaitLimit}, func(t *testing.T, c *calloutFixture) {
 		blocked, open := make(chan struct{}, 8), make(chan struct{})
 		unblock := sync.OnceFunc(func() { close(open) })
-		t.Cleanup(unblock) // else the callout would never stop
+		t.Cleanup(unblock) // otherwise the callout cannot stop
 		c.directory.setHook(func(context.Context) error { blocked <- struct{}{}; <-open; return nil })
 		logins := 0
 		login := func() *testClient {
-			logins++ // two with one token would share a verdict
+			logins++ // logins with the same token would share a decision
 			b := c.dial()
 			b.send(fmt.Sprintf(`CONNECT {"auth_token":%q,"user":"c1"}`, c.token("alice", time.Duration(logins)*time.Hour)), "PING")
 			return b
@@ -351,7 +353,7 @@ func TestAuthModesRejectLoginWhenQueueIsFull(t *testing.T) {
 		waiting := login()
 		testkit.Eventually(t, "one waits", func() bool { return c.service.Stats().Queued == 1 })
 		if errs := login().expectClosed(1013); len(errs) > 0 {
-			t.Errorf("who finds the queue full is told %q", errs)
+			t.Errorf("login with a full queue got %q", errs)
 		}
 		if got := c.service.Stats().Denied[authcallout.CauseQueueFull]; got != 1 {
 			t.Errorf("%d are counted", got)
@@ -372,7 +374,7 @@ func TestAuthModesAllowReconnectAfterKick(t *testing.T) {
 			t.Fatalf("%d kicked", n)
 		}
 		if b.expectClosed(1001); b.closeReason != "go away" {
-			t.Errorf("it is told %q", b.closeReason)
+			t.Errorf("close reason is %q", b.closeReason)
 		}
 		c.login(token).sub("status.c1.engine", "1")
 	})
@@ -423,7 +425,7 @@ func TestAuthModesRenewGrantWhileTokenIsValid(t *testing.T) {
 		b := c.loginAlice()
 		b.sub("status.c1.engine", "1")
 		granted := c.service.Stats().Granted
-		for c.service.Stats().Granted == granted && c.gateway.Stats().Sockets > 0 { // it ends in time, renewed or not
+		for c.service.Stats().Granted == granted && c.gateway.Stats().Sockets > 0 { // ends on renewal or on expiry
 			time.Sleep(10 * time.Millisecond)
 		}
 		c.store("c1", "engine", "hello")
@@ -436,7 +438,7 @@ func TestAuthModesExpireGrantWithToken(t *testing.T) {
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *calloutFixture) {
 		b := c.login(c.token("alice", shortLifetime))
 		if errs := b.expectClosed(1000); len(errs) > 0 || !strings.Contains(b.closeReason, "expired") {
-			t.Errorf("it is told %q, %q", errs, b.closeReason)
+			t.Errorf("got errors %q, reason %q", errs, b.closeReason)
 		}
 	})
 }
@@ -479,7 +481,7 @@ func TestAuthModesExplainMatchesResult(t *testing.T) {
 			return x
 		}
 		for i, subject := range []string{"status.c1.engine", "status.c1.*", "status.c3.engine", "$SYS.>", "presence.c2"} {
-			next := explain(subject) // of the connection that is about to come
+			next := explain(subject) // explains the future connection
 			b := c.login(c.token("alice", time.Duration(i+1)*time.Hour))
 			current := explain(subject)
 			b.send("SUB "+subject+" 1", "PING")
@@ -489,11 +491,11 @@ func TestAuthModesExplainMatchesResult(t *testing.T) {
 			}
 			for _, x := range []session.Explanation{withoutCodes(t, next), withoutCodes(t, current)} {
 				if x.Allowed != (answer == "") || x.Answer != answer {
-					t.Errorf("%s: explained as %v %q, and it came %q", subject, x.Allowed, x.Answer, answer)
+					t.Errorf("%s: explained as %v %q, but got %q", subject, x.Allowed, x.Answer, answer)
 				}
 			}
 			_ = b.conn.Close()
-			testkit.Eventually(t, "it has gone", func() bool { return len(c.gateway.Sessions(session.Filter{User: "alice"})) == 0 })
+			testkit.Eventually(t, "the session is gone", func() bool { return len(c.gateway.Sessions(session.Filter{User: "alice"})) == 0 })
 		}
 	})
 }
@@ -503,7 +505,7 @@ func TestAuthModesRejectLoginWhileServerIsDown(t *testing.T) {
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *calloutFixture) {
 		testkit.Must(t, c.engine.Stop(t.Context()))
 		if got := c.loginRejected(map[string]any{"auth_token": c.token("alice", time.Hour)}, 1013); strings.Contains(got, "-ERR") {
-			t.Errorf("it is told %q, and may give up for good", got)
+			t.Errorf("got %q, which would stop the client from reconnecting", got)
 		}
 	})
 }
@@ -513,7 +515,7 @@ func TestAuthModesWorkAfterServerRestart(t *testing.T) {
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{}, func(t *testing.T, c *calloutFixture) {
 		_, err := c.engine.Restart(t.Context())
 		testkit.Must(t, err)
-		testkit.Eventually(t, "the callout is at the new server", func() bool {
+		testkit.Eventually(t, "the callout has reconnected", func() bool {
 			b := c.dial()
 			b.send(fmt.Sprintf(`CONNECT {"auth_token":%q}`, c.token("alice", time.Hour)), "PING")
 			return b.readLine() == "PONG"

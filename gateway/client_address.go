@@ -6,15 +6,14 @@ import (
 	"strings"
 )
 
-// maxForwarded is how many entries of X-Forwarded-For are looked at, from the right.
+// maxForwarded is the number of X-Forwarded-For entries examined, starting from the right.
 const maxForwarded = 32
 
-// clientAddress is where the request comes from: the address that the socket,
-// the callout, the server's reports, the audit and the limits see. It is the
-// peer of the connection, unless that is one of Options.TrustedProxies: then it
-// is the right-most address of X-Forwarded-For that is none of them. What stands
-// left of that anybody may have written. An entry that is no address ends the
-// search at what the last proxy before it was.
+// clientAddress returns the client address used for the session, the callout, server reports,
+// the audit log and limits. It is the connection's peer, unless the peer is in
+// Options.TrustedProxies. Then it is the rightmost X-Forwarded-For entry that is not a trusted
+// proxy; entries further left can be forged. A malformed entry stops the search at the last
+// trusted proxy.
 func (g *Gateway) clientAddress(r *http.Request) netip.AddrPort {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -36,8 +35,8 @@ func (g *Gateway) clientAddress(r *http.Request) netip.AddrPort {
 	return client
 }
 
-// warnForwarded tells an operator, once, whose proxy is not trusted: all its
-// browsers then count as one address.
+// warnUntrustedProxy warns once about an untrusted proxy, whose clients all count as one
+// address.
 func (g *Gateway) warnUntrustedProxy(peer netip.Addr) {
 	g.forwardedOnce.Do(func() {
 		g.opts.Logger.Warn("ignoring X-Forwarded-For from a sender that is not in trusted_proxies; all clients behind it count as one address", "sender", peer)
@@ -46,8 +45,8 @@ func (g *Gateway) warnUntrustedProxy(peer netip.Addr) {
 
 func (g *Gateway) isTrustedProxy(a netip.Addr) bool { return Trusts(g.opts.TrustedProxies, a) }
 
-// Trusts is true when the address is in one of the prefixes. IPv4 in IPv6 is
-// IPv4, zones are left out.
+// Trusts reports whether a is in one of the prefixes. IPv4-mapped IPv6 addresses are treated as
+// IPv4, and zones are ignored.
 func Trusts(proxies []netip.Prefix, a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
 	for _, p := range proxies {
@@ -58,9 +57,9 @@ func Trusts(proxies []netip.Prefix, a netip.Addr) bool {
 	return false
 }
 
-// forwardedFor is the header's entries, left to right, without white space. Several
-// headers are one list (RFC 9110, section 5.3), in which empty elements mean nothing
-// (section 5.6.1): some proxies write "203.0.113.7,".
+// forwardedFor returns the trimmed X-Forwarded-For entries from left to right. Multiple headers
+// form one list (RFC 9110, section 5.3). Empty elements are ignored (section 5.6.1), because
+// some proxies write "203.0.113.7,".
 func forwardedFor(h http.Header) (entries []string) {
 	for _, value := range h.Values("X-Forwarded-For") {
 		for entry := range strings.SplitSeq(value, ",") {
@@ -72,8 +71,8 @@ func forwardedFor(h http.Header) (entries []string) {
 	return entries
 }
 
-// parseForwarded reads an entry: an address, with a port or without, IPv6 in
-// brackets or without. The port is 0 when it is not told.
+// parseForwarded parses an address with an optional port and optional IPv6 brackets. A missing
+// port is returned as 0.
 func parseForwarded(s string) (netip.AddrPort, bool) {
 	ap, err := netip.ParseAddrPort(s)
 	if err != nil {

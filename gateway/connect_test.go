@@ -39,7 +39,7 @@ func TestConnectPassesClientAddressToCallout(t *testing.T) {
 			t.Errorf("hosts %q", c.hosts)
 		}
 	})
-	// After the verdict no link is left.
+	// No callout connection remains after the decision.
 	if st := r.gateway.Stats(); st.Verdicts != 1 || r.calloutConns.Stats().Kept != 0 {
 		t.Fatalf("%+v", st)
 	}
@@ -53,13 +53,13 @@ func TestSocketsWithSameTokenShareOneCallout(t *testing.T) {
 	if got := r.callout.count(); got != 1 {
 		t.Fatalf("%d callouts", got)
 	}
-	a.sub("status.c1.engine", "1") // one more: the join
+	a.sub("status.c1.engine", "1") // the join costs one more callout
 	b.sub("status.c1.engine", "1")
 	c.sub("status.c1.*", "1")
 	if got := r.callout.count(); got != 2 {
 		t.Fatalf("%d callouts after the joins", got)
 	}
-	// A reload finds the grant still there.
+	// A page reload reuses the cached grant.
 	_ = a.conn.Close()
 	_ = b.conn.Close()
 	_ = c.conn.Close()
@@ -105,16 +105,16 @@ func TestDenials(t *testing.T) {
 		deny  *session.Denial
 		lines []string
 		code  ws.StatusCode
-		err   string // the -ERR; "" for none: the client comes back
+		err   string // the expected -ERR; empty if the client should retry
 	}{
-		{"a final denial says why", permanent, []string{`CONNECT {"auth_token":"alice"}`}, 1008, "-ERR 'Authorization Violation: token expired: get a fresh one'"},
-		{"a passing one is a plain close", transient, []string{`CONNECT {"auth_token":"alice"}`}, 1013, ""},
+		{"permanent denial sends the reason", permanent, []string{`CONNECT {"auth_token":"alice"}`}, 1008, "-ERR 'Authorization Violation: token expired: get a fresh one'"},
+		{"transient denial only closes", transient, []string{`CONNECT {"auth_token":"alice"}`}, 1013, ""},
 		{"no token", nil, []string{`CONNECT {}`}, 1008, "-ERR 'Authorization Violation: no token"},
 		{"no JSON", nil, []string{`CONNECT {`}, 1008, "-ERR 'Authorization Violation: CONNECT is not valid JSON'"},
 		{"something before CONNECT", nil, []string{`PING`}, 1008, "-ERR 'Authorization Violation: CONNECT must come first'"},
 		{"a second CONNECT", nil, []string{`CONNECT {"auth_token":"alice"}`, `CONNECT {"auth_token":"bob"}`}, 1008, "-ERR 'Authorization Violation: a connection is authenticated once"},
 		{"a bad conversation in user", nil, []string{`CONNECT {"auth_token":"alice","user":"a.b"}`}, 1008, "-ERR 'Authorization Violation: bad conversation id"},
-		{"a stranger's conversation in user", nil, []string{`CONNECT {"auth_token":"alice","user":"c9"}`}, 1008, "-ERR 'Authorization Violation: conversation \"c9\" is not found or not yours'"},
+		{"an inaccessible conversation in user", nil, []string{`CONNECT {"auth_token":"alice","user":"c9"}`}, 1008, "-ERR 'Authorization Violation: conversation \"c9\" is not found or not yours'"},
 		{"a control line that is too long", nil, []string{`CONNECT {"auth_token":"` + long + `"}`}, 1008, "-ERR 'Authorization Violation: token too long: CONNECT may have at most 20480 bytes with it'"},
 		{"garbage", nil, []string{"GET / HTTP/1.1"}, 1008, "-ERR 'Unknown Protocol Operation"},
 	}
@@ -131,7 +131,7 @@ func TestDenials(t *testing.T) {
 			}
 		})
 	}
-	testkit.Eventually(t, "nothing is left", func() bool { st := r.gateway.Stats(); return st.Sockets == 0 })
+	testkit.Eventually(t, "all sockets are closed", func() bool { st := r.gateway.Stats(); return st.Sockets == 0 })
 }
 
 func TestOversizedControlLineAfterLoginClosesConnection(t *testing.T) {

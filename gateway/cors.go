@@ -7,14 +7,14 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
-// allow says in an answer that the page may read it (W3C CORS).
+// setCORSHeaders allows the page to read the response.
 func (p pageOrigin) setCORSHeaders(h http.Header) {
 	h.Add("Vary", "Origin")
 	if p.origin == "" {
 		return
 	}
 	h.Set("Access-Control-Allow-Origin", p.origin)
-	h.Set("Access-Control-Expose-Headers", "Retry-After, Date") // Date: the browser's clock may be wrong
+	h.Set("Access-Control-Expose-Headers", "Retry-After, Date") // Date lets the page correct for clock skew
 	if p.allowCookies {
 		h.Set("Access-Control-Allow-Credentials", "true")
 	}

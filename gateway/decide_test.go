@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 )
 
-// TestALongSubscriptionDoesNotEndTheFanOutForAll is about lines that the gateway
-// takes and the server would end the fan-out's connection for.
+// The gateway must reject subscriptions that fit its own line limit but would make nats-server
+// close the fan-out's connection.
 func TestOversizedSubscriptionDoesNotBreakFanout(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})

@@ -13,15 +13,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxChangeBytes bounds what somebody may post who has shown nothing yet. Two ids of
-// full length fit in.
+// maxChangeBytes limits the body, which is read before the sender is authenticated. It fits two
+// ids of maximum length.
 const maxChangeBytes = 4 << 10
 
-// notSigned is all that who posts a change without a good signature is told.
+// badSignatureText is the only detail returned for a change without a valid signature.
 const badSignatureText = "the request signature is missing or invalid"
 
-// changed takes in a change of access that a team's back end posts. A good one passes
-// whatever others of its address have tried: access that ends must not wait.
+// serveDirectoryChange handles an access change posted by a back end. A validly signed change
+// is accepted even if its address is rate-limited, because revoking access must not be delayed.
 func (g *Gateway) serveDirectoryChange(r *httpapi.Request) error {
 	body, err := r.ReadBody(maxChangeBytes)
 	if err != nil {

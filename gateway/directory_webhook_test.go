@@ -18,10 +18,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// teamSecret signs the changes of these tests.
+// webhookSecret signs the directory changes in these tests.
 var webhookSecret = webhook.Secrets{[]byte("the secret of the team, long enough")}
 
-// hears is what a gateway's rig does with a change: any that is signed is taken, but slip.
+// withChangeHandler installs a handler that accepts every signed change except the body "slip".
 func withChangeHandler(received chan<- string) func(*gateway.Deps) {
 	var inbox webhook.Inbox
 	return func(d *gateway.Deps) {
@@ -38,7 +38,7 @@ func withChangeHandler(received chan<- string) func(*gateway.Deps) {
 	}
 }
 
-// post sends a change, signed if by is not nil.
+// post sends a change, signed with secrets unless that is nil.
 func (r *fixture) post(method, body string, secrets webhook.Secrets) (*http.Response, string) {
 	r.t.Helper()
 	req, err := http.NewRequestWithContext(r.t.Context(), method, r.baseURL()+"/v1/directory/changed", strings.NewReader(body))
@@ -64,7 +64,7 @@ func TestDirectoryWebhookRequiresValidSignature(t *testing.T) {
 	received := make(chan string, 10)
 	r := newFixture(t, gateway.Options{}, withChangeHandler(received))
 	if resp, text := r.post("POST", `{"user":"alice"}`, webhookSecret); resp.StatusCode != http.StatusNoContent || text != "" || <-received != `{"user":"alice"}` {
-		t.Errorf("a good one: %s %s", resp.Status, text)
+		t.Errorf("valid change: %s %s", resp.Status, text)
 	}
 	wrong := webhook.Secrets{[]byte("the secret of another, long enough")}
 	const unsignedText = "the request signature is missing or invalid"
@@ -74,11 +74,11 @@ func TestDirectoryWebhookRequiresValidSignature(t *testing.T) {
 		code         int
 		want         string
 	}{
-		"not signed":       {"POST", `{}`, nil, 401, unsignedText},
-		"signed by others": {"POST", `{}`, wrong, 401, unsignedText},
-		"a slip":           {"POST", "slip", webhookSecret, 400, "a slip of the team's"},
-		"too long":         {"POST", strings.Repeat(" ", 4097), webhookSecret, 413, "the body is too large: shorten it to at most 4096 bytes"},
-		"another method":   {"GET", "", webhookSecret, 405, `method "GET" is not allowed: use POST`},
+		"not signed":     {"POST", `{}`, nil, 401, unsignedText},
+		"wrong secret":   {"POST", `{}`, wrong, 401, unsignedText},
+		"a slip":         {"POST", "slip", webhookSecret, 400, "a slip of the team's"},
+		"too long":       {"POST", strings.Repeat(" ", 4097), webhookSecret, 413, "the body is too large: shorten it to at most 4096 bytes"},
+		"another method": {"GET", "", webhookSecret, 405, `method "GET" is not allowed: use POST`},
 	} {
 		resp, text := r.post(tt.method, tt.body, tt.secrets)
 		if e := status.ErrorOf([]byte(text)); resp.StatusCode != tt.code || e == nil || e.Code != tt.code || e.Description != tt.want {
@@ -105,7 +105,7 @@ func TestDirectoryWebhookRequiresValidSignature(t *testing.T) {
 	}
 }
 
-// Who guesses is told to wait. The team, behind the same address, is not.
+// Unsigned requests are throttled. Signed requests from the same address are not.
 func TestDirectoryWebhookThrottlesUnsignedRequests(t *testing.T) {
 	t.Parallel()
 	received := make(chan string, 100)
@@ -120,11 +120,11 @@ func TestDirectoryWebhookThrottlesUnsignedRequests(t *testing.T) {
 			t.Errorf("attempt %d: %s, %v", i, resp.Status, resp.Header)
 		}
 		if resp, _ := r.post("POST", fmt.Sprint(i), webhookSecret); resp.StatusCode != http.StatusNoContent {
-			t.Errorf("the team's change %d: %s", i, resp.Status)
+			t.Errorf("signed change %d: %s", i, resp.Status)
 		}
 	}
 	if len(received) != 10 {
-		t.Errorf("%d changes were taken", len(received))
+		t.Errorf("%d changes were accepted", len(received))
 	}
 }
 

@@ -15,24 +15,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Evidence is what an explanation is read from beside the gateway's own state.
+// Evidence provides the data that Explain needs in addition to the gateway's own state.
 type Evidence struct {
-	// Conversation is the directory's entry; the error wraps
-	// directory.ErrNotFound when there is none. Nil when the directory says no more
-	// than who may see a conversation and which categories it has.
+	// Conversation returns the directory entry, or an error wrapping directory.ErrNotFound. It
+	// is nil if the directory exposes only access checks and categories.
 	Conversation func(context.Context, status.ConversationID) (directory.Conversation, error)
-	// Grant is what the callout would grant the user now. A denial is a
+	// Grant returns the grant that the callout would issue to the user now. A denial is a
 	// *session.Denial.
 	Grant clientconn.PreviewFunc
-	// Blocked is the denial of a user who is blocked, nil for any other. TokensSince is
-	// when a token of the user must have been issued to count, zero for any time.
+	// Blocked returns the denial for a blocked user, or nil. TokensSince returns the earliest
+	// accepted issue time for the user's tokens, or zero if there is none.
 	Blocked     func(status.UserID) *session.Denial
 	TokensSince func(status.UserID) time.Time
 }
 
-// Explain says what would become of a SUB or a PUB now, and from what that is
-// decided, by the functions that decide it. It changes nothing. The error is the
-// evidence's: what cannot be read cannot be explained.
+// Explain reports whether a SUB or PUB would be allowed now and why, using the same code as the
+// real decision. It has no side effects. It returns an error if the evidence cannot be read.
 func (g *Gateway) Explain(ctx context.Context, q session.Question, ev Evidence) (session.Explanation, error) {
 	if q.Action == "" {
 		q.Action = session.Subscribe
@@ -54,13 +52,13 @@ func (g *Gateway) Explain(ctx context.Context, q session.Question, ev Evidence) 
 	return x.Explanation, nil
 }
 
-// explanation is one that is being made.
+// explainer builds a session.Explanation step by step.
 type explainer struct {
 	session.Explanation
 	gateway  *Gateway
 	ev       Evidence
 	sessions []*clientconn.Session
-	next     clientconn.Outcome // of a connection that is not there yet
+	next     clientconn.Outcome // the outcome for a future connection
 }
 
 func (x *explainer) add(name, from, format string, args ...any) {
@@ -80,8 +78,8 @@ func (x *explainer) explainUser(context.Context) error {
 	return nil
 }
 
-// isBlocked tells what is taken back of the user, and the verdict if that is all there is
-// to say: whoever is blocked is connected no more, or about to be closed.
+// explainRevocation adds the user's revocations and reports whether the user is blocked. If so,
+// it also adds the decision: a blocked user's connections are closed or about to be.
 func (x *explainer) explainRevocation() bool {
 	const from = "blocked users and revoked tokens"
 	if blocked := x.ev.Blocked(x.User); blocked != nil {
@@ -123,7 +121,8 @@ func (x *explainer) explainMembership(ctx context.Context) error {
 	return nil
 }
 
-// admission is membership for a directory that does not show its entries.
+// explainExternalMembership is explainMembership for a directory that does not expose its
+// entries.
 func (x *explainer) explainExternalMembership(ctx context.Context, id status.ConversationID) error {
 	const from = "external directory"
 	admitted, err := x.gateway.deps.Directory.Admits(ctx, id, x.User)
@@ -143,7 +142,8 @@ func (x *explainer) explainExternalMembership(ctx context.Context, id status.Con
 	return nil
 }
 
-// unknownCategory warns of a subject that is allowed and never used.
+// unknownCategoryWarning returns a warning if the subject is allowed but names no category of
+// the conversation.
 func (x *explainer) unknownCategoryWarning(id status.ConversationID, categories []status.Category) string {
 	name, ok := strings.CutPrefix(x.Subject, "status."+string(id)+".")
 	if !ok || name == "*" || name == ">" {
@@ -157,7 +157,7 @@ func (x *explainer) unknownCategoryWarning(id status.ConversationID, categories 
 	return fmt.Sprintf("; %q is not one of its categories, so nothing is ever published there", name)
 }
 
-// grant has each connection decided, and tells of the grants.
+// explainGrant evaluates the question for each connection and describes its grant.
 func (x *explainer) explainGrant(ctx context.Context) error {
 	if len(x.sessions) == 0 {
 		grant, err := x.ev.Grant(ctx, x.User, session.AccessRequest{})
@@ -208,7 +208,7 @@ func (x *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 	x.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", owner, extended, covers, until, allows, x.Action, x.Subject)
 }
 
-// listConversations writes at most ten.
+// listConversations formats at most ten ids.
 func listConversations(ids []status.ConversationID) string {
 	if len(ids) == 0 {
 		return "no conversation"
@@ -276,7 +276,7 @@ func (x *explainer) explainDecision() {
 	}
 }
 
-// answer is the text of the -ERR that the browser gets.
+// errorText returns the text of the -ERR that the client would receive.
 func (x *explainer) errorText(o clientconn.Outcome) string {
 	switch {
 	case !o.Refused.Is():
@@ -287,7 +287,7 @@ func (x *explainer) errorText(o clientconn.Outcome) string {
 	return clienterr.SubText(x.Subject, x.Queue, o.Refused.Tagged())
 }
 
-// decide is what the browser would be told, nil for the next connection.
+// simulate evaluates the operation on b, or on a future connection if b is nil.
 func (x *explainer) simulate(ctx context.Context, grant *session.Grant, b *clientconn.Session) (clientconn.Outcome, error) {
 	return x.gateway.hub.Simulate(ctx, x.Question, grant, b, x.ev.Grant)
 }

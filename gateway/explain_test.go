@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// evidence is what app hands over, from the rig's members and its callout's rules.
+// evidence builds a gateway.Evidence from the fixture's members and callout rules.
 func (r *fixture) evidence() gateway.Evidence {
 	return gateway.Evidence{
 		Conversation: func(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
@@ -52,7 +52,7 @@ func (r *fixture) explain(user status.UserID, subject string) session.Explanatio
 	return withoutCodes(r.t, x)
 }
 
-// withoutCodes checks and removes the error codes, as the test client does with what it reads.
+// withoutCodes checks and removes the error codes, as the test client does for received errors.
 func withoutCodes(t testing.TB, x session.Explanation) session.Explanation {
 	t.Helper()
 	if x.Answer != "" {
@@ -68,8 +68,8 @@ func withoutCodes(t testing.TB, x session.Explanation) session.Explanation {
 
 var seconds = regexp.MustCompile(`\d+ s$`)
 
-// TestAnExplainedLimitIsTheOneThatIsMet asks, then subscribes, until each limit
-// is met: what is explained is what comes, and explaining counts nothing.
+// The test calls Explain before each SUB until a limit is reached. The explanation must match
+// the real result, and must not count toward the limit.
 func TestExplainPredictsLimits(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -79,8 +79,8 @@ func TestExplainPredictsLimits(t *testing.T) {
 		subjects func(i int) string
 	}{
 		{"categories", limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 3}}}, 3, func(i int) string { return fmt.Sprintf("status.c1.x%d", i) }},
-		{"categories that only count", limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 3, DryRun: true}}}, 5, func(i int) string { return fmt.Sprintf("status.c1.x%d", i) }},
-		{"a wildcard over more than is left", limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 8}}}, 1, func(i int) string { return fmt.Sprintf("status.c%d.*", i%2+1) }},
+		{"categories in dry run", limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 3, DryRun: true}}}, 5, func(i int) string { return fmt.Sprintf("status.c1.x%d", i) }},
+		{"a wildcard that exceeds the remaining limit", limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 8}}}, 1, func(i int) string { return fmt.Sprintf("status.c%d.*", i%2+1) }},
 		{"changes", limit.Options{SubscriptionChanges: limit.Rule{Value: 4}}, 4, func(i int) string { return fmt.Sprintf("status.c%d.engine", i) }},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestExplainPredictsLimits(t *testing.T) {
 				subject := tt.subjects(i)
 				x := r.explain("alice", subject)
 				for range 3 {
-					x = r.explain("alice", subject) // it counts nothing
+					x = r.explain("alice", subject) // must not count toward the limit
 				}
 				b.send(fmt.Sprintf("SUB %s %d", subject, i), "PING")
 				answer := ""
@@ -103,7 +103,7 @@ func TestExplainPredictsLimits(t *testing.T) {
 					b.expect("PONG")
 				}
 				if x.Allowed != (answer == "") || seconds.ReplaceAllString(x.Answer, "") != seconds.ReplaceAllString(answer, "") {
-					t.Fatalf("%d: explained %v %q, the browser got %q", i, x.Allowed, x.Answer, answer)
+					t.Fatalf("%d: explained %v %q, the client got %q", i, x.Allowed, x.Answer, answer)
 				}
 				if want := i < tt.allowed; i <= tt.allowed && x.Allowed != want {
 					t.Fatalf("%d: allowed is %v: %q", i, x.Allowed, x.Answer)
@@ -125,11 +125,11 @@ func TestExplainReportsEachConnection(t *testing.T) {
 	}
 	last := x.Steps[len(x.Steps)-1]
 	if last.Name != "verdict" || !strings.Contains(last.Found, fmt.Sprintf("refused on connection %v, allowed on the others", x.Sessions[0].ID)) {
-		t.Errorf("the verdict is %+v", last)
+		t.Errorf("the decision is %+v", last)
 	}
 	full.send("SUB status.c1.tool 2", "PING")
 	if got := full.expect("-ERR"); got != "-ERR '"+x.Answer+"'" {
-		t.Errorf("the full one got %s", got)
+		t.Errorf("the connection at its limit got %s", got)
 	}
 	empty.sub("status.c1.tool", "1")
 }
@@ -144,7 +144,7 @@ func TestExplainStepsNameTheirSource(t *testing.T) {
 	for _, step := range x.Steps {
 		names = append(names, step.Name)
 		if step.Found == "" || step.From == "" {
-			t.Errorf("step %+v says nothing", step)
+			t.Errorf("step %+v is incomplete", step)
 		}
 	}
 	if got := strings.Join(names, " "); got != "user membership grant limits verdict" {
@@ -153,7 +153,7 @@ func TestExplainStepsNameTheirSource(t *testing.T) {
 	verdicts := r.gateway.Stats().Verdicts
 	r.explain("alice", "status.c1.engine")
 	if now := r.gateway.Stats().Verdicts; now != verdicts {
-		t.Errorf("explaining asked for %d verdicts", now-verdicts)
+		t.Errorf("Explain requested %d decisions", now-verdicts)
 	}
 }
 
@@ -172,12 +172,12 @@ func TestExplainReportsRevocations(t *testing.T) {
 	x, err := r.gateway.Explain(t.Context(), session.Question{User: "mallory", Subject: "status.c1.engine"}, ev)
 	testkit.Must(t, err)
 	if x.Allowed || x.Answer != "Authorization Violation: user blocked (spam) [user_blocked]" || !strings.Contains(x.Steps[0].Found, `"mallory" is blocked`) {
-		t.Errorf("who is blocked: %+v", x)
+		t.Errorf("blocked user: %+v", x)
 	}
 	x, err = r.gateway.Explain(t.Context(), session.Question{User: "alice", Subject: "status.c1.engine"}, ev)
 	testkit.Must(t, err)
 	if !x.Allowed || !strings.Contains(x.Steps[0].Found, "issued before 2026-01-02T03:04:05Z are revoked") {
-		t.Errorf("whose tokens are revoked: %+v", x)
+		t.Errorf("user with revoked tokens: %+v", x)
 	}
 }
 

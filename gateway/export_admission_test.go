@@ -8,10 +8,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Held is what sockets hold of the limits on connections.
+// Held is the current usage of the connection limits.
 type Held struct{ Addresses, Users, Handshakes int }
 
-// Held counts it: addresses and users that have a socket, and handshakes.
+// Held counts the addresses and users that have a socket, and the pending handshakes.
 func (g *Gateway) Held() Held {
 	return Held{
 		Addresses:  g.admission.addresses.Len(),
@@ -20,7 +20,8 @@ func (g *Gateway) Held() Held {
 	}
 }
 
-// OnHit has f hear of each limit on connections that is hit. Before any upgrade.
+// OnHit registers f to be called for each connection limit hit. Call it before the first
+// upgrade.
 func (g *Gateway) OnHit(f func(limit.Result, netip.AddrPort, status.UserID)) {
 	before := g.admission.onHit
 	g.admission.onHit = func(v limit.Result, p *slot, u status.UserID) {
@@ -29,7 +30,8 @@ func (g *Gateway) OnHit(f func(limit.Result, netip.AddrPort, status.UserID)) {
 	}
 }
 
-// ClientAddress is where a gateway that trusts the proxies takes the request from.
+// ClientAddress returns the client address that a gateway with the given trusted proxies
+// derives from r.
 func ClientAddress(r *http.Request, trusted ...netip.Prefix) netip.AddrPort {
 	g := &Gateway{opts: Options{TrustedProxies: trusted}.withDefaults()}
 	return g.clientAddress(r)

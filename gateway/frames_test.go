@@ -13,14 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A payload of 64 KiB was collected from whoever had opened a socket.
+// An unauthenticated socket must not be able to make the server buffer a 64 KiB payload.
 func TestPublishBeforeConnectIsRejectedBeforePayload(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{ConnectTimeout: time.Hour})
 	for name, partial := range map[string]string{
-		"a PUB of 64 KiB of which nothing comes": "PUB a 65536\r\n",
-		"a PUB without a line end":               "PUB status.c1.engine ",
-		"a SUB without a line end":               "S",
+		"a 64 KiB PUB without its payload": "PUB a 65536\r\n",
+		"a PUB without a line end":         "PUB status.c1.engine ",
+		"a SUB without a line end":         "S",
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := r.dial()
@@ -34,7 +34,7 @@ func TestPublishBeforeConnectIsRejectedBeforePayload(t *testing.T) {
 	}
 }
 
-// 20 Mbit/s of pings took most of a core.
+// Without this limit, 20 Mbit/s of pings use most of a CPU core.
 func TestFramesWithoutOperationsAreRateLimited(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, withLimits(func(o *limit.Options) { o.Frames.Value = 5 }))
@@ -46,10 +46,10 @@ func TestFramesWithoutOperationsAreRateLimited(t *testing.T) {
 	}{
 		{"pings", true, func(int) ws.Frame { return ws.NewPingFrame([]byte("hi")) }},
 		{"pings before the login", false, func(int) ws.Frame { return ws.NewPingFrame(nil) }},
-		{"pongs that nobody asked for", true, func(int) ws.Frame { return ws.NewPongFrame(nil) }},
+		{"unsolicited pongs", true, func(int) ws.Frame { return ws.NewPongFrame(nil) }},
 		{"empty messages", true, func(int) ws.Frame { return ws.NewBinaryFrame(nil) }},
 		{"empty messages before the login", false, func(int) ws.Frame { return ws.NewTextFrame(nil) }},
-		{"a message in empty pieces", true, func(i int) ws.Frame {
+		{"empty fragments", true, func(i int) ws.Frame {
 			if i == 0 {
 				return ws.NewFrame(ws.OpBinary, false, nil)
 			}
@@ -69,20 +69,20 @@ func TestFramesWithoutOperationsAreRateLimited(t *testing.T) {
 				b.connect(map[string]any{"auth_token": "alice"})
 			}
 			var flood bytes.Buffer
-			for i := range 2000 { // at five a second, minutes
+			for i := range 2000 { // several minutes' worth at five a second
 				testkit.Must(t, ws.WriteFrame(&flood, ws.MaskFrame(tt.frame(i))))
 			}
-			_, _ = b.conn.Write(flood.Bytes()) // it may be closed meanwhile
+			_, _ = b.conn.Write(flood.Bytes()) // the server may close during the write
 			errs := b.expectClosedAfterPongs(1008)
 			if len(errs) != 1 || errs[0] != "-ERR 'too many frames: at most 5 a second without an operation'" {
 				t.Fatalf("got %q", errs)
 			}
 		})
 	}
-	testkit.Eventually(t, "nothing is left", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "all sockets are closed", func() bool { return r.gateway.Stats().Sockets == 0 })
 }
 
-// expectFlooded is expectClosed behind any number of pongs.
+// expectClosedAfterPongs is like expectClosed, but skips any pongs.
 func (b *testClient) expectClosedAfterPongs(code ws.StatusCode) (errs []string) {
 	b.t.Helper()
 	for {
@@ -107,7 +107,7 @@ func TestOperationsDoNotCountTowardFrameLimit(t *testing.T) {
 		b.send("PING")
 		b.expect("PONG")
 	}
-	// One in five pieces has four frames without.
+	// An operation in five fragments counts as four frames without an operation.
 	for i, piece := range []string{"P", "IN", "", "G\r", "\n"} {
 		op := ws.OpBinary
 		if i > 0 {

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// expectText reads a status with the text.
+// expectText reads a status and checks its text.
 func (b *testClient) expectText(rest, text string) {
 	b.t.Helper()
 	if got := b.expectMsg(rest); !strings.Contains(got, fmt.Sprintf(`{"text":%q}`, text)) {
@@ -45,11 +45,11 @@ func TestSequenceGapIsRecoveredOrEndsSubscriptions(t *testing.T) {
 	r.store("c1", "tool", "other subscriptions go on")
 	first.expectText("status.c1.tool 2", "other subscriptions go on")
 
-	// Without the stream nobody would know what is missing. An -ERR would end the
-	// subscription for good; who is closed comes back.
+	// Gaps cannot be detected while the stream is unavailable. An -ERR would end the
+	// subscription permanently, whereas a closed client reconnects.
 	first.send("SUB status.c1.engine 3")
 	if errs := first.expectClosed(1013); len(errs) > 0 {
-		t.Errorf("it was told %q", errs)
+		t.Errorf("got errors %q, want none", errs)
 	}
 	r.reads.failAll(nil)
 	reconnected := r.login("alice")
@@ -58,7 +58,8 @@ func TestSequenceGapIsRecoveredOrEndsSubscriptions(t *testing.T) {
 	reconnected.expectText("status.c1.engine 1", "F")
 }
 
-// An -ERR would leave it deaf; its place is kept, and it comes back by itself.
+// An -ERR would end the subscription permanently. A closed client keeps its checkpoint and
+// reconnects by itself.
 func TestResumableClientReconnectsAfterFailedGapRecovery(t *testing.T) {
 	t.Parallel()
 	r := newResumeFixture(t)
@@ -71,7 +72,7 @@ func TestResumableClientReconnectsAfterFailedGapRecovery(t *testing.T) {
 	r.storeWithoutRepublish("c1", "engine", "2")
 	r.storeAll("engine", "3")
 	if errs := b.expectClosed(1013); len(errs) > 0 {
-		t.Errorf("it was told %q", errs)
+		t.Errorf("got errors %q, want none", errs)
 	}
 	r.reads.failAll(nil)
 	b = r.loginNamed("alice", tabName)

@@ -31,50 +31,54 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Deps are the parts that a gateway works with.
+// Deps holds the components that a Gateway depends on.
 type Deps struct {
-	// Verdicts decide about logins. With Options.KeepLinks Links do, else nil.
+	// Verdicts authorizes logins. Links is used instead with Options.KeepLinks, and may
+	// otherwise be nil.
 	Verdicts  access.Authorizer
 	Links     access.CalloutDialer
 	Directory access.Directory
 	Fanout    *fanout.Fanout
-	// Latest may be nil: then latest feeds are refused.
+	// Latest serves latest feeds. If it is nil, they are rejected.
 	Latest *latest.Hub
-	// Requests is the gateway's own connection, on which it forwards requests to the edge
-	// of its node, which the engine names.
+	// Requests is the connection on which the gateway forwards requests to the edge of Node,
+	// the engine's node name.
 	Requests *nats.Conn
 	Node     string
-	// Edge takes history requests directly. It may be nil: then they go over Requests too.
+	// Edge receives history requests in process. If it is nil, they are sent over Requests.
 	Edge relay.Local
-	// Screen may be nil: then a verdict is asked for each token, and an address that
-	// has failed too often has to wait with all its tokens.
+	// Screen pre-validates tokens. If it is nil, every token goes to the callout, and an
+	// address with too many failed logins is throttled even for valid tokens.
 	Screen access.TokenScreener
-	// Blocked is the denial of a user who is blocked, whoever decides; nil for any
-	// other. It answers from memory. Nil: nobody is.
+	// Blocked returns the denial for a blocked user, or nil, whichever callout is in use. It
+	// must not do I/O. If Blocked is nil, no user is blocked.
 	Blocked func(status.UserID) *session.Denial
-	// Hear takes in a change of access that was posted, with its headers; an error that
-	// wraps webhook.ErrForged is not for its sender. Nil: nothing is posted here.
+	// Hear handles the headers and body of an access change posted by a back end. An error that
+	// wraps webhook.ErrForged is not shown to the sender. If Hear is nil, the endpoint is
+	// disabled.
 	Hear func(http.Header, []byte) error
-	// Marks may be nil: then no connection is resumable.
+	// Marks stores checkpoints. If it is nil, no connection is resumable.
 	Marks *checkpoint.Store
-	// Presence, Audit and Metrics may be nil: then nobody hears.
+	// Presence, Audit and Metrics are optional.
 	Presence clientconn.Presence
 	Audit    *audit.Recorder
 	Metrics  *metrics.Metrics
-	// Members lists who is present, for Phoenix clients. It does not wait. Nil: nobody is.
+	// Members lists the present users for Phoenix clients. It must not block. If it is nil, the
+	// list is empty.
 	Members func(status.ConversationID) []presence.Member
-	// Peers are the other nodes, for which limits hold as well. Nil: there are none.
+	// Peers connects to the other nodes, with which limits are shared. It is nil if there are
+	// none.
 	Peers *peers.Peers
 }
 
-// Stats counts what a gateway holds now, and what it did since it was made.
+// Stats holds a gateway's current gauges and its totals since creation.
 type Stats struct {
 	access.Stats
-	Sockets    int    // connections that are open
-	SlowCloses uint64 // of them closed because they read too slowly
-	Shed       uint64 // statuses of low priority left out because a browser was slow
-	Sheltered  int    // bytes that wait for slow browsers
-	Resumed    uint64 // subscriptions that went on where an earlier connection was
+	Sockets    int    // open connections
+	SlowCloses uint64 // connections closed for reading too slowly
+	Shed       uint64 // low-priority statuses dropped for slow clients
+	Sheltered  int    // bytes buffered for slow clients
+	Resumed    uint64 // subscriptions resumed from an earlier connection
 }
 
 // Gateway is an http.Handler for WebSocket upgrades. Safe for concurrent use.
@@ -92,10 +96,10 @@ type Gateway struct {
 	sockets *natsws.Endpoint
 	streams *sse.Endpoint
 
-	forwardedOnce sync.Once // guards a warning
+	forwardedOnce sync.Once // limits warnUntrustedProxy to one warning
 }
 
-// New makes a gateway. It starts nothing.
+// New creates a gateway without starting it.
 func New(deps Deps, opts Options) (*Gateway, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("gateway options: %w", err)
@@ -139,7 +143,7 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 	return g, err
 }
 
-// Start begins to serve; before it, upgrades are refused.
+// Start starts serving. Upgrades are rejected until it is called.
 func (g *Gateway) Start(context.Context) error {
 	if err := g.relay.Start(); err != nil {
 		return fmt.Errorf("start the gateway: %w", err)
@@ -150,8 +154,8 @@ func (g *Gateway) Start(context.Context) error {
 	return nil
 }
 
-// Stop refuses new browsers, closes the open ones over Options.CloseSpread, and
-// returns when all have ended or ctx has. Stopping twice, or without Start, is fine.
+// Stop rejects new clients and closes open connections, spread over Options.CloseSpread. It
+// returns when all have closed or ctx ends. It is safe to call twice, or without Start.
 func (g *Gateway) Stop(ctx context.Context) error {
 	err := g.hub.Stop(ctx)
 	if err != nil {
@@ -162,10 +166,9 @@ func (g *Gateway) Stop(ctx context.Context) error {
 	return errors.Join(err, g.relay.Stop())
 }
 
-// AccessChanged tells the gateway that the owner or the members of a
-// conversation have changed, or that it is gone. It does not wait: within a
-// second, browsers whose user lost access lose their subscriptions there, each
-// with an -ERR, and keep the rest.
+// AccessChanged notifies the gateway that a conversation's owner or members have changed, or
+// that it was deleted. It does not block. Within a second, clients whose user lost access get
+// an -ERR for each subscription to that conversation, and keep their other subscriptions.
 func (g *Gateway) AccessChanged(c status.ConversationID) {
 	g.notifyLatestFeeds(directory.Change{Conversation: c})
 	g.access.Changed(c)
@@ -177,7 +180,8 @@ func (g *Gateway) notifyLatestFeeds(c directory.Change) {
 	}
 }
 
-// DirectoryChanged is AccessChanged for what the change is about.
+// DirectoryChanged is like AccessChanged, for a change that may affect a conversation, a user
+// or the whole directory.
 func (g *Gateway) DirectoryChanged(c directory.Change) {
 	g.notifyLatestFeeds(c)
 	if c.Everything() {
@@ -185,7 +189,7 @@ func (g *Gateway) DirectoryChanged(c directory.Change) {
 		return
 	}
 	if c.Conversation != "" {
-		g.deps.Fanout.Forget(c.Conversation) // it may be gone, with all that was stored
+		g.deps.Fanout.Forget(c.Conversation) // it may have been deleted with its statuses
 		g.access.Changed(c.Conversation)
 	}
 	if c.User != "" {
@@ -193,27 +197,27 @@ func (g *Gateway) DirectoryChanged(c directory.Change) {
 	}
 }
 
-// Recall tells the gateway that the user is blocked, or that tokens of the user count no
-// more; "" is for a token of which nobody knows whose it is. It does not wait: within a
-// second, the browsers that it concerns are closed, with the reason.
+// Recall notifies the gateway that the user was blocked or that some of the user's tokens were
+// revoked. user is empty if the token's owner is unknown. It does not block. Within a second,
+// the affected clients are disconnected with the reason.
 func (g *Gateway) Recall(user status.UserID) { g.access.NotifyRevoked(user) }
 
-// LookAgain looks at every browser, when changes may have been missed since then: of users
-// and tokens that were taken back and, with conversations, of those too. It returns when
-// nobody is given anything any more who may not have it.
+// LookAgain rechecks every client after changes since the given time may have been missed. It
+// checks blocked users and revoked tokens, and conversation access too if conversations is
+// true. When it returns, no client receives data that it has lost access to.
 func (g *Gateway) LookAgain(since time.Time, conversations bool) {
-	g.deps.Fanout.Forget("") // of what was deleted it may not have heard either
+	g.deps.Fanout.Forget("") // deletions may have been missed too
 	if conversations {
 		g.notifyLatestFeeds(directory.Change{})
 	}
 	g.access.RecheckAll(since, conversations)
 }
 
-// Connections counts the connections of the HTTP server that the gateway is behind,
-// whose hooks are its.
+// Connections returns the connection counter, which provides the hooks for the HTTP server in
+// front of the gateway.
 func (g *Gateway) Connections() *httpconn.Counter { return g.connections }
 
-// Stats returns the counts of now.
+// Stats returns the current statistics.
 func (g *Gateway) Stats() Stats {
 	b := g.hub.Stats()
 	return Stats{

@@ -13,14 +13,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// many are conversations c0, c1, … of the user.
+// addConversations makes the user a member of n conversations: c0, c1 and so on.
 func (r *fixture) addConversations(user status.UserID, n int) {
 	for i := range n {
 		r.members.set(status.ConversationID(fmt.Sprintf("c%d", i)), user, true)
 	}
 }
 
-// askPresence asks and returns the line that comes: the answer or a refusal.
+// requestPresence sends a presence request and returns the next line, a reply or an error.
 func (b *testClient) requestPresence(conversation string) string {
 	b.t.Helper()
 	b.send("PUB edge."+conversation+".presence _INBOX.a 0", "")
@@ -31,8 +31,8 @@ func withGrantChangeLimit(n int) gateway.Options {
 	return withLimits(func(o *limit.Options) { o.GrantChanges.Value = n })
 }
 
-// A user of 130 conversations who asks for the presence of one after the other had a
-// login decided for each of the requests.
+// A user who cycles through more conversations than a grant can hold must not cause a login
+// decision for every request.
 func TestRequestsBeyondGrantCapacityAreRateLimited(t *testing.T) {
 	t.Parallel()
 	const budget, conversations = 110, 130
@@ -40,7 +40,7 @@ func TestRequestsBeyondGrantCapacityAreRateLimited(t *testing.T) {
 	r.handleJoin()
 	r.addConversations("alice", conversations)
 	b := r.login("alice")
-	other := r.login("alice/second") // the budget is the user's
+	other := r.login("alice/second") // the limit is shared per user
 	b.sub("_INBOX.a", "1")
 	other.sub("_INBOX.a", "1")
 	logins := r.callout.count()
@@ -89,7 +89,7 @@ func TestGrantKeepsRecentlyUsedConversations(t *testing.T) {
 	if n := r.callout.count() - logins; n != others {
 		t.Fatalf("%d login decisions for %d new conversations", n, others)
 	}
-	// The newest 99 are covered as well, the others not.
+	// The 99 most recent conversations are still covered; older ones are not.
 	for i := others - 1; i > others-100; i-- {
 		b.requestPresence(fmt.Sprintf("c%d", i))
 	}
@@ -137,7 +137,7 @@ func TestGrantNeverEvictsConversationInUse(t *testing.T) {
 	part(request, "second")
 	testkit.Must(t, request.Respond([]byte("end")))
 	if line := b.expectMsg("_INBOX.h 3"); !strings.HasSuffix(line, "second") {
-		t.Fatalf("the history has a hole: %q", line)
+		t.Fatalf("the history has a gap: %q", line)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestFullGrantRejectsNewConversation(t *testing.T) {
 	a.expect("PONG")
 	a.send("UNSUB 7", "SUB presence.c100 100", "PING")
 	a.expect("PONG")
-	b.send("SUB status.c7.engine 60", "PING") // it made room
+	b.send("SUB status.c7.engine 60", "PING") // c7 was evicted from the grant
 	b.expect("-ERR")
 	b.expect("PONG")
 }
@@ -173,9 +173,9 @@ func TestPresenceSubscriptionsAreCountedAsChanges(t *testing.T) {
 	b.expect(`-ERR 'Permissions Violation for Subscription to "presence.c3": more than 3 subscription changes within a minute: try again in `)
 	b.expect("PONG")
 	testkit.Must(t, b.conn.Close())
-	testkit.Eventually(t, "the first socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the first socket is closed", func() bool { return r.gateway.Stats().Sockets == 0 })
 	b = r.login("alice")
-	for i := range 3 { // free after a reconnect
+	for i := range 3 { // not counted after a reconnect
 		b.sub(fmt.Sprintf("presence.c%d", i), fmt.Sprint(i))
 	}
 }
@@ -189,7 +189,7 @@ func TestResubscribeAfterReconnectIsNotGrantChange(t *testing.T) {
 		b.sub(fmt.Sprintf("status.c%d.engine", i), fmt.Sprint(i))
 	}
 	testkit.Must(t, b.conn.Close())
-	testkit.Eventually(t, "the first socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "the first socket is closed", func() bool { return r.gateway.Stats().Sockets == 0 })
 	b = r.login("alice/fresh")
 	for i := range 3 {
 		b.sub(fmt.Sprintf("status.c%d.engine", i), fmt.Sprint(i))
@@ -218,9 +218,9 @@ func TestTokenRefreshCountsAsGrantChange(t *testing.T) {
 		t.Fatal(line)
 	}
 	if n := r.callout.count() - logins; n != 0 {
-		t.Fatalf("%d login decisions for what was refused", n)
+		t.Fatalf("%d login decisions for a rejected refresh", n)
 	}
-	// A login that makes a grant grow is told when to come back, and not that it is denied.
+	// A login that would extend the grant gets a retry hint, not a denial.
 	r.members.set("c1", "alice", true)
 	late := r.dial()
 	late.send(`CONNECT {"auth_token":"alice/2","user":"c1"}`, "PING")

@@ -9,8 +9,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The server sends each queue group a copy, all on one connection: of 3,000 that one user
-// had begun it closed that, nine times in five seconds, and nobody got anything meanwhile.
+// nats-server sends one copy per queue group over the fan-out's single connection. Thousands of
+// groups from one user would make it close that connection repeatedly and stop all delivery.
 func TestQueueGroupLimitSpansUserConnections(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -31,7 +31,7 @@ func TestQueueGroupLimitSpansUserConnections(t *testing.T) {
 	}
 
 	other.sub("status.c1.engine", "more 1")
-	first.sub("status.c1.engine", "more 2") // there is one, of somebody else's
+	first.sub("status.c1.engine", "more 2") // another user already created this group
 	first.sub("status.c2.engine", "more 3")
 	second.sub("status.c1.engine", "4")
 

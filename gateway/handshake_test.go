@@ -19,8 +19,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// shake sends the head of a request, lines without their ends, and returns the
-// answer with its body and the connection.
+// handshake sends the given request and header lines, and returns the response, its body and
+// the connection.
 func (r *fixture) handshake(lines ...string) (*http.Response, string, net.Conn, *bufio.Reader) {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
@@ -32,7 +32,7 @@ func (r *fixture) handshake(lines ...string) (*http.Response, string, net.Conn, 
 	in := bufio.NewReader(conn)
 	resp, err := http.ReadResponse(in, nil)
 	if err != nil {
-		r.t.Fatalf("no answer to %q: %v", lines, err)
+		r.t.Fatalf("no response to %q: %v", lines, err)
 	}
 	if resp.StatusCode == http.StatusSwitchingProtocols {
 		return resp, "", conn, in
@@ -42,7 +42,7 @@ func (r *fixture) handshake(lines ...string) (*http.Response, string, net.Conn, 
 	return resp, strings.TrimSpace(string(body)), conn, in
 }
 
-// The key and the answer to it are those of RFC 6455, section 1.3.
+// The example key and accept value from RFC 6455, section 1.3.
 const (
 	exampleKey    = "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ=="
 	exampleAccept = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
@@ -55,12 +55,12 @@ func TestHandshakeAcceptsHeaderVariants(t *testing.T) {
 		name  string
 		lines []string
 	}{
-		{"as the RFC has it", []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13"}},
+		{"RFC example", []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13"}},
 		{"Connection twice, keep-alive first", []string{"Connection: keep-alive", "Connection: Upgrade", "Upgrade: websocket", "Sec-WebSocket-Version: 13"}},
 		{"Connection twice, Upgrade first", []string{"Connection: Upgrade", "Connection: keep-alive", "Upgrade: websocket", "Sec-WebSocket-Version: 13"}},
 		{"lists and mixed case", []string{"connection: keep-alive ,\tUPGRADE,", "uPgRaDe: h2c, WebSocket", "SEC-WEBSOCKET-VERSION:   13"}},
 		{"Upgrade twice", []string{"Connection: upgrade", "Upgrade: foo/2", "Upgrade: websocket", "Sec-WebSocket-Version: 13"}},
-		{"subprotocols and extensions are not taken up", []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13",
+		{"subprotocols and extensions are ignored", []string{"Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13",
 			"Sec-WebSocket-Protocol: nats, chat", "Sec-WebSocket-Protocol: x", "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits", "Sec-WebSocket-Extensions: foo"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -103,7 +103,7 @@ func TestInvalidHandshakeIsRejectedAndClosed(t *testing.T) {
 		{"no version", without("Sec-WebSocket-Version: 13"), 400, "Sec-WebSocket-Version is missing"},
 		{"no key", append(without("Sec-WebSocket-Version: 13")[:4], "Sec-WebSocket-Version: 13"), 400, "Sec-WebSocket-Key"},
 		{"two keys", append(good, exampleKey), 400, "Sec-WebSocket-Key"},
-		{"a key of 24 bytes that are no base64", with("dGhlIHNhbXBsZSBub25jZQ==", "************************"), 400, "Sec-WebSocket-Key"},
+		{"a 24-byte key that is not base64", with("dGhlIHNhbXBsZSBub25jZQ==", "************************"), 400, "Sec-WebSocket-Key"},
 		{"a key of 17 bytes", with("dGhlIHNhbXBsZSBub25jZQ==", base64.StdEncoding.EncodeToString(make([]byte, 17))), 400, "Sec-WebSocket-Key"},
 		{"Connection without Upgrade", with("Connection: Upgrade", "Connection: keep-alive"), 400, "Connection must list Upgrade"},
 		{"no Upgrade", without("Upgrade: websocket"), 426, "Upgrade must list websocket"},
@@ -111,7 +111,7 @@ func TestInvalidHandshakeIsRejectedAndClosed(t *testing.T) {
 		{"HTTP/1.0", with("HTTP/1.1", "HTTP/1.0"), 505, "begins with HTTP/1.1"},
 		{"POST", with("GET", "POST"), 405, "begins with GET"},
 		{"a body", append(good, "Content-Length: 7\r\n\r\nabc"), 400, "no body"},
-		{"a body in pieces", append(good, "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0"), 400, "no body"},
+		{"a chunked body", append(good, "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0"), 400, "no body"},
 		{"a foreign origin", append(good, "Origin: https://evil.example"), 403, "origin is not allowed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -120,7 +120,7 @@ func TestInvalidHandshakeIsRejectedAndClosed(t *testing.T) {
 				t.Errorf("%s %q, want %d %q", resp.Status, body, tt.code, tt.text)
 			}
 			if !resp.Close {
-				t.Error("the answer does not say that the connection ends")
+				t.Error("the response lacks Connection: close")
 			}
 			if v := resp.Header.Get("Sec-WebSocket-Version"); (v == "13") != (tt.code == 426) {
 				t.Errorf("Sec-WebSocket-Version is %q", v)
@@ -136,8 +136,8 @@ func TestInvalidHandshakeIsRejectedAndClosed(t *testing.T) {
 	r.waitLimitsReleased()
 }
 
-// A gateway that counts its own would have counted none of these: it is the far end
-// that says whether the connection was closed.
+// The gateway's own counters do not include rejected upgrades, so the test checks from the
+// client side that each connection is closed.
 func TestRejectedUpgradesDoNotLeakConnections(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -155,8 +155,8 @@ func TestRejectedUpgradesDoNotLeakConnections(t *testing.T) {
 	r.waitLimitsReleased()
 }
 
-// A client may send before it has the answer (RFC 6455, section 4.1 has it wait, but
-// those that log in at once do not all).
+// RFC 6455, section 4.1 requires a client to wait for the handshake response, but some send
+// their login immediately.
 func TestFramesSentWithHandshakeAreRead(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})

@@ -26,13 +26,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// newRigWithEdge has the real edge behind the gateway.
+// newFixtureWithEdge returns a fixture with the real edge service behind the gateway.
 func newFixtureWithEdge(t *testing.T, opts gateway.Options, historyOpts edge.HistoryOptions) *fixture {
 	r := newFixture(t, opts)
 	nc, err := r.engine.Connect(natsconf.ComponentEdge)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
-	historyOpts.MaxAge = 10 * time.Minute // on a busy machine a long answer is cut by the default
+	historyOpts.MaxAge = 10 * time.Minute // the default truncates long replies on a busy machine
 	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: historyOpts, Timeout: testkit.WaitLimit})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
@@ -44,7 +44,7 @@ func newFixtureWithEdge(t *testing.T, opts gateway.Options, historyOpts edge.His
 	return r
 }
 
-// line is one line of an answer.
+// historyLine is one line of a history response.
 type historyLine struct {
 	Seq     int
 	Subject string
@@ -66,7 +66,7 @@ func readLines(t testing.TB, in io.Reader) (statuses []historyLine, last history
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
 		if last.End != nil || last.Error != nil {
-			t.Fatalf("behind the end: %s", lines.Bytes())
+			t.Fatalf("data after the last line: %s", lines.Bytes())
 		}
 		var l historyLine
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
@@ -83,7 +83,7 @@ func readLines(t testing.TB, in io.Reader) (statuses []historyLine, last history
 	return statuses, last
 }
 
-// history asks and reads the whole answer.
+// history requests a history and reads the whole response.
 func (r *fixture) history(path string, fields ...string) (statuses []historyLine, last historyLine) {
 	r.t.Helper()
 	resp := r.get(path, fields...)
@@ -126,7 +126,7 @@ func TestHTTPHistoryReturnsJSONLines(t *testing.T) {
 	}
 	none, last := r.history("c1/history?since="+time.Now().Add(time.Hour).UTC().Format(time.RFC3339)+"&min_priority=urgent", bearer("alice"))
 	if len(none) != 0 || *last.End.More || last.End.NextAfter != 6 {
-		t.Errorf("of the future: %v and %+v", sequences(none), last.End)
+		t.Errorf("with a future since: %v and %+v", sequences(none), last.End)
 	}
 	r.members.set("empty", "alice", true)
 	if none, last := r.history("empty/history", bearer("alice")); len(none) != 0 || *last.End.More {
@@ -140,7 +140,7 @@ func TestHTTPHistoryReturnsJSONLines(t *testing.T) {
 	if some, last := r.history("c1/history?after=1", bearer("alice")); !slices.Equal(sequences(some), []int{4, 5, 6}) || last.End.Truncated != 4 {
 		t.Errorf("got %v and %+v", sequences(some), last.End)
 	}
-	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
 func TestHTTPHistoryErrorResponses(t *testing.T) {
@@ -183,7 +183,7 @@ func TestHTTPHistoryIsUnavailableWithoutEdge(t *testing.T) {
 	if resp.Header.Get("Retry-After") == "" {
 		t.Error("no Retry-After")
 	}
-	r.handleHistory(func(m *nats.Msg) { r.replyStatus(m, 1, "{}", "") }) // and no end
+	r.handleHistory(func(m *nats.Msg) { r.replyStatus(m, 1, "{}", "") }) // never sends the end marker
 	got, last := readLines(t, r.get("c1/history", bearer("alice")).Body)
 	if len(got) != 1 || last.Error == nil {
 		t.Fatalf("got %v, then %+v", got, last)
@@ -191,7 +191,7 @@ func TestHTTPHistoryIsUnavailableWithoutEdge(t *testing.T) {
 	checkErrorBody(t, string(last.Error.Response()), 503, 20030, "not available just now")
 }
 
-// storeMany stores more than the kernel's buffers and the queue take.
+// storeMany stores more data than fits in the kernel's buffers and the send queue.
 func (r *fixture) storeMany() (total int) {
 	total, text := 256, strings.Repeat("x", 32<<10)
 	for i := range total {
@@ -211,13 +211,13 @@ func TestHTTPHistoryWaitsForSlowReader(t *testing.T) {
 	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 	r.mustRefuseHTTP("c1/history", 429, 20122, "1 history requests in progress, which is the limit", bearer("alice"))
 	if queued := r.gateway.Stats().Sheltered; queued > 1<<20 {
-		t.Errorf("%d bytes wait", queued)
+		t.Errorf("%d bytes are queued", queued)
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	testkit.Must(t, err)
 	all, last := readLines(t, resp.Body)
 	if len(all) != total || *last.End.More || r.gateway.Stats().SlowCloses != 0 {
-		t.Errorf("%d of %d came, then %+v", len(all), total, last.End)
+		t.Errorf("got %d of %d, then %+v", len(all), total, last.End)
 	}
 	for i, l := range all {
 		if l.Seq != i+1 {
@@ -226,8 +226,8 @@ func TestHTTPHistoryWaitsForSlowReader(t *testing.T) {
 	}
 }
 
-// What waits for the reader when the stream has been read is written as well, to one
-// that pauses for longer than an end lingers.
+// Data still queued after the stream has been read must be written too, even if the reader
+// pauses for longer than the close linger time.
 func TestHTTPHistoryCompletesAfterReaderPause(t *testing.T) {
 	t.Parallel()
 	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{PerUser: 1})
@@ -238,7 +238,7 @@ func TestHTTPHistoryCompletesAfterReaderPause(t *testing.T) {
 	}
 	server := httptest.NewUnstartedServer(r.gateway.API())
 	server.Config.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
-		testkit.Must(t, conn.(*net.TCPConn).SetWriteBuffer(16<<10)) // little fits into the kernel
+		testkit.Must(t, conn.(*net.TCPConn).SetWriteBuffer(16<<10)) // keep the kernel buffer small
 		return ctx
 	}
 	server.Start()
@@ -252,14 +252,14 @@ func TestHTTPHistoryCompletesAfterReaderPause(t *testing.T) {
 	})
 	time.Sleep(1500 * time.Millisecond)
 	if r.gateway.Stats().Sheltered == 0 {
-		t.Error("nothing waits any more")
+		t.Error("the queue is empty")
 	}
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	testkit.Must(t, err)
 	if all, last := readLines(t, resp.Body); len(all) != total || *last.End.More {
-		t.Errorf("%d of %d came, then %+v", len(all), total, last.End)
+		t.Errorf("got %d of %d, then %+v", len(all), total, last.End)
 	}
-	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
 func TestHTTPHistoryEndsWithErrorOnAccessLossOrKick(t *testing.T) {
@@ -283,15 +283,15 @@ func TestHTTPHistoryEndsWithErrorOnAccessLossOrKick(t *testing.T) {
 			testkit.Must(t, err)
 			got, last := readLines(t, resp.Body)
 			if len(got) == 0 || len(got) == total || last.Error == nil {
-				t.Fatalf("%d of %d came, then %+v", len(got), total, last)
+				t.Fatalf("got %d of %d, then %+v", len(got), total, last)
 			}
 			checkErrorBody(t, string(last.Error.Response()), tt.code, tt.errCode, tt.text)
-			testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+			testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 		})
 	}
 }
 
-// printf "GET …" | nc -N: the request is sent, and then the sending side shut down.
+// The client half-closes after sending the request, as `nc -N` does.
 func TestHTTPHistoryCompletesAfterHalfClose(t *testing.T) {
 	t.Parallel()
 	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{MaxBytes: 1 << 30, PerUser: 1})
@@ -306,9 +306,9 @@ func TestHTTPHistoryCompletesAfterHalfClose(t *testing.T) {
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		testkit.Must(t, err)
 		if all, last := readLines(t, resp.Body); len(all) != total || *last.End.More {
-			t.Errorf("%s: %d of %d came, then %+v", when, len(all), total, last.End)
+			t.Errorf("%s: got %d of %d, then %+v", when, len(all), total, last.End)
 		}
-		testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+		testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 	}
 }
 
@@ -321,10 +321,10 @@ func TestHTTPHistoryStopsWhenHalfClosedReaderDisconnects(t *testing.T) {
 	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 	testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 	_ = conn.Close()
-	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
-// With no more than a first part, all of it is in the kernel: nobody waits to write.
+// The first status fits in the kernel buffer, so no blocked write can notice the disconnect.
 func TestHTTPHistoryDetectsDisconnectOnNextWrite(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -335,7 +335,7 @@ func TestHTTPHistoryDetectsDisconnectOnNextWrite(t *testing.T) {
 	m := <-requests
 	testkit.Must(t, conn.(*net.TCPConn).CloseWrite())
 	_ = conn.Close()
-	testkit.Eventually(t, "nothing is held", func() bool {
+	testkit.Eventually(t, "all limits are released", func() bool {
 		r.replyStatus(m, 2, "{}", "")
 		return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0
 	})
@@ -349,8 +349,8 @@ func TestHTTPHistoryStopsWhenReaderDisconnects(t *testing.T) {
 	conn := r.rawStream(historyRequest)
 	testkit.Eventually(t, "it waits", func() bool { return r.gateway.Stats().Sheltered > 64<<10 })
 	_ = conn.Close()
-	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
-	// Its user may read the next one.
+	testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	// The user can then request another history.
 	testkit.Eventually(t, "the edge has ended it", func() bool {
 		return r.get("c1/history?limit=1", bearer("alice")).StatusCode == http.StatusOK
 	})

@@ -43,10 +43,11 @@ func TestHTTPJoinReturnsConversationState(t *testing.T) {
 	r.mustRefuseHTTP("c9", 404, 20102, `conversation "c9" is not found or not yours`, bearer("alice"))
 	r.mustRefuseHTTP("c1", 401, 20201, "no token")
 	r.mustRefuseHTTP("c1?token=alice", 400, 20101, "send the token in the Authorization header", bearer("alice"))
-	testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+	testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
 }
 
-// Who may see a single category hears over HTTP of no other one, as on a socket.
+// A user whose grant covers one category must not see the others over HTTP, just as on a
+// socket.
 func TestHTTPJoinIsFilteredByGrant(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})

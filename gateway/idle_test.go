@@ -9,24 +9,24 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// comeAndGo logs in with the token and leaves again.
+// loginAndDisconnect logs in with the token and closes the connection.
 func (r *fixture) loginAndDisconnect(token string) {
 	r.t.Helper()
 	before := r.gateway.Stats().Sockets
 	b := r.login(token)
 	testkit.Must(r.t, b.conn.Close())
-	testkit.Eventually(r.t, "the socket has left", func() bool { return r.gateway.Stats().Sockets == before })
+	testkit.Eventually(r.t, "the socket is closed", func() bool { return r.gateway.Stats().Sockets == before })
 }
 
-// costs is how many login decisions there are while do runs.
+// countCallouts returns the number of login decisions made while do runs.
 func (r *fixture) countCallouts(do func()) int {
 	before := r.callout.count()
 	do()
 	return r.callout.count() - before
 }
 
-// A user with ever new tokens filled the memory with grants, 190 KiB each, and took the
-// place of everybody's.
+// A user who keeps presenting new tokens must not fill memory with grants (up to 190 KiB each)
+// or evict those of other users.
 func TestIdleGrantsAreLimitedPerUser(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{Idle: access.IdleOptions{Grants: 6, PerUser: 4}})
@@ -44,13 +44,13 @@ func TestIdleGrantsAreLimitedPerUser(t *testing.T) {
 	}); n != 0 {
 		t.Fatalf("%d login decisions for grants that are kept", n)
 	}
-	// Now the least recently used of alice's is 7.
+	// Alice's least recently used grant is now 7.
 	r.loginAndDisconnect("alice/new")
 	if n := r.countCallouts(func() { r.loginAndDisconnect("alice/6") }); n != 0 {
 		t.Fatal("a grant was dropped that was used just before")
 	}
 	if n := r.countCallouts(func() { r.loginAndDisconnect("alice/7") }); n != 1 {
-		t.Fatal("the grant that was not used for longest is kept")
+		t.Fatal("the least recently used grant was not evicted")
 	}
 }
 
@@ -67,15 +67,15 @@ func TestIdleGrantsEvictLeastRecentlyUsed(t *testing.T) {
 		t.Fatalf("%d login decisions for grants that are kept", n)
 	}
 	if n := r.countCallouts(func() { r.loginAndDisconnect("bob") }); n != 1 {
-		t.Fatal("the grant that was not used for longest is kept")
+		t.Fatal("the least recently used grant was not evicted")
 	}
 }
 
 func TestIdleGrantsAreLimitedBySize(t *testing.T) {
 	t.Parallel()
 	for name, bounds := range map[string]access.IdleOptions{
-		"of all":    {Bytes: 8 << 10},
-		"of a user": {BytesPerUser: 8 << 10},
+		"of all":   {Bytes: 8 << 10},
+		"per user": {BytesPerUser: 8 << 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newFixture(t, gateway.Options{Idle: bounds})
@@ -86,7 +86,7 @@ func TestIdleGrantsAreLimitedBySize(t *testing.T) {
 					b.sub(fmt.Sprintf("presence.c%d", c), fmt.Sprint(c))
 				}
 				testkit.Must(t, b.conn.Close())
-				testkit.Eventually(t, "the socket has left", func() bool { return r.gateway.Stats().Sockets == 0 })
+				testkit.Eventually(t, "the socket is closed", func() bool { return r.gateway.Stats().Sockets == 0 })
 				if st := r.gateway.Stats(); st.IdleBytes > 8<<10 || st.IdleGrants == 0 {
 					t.Fatalf("%d grants of %d bytes are kept", st.IdleGrants, st.IdleBytes)
 				}

@@ -19,7 +19,7 @@ func TestSessionsDescribeEachConnection(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	r.members.set("c2", "alice", true)
 	begin := time.Now()
-	r.dial() // says nothing: not logged in
+	r.dial() // never logs in
 	a := r.login("alice")
 	b := r.login("bob")
 	a.sub("status.c1.*", "1")
@@ -43,7 +43,7 @@ func TestSessionsDescribeEachConnection(t *testing.T) {
 		t.Errorf("alice's is %+v", got)
 	}
 	if time.Until(got.Expires) < 50*time.Minute || got.Delivered != 2 || got.QueueBytes != 0 || got.SubscriptionChanges != 0 {
-		t.Errorf("its figures are %+v", got)
+		t.Errorf("wrong counters: %+v", got)
 	}
 	if !slices.Equal(got.Conversations, []status.ConversationID{"c1", "c2"}) || !slices.Equal(got.Subscriptions, []session.Subscription{
 		{Subject: "_INBOX.x.*"}, {Subject: "status.c1.*", Delivered: 2}, {Subject: "status.c2.info"},
@@ -68,7 +68,7 @@ func TestConversationUseCountsConnectionsByCategory(t *testing.T) {
 	r.members.set("c11", "bob", true)
 	a, a2, b := r.login("alice"), r.login("alice"), r.login("bob")
 	a.sub("status.c1.*", "1")
-	a.sub("status.c1.engine", "2") // twice, counts once
+	a.sub("status.c1.engine", "2") // overlaps the wildcard; counted once
 	a2.sub("status.c1.engine", "1")
 	a2.sub("presence.c1", "2")
 	b.sub("status.c1.own", "1")
@@ -104,23 +104,23 @@ func TestKickClosesConnectionsAndForcesReauthorization(t *testing.T) {
 		t.Fatalf("the callout was asked %d times for the login after the kick", n-before)
 	}
 	reconnected.sub("status.c1.*", "1")
-	testkit.Eventually(t, "what was kicked is gone", func() bool { return r.gateway.Stats().Sockets == 2 && r.gateway.Stats().Credentials == 2 })
+	testkit.Eventually(t, "the kicked sessions are gone", func() bool { return r.gateway.Stats().Sockets == 2 && r.gateway.Stats().Credentials == 2 })
 	if n := r.gateway.Kick("nobody", "", "operator"); n != 0 {
-		t.Errorf("kicked %d of nobody's", n)
+		t.Errorf("kicked %d connections of an unknown user", n)
 	}
 	if n := r.gateway.Kick("alice", strings.Repeat("ü", 100), "operator"); n != 1 {
 		t.Errorf("kicked %d", n)
 	}
 	reconnected.expectClosed(ws.StatusGoingAway)
 	if reconnected.closeReason != strings.Repeat("ü", 57) {
-		t.Errorf("a reason that is too long came as %q", reconnected.closeReason)
+		t.Errorf("overlong reason was sent as %q", reconnected.closeReason)
 	}
 	if n := r.gateway.Kick("bob", "", "operator"); n != 1 {
 		t.Errorf("kicked %d", n)
 	}
 	b.expectClosed(ws.StatusGoingAway)
 	if b.closeReason != "connection ended by an operator: reconnect" {
-		t.Errorf("without a reason bob is told %q", b.closeReason)
+		t.Errorf("default reason is %q", b.closeReason)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestSessionsReportPingRTT(t *testing.T) {
 		t.Fatalf("got opcode %d", h.OpCode)
 	}
 	const delay = 30 * time.Millisecond
-	time.Sleep(delay) // a slow answer
+	time.Sleep(delay) // delay the pong
 	testkit.Must(t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewPongFrame(nil))))
 	testkit.Eventually(t, "the round trip is known", func() bool {
 		rtt := r.gateway.Sessions(session.Filter{})[0].RTTMilliseconds

@@ -18,7 +18,7 @@ import (
 const fullJoinReply = `{"conversation":"c1","categories":["engine","tool"],"presence":[{"user":"alice"}],"added_later":"<&>","snapshot":{"up_to_seq":5,"statuses":[` +
 	`{"seq":2,"subject":"status.c1.engine","status":{"text":"<b>"}},{"seq":4,"subject":"status.c1.tool","status":{"text":"secret"}}],"truncated":true,"left_out":[{"category":"info","seq":1},{"category":"tool","seq":1}]}}`
 
-// answers serves edge.<c>.join.<user>.<node>.
+// replyToJoin replies to edge.<c>.join.<user>.<node> with the given message.
 func (r *fixture) replyToJoin(answer *nats.Msg) {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.join.*.*", func(m *nats.Msg) { _ = m.RespondMsg(answer) })
@@ -26,23 +26,23 @@ func (r *fixture) replyToJoin(answer *nats.Msg) {
 	testkit.Must(r.t, r.edge.Flush())
 }
 
-// A login decision of somebody's own may grant single categories: a join tells the
-// last status of no others.
+// An external callout may grant individual categories. The join reply must not include the last
+// status of the others.
 func TestJoinReplyIsFilteredByGrant(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name  string
-		allow []string // nil: the whole conversation
+		allow []string // nil allows the whole conversation
 		deny  []string
-		has   []string // subjects; nil: the answer as it came
+		has   []string // expected subjects; nil expects the unfiltered reply
 	}{
-		{name: "all of it"},
+		{name: "whole conversation"},
 		{name: "a category", allow: []string{"status.c1.engine"}, has: []string{"status.c1.engine"}},
 		{name: "two categories", allow: []string{"status.c1.engine", "status.c1.tool"}, has: []string{"status.c1.engine", "status.c1.tool"}},
 		{name: "another category", allow: []string{"status.c1.info"}, has: []string{}},
-		{name: "a category in a queue group alone", allow: []string{"status.c1.engine", "status.c1.tool workers"}, has: []string{"status.c1.engine"}},
+		{name: "a category only in a queue group", allow: []string{"status.c1.engine", "status.c1.tool workers"}, has: []string{"status.c1.engine"}},
 		{name: "all but a category", deny: []string{"status.*.tool"}, has: []string{"status.c1.engine"}},
-		{name: "nothing but to ask", allow: []string{}, has: []string{}},
+		{name: "requests only", allow: []string{}, has: []string{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newFixture(t, gateway.Options{})
@@ -131,7 +131,7 @@ func TestJoinErrorIsForwardedDespiteFiltering(t *testing.T) {
 	})
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.join _INBOX.a 0", "")
-	if got := b.expectMsg("_INBOX.a 1 "); !strings.Contains(got, "\tNATS/1.0 503\r\n") { // nobody answers
+	if got := b.expectMsg("_INBOX.a 1 "); !strings.Contains(got, "\tNATS/1.0 503\r\n") { // no responders
 		t.Errorf("got %q", got)
 	}
 	r.replyToJoin(&nats.Msg{Header: nats.Header{micro.ErrorHeader: {"busy"}}, Data: []byte(`{"error":{"code":429,"err_code":20031,"description":"busy"}}`)})

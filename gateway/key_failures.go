@@ -21,10 +21,10 @@ func (f KeyFailures) slot(r *http.Request) *slot {
 	return &slot{admission: g.admission, from: remote, network: limit.Network(remote.Addr()), rejectsWithHTTP: true}
 }
 
-// MayFail asks whether the client's address is within limits.failed_logins.
+// MayFail checks whether the client's address is within limits.failed_logins.
 func (f KeyFailures) MayFail(r *http.Request) limit.Result { return f.slot(r).CheckFailures() }
 
-// Denied records a 401. An attempt counts against limits.failed_logins.
+// Denied records a 401. If attempt is true, it counts against limits.failed_logins.
 func (f KeyFailures) Denied(r *http.Request, reason string, attempt bool) {
 	g, s := f.Gateway(), f.slot(r)
 	if attempt {

@@ -68,9 +68,9 @@ func TestTokenRefreshKeepsConnection(t *testing.T) {
 		t.Fatalf("expires in %v: %s", in, body)
 	}
 	if got := r.callout.count() - calls; got != 1 {
-		t.Fatalf("%d callouts: what the socket uses is asked for at once", got)
+		t.Fatalf("got %d callouts, want one that covers all conversations in use", got)
 	}
-	// The tests of natsws go on past the end of the old token.
+	// The natsws tests cover running past the old token's expiry.
 	r.store("c1", "engine", "still here")
 	b.expectMsg("status.c1.engine 2 ")
 }
@@ -110,18 +110,18 @@ func TestKeepLinksTiesCalloutConnectionToSocket(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	a, b := r.login("alice"), r.login("alice")
 	if st := r.calloutConns.Stats(); st.Kept != 2 {
-		t.Fatalf("%+v: one for each socket", st)
+		t.Fatalf("%+v: want one callout connection per socket", st)
 	}
-	b.sub("status.c1.engine", "1") // a regrant replaces the link
-	testkit.Eventually(t, "two links again", func() bool { return r.calloutConns.Stats().Kept == 2 })
+	b.sub("status.c1.engine", "1") // extending the grant replaces the callout connection
+	testkit.Eventually(t, "two callout connections remain", func() bool { return r.calloutConns.Stats().Kept == 2 })
 	a.send("PING")
 	a.expect("PONG")
 	_ = a.conn.Close()
-	testkit.Eventually(t, "the link has gone with its socket", func() bool { return r.calloutConns.Stats().Kept == 1 })
+	testkit.Eventually(t, "the callout connection is closed with its socket", func() bool { return r.calloutConns.Stats().Kept == 1 })
 }
 
-// A grant was on its way that nobody had asked for who was still there: its link stayed until
-// the grant ended.
+// If a socket closes while its grant is pending, the callout connection must not stay open
+// until the grant expires.
 func TestLateCalloutConnectionIsClosedAfterDisconnect(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{KeepLinks: true})
@@ -134,16 +134,16 @@ func TestLateCalloutConnectionIsClosedAfterDisconnect(t *testing.T) {
 	r.callout.mu.Unlock()
 	r.members.set("c1", "alice", false)
 	r.gateway.AccessChanged("c1")
-	testkit.Eventually(t, "another grant is asked for", func() bool { return r.calloutConns.Stats().Opened > opened })
+	testkit.Eventually(t, "a new grant is requested", func() bool { return r.calloutConns.Stats().Opened > opened })
 	_ = a.conn.Close()
 	testkit.Eventually(t, "the socket has gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	close(hold)
-	testkit.Eventually(t, "its links are closed", func() bool { return r.calloutConns.Stats().Kept == 0 })
+	testkit.Eventually(t, "its callout connections are closed", func() bool { return r.calloutConns.Stats().Kept == 0 })
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
-	testkit.Must(t, r.gateway.Stop(ctx)) // when the grant has come
+	testkit.Must(t, r.gateway.Stop(ctx)) // waits for the pending grant
 	if n := r.calloutConns.Stats().Kept; n != 0 {
-		t.Errorf("%d links are left", n)
+		t.Errorf("%d callout connections are left", n)
 	}
 }
 
@@ -175,7 +175,7 @@ func TestServerRestartKeepsClientsConnected(t *testing.T) {
 	}
 	r.store("c1", "engine", "after")
 	a.expectMsg("status.c1.engine 1 ")
-	b := r.login("bob") // by a verdict of the new server
+	b := r.login("bob") // authorized after the restart
 	b.sub("status.c2.engine", "1")
 	r.store("c2", "engine", "hello")
 	b.expectMsg("status.c2.engine 1 ")
@@ -186,7 +186,7 @@ func TestPingClosesDeadClientsAndKeepsIdleOnes(t *testing.T) {
 	r := newFixture(t, gateway.Options{PingInterval: 50 * time.Millisecond, PongTimeout: 2 * time.Second})
 	alive, dead := r.login("alice"), r.login("bob")
 	dead.autoPong = false
-	go alive.answerPings() // ends with the socket
+	go alive.answerPings() // returns when the socket closes
 	dead.expectClosed(1001)
 	testkit.Eventually(t, "only the idle one is left", func() bool { return r.gateway.Stats().Sockets == 1 })
 
@@ -245,7 +245,7 @@ func TestSlowReaderCatchesUpWithoutLoss(t *testing.T) {
 	for i := range 400 {
 		r.store("c1", "engine", fmt.Sprintf("%d %s", i, text))
 	}
-	testkit.Eventually(t, "some of them wait", func() bool { return r.gateway.Stats().Sheltered > 0 })
+	testkit.Eventually(t, "some statuses are queued", func() bool { return r.gateway.Stats().Sheltered > 0 })
 	for i := range 400 {
 		if got := slow.expectMsg("status.c1.engine 1 "); !strings.Contains(got, fmt.Sprintf(`"text":"%d `, i)) {
 			t.Fatalf("place %d has %.80q", i, got)
@@ -259,7 +259,7 @@ func TestLowPriorityStatusesAreDroppedForSlowReader(t *testing.T) {
 	r := newFixture(t, gateway.Options{MaxQueueBytes: 24 << 20})
 	r.members.set("c1", "alice", true)
 	slow := r.login("alice")
-	testkit.Must(t, slow.conn.(*net.TCPConn).SetReadBuffer(64<<10)) // the kernel is to hold little
+	testkit.Must(t, slow.conn.(*net.TCPConn).SetReadBuffer(64<<10)) // keep the kernel buffer small
 	slow.sub("status.c1.*", "1")
 	text := strings.Repeat("x", 32<<10)
 	publish := func(category string, low bool, i int) {
@@ -272,18 +272,18 @@ func TestLowPriorityStatusesAreDroppedForSlowReader(t *testing.T) {
 		testkit.Must(t, err)
 	}
 	sent := 0
-	// Until the queue is more than half full, by more than the kernel takes of it
-	// when the writer has not come to run yet.
+	// Fill the queue past half, with a margin for what the kernel may still accept once the
+	// writer runs.
 	for ; r.gateway.Stats().Sheltered <= 17<<20; sent++ {
 		publish("engine", false, sent)
 	}
 	for i := range 50 {
-		publish("progress", true, i) // left out
+		publish("progress", true, i) // dropped
 		publish("engine", false, sent+i)
 	}
-	testkit.Eventually(t, "50 are left out", func() bool { return r.gateway.Stats().Shed == 50 })
+	testkit.Eventually(t, "50 statuses are dropped", func() bool { return r.gateway.Stats().Shed == 50 })
 	if got := r.gateway.Stats().SlowCloses; got != 0 {
-		t.Fatal("the slow one was closed")
+		t.Fatal("the slow client was closed")
 	}
 	for i := range sent + 50 {
 		if got := slow.expectMsg("status.c1.engine 1"); !strings.Contains(got, fmt.Sprintf(`"text":"%d `, i)) {
@@ -291,14 +291,14 @@ func TestLowPriorityStatusesAreDroppedForSlowReader(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
-	publish("progress", true, 99) // and now it comes again
+	publish("progress", true, 99) // low priority is delivered again
 	slow.expectMsg("status.c1.progress 1")
 }
 
 func TestManyClientsDoNotLeakResources(t *testing.T) {
 	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	// The first browser makes the server start what it starts once.
+	// The first client triggers the server's one-time initialization.
 	first := r.login("alice")
 	first.sub("status.c1.engine", "1")
 	r.store("c1", "engine", "warm")
@@ -321,7 +321,7 @@ func TestManyClientsDoNotLeakResources(t *testing.T) {
 	for _, b := range all {
 		b.expectMsg("status.c1.engine 1")
 	}
-	for i, b := range all { // and now on 1,000 subjects
+	for i, b := range all { // switch to 1,000 distinct subjects
 		b.send("UNSUB 1", fmt.Sprintf("SUB status.c1.s%d 2", i), "PING")
 		b.expect("PONG")
 	}
@@ -335,12 +335,13 @@ func TestManyClientsDoNotLeakResources(t *testing.T) {
 	testkit.Eventually(t, "sockets are gone", func() bool { return r.gateway.Stats().Sockets == 0 })
 	testkit.Eventually(t, "upstream subscriptions are gone", func() bool { return r.upstream.NumSubscriptions() == subs })
 	clear(all)
-	// The test's own side of each connection lives until its end, and maps do not shrink.
-	testkit.Eventually(t, "memory is back", func() bool { return heapInUse() < heap+heapGrowth/4 })
+	// Allow for the client side of each connection, which lives until the test ends, and for
+	// maps, which do not shrink.
+	testkit.Eventually(t, "memory is released", func() bool { return heapInUse() < heap+heapGrowth/4 })
 	testkit.Eventually(t, fmt.Sprintf("goroutines are %d again", goroutines), func() bool { return runtime.NumGoroutine() <= goroutines })
 }
 
-// heapInUse is what the heap holds after a collection, in bytes.
+// heapInUse returns the live heap size in bytes after a garbage collection.
 func heapInUse() uint64 {
 	runtime.GC()
 	var m runtime.MemStats

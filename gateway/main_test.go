@@ -46,11 +46,11 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("net/http/httptest.(*Server).goServe.func1"))
 }
 
-// shortLife is that of a token or a grant whose end a test waits for. A JWT's end is cut to
-// the second, and a login on a busy machine takes seconds of the rest.
+// shortLifetime is the lifetime of a token or grant whose expiry a test waits for. JWT expiry
+// is truncated to seconds, and a login can take seconds on a busy machine.
 const shortLifetime = 5 * time.Second
 
-// rig is a gateway on the real server, with a callout that the test steers.
+// fixture is a gateway on a real embedded server, with a callout that the test controls.
 type fixture struct {
 	t            testing.TB
 	engine       *engine.Engine
@@ -73,7 +73,8 @@ type fixture struct {
 	keys        *keys.Set
 }
 
-// patientConfig allows more time for a login: the default 2 s are little on a busy machine.
+// longAuthTimeoutConfig raises the login timeout, because the default 2 s is too short on a
+// busy machine.
 var longAuthTimeoutConfig = fmt.Appendf(nil, "authorization { timeout: %.0f }\n", testkit.WaitLimit.Seconds())
 
 func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps)) *fixture {
@@ -107,19 +108,20 @@ func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps
 	r.upstream = connect(natsconf.ComponentFanout)
 	reader := history.NewReader(connect(natsconf.ComponentFanout))
 	r.reads = &faultyRepair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
-	// The default Patience would take long, and a periodic check would hide a lost delivery.
+	// The default recovery timeout would slow the tests down, and a periodic check would hide a
+	// lost delivery.
 	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second, CheckEvery: time.Hour})
 	testkit.Must(t, r.fanout.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, r.fanout.Stop(context.Background())) })
 	opts.Limits = withHighLimits(opts.Limits)
 	if opts.VerdictTimeout == 0 {
-		opts.VerdictTimeout = testkit.WaitLimit // the default is little on a busy machine
+		opts.VerdictTimeout = testkit.WaitLimit // the default is too short on a busy machine
 	}
 	if opts.RequestTimeout == 0 {
 		opts.RequestTimeout = time.Hour // the default would end a stuck request within the wait limit
 	}
 	if opts.PingInterval == 0 {
-		opts.PingInterval = time.Hour // a test's browser answers only while it is read
+		opts.PingInterval = time.Hour // a test client answers pings only while it reads
 	}
 	if opts.CloseSpread == 0 {
 		opts.CloseSpread = time.Millisecond
@@ -151,7 +153,7 @@ func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps
 	return r
 }
 
-// generous fills in limits that no test hits that is not about them.
+// withHighLimits sets the unset limits high enough that unrelated tests never reach them.
 func withHighLimits(o limit.Options) limit.Options {
 	for rule, value := range map[*limit.Rule]int{
 		&o.Categories: 10_000, &o.SubscriptionChanges: 10_000, &o.GrantChanges: 10_000, &o.Operations: 100_000,
@@ -170,7 +172,8 @@ func (r *fixture) store(conversation, category, text string) {
 	testkit.Must(r.t, err)
 }
 
-// storeUnheard stores a status that the stream does not republish, as it may happen.
+// storeWithoutRepublish stores a status that the stream does not republish, to simulate a lost
+// message.
 func (r *fixture) storeWithoutRepublish(conversation, category, text string) {
 	r.t.Helper()
 	nc, err := r.engine.Connect(natsconf.ComponentStreams)
@@ -190,7 +193,7 @@ func (r *fixture) storeWithoutRepublish(conversation, category, text string) {
 	testkit.Must(r.t, err)
 }
 
-// answerJoin serves edge.<c>.join.<user>.<node> with the user token.
+// answerJoin replies to edge.<c>.join.<user>.<node> with the <user> token of the subject.
 func (r *fixture) handleJoin() {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) {
@@ -200,15 +203,15 @@ func (r *fixture) handleJoin() {
 	testkit.Must(r.t, r.edge.Flush())
 }
 
-// repair reads the stream, unless the test has it fail.
+// faultyRepair reads the stream, or fails with errors injected by the test.
 type faultyRepair struct {
 	historyadapter.Repair
 	mu          sync.Mutex
-	replayErr   error // of replays
-	positionErr error // of positions
+	replayErr   error
+	positionErr error
 }
 
-// hide has everything fail.
+// failAll makes both replays and position lookups fail with err.
 func (r *faultyRepair) failAll(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -254,13 +257,13 @@ func (r faultyReplay) Next(ctx context.Context) (fanout.Piece, error) {
 	return r.Replay.Next(ctx)
 }
 
-// members is a directory in memory.
+// fakeDirectory is an in-memory directory.
 type fakeDirectory struct {
 	mu         sync.Mutex
 	membership map[status.ConversationID]map[status.UserID]bool
 	err        error
 
-	categories []status.Category // nil: the default ones
+	categories []status.Category // nil means the default categories
 }
 
 func (m *fakeDirectory) Admits(_ context.Context, c status.ConversationID, u status.UserID) (bool, error) {
@@ -287,22 +290,22 @@ func (m *fakeDirectory) set(c status.ConversationID, u status.UserID, isMember b
 	m.membership[c][u] = isMember
 }
 
-// callout signs what the test says: the token is "<user>" or "<user>/<anything>",
-// the grant covers what the members admit, unless grant or deny say otherwise.
+// fakeCallout is a configurable auth callout. A token is "<user>" or "<user>/<anything>". The
+// grant covers the user's conversations, unless the grant or deny hooks override it.
 type fakeCallout struct {
 	keys    *keys.Set
 	members *fakeDirectory
-	subject string // of the JWTs that the gateway asks for in the process
+	subject string // subject of the JWTs issued in process
 
 	mu       sync.Mutex
-	silent   bool // another one answers the server
+	silent   bool // leave the server's requests to another responder
 	calls    int
 	grant    func(user string, claims *jwt.UserClaims)
 	deny     func(user string) *session.Denial
 	lifetime time.Duration
-	hold     chan struct{} // if set, each answer waits for it
+	hold     chan struct{} // if set, each decision waits on it
 	hosts    []string
-	onDecide func() func() // called at the beginning of each decision, its result at the end
+	onDecide func() func() // called before each decision; its result is called after
 }
 
 func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Registry, m *fakeDirectory) *fakeCallout {
@@ -349,7 +352,7 @@ func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Re
 	return c
 }
 
-// Decide implements gateway.Verdicts: as the server would have it, and nearer.
+// Decide makes the same decision in process that the callout would make through the server.
 func (c *fakeCallout) Decide(_ context.Context, login session.Login, ask session.AccessRequest) (*session.Grant, error) {
 	userJWT, denial := c.decide(c.subject, login.Remote.Addr().Unmap().String(), login.Token, ask)
 	if denial != nil {
@@ -422,7 +425,7 @@ func (c *fakeCallout) set(change func(*fakeCallout)) {
 	change(c)
 }
 
-// browser is a raw WebSocket that speaks NATS lines, so that a test sees every byte.
+// testClient is a raw WebSocket client for the NATS protocol, so that tests can see every byte.
 type testClient struct {
 	t           testing.TB
 	conn        net.Conn
@@ -480,8 +483,8 @@ func (b *testClient) sendRaw(p []byte) {
 	testkit.Must(b.t, ws.WriteFrame(b.conn, ws.MaskFrame(ws.NewBinaryFrame(append([]byte(nil), p...)))))
 }
 
-// line returns the next protocol line; a message's payload is appended to it
-// after a tab. It is "" when the socket was closed; then code and why are set.
+// readLine returns the next protocol line, followed by a tab and the payload if it is a
+// message. If the socket was closed, it returns "" and sets closeCode and closeReason.
 func (b *testClient) readLine() string {
 	b.t.Helper()
 	for {
@@ -516,7 +519,7 @@ func (b *testClient) readLine() string {
 	}
 }
 
-// answerPings does nothing but that, as a frozen tab does.
+// answerPings responds to pings and does nothing else, like a frozen browser tab.
 func (b *testClient) answerPings() {
 	for {
 		h, err := ws.ReadHeader(b.in)
@@ -533,7 +536,7 @@ func (b *testClient) answerPings() {
 	}
 }
 
-// take cuts a whole operation off what has arrived.
+// popOperation removes one complete operation from the receive buffer.
 func (b *testClient) popOperation() (string, bool) {
 	all := b.buf.Bytes()
 	end := bytes.Index(all, []byte("\r\n"))
@@ -548,7 +551,7 @@ func (b *testClient) popOperation() (string, bool) {
 		_, err := fmt.Sscan(fields[len(fields)-1], &n)
 		testkit.Must(b.t, err)
 		if len(all) < size+n+2 {
-			b.t.Fatalf("half an operation on the wire: %q", all)
+			b.t.Fatalf("incomplete operation on the wire: %q", all)
 		}
 		line += "\t" + string(all[size:size+n])
 		size += n + 2
@@ -560,7 +563,7 @@ func (b *testClient) popOperation() (string, bool) {
 	return line, true
 }
 
-// expect reads one line and holds that it starts so.
+// expect reads one line and checks its prefix.
 func (b *testClient) expect(prefix string) string {
 	b.t.Helper()
 	line := b.readLine()
@@ -570,7 +573,7 @@ func (b *testClient) expect(prefix string) string {
 	return line
 }
 
-// expectMsg reads one MSG or HMSG and holds that it goes on so.
+// expectMsg reads one MSG or HMSG and checks that its arguments start with rest.
 func (b *testClient) expectMsg(rest string) string {
 	b.t.Helper()
 	line := b.readLine()
@@ -580,7 +583,8 @@ func (b *testClient) expectMsg(rest string) string {
 	return line
 }
 
-// expectClosed reads to the end and returns the -ERR lines before it.
+// expectClosed reads until the socket closes, checks the close code and returns the -ERR lines
+// received.
 func (b *testClient) expectClosed(code ws.StatusCode) []string {
 	b.t.Helper()
 	var errs []string
@@ -608,7 +612,7 @@ func (b *testClient) sub(subject, sid string) {
 
 func newReader(c net.Conn) *bufio.Reader { return bufio.NewReader(c) }
 
-// newHTTPServer serves until the test ends.
+// newHTTPServer starts a server that is closed when the test ends.
 func newHTTPServer(t testing.TB, h http.Handler) *httptest.Server {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)

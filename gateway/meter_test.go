@@ -29,9 +29,9 @@ func TestCategoryLimitCountsDistinctSubjects(t *testing.T) {
 	r.members.set("c2", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
-	b.sub("status.c1.engine", "2")         // the same pair counts once
-	b.sub("presence.c1", "3")              // presence is no category
-	b.sub("status.c1.*", "4")              // all six of c1
+	b.sub("status.c1.engine", "2")         // a duplicate subject counts once
+	b.sub("presence.c1", "3")              // presence is not a category
+	b.sub("status.c1.*", "4")              // all six categories of c1
 	b.sub("status.c2.engine", "5")         // the seventh
 	b.send("SUB status.c2.tool 6", "PING") // one too many
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c2.tool": this connection has 7 categories of 7: unsubscribe from one first'`)
@@ -68,7 +68,7 @@ func TestWildcardCountsNewlyAddedCategories(t *testing.T) {
 	b.expect("PONG")
 }
 
-// listing is the answer of gateway.subscriptions.
+// listing is the reply to gateway.subscriptions.
 type listing struct {
 	Subscriptions []struct {
 		Subject, SID string
@@ -106,13 +106,14 @@ func TestSubscriptionsRequestListsSubscriptionsAndLimits(t *testing.T) {
 	}
 }
 
-// useFirstChanges makes the free first change in each conversation, so that the next ones count.
+// spendFreeChanges makes the first, uncounted change in each conversation, so that later
+// changes count.
 func (b *testClient) spendFreeChanges(conversations ...string) {
 	b.t.Helper()
 	for _, c := range conversations {
 		b.sub("status."+c+".workflow", "first-"+c)
 	}
-	time.Sleep(limit.BatchPeriod) // until then, more would belong to the same change
+	time.Sleep(limit.BatchPeriod) // earlier operations would count as the same change
 }
 
 func TestSubscriptionChangesAreCountedPerUser(t *testing.T) {
@@ -130,13 +131,14 @@ func TestSubscriptionChangesAreCountedPerUser(t *testing.T) {
 	a.send("SUB status.c3.tool 2", "PING")
 	a.expect(`-ERR 'Permissions Violation for Subscription to "status.c3.tool": more than 4 subscription changes within a minute: try again in `)
 	a.expect("PONG")
-	a.sub("_INBOX.a", "3") // an inbox is none
+	a.sub("_INBOX.a", "3") // inbox subscriptions are not counted
 	b.send("UNSUB 1", "PING")
-	b.expect("PONG") // UNSUB always passes
+	b.expect("PONG") // UNSUB is never refused
 	other.sub("status.c1.engine", "1")
 }
 
-// A click in a filter of six categories cost 11 of the 30 changes that a minute has.
+// One click in a filter of six categories sends several SUB and UNSUB operations. They must
+// count as one change.
 func TestSubscriptionBurstCountsAsOneChange(t *testing.T) {
 	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 30 }))
 	r.members.set("c1", "alice", true)
@@ -156,7 +158,7 @@ func TestSubscriptionBurstCountsAsOneChange(t *testing.T) {
 	}
 }
 
-// The first SUB has the grant grow, and the others lie unread for as long as that takes.
+// The first SUB extends the grant, and the following ones stay unread until that is done.
 func TestSubscriptionBatchIsOneChangeDespiteSlowCallout(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
@@ -169,7 +171,7 @@ func TestSubscriptionBatchIsOneChangeDespiteSlowCallout(t *testing.T) {
 	b.send("SUB status.c1.engine 1", "SUB status.c1.tool 2", "PING")
 	b.expect("PONG")
 	if r.callout.count() == calls {
-		t.Error("nothing was waited for")
+		t.Error("the SUB did not wait for a callout")
 	}
 }
 
@@ -187,7 +189,7 @@ func TestResubscribeAfterReconnectIsNotCounted(t *testing.T) {
 	}
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
-	b.send("SUB status.c1.tool 2", "PING") // another one is not
+	b.send("SUB status.c1.tool 2", "PING") // a new subject is counted
 	b.expect("-ERR")
 	b.expect("PONG")
 }
@@ -213,7 +215,7 @@ func TestCategoryAddedDuringWildcardSubscribeIsCounted(t *testing.T) {
 	r.callout.set(func(c *fakeCallout) { c.hold = hold })
 	calls := r.callout.count()
 	b.send("SUB status.c1.* 1", "PING")
-	testkit.Eventually(t, "the login is decided", func() bool { return r.callout.count() > calls })
+	testkit.Eventually(t, "the callout is called", func() bool { return r.callout.count() > calls })
 	r.members.mu.Lock()
 	r.members.categories = append(status.DefaultCategories(), "deploy")
 	r.members.mu.Unlock()
@@ -258,7 +260,7 @@ func TestGrantOverridesLimits(t *testing.T) {
 	b.send("SUB status.c1.tool 2", "PING")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.tool": this connection has 1 categories of 1`)
 	b.expect("PONG")
-	time.Sleep(limit.BatchPeriod) // each is a change of its own
+	time.Sleep(limit.BatchPeriod) // make each operation a separate change
 	b.send("UNSUB 1", "PING")
 	b.expect("PONG")
 	time.Sleep(limit.BatchPeriod)
@@ -280,7 +282,7 @@ func TestRejectedSubDoesNotCountTowardLimits(t *testing.T) {
 	b.sub("status.c1.engine", "1")
 }
 
-// attendance notes what presence is told.
+// presenceRecorder records presence joins and leaves.
 type presenceRecorder struct {
 	mu     sync.Mutex
 	events []string
@@ -322,7 +324,7 @@ func TestPresenceJoinsOnFirstAndLeavesOnLastSubscription(t *testing.T) {
 		t.Fatalf("got %s, want %s", got, want)
 	}
 	_ = b.conn.Close()
-	testkit.Eventually(t, "the end is a leave", func() bool { return strings.HasSuffix(r.presence.all(), ", leave c2 alice 1") })
+	testkit.Eventually(t, "disconnecting leaves presence", func() bool { return strings.HasSuffix(r.presence.all(), ", leave c2 alice 1") })
 }
 
 func TestAccessLossLeavesPresence(t *testing.T) {

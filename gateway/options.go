@@ -14,30 +14,29 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sse"
 )
 
-// MaxLineBytes is the most that Options.MaxControlLineBytes may be: before it has
-// logged in, each socket may have the server hold so much.
+// MaxLineBytes is the upper limit for Options.MaxControlLineBytes. Each socket can make the
+// server buffer that much before it logs in.
 const MaxLineBytes = 64 << 10
 
-// defaultLineBytes has room for a token of 16 KiB and the rest of CONNECT.
+// defaultLineBytes fits a 16 KiB token and the rest of CONNECT.
 const defaultLineBytes = maxDefaultTokenBytes + plainLineBytes
 
 const maxDefaultTokenBytes, plainLineBytes = 16 << 10, 4 << 10
 
 // Options are the gateway's settings. The zero value of a field means its default.
 type Options struct {
-	// Node names this node in the ids of sessions. Default: they are numbers.
+	// Node is the node name used in session ids. Default: ids are plain numbers.
 	Node string
 
-	// AllowedOrigins are the web origins besides the gateway's own that may open
-	// a socket: "https://app.example.com", or "https://*.example.com" for every
-	// host below example.com. A browser of any other origin is refused with
-	// HTTP 403. Default: none, same origin only. "*" is every page on the web, "null"
-	// sandboxed pages and local files: not together with TokenCookie.
+	// AllowedOrigins lists the web origins, other than the gateway's own, that may connect:
+	// "https://app.example.com", or "https://*.example.com" for all subdomains. Other origins
+	// get HTTP 403. Default: same origin only. "*" allows every web page, and "null" allows
+	// sandboxed pages and local files; neither can be combined with TokenCookie.
 	AllowedOrigins []string
 
-	// KeepLinks keeps the link of each socket for the socket's life, so that the
-	// server's connection reports show it and a kick ends it. Costs a link and
-	// a callout for each socket. Default: false.
+	// KeepLinks keeps each socket's callout connection open for the socket's lifetime, so that
+	// it appears in nats-server's connection reports and can be kicked there. It costs one
+	// connection and one callout per socket. Default: false.
 	KeepLinks bool
 
 	// TokenCookie names an HttpOnly cookie that may carry the token. Only read
@@ -51,55 +50,53 @@ type Options struct {
 	// Phoenix is the transport for Phoenix Channels clients. Default: disabled.
 	Phoenix PhoenixOptions
 
-	// TrustedProxies are the proxies in front: from these only is X-Forwarded-For
-	// believed. Default: none.
+	// TrustedProxies lists the proxies whose X-Forwarded-For header is trusted. Default: none.
 	TrustedProxies []netip.Prefix
 
-	// Limits bound what a connection, a user and an address may hold and do. What
-	// is per connection or per user a grant may say otherwise.
+	// Limits holds the limits per connection, user and address. A grant may override those per
+	// connection and per user.
 	Limits limit.Options
 
-	// SpareConnections is how many HTTP connections more than Limits.Connections are
-	// taken, to be told so. Default 64.
+	// SpareConnections is the number of HTTP connections accepted beyond Limits.Connections in
+	// order to send them an error. Default 64.
 	SpareConnections int
 
-	// MaxControlLineBytes bounds an operation's line, CONNECT with its token included,
-	// and a token that comes by another way. Default 20 KiB. A value above MaxLineBytes
-	// counts as MaxLineBytes.
+	// MaxControlLineBytes limits the length of a protocol line, including CONNECT with its
+	// token. It also limits tokens sent in other ways. Default 20 KiB. Values above
+	// MaxLineBytes are capped.
 	MaxControlLineBytes int
 
-	// MaxPayloadBytes bounds what a browser may publish at once; a grant may
-	// lower it. Default 65536.
+	// MaxPayloadBytes limits the payload that a client may publish. A grant may lower it.
+	// Default 65536.
 	MaxPayloadBytes int
 
-	// MaxQueueBytes bounds what waits for a browser that reads too slowly; one
-	// that would exceed it is closed. Default 1 MiB.
+	// MaxQueueBytes limits the data queued for a slow client. A client that would exceed it is
+	// disconnected. Default 1 MiB.
 	MaxQueueBytes int
 
-	// MaxRequests bounds a browser's requests that wait for an answer. Default 64.
+	// MaxRequests limits the pending requests per client. Default 64.
 	MaxRequests int
 
-	// MaxLatest bounds the conversations in a latest feed. Default 200.
+	// MaxLatest limits the number of conversations in a latest feed. Default 200.
 	MaxLatest int
 
-	// RequestTimeout is how long the answer to a request is waited for. Default 30 s.
+	// RequestTimeout is how long to wait for the reply to a request. Default 30 s.
 	RequestTimeout time.Duration
 
-	// ConnectTimeout is how long a socket may take from the upgrade to a whole
-	// CONNECT, and an HTTP request to its whole head. Default 5 s.
+	// ConnectTimeout is the time allowed from the upgrade to a complete CONNECT, and for
+	// reading an HTTP request's headers. Default 5 s.
 	ConnectTimeout time.Duration
 
-	// VerdictTimeout is how long the server and the callout may take for a
-	// verdict. It is above the server's own auth timeout of 2 s. Default 4 s.
+	// VerdictTimeout is the timeout for an authorization decision by the server and the
+	// callout. Default 4 s, which is above the server's own 2 s auth timeout.
 	VerdictTimeout time.Duration
 
-	// LoginTimeout is how long a login, a join or a renewal may take in all,
-	// with the wait for its turn when many come at once. Default 15 s.
+	// LoginTimeout is the overall timeout for a login, join or renewal, including time spent
+	// queued under load. Default 15 s.
 	LoginTimeout time.Duration
 
-	// MaxVerdicts bounds the verdicts that are waited for at the same time; further
-	// logins wait for their turn. A callout that is asked more than it can
-	// answer answers nobody in time. Default 64.
+	// MaxVerdicts limits the concurrent authorization requests; further logins are queued.
+	// Without it, an overloaded callout would make every login time out. Default 64.
 	MaxVerdicts int
 
 	// MaxLinks applies while MaxVerdicts is zero or its default.
@@ -107,35 +104,33 @@ type Options struct {
 	// Deprecated: Use MaxVerdicts.
 	MaxLinks int
 
-	// Idle bounds the grants that are kept without a socket.
+	// Idle limits the grants that stay cached without a socket.
 	Idle access.IdleOptions
 
-	// PingInterval is how often an idle browser gets a WebSocket ping. Default 25 s.
+	// PingInterval is how often an idle client gets a WebSocket ping. Default 25 s.
 	PingInterval time.Duration
 
-	// PongTimeout is how long a browser may take to answer a ping, or anything
-	// at all, before its socket is closed as dead. Default 10 s.
+	// PongTimeout is how long to wait for any data after a ping before closing the socket as
+	// dead. Default 10 s.
 	PongTimeout time.Duration
 
-	// SettleTimeout is how long a subscription whose access has ended may take to get
-	// what was stored before; then it ends in any case. Default 250 ms.
+	// SettleTimeout is how long a subscription that has lost access may keep receiving the
+	// statuses stored before the loss. Default 250 ms.
 	SettleTimeout time.Duration
 
-	// ReceiptInterval is how often a resumable browser is asked by a PING whether it
-	// has what was delivered. A subscription that has caught up is asked out of turn.
-	// Default 1 s.
+	// ReceiptInterval is how often a resumable client gets a PING to acknowledge deliveries. An
+	// extra PING is sent when a subscription has caught up. Default 1 s.
 	ReceiptInterval time.Duration
 
-	// CloseSpread is the time over which a stopping gateway spreads its closes,
-	// so that not all browsers come back in the same moment. Default 2 s.
+	// CloseSpread is the period over which Stop spreads its closes, so that clients do not all
+	// reconnect at once. Default 2 s.
 	CloseSpread time.Duration
 
-	// Logger takes what an operator should know; tokens never reach it.
-	// Default: discard.
+	// Logger receives log output for operators. Tokens are never logged. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions returns the defaults that the fields name.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Limits:              limit.DefaultOptions(),
@@ -161,8 +156,9 @@ func DefaultOptions() Options {
 	}
 }
 
-// MinQueueBytes is the least MaxQueueBytes for the other options: one payload and its
-// line. The default line's room for a token is not counted, because no token is sent back.
+// MinQueueBytes returns the smallest valid MaxQueueBytes for the other options: one payload and
+// its control line. The default line's allowance for a token is excluded, because tokens are
+// never sent to clients.
 func (o Options) MinQueueBytes() int {
 	o = o.withDefaults()
 	if o.MaxControlLineBytes == defaultLineBytes {
@@ -183,7 +179,6 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// access are those of package access.
 func (o Options) accessOptions() access.Options {
 	return access.Options{
 		KeepCalloutConns:       o.KeepLinks,
@@ -197,7 +192,6 @@ func (o Options) accessOptions() access.Options {
 	}
 }
 
-// browsers are those of package browser.
 func (o Options) sessionOptions() clientconn.Options {
 	return clientconn.Options{
 		Node:          o.Node,
@@ -213,7 +207,6 @@ func (o Options) sessionOptions() clientconn.Options {
 	}
 }
 
-// sockets are those of package natsocket.
 func (o Options) socketOptions() natsws.Options {
 	return natsws.Options{
 		MaxControlLineBytes: o.MaxControlLineBytes,
@@ -227,7 +220,6 @@ func (o Options) socketOptions() natsws.Options {
 	}
 }
 
-// streams are those of package sse.
 func (o Options) streamOptions() sse.Options {
 	return sse.Options{PingInterval: o.PingInterval, PongTimeout: o.PongTimeout, Logger: o.Logger}
 }

@@ -11,11 +11,11 @@ import (
 
 // originPattern is one entry of Options.AllowedOrigins.
 type originPattern struct {
-	any        bool   // "*": every web page; no page that is none
-	null       bool   // "null": sandboxed pages and local files, which anybody can make
+	any        bool   // "*": every origin except "null"
+	null       bool   // "null": sandboxed pages and local files
 	scheme     string // "https"
-	host       string // "app.example.com:8443", or ".example.com" when below is true
-	subdomains bool   // every host below, not the host itself
+	host       string // "app.example.com:8443", or ".example.com" with subdomains
+	subdomains bool   // matches subdomains, but not the host itself
 }
 
 // parseOriginPattern reads "https://app.example.com", "https://*.example.com", "*" or
@@ -47,7 +47,7 @@ func parseOriginPattern(s string) (originPattern, error) {
 	return originPattern{scheme: scheme, host: stripDefaultPort(scheme, rest)}, nil
 }
 
-// anybodys is true for a pattern that lets in pages which anybody can make.
+// allowsUntrustedPages reports whether the pattern matches pages that anyone can create.
 func (p originPattern) allowsUntrustedPages() bool { return p.any || p.null }
 
 func (p originPattern) matches(scheme, host string) bool {
@@ -69,8 +69,8 @@ func stripDefaultPort(scheme, host string) string {
 	return strings.TrimSuffix(host, ":80")
 }
 
-// checkOrigins says what is wrong with AllowedOrigins and TokenCookie together: a page
-// that anybody can make must not come with a visitor's cookie.
+// checkOrigins validates AllowedOrigins together with TokenCookie. A page that anyone can
+// create must not be able to log in with a visitor's cookie.
 func checkOrigins(origins []string, cookie string) error {
 	for _, o := range origins {
 		p, err := parseOriginPattern(o)
@@ -84,16 +84,16 @@ func checkOrigins(origins []string, cookie string) error {
 	return nil
 }
 
-// page is the web page that a request comes from, as far as the browser tells.
+// pageOrigin describes the web page that sent a request, as reported by the browser.
 type pageOrigin struct {
-	origin       string // "" for what is no browser, or a request of the gateway's own page
-	allowCookies bool   // its requests may use the user's cookie
+	origin       string // empty for non-browser clients and same-origin requests
+	allowCookies bool   // the page may use the token cookie
 }
 
-// pageOf is false when the page is none that may ask: for an upgrade (RFC 6455,
-// section 10.2) as for a request. A request without Origin is no browser's, or one
-// of a page of the gateway's own: when a browser fetches this for a page elsewhere,
-// as an image or a link, it tells so in Sec-Fetch-Site alone (W3C Fetch Metadata).
+// checkOrigin reports whether the page that sent an upgrade (RFC 6455, section 10.2) or a
+// request is allowed. A request without Origin normally comes from a non-browser client or a
+// same-origin page. Cross-site images and links omit it too, and are recognized by
+// Sec-Fetch-Site (W3C Fetch Metadata).
 func (g *Gateway) pageOf(r *http.Request) (pageOrigin, bool) {
 	origins := r.Header["Origin"]
 	switch {
@@ -126,8 +126,8 @@ func (g *Gateway) pageOf(r *http.Request) (pageOrigin, bool) {
 	return p, allowed
 }
 
-// scheme is how the browser asks: "http" or "https". Only a trusted proxy is
-// believed about it, and only one word of it.
+// scheme returns the scheme that the client used, "http" or "https". X-Forwarded-Proto is
+// honored only from a trusted proxy, and only with a single value.
 func (g *Gateway) scheme(r *http.Request) string {
 	if r.TLS != nil {
 		return "https"
@@ -146,8 +146,8 @@ func ownHost(scheme string, r *http.Request) string {
 	return stripDefaultPort(scheme, strings.ToLower(r.Host))
 }
 
-// originHint is what to do about a page of the gateway's own host that is refused
-// only because the request seems to come by another scheme; "" for any other.
+// originHint returns advice for the operator if a same-host origin was rejected only because
+// the request's scheme differs, and "" otherwise.
 func (g *Gateway) originHint(r *http.Request) string {
 	scheme, host, _ := strings.Cut(strings.ToLower(r.Header.Get("Origin")), "://")
 	if stripDefaultPort(scheme, host) != ownHost(scheme, r) || scheme == g.scheme(r) {

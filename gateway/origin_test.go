@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/gateway"
 )
 
-// knocks has a page ask for a socket and for a stream of events, and says whether
-// each was refused for its origin; and whether the socket logs in with the cookie.
+// tryOrigin requests a WebSocket and an SSE stream with the given headers. It reports whether
+// each passed the origin check, and whether the socket could log in with the cookie.
 func (r *fixture) tryOrigin(lines ...string) (socket, stream, loggedIn bool) {
 	r.t.Helper()
 	resp, _, conn, in := r.handshake(append([]string{"GET /ws HTTP/1.1", "Host: app.example.com", "Upgrade: websocket", "Connection: Upgrade",
@@ -36,26 +36,26 @@ func TestOriginCheckAppliesToSocketsAndRequests(t *testing.T) {
 		lines   []string
 		allowed bool
 	}{
-		{"the own page, behind a proxy with TLS", true, nil, "app", []string{own, tls}, true},
-		{"the own page with its port", true, nil, "app", []string{"Origin: https://app.example.com:443", tls}, true},
-		{"the own page by HTTP", false, nil, "app", []string{"Origin: http://app.example.com"}, true},
-		{"the own host by http where we are https", true, nil, "app", []string{"Origin: http://app.example.com", tls}, false},
-		{"the own host by https where we are http", false, nil, "app", []string{own}, false},
-		{"who is no trusted proxy tells no scheme", false, nil, "app", []string{own, tls}, false},
-		{"two words about the scheme are none", true, nil, "app", []string{own, tls, "X-Forwarded-Proto: http"}, false},
-		{"a list of schemes is none", true, nil, "app", []string{own, "X-Forwarded-Proto: https, http"}, false},
-		{"the own host on another port", true, nil, "app", []string{"Origin: https://app.example.com:8443", tls}, false},
-		{"another scheme altogether", true, nil, "app", []string{"Origin: chrome-extension://app.example.com", tls}, false},
+		{"same origin behind a TLS proxy", true, nil, "app", []string{own, tls}, true},
+		{"same origin with the default port", true, nil, "app", []string{"Origin: https://app.example.com:443", tls}, true},
+		{"same origin over HTTP", false, nil, "app", []string{"Origin: http://app.example.com"}, true},
+		{"http origin on an https server", true, nil, "app", []string{"Origin: http://app.example.com", tls}, false},
+		{"https origin on an http server", false, nil, "app", []string{own}, false},
+		{"scheme from an untrusted proxy is ignored", false, nil, "app", []string{own, tls}, false},
+		{"two scheme headers are ignored", true, nil, "app", []string{own, tls, "X-Forwarded-Proto: http"}, false},
+		{"a list of schemes is ignored", true, nil, "app", []string{own, "X-Forwarded-Proto: https, http"}, false},
+		{"same host, different port", true, nil, "app", []string{"Origin: https://app.example.com:8443", tls}, false},
+		{"non-HTTP scheme", true, nil, "app", []string{"Origin: chrome-extension://app.example.com", tls}, false},
 		{"a named origin", false, []string{"https://app.example.com"}, "app", []string{own}, true},
-		{"null is no own page", true, nil, "app", []string{"Origin: null", tls}, false},
-		{"null is not every page", false, []string{"*"}, "", []string{"Origin: null"}, false},
-		{"null where it is named", false, []string{"null"}, "", []string{"Origin: null"}, true},
+		{"null is not same origin", true, nil, "app", []string{"Origin: null", tls}, false},
+		{"wildcard does not match null", false, []string{"*"}, "", []string{"Origin: null"}, false},
+		{"null when listed", false, []string{"null"}, "", []string{"Origin: null"}, true},
 		{"every page", false, []string{"*"}, "", []string{"Origin: https://evil.example"}, true},
-		{"null lets in nobody else", false, []string{"null"}, "", []string{"Origin: https://evil.example"}, false},
+		{"null does not match other origins", false, []string{"null"}, "", []string{"Origin: https://evil.example"}, false},
 		{"two origins", false, []string{"*"}, "", []string{own, own}, false},
-		{"an origin that is none", false, []string{"*"}, "", []string{"Origin: evil"}, false},
+		{"malformed origin", false, []string{"*"}, "", []string{"Origin: evil"}, false},
 		{"no browser", false, nil, "app", nil, true},
-		{"an image on a page elsewhere", false, nil, "app", []string{"Sec-Fetch-Site: cross-site"}, false},
+		{"cross-site image", false, nil, "app", []string{"Sec-Fetch-Site: cross-site"}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			opts := gateway.Options{AllowedOrigins: tt.origins, TokenCookie: tt.cookie}

@@ -15,10 +15,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// grants are the permission lists of the table below.
+// testGrants returns the permission sets used by testOperations.
 func testGrants() map[string]jwt.Permissions {
 	return map[string]jwt.Permissions{
-		"browser": { // what our callout gives
+		"browser": { // as issued by the built-in callout
 			Sub: jwt.Permission{Allow: []string{"_INBOX.>", "status.c1.*", "presence.c1", "status.c2.*", "presence.c2"}},
 			Pub: jwt.Permission{Allow: []string{
 				"edge.c1.join", "edge.c1.presence", "edge.c1.history", "edge.c2.join", "edge.c2.presence", "edge.c2.history",
@@ -44,8 +44,8 @@ func testGrants() map[string]jwt.Permissions {
 	}
 }
 
-// operations lists, for each grant, what is tried with it; SUB without its sid,
-// PUB without its size.
+// testOperations lists the operations to try with each grant. SUB omits its sid and PUB its
+// size.
 func testOperations() map[string][]string {
 	return map[string][]string{
 		"browser": {
@@ -86,8 +86,8 @@ func testOperations() map[string][]string {
 	}
 }
 
-// TestTheGatewayDecidesAsAPlainServerDoes tries each operation with the same
-// permissions through the gateway and on a nats-server over TCP.
+// Each operation is tried with the same permissions on the gateway and on a standalone
+// nats-server over TCP.
 func TestPermissionsMatchNATSServer(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -126,8 +126,8 @@ func TestPermissionsMatchNATSServer(t *testing.T) {
 	t.Logf("%d cases", tried)
 }
 
-// verdict reads up to the PONG: "yes", or the first words of the refusal. The
-// gateway may add a reason behind a colon.
+// readOutcome reads up to the PONG and returns "yes" or the error text, without the reason that
+// the gateway may append after a colon.
 func readOutcome(next func() string) string {
 	outcome := "yes"
 	for {
@@ -160,7 +160,7 @@ func newReferenceServer(t *testing.T) *referenceServer {
 	srv.Start()
 	t.Cleanup(func() { srv.Shutdown(); srv.WaitForShutdown() })
 	if !srv.ReadyForConnections(testkit.WaitLimit) {
-		t.Fatal("the plain server does not start")
+		t.Fatal("the reference server did not start")
 	}
 	return &referenceServer{srv}
 }
@@ -178,7 +178,7 @@ func (s *referenceServer) login(t *testing.T, user string) *referenceClient {
 	c := &referenceClient{conn, bufio.NewReader(conn)}
 	next := c.try(t, fmt.Sprintf(`CONNECT {"user":%q,"pass":"x","headers":true,"no_responders":true,"protocol":1}`, user))
 	if got := readOutcome(next); got != "yes" {
-		t.Fatalf("the plain server says %q", got)
+		t.Fatalf("the reference server returned %q", got)
 	}
 	return c
 }

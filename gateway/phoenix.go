@@ -20,10 +20,10 @@ const DefaultPhoenixPath = "/socket"
 
 // PhoenixOptions are the settings of the transport for Phoenix Channels clients.
 type PhoenixOptions struct {
-	// Enabled has MountPhoenix add the endpoint. Default: false.
+	// Enabled makes MountPhoenix add the endpoint. Default: false.
 	Enabled bool
 
-	// Path is what clients give their Socket; the endpoint is Path + "/websocket".
+	// Path is the path that clients pass to their Socket; the endpoint is Path + "/websocket".
 	// Default: DefaultPhoenixPath.
 	Path string
 
@@ -34,7 +34,7 @@ type PhoenixOptions struct {
 
 var phoenixPathPattern = regexp.MustCompile(`^(/[\w~-][\w.~-]*)+$`)
 
-// Validate reports a Path that cannot be served.
+// Validate returns an error if Path cannot be served.
 func (o PhoenixOptions) Validate() error {
 	path := cmp.Or(o.Path, DefaultPhoenixPath)
 	if !phoenixPathPattern.MatchString(path) {
@@ -68,7 +68,7 @@ func (g *Gateway) MountPhoenix(mux *http.ServeMux) {
 	})))
 }
 
-// servePhoenix is ServeHTTP for a Phoenix client. The socket logs in before it upgrades.
+// servePhoenix is like ServeHTTP for a Phoenix client, which is logged in before the upgrade.
 func (g *Gateway) servePhoenix(w http.ResponseWriter, r *http.Request, endpoint *phoenix.Endpoint) {
 	remote, cookie, ok := g.precheckUpgrade(w, r)
 	if !ok {
@@ -81,12 +81,12 @@ func (g *Gateway) servePhoenix(w http.ResponseWriter, r *http.Request, endpoint 
 		return
 	}
 	if t, ok := g.hijack(w, r, remote); ok {
-		t.slot.rejectsWithHTTP = true // a refused login is an HTTP status
+		t.slot.rejectsWithHTTP = true // login errors are sent as an HTTP status
 		g.serveSession(t, &endpoint.NewSocket(t.conn, t.in, hs, remote, t.slot).Session)
 	}
 }
 
-// validatePhoenix names the option in the error.
+// validatePhoenix validates o.Phoenix and adds the option's name to the error.
 func (o Options) validatePhoenix() error {
 	if err := o.Phoenix.Validate(); err != nil {
 		return fmt.Errorf("Phoenix.Path is %s: %w", status.Quote(o.Phoenix.Path), err)

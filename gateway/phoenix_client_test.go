@@ -20,7 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
 )
 
-// phoenixRig is a rig with the Phoenix endpoint, in which alice is a member of c1.
+// phoenixFixture is a fixture with the Phoenix endpoint, in which alice is a member of c1.
 type phoenixFixture struct {
 	*fixture
 	endpoint string // http://…/socket
@@ -96,7 +96,8 @@ func (s *phoenixSocket) expect(parts ...string) string {
 	return text
 }
 
-// push sends a request of the join "1" of c1, and expects its reply next.
+// push sends a request on channel c1 with join_ref "1", and expects its reply as the next
+// frame.
 func (s *phoenixSocket) push(event, payload string, reply ...string) string {
 	s.t.Helper()
 	s.send(`["1","2","status:c1",%q,%s]`, event, payload)
@@ -111,13 +112,13 @@ func (s *phoenixSocket) join(params string) string {
 	return reply
 }
 
-// expectStatus returns the event id of the next frame, a status with this text.
+// expectStatus checks that the next frame is a status with this text, and returns its event id.
 func (s *phoenixSocket) expectStatus(text string) string {
 	s.t.Helper()
 	return eventIDIn(s.t, s.expect(`[null,null,"status:c1","status_update",`, fmt.Sprintf(`"text":%q`, text)))
 }
 
-// expectQuiet checks that the socket is open, and that nothing was sent before.
+// expectQuiet checks that the socket is open and has no pending frames.
 func (s *phoenixSocket) expectQuiet() {
 	s.t.Helper()
 	s.send(`[null,"9","phoenix","heartbeat",{}]`)

@@ -132,7 +132,8 @@ func TestPhoenixCategories(t *testing.T) {
 	s.expectStatus("three")
 }
 
-// laggingNode is the directory of a node that learns of the category "added" only by asking the leader.
+// laggingNode is the directory of a node that finds the category "added" only by querying the
+// leader.
 type laggingNode struct{ *fakeDirectory }
 
 func (laggingNode) MayFindCategory(status.ConversationID, status.Category) bool { return true }

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// screen refuses tokens by how they begin; it notes what it was asked.
+// fakePrevalidator rejects tokens by prefix and records the tokens it has seen.
 type fakePrevalidator struct {
 	mu     sync.Mutex
 	tokens []string
@@ -55,7 +55,7 @@ func newPrevalidatingFixture(t *testing.T, opts gateway.Options) (*fixture, *fak
 	return newFixture(t, opts, func(d *gateway.Deps) { d.Screen = s }), s
 }
 
-// A junk token cost a link to the NATS server, and a login decision.
+// An invalid token must not cost a callout connection or a login decision.
 func TestInvalidTokenSkipsCallout(t *testing.T) {
 	t.Parallel()
 	r, prevalidator := newPrevalidatingFixture(t, gateway.Options{})
@@ -78,11 +78,11 @@ func TestInvalidTokenSkipsCallout(t *testing.T) {
 	}
 	r.waitLimitsReleased()
 	if st := r.gateway.Stats(); st.Verdicts != 0 || st.Credentials != 0 || r.callout.count() != 0 {
-		t.Errorf("%+v and %d callouts for tokens that nobody signed", st, r.callout.count())
+		t.Errorf("%+v and %d callouts for invalid tokens", st, r.callout.count())
 	}
 	r.login("alice")
 	if st := r.gateway.Stats(); st.Verdicts != 1 || len(prevalidator.tokens) != 5 {
-		t.Errorf("%+v for a good one, looked at %q", st, prevalidator.tokens)
+		t.Errorf("%+v after a valid token; pre-validated %q", st, prevalidator.tokens)
 	}
 	var denied []string
 	for _, rec := range r.auditRecords() {
@@ -101,7 +101,7 @@ func TestInvalidTokenSkipsCallout(t *testing.T) {
 	}
 }
 
-// A good token with a deleted conversation cost as much as a login.
+// A valid token that names a deleted conversation must not cost a full login.
 func TestLoginToInaccessibleConversationSkipsCallout(t *testing.T) {
 	t.Parallel()
 	r, _ := newPrevalidatingFixture(t, gateway.Options{})
@@ -118,7 +118,7 @@ func TestLoginToInaccessibleConversationSkipsCallout(t *testing.T) {
 	b = r.dial()
 	b.send(`CONNECT {"auth_token":"alice","user":"c1"}`)
 	if errs := b.expectClosed(1013); len(errs) != 0 {
-		t.Errorf("got %q: it would give up for good", errs)
+		t.Errorf("got %q, want a retryable close without errors", errs)
 	}
 	if st := r.gateway.Stats(); st.Verdicts != 0 || r.callout.count() != 0 {
 		t.Errorf("%+v and %d callouts", st, r.callout.count())
@@ -139,8 +139,8 @@ func TestLoginToInaccessibleConversationSkipsCallout(t *testing.T) {
 	t.Error("the denial is not in the audit with its user")
 }
 
-// Twenty bad tokens locked out the good ones of the address, and so did good ones
-// that had ended, or whose user named a deleted conversation.
+// Invalid tokens must not lock out valid ones from the same address. Expired tokens, and logins
+// that name a deleted conversation, must not count as failures.
 func TestFailedLoginLimitAffectsOnlyInvalidTokens(t *testing.T) {
 	t.Parallel()
 	r, _ := newPrevalidatingFixture(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 3}}})
@@ -168,11 +168,11 @@ func TestFailedLoginLimitAffectsOnlyInvalidTokens(t *testing.T) {
 	for range 3 {
 		refuse(`{"auth_token":"forged"}`, 1008)
 	}
-	// Now it is over its limit.
+	// The address is now over its limit.
 	const text = "3 failed logins from this address within a minute: try again in "
 	for range 3 {
 		if reason := refuse(`{"auth_token":"forged"}`, 1013); !strings.HasPrefix(reason, text) {
-			t.Fatalf("another bad one: %q", reason)
+			t.Fatalf("another invalid token: %q", reason)
 		}
 	}
 	if resp := r.get("c1/history", bearer("forged")); resp.StatusCode != 429 || resp.Header.Get("Retry-After") == "" {
@@ -189,7 +189,7 @@ func TestFailedLoginLimitAffectsOnlyInvalidTokens(t *testing.T) {
 	refresh("expired", `"code":401`)
 	refresh("alice/fresh", `"expires"`)
 	if reason := refuse(`{"auth_token":"expired"}`, 1008); !strings.Contains(reason, expiredReason) {
-		t.Errorf("one that has ended: %q", reason)
+		t.Errorf("expired token: %q", reason)
 	}
 	r.login("bob")
 	r.login("alice").sub("status.c1.engine", "1")
@@ -213,11 +213,11 @@ func TestRejectedTokenRefreshCountsAsFailedLogin(t *testing.T) {
 			t.Fatalf("got %s, want %s", got, want)
 		}
 	}
-	b.send("PING") // and the socket goes on
+	b.send("PING") // the socket stays open
 	b.expect("PONG")
 }
 
-// The audit has the close code of a WebSocket and the status of a request.
+// The audit record has the close code for a WebSocket and the HTTP status for a request.
 func TestThrottledLoginIsAudited(t *testing.T) {
 	t.Parallel()
 	r, _ := newPrevalidatingFixture(t, gateway.Options{Limits: limit.Options{FailedLogins: limit.Rule{Value: 1}}})

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// answerHistory serves edge.<c>.history.<user>.<node>; tell gets each request.
+// handleHistory subscribes handler to edge.<c>.history.<user>.<node>.
 func (r *fixture) handleHistory(handler func(m *nats.Msg)) {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.history.*.*", handler)
@@ -26,7 +26,8 @@ func (r *fixture) handleHistory(handler func(m *nats.Msg)) {
 	testkit.Must(r.t, r.edge.Flush())
 }
 
-// part is one status of an answer, with a subject to tell that there is room on.
+// replyStatus sends one status of a multi-message reply. flow is its flow control subject, if
+// any.
 func (r *fixture) replyStatus(to *nats.Msg, seq int, data, flow string) {
 	r.reply(&nats.Msg{Subject: to.Reply, Reply: flow, Data: []byte(data), Header: nats.Header{
 		status.HeaderSequence: {fmt.Sprint(seq)}, status.HeaderSubject: {"status.c1.engine"},
@@ -34,14 +35,15 @@ func (r *fixture) replyStatus(to *nats.Msg, seq int, data, flow string) {
 	}})
 }
 
-// reply publishes an answer. One that is under way when the test ends is for nobody.
+// reply publishes a reply. A closed connection is not an error, because the test may have
+// ended.
 func (r *fixture) reply(m *nats.Msg) {
 	if err := r.edge.PublishMsg(m); !errors.Is(err, nats.ErrConnectionClosed) {
 		testkit.Must(r.t, err)
 	}
 }
 
-// last ends an answer.
+// replyEnd sends the end marker of a multi-message reply.
 func (r *fixture) replyEnd(to *nats.Msg, header nats.Header) {
 	if header == nil {
 		header = nats.Header{}
@@ -68,10 +70,10 @@ func TestMultiMessageReply(t *testing.T) {
 	if got, want := b.expectMsg("_INBOX.a 1 "), fmt.Sprintf("HMSG _INBOX.a 1 %d %d\t%ssix", len(head), len(head)+3, head); got != want {
 		t.Fatalf("got  %q\nwant %q", got, want)
 	}
-	r.replyStatus(m, 7, "", "") // an empty status is a part all the same
+	r.replyStatus(m, 7, "", "") // an empty status does not end the reply
 	b.expectMsg("_INBOX.a 1 ")
 
-	// It counts until its last message.
+	// The request counts as pending until its last message.
 	b.send("PUB edge.c1.join _INBOX.a 0", "")
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c1.join": 1 requests wait`)
 	r.replyEnd(m, nats.Header{status.HeaderCount: {"2"}, status.HeaderNextAfter: {"9"}})
@@ -83,11 +85,10 @@ func TestMultiMessageReply(t *testing.T) {
 	b.send("PUB edge.c1.history _INBOX.a 0", "")
 	m = <-requests
 	r.replyEnd(m, nil)
-	b.expect("HMSG _INBOX.a 1 20 20\tNATS/1.0 204 EOB") // and not what came too late
+	b.expect("HMSG _INBOX.a 1 20 20\tNATS/1.0 204 EOB") // the late status must not be delivered
 }
 
-// A login decision of somebody's own may grant single categories: a history brings
-// no others.
+// An external callout may grant individual categories. History must not include the others.
 func TestHistoryIsFilteredByGrant(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -138,12 +139,12 @@ func TestGatewayRepliesOnlyToFlowControlSubjects(t *testing.T) {
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
 	m := <-requests
-	r.replyStatus(m, 1, "x", "edge.c1.join.bob") // it asks nothing in the gateway's name
+	r.replyStatus(m, 1, "x", "edge.c1.join.bob") // the gateway must not publish to this subject
 	r.replyStatus(m, 2, "x", "edge.c1.flow.abc")
 	r.replyStatus(m, 3, "x", "edge.c1.flow.abc.statuswire")
 	for range 3 {
 		if got := b.expectMsg("_INBOX.a 1 "); strings.Contains(got, "flow") {
-			t.Errorf("the browser sees %q", got)
+			t.Errorf("the client sees %q", got)
 		}
 	}
 	if got := <-published; got.Subject != "edge.c1.flow.abc.statuswire" || len(got.Data) > 0 || got.Reply != "" {
@@ -154,12 +155,12 @@ func TestGatewayRepliesOnlyToFlowControlSubjects(t *testing.T) {
 	r.replyStatus(m, 4, "x", "edge.c1.join.late")
 	r.replyStatus(m, 5, "x", "edge.c1.flow.late.statuswire")
 	if got := <-published; got.Subject != "edge.c1.flow.late.statuswire" || string(got.Data) != "gone" || got.Reply != "" {
-		t.Errorf("when nobody waits any more: told %s %q", got.Subject, got.Data)
+		t.Errorf("after the request ended: published %s %q", got.Subject, got.Data)
 	}
 }
 
-// pacedHistory answers with batches, each when it is told that there is room. It
-// counts what it has sent.
+// pacedHistory replies with batches, each after a flow control message. It returns a counter of
+// the bytes sent.
 func (r *fixture) pacedHistory(batches, size int) *atomic.Int64 {
 	var sent atomic.Int64
 	ready, done := make(chan struct{}, 1), make(chan struct{})
@@ -175,7 +176,7 @@ func (r *fixture) pacedHistory(batches, size int) *atomic.Int64 {
 	testkit.Must(r.t, err)
 	data := strings.Repeat("x", size/10)
 	r.handleHistory(func(m *nats.Msg) {
-		go func() { // ends with the last batch, with the request, or with the test
+		go func() { // exits after the last batch, or when the request or test ends
 			for batch := range batches {
 				if batch > 0 {
 					select {
@@ -208,9 +209,9 @@ func TestHistoryPausesWhenClientStopsReading(t *testing.T) {
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
 
-	// It stands when nothing more is sent although the queue is not empty.
+	// The history is paused when nothing more is sent while the queue is not empty.
 	var before int64
-	testkit.Eventually(t, "the history stands", func() bool {
+	testkit.Eventually(t, "the history is paused", func() bool {
 		time.Sleep(100 * time.Millisecond)
 		now := sent.Load()
 		paused := now == before && r.gateway.Stats().Sheltered > 256<<10
@@ -218,15 +219,15 @@ func TestHistoryPausesWhenClientStopsReading(t *testing.T) {
 		return paused
 	})
 	if queued := r.gateway.Stats().Sheltered; queued > 512<<10 || before > 30<<20 {
-		t.Errorf("%d bytes wait in the gateway, %d were sent in all", queued, before)
+		t.Errorf("%d bytes queued in the gateway, %d sent in total", queued, before)
 	}
-	// It lives, and others are not held up.
+	// The client stays connected, and other clients are not delayed.
 	other := r.login("alice")
 	other.sub("status.c1.engine", "7")
 	r.store("c1", "engine", "live")
 	other.expectMsg("status.c1.engine 7 ")
 
-	// Reading again it gets all of it, in order.
+	// When it resumes reading, it gets everything in order.
 	for seq := 1; seq <= batches*10; seq++ {
 		if got := b.expectMsg("_INBOX.a 1 "); !strings.Contains(got, fmt.Sprintf("Nats-Sequence: %d\r\n", seq)) {
 			t.Fatalf("place %d has %.200q", seq, got)
@@ -236,7 +237,7 @@ func TestHistoryPausesWhenClientStopsReading(t *testing.T) {
 		t.Errorf("the end is %.100q", got)
 	}
 	if n := r.gateway.Stats().SlowCloses; n > 0 {
-		t.Errorf("%d browsers were closed as slow", n)
+		t.Errorf("%d clients were closed as slow", n)
 	}
 }
 
@@ -252,5 +253,5 @@ func TestDisconnectDuringPausedHistoryDoesNotLeak(t *testing.T) {
 	testkit.Must(t, b.conn.(*net.TCPConn).SetLinger(0))
 	testkit.Must(t, b.conn.Close())
 	testkit.Eventually(t, "the socket is gone", func() bool { return r.gateway.Stats().Sockets == 0 })
-	// TestMain sees whether a goroutine is left.
+	// TestMain checks for leaked goroutines.
 }

@@ -20,7 +20,7 @@ func TestRequestCarriesUserAndReplyIsPrivateToSocket(t *testing.T) {
 	r.members.set("c1", "bob", true)
 	r.handleJoin()
 	a, b := r.login("alice@example.com"), r.login("bob")
-	// Both listen to the same inbox, and bob to every inbox there is.
+	// Both subscribe to the same inbox, and bob also to all inboxes.
 	a.sub("_INBOX.same.*", "1")
 	b.sub("_INBOX.same.*", "1")
 	b.sub("_INBOX.>", "2")
@@ -68,7 +68,7 @@ func TestClientCanPublishOnlyRequests(t *testing.T) {
 	b.expect("PONG")
 	testkit.Must(t, r.ingest.Flush())
 	if len(received) > 0 {
-		t.Fatalf("a service heard %q", <-received)
+		t.Fatalf("a service received %q", <-received)
 	}
 }
 
@@ -92,13 +92,13 @@ func TestPendingRequestsAreLimited(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{MaxRequests: 2, RequestTimeout: time.Second})
 	r.members.set("c1", "alice", true)
-	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never answers
+	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never replies
 	testkit.Must(t, err)
 	testkit.Must(t, r.edge.Flush())
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.join _INBOX.a 0", "", "PUB edge.c1.join _INBOX.a 0", "", "PUB edge.c1.join _INBOX.a 0", "")
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c1.join": 2 requests wait`)
-	testkit.Eventually(t, "the old ones are given up", func() bool {
+	testkit.Eventually(t, "the pending requests time out", func() bool {
 		b.send("PUB edge.c1.join _INBOX.a 0", "", "PING")
 		line := b.readLine()
 		if line == "PONG" {

@@ -22,7 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// tabName is a unique id, as a page makes one for each tab.
+// tabName is a unique connection name, like the one a page generates for each tab.
 const tabName = "0b0a5ac8-8d3b-4b0e-9a0f-2b5a3a6f2c11"
 
 func newResumeFixture(t testing.TB) *fixture {
@@ -33,7 +33,7 @@ func newResumeFixture(t testing.TB) *fixture {
 	return r
 }
 
-// tab logs in with the name.
+// loginNamed logs in with the given connection name.
 func (r *fixture) loginNamed(token, name string) *testClient {
 	r.t.Helper()
 	b := r.dial()
@@ -41,16 +41,16 @@ func (r *fixture) loginNamed(token, name string) *testClient {
 	return b
 }
 
-// cut ends the connection without a word, and waits until the gateway has seen it.
+// resetConn aborts the connection with a TCP reset and waits until the gateway notices.
 func (r *fixture) resetConn(b *testClient) {
 	r.t.Helper()
 	open := r.gateway.Stats().Sockets
 	testkit.Must(r.t, b.conn.(*net.TCPConn).SetLinger(0))
 	testkit.Must(r.t, b.conn.Close())
-	testkit.Eventually(r.t, "the gateway has seen the cut", func() bool { return r.gateway.Stats().Sockets < open })
+	testkit.Eventually(r.t, "the gateway notices the disconnect", func() bool { return r.gateway.Stats().Sockets < open })
 }
 
-// storeAll stores statuses with the texts.
+// storeAll stores one status for each text.
 func (r *fixture) storeAll(category string, texts ...string) {
 	r.t.Helper()
 	for _, text := range texts {
@@ -58,7 +58,7 @@ func (r *fixture) storeAll(category string, texts ...string) {
 	}
 }
 
-// expectTexts reads messages with the texts in this order, and nothing else but PINGs.
+// expectTexts reads messages with the given texts in order, skipping PINGs.
 func (b *testClient) expectTexts(sid string, texts ...string) {
 	b.t.Helper()
 	for _, text := range texts {
@@ -72,7 +72,7 @@ func (b *testClient) expectTexts(sid string, texts ...string) {
 	}
 }
 
-// receipt answers the PING that comes, and waits until that took effect.
+// ackPing replies to the next PING and waits until the server has processed the PONG.
 func (b *testClient) ackPing() {
 	b.t.Helper()
 	b.expect("PING")
@@ -80,7 +80,7 @@ func (b *testClient) ackPing() {
 	b.expect("PONG")
 }
 
-// expectNothing holds that all that came before now is nothing.
+// expectNothing checks that no output is pending.
 func (b *testClient) expectNothing() {
 	b.t.Helper()
 	b.send("PING")
@@ -92,14 +92,14 @@ func TestResumeContinuesFromLastAck(t *testing.T) {
 	r := newResumeFixture(t)
 	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	for _, text := range []string{"1", "2"} { // one by one: a PING may come between two
+	for _, text := range []string{"1", "2"} { // one at a time, since a PING may arrive in between
 		r.storeAll("engine", text)
 		b.expectTexts("1", text)
 		b.ackPing()
 	}
 	r.storeAll("engine", "3")
 	b.expectTexts("1", "3")
-	b.expect("PING") // is not answered
+	b.expect("PING") // left unanswered
 	r.resetConn(b)
 	r.storeAll("engine", "4", "5")
 
@@ -121,7 +121,7 @@ func TestPongDoesNotAckStatusesSentAfterPing(t *testing.T) {
 	b.expect("PING")
 	r.storeAll("engine", "2")
 	b.expectTexts("1", "2")
-	b.send("PONG") // of what came before the PING
+	b.send("PONG") // acknowledges only what preceded the PING
 	b.expectOnlyPings()
 	r.resetConn(b)
 	b = r.loginNamed("alice", tabName)
@@ -135,8 +135,8 @@ func TestResumeWithoutAckReplaysFromSubscribe(t *testing.T) {
 	r.storeAll("engine", "before")
 	b := r.loginNamed("alice", tabName)
 	b.sub("status.c1.engine", "1")
-	b.send("PONG", "PING") // nobody asked for the first
-	b.expect("PONG")       // it was read before anything can be confirmed with it
+	b.send("PONG", "PING") // the PONG is unsolicited
+	b.expect("PONG")       // the PONG was read before any delivery
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
 	r.resetConn(b)
@@ -157,7 +157,7 @@ func TestResumeWithoutPriorDeliveryReplaysMissedStatuses(t *testing.T) {
 	r.storeAll("tool", "2")
 	r.storeAll("engine", "3")
 	b = r.loginNamed("alice", tabName)
-	r.resetConn(b) // before it had subscribed
+	r.resetConn(b) // before it subscribes
 	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.* 1")
 	b.expectTexts("1", "1", "2", "3")
@@ -173,7 +173,7 @@ func TestResumeRequiresSameUserNameAndSubject(t *testing.T) {
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
 	short.expectTexts("1", "1")
-	b.ackPing() // the other one was passed over
+	b.ackPing() // the other client is not resumable and gets no PING
 	r.resetConn(b)
 	r.resetConn(short)
 	r.storeAll("engine", "2")
@@ -211,7 +211,7 @@ func TestAckPingIsSentOnlyAfterDeliveries(t *testing.T) {
 	r.storeAll("engine", "2")
 	idle.expectTexts("1", "2")
 	idle.ackPing()
-	for i := range 3 { // the clock has gone round thrice
+	for i := range 3 { // wait for three acknowledgement intervals
 		r.storeAll("tool", fmt.Sprint(i))
 		clock.expectTexts("1", fmt.Sprint(i))
 		clock.ackPing()
@@ -219,7 +219,7 @@ func TestAckPingIsSentOnlyAfterDeliveries(t *testing.T) {
 	idle.expectNothing()
 	unresponsive.expectTexts("1", "2")
 	unresponsive.expectNothing() // its first PING is unanswered
-	unresponsive.send("PONG")    // the next may come at once
+	unresponsive.send("PONG")    // the next PING may follow immediately
 	unresponsive.ackPing()
 }
 
@@ -235,7 +235,7 @@ func TestEndedSubscriptionIsNotResumed(t *testing.T) {
 			b.expect("PONG")
 			r.storeAll("engine", "2")
 			b.expectTexts("1", "2")
-			testkit.Eventually(r.t, "it has ended behind the last one", func() bool {
+			testkit.Eventually(r.t, "the subscription ends after the last message", func() bool {
 				return len(r.gateway.Sessions(session.Filter{})[0].Subscriptions) == 0
 			})
 		}},
@@ -269,7 +269,8 @@ func TestEndedSubscriptionIsNotResumed(t *testing.T) {
 	}
 }
 
-// expectNothingButPings returns when all before took effect.
+// expectOnlyPings checks that only PINGs are pending, and waits until earlier operations have
+// taken effect.
 func (b *testClient) expectOnlyPings() {
 	b.t.Helper()
 	b.send("PING")
@@ -307,7 +308,7 @@ func TestDuplicateSubscriptionsBothResume(t *testing.T) {
 	r.storeAll("engine", "1")
 	b.expectTexts("1", "1")
 	b.expect("PING")
-	b.sub("status.c1.engine", "2") // begins behind the first status
+	b.sub("status.c1.engine", "2") // starts after the first status
 	b.send("PONG")
 	b.expectOnlyPings()
 	r.resetConn(b)
@@ -318,7 +319,7 @@ func TestDuplicateSubscriptionsBothResume(t *testing.T) {
 	b.expectTexts("1", "2")
 	b.send("SUB status.c1.engine 2")
 	b.expectTexts("2", "2")
-	b.send("SUB status.c1.engine 3") // there were two
+	b.send("SUB status.c1.engine 3") // only two subscriptions can resume
 	b.expectOnlyPings()
 	r.storeAll("engine", "3")
 	got := []string{b.nextNonPing(), b.nextNonPing(), b.nextNonPing()}
@@ -330,7 +331,7 @@ func TestDuplicateSubscriptionsBothResume(t *testing.T) {
 	}
 }
 
-// next returns the next line that is no PING.
+// nextNonPing returns the next line that is not a PING.
 func (b *testClient) nextNonPing() string {
 	b.t.Helper()
 	for {
@@ -348,18 +349,18 @@ func TestResumeWhileOldSocketIsStillOpen(t *testing.T) {
 	r.storeAll("engine", "1")
 	old.expectTexts("1", "1")
 	old.ackPing()
-	r.storeAll("engine", "2") // on its way to nobody
+	r.storeAll("engine", "2") // sent to the old socket, which does not read it yet
 
 	b := r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	b.expectTexts("1", "2")
 	r.storeAll("engine", "3")
 	b.expectTexts("1", "3")
-	// It was a duplicated tab.
+	// The old socket stays usable, as with a duplicated tab.
 	old.expectTexts("1", "2", "3")
 }
 
-// An -ERR would end the subscription for good, and its browser come back for nothing.
+// An -ERR would end the subscription permanently, so the client must be closed instead.
 func TestFailedReplayClosesClientWithoutLoss(t *testing.T) {
 	t.Parallel()
 	r := newResumeFixture(t)
@@ -371,9 +372,9 @@ func TestFailedReplayClosesClientWithoutLoss(t *testing.T) {
 	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
 	if errs := b.expectClosed(1013); len(errs) > 0 {
-		t.Errorf("it was told %q", errs)
+		t.Errorf("got errors %q, want none", errs)
 	}
-	testkit.Eventually(t, "it is no subscription any more", func() bool { return r.fanout.Stats().Topics == 0 })
+	testkit.Eventually(t, "the subscription is removed", func() bool { return r.fanout.Stats().Topics == 0 })
 	r.reads.failReplays(nil)
 	b = r.loginNamed("alice", tabName)
 	b.send("SUB status.c1.engine 1")
@@ -481,12 +482,12 @@ func TestRepeatedReconnectsPreserveStatusesAndOrder(t *testing.T) {
 				break
 			}
 		}
-		_ = b.conn.Close() // the gateway may see it before the next one comes, or not
+		_ = b.conn.Close() // races with the next connection
 	}
-	t.Logf("%d statuses over %d cuts", len(seen), reconnects)
+	t.Logf("%d statuses over %d reconnects", len(seen), reconnects)
 }
 
-// place is the subject and the sequence of a message.
+// parsePosition returns the subject and sequence of a message.
 func parsePosition(t testing.TB, line string) (subject string, seq int) {
 	t.Helper()
 	fields := strings.Fields(line)
@@ -525,7 +526,7 @@ func TestTruncatedHeaderSkipsDeniedStatus(t *testing.T) {
 	}
 }
 
-// A restart had each browser decided twice: at the login, and at its first SUB.
+// A resuming client must not need one callout for its login and another for its first SUB.
 func TestResumedClientNeedsOneCallout(t *testing.T) {
 	t.Parallel()
 	r, _ := newPrevalidatingFixture(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
@@ -536,8 +537,8 @@ func TestResumedClientNeedsOneCallout(t *testing.T) {
 	b.sub("status.c2.engine", "2")
 	r.resetConn(b)
 	calls := r.callout.count()
-	r.members.set("c2", "alice", false)       // what is hers no more is left out
-	b = r.loginNamed("alice/second", tabName) // nothing is held for this token
+	r.members.set("c2", "alice", false)       // must be left out of the new grant
+	b = r.loginNamed("alice/second", tabName) // a token without a cached grant
 	b.sub("status.c1.engine", "1")
 	if got := r.callout.count() - calls; got != 1 {
 		t.Errorf("%d verdicts", got)
@@ -546,12 +547,12 @@ func TestResumedClientNeedsOneCallout(t *testing.T) {
 	if got := b.expect("-ERR"); !strings.Contains(got, "not found or not yours") {
 		t.Errorf("got %s", got)
 	}
-	// Another user of that name has nothing of it, and a stranger's name tells nothing.
+	// Another user with the same connection name does not benefit from alice's checkpoints.
 	calls = r.callout.count()
 	r.members.set("c1", "bob", true)
 	r.loginNamed("bob", tabName).sub("status.c1.engine", "1")
 	if got := r.callout.count() - calls; got != 2 {
-		t.Errorf("%d verdicts for bob, want one for the login and one for the SUB", got)
+		t.Errorf("%d callouts for bob, want one for the login and one for the SUB", got)
 	}
 }
 

@@ -20,8 +20,8 @@ func TestSSEDisconnectBeforeFirstEventLosesNothing(t *testing.T) {
 	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
 	for i, c := range []struct {
 		name, query string
-		stored      []string // categories, before the stream opens
-		want        []string // before what is stored during the cut
+		stored      []string // categories stored before the stream opens
+		want        []string // expected before the status stored while disconnected
 	}{
 		{name: "empty stream"},
 		{name: "all categories", stored: []string{"engine", "tool"}},
@@ -62,7 +62,7 @@ func TestSSEOpeningIDCausesNoDuplicatesOnSharedTopic(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	first := r.openSSE("c1/events?lastEventId=", bearer("alice")) // as polyfills begin
+	first := r.openSSE("c1/events?lastEventId=", bearer("alice")) // polyfills send an empty id at first
 	r.store("c1", "tool", "before")
 	first.expect("before")
 	opening, err := readEvent(bufio.NewReader(r.get("c1/events?position=true", bearer("alice")).Body))

@@ -52,7 +52,7 @@ func TestSSERepeatedReconnectsLoseNothing(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	const total = 600
 	stored := make(chan struct{})
-	go func() { // ends when all are stored
+	go func() { // exits when all are stored
 		defer close(stored)
 		for i := range total {
 			r.store("c1", []string{"engine", "tool", "info"}[rand.N(3)], strconv.Itoa(i))
@@ -65,7 +65,7 @@ func TestSSERepeatedReconnectsLoseNothing(t *testing.T) {
 			if next == total {
 				break
 			}
-			id = l.expect(strconv.Itoa(next)).id // in order, none left out, none twice
+			id = l.expect(strconv.Itoa(next)).id // in order, without gaps or duplicates
 			next++
 		}
 		l.close()
@@ -74,7 +74,7 @@ func TestSSERepeatedReconnectsLoseNothing(t *testing.T) {
 	t.Logf("%d statuses over %d streams", total, reconnects)
 }
 
-// purge drops what is before the sequence, as retention does.
+// purge deletes the statuses before the given sequence, as retention would.
 func (r *fixture) purge(before uint64) {
 	r.t.Helper()
 	nc, err := r.engine.Connect(natsconf.ComponentAdmin)
@@ -108,12 +108,12 @@ func TestSSEReportsTruncationByRetention(t *testing.T) {
 	for i := 6; i <= 9; i++ {
 		all.expect(strconv.Itoa(i))
 	}
-	// Another user's: of alice's own stream it might not be known yet how far it is, and
-	// then too much is told.
+	// Use another user: the position of alice's open stream may not be known yet, which would
+	// report too large a gap.
 	r.members.set("c1", "bob", true)
 	exact := r.openSSE("c1/events", bearer("bob"), "Last-Event-ID: 5")
 	exact.expect("6")
-	// The first that is there may be none that is wanted.
+	// The first retained status may be in a category that was not requested.
 	some := r.openSSE("c1/events?categories=tool,info", bearer("alice"), "Last-Event-ID: 2")
 	some.expectTruncated(6)
 	some.expect("7")
@@ -146,7 +146,7 @@ func TestSSEReplayWaitsForSlowReader(t *testing.T) {
 	queuedBytes := func() int { return r.gateway.Stats().Sheltered }
 	testkit.Eventually(t, "the replay waits", func() bool { return queuedBytes() > 0 })
 	if got := queuedBytes(); got > 256<<10 {
-		t.Fatalf("%d bytes wait", got)
+		t.Fatalf("%d bytes are queued", got)
 	}
 	in := bufio.NewReader(conn)
 	for i := 0; i < total; {
@@ -166,8 +166,8 @@ func TestSSEReplayWaitsForSlowReader(t *testing.T) {
 	}
 }
 
-// losesOne has status 1 arrive, 2 get lost on its way to the gateway and 3 arrive, of
-// which it returns the id.
+// dropSecondStatus receives status 1, loses status 2 on its way to the gateway, and receives
+// status 3, whose event id it returns.
 func (r *fixture) dropSecondStatus(l *sseClient) (id string) {
 	r.t.Helper()
 	l.expect("1")
@@ -186,7 +186,7 @@ func TestSSEResumeRecoversUndetectedGap(t *testing.T) {
 	l.close()
 	testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 	r.store("c1", "tool", "4")
-	for range 2 { // the second one is not misled by the first
+	for range 2 { // the first resume must not affect the second
 		l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 		for _, text := range []string{"2", "4"} {
 			l.expect(text)
@@ -194,7 +194,7 @@ func TestSSEResumeRecoversUndetectedGap(t *testing.T) {
 		l.close()
 		testkit.Eventually(t, "nobody listens", func() bool { return r.fanout.Stats().Topics == 0 })
 	}
-	// Who is somewhere else is not touched.
+	// A client at a different position is unaffected.
 	l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 4")
 	r.store("c1", "info", "5")
 	l.expect("5")
@@ -202,7 +202,7 @@ func TestSSEResumeRecoversUndetectedGap(t *testing.T) {
 
 func TestSSEResumeRedeliversUnreadRecoveredStatus(t *testing.T) {
 	t.Parallel()
-	for name, ends := range map[string]bool{"the end is seen": true, "the end is not seen": false} {
+	for name, ends := range map[string]bool{"old stream closed": true, "old stream still open": false} {
 		t.Run(name, func(t *testing.T) {
 			r := newFixture(t, gateway.Options{})
 			r.members.set("c1", "alice", true)
@@ -220,13 +220,13 @@ func TestSSEResumeRedeliversUnreadRecoveredStatus(t *testing.T) {
 			}
 			l = r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 			l.expect("2")
-			for l.next().seq() != "4" { // at least once: what was read already may come again
+			for l.next().seq() != "4" { // at-least-once delivery may repeat statuses
 			}
 		})
 	}
 }
 
-// A browser may be back before the end of its old stream is seen.
+// A client may reconnect before the server notices that its old stream has ended.
 func TestSSEResumeRecoversGapWhileOldStreamIsOpen(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -240,7 +240,7 @@ func TestSSEResumeRecoversGapWhileOldStreamIsOpen(t *testing.T) {
 	l.expect("4")
 }
 
-// The place that a stream began with says nothing when that was of other data.
+// A stream's starting position must be discarded if it refers to data that no longer exists.
 func TestSSEPositionIsResetAfterIDBeyondStream(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -253,7 +253,7 @@ func TestSSEPositionIsResetAfterIDBeyondStream(t *testing.T) {
 	l.expect("2")
 }
 
-// The stream has more than the id says: only the epoch tells.
+// The id's sequence exists in the stream, so only the epoch shows that the id is stale.
 func TestSSEIDFromOtherEpochRestartsFromBeginning(t *testing.T) {
 	t.Parallel()
 	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
@@ -266,10 +266,10 @@ func TestSSEIDFromOtherEpochRestartsFromBeginning(t *testing.T) {
 	id := snapshot.expect("4").id
 	same := r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: "+id)
 	for name, l := range map[string]*sseClient{
-		"all":              r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 2-another"),
-		"one category":     r.openSSE("c1/events?categories=tool,engine&last_event_id=4-another", bearer("alice")),
-		"with a snapshot":  r.openSSE("c1/events?snapshot=true", bearer("alice"), "Last-Event-ID: 0-another"),
-		"above the stream": r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 99-"+strings.TrimPrefix(id, "4-")),
+		"all":                      r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 2-another"),
+		"one category":             r.openSSE("c1/events?categories=tool,engine&last_event_id=4-another", bearer("alice")),
+		"with a snapshot":          r.openSSE("c1/events?snapshot=true", bearer("alice"), "Last-Event-ID: 0-another"),
+		"beyond the last sequence": r.openSSE("c1/events", bearer("alice"), "Last-Event-ID: 99-"+strings.TrimPrefix(id, "4-")),
 	} {
 		t.Log(name)
 		l.expectTruncated(1)
@@ -314,7 +314,7 @@ func TestSSESnapshotPrecedesLiveEvents(t *testing.T) {
 	empty.expect("first")
 }
 
-// What one answer of the edge has no room for came not at all.
+// The snapshot is larger than a single reply from the edge.
 func TestSSELargeSnapshotIsComplete(t *testing.T) {
 	t.Parallel()
 	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
@@ -351,7 +351,7 @@ func TestSSEUnavailableSnapshotReturns503(t *testing.T) {
 	testkit.Must(t, r.edge.Flush())
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
 	if r.fanout.Stats().Topics != 0 || r.presence.all() != "" {
-		t.Errorf("%+v, and presence heard %q", r.fanout.Stats(), r.presence.all())
+		t.Errorf("%+v, and presence recorded %q", r.fanout.Stats(), r.presence.all())
 	}
 	r.openSSE("c1/events", bearer("alice"))
 }
@@ -360,7 +360,7 @@ func TestSSELateSubscriberResumesFromOwnPosition(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
-	old := r.openSSE("c1/events", bearer("alice")) // keeps the topic: it knows nothing of what the next one has
+	old := r.openSSE("c1/events", bearer("alice")) // keeps the topic open from an earlier position
 	for i, category := range []string{"engine", "tool", "info"} {
 		r.store("c1", category, strconv.Itoa(i+1))
 		old.expect(strconv.Itoa(i + 1))

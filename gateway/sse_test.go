@@ -29,15 +29,15 @@ type event struct {
 	id, name, data, retry, comment string
 }
 
-// listener is a client of a stream of events.
+// sseClient reads an SSE stream.
 type sseClient struct {
 	t          testing.TB
 	resp       *http.Response
 	events     chan event // closed at the end of the stream
-	firstBlock event      // the first block
+	firstBlock event
 }
 
-// get asks for what stands below /v1/conversations/; fields are of the header.
+// get requests path below /v1/conversations/. fields are header lines.
 func (r *fixture) get(path string, fields ...string) *http.Response {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -60,7 +60,7 @@ func (r *fixture) baseURL() string { return "http" + strings.TrimPrefix(r.url, "
 
 func bearer(token string) string { return "Authorization: Bearer " + token }
 
-// listen opens a stream that must be there.
+// openSSE opens an SSE stream and fails the test if it is rejected.
 func (r *fixture) openSSE(path string, fields ...string) *sseClient {
 	r.t.Helper()
 	resp := r.get(path, fields...)
@@ -69,7 +69,7 @@ func (r *fixture) openSSE(path string, fields ...string) *sseClient {
 		r.t.Fatalf("%s: %s %s", path, resp.Status, body)
 	}
 	l := &sseClient{t: r.t, resp: resp, events: make(chan event, 10_000)}
-	go func() { // ends with the stream
+	go func() { // exits when the stream ends
 		defer close(l.events)
 		in := bufio.NewReader(resp.Body)
 		for {
@@ -81,12 +81,12 @@ func (r *fixture) openSSE(path string, fields ...string) *sseClient {
 		}
 	}()
 	if l.firstBlock = l.next(); l.firstBlock.retry == "" || l.firstBlock.name != "" {
-		r.t.Fatalf("the first thing is %+v, want how long to wait", l.firstBlock)
+		r.t.Fatalf("first block is %+v, want a retry field", l.firstBlock)
 	}
 	return l
 }
 
-// seq is the number in the event's id.
+// seq returns the sequence part of the event's id.
 func (e event) seq() string {
 	seq, epoch, _ := strings.Cut(e.id, "-")
 	if epoch == "" {
@@ -124,7 +124,7 @@ func readEvent(in *bufio.Reader) (e event, err error) {
 	}
 }
 
-// next is the next event or comment; the zero event at the end of the stream.
+// next returns the next event or comment, or the zero event at the end of the stream.
 func (l *sseClient) next() event {
 	l.t.Helper()
 	select {
@@ -136,7 +136,7 @@ func (l *sseClient) next() event {
 	}
 }
 
-// expect reads one status with the text.
+// expect reads one status and checks its text.
 func (l *sseClient) expect(text string) event {
 	l.t.Helper()
 	e := l.next()
@@ -147,7 +147,7 @@ func (l *sseClient) expect(text string) event {
 	return e
 }
 
-// expectEnd reads the last event and the end behind it.
+// expectEnd reads an error event and checks that the stream ends after it.
 func (l *sseClient) expectEnd(code, errCode int, text string) event {
 	l.t.Helper()
 	e := l.next()
@@ -156,7 +156,7 @@ func (l *sseClient) expectEnd(code, errCode int, text string) event {
 		l.t.Fatalf("the last event is %+v", e)
 	}
 	if more := l.next(); more != (event{}) {
-		l.t.Fatalf("behind the end came %+v", more)
+		l.t.Fatalf("got %+v after the error event", more)
 	}
 	return e
 }
@@ -174,7 +174,8 @@ func checkErrorBody(t testing.TB, body string, code, errCode int, text string) {
 	}
 }
 
-// mustRefuseHTTP holds that a request is refused, and returns the answer.
+// mustRefuseHTTP checks that a request is rejected with the given error, and returns the
+// response.
 func (r *fixture) mustRefuseHTTP(path string, code, errCode int, text string, fields ...string) *http.Response {
 	r.t.Helper()
 	resp := r.get(path, fields...)
@@ -203,7 +204,7 @@ func TestSSEDeliversStatusesAsEvents(t *testing.T) {
 	r.store("c1", "engine", "one")
 	r.store("c1", "tool", "two")
 	r.store("c2", "tool", "another's")
-	// JSON may have line ends between its tokens.
+	// JSON may contain line breaks between tokens.
 	_, err := r.ingest.Request("ingest.c1.info", []byte("{\r\n \"text\": \"three\\n\",\n \"metadata\": {}}"), testkit.WaitLimit)
 	testkit.Must(t, err)
 	first, second := l.expect("one"), l.expect("two")
@@ -262,7 +263,7 @@ func TestSSECategoriesAreFilteredAndCounted(t *testing.T) {
 	}
 	use := r.gateway.ConversationUse("c1")
 	if use.Connections != 3 || use.Users != 1 || use.Categories["tool"] != 3 || use.Categories["engine"] != 2 || use.Categories["info"] != 1 {
-		t.Errorf("c1 is used so: %+v", use)
+		t.Errorf("usage of c1: %+v", use)
 	}
 	r.mustRefuseHTTP("c1/events?categories=a,b,c,d,e,f,g", 400, 20205, "a stream may have 6 categories: name fewer", bearer("alice"))
 	r.openSSE("c1/events?categories=a,b,c,d,e,f", bearer("alice"))
@@ -277,9 +278,9 @@ func TestSSEStreamJoinsAndLeavesPresence(t *testing.T) {
 		t.Fatalf("presence heard %s", got)
 	}
 	l.close()
-	testkit.Eventually(t, "the end is a leave", func() bool { return r.presence.all() == "join c1 alice 1, leave c1 alice 1" })
+	testkit.Eventually(t, "closing leaves presence", func() bool { return r.presence.all() == "join c1 alice 1, leave c1 alice 1" })
 	if r.gateway.Stats().Sockets != 0 || r.fanout.Stats().Topics != 0 {
-		testkit.Eventually(t, "nothing is held", func() bool { return r.gateway.Stats().Sockets == 0 && r.fanout.Stats().Topics == 0 })
+		testkit.Eventually(t, "the session and topic are released", func() bool { return r.gateway.Stats().Sockets == 0 && r.fanout.Stats().Topics == 0 })
 	}
 	if usage := r.gateway.Held(); usage != (gateway.Held{}) {
 		t.Fatalf("%+v is held", usage)
@@ -295,7 +296,7 @@ func TestSSEAcceptsTokenInHeaderOrCookieOnly(t *testing.T) {
 	r.openSSE("c1/events", "Cookie: app=alice")
 	r.openSSE("c1/events", "Cookie: app=alice", "Authorization: Basic YTpi")
 	if calls := r.callout.count(); calls > 2 {
-		t.Errorf("%d callouts: they share a grant", calls)
+		t.Errorf("%d callouts, want the streams to share a grant", calls)
 	}
 	for _, fields := range [][]string{nil, {"Cookie: other=alice"}, {"Authorization: Bearer"}, {"Authorization: alice"}} {
 		resp := r.mustRefuseHTTP("c1/events", 401, 20201, "no token: send your application's token in the header", fields...)
@@ -322,7 +323,7 @@ func TestSSEForbiddenAndMissingConversationsLookIdentical(t *testing.T) {
 	r := newFixture(t, gateway.Options{})
 	r.members.set("bobs", "bob", true)
 	r.members.set("mine", "alice", true)
-	r.openSSE("mine/events", bearer("alice")) // the grant is there already
+	r.openSSE("mine/events", bearer("alice")) // caches the grant
 	answer := func(c string) string {
 		resp := r.get(c+"/events", bearer("alice"))
 		body, err := io.ReadAll(resp.Body)
@@ -363,7 +364,7 @@ func TestSSETransientErrorsSetRetryAfter(t *testing.T) {
 	})
 	resp := r.mustRefuseHTTP("c1/events", 401, 20201, "token expired", bearer("bob"))
 	if got := resp.Header.Get("Retry-After"); got != "" {
-		t.Errorf("Retry-After is %q for what is final", got)
+		t.Errorf("Retry-After is %q for a permanent error", got)
 	}
 }
 
@@ -386,7 +387,7 @@ func TestSSECORS(t *testing.T) {
 	r.mustRefuseHTTP("none/events", 404, 20102, "", "Cookie: app=alice", "Origin: https://app.example.com")
 	foreign := r.mustRefuseHTTP("c1/events", 403, 20203, "this origin is not allowed", bearer("alice"), "Origin: https://evil.example.com")
 	if h := foreign.Header; h.Get("Access-Control-Allow-Origin") != "*" || h.Get("Access-Control-Allow-Credentials") != "" {
-		t.Errorf("a foreign page is to read why it is refused, without a cookie: %v", h)
+		t.Errorf("a foreign page must be able to read the error, without credentials: %v", h)
 	}
 	for site, wantAllowed := range map[string]bool{"same-origin": true, "none": true, "cross-site": false, "same-site": false} {
 		resp := r.get("c1/events", "Cookie: app=alice", "Sec-Fetch-Site: "+site)
@@ -427,7 +428,7 @@ func TestSSEPreflight(t *testing.T) {
 		t.Errorf("%s %v", resp.Status, h)
 	}
 	if resp := ask(http.MethodOptions, "https://evil.example.com"); resp.StatusCode != 403 || resp.Header.Get("Access-Control-Allow-Origin") != "" {
-		t.Errorf("a foreign page may ask: %s %v", resp.Status, resp.Header)
+		t.Errorf("preflight from a foreign page: %s %v", resp.Status, resp.Header)
 	}
 	for _, method := range []string{http.MethodPost, http.MethodHead, http.MethodDelete} {
 		if resp := ask(method, "https://app.example.com"); resp.StatusCode != 405 || resp.Header.Get("Allow") != "GET, OPTIONS" {
@@ -466,7 +467,7 @@ func TestSSEInvalidRequestErrors(t *testing.T) {
 	}
 	r.mustRefuseHTTP("c1/events", 400, 20101, `header Last-Event-ID "abc" is not an event id`, bearer("alice"), "Last-Event-ID: abc")
 	if r.gateway.Stats().Sockets != 0 || r.gateway.Held() != (gateway.Held{}) {
-		t.Errorf("something is held: %+v %+v", r.gateway.Stats(), r.gateway.Held())
+		t.Errorf("limits were not released: %+v %+v", r.gateway.Stats(), r.gateway.Held())
 	}
 }
 
@@ -501,7 +502,7 @@ func TestSSELimitsAreExact(t *testing.T) {
 		}
 		r.mustRefuseHTTP("c1/events", 429, 20206, "2 failed logins from this address", bearer("mallory"))
 	})
-	t.Run("categories per conversation; a stream is a connection's first change, which is free", func(t *testing.T) {
+	t.Run("categories per conversation; opening a stream is not a counted change", func(t *testing.T) {
 		r := newFixture(t, gateway.Options{Limits: limit.Options{
 			SubscriptionChanges: limit.Rule{Value: 1}, MeterRules: limit.MeterRules{CategoriesPerConversation: limit.Rule{Value: 2}},
 		}})
@@ -513,7 +514,7 @@ func TestSSELimitsAreExact(t *testing.T) {
 	})
 }
 
-// TestStressLostAccessEndsWithinASecond measures how soon the stream ends.
+// How quickly the stream ends is measured by TestStressLostAccessEndsWithinASecond.
 func TestSSEAccessLossSendsErrorEvent(t *testing.T) {
 	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)
@@ -555,7 +556,7 @@ func TestKickEndsSSEStreamBeforeResponseStarts(t *testing.T) {
 	calls := 0
 	r.callout.set(func(c *fakeCallout) {
 		c.onDecide = func() func() {
-			if calls++; calls == 2 { // the join, after the login
+			if calls++; calls == 2 { // the second callout is the join
 				close(joins)
 				<-hold
 			}
@@ -564,7 +565,7 @@ func TestKickEndsSSEStreamBeforeResponseStarts(t *testing.T) {
 	})
 	answer := make(chan *http.Response, 1)
 	go func() { answer <- r.get("c1/events", bearer("alice")) }()
-	<-joins // a kick before would have the login decided anew
+	<-joins // an earlier kick would restart the login
 	if n := r.gateway.Kick("alice", "go home", "operator"); n != 1 {
 		t.Fatalf("%d connections were kicked", n)
 	}
@@ -617,7 +618,7 @@ func TestSSESendsHeartbeatWhenIdle(t *testing.T) {
 	testkit.Eventually(t, "the status", func() bool { return l.next().name == "status" })
 }
 
-// rawStream asks by hand, so that the test sees the bytes and decides what to read.
+// rawStream sends a raw HTTP request, so that the test sees the bytes and controls reading.
 func (r *fixture) rawStream(request string) net.Conn {
 	r.t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "ws://"))
@@ -644,7 +645,7 @@ func TestSSEClientInputClosesStream(t *testing.T) {
 	all, err := io.ReadAll(in)
 	testkit.Must(t, err)
 	if !strings.Contains(string(all), "event: error\ndata: {\"error\":{\"code\":400,\"err_code\":20101,\"description\":\"a stream takes no input") {
-		t.Fatalf("it ends so: %s", all)
+		t.Fatalf("stream ended with %s", all)
 	}
 }
 
@@ -667,7 +668,7 @@ func TestSSEServesHTTP10Client(t *testing.T) {
 	}
 }
 
-// unhijackable is what HTTP/2 gives: an answer whose connection is others' too.
+// unhijackable is a ResponseWriter that cannot be hijacked, as with HTTP/2.
 type unhijackable struct{ http.ResponseWriter }
 
 func TestSSEWithoutHijackerReturns505(t *testing.T) {
@@ -694,11 +695,11 @@ func TestSSESlowClientIsClosedWithoutAffectingOthers(t *testing.T) {
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
 	testkit.Must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
 	quick := r.openSSE("c1/events", bearer("bob"))
-	testkit.Eventually(t, "both are there", func() bool { return r.gateway.ConversationUse("c1").Connections == 2 })
+	testkit.Eventually(t, "both are connected", func() bool { return r.gateway.ConversationUse("c1").Connections == 2 })
 	text := strings.Repeat("x", 32<<10)
 	testkit.Eventually(t, "the slow one is closed", func() bool {
 		r.store("c1", "engine", text)
-		quick.expect(text) // before the next one, or a busy machine makes it slow as well
+		quick.expect(text) // read each one, or this client could become slow too
 		return r.gateway.Stats().SlowCloses == 1
 	})
 	testkit.Eventually(t, "it is gone", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
@@ -710,16 +711,16 @@ func TestSSEDropsLowPriorityForSlowClient(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	slow := r.rawStream("GET /v1/conversations/c1/events HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer alice\r\n\r\n")
 	testkit.Must(t, slow.(*net.TCPConn).SetReadBuffer(4096))
-	testkit.Eventually(t, "it is there", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
+	testkit.Eventually(t, "the stream is connected", func() bool { return r.gateway.ConversationUse("c1").Connections == 1 })
 	m := nats.NewMsg("ingest.c1.progress")
 	m.Header.Set(status.HeaderPriority, "low")
 	m.Data = fmt.Appendf(nil, `{"text":%q}`, strings.Repeat("x", 32<<10))
-	testkit.Eventually(t, "some are left out", func() bool {
+	testkit.Eventually(t, "some statuses are dropped", func() bool {
 		_, err := r.ingest.RequestMsg(m, testkit.WaitLimit)
 		testkit.Must(t, err)
 		now := r.gateway.Stats()
 		if now.SlowCloses > 0 {
-			t.Fatal("it is closed")
+			t.Fatal("the slow stream was closed")
 		}
 		return now.Shed >= 10
 	})
@@ -783,8 +784,8 @@ func TestSSERejectionsAreAuditedOnce(t *testing.T) {
 	r.mustRefuseHTTP("c1/events", 403, 20203, "", token, "Origin: https://evil.example.com")
 	r.mustRefuseHTTP("c9/events", 404, 20102, "", token)
 	r.mustRefuseHTTP("c1/events?categories=a,b,c,d,e,f,g", 400, 20205, "", token)
-	r.mustRefuseHTTP("c1/events?secret-token", 400, 20101, "", token) // no denial
-	testkit.Eventually(t, "what was refused holds no place", func() bool { return r.gateway.Stats().Sockets == 0 })
+	r.mustRefuseHTTP("c1/events?secret-token", 400, 20101, "", token) // not a denial, so not audited
+	testkit.Eventually(t, "rejected requests release their slots", func() bool { return r.gateway.Stats().Sockets == 0 })
 	one := r.openSSE("c1/events?categories=engine", token)
 	two := r.openSSE("c1/events?categories=tool", token)
 	r.mustRefuseHTTP("c1/events", 429, 20206, "", token)

@@ -9,8 +9,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A socket that waits for its browser kept a stack of 16 KiB, most of what it took. The
-// race detector makes frames larger: with it 8 KiB are right, without it 4.
+// Without care, a 16 KiB stack dominates an idle socket's memory. The expected size is 4 KiB,
+// or 8 KiB with the race detector's larger frames.
 func TestIdleSocketStackIsSmall(t *testing.T) {
 	const sockets, maxStackBytes = 300, 9 << 10
 	r := newFixture(t, gateway.Options{})
@@ -24,8 +24,8 @@ func TestIdleSocketStackIsSmall(t *testing.T) {
 	t.Logf("%d bytes each", perSocket())
 }
 
-// stacks is what all goroutines' stacks take once those that can be smaller are: each
-// collection halves them at most.
+// stackBytes returns the total size of all goroutine stacks after shrinking them. Each garbage
+// collection at most halves a stack.
 func stackBytes() uint64 {
 	for range 4 {
 		runtime.GC()

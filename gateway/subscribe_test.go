@@ -60,8 +60,8 @@ func TestRejectedSubNamesSubjectAndKeepsOthers(t *testing.T) {
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
 	tests := []struct{ name, sub, want string }{
-		{"a stranger's conversation", "status.c2.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine": conversation "c2" is not found or not yours'`},
-		{"one that does not exist", "status.c3.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c3.engine": conversation "c3" is not found or not yours'`},
+		{"another user's conversation", "status.c2.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine": conversation "c2" is not found or not yours'`},
+		{"unknown conversation", "status.c3.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c3.engine": conversation "c3" is not found or not yours'`},
 		{"in a queue group", "status.c2.engine q 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine" using queue "q": conversation "c2" is not found or not yours'`},
 		{"all conversations", "status.*.engine 2", `-ERR 'Permissions Violation for Subscription to "status.*.engine": only status, presence and inbox subjects that the login grants are allowed'`},
 		{"everything", "> 2", `-ERR 'Permissions Violation for Subscription to ">": only status, presence and inbox subjects that the login grants are allowed'`},
@@ -79,7 +79,7 @@ func TestRejectedSubNamesSubjectAndKeepsOthers(t *testing.T) {
 	r.store("c1", "engine", "still here")
 	b.expectMsg("status.c1.engine 1")
 	if got := r.callout.count(); got != 2 {
-		t.Fatalf("%d callouts: a stranger's conversation costs none", got)
+		t.Fatalf("%d callouts, want none for an inaccessible conversation", got)
 	}
 }
 
@@ -111,7 +111,7 @@ func TestDuplicateSIDIsIgnored(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	b := r.login("alice")
 	b.sub("status.c1.engine", "1")
-	b.sub("status.c1.tool", "1") // as nats-server: the first one stays
+	b.sub("status.c1.tool", "1") // ignored, as in nats-server
 	r.store("c1", "tool", "x")
 	r.store("c1", "engine", "y")
 	b.expectMsg("status.c1.engine 1")
@@ -131,8 +131,8 @@ func TestGrantLimitsSubscriptions(t *testing.T) {
 	b.sub("status.c1.tool", "4")
 }
 
-// One user had the same subscription 64 times on each of 45 connections: a status to them took
-// so long that everybody else's came seconds later.
+// Thousands of duplicate subscriptions across one user's connections would delay everyone
+// else's statuses by seconds.
 func TestDuplicateSubscriptionsAreLimitedPerUser(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})
@@ -143,10 +143,10 @@ func TestDuplicateSubscriptionsAreLimitedPerUser(t *testing.T) {
 	for _, b := range []*testClient{first, r.login("alice/2"), r.login("alice/3")} {
 		b.sub("status.c1.*", "1")
 		b.sub("status.c1.*", "2")
-		b.sub("status.c1.>", "3") // the same
+		b.sub("status.c1.>", "3") // equivalent to the wildcard above
 	}
 	b, other := r.login("alice/4"), r.login("bob")
-	b.sub("status.c1.engine", "1") // its first one is none
+	b.sub("status.c1.engine", "1") // the first is not a duplicate
 	subscribeDuplicate := func() string {
 		b.send("SUB status.c1.engine 2", "PING")
 		line := b.readLine()
@@ -167,10 +167,10 @@ func TestDuplicateSubscriptionsAreLimitedPerUser(t *testing.T) {
 	b = r.login("alice/5")
 	b.sub("status.c1.engine", "1")
 	if subscribeDuplicate() == "PONG" {
-		t.Error("there is room for one only")
+		t.Error("a second duplicate was accepted")
 	}
 	testkit.Must(t, first.conn.Close())
-	testkit.Eventually(t, "the copies of a connection end with it", func() bool { return subscribeDuplicate() == "PONG" })
+	testkit.Eventually(t, "closing a connection releases its duplicates", func() bool { return subscribeDuplicate() == "PONG" })
 }
 
 func TestAccessLossEndsOnlyAffectedSubscriptions(t *testing.T) {
@@ -191,7 +191,7 @@ func TestAccessLossEndsOnlyAffectedSubscriptions(t *testing.T) {
 	b.expectMsg("status.c2.engine 2")
 	b.send("SUB status.c1.engine 3")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c1.engine": conversation "c1" is not found or not yours'`)
-	// And it comes back.
+	// Access can be restored.
 	r.members.set("c1", "alice", true)
 	r.gateway.AccessChanged("c1")
 	b.sub("status.c1.engine", "4")
@@ -242,7 +242,7 @@ func TestQueueGroupLosesNothingWhenMemberAutoUnsubscribes(t *testing.T) {
 		sid := fmt.Sprint(n)
 		a.send("SUB status.c1.* q "+sid, "UNSUB "+sid+" 2", "PING")
 		a.expect("PONG")
-		for i := range perRound { // nats-server gives about half of them to each pattern
+		for i := range perRound { // nats-server sends about half to each pattern
 			r.store("c1", "engine", fmt.Sprint(i))
 		}
 		a.expectMsg("status.c1.engine " + sid)
@@ -295,9 +295,9 @@ func TestFlappingAccessThrottlesCallouts(t *testing.T) {
 		r.gateway.AccessChanged("c1")
 		r.members.set("c1", "alice", true)
 		r.gateway.AccessChanged("c1")
-		time.Sleep(time.Millisecond) // the pace of the changes, not a wait for anything
+		time.Sleep(time.Millisecond) // paces the changes; not a synchronization
 	}
-	// One at once, then one for every quarter of a second, and none for bob.
+	// Expect one callout immediately, then one per 250 ms, and none for bob.
 	maxCallouts := 2 + int(time.Since(startedAt)/(250*time.Millisecond))
 	if got := r.callout.count() - before; got > maxCallouts {
 		t.Fatalf("%d callouts in %v, want at most %d", got, time.Since(startedAt), maxCallouts)
@@ -305,13 +305,13 @@ func TestFlappingAccessThrottlesCallouts(t *testing.T) {
 	r.members.set("c1", "alice", false)
 	lost := time.Now()
 	r.gateway.AccessChanged("c1")
-	for { // she may have lost and joined it before
+	for { // alice may still hold an earlier grant
 		a.send("SUB status.c1.engine 9", "PING")
 		if line := a.readLine(); strings.HasPrefix(line, "-ERR") {
 			break
 		}
 		if time.Since(lost) > testkit.WaitLimit {
-			t.Fatal("access was lost and goes on")
+			t.Fatal("access was not revoked")
 		}
 	}
 	r.store("c1", "engine", "for bob")

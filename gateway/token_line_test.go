@@ -28,13 +28,15 @@ func (r *fixture) openWithCookie(token string) *testClient {
 	return b
 }
 
-// What fits the setting fits the link, however the link has to write it.
+// Any token within the configured limit must fit the callout connection's control line, even
+// after JSON escaping.
 func TestMaximumLengthTokenFitsCalloutConnection(t *testing.T) {
 	t.Parallel()
 	for _, maxBytes := range []int{512, 4096, gateway.MaxLineBytes} {
 		t.Run(fmt.Sprint(maxBytes), func(t *testing.T) {
 			r := newFixture(t, gateway.Options{MaxControlLineBytes: maxBytes, TokenCookie: "session"})
-			// A name that JSON makes six times as long, beside the longest token.
+			// JSON escaping makes this name six times as long. It is sent along with the
+			// longest token.
 			name := strings.Repeat("\x01", 3000)
 			line := func(pad int) string {
 				connect, err := json.Marshal(map[string]string{"auth_token": "alice/" + strings.Repeat("x", pad)})
@@ -65,7 +67,7 @@ func TestMaximumLengthTokenFitsCalloutConnection(t *testing.T) {
 				t.Errorf("got %q, want %q", errs, want)
 			}
 
-			// Quotes and backslashes have two bytes in JSON.
+			// Quotes and backslashes take two bytes in JSON.
 			for _, pad := range []string{`"`, `\`, "é"} {
 				token := "alice/" + strings.Repeat(pad, (maxBytes-len("alice/"))/len(pad))
 				if got := r.get("c1/history", bearer(token)).StatusCode; got == http.StatusUnauthorized || got >= 500 {
@@ -73,7 +75,7 @@ func TestMaximumLengthTokenFitsCalloutConnection(t *testing.T) {
 				}
 			}
 			if got := r.get("c1/history", bearer("alice/"+strings.Repeat("x", maxBytes))).StatusCode; got != http.StatusUnauthorized {
-				t.Errorf("a token above by the header: %d", got)
+				t.Errorf("oversized token in the header: %d", got)
 			}
 		})
 	}

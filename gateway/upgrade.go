@@ -17,9 +17,9 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
-// ServeHTTP upgrades the request to a WebSocket and serves it. It returns at
-// once; the socket goes on by itself. All refusals come before the connection is
-// taken from the HTTP server, which answers and closes it.
+// ServeHTTP upgrades the request to a WebSocket. It returns immediately, and the socket is
+// served in its own goroutine. All rejections happen before the connection is hijacked, so the
+// HTTP server sends them and closes the connection.
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	remote, cookie, ok := g.precheckUpgrade(w, r)
 	if !ok {
@@ -38,8 +38,8 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// screenUpgrade refuses a request while the gateway stops, or from an origin that is not
-// allowed. cookie is the token in the cookie, if the page may use it.
+// precheckUpgrade rejects the request if the gateway is stopping or the origin is not allowed.
+// cookie is the token from the cookie, if the page may use it.
 func (g *Gateway) precheckUpgrade(w http.ResponseWriter, r *http.Request) (remote netip.AddrPort, cookie string, ok bool) {
 	if g.hub.IsStopping() {
 		g.deps.Metrics.Refused(metrics.RefusalStopping, false)
@@ -59,14 +59,14 @@ func (g *Gateway) precheckUpgrade(w http.ResponseWriter, r *http.Request) (remot
 	return remote, cookie, true
 }
 
-// takenOver is an admitted connection that the HTTP server has handed over.
+// hijackedConn is an admitted connection that was hijacked from the HTTP server.
 type hijackedConn struct {
 	conn net.Conn
 	in   *readbuf.Reader
 	slot *slot
 }
 
-// takeOver applies the connection limits and takes the connection, or refuses the request.
+// hijack applies the connection limits and hijacks the connection, or rejects the request.
 func (g *Gateway) hijack(w http.ResponseWriter, r *http.Request, remote netip.AddrPort) (hijackedConn, bool) {
 	slot, v := g.admission.admit(time.Now(), remote, httpconn.FromContext(r.Context()))
 	if v.Refused() {
@@ -82,7 +82,8 @@ func (g *Gateway) hijack(w http.ResponseWriter, r *http.Request, remote netip.Ad
 	return hijackedConn{conn, in, slot}, true
 }
 
-// serve starts the client's goroutine, or closes the connection if the gateway has stopped.
+// serveSession starts the session's goroutine, or closes the connection if the gateway has
+// stopped.
 func (g *Gateway) serveSession(t hijackedConn, b *clientconn.Session) {
 	if !g.hub.Serve(b) {
 		t.slot.Release()
@@ -90,11 +91,11 @@ func (g *Gateway) serveSession(t hijackedConn, b *clientconn.Session) {
 	}
 }
 
-// IsUpgrade is true for a request that wants a WebSocket, as far as it says so in
-// Upgrade. What else it lacks it is told by ServeHTTP.
+// IsUpgrade reports whether the request's Upgrade header asks for a WebSocket. ServeHTTP
+// validates the rest of the handshake.
 func IsUpgrade(r *http.Request) bool { return websocket.IsUpgrade(r) }
 
-// refuseOrigin notes that a page of another origin was refused.
+// recordOriginRejection logs, counts and audits a request rejected for its origin.
 func (g *Gateway) recordOriginRejection(r *http.Request, remote netip.AddrPort) {
 	origin := r.Header.Get("Origin")
 	attrs := []any{"origin", origin, "remote", remote}

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
-// Gateway has the browsers and the links for their verdicts.
+// Gateway returns the statistics of client sessions and callout connections.
 func Gateway(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
 	s, http, links := g.Stats(), g.Connections().Usage(), l.Stats()
 	return metrics.GatewayStats{
@@ -24,7 +24,7 @@ func Gateway(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
 	}
 }
 
-// Fanout has the topics.
+// Fanout returns the statistics of the fan-out's topics.
 func Fanout(f *fanout.Fanout) metrics.FanoutStats {
 	s := f.Stats()
 	return metrics.FanoutStats{
@@ -34,7 +34,8 @@ func Fanout(f *fanout.Fanout) metrics.FanoutStats {
 	}
 }
 
-// Callout has the verdicts, those of the callout or of who watches somebody else's.
+// Callout converts the decision counts of the callout, or of the observer of an external
+// callout.
 func Callout(s authcallout.Stats) metrics.CalloutStats {
 	denied := make(map[string]uint64, len(s.Denied))
 	for cause, n := range s.Denied {
@@ -43,7 +44,7 @@ func Callout(s authcallout.Stats) metrics.CalloutStats {
 	return metrics.CalloutStats{Granted: s.Granted, Denied: denied, Foreign: s.Foreign, Queued: s.Queued}
 }
 
-// Audit has what is recorded.
+// Audit returns the statistics of the audit recorder.
 func Audit(r *audit.Recorder) metrics.AuditStats {
 	s := r.Stats()
 	return metrics.AuditStats{
@@ -52,7 +53,7 @@ func Audit(r *audit.Recorder) metrics.AuditStats {
 	}
 }
 
-// Edge has what browsers ask, by the endpoint's name.
+// Edge returns the statistics of client requests, keyed by endpoint name.
 func Edge(e *edge.Service) map[string]metrics.EndpointStats {
 	all := map[string]metrics.EndpointStats{}
 	for name, s := range e.Stats() {
@@ -61,7 +62,7 @@ func Edge(e *edge.Service) map[string]metrics.EndpointStats {
 	return all
 }
 
-// Marks has the places of resumable browsers, and who writes them.
+// Marks returns the statistics of the checkpoint store and its writer.
 func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
 	s, k := m.Stats(), w.Stats()
 	return metrics.CheckpointStats{
@@ -70,7 +71,7 @@ func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
 	}
 }
 
-// Server has the embedded NATS server.
+// Server returns the statistics of the embedded NATS server.
 func Server(e *engine.Engine) (metrics.ServerStats, error) {
 	s, err := e.Stats()
 	if err != nil {

@@ -6,34 +6,36 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// A receipt is a PONG of the browser. TCP says that bytes have left this machine,
-// not that the browser's program has them; the PONG to a PING that was written
-// behind them does. Clients answer a PING in the order of what they read.
+// Clients acknowledge deliveries with PONG. TCP cannot tell whether the client application has
+// read the data, but clients process input in order, so a PONG confirms everything written
+// before its PING.
 //
-//	places of all subscriptions are taken ─▶ PING ─▶ … ─▶ PONG: they have arrived
+//	record the positions of all subscriptions ─▶ PING ─▶ … ─▶ PONG confirms them
 //
-// What is delivered between the taking and the PING is confirmed by the next one.
+// Statuses delivered between recording the positions and sending the PING are
+// confirmed by the next PONG.
 
-// receipt is how far a subscription was when the browser was asked.
+// pendingAck is a subscription's position at the time of a PING.
 type pendingAck struct {
 	sub      *Subscription
 	position streampos.Position
 }
 
-// refreshEvery is how often the places of an idle browser are taken over: the
-// stream goes on without it, and drops what it need not have.
+// idleRefreshInterval is how often an idle client's positions are advanced. Otherwise they
+// would fall behind the stream's retention, although the client has missed nothing.
 const idleRefreshInterval = 30 * time.Second
 
-// askReceipt sends a PING if something was delivered since the last one, and none
-// is unanswered. A browser whose page is frozen answers when it wakes up; until
-// then its marks stay where they are.
+// requestAck sends a PING if something was delivered since the last one and none is
+// outstanding. A frozen page responds when it wakes up; until then its checkpoints do not
+// advance.
 func (s *Session) requestAck() {
 	if s.prepareAck() {
 		s.resumption.ping()
 	}
 }
 
-// wantsReceipt is true when a PING is to be sent now; its answer counts from then on.
+// prepareAck reports whether a PING should be sent now. If so, it records the positions that
+// the PONG will confirm.
 func (s *Session) prepareAck() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,7 +43,8 @@ func (s *Session) prepareAck() bool {
 	if r.pending != nil || s.closing {
 		return false
 	}
-	// Taken before the places: what is delivered after it is asked for next time.
+	// Clear the flag before reading the positions, so that later deliveries trigger the next
+	// PING.
 	if !s.out.TakeUnacked() {
 		if time.Since(r.refreshedAt) >= idleRefreshInterval {
 			s.confirmAllLocked()
@@ -50,8 +53,8 @@ func (s *Session) prepareAck() bool {
 	}
 	pending, changed := s.positionsLocked()
 	if !changed {
-		// An answer to a request, or a status that does not count as handed over
-		// yet: look again.
+		// The write was a reply, or a status whose position is not recorded yet. Check again
+		// next time.
 		s.out.SetUnacked()
 		return false
 	}
@@ -59,7 +62,7 @@ func (s *Session) prepareAck() bool {
 	return true
 }
 
-// Receipted takes a PONG. It is false when no receipt was asked for.
+// HandleAck processes a PONG. It returns false if no acknowledgement was requested.
 func (s *Session) HandleAck() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,19 +78,18 @@ func (s *Session) HandleAck() bool {
 	return true
 }
 
-// confirmAllLocked confirms all that was handed over, if nothing was delivered since
-// the last PING: then that was answered, and the browser is where it can be. mu is
-// held.
+// confirmAllLocked confirms the current positions if nothing was delivered since the last PING,
+// because the client is then fully caught up. It reports whether it did. mu must be held.
 func (s *Session) confirmAllLocked() bool {
 	all, _ := s.positionsLocked()
-	if s.out.HasUnacked() { // asked behind the places, which may have it already
+	if s.out.HasUnacked() { // check last: the positions may include a new delivery
 		return false
 	}
 	s.confirmLocked(all)
 	return true
 }
 
-// confirmLocked notes what has arrived; mu is held.
+// confirmLocked saves acknowledged positions in the checkpoints. mu must be held.
 func (s *Session) confirmLocked(all []pendingAck) {
 	s.resumption.refreshedAt = time.Now()
 	subjects := make([]string, 0, len(all))
@@ -100,8 +102,8 @@ func (s *Session) confirmLocked(all []pendingAck) {
 	s.checkpointLocked(subjects...)
 }
 
-// placesLocked returns how far the subscriptions are now, and whether that is news;
-// mu is held.
+// positionsLocked returns the subscriptions' current positions, and whether any differs from
+// its confirmed position. mu must be held.
 func (s *Session) positionsLocked() (all []pendingAck, changed bool) {
 	for _, sub := range s.subs {
 		if !sub.resumable() || sub.gap.Load() != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Note counts a refusal and writes it to the audit.
+// RecordRefusal records a refusal in the metrics and the audit log.
 func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
 	s.hub.deps.Metrics.Refused(r.Why, false)
 	e := s.auditEvent(audit.KindRefused)
@@ -27,7 +27,8 @@ func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
 // Counted implements access.Browser.
 func (b *Session) RecordDryRunHit(v limit.Result) { b.RecordLimitHit(v, "", "") }
 
-// Limited notes a hit of a limit that names no subscription, or that only counts.
+// RecordLimitHit records a limit hit that RecordRefusal does not cover: a dry-run hit, or one
+// that is not about a subscription.
 func (s *Session) RecordLimitHit(v limit.Result, subject, reason string) {
 	for _, name := range []limit.Name{v.Name, v.Also} {
 		if name == "" {
@@ -42,7 +43,7 @@ func (s *Session) RecordLimitHit(v limit.Result, subject, reason string) {
 	}
 }
 
-// closed notes why a connection was closed, if that is a refusal.
+// recordClose records the reason for closing the connection, if it is a refusal.
 func (s *Session) recordClose(closing clienterr.Closing) {
 	if closing.Why != "" {
 		s.hub.deps.Metrics.Refused(closing.Why, false)
@@ -61,8 +62,8 @@ func (s *Session) recordClose(closing clienterr.Closing) {
 	s.hub.deps.Audit.Record(e)
 }
 
-// revoked notes that subscriptions were ended because access was lost: an event for
-// each conversation, with as many as there were.
+// recordRevoked audits subscriptions that ended because access was lost. It writes one event
+// per conversation, with the number of subscriptions.
 func (s *Session) recordRevoked(lost []*Subscription) {
 	lost = slices.SortedFunc(slices.Values(lost), func(a, s *Subscription) int {
 		return cmp.Or(strings.Compare(string(a.conversation), string(s.conversation)), strings.Compare(a.subject, s.subject))
@@ -78,7 +79,7 @@ func (s *Session) recordRevoked(lost []*Subscription) {
 	}
 }
 
-// event is an event of this browser.
+// auditEvent returns an audit event with the session's id, address and user.
 func (s *Session) auditEvent(kind audit.Kind) audit.Event {
 	e := audit.Event{Kind: kind, Address: audit.AddressOf(s.remote), Session: s.id}
 	s.mu.Lock()

@@ -21,7 +21,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// records stops the recorder, which writes what waits, and reads both streams.
+// auditRecords stops the recorder to flush it, and returns the records of both audit streams.
 func (r *fixture) auditRecords() (all []string) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
@@ -54,9 +54,9 @@ func TestRefusalsAndClosesAreAudited(t *testing.T) {
 	r.set(func() { r.denial = nil })
 
 	throttled := r.connect(true)
-	throttled.mayFailResult = limit.Result{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // who counts them notes it
+	throttled.mayFailResult = limit.Result{Name: limit.FailedLogins, Limit: 20, Used: 20, Wanted: 1} // audited by the slot's owner, not the session
 	if err := throttled.LogIn(session.Login{Token: "x"}, ""); err == nil {
-		t.Error("a bad token too many is looked at")
+		t.Error("login succeeded despite the failed-logins limit")
 	}
 	throttled.disconnect()
 
@@ -67,7 +67,7 @@ func TestRefusalsAndClosesAreAudited(t *testing.T) {
 	s.mustSubscribe("status.c1.engine", "1")
 	s.mustSubscribe("status.c1.tool", "2")
 	s.mustSubscribe("status.c2.engine", "3")
-	if refused := s.subscribe("status.c2.tool", "4"); refused.Limit != limit.Categories { // the dialect notes it
+	if refused := s.subscribe("status.c2.tool", "4"); refused.Limit != limit.Categories { // audited by the transport
 		t.Errorf("a fourth category: %+v", refused)
 	}
 	r.removeMember("alice", "c1")
@@ -76,12 +76,12 @@ func TestRefusalsAndClosesAreAudited(t *testing.T) {
 		t.Errorf("%d were closed", n)
 	}
 	plain := r.login("bob")
-	plain.Close(clienterr.CloseDone()) // is no event
+	plain.Close(clienterr.CloseDone()) // not audited
 	closing := clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100})
 	fast := r.login("carol")
 	fast.Close(closing)
 	for _, s := range []*testSession{denied, s, plain, fast} {
-		testkit.Eventually(t, "it has left", s.isReleased)
+		testkit.Eventually(t, "the slot is released", s.isReleased)
 	}
 	limited := clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
 	want := []string{

@@ -11,7 +11,7 @@ import (
 // This file is for transports whose clients join a conversation first, and then add and
 // remove subscriptions that share one upstream subscription.
 
-// Enter extends the grant to the conversation, if it does not reach into it yet.
+// JoinConversation extends the grant to the conversation, unless it already covers it.
 func (s *Session) JoinConversation(c status.ConversationID) clienterr.Refusal {
 	g, subject := s.Grant(), status.PresenceSubject(c)
 	if g.CanSubscribe(subject, "") || g.CanSubscribe(status.ConversationSubjects(c), "") {
@@ -21,23 +21,25 @@ func (s *Session) JoinConversation(c status.ConversationID) clienterr.Refusal {
 	return r
 }
 
-// Abandon releases what Admit counted for subscriptions that will not be kept.
+// ReleaseAdmitted releases the limits that Admit counted for subscriptions that will not be
+// registered.
 func (s *Session) ReleaseAdmitted(subs ...*Subscription) { s.refundLimits(subs...) }
 
-// DirectoryVersion changes whenever access to any conversation may have changed.
+// DirectoryVersion returns a counter that changes whenever access to any conversation may have
+// changed.
 func (s *Session) DirectoryVersion() uint64 { return s.hub.deps.Access.Changes() }
 
-// Borrow names the upstream subscription that must catch up before lost access ends sub.
-// The transport owns it, and may replace it. Call Borrow before Keep.
+// BorrowUpstream sets the upstream subscription that must catch up before sub is ended for lost
+// access. The transport owns it and may replace it. Call BorrowUpstream before Register.
 func (sub *Subscription) BorrowUpstream(up *atomic.Pointer[fanout.Subscription]) {
 	sub.borrowedUpstream = up
 }
 
-// Prepaid makes sub part of a subscription change that was counted earlier. Call it before
-// Admit.
+// SetChangeCounted marks sub as part of a subscription change that was already counted. Call it
+// before Admit.
 func (sub *Subscription) SetChangeCounted() { sub.changeCounted = true }
 
-// source is the upstream subscription that delivers for sub, or nil.
+// source returns the upstream subscription that delivers for sub, or nil.
 func (sub *Subscription) source() *fanout.Subscription {
 	if sub.borrowedUpstream != nil {
 		return sub.borrowedUpstream.Load()

@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Ask sends the edge a request that a transport makes for its client, and that MayPublish
-// has allowed. The error is made by clienterr.End.
+// SendRequest sends the edge a request on behalf of the client. MayPublish must have allowed
+// it. Errors are created by clienterr.End.
 func (s *Session) SendRequest(subject string, body []byte, to relay.Receiver) error {
 	if maxBytes := s.Grant().MaxPayloadBytes; maxBytes >= 0 && len(body) > maxBytes {
 		return clienterr.End(clienterr.CloseError(status.ErrBadRequest.Withf("the request has %d bytes, at most %d are allowed", len(body), maxBytes)))
@@ -20,14 +20,14 @@ func (s *Session) SendRequest(subject string, body []byte, to relay.Receiver) er
 	return nil
 }
 
-// Welcome returns the successful reply to edge.<c>.join, not yet filtered by the grant. The
-// error is made by clienterr.End.
+// RequestJoin returns the successful reply to edge.<c>.join, not yet filtered by the grant.
+// Errors are created by clienterr.End.
 func (s *Session) RequestJoin(c status.ConversationID) (*nats.Msg, error) {
 	return s.Request(status.EdgeSubject(c, status.EdgeJoin), nil)
 }
 
 // Request sends the edge a request, if the grant allows it, and returns the successful reply,
-// which must be a single message. The error is made by clienterr.End.
+// which must be a single message. Errors are created by clienterr.End.
 func (s *Session) Request(subject string, body []byte) (*nats.Msg, error) {
 	if r := s.MayPublish(subject).InWords(); r.Is() {
 		s.RecordRefusal(subject, r)
@@ -42,7 +42,7 @@ func (s *Session) Request(subject string, body []byte) (*nats.Msg, error) {
 		if refused := relay.ReplyError(m.Header, m.Data); refused != nil {
 			return nil, clienterr.End(clienterr.CloseError(refused))
 		}
-		if len(m.Data) == 0 { // nobody answers
+		if len(m.Data) == 0 { // no responders
 			return nil, clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
 		}
 		return m, nil
@@ -51,7 +51,7 @@ func (s *Session) Request(subject string, body []byte) (*nats.Msg, error) {
 	}
 }
 
-// oneAnswer receives a reply that has no parts, or an empty message if none comes. Its
+// singleReply receives a single-message reply, or an empty message if no reply arrives. Its
 // capacity must be one.
 type singleReply chan *nats.Msg
 

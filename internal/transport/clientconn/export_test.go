@@ -1,4 +1,4 @@
 package clientconn
 
-// Deps are the parts that the browsers of the hub work with.
+// Deps returns the hub's dependencies.
 func (h *Hub) Deps() Deps { return h.deps }

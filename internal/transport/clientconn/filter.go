@@ -7,13 +7,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// filters are the filters that a connection has set for its subscriptions.
+// filters holds the delivery filters that a client has set for its subscriptions.
 type filters struct {
 	all       *fanout.Filter           // nil if not set
-	bySubject map[string]fanout.Filter // overrides all
+	bySubject map[string]fanout.Filter // takes precedence over all
 }
 
-// of returns the filter for a subscription to the subject, and false if none was set.
+// forSubject returns the filter for a subscription to the subject, and whether one was set.
 func (f *filters) forSubject(subject string) (fanout.Filter, bool) {
 	if f == nil {
 		return fanout.Filter{}, false
@@ -24,13 +24,13 @@ func (f *filters) forSubject(subject string) (fanout.Filter, bool) {
 	return *f.all, true
 }
 
-// SetFilter applies a filter to the present and later subscriptions to exactly this subject.
-// An empty subject means all subscriptions, and replaces the filters of single subjects. Call
-// it from the connection's goroutine. The error is for the client.
+// SetFilter applies a filter to current and future subscriptions to exactly this subject. An
+// empty subject means all subscriptions, and clears the per-subject filters. Call it from the
+// session's goroutine. The error is meant for the client.
 func (s *Session) SetFilter(subject string, f fanout.Filter) error {
 	changed, err := s.storeFilter(subject, f)
 	for _, sub := range changed {
-		sub.upstream.SetFilter(f) // delivers, so mu must not be held
+		sub.upstream.SetFilter(f) // may deliver, so mu must not be held
 	}
 	return err
 }
@@ -81,8 +81,8 @@ func isStatusSubject(subject string) bool {
 	return ok && subject == status.ConversationSubjects(c)
 }
 
-// chooseFilter gives a new subscription the connection's filter, or else the one that it had
-// before a reconnect: NATS clients resubscribe before the application can set it again.
+// chooseFilter gives a new subscription the connection's filter, or else the filter it had
+// before a reconnect. NATS clients resubscribe before the application can set the filter again.
 func (s *Session) chooseFilter(sub *Subscription, previous fanout.Filter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,8 +96,8 @@ func (s *Session) chooseFilter(sub *Subscription, previous fanout.Filter) {
 	}
 }
 
-// Filter implements fanout.FilteredReceiver. Call it from the connection's goroutine, or with
-// Browser.mu held.
+// Filter implements fanout.FilteredReceiver. Call it from the session's goroutine, or with
+// Session.mu held.
 func (sub *Subscription) Filter() fanout.Filter {
 	if sub.filter == nil {
 		return fanout.Filter{}

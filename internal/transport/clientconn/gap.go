@@ -5,14 +5,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The first status behind a gap that retention has made says so in a header. If
-// that status is one that the browser may not have, the next one says it.
+// The first status after a gap caused by retention carries a header that reports the gap. If
+// that status is withheld from the client, the header moves to the next one.
 
-// GapBefore is what the message says of a gap before it; "" for none.
+// GapBefore returns the message's gap header, or "" if no gap precedes it.
 func GapBefore(m *fanout.Message) string { return m.Header.Get(status.HeaderTruncated) }
 
-// KeepGap takes note of a message that the browser may not have: it is no delivery,
-// and a gap before it is still to be told.
+// Withhold skips a message that the client may not receive. It does not count as a delivery,
+// and its gap header is saved for the next message.
 func (sub *Subscription) Withhold(m *fanout.Message) {
 	m.Decline()
 	sub.saveGap(m)
@@ -24,7 +24,7 @@ func (sub *Subscription) saveGap(m *fanout.Message) {
 	}
 }
 
-// TellGap returns the message with the gap that is still to be told.
+// AttachGap returns m with the saved gap header, if there is one.
 func (sub *Subscription) AttachGap(m *fanout.Message) *fanout.Message {
 	gap := sub.gap.Swap(nil)
 	if gap == nil || len(GapBefore(m)) > 0 {
@@ -33,5 +33,5 @@ func (sub *Subscription) AttachGap(m *fanout.Message) *fanout.Message {
 	return &fanout.Message{Subject: m.Subject, Header: m.Header.With(status.HeaderTruncated, *gap), Data: m.Data, Sequence: m.Sequence}
 }
 
-// HasGap is true while a gap is still to be told.
+// HasGap reports whether a gap has yet to be reported to the client.
 func (sub *Subscription) HasGap() bool { return sub.gap.Load() != nil }

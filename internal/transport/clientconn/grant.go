@@ -7,16 +7,16 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// TakeGrant implements access.Browser: it takes the credential's grant of now: it is in force at once for all that
-// the browser does from here on. Subscriptions that it does not cover any more end
-// once they have what was stored until now. It is false when there is no grant.
+// TakeGrant adopts the credential's current grant, which immediately applies to all new
+// operations. Subscriptions that it no longer covers end after the statuses stored so far have
+// been delivered. It returns false if there is no grant.
 func (b *Session) ApplyGrant() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.credential == nil {
 		return false
 	}
-	// Read with mu held: so a newer grant is never replaced by an older one.
+	// Read the grant with mu held, so that an older grant never replaces a newer one.
 	g := b.credential.Grant()
 	if g == nil {
 		return false
@@ -41,17 +41,17 @@ func (b *Session) ApplyGrant() bool {
 		b.filter.Store(nil)
 	}
 	if len(lost) > 0 {
-		// Still counted itself: leave, which comes before the end of the browser's
-		// goroutine, takes the credential away.
-		b.hub.running.Go(func() { b.endAfterSettle(lost) }) // ends after Options.SettleTimeout, or with the browser
+		// Adding to running is safe: the session's goroutine is still counted, because release
+		// clears the credential before that goroutine exits.
+		b.hub.running.Go(func() { b.endAfterSettle(lost) }) // ends after Options.SettleTimeout, or with the session
 	}
 	return true
 }
 
-// lose ends subscriptions whose access was lost, once they have been given what the
-// stream had acknowledged before, bounded by Options.SettleTimeout: nats-server 2.15.2
-// queues a status for the fan-out before it queues the acknowledgement, on one queue,
-// which one goroutine empties (server/stream.go:7486, 7517 and 8618).
+// endAfterSettle ends subscriptions that lost access, after delivering the statuses that the
+// stream had already acknowledged. It waits at most Options.SettleTimeout. This relies on
+// nats-server 2.15.2 queuing a status for the fan-out before its acknowledgement, on a single
+// queue drained by one goroutine (server/stream.go:7486, 7517 and 8618).
 func (s *Session) endAfterSettle(lost []*Subscription) {
 	ctx, cancel := context.WithTimeout(s.ctx, s.hub.opts.SettleTimeout)
 	defer cancel()
@@ -70,8 +70,8 @@ func (s *Session) endAfterSettle(lost []*Subscription) {
 	settling.Wait()
 }
 
-// endLost ends a subscription that may have ended meanwhile: the browser has left,
-// or unsubscribed.
+// endRevoked ends a subscription that lost access, unless the client has already unsubscribed
+// or disconnected.
 func (s *Session) endRevoked(sub *Subscription) {
 	s.mu.Lock()
 	active := s.subs[sub.sid] == sub

@@ -23,58 +23,60 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Presence hears who has a subscription in which conversation. It does not wait.
+// Presence is notified when a connection gets its first subscription in a conversation or loses
+// its last. Its methods must not block.
 type Presence interface {
 	Join(c status.ConversationID, u status.UserID, connection uint64)
 	Leave(c status.ConversationID, u status.UserID, connection uint64)
 }
 
-// Deps are the parts that browsers work with.
+// Deps holds the components that sessions depend on.
 type Deps struct {
 	Access *access.Access
 	Fanout *fanout.Fanout
 	Relay  *relay.Relay
-	// Latest may be nil: then latest feeds are refused.
+	// Latest serves latest feeds. If it is nil, they are rejected.
 	Latest *latest.Hub
-	// Marks may be nil: then no connection is resumable.
+	// Checkpoints stores resume positions. If it is nil, no connection is resumable.
 	Checkpoints *checkpoint.Store
-	// Presence, Audit and Metrics may be nil: then nobody hears.
+	// Presence, Audit and Metrics are optional.
 	Presence Presence
 	Audit    *audit.Recorder
 	Metrics  *metrics.Metrics
-	// Changed hears of subscription changes that count on all nodes. It does not wait.
+	// Changed is called for each subscription change that other nodes should count too. It must
+	// not block.
 	Changed func(status.UserID)
 }
 
-// Options are the settings of a Hub. All are required, but for Node and CloseSpread.
+// Options holds the settings of a Hub. All are required except Node and CloseSpread.
 type Options struct {
-	Node          string        // names this node in the ids of sessions
-	Limits        limit.Options // of a connection and a user; a grant may say otherwise
-	MaxQueueBytes int           // that wait for a browser
-	WriteTimeout  time.Duration // longest time that one write of these may take
-	MaxRequests   int           // of a browser that wait for an answer
+	Node          string        // node name used in session ids
+	Limits        limit.Options // per connection and user; a grant may override them
+	MaxQueueBytes int           // send queue limit per session
+	WriteTimeout  time.Duration // timeout for one write from the send queue
+	MaxRequests   int           // pending requests per session
 	MaxLatest     int           // conversations in a latest feed
-	SettleTimeout time.Duration // for one whose access has ended to get what was stored before
-	AckInterval   time.Duration // between two rounds of asking what a resumable browser has
-	CloseSpread   time.Duration // over which Stop spreads its closes
+	SettleTimeout time.Duration // time to deliver earlier statuses after access is lost
+	AckInterval   time.Duration // between acknowledgement requests to resumable clients
+	CloseSpread   time.Duration // period over which Stop spreads its closes
 	Logger        *slog.Logger
 }
 
-// Hub is what the browsers of a node share. Safe for concurrent use.
+// Hub holds the state shared by all sessions of a node. It is safe for concurrent use.
 type Hub struct {
 	deps Deps
 	opts Options
 
 	changes      *limit.Changes               // subscription changes of each user
-	ackScheduler *stagger.Scheduler[*Session] // of those that are resumable
+	ackScheduler *stagger.Scheduler[*Session] // schedules acknowledgement requests for resumable sessions
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	sessions map[*Session]struct{}
 	stopping bool
 
-	ctx     context.Context // ends when Stop gives up waiting
+	ctx     context.Context // canceled when Stop gives up waiting
 	cancel  context.CancelFunc
-	running sync.WaitGroup // one for each browser, and what they leave behind
+	running sync.WaitGroup // session goroutines and their background work
 
 	lastID     atomic.Uint64
 	slowCloses atomic.Uint64
@@ -82,16 +84,16 @@ type Hub struct {
 	resumed    atomic.Uint64
 }
 
-// Stats counts what a hub holds now, and what it did since it was made.
+// Stats holds a hub's current gauges and its totals since creation.
 type Stats struct {
-	Sessions    int    // connections that are open
-	SlowCloses  uint64 // of them closed because they read too slowly
-	Shed        uint64 // statuses of low priority left out because a browser was slow
-	QueuedBytes int    // bytes that wait for slow browsers
-	Resumed     uint64 // subscriptions that went on where an earlier connection was
+	Sessions    int    // open connections
+	SlowCloses  uint64 // connections closed for reading too slowly
+	Shed        uint64 // low-priority statuses dropped for slow clients
+	QueuedBytes int    // bytes buffered for slow clients
+	Resumed     uint64 // subscriptions resumed from an earlier connection
 }
 
-// NewHub makes a hub. It starts nothing.
+// NewHub creates a hub without starting it.
 func NewHub(deps Deps, opts Options) *Hub {
 	h := &Hub{
 		deps: deps, opts: opts, sessions: map[*Session]struct{}{},
@@ -101,11 +103,11 @@ func NewHub(deps Deps, opts Options) *Hub {
 	return h
 }
 
-// Start begins to ask for receipts.
+// Start starts sending acknowledgement requests.
 func (h *Hub) Start() { h.running.Go(h.ackScheduler.Run) }
 
-// Stop refuses new browsers, closes the open ones over Options.CloseSpread, and
-// returns when all have ended or ctx has. Stopping twice, or without Start, is fine.
+// Stop rejects new sessions and closes the open ones, spread over Options.CloseSpread. It
+// returns when all have ended or ctx ends. It is safe to call twice, or without Start.
 func (h *Hub) Stop(ctx context.Context) error {
 	h.mu.Lock()
 	h.stopping = true
@@ -130,7 +132,7 @@ func (h *Hub) Stop(ctx context.Context) error {
 	return err
 }
 
-// closeSpread tells every browser to go, a few at a time.
+// closeGradually closes the sessions in batches over Options.CloseSpread.
 func (h *Hub) closeGradually(ctx context.Context, open []*Session) {
 	const steps = 20
 	pause := h.opts.CloseSpread / steps
@@ -147,9 +149,8 @@ func (h *Hub) closeGradually(ctx context.Context, open []*Session) {
 	}
 }
 
-// Serve has the browser live, in a goroutine of its own, until it ends: so the HTTP
-// server's, with its stack and buffers, is gone meanwhile. It is false, and the browser
-// is the caller's still, when the hub is not serving.
+// Serve runs the session in a new goroutine, so that the HTTP server's goroutine and buffers
+// can be freed. It returns false if the hub is stopping; the caller must then clean up.
 func (h *Hub) Serve(s *Session) bool {
 	if !h.register(s) {
 		return false
@@ -179,21 +180,21 @@ func (h *Hub) remove(s *Session) {
 	delete(h.sessions, s)
 }
 
-// all returns the browsers of now.
+// allSessions returns a snapshot of the open sessions.
 func (h *Hub) allSessions() []*Session {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Collect(maps.Keys(h.sessions))
 }
 
-// IsStopping is true once Stop has begun.
+// IsStopping reports whether Stop has been called.
 func (h *Hub) IsStopping() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.stopping
 }
 
-// Stats returns the counts of now.
+// Stats returns the current statistics.
 func (h *Hub) Stats() Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()

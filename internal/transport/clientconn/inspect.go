@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Sessions returns the connections that are logged in and that f selects, by ID.
+// Sessions returns the logged-in sessions that match f, ordered by ID.
 func (h *Hub) Sessions(f session.Filter) []session.Info {
 	list := []session.Info{}
 	for {
@@ -29,12 +29,12 @@ func (h *Hub) Sessions(f session.Filter) []session.Info {
 		if gone == 0 || f.Limit == 0 {
 			return list
 		}
-		f.After, f.Limit = page[len(page)-1].id, gone // a short page would end the list
+		f.After, f.Limit = page[len(page)-1].id, gone // refill, because a short page signals the end
 	}
 }
 
-// first returns the browsers that f selects, by id. With a limit, it sorts only twice that many
-// at a time.
+// selectSessions returns the sessions that match f, ordered by id. With a limit, it sorts at
+// most twice that many at a time.
 func (h *Hub) selectSessions(f session.Filter) (list []*Session) {
 	text, highest := strings.ToLower(f.Text), uint64(math.MaxUint64)
 	trim := func() {
@@ -71,12 +71,14 @@ func (s *Session) hasSubscriptionIn(c status.ConversationID) bool {
 	return false
 }
 
-// LoggedIn returns the browsers of the user, "" for everybody, by id.
+// LoggedIn returns the user's sessions, ordered by id. An empty user selects all logged-in
+// sessions.
 func (h *Hub) LoggedIn(user status.UserID) []*Session {
 	return h.selectSessions(session.Filter{User: user})
 }
 
-// user is who has logged in; false before that, and after the end.
+// user returns the logged-in user. It returns false before login and once the session is
+// closing.
 func (s *Session) user() (status.UserID, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +88,7 @@ func (s *Session) user() (status.UserID, bool) {
 	return s.grant.User, true
 }
 
-// info is false when the browser has gone meanwhile.
+// info describes the session. It returns false if the session has ended.
 func (s *Session) info() (session.Info, bool) {
 	now := time.Now()
 	s.mu.Lock()
@@ -129,15 +131,14 @@ func (s *Session) info() (session.Info, bool) {
 	return info, true
 }
 
-// Kick closes the connections of the user, with the reason as the close frame's. It
-// returns how many it closed. by is who kicks, for the audit. An empty reason is a plain
-// one.
+// Kick closes the user's connections and returns their number. reason is sent in the close
+// frame; if it is empty, a default is used. by names the actor in the audit log.
 func (h *Hub) Kick(user status.UserID, reason, by string) int {
 	closing := clienterr.CloseByOperator()
 	if reason != "" {
 		closing = clienterr.CloseKicked(reason)
 	}
-	closing.Kind = "" // noted here, with who did it
+	closing.Kind = "" // audited below instead, with the actor
 	n := 0
 	for _, s := range h.LoggedIn(user) {
 		e := s.auditEvent(audit.KindKicked)
@@ -150,11 +151,11 @@ func (h *Hub) Kick(user status.UserID, reason, by string) int {
 	return n
 }
 
-// Use returns who listens in the conversation.
+// ConversationUse counts the conversation's subscribers by connection, user and category.
 func (h *Hub) ConversationUse(c status.ConversationID) session.Usage {
 	use := session.Usage{Categories: map[status.Category]int{}}
 	users := map[status.UserID]struct{}{}
-	var covered []string // by a wildcard; read when the first one is met
+	var covered []string // categories matched by a wildcard; loaded on first use
 	for _, s := range h.selectSessions(session.Filter{Conversation: c}) {
 		user, categories, wildcard := s.subscribedCategories(c)
 		if len(categories) == 0 && !wildcard {
@@ -178,8 +179,8 @@ func (h *Hub) ConversationUse(c status.ConversationID) session.Usage {
 	return use
 }
 
-// listensIn returns the categories of the conversation that the browser subscribes
-// to by name, and whether it has a wildcard there.
+// subscribedCategories returns the conversation's categories that the session subscribes to by
+// name, and whether it has a wildcard subscription there.
 func (s *Session) subscribedCategories(c status.ConversationID) (user status.UserID, categories map[status.Category]struct{}, wildcard bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

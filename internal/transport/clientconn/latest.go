@@ -27,7 +27,7 @@ func (s *Session) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Fe
 	if r := s.Admit(sub); r.Is() {
 		return nil, r
 	}
-	categories, _ := session.LatestCategories(sub.subject) // Admit has checked them
+	categories, _ := session.LatestCategories(sub.subject) // already validated by Admit
 	ctx, cancel := s.hub.deps.Access.WithLoginTimeout(s.ctx)
 	defer cancel()
 	feed, err := s.hub.deps.Latest.Open(ctx, latest.Request{User: s.Grant().User, Categories: categories, Limit: s.hub.opts.MaxLatest}, to)
@@ -59,9 +59,9 @@ func (s *Session) countFeeds() (n int) {
 	return n
 }
 
-// recheckFeedsLocked makes the feeds ask the directory again, as a renewed grant does for other
-// subscriptions. That bounds access with a directory that reports no changes. mu is held, and
-// a feed may take it while holding its own lock, hence the goroutine.
+// recheckFeedsLocked makes the latest feeds query the directory again, as a renewed grant does
+// for other subscriptions. This limits stale access when the directory reports no changes. It
+// uses goroutines because mu is held, and a feed may take mu while holding its own lock.
 func (s *Session) recheckFeedsLocked() {
 	for _, sub := range s.subs {
 		if sub.feed != nil {
@@ -70,8 +70,8 @@ func (s *Session) recheckFeedsLocked() {
 	}
 }
 
-// changeSubject is the subject under which a subscription change is counted. It is the same for
-// all latest feeds, or each new label would be a free first change.
+// changeSubject returns the subject under which a subscription change is counted. All latest
+// feeds share one, because otherwise each new label would get an uncounted first change.
 func changeSubject(subject string) string {
 	if session.IsLatest(subject) {
 		return session.OwnLatest

@@ -28,11 +28,11 @@ func TestCloseSendsOnlyFirstReason(t *testing.T) {
 	s.Close(clienterr.CloseKicked("first"))
 	s.Close(clienterr.CloseKicked("second"))
 	if !s.IsClosing() || s.Context().Err() == nil {
-		t.Error("it goes on")
+		t.Error("the session is still open after Close")
 	}
-	testkit.Eventually(t, "it has left", s.isReleased)
+	testkit.Eventually(t, "the slot is released", s.isReleased)
 	s.expectLines("MSG 1 a", "END first")
-	testkit.Eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Sessions == 0 })
+	testkit.Eventually(t, "the hub has removed the session", func() bool { return r.hub.Stats().Sessions == 0 })
 	if st := r.access.Stats(); st.Credentials != st.IdleGrants {
 		t.Errorf("its credential is in use: %+v", st)
 	}
@@ -65,9 +65,9 @@ func TestStopReportsSessionsStillOpenAtDeadline(t *testing.T) {
 	cancel()
 	done := make(chan error, 1)
 	go func() { done <- r.hub.Stop(ctx) }()
-	testkit.Eventually(t, "it is told", s.IsClosing)
+	testkit.Eventually(t, "the session is closing", s.IsClosing)
 	if n := r.hub.Stats().Sessions; n != 1 || len(r.hub.LoggedIn("")) != 0 {
-		t.Errorf("of %d browsers %d are logged in, while the last one is closing", n, len(r.hub.LoggedIn("")))
+		t.Errorf("%d sessions, %d logged in, while the last one is closing", n, len(r.hub.LoggedIn("")))
 	}
 	close(holdOpen)
 	if err := <-done; !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "clients are still connected") {
@@ -88,8 +88,8 @@ func TestSlowClientIsClosed(t *testing.T) {
 		}
 		r.store("c1", "engine", text)
 	}
-	testkit.Eventually(t, "it has left", s.isReleased)
-	testkit.Eventually(t, "the hub has let it go", func() bool { return r.hub.Stats().Sessions == 0 })
+	testkit.Eventually(t, "the slot is released", s.isReleased)
+	testkit.Eventually(t, "the hub has removed the session", func() bool { return r.hub.Stats().Sessions == 0 })
 	if st := r.hub.Stats(); st.SlowCloses != 1 || st.QueuedBytes != 0 {
 		t.Errorf("%+v", st)
 	}
@@ -110,17 +110,17 @@ func TestRejectedLoginReturnsReason(t *testing.T) {
 	r := newFixture(t)
 	r.denial = &session.Denial{Reason: "the token has expired", Final: true, User: "alice"}
 	if closing := closingOf(r.connect(true).LogIn(session.Login{Token: "alice"}, "")); !strings.Contains(closing.Err, "the token has expired") || closing.User != "alice" {
-		t.Errorf("denied for good: %+v", closing)
+		t.Errorf("permanent denial: %+v", closing)
 	}
 	r.set(func() { r.denial = &session.Denial{Reason: "later"} })
 	if closing := closingOf(r.connect(true).LogIn(session.Login{Token: "alice"}, "")); closing.Err != "" || closing.Reason == "" {
-		t.Errorf("denied for now: %+v", closing)
+		t.Errorf("transient denial: %+v", closing)
 	}
 	r.set(func() { r.denial = nil })
 	s := r.connect(true)
 	s.loginResult = limit.Result{Name: limit.ConnectionsPerUser, Limit: 1, Used: 1, Wanted: 1}
 	if closing := closingOf(s.LogIn(session.Login{Token: "alice"}, "")); closing.RetryAfter <= 0 || !slices.Contains(s.users, "alice") {
-		t.Errorf("too many of the user: %+v", closing)
+		t.Errorf("user connection limit: %+v", closing)
 	}
 }
 
@@ -130,10 +130,10 @@ func TestLoginJoinsConversationInOneDecision(t *testing.T) {
 	s := r.connect(true)
 	testkit.Must(t, s.LogIn(session.Login{Token: "alice"}, "c1"))
 	if !s.Grant().Covers("c1") || r.decisionCount() != 1 {
-		t.Errorf("after %d verdicts it covers c1: %v", r.decisionCount(), s.Grant().Covers("c1"))
+		t.Errorf("after %d decisions, grant covers c1: %v", r.decisionCount(), s.Grant().Covers("c1"))
 	}
 	if got := s.Login().Remote; got != s.Remote() {
-		t.Errorf("the verdict was asked for %v", got)
+		t.Errorf("login has remote address %v", got)
 	}
 }
 
@@ -232,11 +232,11 @@ func TestKickClosesUserConnections(t *testing.T) {
 	}
 	b.expectLines("END " + clienterr.CloseByOperator().Reason)
 	if n := r.hub.Kick("carol", "", "operator"); n != 0 {
-		t.Errorf("%d of nobody were closed", n)
+		t.Errorf("closed %d connections of an unknown user", n)
 	}
 }
 
-// It says goodbye for a while, and is counted and told once.
+// A session takes a while to close, but must be counted and notified only once.
 func TestKickSkipsClosingSession(t *testing.T) {
 	r := newFixture(t)
 	holdOpen := make(chan struct{})
@@ -248,5 +248,5 @@ func TestKickSkipsClosingSession(t *testing.T) {
 		}
 	}
 	close(holdOpen)
-	testkit.Eventually(t, "it has left", s.isReleased)
+	testkit.Eventually(t, "the slot is released", s.isReleased)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// LogIn finds the credential of the token and takes its grant, which covers join if that
-// is not "". The error is made by clienterr.End.
+// LogIn authenticates the token and adopts its credential's grant, which covers join unless
+// that is empty. Errors are created by clienterr.End.
 func (s *Session) LogIn(login session.Login, join status.ConversationID) error {
 	login.Remote = s.remote
 	s.setLogin(login)
@@ -31,8 +31,8 @@ func (s *Session) LogIn(login session.Login, join status.ConversationID) error {
 	return nil
 }
 
-// attach has the browser share the credential's grant. It is false when that has been
-// taken back meanwhile.
+// attach makes the session share the credential's grant. It returns false if the grant has
+// already been revoked.
 func (s *Session) attach(cred *access.Credential) bool {
 	cred.Attach(s)
 	s.mu.Lock()
@@ -41,7 +41,7 @@ func (s *Session) attach(cred *access.Credential) bool {
 	return s.ApplyGrant()
 }
 
-// refusedLogin ends the connection with why its login failed.
+// loginError converts a login failure to an error that closes the connection with the reason.
 func (s *Session) loginError(err error) error {
 	var denial *session.Denial
 	if errors.As(err, &denial) && denial.Final {
@@ -63,15 +63,15 @@ func (s *Session) setLogin(login session.Login) {
 	s.login = login
 }
 
-// Login implements access.Browser.
+// Login returns the details that the client logged in with.
 func (s *Session) Login() session.Login {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.login
 }
 
-// Switch goes on with a fresh token of the same user, and returns its grant. Errors are
-// as of access.Login; what a limit refuses is noted.
+// RefreshToken switches to a new token of the same user and returns its grant. Errors are those
+// of a login. Limit refusals are audited.
 func (s *Session) RefreshToken(token string) (*session.Grant, error) {
 	login, old := s.Login(), s.currentCredential()
 	login.Token, login.User = strings.TrimRight(token, "\r\n"), ""
@@ -92,7 +92,8 @@ func (s *Session) RefreshToken(token string) (*session.Grant, error) {
 	return s.Grant(), nil
 }
 
-// noteLimited is Note for a limit on logins, but one that has noted it already.
+// recordLoginLimit records a refusal by a login limit. It skips the failed-logins limit, which
+// records its own hits.
 func (s *Session) recordLoginLimit(subject string, r clienterr.Refusal) {
 	if r.Is() && r.Limit != limit.FailedLogins {
 		s.RecordRefusal(subject, r)

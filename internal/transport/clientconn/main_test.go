@@ -36,8 +36,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a hub on a real server, whose verdicts and whose directory the test steers. A
-// token is the user's name, with anything behind a slash.
+// fixture is a hub on a real embedded server, with authorization and a directory that the test
+// controls. A token is a user name, optionally followed by a slash and any text.
 type fixture struct {
 	t           testing.TB
 	hub         *clientconn.Hub
@@ -49,17 +49,17 @@ type fixture struct {
 	log         *logtest.Log
 	operator    nkeys.KeyPair
 
-	mu             sync.Mutex // guards what follows
+	mu             sync.Mutex // guards the fields below
 	members        map[string]bool
 	categories     []status.Category
-	denial         *session.Denial       // what a verdict says instead
-	editClaims     func(*jwt.UserClaims) // of each verdict
-	decisions      int                   // that were asked for
-	presenceEvents []string              // what presence was told
-	replayDelay    time.Duration         // before the stream is read for one who comes back
+	denial         *session.Denial       // if set, every decision is this denial
+	editClaims     func(*jwt.UserClaims) // if set, applied to every grant
+	decisions      int                   // number of decisions made
+	presenceEvents []string              // recorded joins and leaves
+	replayDelay    time.Duration         // delay before each replay
 }
 
-// repair reads the stream as slowly as the rig says.
+// slowRepair delays replays by the fixture's replayDelay.
 type slowRepair struct {
 	fanout.Repair
 	fixture *fixture
@@ -106,7 +106,7 @@ func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.De
 
 	deps := clientconn.Deps{Access: r.access, Fanout: f, Relay: requests, Checkpoints: r.checkpoints, Presence: r, Audit: r.audit}
 	limits := limit.DefaultOptions()
-	limits.Categories.Value = 50 // a test that is not about them has none too few
+	limits.Categories.Value = 50 // high enough for unrelated tests
 	opts := clientconn.Options{
 		Limits: limits, MaxQueueBytes: 1 << 20, WriteTimeout: testkit.WaitLimit, MaxRequests: 2,
 		SettleTimeout: time.Hour, AckInterval: time.Millisecond, CloseSpread: time.Millisecond, Logger: logger,
@@ -124,19 +124,19 @@ func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.De
 	return r
 }
 
-// limited has a limit hold.
+// withLimits returns a fixture option that changes the limits.
 func withLimits(set func(*limit.Options)) func(*clientconn.Options, *clientconn.Deps) {
 	return func(o *clientconn.Options, _ *clientconn.Deps) { set(&o.Limits) }
 }
 
-// set changes what the test steers.
+// set calls f with the fixture's lock held.
 func (r *fixture) set(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f()
 }
 
-// member has the user be one of the conversations.
+// addMember makes the user a member of the conversations.
 func (r *fixture) addMember(user string, conversations ...string) {
 	r.set(func() {
 		for _, c := range conversations {
@@ -145,7 +145,7 @@ func (r *fixture) addMember(user string, conversations ...string) {
 	})
 }
 
-// removed takes the user out, as an operator does.
+// removeMember removes the user from the conversation and reports the change.
 func (r *fixture) removeMember(user, conversation string) {
 	r.set(func() { delete(r.members, conversation+" "+user) })
 	r.access.Changed(status.ConversationID(conversation))

@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// rules are the limits that hold for a connection with the grant: what the
-// grant says, else the settings. Whether a limit only counts is the settings'.
+// limitRules returns the limits for a connection with the given grant. The grant's values
+// override the settings, but dry-run flags always come from the settings.
 func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes limit.Rule) {
 	meter, changes = h.opts.Limits.MeterRules, h.opts.Limits.SubscriptionChanges
 	meter.Subscriptions.Value = grant.MaxSubscriptions
@@ -24,7 +24,7 @@ func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes 
 	return meter, changes
 }
 
-// startMeters begins to count for the browser: its user is known.
+// startMeters starts enforcing the session's limits once its user is known.
 func (s *Session) startMeters() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -34,19 +34,18 @@ func (s *Session) startMeters() {
 	s.meter = s.changes.NewMeter(meter)
 }
 
-// setRulesLocked has the limits of another grant hold; mu is held.
+// setRulesLocked applies the limits of a new grant. mu must be held.
 func (s *Session) setRulesLocked(grant *session.Grant) {
 	if s.meter == nil {
-		return // the first grant: startMeters follows
+		return // first grant; startMeters will apply it
 	}
 	meter, changes := s.hub.limitRules(grant)
 	s.meter.SetRules(meter)
 	s.changes.SetRule(changes)
 }
 
-// count asks the limits for more subscriptions of one conversation, all or none of them,
-// and counts them. What the verdict refuses is not counted. A limit in dry-run that was hit
-// is reported here; a refusal is the caller's to report.
+// chargeLimits counts subscriptions of one conversation toward the limits, either all or none.
+// It records dry-run hits itself; the caller must record a refusal.
 func (s *Session) chargeLimits(subs []*Subscription) limit.Result {
 	var changes []string
 	for i, sub := range subs {
@@ -83,7 +82,7 @@ func (s *Session) chargeLimits(subs []*Subscription) limit.Result {
 	return limit.Result{}
 }
 
-// uncount gives back what count took for subscriptions that did not come about.
+// refundLimits undoes chargeLimits for subscriptions that were not established.
 func (s *Session) refundLimits(subs ...*Subscription) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,16 +91,16 @@ func (s *Session) refundLimits(subs ...*Subscription) {
 	}
 }
 
-// countsAsChange is true when the beginning and the end of a subscription are changes:
-// of statuses, presence and latest feeds. They cost a subscription at the server, and perhaps a
-// login decision; an inbox costs nobody anything, and many clients make one for each
-// request.
+// countsAsChange reports whether subscribing to or unsubscribing from subject counts as a
+// subscription change. Statuses, presence and latest feeds count, because they cost an upstream
+// subscription and possibly a login decision. Inboxes cost nothing, and many clients create one
+// per request.
 func countsAsChange(subject string) bool {
 	_, ok := status.ConversationOf(subject)
 	return ok && !access.IsRequest(subject) || session.IsLatest(subject)
 }
 
-// countUnsub counts an UNSUB of the browser's: as a change, or with one of a moment ago.
+// countUnsub counts an UNSUB as a new change, or as part of a very recent one.
 func (s *Session) countUnsub(sub *Subscription) {
 	if !countsAsChange(sub.subject) {
 		return
@@ -111,12 +110,12 @@ func (s *Session) countUnsub(sub *Subscription) {
 	}
 }
 
-// settled is how old a connection is when its changes count on other nodes as well. One
-// that comes from another node restores what it had there, which nobody knows here: that
-// must not count everywhere it goes.
+// sharedChangesAfter is the connection age after which its changes also count on other nodes. A
+// client that moves between nodes restores subscriptions unknown to the new node, and those
+// must not be counted cluster-wide.
 const sharedChangesAfter = 10 * time.Second
 
-// changed notes a change that was counted.
+// recordChange reports a counted change to the metrics and the other nodes.
 func (s *Session) recordChange(now time.Time) {
 	s.mu.Lock() // a transport may run several requests at once
 	s.connMetrics.Changed(now)
@@ -126,13 +125,13 @@ func (s *Session) recordChange(now time.Time) {
 	}
 }
 
-// ChangedElsewhere counts subscription changes that the user has made on another node.
+// AddRemoteChanges counts subscription changes that the user made on another node.
 func (h *Hub) AddRemoteChanges(u status.UserID, n int) {
 	h.changes.AddRemote(time.Now(), string(u), n, h.opts.Limits.SubscriptionChanges)
 }
 
-// closeMeters ends the counting and remembers which subscriptions the user may
-// restore for free after a reconnect.
+// stopMeters stops counting and records which subscriptions the user may restore uncounted
+// after a reconnect.
 func (s *Session) stopMeters(subs map[string]*Subscription) {
 	if s.changes == nil {
 		return // never logged in
@@ -146,7 +145,7 @@ func (s *Session) stopMeters(subs map[string]*Subscription) {
 	s.changes.Close(time.Now(), subjects)
 }
 
-// Resize implements access.Browser: the meter counts what a wildcard covers.
+// Resize updates the categories that a wildcard in c counts toward the limits.
 func (b *Session) SetCategories(c status.ConversationID, covered []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -155,9 +154,9 @@ func (b *Session) SetCategories(c status.ConversationID, covered []string) {
 	}
 }
 
-// recount has the meter see the categories of now, if some may have come or gone
-// since there were so many changes: it was not told of them while the subscription
-// was not counted, or the grant did not cover the conversation.
+// refreshWildcards updates the categories counted for wildcards if the directory has changed
+// since the given version. The meter misses such changes while a subscription is not yet
+// counted or the grant does not yet cover its conversation.
 func (s *Session) refreshWildcards(subs []*Subscription, changes uint64) {
 	for changes != s.hub.deps.Access.Changes() {
 		changes = s.hub.deps.Access.Changes()
@@ -169,8 +168,8 @@ func (s *Session) refreshWildcards(subs []*Subscription, changes uint64) {
 	}
 }
 
-// subOp is the subscription as the meter sees it. A wildcard counts all the
-// categories that the conversation has.
+// subOp describes a subscription to the meter. A wildcard counts as all categories of the
+// conversation.
 func (h *Hub) subOp(ctx context.Context, subject string) limit.SubOp {
 	tokens := strings.SplitN(subject, ".", 3)
 	if tokens[0] != "status" || len(tokens) < 3 {
@@ -184,7 +183,8 @@ func (h *Hub) subOp(ctx context.Context, subject string) limit.SubOp {
 	return op
 }
 
-// AddUsed implements access.Browser.
+// AddUsed adds the conversations in which the session has subscriptions or pending requests to
+// used.
 func (b *Session) AddActiveConversations(used map[status.ConversationID]struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -198,26 +198,26 @@ func (b *Session) AddActiveConversations(used map[status.ConversationID]struct{}
 	}
 }
 
-// usedLocked notes that the conversation was used until now; mu is held.
+// touchLocked marks the conversation as recently used. mu must be held.
 func (s *Session) touchLocked(c status.ConversationID) {
 	if s.credential != nil && c != "" {
 		s.credential.Touch(c)
 	}
 }
 
-// MeterUsage is where the limits of the connection stand. It has logged in.
+// MeterUsage returns the usage of the per-connection limits. The session must be logged in.
 func (s *Session) MeterUsage(now time.Time) limit.MeterUsage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.meter.Usage(now)
 }
 
-// UserUsage is where the limits of its user stand. It has logged in.
+// UserUsage returns the usage of the per-user limits. The session must be logged in.
 func (s *Session) UserUsage(now time.Time) []limit.Usage {
 	return []limit.Usage{s.changes.Usage(now), s.hub.deps.Access.GrantChanges(now, s.Grant().User)}
 }
 
-// Operation counts one operation of the browser's.
+// CountOperation counts one client operation against the rate limit.
 func (s *Session) CountOperation() limit.Result {
 	s.mu.Lock()
 	v := s.meter.Operation(time.Now())

@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 )
 
-// exposed is what Prometheus reads.
+// scrape returns the metrics in Prometheus text format.
 func scrape(m *metrics.Metrics) string {
 	w := httptest.NewRecorder()
 	m.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))

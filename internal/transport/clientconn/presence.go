@@ -2,9 +2,9 @@ package clientconn
 
 import "github.com/statuswire/statuswire/status"
 
-// presentLocked notes n more subscriptions of the browser in a conversation, and
-// tells presence of the first and the last one; mu is held, so that it hears
-// them in order.
+// updatePresenceLocked adds n to the session's subscription count in a conversation, and
+// notifies presence of the first and the last subscription. mu must be held, which keeps the
+// notifications in order.
 func (s *Session) updatePresenceLocked(c status.ConversationID, n int) {
 	if c == "" {
 		return

@@ -15,15 +15,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// MayPublish decides on a PUB, which may be a request to the edge: that has the grant
-// grow as a SUB does.
+// MayPublish authorizes a PUB. A request to the edge can extend the grant, as a SUB does.
 func (s *Session) MayPublish(subject string) clienterr.Refusal {
 	return access.Publish(s.Grant(), subject, func(g *session.Grant) (*session.Grant, clienterr.Refusal) {
 		return s.join(subject, g, func() clienterr.Refusal { return clienterr.Refusal{} })
 	})
 }
 
-// MayAsk is a refusal when too many requests wait for an answer.
+// CheckRequestLimit returns a refusal if too many requests are pending.
 func (s *Session) CheckRequestLimit() clienterr.Refusal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,8 +32,8 @@ func (s *Session) CheckRequestLimit() clienterr.Refusal {
 	return clienterr.Refusal{Why: metrics.RefusalRequests, Limit: "requests", Reason: clienterr.ReasonTooManyRequests(s.hub.opts.MaxRequests)}
 }
 
-// Forward sends a request, edge.<c>.<verb>, that was let pass to the edge, with the
-// user's name. The answer is for to, or for nobody if that is nil.
+// Forward sends an authorized edge.<c>.<verb> request to the edge under the user's name. The
+// reply is passed to to, or discarded if to is nil.
 func (s *Session) Forward(subject string, body []byte, to relay.Receiver) error {
 	err := s.hub.deps.Relay.Forward(s, s.Grant().User, subject, s.requestHeader(subject), body, to)
 	if err != nil {
@@ -43,7 +42,8 @@ func (s *Session) Forward(subject string, body []byte, to relay.Receiver) error 
 	return err
 }
 
-// headerFor identifies the token in a run request, which is authorized again when it commits.
+// requestHeader returns the header that identifies the token in a run request, which is
+// authorized again when it commits. It is nil for other requests.
 func (s *Session) requestHeader(subject string) nats.Header {
 	if !strings.HasSuffix(subject, "."+status.EdgeRun) {
 		return nil
@@ -55,7 +55,7 @@ func (s *Session) requestHeader(subject string) nats.Header {
 	return nats.Header{credential.HeaderToken: {claims.Encode()}}
 }
 
-// Asking implements relay.Asker.
+// AddPendingRequests implements relay.Requester.
 func (s *Session) AddPendingRequests(c status.ConversationID, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -28,10 +28,10 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 	testkit.Must(t, edge.Flush())
 	s := r.login("alice")
 	if refused := s.MayPublish("edge.c1.join"); refused.Is() || !s.Grant().Covers("c1") {
-		t.Fatalf("a request is no join: %+v", refused)
+		t.Fatalf("the request did not join the conversation: %+v", refused)
 	}
 	if refused := s.MayPublish("edge.c2.join"); refused.Why != metrics.RefusalConversation {
-		t.Errorf("a stranger's conversation: %+v", refused)
+		t.Errorf("inaccessible conversation: %+v", refused)
 	}
 	got := make(replyRecorder, 2)
 	for range 2 {
@@ -41,28 +41,28 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 		testkit.Must(t, s.Forward("edge.c1.join", []byte("{}"), got))
 	}
 	if refused := s.CheckRequestLimit(); refused.Why != metrics.RefusalRequests {
-		t.Errorf("the third one: %+v", refused)
+		t.Errorf("third request: %+v", refused)
 	}
 	used := map[status.ConversationID]struct{}{}
 	if s.AddActiveConversations(used); len(used) != 1 {
-		t.Errorf("while it waits it uses %v", used)
+		t.Errorf("conversations in use with a pending request: %v", used)
 	}
 	m := <-requests
 	if m.Subject != status.AskedBy("edge.c1.join", "alice", r.engine.Node()) {
-		t.Errorf("the edge is asked %s", m.Subject)
+		t.Errorf("the edge received %s", m.Subject)
 	}
 	testkit.Must(t, m.Respond([]byte("welcome")))
 	if answer := got.next(t); answer != "last welcome" {
-		t.Errorf("the answer is %q", answer)
+		t.Errorf("got reply %q", answer)
 	}
 	if refused := s.CheckRequestLimit(); refused.Is() {
-		t.Errorf("after an answer: %+v", refused)
+		t.Errorf("after a reply: %+v", refused)
 	}
 	testkit.Must(t, (<-requests).Respond([]byte("again")))
 	got.next(t)
 	clear(used)
 	if s.AddActiveConversations(used); len(used) != 0 {
-		t.Errorf("when nothing waits it uses %v", used)
+		t.Errorf("conversations in use without pending requests: %v", used)
 	}
 	s.mustSubscribe("status.c1.*", "1")
 	s.mustSubscribe("_INBOX.x", "2")
@@ -96,15 +96,15 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 		refusal               metrics.Refusal
 		joined                bool
 	}{
-		{"what is granted", "status.c1.tool", session.Subscribe, &s.Session, "", false},
-		{"more than the connection has left", "status.c1.*", session.Subscribe, &s.Session, "categories", false},
-		{"more than any connection may have", "status.c1.*", session.Subscribe, nil, "categories", false},
+		{"granted subject", "status.c1.tool", session.Subscribe, &s.Session, "", false},
+		{"exceeds the connection's remaining categories", "status.c1.*", session.Subscribe, &s.Session, "categories", false},
+		{"exceeds the category limit of a new connection", "status.c1.*", session.Subscribe, nil, "categories", false},
 		{"another conversation", "status.c2.engine", session.Subscribe, &s.Session, "", true},
-		{"more than is left of another one", "status.c2.*", session.Subscribe, &s.Session, "categories", false},
+		{"wildcard in another conversation exceeds the limit", "status.c2.*", session.Subscribe, &s.Session, "categories", false},
 		{"a stranger's", "status.c3.engine", session.Subscribe, &s.Session, metrics.RefusalConversation, false},
-		{"what nobody may", "other.x", session.Subscribe, &s.Session, metrics.RefusalPermission, false},
+		{"forbidden subject", "other.x", session.Subscribe, &s.Session, metrics.RefusalPermission, false},
 		{"a request", "edge.c1.join", session.Publish, &s.Session, "", false},
-		{"a request elsewhere", "edge.c2.join", session.Publish, nil, "", true},
+		{"request to another conversation", "edge.c2.join", session.Publish, nil, "", true},
 		{"a status", "status.c1.engine", session.Publish, &s.Session, metrics.RefusalPermission, false},
 	} {
 		o := simulate(c.subject, c.action, c.b)
@@ -114,7 +114,7 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 	}
 	s.expectUsage("nothing was done", 1, 1, 1)
 	if r.decisionCount() != before || s.Grant().Covers("c2") {
-		t.Error("a verdict was asked for")
+		t.Error("Simulate requested a decision")
 	}
 	usage := simulate("status.c1.tool", session.Subscribe, &s.Session).Usage
 	used := map[limit.Name]int{}
@@ -122,7 +122,7 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 		used[u.Name] = u.Used
 	}
 	if used[limit.Subscriptions] != 1 || used[limit.Categories] != 1 || used[limit.SubscriptionChanges] != 1 {
-		t.Errorf("the limits stand at %v", usage)
+		t.Errorf("usage is %v", usage)
 	}
 	s.spendFreeChanges("c4", "c5")
 	s.mustSubscribe("presence.c4", "2")
@@ -131,14 +131,14 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 		t.Errorf("one more change: %+v", o.Refused)
 	}
 	if o := simulate("_INBOX.x", session.Subscribe, &s.Session); o.Refused.Is() {
-		t.Errorf("an inbox, which is no change: %+v", o.Refused)
+		t.Errorf("an inbox must not count as a change: %+v", o.Refused)
 	}
 	replies := make(replyRecorder, 2)
 	for range 2 {
 		s.AddPendingRequests("c1", 1)
 	}
 	if o := simulate("edge.c1.join", session.Publish, &s.Session); o.Refused.Why != metrics.RefusalRequests || len(replies) != 0 {
-		t.Errorf("a request too many: %+v", o.Refused)
+		t.Errorf("request over the limit: %+v", o.Refused)
 	}
 	s.AddPendingRequests("c1", -2)
 
@@ -153,6 +153,6 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 		t.Errorf("the callout's error is %v", err)
 	}
 	if !slices.ContainsFunc(r.hub.LoggedIn("alice"), func(b *clientconn.Session) bool { return b == &s.Session }) {
-		t.Error("the browser has gone")
+		t.Error("the session is gone")
 	}
 }

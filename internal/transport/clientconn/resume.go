@@ -9,22 +9,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A browser that gives its connection a unique name is resumable: what its
-// subscriptions have had is known by receipts (receipt.go) and kept as marks, and
-// the next connection of the same user and name goes on from there.
+// A client that gives its connection a unique name is resumable. Its acknowledged positions
+// (ack.go) are stored as checkpoints, and the next connection with the same user and name
+// continues from them.
 
-// resumption is what a resumable browser keeps for its next connection.
+// resumption is the state that a resumable session keeps for its next connection.
 type resumption struct {
 	holder *checkpoint.Holder
-	ping   func() // sends a PING behind all that was delivered
+	ping   func() // queues a PING after everything delivered so far
 
-	// Guarded by Browser.mu.
-	pending     []pendingAck // what the PING that is unanswered asks for; nil when none is
-	refreshedAt time.Time    // when the places were last taken
+	// Guarded by Session.mu.
+	pending     []pendingAck // positions awaiting a PONG; nil if no PING is outstanding
+	refreshedAt time.Time    // when the positions were last confirmed
 }
 
-// BeginResumption makes the browser resumable, if the name of its login says so. Its user
-// is known. ping sends a PING, whose PONG is told by Receipted.
+// BeginResumption makes a logged-in session resumable if its connection name qualifies. ping
+// must send a PING, and the transport must call HandleAck for the PONG.
 func (s *Session) BeginResumption(ping func()) {
 	checkpoints := s.hub.deps.Checkpoints
 	if checkpoints == nil || !checkpoint.Resumable(s.login.Name) {
@@ -32,17 +32,17 @@ func (s *Session) BeginResumption(ping func()) {
 	}
 	h := checkpoints.Open(checkpoint.Key{User: s.Grant().User, Name: s.login.Name})
 	if h == nil {
-		return // no room
+		return // the checkpoint store is full
 	}
-	s.changes.AddRestorable(time.Now(), h.Subjects()) // another node may have had them
+	s.changes.AddRestorable(time.Now(), h.Subjects()) // they may come from another node
 	s.mu.Lock()
 	s.resumption = &resumption{holder: h, ping: ping, refreshedAt: time.Now()}
 	s.mu.Unlock()
 	s.hub.ackScheduler.Add(s.id, s)
 }
 
-// Likely implements access.Browser: where a browser of that name will go on, the verdict
-// at its login is to cover.
+// Likely returns the conversations that a client with this connection name will resume, so that
+// the login's grant can cover them.
 func (b *Session) LikelyConversations(u status.UserID) (all []status.ConversationID) {
 	name := b.Login().Name
 	if b.hub.deps.Checkpoints == nil || !checkpoint.Resumable(name) {
@@ -56,7 +56,7 @@ func (b *Session) LikelyConversations(u status.UserID) (all []status.Conversatio
 	return all
 }
 
-// EndResumption leaves the marks to the next connection.
+// EndResumption releases the checkpoints for the next connection.
 func (s *Session) EndResumption() {
 	if s.resumption != nil {
 		s.hub.ackScheduler.Remove(s.id, s)
@@ -64,15 +64,16 @@ func (s *Session) EndResumption() {
 	}
 }
 
-// Heard notes that the browser has sent something.
+// RecordActivity records that the client has sent something.
 func (s *Session) RecordActivity() {
 	if s.resumption != nil {
 		s.resumption.holder.Heard()
 	}
 }
 
-// listen subscribes upstream for one that was admitted: from where an earlier connection
-// was, if that is known (resumed), else from now. What comes is for to.
+// subscribeUpstream connects an admitted subscription to the fan-out, which delivers to to. It
+// resumes from an earlier connection's position if one is known, and otherwise starts with new
+// statuses.
 func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (resumed bool, err error) {
 	f := s.hub.deps.Fanout
 	s.chooseFilter(sub, fanout.Filter{})
@@ -88,8 +89,8 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (resu
 			return false, err
 		}
 		sub.upstream = up
-		// The browser knows of nothing before it subscribed, so no receipt is
-		// needed for where it began.
+		// The starting position needs no acknowledgement, because the client expects nothing
+		// from before it subscribed.
 		if p, ok := f.Began(up); ok {
 			s.setPosition(sub, p)
 		}
@@ -107,7 +108,7 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (resu
 	return true, nil
 }
 
-// resumable is true for a subscription that a later connection may go on with.
+// resumable reports whether a later connection can resume the subscription.
 func (sub *Subscription) resumable() bool {
 	return sub.queue == "" && status.CarriesStatuses(sub.subject)
 }
@@ -118,8 +119,8 @@ func (s *Session) setPosition(sub *Subscription, p streampos.Position) {
 	sub.position, sub.hasPosition = p, true
 }
 
-// markLocked enters how far the subscriptions of the subjects are; mu is held. Of
-// several of one subject the lowest counts, and without any it is forgotten.
+// checkpointLocked updates the checkpoints of the given subjects. A subject with several
+// subscriptions gets the lowest position, and one with none is deleted. mu must be held.
 func (s *Session) checkpointLocked(subjects ...string) {
 	if s.resumption == nil {
 		return
@@ -144,8 +145,8 @@ func (s *Session) checkpointLocked(subjects ...string) {
 	s.resumption.holder.Set(checkpoints)
 }
 
-// leaveMarkLocked keeps the place of a subscription that has ended though its
-// browser did not end it, for when that subscribes again; mu is held.
+// retainCheckpointLocked keeps the position of a subscription that the server ended, so that
+// the client can resume it. mu must be held.
 func (s *Session) retainCheckpointLocked(sub *Subscription) {
 	if sub.hasPosition {
 		s.resumption.holder.Leave(sub.subject, sub.position)

@@ -25,13 +25,13 @@ func TestAckedStatusesAreNotReplayed(t *testing.T) {
 	s.mustSubscribe("status.c1.*", "1")
 	r.store("c1", "engine", "a")
 	s.expectLines("MSG 1 a")
-	testkit.Eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
+	testkit.Eventually(t, "an ack is requested", func() bool { return s.pings() == 1 })
 	if !s.HandleAck() {
-		t.Error("the receipt was not asked for")
+		t.Error("no ack was pending")
 	}
 	r.store("c1", "tool", "b")
 	s.expectLines("MSG 1 a", "MSG 1 b")
-	testkit.Eventually(t, "it is asked again", func() bool { return s.pings() == 2 })
+	testkit.Eventually(t, "a second ack is requested", func() bool { return s.pings() == 2 })
 	s.disconnect()
 	r.store("c1", "engine", "c")
 
@@ -47,16 +47,17 @@ func TestAckedStatusesAreNotReplayed(t *testing.T) {
 	another.expectLines("MSG 1 d")
 	foreign.expectLines("MSG 1 d")
 	if n := r.hub.Stats().Resumed; n != 1 {
-		t.Errorf("%d subscriptions went on", n)
+		t.Errorf("%d subscriptions were resumed", n)
 	}
 	if foreign.pings() != 0 {
-		t.Error("one without a name was asked")
+		t.Error("an unnamed client got a PING")
 	}
 }
 
-// A tab that moved from node to node got the same again on each, and more every time.
+// Without an early acknowledgement, a client that moves from node to node would get a growing
+// replay on each.
 func TestAckIsRequestedRightAfterReplay(t *testing.T) {
-	for name, delay := range map[string]time.Duration{"read at once": 0, "read slowly": 300 * time.Millisecond} {
+	for name, delay := range map[string]time.Duration{"fast replay": 0, "read slowly": 300 * time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
 			r := newFixture(t, func(o *clientconn.Options, _ *clientconn.Deps) { o.AckInterval = time.Hour })
 			r.set(func() { r.replayDelay = delay })
@@ -68,7 +69,7 @@ func TestAckIsRequestedRightAfterReplay(t *testing.T) {
 			s = r.loginNamed("alice", tabName)
 			s.mustSubscribe("status.c1.*", "1")
 			s.expectLines("MSG 1 a")
-			testkit.Eventually(t, "it is asked for a receipt", func() bool { return s.pings() == 1 })
+			testkit.Eventually(t, "an ack is requested", func() bool { return s.pings() == 1 })
 			s.HandleAck()
 			s.disconnect()
 			r.store("c1", "engine", "b")
@@ -79,8 +80,8 @@ func TestAckIsRequestedRightAfterReplay(t *testing.T) {
 	}
 }
 
-// The tabs of a user who came from a node that had ended were too many changes for the next
-// one: what was refused stayed silent, as nobody sends a SUB again.
+// Clients that move from a failed node must not exceed the new node's change limit. A refused
+// subscription would stay silent, because clients do not resend a SUB.
 func TestResumeFromOtherNodeIsNotCountedAsChange(t *testing.T) {
 	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
 	holder := r.checkpoints.Open(checkpoint.Key{User: "alice", Name: tabName})
@@ -105,32 +106,32 @@ func TestNoAckIsRequestedWithoutDelivery(t *testing.T) {
 	idle.mustSubscribe("status.c1.tool", "1")
 	busy.mustSubscribe("status.c1.engine", "1")
 	if idle.HandleAck() {
-		t.Error("a PONG that nobody asked for is a receipt")
+		t.Error("an unsolicited PONG counted as an ack")
 	}
-	for i := range 3 { // so often are both looked at
+	for i := range 3 { // each iteration is one round for both sessions
 		r.store("c1", "engine", "x")
-		testkit.Eventually(t, "the other one is asked", func() bool { return busy.pings() == i+1 })
+		testkit.Eventually(t, "the busy client gets a PING", func() bool { return busy.pings() == i+1 })
 		if i < 2 && !busy.HandleAck() {
-			t.Error("no receipt was asked for")
+			t.Error("no ack was pending")
 		}
 	}
 	if n := idle.pings(); n != 0 {
-		t.Errorf("one that got nothing was asked %d times", n)
+		t.Errorf("the idle client got %d PINGs", n)
 	}
-	// While one is unanswered there is no other.
+	// No second PING is sent while one is outstanding.
 	r.store("c1", "engine", "y")
 	busy.expectLines("MSG 1 x", "MSG 1 x", "MSG 1 x", "MSG 1 y")
 	idle.mustSubscribe("status.c1.info", "2")
-	for i := range 2 { // so often is the other one looked at meanwhile
+	for i := range 2 { // let two more rounds pass
 		r.store("c1", "info", "z")
-		testkit.Eventually(t, "this one is asked now", func() bool { return idle.pings() == i+1 })
+		testkit.Eventually(t, "the idle client gets a PING", func() bool { return idle.pings() == i+1 })
 		idle.HandleAck()
 	}
 	if n := busy.pings(); n != 3 {
-		t.Errorf("the other one has been asked %d times, and has not answered the third", n)
+		t.Errorf("the busy client got %d PINGs without answering the third", n)
 	}
 	if !busy.HandleAck() || busy.HandleAck() {
-		t.Error("one PING has not one receipt")
+		t.Error("want exactly one ack per PING")
 	}
 }
 
@@ -147,7 +148,7 @@ func TestUnsubscribedSubjectIsNotResumed(t *testing.T) {
 	r.store("c1", "engine", "b")
 	s.expectLines("MSG 1 b")
 	if n := r.hub.Stats().Resumed; n != 0 {
-		t.Errorf("%d subscriptions went on", n)
+		t.Errorf("%d subscriptions were resumed", n)
 	}
 }
 
@@ -160,13 +161,13 @@ func TestResumedConversationsAreKnownAtLogin(t *testing.T) {
 	s.disconnect()
 	s = r.loginNamed("alice", tabName)
 	if likely := s.LikelyConversations("alice"); len(likely) != 1 || likely[0] != "c1" {
-		t.Errorf("alice goes on in %v", likely)
+		t.Errorf("alice resumes %v", likely)
 	}
 	if likely := s.LikelyConversations("bob"); likely != nil {
-		t.Errorf("bob goes on in %v", likely)
+		t.Errorf("bob resumes %v", likely)
 	}
 	if likely := r.login("alice").LikelyConversations("alice"); likely != nil {
-		t.Errorf("without a name it goes on in %v", likely)
+		t.Errorf("an unnamed client resumes %v", likely)
 	}
 }
 
@@ -189,29 +190,29 @@ func TestGapHeaderMovesToNextAllowedMessage(t *testing.T) {
 	denied := &fanout.Message{Subject: "status.c1.secret", Header: []byte(status.HeaderTruncated + ": 7\r\n")}
 	plain := &fanout.Message{Subject: "status.c1.tool", Header: []byte("A: b\r\n"), Data: []byte("x"), Sequence: 9}
 	if sub.HasGap() || sub.AttachGap(plain) != plain {
-		t.Error("it tells a gap that there is not")
+		t.Error("reported a gap that does not exist")
 	}
 	sub.Withhold(plain)
 	if sub.HasGap() {
-		t.Error("a message without a gap has left one")
+		t.Error("withholding a message without a gap saved one")
 	}
 	sub.Withhold(denied)
 	if !sub.HasGap() {
-		t.Fatal("the gap is forgotten")
+		t.Fatal("the gap was not saved")
 	}
 	withGap := sub.AttachGap(plain)
 	if clientconn.GapBefore(withGap) != "7" || withGap.Subject != plain.Subject || string(withGap.Data) != "x" || withGap.Sequence != 9 || withGap.Header.Get("A") != "b" {
-		t.Errorf("it is told as %+v", withGap)
+		t.Errorf("got message %+v", withGap)
 	}
 	if clientconn.GapBefore(plain) != "" {
-		t.Error("the message of all the others was changed")
+		t.Error("the shared message was modified")
 	}
 	if sub.HasGap() || sub.AttachGap(plain) != plain {
-		t.Error("it is told twice")
+		t.Error("the gap was reported twice")
 	}
 	sub.Withhold(denied)
 	later := &fanout.Message{Header: []byte(status.HeaderTruncated + ": 9\r\n")}
 	if sub.AttachGap(later) != later || sub.HasGap() {
-		t.Error("a later gap does not stand for the earlier one")
+		t.Error("a later gap did not replace the earlier one")
 	}
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Browser is one browser's connection: what it may do, what it holds, and what
-// goes out. It is the first part of its dialect's type, which calls Init. Its goroutine
-// (serve) reads and handles the input; messages are written by whoever delivers them.
+// Session is the server-side state of one client connection: its grant, subscriptions and send
+// queue. A transport embeds it as its first field and calls Init. The session's goroutine
+// (serve) reads and handles input. Messages are written by the goroutine that delivers them.
 type Session struct {
-	// What a delivery needs stands in front, see Outbox.
+	// The fields used on delivery come first, for cache locality; see Outbox.
 	//
-	// filter is the grant if that denies a part of what it allows, else nil.
+	// filter is the grant if it denies some of the subjects it allows, and nil otherwise.
 	filter atomic.Pointer[session.Grant]
 	out    sendqueue.Outbox
 
@@ -34,62 +34,62 @@ type Session struct {
 	openedAt  time.Time
 	conn      net.Conn
 	remote    netip.AddrPort
-	slot      Slot         // its goroutine's alone
-	rtt       atomic.Int64 // nanoseconds from the last ping that was answered to its pong; 0 for none
+	slot      Slot         // used only by the session's goroutine
+	rtt       atomic.Int64 // latest ping round trip in nanoseconds; 0 if unknown
 
-	mu                 sync.Mutex // guards what follows
+	mu                 sync.Mutex // guards the fields below
 	credential         *access.Credential
 	grant              *session.Grant
-	login              session.Login                 // as it has logged in
+	login              session.Login
 	subs               map[string]*Subscription      // by sid
-	requests           int                           // forwarded, without an answer yet
-	pendingRequests    map[status.ConversationID]int // those requests, by conversation; nil before the first
+	requests           int                           // forwarded requests that await a reply
+	pendingRequests    map[status.ConversationID]int // the same by conversation; allocated on first use
 	closing            bool
 	meter              *limit.Meter                  // nil before the login
-	subsByConversation map[status.ConversationID]int // subscriptions in each conversation
+	subsByConversation map[status.ConversationID]int // subscription counts, for presence
 	filters            *filters                      // nil until SetFilter
-	resumption         *resumption                   // set by the login; nil when it is not resumable
+	resumption         *resumption                   // set at login; nil unless resumable
 
-	// Set at the login, before there is any subscription.
+	// Set at login, before any subscription exists.
 	changes     *limit.ChangeMeter
-	connMetrics metrics.Connection // the browser's goroutine's
+	connMetrics metrics.Connection // used by the session's goroutine
 
-	closers sync.WaitGroup // counts whoever closes until the last bytes are handed over
+	closers sync.WaitGroup // Close calls that have not queued their final bytes yet
 
-	ctx    context.Context // ends with the connection
+	ctx    context.Context // canceled when the connection ends
 	cancel context.CancelFunc
 }
 
-// Dialect is what is spoken with a browser. Only Run and Rest belong to the browser's
-// goroutine.
+// Transport is the wire protocol of a session. Only Run and DrainInput are confined to the
+// session's goroutine.
 type Transport interface {
-	// Transport is the name that operators see.
+	// TransportName returns the name shown to operators.
 	TransportName() string
-	// Run begins, handles the browser's side until that ends, and says why.
+	// Run handles the client's input until the connection should close, and returns the reason.
 	Run() *clienterr.Closing
-	// Rest reads what the browser sends although all is said.
+	// DrainInput reads input that arrives after the close message, so that it can be discarded.
 	DrainInput(buf []byte) (int, error)
-	// Last is what is written last when the connection ends. Then the browser has
-	// LastWait to say something to it.
+	// EncodeClose returns the final bytes to write when the connection closes. The client then
+	// has CloseTimeout to respond.
 	EncodeClose(closing clienterr.Closing) []byte
 	CloseTimeout() time.Duration
-	// Told is what Last says, in words and as a number, for the audit.
+	// CloseReason returns the text and code that EncodeClose sends, for the audit log.
 	CloseReason(closing clienterr.Closing) (reason string, code int)
-	// SubEnded tells that a subscription has ended by itself.
+	// SubscriptionEnded notifies the client that the server ended a subscription.
 	SubscriptionEnded(sub *Subscription, r clienterr.Refusal)
 }
 
 // Slot is a connection's share of the per-address and per-user connection limits.
 type Slot interface {
 	access.FailureLimiter
-	// LoggedIn asks for one more connection of the user.
+	// LoggedIn counts the connection toward the user's limit.
 	LoggedIn(u status.UserID) limit.Result
-	// LogOut gives back what the user has taken, Leave all.
+	// LogOut releases the user's connection count. Release releases everything.
 	LogOut()
 	Release()
 }
 
-// Init makes the zero value ready for Hub.Serve.
+// Init initializes a zero Session for Hub.Serve.
 func (s *Session) Init(h *Hub, conn net.Conn, remote netip.AddrPort, slot Slot, d Transport) {
 	s.hub, s.conn, s.remote, s.slot, s.transport = h, conn, remote, slot, d
 	s.id, s.openedAt = h.lastID.Add(1), time.Now()
@@ -98,7 +98,7 @@ func (s *Session) Init(h *Hub, conn net.Conn, remote netip.AddrPort, slot Slot, 
 	s.out.Init(conn, sendqueue.Limits{MaxBytes: h.opts.MaxQueueBytes, WriteTimeout: h.opts.WriteTimeout}, (*outboxOwner)(s))
 }
 
-// serve is the browser's life.
+// serve runs the session until it ends.
 func (s *Session) serve() {
 	s.begin()
 	s.end(s.transport.Run())
@@ -107,7 +107,7 @@ func (s *Session) serve() {
 func (s *Session) begin() { s.connMetrics = s.hub.deps.Metrics.Connect(time.Now()) }
 
 func (s *Session) end(closing *clienterr.Closing) {
-	s.slot.LogOut() // before the last words: who has them may come again at once
+	s.slot.LogOut() // first, so that the client can reconnect immediately
 	s.Close(*closing)
 	s.release()
 	s.linger()
@@ -118,7 +118,7 @@ func (s *Session) end(closing *clienterr.Closing) {
 	s.hub.remove(s)
 }
 
-// leave gives back all that the browser holds elsewhere.
+// release frees the session's subscriptions, presence, limits, credential and pending requests.
 func (s *Session) release() {
 	s.mu.Lock()
 	subs := s.subs
@@ -142,8 +142,8 @@ func (s *Session) release() {
 	s.hub.deps.Relay.CancelAll(s)
 }
 
-// Close implements access.Browser: it sends the reason and ends the connection; the first
-// reason counts. Safe from any goroutine; it does not wait.
+// Close sends the reason to the client and ends the connection. Only the first call has an
+// effect. It is safe to call from any goroutine and does not block.
 func (s *Session) Close(closing clienterr.Closing) {
 	s.mu.Lock()
 	if s.closing {
@@ -161,12 +161,12 @@ func (s *Session) Close(closing clienterr.Closing) {
 	_ = s.conn.SetReadDeadline(time.Now().Add(s.transport.CloseTimeout())) // wakes the reader
 }
 
-// LingerTime is how long a closed connection is still read, so that the browser
-// gets the close frame: closing with input unread would reset the connection.
+// LingerTime is how long a closing connection is still read. Closing with unread input would
+// reset the connection, and the client could miss the close frame.
 const LingerTime = time.Second
 
-// linger waits, bounded, until the last frames are written and the browser has
-// closed its side.
+// linger waits up to LingerTime for the last frames to be written and the client to close its
+// side.
 func (s *Session) linger() {
 	s.closers.Wait()
 	deadline := time.Now().Add(LingerTime)
@@ -187,18 +187,17 @@ func (s *Session) linger() {
 	}
 }
 
-// outboxOwner is the browser as its outbox knows it.
+// outboxOwner adapts a Session to sendqueue.Owner.
 type outboxOwner Session
 
-// Overflow implements sendqueue.Owner.
+// OnOverflow implements sendqueue.Owner.
 func (o *outboxOwner) OnOverflow() { (*Session)(o).overflow() }
 
-// Shed implements sendqueue.Owner.
+// OnDrop implements sendqueue.Owner.
 func (o *outboxOwner) OnDrop() { o.hub.dropped.Add(1) }
 
-// overflow ends a browser that reads too slowly. Its socket takes nothing any
-// more, so there is nobody to tell: the connection is reset, and the kernel
-// drops what it still holds for it.
+// overflow disconnects a client that reads too slowly. Its socket accepts no more data, so no
+// reason can be sent. The connection is reset, which also frees the kernel's buffers.
 func (s *Session) overflow() {
 	s.hub.slowCloses.Add(1)
 	e := s.auditEvent(audit.KindSlow)
@@ -208,7 +207,7 @@ func (s *Session) overflow() {
 	s.abort()
 }
 
-// abort ends the connection without a word.
+// abort resets the connection without sending a close message.
 func (s *Session) abort() {
 	s.mu.Lock()
 	s.closing = true
@@ -220,35 +219,35 @@ func (s *Session) abort() {
 	_ = s.conn.Close()
 }
 
-// IsClosing is true once the connection is about to end.
+// IsClosing reports whether the connection has started to close.
 func (s *Session) IsClosing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.closing
 }
 
-// Outbox implements relay.Asker.
+// Outbox returns the session's send queue.
 func (s *Session) Outbox() *sendqueue.Outbox { return &s.out }
 
-// Context implements access.Browser and relay.Asker.
+// Context returns a context that is canceled when the connection ends.
 func (s *Session) Context() context.Context { return s.ctx }
 
-// ID is unique among the connections that the node has had.
+// ID returns a number that is unique among all connections this node has served.
 func (s *Session) ID() uint64 { return s.id }
 
-// SessionID names the browser on all nodes.
+// SessionID returns the session's cluster-wide id.
 func (s *Session) SessionID() session.ID { return session.ID{Node: s.hub.opts.Node, Number: s.id} }
 
-// Remote is where it comes from.
+// Remote returns the client's address.
 func (s *Session) Remote() netip.AddrPort { return s.remote }
 
-// Conn is the connection, to read from: what is written goes to the outbox.
+// Conn returns the connection, for reading only. Writes must go through the outbox.
 func (s *Session) Conn() net.Conn { return s.conn }
 
-// Answered notes how long the browser took to answer a ping.
+// RecordRTT records how long the client took to respond to a ping.
 func (s *Session) RecordRTT(rtt time.Duration) { s.rtt.Store(int64(max(1, rtt))) }
 
-// Grant is the one in force; nil before the login.
+// Grant returns the current grant, or nil before login.
 func (s *Session) Grant() *session.Grant {
 	s.mu.Lock()
 	defer s.mu.Unlock()

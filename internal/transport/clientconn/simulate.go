@@ -11,19 +11,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Outcome is what a SUB or a PUB would come to, by the functions that decide it.
+// Outcome is the simulated result of a SUB or PUB.
 type Outcome struct {
 	Refused clienterr.Refusal
-	Grant   *session.Grant // that decided
-	Joined  bool           // the grant held did not do: it would grow
-	Usage   []limit.Usage  // where the limits stand
+	Grant   *session.Grant // the grant that decided it
+	Joined  bool           // the grant would have to be extended
+	Usage   []limit.Usage  // current usage of the limits
 }
 
-// Sign is what the callout would grant the user now. A denial is a *session.Denial.
+// PreviewFunc returns the grant that the callout would issue to the user now. A denial is a
+// *session.Denial.
 type PreviewFunc func(context.Context, status.UserID, session.AccessRequest) (*session.Grant, error)
 
-// Would decides as for a browser with the grant, without doing it. b is nil for a
-// connection that is not there yet. The error is of sign.
+// Simulate evaluates a SUB or PUB under the given grant, using the real checks but without side
+// effects. The session is nil for a future connection. Errors come from preview.
 func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.Grant, s *Session, preview PreviewFunc) (o Outcome, previewErr error) {
 	o.Grant = grant
 	var v limit.Result
@@ -54,8 +55,8 @@ func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.G
 	return o, previewErr
 }
 
-// wouldJoin is what join comes to, without a verdict. restored says that it would bring
-// back what was there before a reconnect.
+// simulateJoin is like join, but requests no decision. restored is true if the subscription
+// restores one from before a reconnect.
 func (h *Hub) simulateJoin(ctx context.Context, subject string, g *session.Grant, s *Session, restored bool, beforeCallout func() clienterr.Refusal, preview PreviewFunc) (*session.Grant, clienterr.Refusal, error) {
 	c, ok := status.ConversationOf(subject)
 	if !ok || g.Covers(c) {
@@ -85,7 +86,7 @@ func (h *Hub) simulateJoin(ctx context.Context, subject string, g *session.Grant
 	return next, clienterr.Refusal{}, nil
 }
 
-// wouldCount says what the limits would say of the SUB, and where they stand.
+// simulateLimits checks a SUB against the limits without counting it, and returns their usage.
 func (h *Hub) simulateLimits(ctx context.Context, q session.Question, grant *session.Grant, s *Session) (limit.Result, []limit.Usage) {
 	op, now := h.subOp(ctx, q.Subject), time.Now()
 	meterRules, changeRule := h.limitRules(grant)
@@ -105,7 +106,7 @@ func (h *Hub) simulateLimits(ctx context.Context, q session.Question, grant *ses
 		meter := limit.NewMeter(meterRules)
 		v, usage = meter.Check(op), meter.Usage(now)
 		c, changes = h.changes.Check(now, string(q.User), changeSubject(q.Subject), changeRule)
-		c = limit.Result{Free: c.Free} // a new connection's first change always passes
+		c = limit.Result{Free: c.Free} // a new connection's first change is always allowed
 	}
 	if !v.Refused() && countsAsChange(q.Subject) {
 		v = c

@@ -15,10 +15,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Subscribe has the receiver get what the subscription is for, from now on: the server
-// has the interest when it returns. Kept is false when it does not: for the reason that is refused,
-// because the fan-out has ended it already, which the dialect was told, or because the browser is
-// closed: what is passing must not end a subscription for good, as nobody sends a SUB a second time.
+// Subscribe admits sub and starts delivering to the receiver. On success, nats-server has
+// registered the subscription by the time it returns. ok is false if the subscription was
+// refused (see r), if the fan-out has already ended it and notified the transport, or if the
+// session was closed. Transient failures close the session, because clients resend a SUB only
+// after reconnecting.
 func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.Refusal, ok bool) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
 	switch r := s.admit(s.joinWithRetry, sub); {
@@ -42,7 +43,7 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 		}
 	}
 	if s.Register(sub) {
-		if resumed { // it may move on at once, and would have again all that it had missed
+		if resumed { // acknowledge early, or a quick reconnect replays it all again
 			sub.upstream.WhenCaughtUp(func() { s.hub.ackScheduler.CallSoon(s) })
 		}
 		return clienterr.Refusal{}, true
@@ -55,8 +56,8 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 	return clienterr.LostAccess(sub.conversation), false
 }
 
-// UpstreamFailed is the refusal of what the fan-out could not subscribe to. That there is
-// no room it has told already.
+// UpstreamRefusal converts a fan-out subscribe error to a refusal. It logs the error unless it
+// is a capacity limit, which the fan-out reports itself.
 func (s *Session) UpstreamRefusal(subject string, err error) clienterr.Refusal {
 	switch {
 	case errors.Is(err, fanout.ErrFull):
@@ -68,15 +69,15 @@ func (s *Session) UpstreamRefusal(subject string, err error) clienterr.Refusal {
 	return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFails}
 }
 
-// Admit decides on SUBs, all or none of them, of one conversation, and counts
-// them.
+// Admit authorizes subscriptions of one conversation and counts them toward the limits, either
+// all or none.
 func (s *Session) Admit(subs ...*Subscription) clienterr.Refusal { return s.admit(s.join, subs...) }
 
-// joiner has the grant cover the conversation that the subject reaches into: see join.
+// joinFunc extends the grant to the subject's conversation; see join.
 type joinFunc func(subject string, g *session.Grant, before func() clienterr.Refusal) (*session.Grant, clienterr.Refusal)
 
-// admit is Admit with a way to join. SUBs are counted before the grant grows: what a limit
-// refuses costs no callout.
+// admit is Admit with a custom join function. Subscriptions are counted before the grant is
+// extended, so that a limit refusal costs no callout.
 func (s *Session) admit(join joinFunc, subs ...*Subscription) clienterr.Refusal {
 	counted := false
 	changes := s.hub.deps.Access.Changes()
@@ -113,15 +114,14 @@ func (s *Session) admit(join joinFunc, subs ...*Subscription) clienterr.Refusal 
 	return r
 }
 
-// persist is join that waits while no decision is to be had.
+// joinWithRetry is like join, but retries while no decision is available.
 func (s *Session) joinWithRetry(subject string, g *session.Grant, beforeCallout func() clienterr.Refusal) (*session.Grant, clienterr.Refusal) {
 	return s.hub.deps.Access.RetryDecision(s.ctx, func() (*session.Grant, clienterr.Refusal) { return s.join(subject, g, beforeCallout) })
 }
 
-// join tries to have the grant cover the conversation that the subject reaches
-// into: SUB is the join. before is asked when the user may and a callout is
-// about to be made, each time. It returns the grant of then, and why it does not cover the
-// conversation if it does not.
+// join tries to extend the grant to the subject's conversation. beforeCallout is called after
+// the access check, before each callout, and can refuse it. join returns the resulting grant,
+// and a refusal if that does not cover the conversation.
 func (s *Session) join(subject string, g *session.Grant, beforeCallout func() clienterr.Refusal) (*session.Grant, clienterr.Refusal) {
 	c, ok := status.ConversationOf(subject)
 	if !ok || g.Covers(c) {
@@ -139,7 +139,7 @@ func (s *Session) join(subject string, g *session.Grant, beforeCallout func() cl
 	if err := cred.Join(ctx, s, c, restored); err != nil {
 		return g, s.joinRefusal(err)
 	}
-	s.ApplyGrant() // the grant may have grown for another browser before
+	s.ApplyGrant() // another session may already have extended the grant
 	g = s.Grant()
 	if !g.Covers(c) {
 		return g, clienterr.Refusal{Why: metrics.RefusalConversation, Reason: status.NotTheirs(string(c))}
@@ -147,8 +147,8 @@ func (s *Session) join(subject string, g *session.Grant, beforeCallout func() cl
 	return g, clienterr.Refusal{}
 }
 
-// restores is true when a SUB of the subject brings back what the user had before a
-// reconnect.
+// isResubscribe reports whether a SUB to subject restores a subscription that the user had
+// before a reconnect.
 func (s *Session) isResubscribe(subject string) bool {
 	return s.changes.Check(time.Now(), subject).Free
 }
@@ -165,8 +165,8 @@ func (s *Session) joinRefusal(err error) clienterr.Refusal {
 	return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 }
 
-// Keep enters the subscription. It is false when access was lost meanwhile, or
-// the fan-out has ended it already.
+// Register adds an admitted subscription to the session. It returns false if access has since
+// been lost or the fan-out has already ended the subscription.
 func (s *Session) Register(sub *Subscription) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +185,7 @@ func (s *Session) Register(sub *Subscription) bool {
 	return true
 }
 
-// isOver is true when the fan-out has ended the subscription.
+// hasEnded reports whether the fan-out has ended the subscription.
 func (s *Session) hasEnded(sub *Subscription) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -200,8 +200,8 @@ func (s *Session) drop(sub *Subscription) {
 	s.stopDelivery(sub)
 }
 
-// forgetLocked takes the subscription out and gives back what it counted; mu is
-// held. A second time changes nothing.
+// unregisterLocked removes the subscription and releases its limits. It is idempotent. mu must
+// be held.
 func (s *Session) unregisterLocked(sub *Subscription) {
 	if s.subs[sub.sid] != sub {
 		return
@@ -213,7 +213,7 @@ func (s *Session) unregisterLocked(sub *Subscription) {
 	s.updatePresenceLocked(sub.conversation, -1)
 }
 
-// endSub stops the messages of a subscription that is entered no more.
+// stopDelivery stops delivery for an unregistered subscription.
 func (s *Session) stopDelivery(sub *Subscription) {
 	s.out.End(&sub.tally)
 	if sub.feed != nil {
@@ -224,8 +224,8 @@ func (s *Session) stopDelivery(sub *Subscription) {
 	}
 }
 
-// Unsubscribe ends the subscription when it has had most messages in all, 0 for now. It
-// always passes, and counts as a change.
+// Unsubscribe ends the subscription after maxMessages messages in total, or immediately if that
+// is 0. It is never refused, but counts as a change.
 func (s *Session) Unsubscribe(sub *Subscription, maxMessages int) {
 	s.countUnsub(sub)
 	if maxMessages == 0 || s.out.SetMaxMessages(&sub.tally, maxMessages) {
@@ -233,21 +233,21 @@ func (s *Session) Unsubscribe(sub *Subscription, maxMessages int) {
 	}
 }
 
-// Sub is the subscription of that name; nil when there is none.
+// Sub returns the subscription with the given sid, or nil.
 func (s *Session) Sub(sid string) *Subscription {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.subs[sid]
 }
 
-// Subs returns the subscriptions of now.
+// Subs returns a snapshot of the subscriptions.
 func (s *Session) Subs() []*Subscription {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Values(s.subs))
 }
 
-// Inboxes are the subscriptions that get an answer on the subject.
+// Inboxes returns the inbox subscriptions that match a reply subject.
 func (s *Session) Inboxes(subject string) (match []*Subscription) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -259,7 +259,7 @@ func (s *Session) Inboxes(subject string) (match []*Subscription) {
 	return match
 }
 
-// Categories are those of the conversation.
+// Categories returns the categories of the conversation.
 func (s *Session) Categories(c status.ConversationID) []string {
 	return s.hub.deps.Access.Categories(s.ctx, c)
 }

@@ -39,7 +39,7 @@ func TestSubscriptionEndsAtMessageLimit(t *testing.T) {
 	sub := s.mustSubscribe("status.c1.*", "1")
 	s.Unsubscribe(sub, 2)
 	if _, maxMessages := sub.Counts(); maxMessages != 2 || s.Sub("1") == nil {
-		t.Fatalf("it may get %d, and is held: %v", maxMessages, s.Sub("1") != nil)
+		t.Fatalf("limit is %d, registered: %v", maxMessages, s.Sub("1") != nil)
 	}
 	for _, text := range []string{"a", "b", "c"} {
 		r.store("c1", "engine", text)
@@ -49,10 +49,10 @@ func TestSubscriptionEndsAtMessageLimit(t *testing.T) {
 	r.store("c1", "engine", "d")
 	s.expectLines("MSG 1 a", "MSG 1 b", "MSG 2 d")
 
-	// One that has had as many already ends at once.
+	// A subscription that has already reached the limit ends immediately.
 	s.Unsubscribe(s.Sub("2"), 1)
 	if s.Sub("2") != nil {
-		t.Error("it is held on")
+		t.Error("the subscription is still registered")
 	}
 }
 
@@ -63,14 +63,14 @@ func TestSubscribeJoinsConversation(t *testing.T) {
 	before := r.decisionCount()
 	forbidden, missing := s.subscribe("status.c2.*", "1"), s.subscribe("status.c3.*", "1")
 	if forbidden.Why != metrics.RefusalConversation || strings.Replace(forbidden.Reason, "c2", "c3", 1) != missing.Reason {
-		t.Errorf("a stranger's conversation and none: %+v, %+v", forbidden, missing)
+		t.Errorf("forbidden and missing conversation differ: %+v, %+v", forbidden, missing)
 	}
 	if r.decisionCount() != before {
-		t.Error("a verdict was asked for what the directory refuses")
+		t.Error("requested a decision although the directory denied access")
 	}
 	s.mustSubscribe("status.c1.engine", "1")
 	if s.mustSubscribe("status.c1.tool", "2"); r.decisionCount() != before+1 || !s.Grant().Covers("c1") {
-		t.Errorf("%d verdicts for two SUBs of one conversation", r.decisionCount()-before)
+		t.Errorf("%d decisions for two SUBs in one conversation", r.decisionCount()-before)
 	}
 }
 
@@ -106,14 +106,14 @@ func TestInboxesReturnsMatchingSubscriptions(t *testing.T) {
 		t.Errorf("the wildcard: %v", match)
 	}
 	if match := s.Inboxes("status.c1.engine"); match != nil {
-		t.Errorf("what the fan-out serves: %v", match)
+		t.Errorf("status subject matched %v", match)
 	}
 	if usage := s.UserUsage(time.Now())[0]; usage.Used != 1 {
-		t.Errorf("%d changes were counted, want that of the status alone", usage.Used)
+		t.Errorf("%d changes were counted, want only the status subscription", usage.Used)
 	}
 }
 
-// meters are the limits of a connection, by name.
+// limitUsage returns the usage of a session's limits by name.
 func limitUsage(s *testSession) map[string]int {
 	u := s.MeterUsage(time.Now())
 	return map[string]int{"subscriptions": u.Subscriptions.Used, "categories": u.Categories.Used, "changes": s.UserUsage(time.Now())[0].Used}
@@ -127,8 +127,8 @@ func (s *testSession) expectUsage(label string, subscriptions, categories, chang
 	}
 }
 
-// holds is for who changed one conversation twice: it depends on the time between whether
-// these are two changes.
+// expectSubUsage is like expectUsage, but ignores the change count, which depends on timing if
+// one conversation was changed twice.
 func (s *testSession) expectSubUsage(label string, subscriptions, categories int) {
 	s.fixture.t.Helper()
 	got := limitUsage(s)
@@ -137,12 +137,13 @@ func (s *testSession) expectSubUsage(label string, subscriptions, categories int
 	}
 }
 
-// useFirstChanges makes the free first change in each conversation, so that the next ones count.
+// spendFreeChanges makes the first, uncounted change in each conversation, so that later
+// changes count.
 func (s *testSession) spendFreeChanges(conversations ...string) {
 	for _, c := range conversations {
-		s.mustSubscribe("presence."+c, "first").Drop() // not an UNSUB, which could be a change
+		s.mustSubscribe("presence."+c, "first").Drop() // an UNSUB could count as a change
 	}
-	time.Sleep(limit.BatchPeriod) // until then, more would belong to the same change
+	time.Sleep(limit.BatchPeriod) // earlier operations would count as the same change
 }
 
 func TestAdmitIsAllOrNothing(t *testing.T) {
@@ -163,7 +164,7 @@ func TestAdmitIsAllOrNothing(t *testing.T) {
 	}
 	s.expectUsage("after a refusal", 0, 0, 0)
 	if r.decisionCount() != before {
-		t.Error("a verdict was asked for what a limit refuses")
+		t.Error("requested a decision although a limit refused")
 	}
 	if _, refused := admit("c1", "engine", "tool"); refused != "" {
 		t.Fatalf("two of three: %q", refused)
@@ -191,9 +192,9 @@ func TestSubscriptionChangesAreLimitedPerUser(t *testing.T) {
 	s.mustSubscribe("_INBOX.x", "3")
 	s.Unsubscribe(s.Sub("3"), 0)
 	s.expectUsage("an inbox", 1, 6, 2)
-	s.Unsubscribe(s.Sub("1"), 0) // always passes
+	s.Unsubscribe(s.Sub("1"), 0) // never refused
 	if s.Sub("1") != nil {
-		t.Error("the limit has kept a subscription")
+		t.Error("the limit prevented an unsubscribe")
 	}
 }
 
@@ -234,7 +235,7 @@ func TestGrantOverridesLimits(t *testing.T) {
 	if refused := s.subscribe("status.c1.tool", "2"); refused.Limit != limit.Categories {
 		t.Errorf("the second category: %+v", refused)
 	}
-	s.mustSubscribe("_INBOX.x.*", "3") // is no category
+	s.mustSubscribe("_INBOX.x.*", "3") // not a category
 	if refused := s.subscribe("_INBOX.y.*", "4"); refused.Limit != limit.Subscriptions {
 		t.Errorf("the third subscription: %+v", refused)
 	}
@@ -292,9 +293,9 @@ func TestAccessLossDeliversStoredStatusesAndKeepsOtherSubscriptions(t *testing.T
 	}
 	r.removeMember("alice", "c1")
 	testkit.Eventually(t, "the subscription has ended", func() bool { return s.Sub("1") == nil })
-	testkit.Eventually(t, "it is told", func() bool { return len(s.endedSubs()) == 1 })
+	testkit.Eventually(t, "the transport is notified", func() bool { return len(s.endedSubs()) == 1 })
 	if got := s.endedSubs()[0]; !strings.HasPrefix(got, "1 ") || !strings.Contains(got, "c1") {
-		t.Errorf("it is told %q", got)
+		t.Errorf("got notification %q", got)
 	}
 	r.store("c1", "engine", "not theirs")
 	r.store("c2", "engine", "y")
@@ -323,11 +324,11 @@ func TestResubscribeAfterReconnectIsNotCounted(t *testing.T) {
 	}
 	s.disconnect()
 	if text := scrape(m); !strings.Contains(text, "statuswire_connection_subscription_changes_sum 1\n") || !strings.Contains(text, "statuswire_connection_subscription_changes_count 2\n") {
-		t.Errorf("the figures count otherwise than the limit: %s", text)
+		t.Errorf("the metrics and the limit count differently: %s", text)
 	}
 }
 
-// An -ERR would end the subscription for good.
+// An -ERR would end the subscription permanently, so the session must be closed instead.
 func TestUpstreamFailureClosesSession(t *testing.T) {
 	r := newFixture(t)
 	r.addMember("alice", "c1")
@@ -351,16 +352,16 @@ func TestSubscriptionEndedByFanoutReleasesLimits(t *testing.T) {
 	sub.Ended(nil, "a hole")
 	s.expectUsage("it", 0, 0, 0)
 	if got := s.endedSubs(); s.Sub("1") != nil || !slices.Equal(got, []string{"1 a hole"}) {
-		t.Errorf("it is held: %v, the dialect was told %q", s.Sub("1") != nil, got)
+		t.Errorf("registered: %v, transport notified with %q", s.Sub("1") != nil, got)
 	}
 	if got := r.presenceLog(); !slices.Equal(got, []string{"join c1 alice 1", "leave c1 alice 1"}) {
 		t.Errorf("presence heard %q", got)
 	}
-	// Of an earlier one of the same name the present one knows nothing.
+	// Ending the old subscription again must not affect a new one with the same sid.
 	s.mustSubscribe("status.c1.*", "1")
 	sub.Ended(nil, "again")
 	if s.Sub("1") == nil {
-		t.Error("another one of its name has ended")
+		t.Error("the new subscription with the same sid was ended")
 	}
 	s.expectSubUsage("the other one", 1, 6)
 
@@ -371,7 +372,7 @@ func TestSubscriptionEndedByFanoutReleasesLimits(t *testing.T) {
 	}
 	early.Ended(nil, "before it was entered")
 	if s.Register(&early.Subscription) || s.Sub("2") != nil {
-		t.Error("one that has ended is entered")
+		t.Error("an ended subscription was registered")
 	}
 }
 
@@ -380,9 +381,9 @@ func TestCategoryAddedDuringJoinIsCounted(t *testing.T) {
 	r.addMember("alice", "c1")
 	s := r.login("alice")
 	r.set(func() {
-		r.editClaims = func(*jwt.UserClaims) { // called when the verdict is given, with mu held
+		r.editClaims = func(*jwt.UserClaims) { // called during the decision, with mu held
 			r.categories = append(slices.Clone(r.categories), "render")
-			r.access.Changed("c2") // that something has changed: a look at c1 would tell the browser
+			r.access.Changed("c2") // not c1, which would update the session directly
 		}
 	})
 	s.mustSubscribe("status.c1.*", "1")

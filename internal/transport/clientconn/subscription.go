@@ -16,80 +16,81 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Subscription is one subscription of a browser.
+// Subscription is one subscription of a session.
 type Subscription struct {
-	// What a delivery reads stands together, as in Outbox.
+	// The fields used on delivery are adjacent, for cache locality, as in Outbox.
 	session *Session
 	sid     string
 	tally   sendqueue.Tally
 
-	gap atomic.Pointer[string] // of statuses, not told to the browser yet
+	gap atomic.Pointer[string] // gap header not yet sent to the client
 
-	op               limit.SubOp // as the meter sees it
+	op               limit.SubOp // how it counts toward the limits
 	subject          string
 	queue            string
 	conversation     status.ConversationID                // "" for an inbox
 	upstream         *fanout.Subscription                 // nil for an inbox
-	feed             *latest.Feed                         // of a subscription to latest.<user>, which has no conversation and no upstream
-	borrowedUpstream *atomic.Pointer[fanout.Subscription] // see Borrow; nil for none
+	feed             *latest.Feed                         // only for latest.<user>, which has no conversation or upstream
+	borrowedUpstream *atomic.Pointer[fanout.Subscription] // see BorrowUpstream; may be nil
 
-	filter *fanout.Filter // nil for none; written with Browser.mu held
+	filter *fanout.Filter // may be nil; written with Session.mu held
 
-	// lostWith is the last grant that covered it, from when access was lost until it
-	// ends; else nil.
+	// lastGrant is the last grant that covered the subscription. It is set only between losing
+	// access and ending.
 	lastGrant atomic.Pointer[session.Grant]
 
-	// Of a resumable browser; guarded by Browser.mu.
-	position    streampos.Position // how far it has arrived
-	hasPosition bool               // that is known
-	ended       bool               // the fan-out has ended it
+	// Used by resumable sessions; guarded by Session.mu.
+	position    streampos.Position // last confirmed position
+	hasPosition bool
+	ended       bool // ended by the fan-out
 
-	changeCounted bool // see Prepaid
+	changeCounted bool // see SetChangeCounted
 }
 
-// Init makes the zero value a subscription of the browser that nothing knows yet.
+// Init initializes a zero Subscription. It does not register it with the session.
 func (sub *Subscription) Init(s *Session, subject, queue, sid string) {
 	sub.session, sub.sid, sub.subject, sub.queue = s, sid, subject, queue
 	sub.conversation, _ = status.ConversationOf(subject)
 }
 
-// Subject, Queue and SID are as the browser has asked for it.
+// Subject returns the subject that the client subscribed to.
 func (sub *Subscription) Subject() string { return sub.subject }
 
-// Queue is its queue group; "" for none.
+// Queue returns the queue group, or "" if there is none.
 func (sub *Subscription) Queue() string { return sub.queue }
 
-// SID is the browser's name for it.
+// SID returns the client's id for the subscription.
 func (sub *Subscription) SID() string { return sub.sid }
 
-// Conversation is what it is in; "" for an inbox.
+// Conversation returns the subscription's conversation, or "" for an inbox.
 func (sub *Subscription) Conversation() status.ConversationID { return sub.conversation }
 
-// ListenBy has the subscription share what another receiver has of the fan-out.
+// ShareUpstream makes the subscription use another receiver's fan-out subscription.
 func (sub *Subscription) ShareUpstream(up *fanout.Subscription) { sub.upstream = up }
 
-// Tally counts its messages, for Outbox.
+// Tally returns the message counter used by the outbox.
 func (sub *Subscription) Tally() *sendqueue.Tally { return &sub.tally }
 
-// Outbox is where its messages go.
+// Outbox returns the session's send queue.
 func (sub *Subscription) Outbox() *sendqueue.Outbox { return &sub.session.out }
 
-// Counts returns how many messages it got, and how many it may get in all, 0 for any.
+// Counts returns the number of messages delivered and the message limit, which is 0 if there is
+// none.
 func (sub *Subscription) Counts() (delivered, maxMessages int) {
 	return sub.session.out.Counts(&sub.tally)
 }
 
-// Drop ends it.
+// Drop ends the subscription.
 func (sub *Subscription) Drop() { sub.session.drop(sub) }
 
-// MayReceive is false for a message that the grant denies, although it allows the
-// subscription.
+// MayReceive reports whether the grant allows a message on subject. A grant can deny some
+// subjects of an allowed wildcard.
 func (sub *Subscription) MayReceive(subject string) bool {
 	g := sub.session.filter.Load()
 	return g == nil || cmp.Or(sub.lastGrant.Load(), g).CanReceive(subject, sub.queue)
 }
 
-// Filtered is true when MayReceive is false for some messages.
+// Filtered reports whether MayReceive can return false.
 func (sub *Subscription) Filtered() bool { return sub.session.filter.Load() != nil }
 
 // HasRoom implements fanout.Pacer.
@@ -103,8 +104,9 @@ func (sub *Subscription) Ready(ctx context.Context) error {
 // User implements fanout.Pacer.
 func (sub *Subscription) User() status.UserID { return sub.session.Grant().User }
 
-// Ended implements fanout.Receiver. The browser may subscribe again and go on. One that is
-// resumable does so by itself when it comes back, which an -ERR would keep it from.
+// Ended implements fanout.Receiver. The client may subscribe again and resume. A resumable
+// client is disconnected instead of getting an -ERR, so that it resubscribes automatically when
+// it reconnects.
 func (sub *Subscription) Ended(up *fanout.Subscription, reason string) {
 	s := sub.session
 	s.mu.Lock()

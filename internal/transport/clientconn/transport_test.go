@@ -22,31 +22,32 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// speaker is a browser that speaks lines, and is told by the test what to ask for:
+// testSession is a session with a line-based transport that the test drives directly. The
+// client receives:
 //
-//	MSG <sid> <data>    a message of a subscription
-//	PING                is answered by Receipted
-//	END <reason>        the last line
+//	MSG <sid> <data>  a message of a subscription
+//	PING              acknowledged by calling HandleAck
+//	END <reason>      the last line
 type testSession struct {
 	clientconn.Session
 	fixture      *fixture
-	clientConn   net.Conn      // the browser's end
-	started      chan struct{} // closed when its goroutine runs: then the test acts in its place
+	clientConn   net.Conn      // the client's end
+	started      chan struct{} // closed once Run has started
 	disconnected chan struct{}
-	holdOpen     chan struct{} // it ends no sooner than that is closed; nil: at once
+	holdOpen     chan struct{} // if not nil, Run waits for it to be closed
 
 	fakeSlot
 
-	mu    sync.Mutex // guards what follows
-	lines []string   // that have come at the browser's end
-	ended []string   // what SubEnded was told: sid and reason
+	mu    sync.Mutex // guards the fields below
+	lines []string   // lines received by the client
+	ended []string   // sid and reason of each SubscriptionEnded call
 }
 
-// place notes what the browser takes and gives back.
+// fakeSlot records a session's calls to its Slot.
 type fakeSlot struct {
-	mu            sync.Mutex // guards what follows
+	mu            sync.Mutex // guards the fields below
 	loginResult   limit.Result
-	mayFailResult limit.Result // what MayFail says; is set before the login
+	mayFailResult limit.Result // set before login
 	users         []status.UserID
 	releases      int
 }
@@ -74,10 +75,10 @@ func (p *fakeSlot) isReleased() bool {
 	return p.releases == 1
 }
 
-// connect has a browser live in the hub. With read false nobody reads at its end.
+// connect adds a session to the hub. If read is false, the client never reads.
 func (r *fixture) connect(read bool) *testSession { return r.connectHeld(read, nil) }
 
-// staying is connect for one that ends no sooner than stay is closed.
+// connectHeld is like connect, but the session does not end until holdOpen is closed.
 func (r *fixture) connectHeld(read bool, holdOpen chan struct{}) *testSession {
 	r.t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -95,18 +96,18 @@ func (r *fixture) connectHeld(read bool, holdOpen chan struct{}) *testSession {
 	<-s.started
 	r.t.Cleanup(func() { clientConn.Close() })
 	if read {
-		go s.read() // ends with the connection
+		go s.read() // exits when the connection closes
 	}
 	return s
 }
 
-// in connects a browser of the user and logs in.
+// login connects a client and logs it in as user.
 func (r *fixture) login(user string) *testSession {
 	r.t.Helper()
 	return r.loginNamed(user, "")
 }
 
-// named logs in with a name, which may make it resumable.
+// loginNamed logs in with a connection name, which may make the session resumable.
 func (r *fixture) loginNamed(user, name string) *testSession {
 	r.t.Helper()
 	s := r.connect(true)
@@ -124,7 +125,7 @@ func (s *testSession) read() {
 	s.clientConn.Close()
 }
 
-// heard is what has come at the browser's end, without pings.
+// received returns the lines that the client has received, without pings.
 func (s *testSession) received() (lines []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,14 +148,14 @@ func (s *testSession) pings() (n int) {
 	return n
 }
 
-// hears waits until that and nothing else has come.
+// expectLines waits until the client has received exactly these lines.
 func (s *testSession) expectLines(lines ...string) {
 	s.fixture.t.Helper()
 	want := strings.Join(lines, "\n")
 	testkit.Eventually(s.fixture.t, fmt.Sprintf("the browser hears %q", want), func() bool {
 		got := strings.Join(s.received(), "\n")
 		if !strings.HasPrefix(want, got) {
-			s.fixture.t.Fatalf("the browser has heard %q, want %q", got, want)
+			s.fixture.t.Fatalf("client received %q, want %q", got, want)
 		}
 		return got == want
 	})
@@ -166,14 +167,14 @@ func (s *testSession) endedSubs() []string {
 	return append([]string(nil), s.ended...)
 }
 
-// hangUp ends the connection from the browser's side, and returns when all is given back.
+// disconnect ends the connection from the client's side and waits until the slot is released.
 func (s *testSession) disconnect() {
 	s.fixture.t.Helper()
 	close(s.disconnected)
-	testkit.Eventually(s.fixture.t, "the browser has left", s.isReleased)
+	testkit.Eventually(s.fixture.t, "the slot is released", s.isReleased)
 }
 
-// subscribe has a subscription be made and returns why not.
+// subscribe subscribes and returns the refusal, if any.
 func (s *testSession) subscribe(subject, sid string) clienterr.Refusal {
 	sub := &subscription{}
 	sub.Init(&s.Session, subject, "", sid)
@@ -181,7 +182,7 @@ func (s *testSession) subscribe(subject, sid string) clienterr.Refusal {
 	return r
 }
 
-// hearing subscribes, which must succeed.
+// mustSubscribe subscribes and fails the test on a refusal.
 func (s *testSession) mustSubscribe(subject, sid string) *clientconn.Subscription {
 	s.fixture.t.Helper()
 	if r := s.subscribe(subject, sid); r.Is() {
@@ -190,7 +191,8 @@ func (s *testSession) mustSubscribe(subject, sid string) *clientconn.Subscriptio
 	return s.Sub(sid)
 }
 
-// Run implements clientconn.Dialect: the test asks in its place.
+// Run implements clientconn.Transport. It only waits, because the test calls the session
+// directly.
 func (s *testSession) Run() *clienterr.Closing {
 	close(s.started)
 	select {
@@ -222,7 +224,7 @@ func (s *testSession) SubscriptionEnded(sub *clientconn.Subscription, r clienter
 	s.ended = append(s.ended, sub.SID()+" "+r.Reason)
 }
 
-// subscription writes its messages as lines.
+// subscription is a receiver that writes each message as a line.
 type subscription struct{ clientconn.Subscription }
 
 // Deliver implements fanout.Receiver.
@@ -237,7 +239,7 @@ func (s *subscription) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	}
 }
 
-// answers takes the answers to a request.
+// replyRecorder receives the replies to a request.
 type replyRecorder chan string
 
 func (a replyRecorder) OnPart(_ nats.Header, body []byte) { a <- "part " + string(body) }

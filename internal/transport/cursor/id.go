@@ -11,30 +11,31 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ID is the id of an event: a sequence, and the epoch of the stream that it is of,
-// without which it would be taken for one of whatever data there is. The sequence alone is
-// an id too, as a number to begin behind.
+// ID is an event id: a stream sequence and the stream's epoch, which prevents the sequence from
+// being applied to different data. A bare sequence is also a valid id, meaning "start after
+// this".
 //
-// That everything up to the sequence has come would be too much to say while something was
-// lost on its way to the gateway and is not found yet, behind a newer status of another
-// category: whoever comes back, to whichever server, would not get it. So the id says of
-// each category how far it is:
+// A sequence alone would claim too much when a status was lost on its way to the
+// gateway and a newer one of another category was delivered before the gap was
+// detected: a reconnecting client would never get the lost status. So an id can
+// also carry a position for each category:
 //
 //	1053-d9fdx0sj3k3z-53.engine.53.tool.47
 //
-// is behind status 1053. Everything up to 53 less, 1000, has come; of the engine what is up
-// to 1000 + 53, of the tool up to 1000 + 47, and of others nothing since 1000.
+// This is the id of status 1053. Everything up to 1053 - 53 = 1000 has been
+// delivered, engine up to 1000 + 53, tool up to 1000 + 47, and no other category
+// beyond 1000.
 type ID struct {
 	seq   uint64
 	epoch string                     // "" for none
-	after uint64                     // up to it everything has come
-	seen  map[status.Category]uint64 // later ones, of single categories
+	after uint64                     // everything up to here was delivered
+	seen  map[status.Category]uint64 // per-category positions beyond after
 }
 
-// Of is the id of a live or replayed message.
+// Of returns the id of a live or replayed message.
 func Of(m *fanout.Message) ID { return idAt(m.Sequence, m.Epoch, m.Place()) }
 
-// idAt is the id with this sequence that resumes after the place.
+// idAt returns the id with the given sequence that resumes after p.
 func idAt(seq uint64, epoch string, p streampos.Position) ID {
 	id := ID{seq: seq, epoch: epoch, after: p.After, seen: make(map[status.Category]uint64, len(p.Seen))}
 	for subject, seq := range p.Seen {
@@ -45,10 +46,10 @@ func idAt(seq uint64, epoch string, p streampos.Position) ID {
 	return id
 }
 
-// plainID is that of an event before which nothing can be missing.
+// plainID returns the id of an event before which nothing is missing.
 func plainID(seq uint64, epoch string) ID { return ID{seq: seq, epoch: epoch, after: seq} }
 
-// Place is the position at which a client that has the event resumes.
+// Position returns the position at which a client that has received the event resumes.
 func (id ID) Position(c status.ConversationID) streampos.Position {
 	p := streampos.Position{Epoch: id.epoch, After: id.after, Seen: make(map[string]uint64, len(id.seen))}
 	for category, seq := range id.seen {
@@ -75,14 +76,13 @@ func (id ID) Append(b []byte) []byte {
 	return b
 }
 
-// maxEpochBytes is more than twice what an epoch has.
+// maxEpochBytes is more than twice the length of a real epoch.
 const maxEpochBytes = 32
 
-// maxIDCategories is more than a conversation has.
+// maxIDCategories is more than the number of categories a conversation can have.
 const maxIDCategories = 128
 
-// Parse reads what Append makes. Whether there is such an epoch is not its
-// question.
+// Parse parses the format written by Append. It does not check that the epoch exists.
 func Parse(text string) (id ID, ok bool) {
 	seq, rest, hasEpoch := strings.Cut(text, "-")
 	n, err := strconv.ParseUint(seq, 10, 64)
@@ -102,7 +102,7 @@ func Parse(text string) (id ID, ok bool) {
 	return id.withPositions(strings.Split(positions, "."))
 }
 
-// withPositions reads how far the categories are.
+// withPositions parses the per-category positions into a copy of id.
 func (id ID) withPositions(fields []string) (ID, bool) {
 	back, err := strconv.ParseUint(fields[0], 10, 64)
 	if err != nil || back > id.seq || len(fields)%2 == 0 || len(fields) > 2*maxIDCategories {

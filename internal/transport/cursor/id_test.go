@@ -14,7 +14,7 @@ func TestParseResolvesResumePosition(t *testing.T) {
 		"53-ep":            {Epoch: "ep", After: 53, Seen: map[string]uint64{}},
 		"53-ep-0":          {Epoch: "ep", After: 53, Seen: map[string]uint64{}},
 		"53-ep-3.engine.3": {Epoch: "ep", After: 50, Seen: map[string]uint64{"status.c1.engine": 53}},
-		// One that was late, behind what the tool has.
+		// An engine status that was delivered late, after newer tool statuses.
 		"53-ep-3.engine.3.tool.20": {Epoch: "ep", After: 50, Seen: map[string]uint64{"status.c1.engine": 53, "status.c1.tool": 70}},
 	} {
 		if got, ok := cursor.Parse(id); !ok || !reflect.DeepEqual(got.Position("c1"), want) {
@@ -23,7 +23,7 @@ func TestParseResolvesResumePosition(t *testing.T) {
 	}
 	for _, id := range []string{"", "x", "53-", "53-ep-", "53-ep-54", "53-ep-x", "53-ep-3.", "53-ep-3.engine", "53-ep-3.Engine.3", "53-ep-3.engine.-1", "53-ep-3.engine.18446744073709551615"} {
 		if _, ok := cursor.Parse(id); ok {
-			t.Errorf("%q is taken for an id", id)
+			t.Errorf("Parse(%q) succeeded", id)
 		}
 	}
 }

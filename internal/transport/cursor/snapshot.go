@@ -9,26 +9,25 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// snapshot is what the gateway reads of the answer to edge.<c>.join: the last
-// status of each category, in the order of the stream. Everything newer has a
-// sequence above UpTo.
+// snapshot is the part of the edge.<c>.join reply that holds the last status of each category,
+// in stream order. All newer statuses have a sequence above UpTo.
 type snapshot struct {
-	Epoch    string `json:"-"` // of all sequences
+	Epoch    string `json:"-"` // applies to all sequences
 	UpTo     uint64 `json:"up_to_seq"`
 	Statuses []struct {
 		Sequence uint64          `json:"seq"`
 		Subject  string          `json:"subject"`
 		Status   json.RawMessage `json:"status"`
 	} `json:"statuses"`
-	// LeftOut are those that the answer had no room for.
+	// LeftOut lists the statuses that did not fit in the reply.
 	LeftOut []struct {
 		Category status.Category `json:"category"`
 		Sequence uint64          `json:"seq"`
 	} `json:"left_out"`
 }
 
-// before is the place after which the stream has the statuses of the snapshot, those
-// that were left out too, and everything newer, and nothing else of these categories.
+// startPosition returns the position from which a replay yields the snapshot's statuses,
+// including those left out, and all newer ones, but no older statuses of these categories.
 func (s snapshot) startPosition(c status.ConversationID) streampos.Position {
 	p := streampos.Position{Epoch: s.Epoch, After: s.UpTo, Seen: map[string]uint64{}}
 	for _, st := range s.LeftOut {
@@ -43,7 +42,7 @@ func (s snapshot) startPosition(c status.ConversationID) streampos.Position {
 	return p
 }
 
-// readSnapshot asks the edge. The error is made by clienterr.End.
+// readSnapshot requests the snapshot from the edge. Errors are created by clienterr.End.
 func readSnapshot(b *clientconn.Session, c status.ConversationID) (snapshot, error) {
 	m, err := b.RequestJoin(c)
 	if err != nil {

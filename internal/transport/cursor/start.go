@@ -9,30 +9,30 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Request is where a client asks to start. The zero value starts now.
+// Request describes where a client wants to start. The zero value starts with new statuses.
 type Request struct {
 	After    ID   // the last event that the client has
 	Resumed  bool // After is set
-	Snapshot bool // unless Resumed, the last status of each category comes first
+	Snapshot bool // start with each category's last status; ignored if Resumed
 }
 
-// Start is how one subscription starts: Subscribe, then send OpeningID and Snapshot, then
-// what the subscription delivers.
+// Start is the resolved starting point of a subscription. Call Subscribe, send OpeningID and
+// Snapshot, and then send what the subscription delivers.
 type Start struct {
 	request        Request
 	snapshot       snapshot
-	beforeSnapshot *streampos.Position // precedes shot; nil without one
-	position       *streampos.Position // deliveries follow it; nil for now
+	beforeSnapshot *streampos.Position // nil without a snapshot
+	position       *streampos.Position // deliveries start after it; nil for new statuses only
 }
 
-// Stored is a status of a snapshot.
+// Stored is one status of a snapshot.
 type Stored struct {
 	ID      ID
 	Subject string
 	Data    []byte
 }
 
-// Begin resolves a request, and fetches the snapshot if it needs one. The error is made by
+// Begin resolves a request, and fetches the snapshot if one is needed. Errors are created by
 // clienterr.End.
 func Begin(b *clientconn.Session, c status.ConversationID, r Request) (Start, error) {
 	switch {
@@ -50,7 +50,7 @@ func Begin(b *clientconn.Session, c status.ConversationID, r Request) (Start, er
 	return Start{}, nil
 }
 
-// Subscribe subscribes upstream, and returns when the server has the interest.
+// Subscribe subscribes upstream, and returns once nats-server has registered the subscription.
 func (s Start) Subscribe(ctx context.Context, f *fanout.Fanout, subject string, to fanout.Receiver) (*fanout.Subscription, error) {
 	if s.position != nil {
 		return f.SubscribeAfter(ctx, subject, "", to, *s.position)
@@ -58,13 +58,13 @@ func (s Start) Subscribe(ctx context.Context, f *fanout.Fanout, subject string, 
 	return f.Subscribe(ctx, subject, "", "", to)
 }
 
-// OpeningID is the id that resumes before the first status. up is the result of Subscribe;
-// the id names only subjects that the client wants.
+// OpeningID returns the id that resumes before the first status. up is the result of Subscribe.
+// The id includes only subjects that the client wants.
 func (s Start) OpeningID(up *fanout.Subscription, wants func(subject string) bool) ID {
 	if s.request.Resumed {
 		return s.request.After
 	}
-	p, _ := up.Began() // known for the statuses of one conversation
+	p, _ := up.Began() // always known for a single conversation's statuses
 	if s.beforeSnapshot != nil {
 		p = *s.beforeSnapshot
 	}

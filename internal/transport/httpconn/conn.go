@@ -9,25 +9,26 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Conn is one connection. A nil one counts for nothing. Safe for concurrent use.
+// Conn is a Counter's record of one connection. A nil Conn counts toward no limit. It is safe
+// for concurrent use.
 type Conn struct {
 	counter *Counter
 
 	// Guarded by Counter.mu.
-	conn     net.Conn     // nil once it is taken over
-	network  netip.Prefix // invalid for one that is nobody's
-	counted  bool         // among Options.Addresses
-	spare    bool         // above the limit of its address
-	served   bool         // it has had a request
-	exempted bool         // its last request was exempt, so it does not count for its address
+	conn     net.Conn     // nil once hijacked
+	network  netip.Prefix // invalid if the address is exempt or unknown
+	counted  bool         // counted in Options.Addresses
+	spare    bool         // accepted above its address's limit
+	served   bool         // has served a request
+	exempted bool         // the last request was exempt from the address limit
 	hijacked bool
 	released bool
 
-	idle, idleInNetwork *list.Element // nil while it is busy
+	idle, idleInNetwork *list.Element // nil while busy
 }
 
-// Room says whether there is room for it among all. The Verdict is Refused for every
-// connection while there are too many.
+// CheckTotalLimit checks the total connection limit. While it is exceeded, every connection
+// gets a refusal.
 func (c *Conn) CheckTotalLimit() limit.Result {
 	if c == nil {
 		return limit.Result{}
@@ -37,8 +38,8 @@ func (c *Conn) CheckTotalLimit() limit.Result {
 	return c.counter.checkTotalLocked()
 }
 
-// CountsFor is true when it is counted for the address, or is now: one above the
-// limit when it came is, if there is room meanwhile or an idle one gives way.
+// IsCountedFor reports whether the connection counts toward the given address. A spare
+// connection is counted now if a slot has become free or an idle connection can be evicted.
 func (c *Conn) IsCountedFor(network netip.Prefix) bool {
 	if c == nil {
 		return false
@@ -56,8 +57,7 @@ func (c *Conn) IsCountedFor(network netip.Prefix) bool {
 	return counts
 }
 
-// Ended tells of the end of a connection that was taken over from the HTTP server.
-// Of any other it changes nothing.
+// Release reports that a hijacked connection has ended. It does nothing for other connections.
 func (c *Conn) Release() {
 	if c == nil {
 		return
@@ -80,7 +80,7 @@ func (c *Conn) isOverLimit() bool {
 
 func (c *Conn) isOverLimitLocked() bool { return c.spare || c.counter.checkTotalLocked().Refused() }
 
-// close closes one that has given way.
+// close closes an evicted connection.
 func (c *Conn) close() {
 	if c != nil {
 		closeImmediately(c.conn)
@@ -109,8 +109,8 @@ func (c *Conn) setBusyLocked() {
 	}
 }
 
-// countLocked counts it for its address, if there is room. The idle one that has
-// given way for it, if any, is the caller's to close.
+// countLocked counts the connection toward its address if a slot is available. The caller must
+// close the idle connection evicted for it, if any.
 func (c *Conn) countLocked() (idle *Conn, v limit.Result) {
 	v = c.counter.opts.Addresses.Take(c.network)
 	if n := c.counter.networks[c.network]; v.Refused() && n != nil {
@@ -123,8 +123,8 @@ func (c *Conn) countLocked() (idle *Conn, v limit.Result) {
 	return idle, v
 }
 
-// takeSpareLocked is false when its address has used up what it may have beyond its
-// limit.
+// takeSpareLocked takes one of the address's spare slots, and reports whether one was
+// available.
 func (c *Conn) takeSpareLocked() bool {
 	n := c.networkLocked()
 	if n.spare >= SparePerAddress {
@@ -143,8 +143,8 @@ func (c *Conn) releaseSpareLocked() {
 	}
 }
 
-// takenOverLocked: who took it over has counted it for the address if it was above
-// the limit there, and tells of its end.
+// setHijackedLocked marks the connection as hijacked. Its new owner must call Release, and has
+// already counted it toward the address if it was spare.
 func (c *Conn) setHijackedLocked() {
 	c.setBusyLocked()
 	c.releaseSpareLocked()
@@ -153,7 +153,7 @@ func (c *Conn) setHijackedLocked() {
 	c.conn = nil
 }
 
-// goneLocked gives everything back. Again it does nothing.
+// releaseLocked releases all of the connection's slots. It is idempotent.
 func (c *Conn) releaseLocked() {
 	if c.released {
 		return
@@ -167,7 +167,7 @@ func (c *Conn) releaseLocked() {
 	pause.Wake(c.counter.released)
 }
 
-// leaveAddressLocked gives back what it takes of its address.
+// releaseAddressLocked releases the connection's per-address slot.
 func (c *Conn) releaseAddressLocked() {
 	c.setBusyLocked()
 	c.releaseSpareLocked()

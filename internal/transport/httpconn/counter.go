@@ -14,34 +14,36 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Defaults of Options, and what an address may have beyond its limit.
+// Spare connections accepted above the total limit (by default) and above the per-address
+// limit.
 const (
 	DefaultSpare    = 64
 	SparePerAddress = 4
 )
 
-// Options of a Counter. The zero value of a field means its default.
+// Options configures a Counter. The zero value of a field selects its default.
 type Options struct {
-	// Addresses counts by address, together with what others count there.
-	// Default: no address is counted.
+	// Addresses counts connections per address, and may be shared with other components.
+	// Default: unlimited.
 	Addresses *limit.Counters[netip.Prefix]
 
-	// Together is the limit on all. Default: none.
+	// Total limits the number of all connections. Default: unlimited.
 	Total limit.Rule
 
-	// Spare is how many more than Together are taken, to be told so. Default 64.
+	// Spare is the number of connections accepted beyond Total in order to send them an error.
+	// Default 64.
 	Spare int
 
-	// Turns has connections and requests of an address come one after the other, when
-	// they are more than that lets pass. Default: nobody waits.
+	// RequestRates limits the rate of connections and requests per address; excess ones are
+	// delayed. Default: unlimited.
 	RequestRates *limit.Rates[netip.Prefix]
 
-	// Exempt is true for an address that counts only together with all: a proxy's.
-	// Default: none is.
+	// Exempt reports whether an address, such as a proxy's, counts only toward the total.
+	// Default: none does.
 	Exempt func(netip.Addr) bool
 
-	// OnHit hears of a limit at which a connection is closed, or would be in
-	// dry-run. It must not block. Default: nobody hears.
+	// OnHit is called when a limit closes a connection, or would do so in a dry run. It is
+	// optional and must not block.
 	OnHit func(limit.Result, netip.AddrPort)
 }
 
@@ -57,31 +59,31 @@ func (o Options) withDefaults() Options {
 	})
 }
 
-// Counter counts the connections of an http.Server: its State, Context and Handler
-// belong there. Safe for concurrent use.
+// Counter counts the connections of an http.Server, which must use its State, Context and
+// Handler methods. It is safe for concurrent use.
 type Counter struct {
 	opts        Options
-	lingerSlots chan struct{} // holds a value for each connection that lingers
-	released    chan struct{} // has a value when a connection has gone
-	waits       atomic.Uint64 // for their turn, so far
+	lingerSlots chan struct{} // semaphore for lingering connections
+	released    chan struct{} // signaled when a connection is released
+	waits       atomic.Uint64 // total number of throttled connections and requests
 
 	authenticated func(*http.Request) bool // see ExemptRequests; nil for none
 
-	mu           sync.Mutex // guards what follows and the fields of every Conn
+	mu           sync.Mutex // guards the fields below and those of every Conn
 	conns        map[net.Conn]*Conn
 	total        int
-	idle         *list.List // of *Conn, the one that is idle for longest in front
+	idle         *list.List // of *Conn, longest idle first
 	networks     map[netip.Prefix]*networkState
-	waitTimedOut bool // the last one above Options.Spare waited in vain
+	waitTimedOut bool // the last wait in awaitSpare timed out
 }
 
-// network is what an address has beside its count.
+// networkState holds the idle and spare connections of one address.
 type networkState struct {
-	idle  *list.List // as Counter.idle
+	idle  *list.List // ordered like Counter.idle
 	spare int        // connections above the limit
 }
 
-// New returns a Counter that has counted nothing.
+// New returns an empty Counter.
 func New(opts Options) *Counter {
 	return &Counter{
 		opts:        opts.withDefaults(),
@@ -95,22 +97,21 @@ func New(opts Options) *Counter {
 
 type contextKey struct{}
 
-// Context is http.Server.ConnContext.
+// Context is the hook for http.Server.ConnContext.
 func (c *Counter) Context(ctx context.Context, conn net.Conn) context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return context.WithValue(ctx, contextKey{}, c.entryLocked(conn))
 }
 
-// From is the connection of a request; nil where none is counted, which counts for
-// nothing.
+// FromContext returns the connection of a request, or nil if connections are not counted.
 func FromContext(ctx context.Context) *Conn {
 	conn, _ := ctx.Value(contextKey{}).(*Conn)
 	return conn
 }
 
-// newLocked is the connection's entry: Context and StateNew come in this order, and
-// the first one makes it.
+// entryLocked returns the connection's entry, creating it if needed. The server calls Context
+// first, then State with StateNew.
 func (c *Counter) entryLocked(conn net.Conn) *Conn {
 	entry := c.conns[conn]
 	if entry == nil {
@@ -121,7 +122,7 @@ func (c *Counter) entryLocked(conn net.Conn) *Conn {
 	return entry
 }
 
-// State is http.Server.ConnState.
+// State is the hook for http.Server.ConnState.
 func (c *Counter) State(conn net.Conn, s http.ConnState) {
 	setLingerState(conn, s)
 	if s == http.StateNew {
@@ -130,7 +131,7 @@ func (c *Counter) State(conn net.Conn, s http.ConnState) {
 	}
 	c.mu.Lock()
 	entry := c.conns[conn]
-	if entry == nil { // it has given way, and is closed
+	if entry == nil { // already evicted and closed
 		c.mu.Unlock()
 		return
 	}
@@ -148,12 +149,13 @@ func (c *Counter) State(conn net.Conn, s http.ConnState) {
 		entry.releaseLocked()
 	}
 	c.mu.Unlock()
-	if overLimit { // there is no room to wait for another request
+	if overLimit { // over the limit, so no keep-alive
 		closeImmediately(conn)
 	}
 }
 
-// arrive counts a new connection, and makes room for it or closes it.
+// admit counts a new connection. At the limit, it evicts an idle connection or closes the new
+// one.
 func (c *Counter) admit(conn net.Conn) {
 	var from netip.AddrPort
 	if !hasDeferredAddr(conn) {
@@ -185,17 +187,18 @@ func (c *Counter) admit(conn net.Conn) {
 	c.admitAddress(conn, from)
 }
 
-// overLocked is true while there are more than can be told that there is no room.
+// spareExhaustedLocked reports whether the connections exceed the total limit plus the spare
+// slots.
 func (c *Counter) spareExhaustedLocked() bool { return c.total > c.opts.Total.Value+c.opts.Spare }
 
-// spareTime is how long one above Options.Spare waits for another to go. Who was answered
-// and whose end the server has not come to yet is among those.
+// spareWaitTimeout is how long a connection beyond Options.Spare waits for a slot. Slots may be
+// held by connections that have been answered but not yet closed.
 const spareWaitTimeout = time.Second
 
-// awaitSpare is true once there are no more than can be answered. The listener waits
-// meanwhile, and who comes then waits in the kernel, where it takes no descriptor: there is
-// no room for anybody. After one that waited in vain none does, until there is room again,
-// so that silent connections hold up the listener once.
+// awaitSpare waits for a spare slot and reports whether one became free. It blocks the
+// listener, so further connections wait in the kernel's backlog, where they use no descriptor.
+// After a timeout it does not wait again until a slot is free, so that silent connections stall
+// the listener only once.
 func (c *Counter) awaitSpare() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -215,8 +218,8 @@ func (c *Counter) awaitSpare() bool {
 	return !c.spareExhaustedLocked()
 }
 
-// locate counts a connection for its address, and makes room for it there or closes
-// it.
+// admitAddress counts a connection toward its address. At the limit, it evicts an idle
+// connection of that address or closes the new one.
 func (c *Counter) admitAddress(conn net.Conn, from netip.AddrPort) (closed bool) {
 	if !from.IsValid() || c.opts.Exempt(from.Addr()) {
 		return false
@@ -242,7 +245,7 @@ func (c *Counter) admitAddress(conn net.Conn, from netip.AddrPort) (closed bool)
 	return reject
 }
 
-// roomLocked says whether there are more than there may be together.
+// checkTotalLocked checks the total connection limit.
 func (c *Counter) checkTotalLocked() limit.Result {
 	rule := c.opts.Total
 	if rule.Value < 0 || c.total <= rule.Value {
@@ -251,8 +254,8 @@ func (c *Counter) checkTotalLocked() limit.Result {
 	return limit.Result{Name: limit.Connections, Limit: rule.Value, Used: c.total - 1, Wanted: 1, Dry: rule.DryRun}
 }
 
-// Handler has requests wait for their turn, and the answers of next end a connection that
-// there is no room for.
+// Handler wraps next to throttle requests, and to close connections that are over a limit after
+// their response.
 func (c *Counter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := FromContext(r.Context())
@@ -271,7 +274,8 @@ func (c *Counter) Handler(next http.Handler) http.Handler {
 	})
 }
 
-// Usage says how many connections there are together; the limit is negative for none.
+// Usage returns the total number of connections and their limit, which is negative if there is
+// none.
 func (c *Counter) Usage() limit.Usage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -285,7 +289,7 @@ func longestIdle(idle *list.List) *Conn {
 	return nil
 }
 
-// addrPort is the address of a TCP connection's end; the zero value for another.
+// addrPort converts a TCP address. It returns the zero value for other addresses.
 func addrPort(a net.Addr) netip.AddrPort {
 	if tcp, ok := a.(*net.TCPAddr); ok {
 		return tcp.AddrPort()

@@ -2,14 +2,14 @@ package httpconn
 
 import "net"
 
-// Late is Lingering for a connection whose RemoteAddr waits until the far end has said it,
-// in a PROXY header, which would hold up the listener. It counts for its address from its
-// first Read on.
+// Late is like Lingering for a connection whose RemoteAddr blocks until a PROXY header arrives.
+// To avoid stalling the listener, the connection counts toward its address only from its first
+// Read.
 func (c *Counter) Late(conn net.Conn, wrap func(net.Conn) net.Conn) net.Conn {
 	return (&lingerConn{Conn: conn, counter: c, deferredAddr: true}).wrapWith(wrap)
 }
 
-// isLate is true for what Late has returned.
+// hasDeferredAddr reports whether conn was wrapped by Counter.Late.
 func hasDeferredAddr(conn net.Conn) bool {
 	for {
 		if l, ok := conn.(*lingerConn); ok {

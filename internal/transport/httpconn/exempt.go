@@ -2,15 +2,15 @@ package httpconn
 
 import "net/http"
 
-// ExemptRequests frees requests for which authenticated returns true from the per-address
-// limits. Their connections still count toward the total. authenticated runs before any limit
+// ExemptRequests exempts a request from the per-address limits if authenticated returns true
+// for it. Its connection still counts toward the total. authenticated runs before any limit
 // applies, so it must be cheap and must not block. Call ExemptRequests before Handler.
 func (c *Counter) ExemptRequests(authenticated func(*http.Request) bool) {
 	c.authenticated = authenticated
 }
 
-// exempt stops counting the connection for its address, and refunds the turn that it took
-// before its first request could be read.
+// exempt stops counting the connection toward its address, and refunds the rate token that it
+// used before its first request could be read.
 func (c *Conn) exempt() {
 	if c == nil {
 		return
@@ -25,8 +25,8 @@ func (c *Conn) exempt() {
 	}
 }
 
-// endExemption counts an exempt connection for its address again. It is false if the address
-// has no room for it.
+// endExemption counts an exempt connection toward its address again. It returns false if the
+// address is at its limit.
 func (c *Conn) endExemption() bool {
 	if c == nil {
 		return true

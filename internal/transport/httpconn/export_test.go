@@ -1,7 +1,6 @@
 package httpconn
 
-// Held is what a Counter has in its books: connections it knows, idle ones, and
-// addresses with something beside their count.
+// Tracked returns the number of known connections, idle connections and per-address records.
 func (c *Counter) Tracked() (conns, idle, networks int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

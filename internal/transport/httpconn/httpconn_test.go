@@ -24,8 +24,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a real HTTP server whose connections are counted. /ok answers, /last
-// does and closes, /wait answers once released, /take has its connection taken over.
+// fixture is a real HTTP server whose connections are counted. /ok responds, /last responds and
+// closes, /wait responds once released, and /take hijacks the connection.
 type fixture struct {
 	t         *testing.T
 	counter   *httpconn.Counter
@@ -33,8 +33,8 @@ type fixture struct {
 	addr      string
 	server    *http.Server
 	release   chan struct{}
-	waited    atomic.Int64 // requests of /wait that were handled
-	hijacked  chan func()  // ends one that was taken over
+	waited    atomic.Int64 // number of /wait requests handled
+	hijacked  chan func()  // functions that end a hijacked connection
 
 	mu   sync.Mutex // guards hits
 	hits []limit.Result
@@ -42,7 +42,7 @@ type fixture struct {
 
 type options struct {
 	perAddress, total, spare int
-	rate                     int // connections and requests a second; 0 for any number
+	rate                     int // connections and requests per second; 0 is unlimited
 	dry                      bool
 	exempt                   func(netip.Addr) bool
 	wrap                     func(net.Listener, *httpconn.Counter) net.Listener
@@ -138,7 +138,8 @@ func (c *client) send(path string) {
 	_, _ = fmt.Fprintf(c.conn, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
 }
 
-// answer is the body, "closed" when there is none, and whether the connection ends.
+// readResponse returns the response body, or "closed" if there is none, and whether the
+// connection is closing.
 func (c *client) readResponse() (body string, last bool) {
 	_ = c.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit))
 	resp, err := http.ReadResponse(c.in, nil)
@@ -175,14 +176,14 @@ func (c *client) expectResponse(want string) {
 	}
 }
 
-// isClosed is true when the far end has closed it, waiting for that for a moment.
+// isClosed reports whether the server closes the connection within wait.
 func (c *client) isClosed(wait time.Duration) bool {
 	_ = c.conn.SetReadDeadline(time.Now().Add(wait))
 	_, err := c.in.Peek(1)
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// idles waits until so many connections are idle.
+// waitIdle waits until n connections are idle.
 func (r *fixture) waitIdle(n int) {
 	r.t.Helper()
 	testkit.Eventually(r.t, fmt.Sprint(n, " are idle"), func() bool { _, idle, _ := r.counter.Tracked(); return idle == n })
@@ -190,7 +191,7 @@ func (r *fixture) waitIdle(n int) {
 
 func (r *fixture) waitAllReleased() {
 	r.t.Helper()
-	testkit.Eventually(r.t, "nothing is left", func() bool {
+	testkit.Eventually(r.t, "all slots are released", func() bool {
 		conns, idle, networks := r.counter.Tracked()
 		return conns+idle+networks+r.counter.Usage().Used+r.addresses.Len() == 0
 	})
@@ -215,7 +216,7 @@ func TestIdleConnectionsAreEvictedAtAddressLimit(t *testing.T) {
 		r.waitIdle(min(i+1, 20))
 		all = append(all, c)
 	}
-	for i, c := range all { // the newest are those that are left
+	for i, c := range all { // only the newest remain
 		if closed := i < 280; closed && !c.isClosed(testkit.WaitLimit) {
 			t.Fatalf("connection %d of 300 is open", i)
 		}
@@ -224,7 +225,7 @@ func TestIdleConnectionsAreEvictedAtAddressLimit(t *testing.T) {
 		}
 	}
 	if got := r.limitHits(); got != "" {
-		t.Errorf("making room is no refusal: %s", got)
+		t.Errorf("eviction was reported as a limit hit: %s", got)
 	}
 	for _, c := range all {
 		_ = c.conn.Close()
@@ -239,7 +240,7 @@ func TestAddressLimitCapsActiveConnections(t *testing.T) {
 		c := r.dial()
 		c.send("/wait")
 		all = append(all, c)
-		testkit.Eventually(r.t, "it is there", func() bool { return r.counter.Usage().Used == i+1 })
+		testkit.Eventually(r.t, "the connection is counted", func() bool { return r.counter.Usage().Used == i+1 })
 	}
 	if got, _ := r.dial().get("/ok"); got != "closed" {
 		t.Errorf("one more: %q", got)
@@ -248,9 +249,9 @@ func TestAddressLimitCapsActiveConnections(t *testing.T) {
 		t.Errorf("heard %q", got)
 	}
 	close(r.release)
-	for i, c := range all { // those above the limit are answered and closed
+	for i, c := range all { // spare connections are answered and closed
 		if body, last := c.readResponse(); body != "waited" || last != (i >= 2) {
-			t.Errorf("connection %d: %q, the last answer: %v", i, body, last)
+			t.Errorf("connection %d: %q, closing: %v", i, body, last)
 		}
 	}
 	r.waitIdle(2)
@@ -260,20 +261,20 @@ func TestSpareConnectionIsCountedOnceSlotIsFree(t *testing.T) {
 	r := newFixture(t, options{perAddress: 1})
 	first := r.dial()
 	first.send("/wait")
-	testkit.Eventually(r.t, "it is there", func() bool { return r.counter.Usage().Used == 1 })
+	testkit.Eventually(r.t, "the connection is counted", func() bool { return r.counter.Usage().Used == 1 })
 	second := r.dial()
-	testkit.Eventually(r.t, "the second too", func() bool { _, _, networks := r.counter.Tracked(); return networks == 1 })
+	testkit.Eventually(r.t, "the second connection is spare", func() bool { _, _, networks := r.counter.Tracked(); return networks == 1 })
 	if got, last := r.dial().get("/counts"); got != "false" || !last {
-		t.Errorf("a third one beside one at work counts: %s, the last answer: %v", got, last)
+		t.Errorf("third connection while the first is busy: counted: %s, closing: %v", got, last)
 	}
 	close(r.release)
 	first.expectResponse("waited")
 	r.waitIdle(1)
 	if got, _ := second.get("/counts"); got != "true" {
-		t.Errorf("the second one counts: %s", got)
+		t.Errorf("second connection counted: %s", got)
 	}
 	if !first.isClosed(testkit.WaitLimit) {
-		t.Error("the first one, which is idle, has not given way")
+		t.Error("the idle connection was not evicted")
 	}
 }
 
@@ -283,7 +284,7 @@ func TestSilentConnectionsCountFromAccept(t *testing.T) {
 		r.dial()
 	}
 	if !r.dial().isClosed(testkit.WaitLimit) {
-		t.Error("one more is open")
+		t.Error("a connection over the limit is open")
 	}
 }
 
@@ -296,13 +297,13 @@ func TestHijackedConnectionCountsUntilReleased(t *testing.T) {
 	}
 	c := r.dial()
 	if got, last := c.get("/room"); got != "connections" || !last {
-		t.Errorf("a third one: no room because of %q, closed: %v", got, last)
+		t.Errorf("third connection: limit %q, closed: %v", got, last)
 	}
-	testkit.Eventually(r.t, "it has gone", func() bool { return r.counter.Usage().Used == 2 })
+	testkit.Eventually(r.t, "the third connection is released", func() bool { return r.counter.Usage().Used == 2 })
 	ends[0]()
 	c = r.dial()
 	if got, last := c.get("/room"); got != "" || last {
-		t.Errorf("after the end of one: no room because of %q, closed: %v", got, last)
+		t.Errorf("after one was released: limit %q, closed: %v", got, last)
 	}
 	_ = c.conn.Close()
 	ends[1]()
@@ -318,19 +319,19 @@ func TestTotalConnectionLimit(t *testing.T) {
 		r.dial().send("/wait")
 	}
 	if !idle.isClosed(testkit.WaitLimit) {
-		t.Fatal("the idle one did not give way")
+		t.Fatal("the idle connection was not evicted")
 	}
-	testkit.Eventually(r.t, "three are at work", func() bool { return r.counter.Usage().Used == 3 })
-	for range 2 { // who comes above it is answered and closed
+	testkit.Eventually(r.t, "three connections are active", func() bool { return r.counter.Usage().Used == 3 })
+	for range 2 { // spare connections are answered and closed
 		if got, last := r.dial().get("/room"); got != "connections" || !last {
-			t.Errorf("no room because of %q, closed: %v", got, last)
+			t.Errorf("limit %q, closed: %v", got, last)
 		}
 	}
-	testkit.Eventually(r.t, "they are gone", func() bool { return r.counter.Usage().Used == 3 })
+	testkit.Eventually(r.t, "the spare connections are released", func() bool { return r.counter.Usage().Used == 3 })
 	for range 2 {
 		r.dial()
 	}
-	testkit.Eventually(r.t, "five are there", func() bool { return r.counter.Usage().Used == 5 })
+	testkit.Eventually(r.t, "five connections are counted", func() bool { return r.counter.Usage().Used == 5 })
 	if !r.dial().isClosed(testkit.WaitLimit) {
 		t.Error("a sixth is open")
 	}
@@ -347,7 +348,7 @@ func TestDryRunClosesNoConnections(t *testing.T) {
 		c.send("/wait")
 		defer func() {
 			if body, last := c.readResponse(); body != "waited" || last {
-				t.Errorf("%q, the last answer: %v", body, last)
+				t.Errorf("%q, closing: %v", body, last)
 			}
 		}()
 	}
@@ -369,8 +370,8 @@ func TestProxyCountsOnlyTowardTotal(t *testing.T) {
 	}
 }
 
-// headerConn stands for a connection whose first line is its address, as that of a
-// PROXY header is. RemoteAddr waits for it.
+// headerConn simulates a PROXY header: the connection's first line is its address, and
+// RemoteAddr blocks until that is read.
 type headerConn struct {
 	net.Conn
 	once sync.Once
@@ -402,7 +403,7 @@ func (l headerListener) Accept() (net.Conn, error) {
 
 func TestDeferredAddressIsCountedBeforeFirstRequest(t *testing.T) {
 	r := newFixture(t, options{perAddress: 2, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener { return headerListener{l, c} }})
-	r.dial() // says nothing, and holds up nobody
+	r.dial() // a silent connection must not block the others
 	dialFrom := func(from string) *client {
 		c := r.dial()
 		_, _ = io.WriteString(c.conn, from+"\n")
@@ -415,12 +416,12 @@ func TestDeferredAddressIsCountedBeforeFirstRequest(t *testing.T) {
 		return r.addresses.Usage(limit.Network(netip.MustParseAddr("192.0.2.1"))).Used == 2
 	})
 	dialFrom("192.0.2.2").mustGet("/ok", "ok")
-	// Which of the silent ones came last is the server's to know.
+	// The server may read the silent connections in any order.
 	testkit.Eventually(r.t, "one more is closed", func() bool { return dialFrom("192.0.2.1").isClosed(50 * time.Millisecond) })
 }
 
-// What had been read together with the PROXY header was handled although its connection was
-// closed, and without waiting for a turn.
+// A request buffered along with the PROXY header must not be handled once its connection is
+// rejected, which would also bypass throttling.
 func TestRejectedConnectionRequestIsNotHandled(t *testing.T) {
 	const accepted, closed = 1 + httpconn.SparePerAddress, 3
 	r := newFixture(t, options{perAddress: 1, wrap: func(l net.Listener, c *httpconn.Counter) net.Listener {
@@ -478,7 +479,7 @@ func TestAllSlotsAreReleasedAfterChurn(t *testing.T) {
 		})
 	}
 	all.Wait()
-	go func() { // the server may come to a request long after its client has gone
+	go func() { // the server may handle a request after its client has gone
 		for {
 			select {
 			case end := <-r.hijacked:
@@ -488,7 +489,7 @@ func TestAllSlotsAreReleasedAfterChurn(t *testing.T) {
 			}
 		}
 	}()
-	testkit.Eventually(r.t, "all are accepted, as one behind them is", func() bool {
+	testkit.Eventually(r.t, "a later connection is served, so all were accepted", func() bool {
 		resp, err := http.Get("http://" + r.addr + "/ok")
 		return err == nil && resp.Body.Close() == nil
 	})

@@ -9,31 +9,30 @@ import (
 	"time"
 )
 
-// Bounds of what is still read of a connection that the server ends behind its answer.
+// Limits on draining a connection that the server closes after a response.
 const (
 	lingerTime   = time.Second
 	lingerBytes  = 256 << 10
-	maxLingering = 16 // connections at a time; one more is closed at once
+	maxLingering = 16 // further connections are closed immediately
 )
 
-// lingering is a connection that is not closed while its last answer is on its way:
-// closing with input unread resets it, and a reset takes from the other side what it has
-// not read yet (RFC 9112, section 9.6). http.Server thinks of that for some answers, and
-// not for what it refuses by itself.
+// lingerConn is a connection that drains its input before closing. Closing with unread input
+// causes a reset, which can discard a response that the client has not read yet (RFC 9112,
+// section 9.6). http.Server handles this for some responses, but not for its own error
+// responses.
 type lingerConn struct {
 	net.Conn
 	counter      *Counter
-	outer        net.Conn    // what the HTTP server knows it by
-	deferredAddr bool        // it is not counted for its address before it is read
-	firstRead    sync.Once   // something was to be read
-	refused      bool        // it was closed when it was counted; set by begun
-	written      atomic.Bool // something was written
-	skipLinger   atomic.Bool // no answer is on its way: it is idle, or taken over
+	outer        net.Conn // the connection that the HTTP server sees
+	deferredAddr bool     // counted toward its address only on the first read
+	firstRead    sync.Once
+	refused      bool // closed at the address limit; set by firstRead
+	written      atomic.Bool
+	skipLinger   atomic.Bool // idle or hijacked, so no response is in flight
 }
 
-// Lingering wraps a connection so that the answer before its end arrives. The HTTP server
-// must get what is returned, which over has made of the wrapped one; nil leaves it as it
-// is.
+// Lingering wraps a connection so that closing it does not lose the last response. wrap, if not
+// nil, is applied on top. The HTTP server must use the returned connection.
 func (c *Counter) Lingering(conn net.Conn, wrap func(net.Conn) net.Conn) net.Conn {
 	return (&lingerConn{Conn: conn, counter: c}).wrapWith(wrap)
 }
@@ -48,13 +47,13 @@ func (l *lingerConn) wrapWith(wrap func(net.Conn) net.Conn) net.Conn {
 
 func (l *lingerConn) Read(b []byte) (int, error) {
 	l.firstRead.Do(l.onFirstRead)
-	if l.refused { // what was read along with its PROXY header may be a whole request
+	if l.refused { // a whole request may be buffered with the PROXY header
 		return 0, io.EOF
 	}
 	return l.Conn.Read(b)
 }
 
-// begin comes before the first byte is read.
+// onFirstRead counts a deferred address and throttles the connection.
 func (l *lingerConn) onFirstRead() {
 	if l.deferredAddr {
 		l.refused = l.counter.admitAddress(l.outer, addrPort(l.RemoteAddr()))
@@ -70,7 +69,7 @@ func (l *lingerConn) Write(b []byte) (int, error) {
 	return l.Conn.Write(b)
 }
 
-// CloseWrite is what http.Server looks for where it waits by itself.
+// CloseWrite is used by http.Server when it drains a connection itself.
 func (l *lingerConn) CloseWrite() error {
 	if tcp, ok := l.TCPConn(); ok {
 		return tcp.CloseWrite()
@@ -78,7 +77,8 @@ func (l *lingerConn) CloseWrite() error {
 	return nil
 }
 
-// Close waits, bounded, until the other side has closed its own.
+// Close closes the connection. If a response is in flight, it first waits briefly for the
+// client to close its side.
 func (l *lingerConn) Close() error {
 	if tcp, ok := l.TCPConn(); ok && l.written.Load() && !l.skipLinger.Load() {
 		l.counter.linger(l.outer, tcp)
@@ -86,10 +86,11 @@ func (l *lingerConn) Close() error {
 	return l.Conn.Close()
 }
 
-// NetConn is the connection below, as tls.Conn has it: closing that waits for nobody.
+// NetConn returns the underlying connection, like tls.Conn.NetConn. Closing that connection
+// does not linger.
 func (l *lingerConn) NetConn() net.Conn { return l.Conn }
 
-// TCPConn is the TCP connection below, as the wrapper that reads a PROXY header tells it.
+// TCPConn returns the underlying TCP connection, also through a PROXY protocol wrapper.
 func (l *lingerConn) TCPConn() (*net.TCPConn, bool) {
 	if inner, ok := l.Conn.(interface{ TCPConn() (*net.TCPConn, bool) }); ok {
 		return inner.TCPConn()
@@ -98,12 +99,12 @@ func (l *lingerConn) TCPConn() (*net.TCPConn, bool) {
 	return tcp, ok
 }
 
-// settle notes whether an answer may be on its way in the state.
+// setState records whether a response may be in flight in state s.
 func (l *lingerConn) setState(s http.ConnState) {
 	l.skipLinger.Store(s == http.StateIdle || s == http.StateHijacked)
 }
 
-// settle is that of what Lingering or Late has returned, and nothing for any other.
+// setLingerState calls setState on the lingerConn within conn, if there is one.
 func setLingerState(conn net.Conn, s http.ConnState) {
 	for {
 		if l, ok := conn.(interface{ setState(http.ConnState) }); ok {
@@ -118,9 +119,9 @@ func setLingerState(conn net.Conn, s http.ConnState) {
 	}
 }
 
-// linger ends this side and reads on until the other one has ended too. Meanwhile the
-// connection counts together with all, as it takes a descriptor, and no more for its
-// address, which may come again at once.
+// linger half-closes the connection and discards input until the client closes too. The
+// connection still uses a descriptor and counts toward the total, but not toward its address,
+// so that the client can reconnect immediately.
 func (c *Counter) linger(outer net.Conn, tcp *net.TCPConn) {
 	select {
 	case c.lingerSlots <- struct{}{}:

@@ -27,7 +27,7 @@ func withLinger(l net.Listener, c *httpconn.Counter) net.Listener { return linge
 
 func TestLingerEndsWhenClientNeverCloses(t *testing.T) {
 	r := newFixture(t, options{perAddress: 100, total: 100, wrap: withLinger})
-	for range 40 { // more than are waited for at a time
+	for range 40 { // more than can linger at once
 		r.dial().mustGet("/last", "last")
 	}
 	r.waitAllReleased()
@@ -35,7 +35,7 @@ func TestLingerEndsWhenClientNeverCloses(t *testing.T) {
 
 func TestLingeringConnectionReleasesAddressSlot(t *testing.T) {
 	r := newFixture(t, options{perAddress: 1, total: 100, wrap: withLinger})
-	testkit.Eventually(r.t, "it counts for its address no more while it is there", func() bool {
+	testkit.Eventually(r.t, "a lingering connection no longer counts toward its address", func() bool {
 		r.dial().mustGet("/last", "last")
 		for r.counter.Usage().Used > 0 {
 			if r.addresses.Len() == 0 && r.counter.Usage().Used > 0 {
@@ -55,7 +55,7 @@ func TestIdleConnectionsDoNotDelayShutdown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	start := time.Now()
-	if err := r.server.Shutdown(ctx); err != nil || time.Since(start) > 25*time.Second { // lingering on each takes 50 s
+	if err := r.server.Shutdown(ctx); err != nil || time.Since(start) > 25*time.Second { // lingering on each would take 50 s
 		t.Errorf("%v after %v", err, time.Since(start))
 	}
 }
@@ -65,10 +65,10 @@ func TestConnectionBeyondSpareWaitsForFreeSlot(t *testing.T) {
 	for range 2 {
 		r.dial().send("/wait")
 	}
-	testkit.Eventually(r.t, "they are there", func() bool { return r.counter.Usage().Used == 2 })
+	testkit.Eventually(r.t, "both connections are counted", func() bool { return r.counter.Usage().Used == 2 })
 	c := r.dial()
 	c.send("/ok")
-	testkit.Eventually(r.t, "one more has come", func() bool { return r.counter.Usage().Used == 3 })
+	testkit.Eventually(r.t, "the third connection is counted", func() bool { return r.counter.Usage().Used == 3 })
 	close(r.release)
 	c.expectResponse("ok")
 	if got := r.limitHits(); got != "" {
@@ -81,14 +81,14 @@ func TestSilentConnectionsStallListenerOnlyOnce(t *testing.T) {
 	for range 2 {
 		r.dial()
 	}
-	testkit.Eventually(r.t, "they are there", func() bool { return r.counter.Usage().Used == 2 })
+	testkit.Eventually(r.t, "both connections are counted", func() bool { return r.counter.Usage().Used == 2 })
 	start := time.Now()
 	for range 20 {
 		if !r.dial().isClosed(testkit.WaitLimit) {
-			t.Fatal("one more is open")
+			t.Fatal("a connection over the limit is open")
 		}
 	}
-	if took := time.Since(start); took > 15*time.Second { // waiting for each takes 20 s
+	if took := time.Since(start); took > 15*time.Second { // waiting for each would take 20 s
 		t.Errorf("twenty were closed after %v", took)
 	}
 }

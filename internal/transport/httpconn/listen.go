@@ -5,10 +5,9 @@ import (
 	"net"
 )
 
-// Listen opens the listener of an http.Server on the TCP address. TCP itself does not look
-// whether the other side of its connections is still there, which would be four system
-// calls for each that comes: the server ends those that are idle, and whoever takes one
-// over pings.
+// Listen opens a TCP listener for an http.Server. TCP keep-alive is disabled, because it costs
+// four system calls per connection and is not needed: the server closes idle connections, and
+// hijacked ones are pinged.
 func Listen(address string) (*net.TCPListener, error) {
 	config := net.ListenConfig{KeepAlive: -1}
 	l, err := config.Listen(context.Background(), "tcp", address)

@@ -6,19 +6,19 @@ import (
 	"sync"
 )
 
-// Newcomers are the HTTP connections whose first request has not come whole.
-// http.Server.Shutdown waits for each until it is five seconds old, with all
-// browsers waiting behind it for their own end; there is nothing to wait for.
+// PendingConns tracks HTTP connections whose first request is incomplete, so that they can be
+// closed on shutdown. Otherwise http.Server.Shutdown waits until each is five seconds old,
+// which delays disconnecting all other clients.
 type PendingConns struct {
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	conns  map[net.Conn]struct{}
 	closed bool
 }
 
-// NewNewcomers returns none.
+// NewPendingConns returns an empty set.
 func NewPendingConns() *PendingConns { return &PendingConns{conns: map[net.Conn]struct{}{}} }
 
-// State is http.Server.ConnState.
+// State is the hook for http.Server.ConnState.
 func (n *PendingConns) State(conn net.Conn, s http.ConnState) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -32,7 +32,7 @@ func (n *PendingConns) State(conn net.Conn, s http.ConnState) {
 	}
 }
 
-// Close closes them, those too that the listener has taken and not told of yet.
+// Close closes the pending connections, including those that are accepted but reported later.
 func (n *PendingConns) Close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -8,11 +8,11 @@ import (
 	"github.com/pires/go-proxyproto"
 )
 
-// BehindProxy has every connection from a trusted proxy begin with a PROXY header, version
-// 1 or 2, which says where it comes from (haproxy's proxy-protocol.txt); "MUST not try to
-// guess whether it is present", says its section 5. From anybody else such a header is no
-// HTTP, and answered with 400. It comes before TLS, so what it says is seen by who stands
-// between. A proxy may take so long for it as is given.
+// BehindProxy requires connections from trusted proxies to start with a PROXY header, version 1
+// or 2, that gives the client's address. Section 5 of HAProxy's proxy-protocol.txt forbids
+// guessing whether the header is present. From other peers, such a header is invalid HTTP and
+// gets a 400. The header precedes TLS, so it is not encrypted, and must arrive within
+// headerTimeout.
 func BehindProxy(l net.Listener, headerTimeout time.Duration, isTrusted func(netip.Addr) bool) net.Listener {
 	return &proxyproto.Listener{
 		Listener:          l,
@@ -26,15 +26,16 @@ func BehindProxy(l net.Listener, headerTimeout time.Duration, isTrusted func(net
 	}
 }
 
-// counted is a listener whose connections count.
+// countingListener wraps accepted connections for a Counter.
 type countingListener struct {
 	net.Listener
 	counter *Counter
 	wrap    func(net.Conn) net.Conn
 }
 
-// Listener has the last answer on each connection arrive, and connections count for the
-// address in their PROXY header, once that is read. over goes on top of each, if not nil.
+// Listener wraps l so that connections linger before closing, and count toward the address in
+// their PROXY header once it has been read. wrap, if not nil, is applied on top of each
+// connection.
 func (c *Counter) Listener(l net.Listener, wrap func(net.Conn) net.Conn) net.Listener {
 	return countingListener{l, c, wrap}
 }

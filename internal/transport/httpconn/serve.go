@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Serve has the server, which has no hooks of its own, take connections of the listener
-// and counts them. failed hears why it takes none any more, unless stop has ended it. stop
-// waits for the requests that are under way, cuts off those that take longer than its
-// context, and returns when the listener is closed.
+// Serve runs server on l and counts its connections. The server must not have connection hooks
+// of its own. onError is called if serving ends for a reason other than stop. stop waits for
+// active requests, aborts those still running when its context ends, and returns once the
+// listener is closed.
 func Serve(l net.Listener, server *http.Server, c *Counter, onError func(error)) (stop func(context.Context) error) {
 	pending := NewPendingConns()
 	server.Handler = c.Handler(server.Handler)
@@ -22,7 +22,7 @@ func Serve(l net.Listener, server *http.Server, c *Counter, onError func(error))
 	}
 	server.RegisterOnShutdown(pending.Close)
 	done := make(chan struct{})
-	go func() { // ends with stop
+	go func() { // exits on stop
 		defer close(done)
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			onError(err)
@@ -38,14 +38,14 @@ func Serve(l net.Listener, server *http.Server, c *Counter, onError func(error))
 	}
 }
 
-// Lent is a listener that outlives the server which takes from it. Who comes when that has
-// ended waits for the next one.
+// ReusableListener is a listener that outlives the server that accepts from it. Connections
+// that arrive between two servers wait for the next one.
 type ReusableListener struct{ *net.TCPListener }
 
-// Close ends Accept, until Back.
+// Close makes Accept fail until Reopen is called. The socket stays open.
 func (l ReusableListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }
 
-// Back is the listener for the next server.
+// Reopen returns the listener for the next server.
 func (l ReusableListener) Reopen() (*net.TCPListener, error) {
 	return l.TCPListener, l.SetDeadline(time.Time{})
 }

@@ -6,13 +6,13 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// A request costs the server some 50 µs, a TLS handshake several times that, and one address
-// can send more of them than there are processors for. None is refused: each connection, and
-// each request on it, waits for its turn, and nobody else does. So there are never more that
-// wait than the address may have connections: one that is refused has no turn.
+// A request costs the server about 50 µs and a TLS handshake several times that, so a single
+// address can saturate all CPUs. Excess connections and requests are delayed, not rejected, and
+// other addresses are unaffected. The number of waiters is bounded by the address's connection
+// limit, because rejected connections do not wait.
 
-// awaitTurn returns when it is the turn of one more of the connection's address, or done is
-// closed.
+// throttle blocks until the rate limit of the connection's address allows another request, or
+// done is closed.
 func (c *Conn) throttle(done <-chan struct{}) {
 	if c == nil {
 		return
@@ -29,5 +29,5 @@ func (c *Conn) throttle(done <-chan struct{}) {
 	}
 }
 
-// Waits is how many connections and requests have waited for their turn so far.
+// Waits returns the total number of connections and requests that have been throttled.
 func (c *Counter) Waits() uint64 { return c.waits.Load() }

@@ -9,23 +9,23 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
 
-// One address asked on and on, on connections that it kept, and had all processors.
+// One address must not be able to saturate the CPUs with requests on keep-alive connections.
 func TestExcessRequestsAreThrottled(t *testing.T) {
-	const rate = 20 // the connection's is one
+	const rate = 20 // the connection itself uses one
 	r := newFixture(t, options{rate: rate, wrap: withLinger})
-	start := time.Now() // turns come back from the first one on
+	start := time.Now() // tokens refill from the first use
 	c := r.dial()
 	for range rate - 1 {
 		c.mustGet("/ok", "ok")
 	}
 	if n := r.counter.Waits(); n != 0 {
-		t.Errorf("%d have waited", n)
+		t.Errorf("%d were throttled", n)
 	}
 	for range rate {
 		c.mustGet("/ok", "ok")
 	}
 	if took := time.Since(start); took < 900*time.Millisecond || r.counter.Waits() == 0 {
-		t.Errorf("%d requests took %v, and %d have waited", 2*rate-1, took, r.counter.Waits())
+		t.Errorf("%d requests took %v, and %d were throttled", 2*rate-1, took, r.counter.Waits())
 	}
 }
 
@@ -34,33 +34,33 @@ func TestNewConnectionsCountTowardRate(t *testing.T) {
 	r.dial().mustGet("/ok", "ok")
 	r.dial().mustGet("/ok", "ok")
 	if n := r.counter.Waits(); n != 2 {
-		t.Errorf("%d have waited, want a connection and its request", n)
+		t.Errorf("%d were throttled, want a connection and its request", n)
 	}
 }
 
-// All who come by a proxy come from its address.
+// All clients behind a proxy share its address.
 func TestProxyIsNotThrottled(t *testing.T) {
 	r := newFixture(t, options{rate: 1, wrap: withLinger, exempt: func(netip.Addr) bool { return true }})
 	for range 3 {
 		r.dial().mustGet("/ok", "ok")
 	}
 	if n := r.counter.Waits(); n != 0 {
-		t.Errorf("%d have waited", n)
+		t.Errorf("%d were throttled", n)
 	}
 }
 
-// They were closed, and waited all the same: thousands of them, with the memory of each.
+// Rejected connections must not wait, or thousands of them could pile up in memory.
 func TestRejectedConnectionsAreNotThrottled(t *testing.T) {
 	const rate = 50
 	r := newFixture(t, options{perAddress: 1, rate: rate, wrap: withLinger})
 	r.dial().send("/wait")
-	testkit.Eventually(r.t, "it is there", func() bool { return r.addresses.Len() == 1 })
+	testkit.Eventually(r.t, "the connection is counted", func() bool { return r.addresses.Len() == 1 })
 	for range 4 * rate {
 		r.dial()
 	}
-	testkit.Eventually(r.t, "those above the limit have gone", func() bool { return r.counter.Usage().Used <= 1+httpconn.SparePerAddress })
+	testkit.Eventually(r.t, "the connections over the limit are released", func() bool { return r.counter.Usage().Used <= 1+httpconn.SparePerAddress })
 	if n := r.counter.Waits(); n != 0 {
-		t.Errorf("%d have waited", n)
+		t.Errorf("%d were throttled", n)
 	}
 	close(r.release)
 }

@@ -6,11 +6,9 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/tlsconn"
 )
 
-// Unwrapped is a connection that was taken from the HTTP server as who writes to it
-// wants it: the TCP connection in a listener's wrapper, one that has read a PROXY
-// header, so that what is sent is written straight to a TCP connection; and one with
-// TLS taken over (tlsconn). Reading goes on through the wrapper, which may have read
-// on.
+// Unwrap prepares a hijacked connection for direct writes. It returns the TCP connection inside
+// a listener's wrapper, such as the PROXY protocol reader, or takes over a TLS connection
+// (tlsconn). Reads must continue through the wrapper, which may have buffered data.
 func Unwrap(conn net.Conn) net.Conn {
 	if t, ok := tlsconn.TakeOver(conn); ok {
 		return t
@@ -23,8 +21,8 @@ func Unwrap(conn net.Conn) net.Conn {
 	return conn
 }
 
-// hangUp closes a connection at once: TLS would have a last word, and wait until the
-// other side takes it.
+// closeImmediately closes the innermost connection. Closing a TLS connection would send an
+// alert and could block on the peer.
 func closeImmediately(conn net.Conn) {
 	for {
 		inner, ok := conn.(interface{ NetConn() net.Conn })

@@ -22,7 +22,7 @@ func benchMessage() *fanout.Message {
 	}
 }
 
-// BenchmarkEncode makes the frame that all sockets with one sid share.
+// BenchmarkEncode encodes the frame that all sockets with the same sid share.
 func BenchmarkEncode(b *testing.B) {
 	m := benchMessage()
 	b.ReportAllocs()
@@ -31,10 +31,10 @@ func BenchmarkEncode(b *testing.B) {
 	}
 }
 
-// BenchmarkDeliver writes each message to a thousand sockets with some different
-// sids. "tcp" are sockets on loopback that are read and thrown away in the same
-// process; "drop" are datagram sockets whose receiver's buffer is full, so that the
-// kernel has less to do and what is ours shows. The floors are write(2) alone.
+// BenchmarkDeliver writes each message to 1,000 sockets with a few different sids. "tcp" uses
+// loopback sockets that are drained in the same process. "drop" uses datagram sockets whose
+// receiver's buffer is full, which minimizes kernel work and exposes the gateway's own cost.
+// The "floor" variants are baselines that only call write(2).
 func BenchmarkDeliver(b *testing.B) {
 	const sockets, sids = 1000, 4
 	for _, kind := range []struct {
@@ -73,7 +73,7 @@ func reportDeliveries(b *testing.B, sockets int) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(sockets), "ns/delivery")
 }
 
-// openTCP makes pairs of sockets on loopback and reads the other ends.
+// openTCP opens loopback connections and drains their client ends.
 func openTCP(b *testing.B, n int) []net.Conn {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(b, err)
@@ -99,7 +99,7 @@ func openTCP(b *testing.B, n int) []net.Conn {
 	return conns
 }
 
-// openDrop makes sockets that send to one that never reads.
+// openDrop opens UDP sockets whose receiver never reads.
 func openDrop(b *testing.B, n int) []net.Conn {
 	sink, err := net.ListenPacket("udp", "127.0.0.1:0")
 	testkit.Must(b, err)

@@ -22,7 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
-// deflated is a client's compressed message.
+// deflated compresses a message as a client would.
 func deflated(content string) []byte {
 	var out bytes.Buffer
 	w, _ := flate.NewWriter(&out, flate.BestSpeed)
@@ -33,7 +33,7 @@ func deflated(content string) []byte {
 
 func masked(b0 byte, body []byte) []byte { return frame(b0, true, uint64(len(body)), body) }
 
-// readCompressed is readFrames for a socket that has negotiated compression.
+// readCompressed is like readFrames for a socket that has negotiated compression.
 func readCompressed(e *natsws.Endpoint, chunks ...[]byte) clienterr.Closing {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Connection", "Upgrade")
@@ -50,7 +50,7 @@ func TestCompressedInput(t *testing.T) {
 	e := newEndpoint(t, fakeAuthorizer{})
 	const maxSize = 2 * (4096 + 65536)
 	login := masked(0xC2, deflated("CONNECT {\"auth_token\":\"token\"}\r\n"))
-	hello := deflated("HELLO\r\n") // that it is refused shows that it was understood
+	hello := deflated("HELLO\r\n") // the protocol error proves that it was inflated
 	const violation = "NATS protocol violation"
 	const misplaced = "only the first frame of a data message may set RSV1"
 	for _, tt := range []struct {
@@ -62,7 +62,7 @@ func TestCompressedInput(t *testing.T) {
 		{"whole", [][]byte{login, masked(0xC1, hello)}, 1008, violation},
 		{"in fragments around a ping", [][]byte{login, masked(0x42, hello[:3]), masked(0x89, nil), masked(0x00, nil), masked(0x80, hello[3:])}, 1008, violation},
 		{"plain after compressed", [][]byte{login, masked(0x82, []byte("HELLO\r\n"))}, 1008, violation},
-		{"an operation across both kinds", [][]byte{login, masked(0x82, []byte("PI")), masked(0xC2, deflated("NG\r\n"))}, 1000, ""},
+		{"an operation spanning a plain and a compressed message", [][]byte{login, masked(0x82, []byte("PI")), masked(0xC2, deflated("NG\r\n"))}, 1000, ""},
 		{"empty", [][]byte{login, masked(0xC2, nil), masked(0xC2, []byte{0})}, 1000, ""},
 		{"RSV1 on a continuation", [][]byte{masked(0x42, hello[:3]), masked(0xC0, hello[3:])}, 1002, misplaced},
 		{"RSV1 on a ping", [][]byte{masked(0xC9, nil)}, 1002, misplaced},
@@ -73,7 +73,7 @@ func TestCompressedInput(t *testing.T) {
 		{"the largest", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", maxSize-7)))}, 1008, violation},
 		{"one byte more", [][]byte{login, masked(0xC2, deflated("HELLO\r\n"+strings.Repeat(" ", maxSize-6)))}, 1009, "too large"},
 		{"a bomb", [][]byte{login, masked(0xC2, deflated(strings.Repeat("\x00", 16<<20)))}, 1009, "too large"},
-		{"too long, before its payload comes", [][]byte{login, frame(0xC2, true, maxSize+1, nil)}, 1009, "too large"},
+		{"too long, rejected before the payload", [][]byte{login, frame(0xC2, true, maxSize+1, nil)}, 1009, "too large"},
 		{"too long in fragments", [][]byte{login, masked(0x42, make([]byte, maxSize)), frame(0x00, true, 1, nil)}, 1009, "too large"},
 		{"too long before the login", [][]byte{frame(0xC2, true, maxSize/4+1, nil)}, 1009, "too large"},
 	} {
@@ -85,8 +85,8 @@ func TestCompressedInput(t *testing.T) {
 	}
 }
 
-// FuzzCompressedFrames holds that no input ends in a panic, and that the cut of the stream
-// changes nothing.
+// FuzzCompressedFrames checks that no input causes a panic, and that splitting the input does
+// not change the result.
 func FuzzCompressedFrames(f *testing.F) {
 	e := newEndpoint(f, fakeAuthorizer{})
 	connect := deflated("CONNECT {}\r\n")
@@ -103,7 +103,7 @@ func FuzzCompressedFrames(f *testing.F) {
 
 func TestStatusIsCompressedOnceForAllSIDs(t *testing.T) {
 	m := &fanout.Message{Subject: "status.c1.engine", Header: []byte("Nats-Sequence: 7\r\n"), Data: bytes.Repeat([]byte("step "), 400)}
-	const sids = 40 // more than a message keeps forms for
+	const sids = 40 // more than the encodings that a message caches
 	var want [sids][]byte
 	for i := range sids {
 		plain, err := wstest.ReadFrame(bytes.NewReader(natsws.Shared(m, strconv.Itoa(i), false)))
@@ -118,6 +118,6 @@ func TestStatusIsCompressedOnceForAllSIDs(t *testing.T) {
 		if !f.Header.Rsv1() || len(f.Payload) > len(m.Data)/4 || !bytes.Equal(got, want[i]) {
 			t.Fatalf("sid %d: %d bytes that inflate to %q", i, len(f.Payload), got)
 		}
-		clear(m.Data) // compressing it again would now give another result
+		clear(m.Data) // a second compression would now differ
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// connectOptions is what is read of a browser's CONNECT.
+// connectOptions holds the CONNECT fields that the gateway uses.
 type connectOptions struct {
 	Verbose      bool   `json:"verbose"`
 	Pedantic     bool   `json:"pedantic"`
@@ -24,16 +24,16 @@ type connectOptions struct {
 	NoResponders bool   `json:"no_responders"`
 }
 
-// Bits of a message's variant: what the client can read.
+// Bits of a frame variant, which describe the encodings that a client supports.
 const (
-	variantHeaders uint8 = 1 << 0 // by its CONNECT
-	variantDeflate uint8 = 1 << 1 // by its handshake
-	// variantBody marks no client's frame, but the compressed body that those share.
+	variantHeaders uint8 = 1 << 0 // requested in CONNECT
+	variantDeflate uint8 = 1 << 1 // negotiated in the handshake
+	// variantBody identifies the compressed body that client frames share. It is not a frame
+	// itself.
 	variantBody uint8 = 1 << 6
 )
 
-// doConnect authenticates the browser. What it sent after CONNECT is handled
-// once there is a verdict.
+// doConnect authenticates the client. Operations that follow CONNECT wait for the decision.
 func (s *Socket) doConnect(raw []byte) error {
 	var opts connectOptions
 	if err := json.Unmarshal(raw, &opts); err != nil {

@@ -6,9 +6,9 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 )
 
-// receiver is a subscription, to which the fan-out delivers.
+// receiver is a subscription that the fan-out delivers to.
 type receiver struct {
-	variant uint8 // the socket's
+	variant uint8 // copied from the socket
 	clientconn.Subscription
 }
 
@@ -38,8 +38,8 @@ func (r *receiver) Offer(m *fanout.Message, _ *fanout.Subscription) bool {
 	return taken
 }
 
-// DeliverRun implements fanout.RunReceiver: one write for all, unless each has to
-// be looked at.
+// DeliverRun implements fanout.RunReceiver. It uses a single write unless the messages must be
+// checked individually.
 func (r *receiver) DeliverRun(run *fanout.Run, up *fanout.Subscription) {
 	if !r.Filtered() && !r.HasGap() && r.WriteBatch(run, r.SID(), r.variant, encodeMessage) {
 		return

@@ -29,13 +29,13 @@ func TestDeliverRunHonorsMessageLimitAndDenyList(t *testing.T) {
 		deny        string
 		want        [][]byte
 	}{
-		{"without a bound all of it", 0, "", frames},
-		{"with a maximum within the run what is due", 2, "", frames[:2]},
-		{"with a maximum above it all of it", 4, "", frames},
-		{"with a subject denied the others", 0, "status.c1.secret", [][]byte{frames[0], frames[2]}},
+		{"no limit", 0, "", frames},
+		{"limit within the batch", 2, "", frames[:2]},
+		{"limit above the batch size", 4, "", frames},
+		{"denied subject", 0, "status.c1.secret", [][]byte{frames[0], frames[2]}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			conn, client := net.Pipe() // not the kernel's: all goes through the queue
+			conn, client := net.Pipe() // not a kernel socket, so everything is queued
 			defer client.Close()
 			defer conn.Close()
 			auth := fakeAuthorizer{jwt.Permission{Allow: jwt.StringList{"status.c1.*"}}}
@@ -58,7 +58,7 @@ func TestDeliverRunHonorsMessageLimitAndDenyList(t *testing.T) {
 			if !bytes.Equal(got, want) {
 				t.Fatalf("got %q, want %q", got, want)
 			}
-			testkit.Eventually(t, "nothing else waits", func() bool { return r.Outbox().Backlog() == 0 })
+			testkit.Eventually(t, "the queue is empty", func() bool { return r.Outbox().Backlog() == 0 })
 		})
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// operate handles one operation; the next one waits until it returns. An error
-// ends the socket.
+// dispatch handles one operation; the next one waits until it returns. An error closes the
+// socket.
 func (s *Socket) dispatch(op *natsproto.Operation) error {
 	if s.IsClosing() {
 		return clienterr.End(clienterr.CloseDone())
@@ -19,14 +19,14 @@ func (s *Socket) dispatch(op *natsproto.Operation) error {
 		return s.doConnect(op.Connect)
 	}
 	if op.Kind == natsproto.Pong && s.HandleAck() {
-		return nil // we have asked for it
+		return nil // a requested PONG is not rate-limited
 	}
 	if v := s.CountOperation(); v.Refused() {
 		return clienterr.End(clienterr.CloseOverLimit(v))
 	}
 	switch op.Kind {
 	case natsproto.Ping:
-		// All before it took effect, the interest of SUBs at the server included.
+		// All earlier operations have taken effect, including SUBs at nats-server.
 		s.send([]byte(natsproto.PongLine))
 	case natsproto.Sub:
 		s.doSub(string(op.Subject), string(op.Queue), string(op.SID))
@@ -38,7 +38,7 @@ func (s *Socket) dispatch(op *natsproto.Operation) error {
 	return nil
 }
 
-// ok confirms an operation to a client that asked for it.
+// sendOK sends +OK if the client is in verbose mode.
 func (s *Socket) sendOK() {
 	if s.verbose {
 		s.send([]byte(natsproto.OKLine))

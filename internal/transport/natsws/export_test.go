@@ -5,10 +5,10 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// Encode makes the frame of a message for a browser that reads headers.
+// Encode returns the frame of a message for a client that supports headers.
 func Encode(m *fanout.Message, sid string) []byte { return encodeMessage(nil, m, sid, variantHeaders) }
 
-// Shared is the frame of a message that sockets with the sid share.
+// Shared returns the cached frame that sockets with the given sid share.
 func Shared(m *fanout.Message, sid string, compressed bool) []byte {
 	if compressed {
 		return m.Encoded(sid, variantHeaders|variantDeflate, encodeMessage)
@@ -16,12 +16,12 @@ func Shared(m *fanout.Message, sid string, compressed bool) []byte {
 	return m.Encoded(sid, variantHeaders, encodeMessage)
 }
 
-// Receiver is a subscription of a browser that reads headers.
+// Receiver returns a subscription for a client that supports headers.
 func (s *Socket) Receiver(subject, sid string) fanout.Receiver {
 	r := &receiver{variant: variantHeaders}
 	r.Init(&s.Session, subject, "", sid)
 	return r
 }
 
-// ReadAll reads until the socket ends, and says why.
+// ReadAll reads until the socket ends, and returns the reason.
 func (s *Socket) ReadAll() clienterr.Closing { return *s.closingFor(s.ws.ReadAll()) }

@@ -22,8 +22,9 @@ func appendMessageFrame(dst []byte, m natsproto.Msg) []byte {
 	return natsproto.AppendMsg(dst, m)
 }
 
-// appendSharedFrame appends out, which is m for one sid, compressed if the variant allows
-// that. Only the line names the sid, so the rest is compressed once for all sockets.
+// appendSharedFrame appends out, the encoding of m for one sid, compressed if the variant
+// allows it. Only the control line contains the sid, so the rest is compressed once for all
+// sockets.
 func appendSharedFrame(dst []byte, m *fanout.Message, out natsproto.Msg, variant uint8) []byte {
 	if variant&variantDeflate == 0 {
 		return appendMessageFrame(dst, out)
@@ -36,7 +37,7 @@ func appendSharedFrame(dst []byte, m *fanout.Message, out natsproto.Msg, variant
 	return websocket.AppendDeflatedFrame(dst, ws.OpBinary, natsproto.AppendMsgLine(line[:0], out), body)
 }
 
-// encodeBody compresses what follows the line of a message.
+// encodeBody compresses the part of a message that follows its control line.
 func encodeBody(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	var header []byte
 	if variant&variantHeaders != 0 {
@@ -45,7 +46,7 @@ func encodeBody(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	return websocket.AppendDeflated(dst, header, m.Data, []byte("\r\n"))
 }
 
-// ownFrame wraps a message that no other socket gets.
+// unsharedFrame returns the frame for a message that only this socket gets.
 func (s *Socket) unsharedFrame(m natsproto.Msg) []byte {
 	if !s.ws.IsCompressed() {
 		return appendMessageFrame(nil, m)

@@ -9,9 +9,9 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// appendDeliveredHeader appends the header block of a message from the fan-out, sorted by name,
-// or nothing if no header is left. It leaves out what the client already knows: the stream,
-// the subject and the time, which the status has itself. That is 90 of 155 bytes.
+// appendDeliveredHeader appends the header block of a fan-out message, sorted by name, or
+// nothing if no header remains. It omits the stream, subject and timestamp, which the client
+// can get from the message itself. That saves 90 of 155 bytes.
 func appendDeliveredHeader(dst []byte, h natsproto.Header) []byte {
 	type field struct{ name, value []byte }
 	var buf [12]field
@@ -34,8 +34,8 @@ func appendDeliveredHeader(dst []byte, h natsproto.Header) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// appendHeaderBlock appends the header block of a message (ADR-4), or nothing
-// when it has no headers. A status line, as of "no responders", is kept.
+// appendHeaderBlock appends the header block of a message (ADR-4), or nothing if it has no
+// headers. A status line, such as "no responders", is preserved.
 func appendHeaderBlock(dst []byte, h nats.Header) []byte {
 	start := len(dst)
 	dst = append(dst, "NATS/1.0"...)
@@ -50,7 +50,7 @@ func appendHeaderBlock(dst []byte, h nats.Header) []byte {
 	}
 	dst = append(dst, "\r\n"...)
 	empty := status == ""
-	var buf [16]string // as many names as a status has are sorted without an allocation
+	var buf [16]string // avoids an allocation for typical statuses
 	names := buf[:0]
 	for name := range h {
 		names = append(names, name)
@@ -74,7 +74,7 @@ func appendHeaderBlock(dst []byte, h nats.Header) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// Where nats.go puts the status line of a header block.
+// The header names under which nats.go stores the status line.
 const (
 	headerStatus      = "Status"
 	headerDescription = "Description"

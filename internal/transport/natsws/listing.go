@@ -9,9 +9,9 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
-// subscriptionsAnswer is what a request to gateway.subscriptions gets.
+// subscriptionsReply is the reply to gateway.subscriptions.
 type subscriptionsReply struct {
-	Subscriptions []subscriptionInfo       `json:"subscriptions"` // by subject
+	Subscriptions []subscriptionInfo       `json:"subscriptions"` // sorted by subject
 	Limits        map[limit.Name]limitInfo `json:"limits"`
 }
 
@@ -19,19 +19,18 @@ type subscriptionInfo struct {
 	Subject   string `json:"subject"`
 	Queue     string `json:"queue,omitempty"`
 	SID       string `json:"sid"`
-	Delivered int    `json:"delivered"` // messages
+	Delivered int    `json:"delivered"` // number of messages
 	Max       int    `json:"max,omitempty"`
 }
 
-// listedUsed is where a limit stands; -1 for limit and left when there is none.
+// limitInfo is the usage of one limit. Limit and Left are -1 if it is unlimited.
 type limitInfo struct {
 	Limit int `json:"limit"`
 	Used  int `json:"used"`
 	Left  int `json:"left"`
 }
 
-// listSubscriptions answers with what this connection has, and what is left of
-// each of its limits.
+// listSubscriptions replies with the connection's subscriptions and the usage of its limits.
 func (s *Socket) listSubscriptions(reply string) {
 	if reply == "" {
 		return

@@ -27,7 +27,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// judge grants everybody the same, who may see nothing else.
+// fakeAuthorizer gives every login the same subscribe permissions, and admits no one to further
+// conversations.
 type fakeAuthorizer struct{ sub jwt.Permission }
 
 func (j fakeAuthorizer) Decide(context.Context, session.Login, session.AccessRequest) (*session.Grant, error) {
@@ -45,7 +46,7 @@ func (fakeAuthorizer) Categories(context.Context, status.ConversationID) ([]stat
 	return status.DefaultCategories(), nil
 }
 
-// noSlot takes nothing of any limit.
+// noSlot is a Slot without limits.
 type noSlot struct{}
 
 func (noSlot) CheckFailures() limit.Result         { return limit.Result{} }
@@ -54,7 +55,7 @@ func (noSlot) LoggedIn(status.UserID) limit.Result { return limit.Result{} }
 func (noSlot) LogOut()                             {}
 func (noSlot) Release()                            {}
 
-// newEndpoint is one without anything behind it.
+// newEndpoint returns an endpoint without a NATS server or fan-out.
 func newEndpoint(tb testing.TB, j fakeAuthorizer) *natsws.Endpoint {
 	e, _ := newEndpointWith(tb, access.Deps{Authorizer: j, Directory: j})
 	return e
@@ -76,7 +77,7 @@ func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *client
 	hub := clientconn.NewHub(clientconn.Deps{Access: a, Relay: new(relay.Relay)}, clientconn.Options{
 		Limits: limits, MaxQueueBytes: 1 << 20, WriteTimeout: time.Hour, AckInterval: time.Second, Logger: logger,
 	})
-	limits.Frames.Value = limit.Unlimited // it is by the clock, and the same input is to have the same end
+	limits.Frames.Value = limit.Unlimited // a time-based limit would make results nondeterministic
 	e, err := natsws.New(hub, natsws.Options{
 		MaxControlLineBytes: 4096, MaxPayloadBytes: 64 << 10, Operations: limits.Operations, Frames: limits.Frames,
 		ConnectTimeout: time.Hour, PingInterval: pingInterval, PongTimeout: pongTimeout, Logger: logger,
@@ -88,7 +89,7 @@ func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *client
 	return e, hub
 }
 
-// readFrames reads the pieces as one socket's input and says how the socket ends.
+// readFrames feeds the chunks to a socket and returns how it closes.
 func readFrames(e *natsws.Endpoint, chunks ...[]byte) (err string, code uint16, reason string) {
 	conn := &scriptedConn{chunks: chunks}
 	s := e.NewSocket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
@@ -96,8 +97,7 @@ func readFrames(e *natsws.Endpoint, chunks ...[]byte) (err string, code uint16, 
 	return end.Err, uint16(end.Code), end.Reason
 }
 
-// receivers are subscriptions that write to the connections, each to its own, for
-// browsers that were granted what j grants.
+// receivers returns one subscription for each connection, logged in with the permissions of j.
 func receivers(tb testing.TB, j fakeAuthorizer, conns []net.Conn, sid func(i int) string) []fanout.Receiver {
 	e := newEndpoint(tb, j)
 	all := make([]fanout.Receiver, len(conns))
@@ -111,7 +111,7 @@ func receivers(tb testing.TB, j fakeAuthorizer, conns []net.Conn, sid func(i int
 	return all
 }
 
-// deafConn gives its pieces one after the other and takes whatever is written.
+// scriptedConn returns its chunks from Read in order, and discards writes.
 type scriptedConn struct {
 	net.Conn
 	chunks [][]byte

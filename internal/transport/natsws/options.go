@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// deliveryOptions are the request to gateway.options and its reply.
+// deliveryOptions is the body of both the gateway.options request and its reply.
 type deliveryOptions struct {
 	Subject        string `json:"subject,omitempty"`
 	MinPriority    string `json:"min_priority,omitempty"`

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// doPub handles PUB and HPUB. A browser publishes nothing but requests.
+// doPub handles PUB and HPUB. Clients may publish only requests.
 func (s *Socket) doPub(op *natsproto.Operation) error {
 	subject, reply := string(op.Subject), string(op.Reply)
 	if s.pedantic && !natsproto.IsLiteral(subject) {
@@ -42,8 +42,8 @@ func (s *Socket) doPub(op *natsproto.Operation) error {
 	return nil
 }
 
-// ask forwards a request to the edge. The browser's headers stay behind: the edge has no
-// use for them.
+// forwardRequest forwards a request to the edge. The client's headers are dropped, because the
+// edge does not use them.
 func (s *Socket) forwardRequest(subject, reply string, body []byte) {
 	if r := s.CheckRequestLimit(); r.Is() {
 		s.refusePub(subject, r)
@@ -58,15 +58,15 @@ func (s *Socket) forwardRequest(subject, reply string, body []byte) {
 	}
 }
 
-// inboxAnswer brings an answer to the browser's own inbox: of statuses those that the
-// browser might subscribe to. A login decision of somebody's own may grant single
-// categories, of which the edge knows nothing.
+// inboxReply delivers a reply to the client's inbox, omitting statuses that the client may not
+// subscribe to. An external callout may grant individual categories, which the edge does not
+// know about.
 type inboxReply struct {
 	socket   *Socket
 	subject  string // edge.<c>.<verb>
-	reply    string // the browser's reply subject
-	count    int    // parts that were let through
-	filtered bool   // others were not
+	reply    string // the client's reply subject
+	count    int    // statuses delivered
+	filtered bool   // some statuses were omitted
 }
 
 func (a *inboxReply) OnPart(header nats.Header, body []byte) {
@@ -94,15 +94,15 @@ func (a *inboxReply) OnLast(header nats.Header, body []byte) {
 	a.socket.deliverToInbox(a.reply, header, body)
 }
 
-// NoAnswer leaves it to the browser's own patience.
+// OnTimeout does nothing; the client applies its own timeout.
 func (*inboxReply) OnTimeout() {}
 
-// mostCopies is how many subscriptions of a socket get the same answer. Of 64 that all
-// matched, one request of 30 bytes had 16 MB sent.
+// maxReplyCopies limits how many of a socket's subscriptions get the same reply. With 64
+// matching subscriptions, a 30-byte request could cause 16 MB of output.
 const maxReplyCopies = 4
 
-// inbox delivers an answer to those of the socket's own inbox subscriptions
-// that match, and says how many bytes it took. It goes nowhere else.
+// deliverToInbox delivers a reply to this socket's matching inbox subscriptions only, and
+// returns the number of bytes.
 func (s *Socket) deliverToInbox(subject string, header nats.Header, body []byte) (bytes int) {
 	var block []byte
 	if s.variant&variantHeaders != 0 && len(header) > 0 {
@@ -111,7 +111,7 @@ func (s *Socket) deliverToInbox(subject string, header nats.Header, body []byte)
 	subs := s.Inboxes(subject)
 	for _, sub := range subs[:min(len(subs), maxReplyCopies)] {
 		m := natsproto.Msg{Subject: subject, SID: sub.SID(), Header: block, Payload: body}
-		bytes += natsproto.MsgBytes(m) // before compression, which costs time too
+		bytes += natsproto.MsgBytes(m) // uncompressed size, since compression costs time too
 		frame := s.unsharedFrame(m)
 		if s.Outbox().Deliver(sub.Tally(), frame, false) {
 			sub.Drop()
@@ -120,8 +120,9 @@ func (s *Socket) deliverToInbox(subject string, header nats.Header, body []byte)
 	return bytes
 }
 
-// answer is inbox for what the socket answers itself. The edge sees to it that its answers
-// to a user are no more than a share; here the socket handles nothing until these are.
+// sendReply delivers a reply that the socket generates itself. The edge rate-limits its own
+// replies per user; for these, the socket stops handling input while the user is over the byte
+// budget.
 func (s *Socket) sendReply(subject string, body []byte) {
 	wait := s.endpoint.replyBudget.Spend(time.Now(), s.Grant().User, s.deliverToInbox(subject, nil, body))
 	if wait > 0 {

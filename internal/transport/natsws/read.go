@@ -14,7 +14,7 @@ func (s *Socket) MessagePart(part []byte) error { return s.parser.Feed(part, s.d
 // MessageEnd implements websocket.Handler. An operation may span messages.
 func (*Socket) MessageEnd(bool) error { return nil }
 
-// ending is how a socket ends that could not be read on.
+// closingFor converts a read error to the reason for closing the socket.
 func (s *Socket) closingFor(err error) *clienterr.Closing {
 	var tooLarge *natsproto.PayloadError
 	var c clienterr.Closing

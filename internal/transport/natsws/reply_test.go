@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
-// countingConn counts what is written.
+// countingConn counts the bytes written.
 type countingConn struct {
 	scriptedConn
 	written atomic.Int64
@@ -24,8 +24,8 @@ func (c *countingConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// One socket whose 64 subscriptions all matched had 70 MB a second sent for 3 KB of
-// requests, and nothing counted that.
+// Without a byte budget, a socket with 64 matching subscriptions could turn 3 KB of requests
+// into 70 MB of output per second.
 func TestLocalRepliesAreRateLimitedByBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var in strings.Builder
@@ -47,10 +47,10 @@ func TestLocalRepliesAreRateLimitedByBytes(t *testing.T) {
 		const listing = subs * 1000
 		bytes, took := conn.written.Load(), time.Since(start)
 		if bytes < requests*listing || bytes > requests*5*(listing+2000) {
-			t.Errorf("%d bytes for %d answers of %d: each goes to four subscriptions", bytes, requests, listing)
+			t.Errorf("%d bytes for %d replies of %d bytes, want each sent to four subscriptions", bytes, requests, listing)
 		}
 		if maxSize := 2<<20 + int64(took.Seconds()*(256<<10)); bytes > maxSize {
-			t.Errorf("%d bytes within %v, %d are the user's share", bytes, took, maxSize)
+			t.Errorf("%d bytes within %v, want at most %d", bytes, took, maxSize)
 		}
 	})
 }

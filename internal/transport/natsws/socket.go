@@ -20,26 +20,26 @@ import (
 
 // Options are the settings of an Endpoint. All are required.
 type Options struct {
-	MaxControlLineBytes int // of an operation's line, CONNECT with its token included
-	MaxPayloadBytes     int // that a browser may publish at once; a grant may lower it
-	// Operations and Frames are how many of each a browser may send a second; of the
-	// frames those that bring no operation.
+	MaxControlLineBytes int // limit on a protocol line, including CONNECT with its token
+	MaxPayloadBytes     int // limit on a published payload; a grant may lower it
+	// Operations limits a client's operations per second. Frames limits its frames per second
+	// that carry no operation.
 	Operations, Frames limit.Rule
-	ConnectTimeout     time.Duration // from the upgrade to a whole CONNECT
-	PingInterval       time.Duration // how often an idle browser gets a ping
-	PongTimeout        time.Duration // how long it may take to answer
+	ConnectTimeout     time.Duration // from the upgrade to a complete CONNECT
+	PingInterval       time.Duration // how often an idle client is pinged
+	PongTimeout        time.Duration // how long it may take to respond
 	Logger             *slog.Logger
 }
 
-// maxPublishBytes is the largest payload of any request: a fresh token may be
-// larger than all else.
+// maxPublishBytes returns the largest payload of any request. A token refresh may exceed
+// MaxPayloadBytes.
 func (o Options) maxPublishBytes() int { return max(o.MaxPayloadBytes, o.MaxControlLineBytes) }
 
 // websocket returns the settings for reading frames.
 func (o Options) websocket() websocket.Options {
 	operation := o.MaxControlLineBytes + o.maxPublishBytes()
-	// What one second's operations may have at most. Frames are read in pieces, so this
-	// bounds no memory; a client that announces more is told before it sends that.
+	// A frame may hold at most one second's worth of operations. Frames are read incrementally,
+	// so this is not a memory limit; it rejects an oversized frame before its payload is sent.
 	frame := int64(operation) * int64(o.Operations.Value)
 	if o.Operations.Value < 0 { // no limit
 		frame = math.MaxInt64
@@ -54,20 +54,19 @@ func (o Options) websocket() websocket.Options {
 	}
 }
 
-// Endpoint makes sockets of connections that were upgraded.
+// Endpoint creates sockets from upgraded connections.
 type Endpoint struct {
 	hub         *clientconn.Hub
 	opts        Options
 	ws          websocket.Options
-	info        []byte                          // the INFO that every browser gets, framed
-	replyBudget *limit.Allowance[status.UserID] // of bytes, in what sockets answer themselves
+	info        []byte                          // the framed INFO sent to every client
+	replyBudget *limit.Allowance[status.UserID] // per-user byte budget for sendReply
 }
 
-// protocolVersion is the version of the NATS protocol that clients find in
-// INFO; they look there for what a server can do.
+// protocolVersion is the server version reported in INFO. Clients use it for feature detection.
 const protocolVersion = "2.15.2"
 
-// serverInfo is the INFO of the gateway: nothing of the server inside leaks.
+// serverInfo is the gateway's INFO. It reveals nothing about the embedded server.
 type serverInfo struct {
 	ServerID     string `json:"server_id"`
 	ServerName   string `json:"server_name"`
@@ -78,7 +77,7 @@ type serverInfo struct {
 	AuthRequired bool   `json:"auth_required"`
 }
 
-// New makes an endpoint whose sockets are browsers of the hub.
+// New creates an endpoint whose sockets are sessions of hub.
 func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 	info, err := json.Marshal(serverInfo{
 		ServerID:     "statuswire",
@@ -98,7 +97,7 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 	}, nil
 }
 
-// Socket is a browser that speaks the NATS client protocol over WebSocket.
+// Socket is a client session that uses the NATS client protocol over WebSocket.
 type Socket struct {
 	clientconn.Session
 	endpoint *Endpoint
@@ -109,13 +108,13 @@ type Socket struct {
 	variant                         uint8
 	verbose, pedantic, noResponders bool
 
-	// Used by the socket's goroutine alone.
+	// Used only by the socket's goroutine.
 	connected bool // set by CONNECT
 	ws        websocket.Conn
 }
 
-// Socket makes a socket of a connection, of which in has read the request. cookie is the
-// token of the request's cookie, "" for none. Accept comes next.
+// NewSocket creates a socket for conn. in is the reader that read the upgrade request. cookie
+// is the token from the request's cookie, or "". Call Accept next.
 func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs websocket.Handshake, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
 	s := &Socket{
 		endpoint: e,
@@ -133,24 +132,26 @@ func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs websocket.Han
 	return s
 }
 
-// Accept answers the handshake and sends INFO in the same write: a browser is woken once.
+// Accept sends the handshake response and INFO in a single write, so that the client wakes up
+// only once.
 func (s *Socket) Accept(hs websocket.Handshake) {
 	const responseBytes = 256 // enough for every response
 	info := s.endpoint.info
 	s.Outbox().Put(append(hs.AppendResponse(make([]byte, 0, responseBytes+len(info))), info...))
 }
 
-// Run implements clientconn.Dialect.
+// Run implements clientconn.Transport.
 func (s *Socket) Run() *clienterr.Closing {
 	err := s.ws.ReadAll()
 	s.EndResumption()
 	return s.closingFor(err)
 }
 
-// Rest implements clientconn.Dialect.
+// DrainInput implements clientconn.Transport.
 func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) }
 
-// Last implements clientconn.Dialect: a last -ERR, if there is one, and the close frame.
+// EncodeClose implements clientconn.Transport. It returns the final -ERR, if any, and the close
+// frame.
 func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
 	var b []byte
 	if closing.Err != "" {
@@ -159,18 +160,19 @@ func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
 	return websocket.AppendClose(b, closing.Code, closing.TaggedReason())
 }
 
-// LastWait implements clientconn.Dialect: the browser answers with a close frame.
+// CloseTimeout implements clientconn.Transport. It allows time for the client's close frame.
 func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
 
-// Transport implements clientconn.Dialect.
+// TransportName implements clientconn.Transport.
 func (*Socket) TransportName() string { return "websocket" }
 
-// Told implements clientconn.Dialect.
+// CloseReason implements clientconn.Transport.
 func (*Socket) CloseReason(closing clienterr.Closing) (reason string, code int) {
 	return cmp.Or(closing.Err, closing.Reason), int(closing.Code)
 }
 
-// SubEnded implements clientconn.Dialect: the rest goes on.
+// SubscriptionEnded implements clientconn.Transport. It sends an -ERR and leaves the socket
+// open.
 func (s *Socket) SubscriptionEnded(sub *clientconn.Subscription, r clienterr.Refusal) {
 	s.sendErr(clienterr.SubText(sub.Subject(), sub.Queue(), r.Tagged()))
 }
@@ -180,13 +182,13 @@ func (s *Socket) send(lines []byte) { s.Outbox().Put(linesFrame(lines)) }
 
 func (s *Socket) sendErr(text string) { s.send(natsproto.AppendErr(nil, text)) }
 
-// refuseSub tells the browser that the SUB is refused, and notes it.
+// refuseSub sends an -ERR for a refused SUB and records the refusal.
 func (s *Socket) refuseSub(subject, queue string, r clienterr.Refusal) {
 	s.sendErr(clienterr.SubText(subject, queue, r.Tagged()))
 	s.RecordRefusal(subject, r)
 }
 
-// refusePub tells the browser that the PUB is refused, and notes it.
+// refusePub sends an -ERR for a refused PUB and records the refusal.
 func (s *Socket) refusePub(subject string, r clienterr.Refusal) {
 	s.sendErr(clienterr.PubText(subject, r.Tagged()))
 	s.RecordRefusal(subject, r)

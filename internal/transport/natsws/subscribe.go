@@ -2,10 +2,10 @@ package natsws
 
 import "github.com/statuswire/statuswire/internal/auth/session"
 
-// doSub handles SUB. A refusal names the subscription and leaves the rest alone.
+// doSub handles SUB. A refusal names the subscription and does not affect the others.
 func (s *Socket) doSub(subject, queue, sid string) {
 	if s.Sub(sid) != nil {
-		s.sendOK() // as nats-server: the first one stays
+		s.sendOK() // a duplicate sid is ignored, as in nats-server
 		return
 	}
 	if session.IsLatest(subject) {
@@ -24,7 +24,7 @@ func (s *Socket) doSub(subject, queue, sid string) {
 	}
 }
 
-// doUnsub handles UNSUB, which always passes.
+// doUnsub handles UNSUB, which is never refused.
 func (s *Socket) doUnsub(sid string, maxMessages int) {
 	if sub := s.Sub(sid); sub != nil {
 		s.Unsubscribe(sub, maxMessages)

@@ -29,11 +29,11 @@ import (
 
 const grantLifetime = 10 * time.Minute
 
-// expiring decides on tokens that are durations: "1m" expires a minute after the start.
+// expiringAuthorizer accepts tokens that are durations: "1m" expires one minute after start.
 type expiringAuthorizer struct {
 	fakeAuthorizer
 	start  time.Time
-	lookup func(context.Context) error // the directory's result for any conversation
+	lookup func(context.Context) error // result of every directory lookup
 }
 
 func (expiringAuthorizer) Admits(context.Context, status.ConversationID, status.UserID) (bool, error) {
@@ -60,7 +60,7 @@ type pipeClient struct {
 	t        *testing.T
 	conn     net.Conn
 	start    time.Time
-	dead     atomic.Bool // it replies to no ping
+	dead     atomic.Bool // ignore pings
 	received logtest.Log
 	closed   chan []byte // the payload of the close frame
 }
@@ -76,7 +76,7 @@ func dialPipe(t *testing.T, lookup func(context.Context) error) *pipeClient {
 	}
 	t.Cleanup(func() {
 		client.Close()
-		time.Sleep(time.Minute) // the socket lingers
+		time.Sleep(time.Minute) // wait for the socket to finish lingering
 	})
 	go c.read()
 	return c
@@ -95,7 +95,7 @@ func (c *pipeClient) read() {
 		case f.Header.OpCode != ws.OpPing:
 			_, _ = c.received.Write(f.Payload)
 		case !c.dead.Load():
-			_ = c.write(ws.NewPongFrame(f.Payload)) // the next read fails too
+			_ = c.write(ws.NewPongFrame(f.Payload)) // on error, the next read fails too
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (c *pipeClient) expectClose(after time.Duration, code ws.StatusCode, reason
 func TestGrantIsRenewedUntilTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := dialPipe(t, nil)
-		c.send(`CONNECT {"auth_token":"5h30m"}`) // many grants and several pings
+		c.send(`CONNECT {"auth_token":"5h30m"}`) // spans many grant renewals and several pings
 		c.expectClose(5*time.Hour+30*time.Minute, 1000, "expired")
 	})
 }
@@ -151,7 +151,7 @@ func TestTokenRefreshExtendsSession(t *testing.T) {
 	})
 }
 
-// No client repeats a SUB that was denied, but all of them subscribe again after a close.
+// Clients do not resend a denied SUB, but they do resubscribe after a close.
 func TestUndecidedSubClosesSocketAfterLoginTimeout(t *testing.T) {
 	for name, lookup := range map[string]func(context.Context) error{
 		"down":   func(context.Context) error { return directory.ErrUnavailable },

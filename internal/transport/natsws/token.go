@@ -11,14 +11,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// tokenAnswer is the reply to a request to gateway.token that succeeded.
+// tokenReply is the successful reply to gateway.token.
 type tokenReply struct {
-	Expires   *time.Time `json:"expires,omitempty"`    // when the new grant ends, RFC 3339
-	ExpiresIn *int       `json:"expires_in,omitempty"` // in how many seconds: the browser's clock may be wrong
+	Expires   *time.Time `json:"expires,omitempty"`    // expiry of the new grant, RFC 3339
+	ExpiresIn *int       `json:"expires_in,omitempty"` // seconds until then, in case the client's clock is wrong
 }
 
-// renewToken takes a fresh token of the same user: the socket goes on with the
-// new token's grant. A token that is refused changes nothing.
+// handleTokenRefresh switches the socket to a new token of the same user. A rejected token
+// changes nothing.
 func (s *Socket) handleTokenRefresh(reply, token string) {
 	g, err := s.RefreshToken(token)
 	if err != nil {

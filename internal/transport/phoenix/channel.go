@@ -22,17 +22,17 @@ type channel struct {
 	conversation status.ConversationID
 	topic        string
 	joinRef      ref
-	upstream     atomic.Pointer[fanout.Subscription] // of feed
+	upstream     atomic.Pointer[fanout.Subscription] // the feed's upstream subscription
 
-	// Used by requests alone.
+	// Used only by request handlers.
 	params        joinParams
-	changeCounted bool // the join's subscription change also covers the first categories, however late they come
+	changeCounted bool // the join's change also covers the first categories added
 
-	mu          sync.Mutex // guards what follows; held while replying, so that nothing follows the end
-	joined      bool       // the join has its reply
+	mu          sync.Mutex // guards the fields below; held while replying, so no reply follows the end
+	joined      bool       // the join reply has been sent
 	ended       bool
-	presenceSub *clientconn.Subscription // to presence; nil if the grant lacks it
-	roster      *roster                  // nil if present is
+	presenceSub *clientconn.Subscription // nil if the grant does not allow presence
+	roster      *roster                  // nil if presenceSub is nil
 	categories  []category               // in order of subscription; replaced, never modified
 	feed        *statusFeed              // nil without categories
 }
@@ -50,7 +50,7 @@ func (ch *channel) subscription(subject string) *clientconn.Subscription {
 	return sub
 }
 
-// handle runs a request of this join.
+// handle runs a request on this channel.
 func (ch *channel) handle(f frame) {
 	s := ch.socket
 	var failed *failure
@@ -77,7 +77,8 @@ func (ch *channel) subscribed() []status.Category {
 	return names(ch.categories)
 }
 
-// names is never nil, so that it encodes as a list.
+// names returns the category names. The result is never nil, so that it encodes as a JSON
+// array.
 func names(categories []category) []status.Category {
 	all := make([]status.Category, len(categories))
 	for i, c := range categories {
@@ -86,8 +87,8 @@ func names(categories []category) []status.Category {
 	return all
 }
 
-// readChange returns the categories that a request names, and those of them that are not
-// subscribed. Only these must exist: a subscribed one may have been retired since.
+// readChange returns the categories that a request names, and those among them that are not
+// subscribed. Only the latter must exist, because a subscribed category may have been retired.
 func (ch *channel) readChange(f frame) (named, unsubscribed []status.Category, failed *failure) {
 	if named, failed = parseChange(f.payload); failed != nil {
 		return nil, nil, failed
@@ -151,14 +152,15 @@ func (ch *channel) end(event string) {
 	}
 }
 
-// replace ends the channel for another join of its topic. It is true if it was open.
+// replace ends the channel because its topic is being joined again. It reports whether the
+// channel was open.
 func (ch *channel) replace() bool {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	return ch.endLocked((*clientconn.Subscription).Drop)
 }
 
-// lose closes the channel, if sub is one of its subscriptions.
+// endIfOwns closes the channel if sub is one of its subscriptions.
 func (ch *channel) endIfOwns(sub *clientconn.Subscription) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -167,14 +169,14 @@ func (ch *channel) endIfOwns(sub *clientconn.Subscription) {
 	}
 }
 
-// detach ends the channel with its socket, whose session ends the subscriptions.
+// detach ends the channel when its socket closes. The session ends the subscriptions itself.
 func (ch *channel) detach() {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	ch.endLocked(func(*clientconn.Subscription) {})
 }
 
-// endLocked stops all deliveries, and is true if the channel was joined and open.
+// endLocked stops all deliveries, and reports whether the channel was joined and open.
 func (ch *channel) endLocked(endSub func(*clientconn.Subscription)) (wasOpen bool) {
 	if ch.ended {
 		return false
@@ -214,7 +216,8 @@ func (ch *channel) stopFeedLocked() {
 	}
 }
 
-// sendEnd names this join, so that a later one of the topic ignores it.
+// sendEnd sends the event with this channel's join_ref, so that a later join of the topic
+// ignores it.
 func (ch *channel) sendEnd(event string) {
 	ch.socket.send(frame{ch.joinRef, ch.joinRef, ch.topic, event, emptyObject})
 }

@@ -2,14 +2,15 @@
 // status:<conversation>. It translates frames; package clientconn does the login, grants,
 // limits, presence and audit. docs/reference/phoenix.md describes the wire contract.
 //
-//	socket.go    login, upgrade and close
-//	read.go      the socket's goroutine: parses frames (frame.go), answers heartbeats
-//	lanes.go     runs other requests, in order within a topic
-//	join.go      phx_join, and the memory of refused joins (refusals.go)
-//	channel.go   a joined topic: one session subscription for presence, one per category
-//	feed.go      a channel's one upstream subscription; encode.go makes the shared frames
-//	presence.go  one roster per conversation, shared by all sockets
+//	socket.go       login, upgrade and close
+//	read.go         the socket's goroutine: parses frames (frame.go), answers heartbeats
+//	topic_queue.go  runs other requests, in order within a topic
+//	join.go         phx_join, and the cache of refused joins (refusals.go)
+//	channel.go      a joined topic: one session subscription for presence, one per category
+//	feed.go         a channel's one upstream subscription; encode.go makes the shared frames
+//	presence.go     one roster per conversation, shared by all sockets
 //
-// Locks: channel.mu, then Socket.mu, feed.mu, roster.mu or rosters.mu. The fan-out delivers
-// with feed.mu or roster.mu, so neither is held while subscribing or unsubscribing.
+// Lock order: channel.mu, then Socket.mu, statusFeed.mu, roster.mu or rosterSet.mu.
+// The fan-out takes statusFeed.mu or roster.mu to deliver, so neither may be held
+// while subscribing or unsubscribing.
 package phoenix

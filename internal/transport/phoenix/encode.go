@@ -45,18 +45,18 @@ func (f format) append(dst []byte, m frame) []byte {
 
 const topicPrefix = "status:"
 
-// broadcast is a message without refs, which is the same for every socket.
+// broadcast returns a message without refs, which is the same for every socket.
 func broadcast(c status.ConversationID, event string, payload []byte) frame {
 	return frame{noRef, noRef, topicPrefix + string(c), event, payload}
 }
 
-// encodeStatus is the fanout.Encoder of status_update, and of a gap before it.
+// encodeStatus is the fanout.Encoder for a status_update, preceded by a gap event if needed.
 func encodeStatus(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	f := format(variant)
 	return f.appendStatus(f.appendGap(dst, m), cursor.Stored{ID: cursor.Of(m), Subject: m.Subject, Data: m.Data})
 }
 
-// appendGap appends the event gap if retention has removed statuses before m.
+// appendGap appends a gap event if retention has removed statuses before m.
 func (f format) appendGap(dst []byte, m *fanout.Message) []byte {
 	first := m.Header.Get(status.HeaderTruncated)
 	if first == "" {
@@ -66,20 +66,20 @@ func (f format) appendGap(dst []byte, m *fanout.Message) []byte {
 	return f.append(dst, gapEvent(c, first))
 }
 
-// gapEvent names the first sequence that is still stored.
+// gapEvent returns a gap event with the first sequence that is still stored.
 func gapEvent(c status.ConversationID, first string) frame {
 	return broadcast(c, "gap", []byte(`{"first_seq":`+first+`}`))
 }
 
-// appendStatus appends status_update. It skips a payload that is not a JSON object, which
-// the broadcaster never stores: the client would throw, or fail the connection.
+// appendStatus appends a status_update. It skips a payload that is not a JSON object, which
+// would make the client throw or disconnect. The broadcaster never stores such payloads.
 func (f format) appendStatus(dst []byte, st cursor.Stored) []byte {
 	c, category, err := status.ParseSubject(st.Subject)
 	if err != nil {
 		return dst
 	}
 	fields, err := strictjson.Read(st.Data)
-	if errors.Is(err, strictjson.ErrTwice) { // a publisher may repeat its own fields; the last counts, as in JSON.parse
+	if errors.Is(err, strictjson.ErrTwice) { // for duplicate fields the last one wins, as in JSON.parse
 		err = json.Unmarshal(st.Data, &fields)
 	}
 	if err != nil {

@@ -12,24 +12,24 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// feed delivers a channel's statuses. It subscribes to the whole conversation and filters by
-// category, so that statuses are in stream order and one event id resumes all categories.
+// statusFeed delivers a channel's statuses. It subscribes to the whole conversation and filters
+// by category, so that statuses are in stream order and one event id resumes all categories.
 type statusFeed struct {
-	// What a delivery reads comes first.
-	mu         sync.Mutex // guards categories, holding and held
+	// The fields used on delivery come first, for cache locality.
+	mu         sync.Mutex // guards categories, buffering and buffered
 	categories []category // empty once stopped
-	buffering  bool       // the reply is not written yet
+	buffering  bool       // the join reply has not been written yet
 	format     format
 	out        *sendqueue.Outbox
 	buffered   []delivery
 
 	channel *channel
 	filter  fanout.Filter
-	start   cursor.Start // until release
+	start   cursor.Start // cleared by flush
 	up      *fanout.Subscription
 }
 
-// delivery is encoded frames; to is nil for a gap alone.
+// delivery holds encoded frames. to is nil if they contain only a gap event.
 type delivery struct {
 	to     *clientconn.Subscription
 	frames []byte
@@ -48,7 +48,7 @@ func (f *statusFeed) stop() {
 	f.up.Unsubscribe()
 }
 
-// subLocked is the subscription that gets statuses on the subject, or nil.
+// subLocked returns the subscription that receives statuses on the subject, or nil.
 func (f *statusFeed) subLocked(subject string) *clientconn.Subscription {
 	for _, c := range f.categories {
 		if c.sub.Subject() == subject && c.sub.MayReceive(subject) {
@@ -60,14 +60,14 @@ func (f *statusFeed) subLocked(subject string) *clientconn.Subscription {
 
 func (f *statusFeed) wantsLocked(subject string) bool { return f.subLocked(subject) != nil }
 
-// openingID is the event id that resumes before the feed's first status.
+// openingID returns the event id that resumes before the feed's first status.
 func (f *statusFeed) openingID() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return string(f.start.OpeningID(f.up, f.wantsLocked).Append(nil))
 }
 
-// release writes the snapshot and what arrived before the reply.
+// flush writes the snapshot and the statuses that were buffered before the reply.
 func (f *statusFeed) flush() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -107,11 +107,11 @@ func (f *statusFeed) deliverLocked(m *fanout.Message) {
 		f.skipLocked(m)
 		return
 	}
-	low := m.Low && len(clientconn.GapBefore(m)) == 0 // a gap is never shed
+	low := m.Low && len(clientconn.GapBefore(m)) == 0 // never drop a gap notice
 	f.writeLocked(delivery{sub, m.Encoded("", uint8(f.format), encodeStatus), low})
 }
 
-// DeliverRun implements fanout.RunReceiver: one write, if the channel wants every status.
+// DeliverRun uses a single write if the channel wants every status of the batch.
 func (f *statusFeed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -187,6 +187,6 @@ func (f *statusFeed) Ended(*fanout.Subscription, string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.categories) > 0 {
-		go f.channel.end(eventError) // it unsubscribes, and the fan-out may hold its locks
+		go f.channel.end(eventError) // end unsubscribes, and the fan-out may hold its locks here
 	}
 }

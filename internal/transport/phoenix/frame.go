@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
-// serializer is a format of frames.
+// serializer is a version of the Phoenix frame format.
 type serializer uint8
 
 const (
@@ -107,7 +107,7 @@ func parseBinary(data []byte) (frame, error) {
 	return newFrame(fields[0], fields[1], fields[2], fields[3], nil)
 }
 
-// append encodes a server's message.
+// append encodes a server message.
 func (z serializer) append(dst []byte, f frame) []byte {
 	if z == v1 {
 		return fmt.Appendf(dst, `{"topic":%s,"event":%s,"payload":%s,"ref":%s}`, marshal(f.topic), marshal(f.event), f.payload, f.ref)
@@ -115,7 +115,7 @@ func (z serializer) append(dst []byte, f frame) []byte {
 	return fmt.Appendf(dst, `[%s,%s,%s,%s,%s]`, f.joinRef, f.ref, marshal(f.topic), marshal(f.event), f.payload)
 }
 
-// marshal encodes a value of this package, which cannot fail.
+// marshal encodes one of this package's own values as JSON, and panics on failure.
 func marshal(v any) []byte {
 	b, err := strictjson.Encode(v)
 	if err != nil {

@@ -13,7 +13,7 @@ var frameCases = []struct {
 	z      serializer
 	binary bool
 	data   string
-	want   *frame // nil: refused
+	want   *frame // nil if invalid
 }{
 	{v2, false, `["1","2","status:c1","phx_join",{"a":1}]`, &frame{`"1"`, `"2"`, "status:c1", "phx_join", []byte(`{"a":1}`)}},
 	{v2, false, ` [ null , 7 , "a\"b" , "" , null ] `, &frame{noRef, "7", `a"b`, "", []byte("null")}},

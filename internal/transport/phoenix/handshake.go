@@ -33,7 +33,7 @@ func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.
 	ws, rejection := websocket.Check(r, e.opts.Compression)
 	if rejection != nil {
 		if !websocket.IsUpgrade(r) && rejection.Code == http.StatusUpgradeRequired {
-			rejection.Code = http.StatusBadRequest // as Phoenix answers
+			rejection.Code = http.StatusBadRequest // as Phoenix does
 		}
 		return Handshake{}, rejection
 	}
@@ -65,7 +65,7 @@ func offeredToken(offered []string) (string, *clienterr.Upgrade) {
 	}
 	for _, name := range offered {
 		if encoded, ok := strings.CutPrefix(name, tokenPrefix); ok {
-			// Other clients take the name literally, and use the URL alphabet.
+			// Some clients do use the URL alphabet, as the prefix suggests.
 			token, err := base64.RawStdEncoding.DecodeString(strings.NewReplacer("-", "+", "_", "/", "=", "").Replace(encoded))
 			if err != nil {
 				return "", forbidden("token malformed: the subprotocol does not carry it in base64")

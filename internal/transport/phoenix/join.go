@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxChannels bounds the channels of a socket, at the default of Phoenix.
+// maxChannels limits the channels per socket. It matches the Phoenix default.
 const maxChannels = 100
 
 // join handles phx_join. old is the channel that has the topic now, or nil.
@@ -39,7 +39,7 @@ func (s *Socket) join(f frame, old *channel) {
 	}
 }
 
-// openChannel joins and replies, or leaves no state and returns why not.
+// openChannel joins the topic and replies. On failure it leaves no state behind.
 func (s *Socket) openChannel(f frame) *failure {
 	c, err := status.ParseConversationID(strings.TrimPrefix(f.topic, topicPrefix))
 	if err != nil {
@@ -77,10 +77,12 @@ func (s *Socket) unregister(ch *channel) {
 	}
 }
 
-// join checks access before it looks at the categories, whose names are private.
+// join runs a phx_join. It checks access before it validates the categories, because their
+// names are private.
 func (ch *channel) join(f frame) *failure {
 	s, subject := ch.socket, status.PresenceSubject(ch.conversation)
-	// The presence and snapshots of many rejoins must not overflow the queue together.
+	// Wait for queue space, so that presence and snapshots from many rejoins do not overflow
+	// it.
 	if out := s.Outbox(); !out.HasCapacity() && out.WaitForCapacity(s.Context(), s, 0) != nil {
 		return unavailable()
 	}
@@ -105,7 +107,8 @@ func (ch *channel) join(f frame) *failure {
 	return ch.add(subscribeOp{request: f, categories: ch.params.categories, presenceSub: presenceSub, available: available})
 }
 
-// categoryFinder is a replicated directory. It finds a category that another node has just added.
+// categoryFinder is implemented by a replicated directory, which can find a category that
+// another node has just added.
 type categoryFinder interface {
 	MayFindCategory(status.ConversationID, status.Category) bool
 	FindCategory(context.Context, status.ConversationID, status.Category) bool

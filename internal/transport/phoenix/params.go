@@ -15,7 +15,7 @@ type joinParams struct {
 	categories []status.Category
 	from       cursor.Request
 	filter     fanout.Filter
-	extended   bool // a param asks for more than the original channel had, so replies do too
+	extended   bool // an extension param was given, so replies include extension fields
 }
 
 func parseJoinParams(payload []byte) (joinParams, *failure) {
@@ -61,7 +61,7 @@ func parseChange(payload []byte) ([]status.Category, *failure) {
 	return parseCategories(fields["categories"])
 }
 
-// parseCategories returns the names in their order, each once.
+// parseCategories returns the names in order, without duplicates.
 func parseCategories(raw json.RawMessage) (all []status.Category, failed *failure) {
 	names, ok := strictjson.Texts(raw)
 	if !ok {

@@ -15,21 +15,22 @@ import (
 const (
 	// maxMetas bounds presence_state, which must fit into a client's queue.
 	maxMetas = 2000
-	// maxEagerWatchers is up to how many channels a join updates the roster at once, so that
-	// its presence_state includes itself. Larger ones wait for announcements, which are batched.
+	// maxEagerWatchers is the number of channels below which a join updates the roster
+	// immediately, so that its presence_state includes the joining user. Larger rosters wait
+	// for announcements, which are batched.
 	maxEagerWatchers = 50
 	// recheckDelay is how long this node's view may lag behind another node's announcement.
 	recheckDelay = time.Second
 )
 
-// meta is one connection of a user.
+// meta is the presence entry for one connection of a user.
 type meta struct {
 	user   status.UserID
-	since  int64 // Unix milliseconds at which the user arrived
-	number int   // among the user's connections
+	since  int64 // when the user joined, in Unix milliseconds
+	number int   // index among the user's connections
 }
 
-// metasOf lists the connections of the members that arrived first.
+// metasOf lists the members' connections in order, up to maxMetas.
 func metasOf(members []presence.Member) (all []meta) {
 	for _, m := range members {
 		for i := range min(m.Connections, maxMetas-len(all)) {
@@ -39,7 +40,7 @@ func metasOf(members []presence.Member) (all []meta) {
 	return all
 }
 
-// without returns the metas of a that b lacks.
+// difference returns the metas of a that are not in b.
 func difference(a, b []meta) (rest []meta) {
 	has := make(map[meta]bool, len(b))
 	for _, m := range b {
@@ -62,7 +63,8 @@ type wireMetas struct {
 	Metas []wireMeta `json:"metas"`
 }
 
-// byUser is the form of presence_state, and of both halves of presence_diff. It is never nil.
+// byUser groups metas by user, the format of presence_state and of both halves of
+// presence_diff. The result is never nil.
 func byUser(metas []meta) map[status.UserID]wireMetas {
 	users := map[status.UserID]wireMetas{}
 	for _, m := range metas {
@@ -76,33 +78,34 @@ func (ch *channel) sendPresenceState(metas []meta) {
 	ch.socket.send(frame{ch.joinRef, noRef, ch.topic, "presence_state", marshal(byUser(metas))})
 }
 
-// rosters are those of the conversations that have a channel.
+// rosterSet holds the rosters of all conversations that have a channel.
 type rosterSet struct {
 	fanout  *fanout.Fanout
 	members func(status.ConversationID) []presence.Member // may be nil
 
-	mu   sync.Mutex // guards open, and each roster's holders
+	mu   sync.Mutex // guards open and each roster's refs
 	open map[status.ConversationID]*roster
 }
 
-// roster is what all channels of a conversation have been told about its presence. An
-// announcement only prompts it to list the members again, so a lost one corrupts nothing.
+// roster is the presence state that has been sent to all channels of a conversation. An
+// announcement only triggers listing the members again, so a lost one does no lasting harm.
 type roster struct {
 	set          *rosterSet
 	conversation status.ConversationID
 	refs         int
 
-	subscribing sync.Mutex // guards up while there are holders
+	subscribing sync.Mutex // guards up while refs > 0
 	up          *fanout.Subscription
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	metas    []meta
 	watchers map[*channel]*clientconn.Subscription
 	recheck  *time.Timer // nil until the first announcement
-	failed   bool        // the fan-out has ended up
+	failed   bool        // the fan-out has ended the subscription
 }
 
-// acquire returns the conversation's roster once it hears announcements. Call release after it.
+// acquire returns the conversation's roster once it is subscribed to announcements. The caller
+// must call release.
 func (all *rosterSet) acquire(ctx context.Context, c status.ConversationID) (*roster, error) {
 	all.mu.Lock()
 	r := all.open[c]
@@ -126,7 +129,7 @@ func (all *rosterSet) acquire(ctx context.Context, c status.ConversationID) (*ro
 	return r, nil
 }
 
-// release ends what acquire, and perhaps watch, began.
+// release undoes acquire and, if it was called, watch.
 func (r *roster) release(ch *channel) {
 	r.mu.Lock()
 	if delete(r.watchers, ch); len(r.watchers) == 0 && r.recheck != nil {
@@ -146,14 +149,16 @@ func (r *roster) release(ch *channel) {
 	}
 }
 
-// forgetLocked has later joins make a new roster; rosters.mu is held.
+// removeLocked removes the roster from the set, so that later joins create a new one.
+// rosterSet.mu must be held.
 func (r *roster) removeLocked() {
 	if r.set.open[r.conversation] == r {
 		delete(r.set.open, r.conversation)
 	}
 }
 
-// watch sends the channel presence_state, and from then on presence_diff, counted in sub.
+// watch sends presence_state to the channel, followed by a presence_diff for each change. The
+// diffs are counted in sub.
 func (r *roster) watch(ch *channel, sub *clientconn.Subscription) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -216,6 +221,6 @@ func (r *roster) Ended(*fanout.Subscription, string) {
 	defer r.mu.Unlock()
 	r.failed = true
 	for ch := range r.watchers {
-		go ch.end(eventError) // it unsubscribes, and the fan-out may hold its locks
+		go ch.end(eventError) // end unsubscribes, and the fan-out may hold its locks here
 	}
 }

@@ -49,7 +49,7 @@ type throttle struct {
 	last  time.Time
 }
 
-// pace counts an operation, and pauses reading while the client is above its rate.
+// throttleOperation counts an operation, and pauses reading while the client exceeds its rate.
 func (s *Socket) throttleOperation() error {
 	v := s.CountOperation()
 	if v.Refused() {
@@ -73,7 +73,7 @@ func (s *Socket) throttleOperation() error {
 	return nil
 }
 
-// handle runs a request. Those of one topic run one at a time.
+// handle runs a request. Requests on the same topic run one at a time.
 func (s *Socket) handle(f frame) {
 	ch := s.channel(f.topic)
 	switch {
@@ -85,7 +85,7 @@ func (s *Socket) handle(f frame) {
 	case ch == nil:
 		f.joinRef = noRef
 		s.replyError(f, unmatchedTopic())
-	case f.joinRef == noRef || f.joinRef == ch.joinRef: // otherwise it is of an earlier join
+	case f.joinRef == noRef || f.joinRef == ch.joinRef: // ignore frames from an earlier join
 		f.joinRef = ch.joinRef
 		ch.handle(f)
 	}

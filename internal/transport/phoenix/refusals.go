@@ -3,16 +3,17 @@ package phoenix
 import "time"
 
 const (
-	// freeRefusals is how many joins of a topic are decided before refusals are repeated.
+	// uncachedRefusals is how many joins of a topic are refused before the cached refusal is
+	// used.
 	uncachedRefusals = 3
 
 	minRefusalTTL = time.Second
 	maxRefusalTTL = time.Minute
 )
 
-// refusals remembers unauthorized joins, by topic. The client retries those forever, and
-// each decision costs a directory lookup, an audit event and one of the user's grant changes,
-// which other joins need. So a refusal is repeated from memory for half its age, unless the
+// refusalCache caches unauthorized joins by topic. Phoenix clients retry them forever, and each
+// decision costs a directory lookup, an audit event and one of the user's grant changes, which
+// other joins need. A refusal is cached for half the time since the first one, or until the
 // directory changes. The zero value is empty.
 type refusalCache map[string]cachedRefusal
 
@@ -20,10 +21,10 @@ type cachedRefusal struct {
 	failure      *failure
 	count        int
 	since, until time.Time
-	version      uint64 // of the directory, before the decision
+	version      uint64 // directory version before the decision
 }
 
-// recall returns the refusal to repeat, or nil if the join must be decided.
+// lookup returns the cached refusal, or nil if the join must be authorized again.
 func (all refusalCache) lookup(topic string, now time.Time, version uint64) *failure {
 	if r := all[topic]; r.count >= uncachedRefusals && now.Before(r.until) && r.version == version {
 		return r.failure
@@ -31,7 +32,7 @@ func (all refusalCache) lookup(topic string, now time.Time, version uint64) *fai
 	return nil
 }
 
-// remember notes the result of a decision; f is nil for success.
+// record stores the result of a join. f is nil for success.
 func (all *refusalCache) record(topic string, now time.Time, version uint64, f *failure) {
 	if f == nil {
 		delete(*all, topic)

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// failure is the response of an error reply.
+// failure is the response object of an error reply.
 type failure struct {
 	Reason     string         `json:"reason"`
 	Code       clienterr.Code `json:"code"`
@@ -32,7 +32,7 @@ func unknownEvent(event string) *failure {
 		"unknown event %s: use subscribe_categories, unsubscribe_categories or get_subscriptions", status.Quote(event))}
 }
 
-// unmatchedTopic and tooManyChannels have the reasons that Phoenix itself gives.
+// unmatchedTopic and tooManyChannels use the same reasons as Phoenix itself.
 
 func unmatchedTopic() *failure {
 	return &failure{Reason: "unmatched topic", Code: "not_served", Message: "the topic is not joined: join status:<conversation> first"}
@@ -49,7 +49,7 @@ func tooManyRequests() *failure {
 
 func unavailable() *failure { return failureOf(clienterr.ClosePassing(clienterr.ReasonUnavailable)) }
 
-// failureOf translates what would end an SSE stream.
+// failureOf converts the reason for closing a session to an error reply.
 func failureOf(closing clienterr.Closing) *failure {
 	e := closing.Wire
 	if e == nil { // the socket is closing

@@ -27,26 +27,27 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Deps are the parts that an Endpoint works with.
+// Deps holds the components that an Endpoint depends on.
 type Deps struct {
 	Hub       *clientconn.Hub
 	Fanout    *fanout.Fanout
 	Directory access.Directory
-	// Members lists who is present in a conversation, and does not wait. Nil: nobody is.
+	// Members lists the users present in a conversation. It must not block. If it is nil, the
+	// list is empty.
 	Members func(status.ConversationID) []presence.Member
 }
 
-// Options are the settings of an Endpoint. All but the switches are required.
+// Options holds the settings of an Endpoint. All are required except the booleans.
 type Options struct {
 	QueryToken      bool          // accept the token in the query parameter token
 	Compression     bool          // accept permessage-deflate
-	MaxMessageBytes int           // of a client's message, after inflating it
-	Frames          limit.Rule    // frames a second that complete no message
-	PingInterval    time.Duration // how often an idle client gets a ping
-	PongTimeout     time.Duration // how long it may take to answer
+	MaxMessageBytes int           // limit on a client's message after decompression
+	Frames          limit.Rule    // limit on frames per second that complete no message
+	PingInterval    time.Duration // how often an idle client is pinged
+	PongTimeout     time.Duration // how long it may take to respond
 }
 
-// Endpoint makes sockets. Safe for concurrent use.
+// Endpoint creates sockets. It is safe for concurrent use.
 type Endpoint struct {
 	deps    Deps
 	opts    Options
@@ -54,7 +55,7 @@ type Endpoint struct {
 	rosters rosterSet
 }
 
-// New makes an endpoint whose sockets are clients of the hub.
+// New creates an endpoint whose sockets are sessions of the hub.
 func New(deps Deps, opts Options) *Endpoint {
 	return &Endpoint{
 		deps: deps, opts: opts,
@@ -66,28 +67,29 @@ func New(deps Deps, opts Options) *Endpoint {
 	}
 }
 
-// Socket is a client that speaks the Phoenix Channels protocol.
+// Socket is a client session that uses the Phoenix Channels protocol.
 type Socket struct {
 	clientconn.Session
 	endpoint *Endpoint
 	format   format
 	upgraded atomic.Bool
 
-	// Used by the socket's goroutine alone.
+	// Used only by the socket's goroutine.
 	handshake Handshake
 	ws        websocket.Conn
-	message   []byte // received so far
+	message   []byte // the message received so far
 	throttle  throttle
 
 	requests topicQueue
 
-	mu       sync.Mutex          // guards what follows
+	mu       sync.Mutex          // guards the fields below
 	channels map[string]*channel // by topic; includes those that are joining
 	refusals refusalCache
 }
 
-// Socket makes a socket of a connection, of which in has read the request. Nothing is
-// written before the login: a client that is accepted and then closed retries after 10 ms.
+// NewSocket creates a socket for conn. in is the reader that read the upgrade request. Nothing
+// is written before the login succeeds, because a Phoenix client that is accepted and then
+// closed retries after only 10 ms.
 func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, remote netip.AddrPort, slot clientconn.Slot) *Socket {
 	s := &Socket{endpoint: e, format: hs.format, handshake: hs, channels: map[string]*channel{}}
 	s.Init(e.deps.Hub, conn, remote, slot, s)
@@ -99,7 +101,7 @@ func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, re
 	return s
 }
 
-// Run implements clientconn.Dialect.
+// Run implements clientconn.Transport.
 func (s *Socket) Run() *clienterr.Closing {
 	err := s.upgrade()
 	if err == nil {
@@ -126,11 +128,12 @@ func (s *Socket) upgrade() error {
 }
 
 // finish waits for running requests and stops all deliveries. It leaves the subscriptions to
-// the session, which remembers them so that a reconnect restores them for free.
+// the session, which records them so that restoring them after a reconnect is not counted as a
+// change.
 func (s *Socket) finish(err error) *clienterr.Closing {
 	closing := websocket.ClosingFor(err)
 	if s.requests.isBusy() {
-		s.Close(*closing) // cancels them
+		s.Close(*closing) // cancels the running requests
 	}
 	s.requests.wait()
 	s.mu.Lock()
@@ -143,10 +146,11 @@ func (s *Socket) finish(err error) *clienterr.Closing {
 	return closing
 }
 
-// Rest implements clientconn.Dialect.
+// DrainInput implements clientconn.Transport.
 func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) }
 
-// Last implements clientconn.Dialect: a close frame, or an HTTP error before the upgrade.
+// EncodeClose implements clientconn.Transport. It returns a close frame, or an HTTP error
+// before the upgrade.
 func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
 	if s.Outbox().Seal() {
 		return websocket.AppendClose(nil, closeCode(closing), closing.TaggedReason())
@@ -164,14 +168,15 @@ func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
 		response.Header.Set("Retry-After", strconv.Itoa(closing.RetryAfter))
 	}
 	var b bytes.Buffer
-	_ = response.Write(&b) // a buffer does not fail
+	_ = response.Write(&b) // writing to a buffer cannot fail
 	return b.Bytes()
 }
 
-// serviceRestart is 1012 of the IANA WebSocket close code registry.
+// serviceRestart is close code 1012 in the IANA WebSocket registry.
 const serviceRestart ws.StatusCode = 1012
 
-// closeCode is never 1000, after which clients up to 1.8.12 do not reconnect.
+// closeCode returns the WebSocket close code. It is never 1000, after which clients up to
+// 1.8.12 do not reconnect.
 func closeCode(closing clienterr.Closing) ws.StatusCode {
 	if closing.ErrorCode == "server_stopping" {
 		return serviceRestart
@@ -186,13 +191,13 @@ func httpStatus(closing clienterr.Closing) int {
 	return closing.Wire.Code
 }
 
-// LastWait implements clientconn.Dialect: the client answers with a close frame.
+// CloseTimeout implements clientconn.Transport. It allows time for the client's close frame.
 func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
 
-// Transport implements clientconn.Dialect.
+// TransportName implements clientconn.Transport.
 func (*Socket) TransportName() string { return "phoenix" }
 
-// Told implements clientconn.Dialect.
+// CloseReason implements clientconn.Transport.
 func (s *Socket) CloseReason(closing clienterr.Closing) (reason string, code int) {
 	if !s.upgraded.Load() && closing.Wire != nil {
 		return closing.Wire.Description, httpStatus(closing)
@@ -200,7 +205,8 @@ func (s *Socket) CloseReason(closing clienterr.Closing) (reason string, code int
 	return cmp.Or(closing.Err, closing.Reason), int(closeCode(closing))
 }
 
-// SubEnded implements clientconn.Dialect: access was lost, which closes the channel for good.
+// SubscriptionEnded implements clientconn.Transport. Access was lost, so the channel is closed
+// permanently.
 func (s *Socket) SubscriptionEnded(sub *clientconn.Subscription, _ clienterr.Refusal) {
 	if ch := s.channel(topicPrefix + string(sub.Conversation())); ch != nil {
 		ch.endIfOwns(sub)

@@ -10,12 +10,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// addition is what a join or subscribe_categories adds to a channel, entirely or not at all.
+// subscribeOp holds the subscriptions that a join or subscribe_categories adds to a channel,
+// either all or none.
 type subscribeOp struct {
 	request     frame
-	categories  []status.Category        // none is subscribed yet
-	presenceSub *clientconn.Subscription // of a join that may see presence
-	available   []status.Category        // not nil for a join
+	categories  []status.Category        // not yet subscribed
+	presenceSub *clientconn.Subscription // set for a join that may see presence
+	available   []status.Category        // non-nil only for a join
 
 	// Set by add.
 	added  []category
@@ -23,7 +24,7 @@ type subscribeOp struct {
 	feed   *statusFeed // nil unless these are the channel's only categories
 }
 
-// add subscribes and replies, or changes nothing and returns why not.
+// add subscribes and replies. On failure it changes nothing.
 func (ch *channel) add(a subscribeOp) *failure {
 	s := ch.socket
 	for _, name := range a.categories {
@@ -52,7 +53,8 @@ func (ch *channel) add(a subscribeOp) *failure {
 	return failed
 }
 
-// connect subscribes upstream for what the channel lacks. It may wait, so it holds no lock.
+// connect creates the upstream subscriptions that the channel lacks. It may block, so it holds
+// no lock.
 func (ch *channel) connect(a *subscribeOp) *failure {
 	s := ch.socket
 	var err error
@@ -84,7 +86,7 @@ func (ch *channel) upstreamFailure(subject string, err error) *failure {
 	return s.refuse(subject, s.UpstreamRefusal(subject, err))
 }
 
-// commit enters the admitted subscriptions, replies, and starts the deliveries.
+// commit registers the admitted subscriptions, replies, and starts the deliveries.
 func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failure {
 	s := ch.socket
 	ch.mu.Lock()
@@ -104,7 +106,8 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	}
 	ch.joined, ch.categories = true, slices.Concat(ch.categories, a.added)
 	if a.feed != nil {
-		// Before the reply: from then on, lost access must wait for what was stored earlier.
+		// Store it before replying: after the reply, losing access must wait for earlier
+		// statuses to be delivered.
 		ch.upstream.Store(a.feed.up)
 	}
 	s.replyOK(a.request, ch.responseLocked(a))

@@ -8,19 +8,21 @@ import (
 const (
 	// maxRunning is how many requests of one socket run at once.
 	maxRunning = 4
-	// maxWaitingBytes bounds the requests that wait. Each counts frameBytes besides its text.
+	// maxWaitingBytes limits the size of queued requests. Each counts as frameBytes plus its
+	// text.
 	maxWaitingBytes = 256 << 10
 	frameBytes      = 128
 )
 
-// lanes runs a socket's requests off its reader, so that a slow join delays neither
-// heartbeats nor other topics. An idle socket has no goroutine here. Safe for concurrent use.
+// topicQueue runs a socket's requests outside its read goroutine, so that a slow join delays
+// neither heartbeats nor other topics. It has no goroutines while idle, and is safe for
+// concurrent use.
 type topicQueue struct {
 	workers sync.WaitGroup
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	waiting []frame    // in order of arrival
-	bytes   int        // of waiting
+	bytes   int        // total size of waiting
 	running []string   // topics, one for each worker
 }
 
@@ -28,13 +30,14 @@ func (f frame) size() int {
 	return frameBytes + len(f.joinRef) + len(f.ref) + len(f.topic) + len(f.event) + len(f.payload)
 }
 
-// add has handle called with f after the earlier frames of its topic. It is false when too
-// much is waiting.
+// add schedules handle(f) after the earlier frames of the same topic. It returns false if the
+// queue is full.
 func (l *topicQueue) add(f frame, handle func(frame)) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.running) < maxRunning && !slices.Contains(l.running, f.topic) {
-		// Nothing of this topic waits: a worker ends only when all that waits is blocked by another.
+		// No frame of this topic can be waiting, because a worker exits only when every waiting
+		// frame's topic is running.
 		l.running = append(l.running, f.topic)
 		l.workers.Go(func() {
 			for more := true; more; f, more = l.next(f.topic) {
@@ -50,8 +53,8 @@ func (l *topicQueue) add(f frame, handle func(frame)) bool {
 	return true
 }
 
-// next returns the oldest frame whose topic is free, for a worker that has finished one of
-// the topic done.
+// next marks the topic done as free, and returns the oldest waiting frame whose topic is not
+// running.
 func (l *topicQueue) next(done string) (frame, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,5 +77,5 @@ func (l *topicQueue) isBusy() bool {
 	return len(l.running) > 0
 }
 
-// wait returns when every frame has been handled. add must not be called any more.
+// wait blocks until every frame has been handled. add must not be called afterwards.
 func (l *topicQueue) wait() { l.workers.Wait() }

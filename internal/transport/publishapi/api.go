@@ -34,8 +34,8 @@ type Stored struct {
 type History interface {
 	// Epoch returns the stream's epoch. It is called for every request.
 	Epoch(context.Context) (string, error)
-	// Sample calls visit for the last status of each category of a conversation, and for a few
-	// before the newest. It is cheap. A status may be visited twice.
+	// Sample calls visit for the last status of each category of a conversation, and for its
+	// few most recent statuses. It is cheap. A status may be visited twice.
 	Sample(ctx context.Context, c status.ConversationID, visit func(Stored)) error
 	// Newest calls visit for the last n statuses of a conversation.
 	Newest(ctx context.Context, c status.ConversationID, n int, visit func(Stored)) error
@@ -43,7 +43,7 @@ type History interface {
 
 // Options configure an API. A zero field selects its default.
 type Options struct {
-	// OnSequence is called with a sequence before a response names it. Default: nothing.
+	// OnSequence, if set, is called with each sequence before it is returned in a response.
 	OnSequence func(uint64)
 	// Permits reports whether nats.conf lets keys of this kind publish to a subject. The
 	// key's own limits apply in addition. Default: always.
@@ -51,8 +51,8 @@ type Options struct {
 	// CheckRun returns the error with which a run would reject the content of a normalized status.
 	// It is called before any status of an array is stored. Default: none.
 	CheckRun func(context.Context, status.ConversationID, status.Category, []byte) *status.Error
-	// AwaitKeys returns an error if this node may have missed a revocation. It is called before
-	// each burst. Default: it misses none.
+	// AwaitKeys, if set, is called before each burst. It returns an error if this node may have
+	// missed a key revocation.
 	AwaitKeys func(context.Context) *status.Error
 	// KeptPerSubject is the stream's retention limit per subject. Default: no limit.
 	KeptPerSubject int64
@@ -68,7 +68,7 @@ type API struct {
 	sink    ingest.Sink
 	history History
 	opts    Options
-	burst   int // statuses
+	burst   int // maximum statuses per burst
 	started time.Time
 
 	running context.Context // canceled by Stop
@@ -117,8 +117,8 @@ func (a *API) publish(r *httpapi.Request) error {
 		return a.auth.Forbid(r.Request, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
 	}
 	r.Authenticated = true
-	// Not r.Context: the count in the reply must also be true for a client that has closed
-	// its sending side.
+	// Do not use r.Context: the count in the reply must also be correct for a client that has
+	// half-closed the connection.
 	ctx, cancel := a.auth.WhileValid(a.running, id)
 	defer cancel()
 	r.CancelReadsWith(ctx)

@@ -37,11 +37,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const line = `{"category":"tool","text":"a"}` + "\n"
 
-// memory is a stream that forgets every deduplication id.
+// fakeStream is an in-memory stream without deduplication.
 type fakeStream struct {
 	mu     sync.Mutex
 	stored []Stored
-	failAt int // it fails once when it holds so many; 0 for never
+	failAt int // fail once at this many stored statuses; 0 for never
 }
 
 func (*fakeStream) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
@@ -109,7 +109,7 @@ func TestAPI(t *testing.T) {
 	testkit.Must(t, err)
 
 	const listenerTimeout = 300 * time.Millisecond
-	// post sends a request to a server of its own, and checks parts of the response.
+	// post sends a request to a new server, and checks parts of the response.
 	post := func(t *testing.T, stream *fakeStream, opts Options, body io.Reader, header http.Header, want ...string) {
 		t.Helper()
 		mux := &httpapi.Router{}
@@ -180,14 +180,14 @@ func TestAPI(t *testing.T) {
 		})
 	}
 
-	t.Run("a reused key does not acknowledge what cannot be the stored body", func(t *testing.T) {
+	t.Run("a reused key with a different body is rejected", func(t *testing.T) {
 		stream, header := &fakeStream{}, http.Header{"Content-Type": ndjson["Content-Type"], "Idempotency-Key": {"k"}}
 		post(t, stream, Options{}, strings.NewReader(strings.Repeat(line, 1000)), header, "200 OK")
 		post(t, stream, Options{}, strings.NewReader(line+"junk\n"), header, "400", "not_json", `"line":2`)
 		post(t, stream, Options{}, strings.NewReader(line), header, "400", "belongs to a longer request")
 	})
 
-	t.Run("several statuses in the wrong form are told the right one", func(t *testing.T) {
+	t.Run("several statuses in the wrong format get a hint", func(t *testing.T) {
 		for n, code := range map[int]string{2: "400", 10_000: "413"} {
 			lines := strings.Repeat(line, n)
 			post(t, &fakeStream{}, Options{}, strings.NewReader(lines), http.Header{}, code, "Content-Type: application/x-ndjson")

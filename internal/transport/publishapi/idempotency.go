@@ -17,20 +17,22 @@ import (
 )
 
 // With an Idempotency-Key, each status gets a deduplication id made of the key and its ordinal.
-// That is not enough for a long request: JetStream forgets an id after two minutes and, at a
-// restart, those of statuses that retention has removed. So the statuses of arrays and streams
-// also record the request's progress, and a retry skips what the newest of them show as stored.
+// That is not enough for a long request: JetStream forgets ids after two minutes, and on a
+// restart it forgets those of statuses removed by retention. So statuses from arrays and
+// streams also carry the request's progress in a header, and a retry skips the statuses that
+// the newest such header shows as stored.
 
 // headerProgress is <key hash>.<ordinal>.<number of statuses acknowledged before it was sent>.
 const headerProgress = "Status-Progress"
 
 const (
 	maxKeyBytes = 255
-	// searched is how many of a conversation's newest statuses a retry reads: the last burst,
-	// and what other publishers have added since.
+	// searchDepth is how many of a conversation's newest statuses a retry reads. It covers the
+	// last burst and statuses from other publishers since then.
 	searchDepth   = 2 * ingest.MaxBurst
 	searchTimeout = 10 * time.Second
-	// afterRestart is how long JetStream's deduplication table may lack ids after a start.
+	// dedupRecoveryWindow is how long JetStream's deduplication table may lack ids after a
+	// restart.
 	dedupRecoveryWindow = 2 * time.Minute
 )
 
@@ -49,7 +51,7 @@ func idempotencyKey(h http.Header, name keyring.Name) (string, *status.Error) {
 	return base64.RawURLEncoding.EncodeToString(sum[:15]), nil
 }
 
-// statusID is the deduplication id of a status, counted from 0.
+// statusID returns the deduplication id of the status with the given zero-based ordinal.
 func (p *publication) statusID(ordinal int) string {
 	if p.key == "" {
 		return ""
@@ -57,22 +59,22 @@ func (p *publication) statusID(ordinal int) string {
 	return p.key + "." + strconv.Itoa(ordinal)
 }
 
-// markProgress sets headerProgress on the burst that follows the stored statuses.
+// setProgressHeaders sets headerProgress on each status of the next burst.
 func (p *publication) setProgressHeaders(burst []*nats.Msg) {
 	if p.key == "" || p.format == formatSingle {
 		return
 	}
 	acknowledged := "." + strconv.Itoa(p.stored)
-	for i, m := range burst { // each has a header, for its id
+	for i, m := range burst { // Header is non-nil, because it holds the id
 		m.Header[headerProgress] = []string{p.statusID(p.stored+i) + acknowledged}
 	}
 }
 
-// progress is how far earlier attempts of a request got.
+// progress records how far earlier attempts of a request got.
 type progress struct {
-	stored    int            // the first so many statuses are stored
-	sequences map[int]uint64 // by ordinal, for those that were found
-	sums      map[int]string // their headerRunSum
+	stored    int            // number of leading statuses that are stored
+	sequences map[int]uint64 // stream sequence by ordinal, for the statuses found
+	sums      map[int]string // headerRunSum by ordinal
 }
 
 // findProgress looks for statuses of earlier attempts with the same key.
@@ -98,7 +100,7 @@ func (p *publication) findProgress() (progress, *status.Error) {
 			found.sums[ordinal] = s.Header.Get(headerRunSum)
 		}
 	}
-	// Most requests are not retries, so the search, which is expensive, needs a reason.
+	// The full search is expensive and most requests are not retries, so sample first.
 	err := p.api.history.Sample(ctx, p.conversation, visit)
 	if err == nil && (len(found.sequences) > 0 || anyStored && time.Since(p.api.started) < dedupRecoveryWindow) {
 		err = p.api.history.Newest(ctx, p.conversation, searchDepth, visit)
@@ -115,7 +117,7 @@ func (p *publication) findProgress() (progress, *status.Error) {
 // skip counts the next status as a duplicate of the one that an earlier attempt has stored.
 func (p *publication) skip(earlier progress, runSum string) *status.Error {
 	if stored := earlier.sums[p.stored]; stored != "" && stored != runSum {
-		p.stored, p.duplicates, p.sequence = 0, 0, 0 // the difference may be anywhere before
+		p.stored, p.duplicates, p.sequence = 0, 0, 0 // any earlier status may differ
 		return errContentMismatch
 	}
 	p.sequence = earlier.sequences[p.stored]

@@ -88,7 +88,7 @@ func (p *publication) readArray(r *bufio.Reader) *failure {
 
 // splitArray reads a JSON array, whose [ is the next byte, and passes each element to add as
 // soon as it is complete. add validates the element's syntax. On failure, splitArray returns
-// the element's index, or nowhere.
+// the element's index, or noPosition.
 func splitArray(r *bufio.Reader, add func(element []byte, index int) *status.Error) (int, *status.Error) {
 	_, _ = r.Discard(1)
 	for index, closed := 0, false; !closed; index++ {
@@ -166,7 +166,7 @@ func peekToken(r *bufio.Reader) (byte, error) {
 	}
 }
 
-// capped fails with errBodyTooLarge once more than left bytes were read.
+// limitedReader fails with errBodyTooLarge once more than remaining bytes are read.
 type limitedReader struct {
 	source    io.Reader
 	remaining int

@@ -27,7 +27,7 @@ func (p *publication) readStream() *failure {
 	if refusal != nil {
 		return p.reject(refusal, noPosition)
 	}
-	buf := make([]byte, 0, minBufferBytes) // the beginning of a line
+	buf := make([]byte, 0, minBufferBytes) // holds an incomplete line between reads
 	line := 1
 	p.request.SetReadTimeout(p.api.opts.IdleTimeout)
 	for {
@@ -35,7 +35,7 @@ func (p *publication) readStream() *failure {
 		n, err := p.request.Read(buf[carried:cap(buf)])
 		buf = buf[:carried+n]
 		complete := 0
-		if err == io.EOF { // only then is a line without a line feed known to be whole
+		if err == io.EOF { // the last line needs no line feed
 			complete = len(buf)
 		} else if i := bytes.LastIndexByte(buf[carried:], '\n'); i >= 0 {
 			complete = carried + i + 1
@@ -79,15 +79,15 @@ func (p *publication) addLine(text []byte, line int, earlier progress) *status.E
 		return p.improveError(p.add(text, line), text)
 	}
 	category, err := status.CategoryOf(text)
-	if err != nil { // it cannot be the line that was stored
+	if err != nil { // an invalid line cannot have been stored earlier
 		return p.improveError(asStatusError(err), text)
 	}
 	p.statusesRead++
 	return p.skip(earlier, p.runSumOf(text, category))
 }
 
-// explain replaces the refusal of a payload that holds several statuses with one that names the
-// likely cause.
+// improveError replaces the error for a payload that holds several statuses with one that names
+// the likely cause.
 func (p *publication) improveError(refusal *status.Error, payload []byte) *status.Error {
 	if refusal == nil || !refusal.Is(status.ErrNotJSON) && refusal != errStatusTooLarge {
 		return refusal

@@ -13,10 +13,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxBurstBytes ends a burst of large statuses early.
+// maxBurstBytes limits the total size of a burst.
 const maxBurstBytes = 256 << 10
 
-// form is the kind of a request's body.
+// bodyFormat is the format of a request body.
 type bodyFormat int
 
 const (
@@ -34,19 +34,19 @@ type publication struct {
 
 	format       bodyFormat
 	conversation status.ConversationID
-	header       nats.Header     // for every status
+	header       nats.Header     // added to every status
 	key          string          // hash of the Idempotency-Key; empty without one
 	permitted    status.Category // the last category that passed the permission check
 	epoch        string
 
 	statusesRead int         // statuses read so far
-	runSum       uint32      // of those that name a run
+	runSum       uint32      // checksum of the statuses that name a run
 	pending      []*nats.Msg // checked, but not sent yet
-	positions    []int       // of pending
+	positions    []int       // index or line of each pending status
 
-	stored     int    // the first so many statuses are in the stream
-	duplicates int    // of stored
-	sequence   uint64 // of the last one stored
+	stored     int    // number of leading statuses that are stored
+	duplicates int    // how many of those were duplicates
+	sequence   uint64 // sequence of the last stored status
 }
 
 func (p *publication) run() *failure {
@@ -63,7 +63,7 @@ func (p *publication) run() *failure {
 	if f := read(); f != nil || p.sequence > 0 {
 		return f
 	}
-	if p.stored > 0 { // all were skipped, and the earlier request went on long after them
+	if p.stored > 0 { // all were skipped: the earlier request was much longer
 		return p.reject(errKeyReused, noPosition)
 	}
 	if err := p.api.sink.Admit(p.ctx, p.conversation); err != nil { // the body had no status
@@ -81,7 +81,7 @@ func isNDJSON(contentType string) bool {
 	return name == "application/x-ndjson" || name == "application/ndjson"
 }
 
-// begin checks everything but the body.
+// validateRequest checks everything except the body.
 func (p *publication) validateRequest() *status.Error {
 	r := p.request
 	var err error
@@ -104,7 +104,8 @@ func (p *publication) validateRequest() *status.Error {
 			p.header["tracestate"] = []string{strings.Join(state, ",")}
 		}
 	}
-	// Read first: a sequence paired with an older epoch is refused later, which loses nothing.
+	// Read the epoch first. A sequence paired with an outdated epoch is rejected later, which
+	// loses nothing.
 	if p.epoch, err = p.api.history.Epoch(p.ctx); err != nil {
 		return asStatusError(err)
 	}
@@ -115,7 +116,7 @@ func (p *publication) forbid(target string) *status.Error {
 	return p.api.auth.Forbid(p.request.Request, p.identity, "the key may not publish to "+target).Err
 }
 
-// reject counts a failure that the sink has not seen.
+// reject reports a failure that occurred outside the sink, so that the sink counts it.
 func (p *publication) reject(err *status.Error, position int) *failure {
 	p.api.sink.Rejected(err)
 	return &failure{err, position}
@@ -160,7 +161,7 @@ func (p *publication) authorize() *status.Error {
 	if await := p.api.opts.AwaitKeys; await != nil {
 		stale = await(p.ctx)
 	}
-	if stale != nil && p.ctx.Err() == nil { // otherwise the key may be known to be revoked
+	if stale != nil && p.ctx.Err() == nil { // a known revocation takes precedence
 		return stale
 	}
 	if err := p.api.auth.Check(p.ctx, p.identity); err != nil {

@@ -11,13 +11,13 @@ import (
 
 var errStopping = status.ErrUnavailable.Withf("the server is shutting down: publish again with the same Idempotency-Key")
 
-// nowhere is the position of a failure that concerns the whole request.
+// noPosition is the position of a failure that concerns the whole request.
 const noPosition = -1
 
-// failure ends a request.
+// failure is an error that ends a request.
 type failure struct {
 	err      *status.Error
-	position int // an array's index or a stream's line, or nowhere
+	position int // array index, stream line, or noPosition
 }
 
 func asStatusError(err error) *status.Error {
@@ -27,7 +27,7 @@ func asStatusError(err error) *status.Error {
 	return status.ErrUnavailable.Withf("the status stream is not available at the moment: publish again with the same Idempotency-Key")
 }
 
-// result is the body of a successful response.
+// result returns the body of a successful response.
 func (p *publication) result() []byte {
 	if onSequence := p.api.opts.OnSequence; onSequence != nil {
 		onSequence(p.sequence)

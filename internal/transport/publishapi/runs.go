@@ -11,13 +11,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// headerRunSum is a checksum of the run statuses of a request, up to this one. A run never sees
-// the statuses that a retry skips, so this is how a reused Idempotency-Key is noticed.
+// headerRunSum holds a running checksum of a request's run statuses. It detects a reused
+// Idempotency-Key, which the run cannot do because it never sees the statuses that a retry
+// skips.
 const headerRunSum = "Status-Progress-Sum"
 
 var errContentMismatch = status.ErrRunIDReused.Withf("the Idempotency-Key belongs to a request with other content: use a new key for a new body")
 
-// markRun adds the headers of a checked status that names a run.
+// setRunHeaders adds the run headers to a validated status that names a run.
 func (p *publication) setRunHeaders(m *nats.Msg) {
 	fields := status.RunFieldsOf(m.Data)
 	if fields.Run == "" {
@@ -33,12 +34,12 @@ func (p *publication) setRunHeaders(m *nats.Msg) {
 }
 
 func (p *publication) addToRunSum(fields status.RunFields) string {
-	part, text, _ := fields.Delta() // the run rejects an invalid one
+	part, text, _ := fields.Delta() // the run service rejects invalid deltas
 	p.runSum = crc32.Update(p.runSum, crc32.IEEETable, []byte(fields.Run+" "+part+" "+text+"\n"))
 	return strconv.FormatUint(uint64(p.runSum), 36)
 }
 
-// runSumOf returns the headerRunSum that markRun would give a skipped payload.
+// runSumOf returns the headerRunSum that setRunHeaders would give a skipped payload.
 func (p *publication) runSumOf(payload []byte, category status.Category) string {
 	if n, err := status.Normalize(payload, category, time.Now()); err == nil {
 		if fields := status.RunFieldsOf(n.Data); fields.Run != "" {

@@ -13,29 +13,29 @@ import (
 )
 
 const (
-	// Size is that of a buffer, in bytes: what Peek can return.
+	// Size is the size of a pooled buffer in bytes, and the most that Peek can return.
 	Size = 4096
-	// few is what is waited for. A ping, a pong and a header of a WebSocket fit.
+	// smallSize is the size of the array used while waiting for input. It fits a WebSocket
+	// ping, pong or frame header.
 	smallSize = 32
-	// maxEmptyReads is how often a Read may return neither bytes nor an error.
+	// maxEmptyReads is how many consecutive reads may return neither data nor an error.
 	maxEmptyReads = 100
 )
 
 var buffers = sync.Pool{New: func() any { return new([Size]byte) }}
 
-// Reader reads a connection. It is a bufio.Reader as far as it goes, and like that
-// not safe for concurrent use.
+// Reader implements a subset of bufio.Reader. It is not safe for concurrent use.
 type Reader struct {
 	src     io.Reader
-	initial *bufio.Reader // reads from, until there is something; then nil
-	unread  []byte        // what was read and not taken: of first, of small, or of large
-	large   *[Size]byte   // of the pool; nil while small is enough
+	initial *bufio.Reader // wraps src; used for the first read, then nil
+	unread  []byte        // buffered bytes; points into initial, small or large
+	large   *[Size]byte   // from the pool; nil while small suffices
 	small   [smallSize]byte
 }
 
-// New reads what is in the buffer of in, and then from, from which in has read so far.
-// Nobody else may use in any more: its buffer, which is there already, takes the first
-// bytes that come, and is let go of with them. in may be nil.
+// New returns a Reader for the bytes buffered in in, followed by src, which is in's underlying
+// reader. in may be nil. The Reader takes ownership of in: it reuses that buffer for the first
+// read and then drops it.
 func New(in *bufio.Reader, src io.Reader) *Reader {
 	switch {
 	case in == nil:
@@ -45,11 +45,11 @@ func New(in *bufio.Reader, src io.Reader) *Reader {
 	case in.Buffered() == 0:
 		return &Reader{src: src, initial: in}
 	}
-	buffered, _ := in.Peek(in.Buffered()) // there is no error in what is buffered
+	buffered, _ := in.Peek(in.Buffered()) // peeking buffered bytes cannot fail
 	return &Reader{src: src, unread: buffered}
 }
 
-// hold has what is there be in a large buffer, at its beginning.
+// moveToLarge moves the unread bytes to the start of a pooled buffer.
 func (r *Reader) moveToLarge() {
 	if r.large == nil {
 		r.large = buffers.Get().(*[Size]byte)
@@ -57,7 +57,7 @@ func (r *Reader) moveToLarge() {
 	r.unread = r.large[:copy(r.large[:], r.unread)]
 }
 
-// release gives the buffer back if it is empty.
+// release returns the pooled buffer if it is empty.
 func (r *Reader) release() {
 	if len(r.unread) > 0 {
 		return
@@ -69,12 +69,12 @@ func (r *Reader) release() {
 	}
 }
 
-// Buffered is how many bytes can be had without a read.
+// Buffered returns the number of bytes available without a read.
 func (r *Reader) Buffered() int { return len(r.unread) }
 
-// Peek returns the next n bytes without taking them; they are valid until the next
-// call. With fewer it returns the error of the read as well, and the next Peek reads
-// on; more than Size is bufio.ErrBufferFull.
+// Peek returns the next n bytes without consuming them. They are valid until the next call. If
+// it returns fewer, it also returns the read error, and the next Peek continues. It returns
+// bufio.ErrBufferFull if n exceeds Size.
 func (r *Reader) Peek(n int) ([]byte, error) {
 	if n > Size {
 		return r.unread, bufio.ErrBufferFull
@@ -95,7 +95,7 @@ func (r *Reader) Peek(n int) ([]byte, error) {
 	return r.unread[:n], nil
 }
 
-// fill reads once.
+// fill performs one read into the buffer.
 func (r *Reader) fill() error {
 	r.release()
 	switch {
@@ -119,8 +119,7 @@ func (r *Reader) fill() error {
 	return err
 }
 
-// Discard takes the next n bytes, of those that are buffered at most, and returns how
-// many that were.
+// Discard skips up to n buffered bytes and returns the number skipped. It never reads.
 func (r *Reader) Discard(n int) (int, error) {
 	if n < 0 {
 		return 0, bufio.ErrNegativeCount

@@ -48,7 +48,7 @@ func TestPeekDoesNotConsume(t *testing.T) {
 		"at once":      strings.NewReader(text),
 		"byte by byte": iotest.OneByteReader(strings.NewReader(text)),
 		"in halves":    iotest.HalfReader(strings.NewReader(text)),
-		"with the end": iotest.DataErrReader(strings.NewReader(text)),
+		"with EOF":     iotest.DataErrReader(strings.NewReader(text)),
 	} {
 		r := readbuf.New(nil, from)
 		at := 0
@@ -69,7 +69,7 @@ func TestPeekDoesNotConsume(t *testing.T) {
 	}
 }
 
-// A deadline that has passed loses nothing, and the next Peek reads on.
+// A read timeout loses no data, and the next Peek continues.
 func TestPeekResumesAfterTimeout(t *testing.T) {
 	for _, first := range []bool{false, true} {
 		t.Run(fmt.Sprintf("the HTTP server's buffer %v", first), func(t *testing.T) { testPeekResumesAfterTimeout(t, first) })
@@ -124,7 +124,7 @@ func TestDiscardIsLimitedToBufferedBytes(t *testing.T) {
 	}
 }
 
-// script is a reader whose reads bring strings and errors in their order, then nothing.
+// scriptedReader returns its steps, strings or errors, in order, and then empty reads.
 type scriptedReader struct{ steps []any }
 
 func (s *scriptedReader) Read(b []byte) (int, error) {
@@ -146,7 +146,8 @@ func (s *scriptedReader) Read(b []byte) (int, error) {
 	panic("no such step")
 }
 
-// However it is cut and taken, it reads what a bufio.Reader reads.
+// A Reader must return the same data as a bufio.Reader, however the input is split and
+// consumed.
 func FuzzReaderMatchesBufio(f *testing.F) {
 	f.Add([]byte("some bytes"), uint64(1))
 	f.Add(bytes.Repeat([]byte("x"), 9000), uint64(2))
@@ -173,7 +174,7 @@ func FuzzReaderMatchesBufio(f *testing.F) {
 			got, err := r.Peek(n)
 			expected, wantErr := want.Peek(n)
 			if string(got) != string(expected) || (err == nil) != (wantErr == nil) {
-				t.Fatalf("peek %d after %d: %d bytes, %v, in place of %d, %v", n, taken, len(got), err, len(expected), wantErr)
+				t.Fatalf("peek %d after %d: got %d bytes, %v; want %d, %v", n, taken, len(got), err, len(expected), wantErr)
 			}
 			if err != nil {
 				return
@@ -192,7 +193,7 @@ func FuzzReaderMatchesBufio(f *testing.F) {
 				}
 				c := make([]byte, n)
 				if _, err := io.ReadFull(want, c); err != nil || !bytes.Equal(b, c) {
-					t.Fatalf("%q in place of %q, %v", b, c, err)
+					t.Fatalf("got %q, want %q, %v", b, c, err)
 				}
 				taken += n
 			}
@@ -215,7 +216,7 @@ func BenchmarkPong(b *testing.B) {
 	}
 }
 
-// loop is the same bytes again and again.
+// repeatReader returns the same bytes on every read.
 type repeatReader struct{ text []byte }
 
 func (l repeatReader) Read(b []byte) (int, error) { return copy(b, l.text), nil }

@@ -7,13 +7,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// NewWithoutConn makes a relay that hears nobody.
+// NewWithoutConn returns a relay without a NATS connection.
 func NewWithoutConn(timeout time.Duration) *Relay {
 	return &Relay{timeout: timeout, logger: slog.New(slog.DiscardHandler), prefix: "inbox.", pending: map[string]*pendingRequest{}}
 }
 
-// Await is a request of a.
+// Register adds a pending request and returns its reply subject.
 func (r *Relay) Register(a Requester, to Receiver) (reply string) { return r.register(a, "", to) }
 
-// Answer is an answer that comes.
+// HandleReply injects a reply.
 func (r *Relay) HandleReply(m *nats.Msg) { r.handleReply(m) }

@@ -13,9 +13,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Welcomed is the answer to edge.<c>.join as the holder of the grant may have it: in
-// its snapshot are statuses of what they might subscribe to, and no others. What
-// cannot be read is not passed on.
+// FilterJoinReply removes the statuses that the grant does not allow from the snapshot in an
+// edge.<c>.join reply. A reply that cannot be parsed is replaced by an error.
 func FilterJoinReply(g *session.Grant, c status.ConversationID, header nats.Header, body []byte) (nats.Header, []byte) {
 	if g.CanSubscribe(status.ConversationSubjects(c), "") && !g.Filters() || ReplyError(header, body) != nil {
 		return header, body
@@ -31,8 +30,8 @@ func FilterJoinReply(g *session.Grant, c status.ConversationID, header nats.Head
 	return header, filtered
 }
 
-// filterWelcome leaves out of a join's answer each status on a subject that may not
-// be had, what is said of such a one, and nothing else.
+// filterSnapshot removes the statuses and left_out entries of disallowed subjects from a join
+// reply, and keeps everything else.
 func filterSnapshot(body []byte, c status.ConversationID, allowed func(subject string) bool) ([]byte, error) {
 	var reply, snapshot map[string]json.RawMessage
 	var statuses []json.RawMessage
@@ -79,7 +78,7 @@ func filterSnapshot(body []byte, c status.ConversationID, allowed func(subject s
 	return strictjson.Encode(reply)
 }
 
-// onlyGranted is those of the list whose subject may be had.
+// filterBySubject returns the entries of list whose subject is allowed.
 func filterBySubject(list []json.RawMessage, subject func(json.RawMessage) (string, error), allowed func(subject string) bool) ([]json.RawMessage, error) {
 	kept := []json.RawMessage{}
 	for _, st := range list {

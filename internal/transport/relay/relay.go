@@ -16,60 +16,61 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Relay forwards requests and brings their answers back. Safe for concurrent use.
+// Relay forwards requests and routes their replies back. It is safe for concurrent use.
 type Relay struct {
 	nc      *nats.Conn
 	node    string
 	timeout time.Duration
 	logger  *slog.Logger
-	prefix  string // its own inbox, with the last dot
+	prefix  string // the relay's inbox, including the trailing dot
 	pacing  sync.WaitGroup
-	local   Local // nil: every request goes over NATS
+	local   Local // if nil, every request goes over NATS
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	sub     *nats.Subscription
 	pending map[string]*pendingRequest // by the last token of the reply subject
 }
 
-// waiting is a request without its last message yet.
+// pendingRequest is a request whose final reply has not arrived.
 type pendingRequest struct {
 	requester    Requester
 	to           Receiver
 	conversation status.ConversationID
 	timer        *time.Timer
 
-	// Ends with the request; nil until its answer is paced. Guarded by Relay.mu.
+	// ctx is canceled when the request ends. It is nil until flow control starts. Guarded by
+	// Relay.mu.
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	flowSubject string // where the edge waits to hear that there is room; "" for nowhere. Guarded by Relay.mu
+	flowSubject string // flow control subject that the edge is waiting on, if any; guarded by Relay.mu
 }
 
-// Asker is the connection that a request is forwarded for.
+// Requester is the connection on whose behalf a request is forwarded.
 type Requester interface {
-	// Asking notes n more requests about the conversation, "" for none, that wait for
-	// their answer.
+	// AddPendingRequests adds n to the number of pending requests in conversation c, which may
+	// be empty.
 	AddPendingRequests(c status.ConversationID, n int)
-	// Outbox is where the answers go in the end: they are paced by its room.
+	// Outbox returns the send queue for the replies. Its capacity drives flow control.
 	Outbox() *sendqueue.Outbox
-	// Context ends with the connection.
+	// Context returns a context that is canceled when the connection ends.
 	Context() context.Context
 }
 
-// Receiver takes the answer to a request. It must not block.
+// Receiver receives the reply to a request. Its methods must not block.
 type Receiver interface {
-	// Part takes a part of an answer that has more.
+	// OnPart is called for each message of a reply except the last.
 	OnPart(header nats.Header, body []byte)
-	// Last takes the last message, the only one of most answers.
+	// OnLast is called for the last message, which is the only one of most replies.
 	OnLast(header nats.Header, body []byte)
-	// NoAnswer says that there is none in time.
+	// OnTimeout is called if the reply does not arrive in time.
 	OnTimeout()
 }
 
-// IsNobody is true for the answer that the server gives because nobody is there to ask.
+// IsNoResponders reports whether header is the server's "no responders" reply.
 func IsNoResponders(header nats.Header) bool { return header.Get("Status") == "503" }
 
-// RefusedBy is the error that an answer of the edge is; nil for none.
+// ReplyError returns the error in a reply from the edge, or nil if it succeeded.
 func ReplyError(header nats.Header, data []byte) *status.Error {
 	if header.Get(micro.ErrorHeader) == "" {
 		return nil
@@ -81,13 +82,14 @@ func ReplyError(header nats.Header, data []byte) *status.Error {
 	return refused.Error
 }
 
-// New makes a relay on the connection to the edge of the node. It gives an answer so
-// much time, and each part of one so much again. It starts nothing.
+// New creates a relay to the edge of the given node, without starting it. timeout applies to
+// each reply and restarts with each part.
 func New(nc *nats.Conn, node string, timeout time.Duration, logger *slog.Logger) *Relay {
 	return &Relay{nc: nc, node: node, timeout: timeout, logger: logger, prefix: nc.NewInbox() + ".", pending: map[string]*pendingRequest{}}
 }
 
-// Local is this node's edge, for the requests that it takes directly; see edge.Service.ServeLocal.
+// Local is this node's edge, which serves some requests in process; see
+// edge.Service.ServeLocal.
 type Local interface {
 	ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool
 }
@@ -95,7 +97,7 @@ type Local interface {
 // UseLocal offers each request to local first. Call it before Start.
 func (r *Relay) UseLocal(local Local) { r.local = local }
 
-// Start begins to listen for answers.
+// Start subscribes to replies.
 func (r *Relay) Start() error {
 	sub, err := r.nc.Subscribe(r.prefix+"*", r.handleReply)
 	if err != nil {
@@ -107,7 +109,7 @@ func (r *Relay) Start() error {
 	return r.nc.Flush()
 }
 
-// Stop drops the requests that wait. It returns when nothing of the relay is under way.
+// Stop drops the pending requests and waits for the relay's goroutines.
 func (r *Relay) Stop() error {
 	r.mu.Lock()
 	for token := range r.pending {
@@ -123,8 +125,8 @@ func (r *Relay) Stop() error {
 	return sub.Unsubscribe()
 }
 
-// Forward sends a request, edge.<c>.<verb>, on behalf of the asker, who is the user.
-// The answer is for to, or for nobody if that is nil.
+// Forward sends an edge.<c>.<verb> request on behalf of user u. The reply is passed to to, or
+// discarded if to is nil.
 func (r *Relay) Forward(a Requester, u status.UserID, subject string, header nats.Header, body []byte, to Receiver) error {
 	m := &nats.Msg{Subject: status.AskedBy(subject, u, r.node), Header: header, Data: body}
 	if to != nil {
@@ -137,11 +139,11 @@ func (r *Relay) Forward(a Requester, u status.UserID, subject string, header nat
 	return r.nc.PublishMsg(m)
 }
 
-// smallBatchBytes bounds a batch that is written to the socket in one call. It waits in the send
-// queue meanwhile, and must not fill it.
+// smallBatchBytes limits the size of a batch that is written to the socket in one call. The
+// batch is buffered in the send queue and must not fill it.
 const smallBatchBytes = 16 << 10
 
-// answerAll is answer for a batch of messages.
+// handleBatch calls handleReply for each message, and combines the writes of a small batch.
 func (r *Relay) handleBatch(a Requester, batch []*nats.Msg) {
 	bytes := 0
 	for _, m := range batch {
@@ -155,11 +157,10 @@ func (r *Relay) handleBatch(a Requester, batch []*nats.Msg) {
 	}
 }
 
-// partOverheadBytes is about what the subject and headers of a part take.
+// partOverheadBytes approximates the size of a part's subject and headers.
 const partOverheadBytes = 256
 
-// await returns the reply subject of a request of the asker about c, whose answer is
-// for to.
+// register adds a pending request in conversation c and returns its reply subject.
 func (r *Relay) register(a Requester, c status.ConversationID, to Receiver) (reply string) {
 	token := nats.NewInbox()[len(nats.InboxPrefix):]
 	w := &pendingRequest{requester: a, conversation: c, to: to}
@@ -175,7 +176,7 @@ func (r *Relay) register(a Requester, c status.ConversationID, to Receiver) (rep
 	return r.prefix + token
 }
 
-// take removes the request and returns it; nil when it is gone already.
+// remove removes and returns the request, or nil if it is no longer pending.
 func (r *Relay) remove(token string) *pendingRequest {
 	r.mu.Lock()
 	w := r.dropLocked(token)
@@ -186,7 +187,7 @@ func (r *Relay) remove(token string) *pendingRequest {
 	return w
 }
 
-// dropLocked removes the request and ends what waits for it; mu is held.
+// dropLocked removes the request and stops its timer and flow control. mu must be held.
 func (r *Relay) dropLocked(token string) *pendingRequest {
 	w := r.pending[token]
 	if w == nil {
@@ -200,7 +201,8 @@ func (r *Relay) dropLocked(token string) *pendingRequest {
 	return w
 }
 
-// goesOn returns the request, which has more time from now on; nil when it is gone.
+// extendTimeout restarts the request's timeout and returns the request, or nil if it is no
+// longer pending.
 func (r *Relay) extendTimeout(token string) *pendingRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -211,10 +213,10 @@ func (r *Relay) extendTimeout(token string) *pendingRequest {
 	return w
 }
 
-// answer hands an answer, or a part of one, to whom it is for.
+// handleReply passes a reply, or a part of one, to its receiver.
 func (r *Relay) handleReply(m *nats.Msg) {
 	token := strings.TrimPrefix(m.Subject, r.prefix)
-	if m.Header.Get(status.HeaderSequence) != "" { // "no responders" has a subject too, nats-server 2.15.2
+	if m.Header.Get(status.HeaderSequence) != "" { // not the subject header: in nats-server 2.15.2 "no responders" has one too
 		w := r.extendTimeout(token)
 		if w != nil {
 			w.to.OnPart(m.Header, m.Data)
@@ -232,11 +234,12 @@ func (r *Relay) handleReply(m *nats.Msg) {
 	w.to.OnLast(m.Header, m.Data)
 }
 
-// answerBytes is a batch of an answer: history's batches end at 128 KiB.
+// replyBatchBytes is the size of a history batch.
 const replyBatchBytes = 128 << 10
 
-// pace tells on the subject that there is room for the next parts, as soon as
-// there is; or that the request is gone, as w is when it is nil.
+// pace sends a flow control message on subject as soon as the send queue has capacity for the
+// next batch. If the request is no longer pending (w may be nil), it tells the edge to stop
+// instead.
 func (r *Relay) pace(token string, w *pendingRequest, subject string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -248,7 +251,7 @@ func (r *Relay) pace(token string, w *pendingRequest, subject string) {
 	if w.ctx == nil {
 		w.ctx, w.cancel = context.WithCancel(w.requester.Context())
 	}
-	r.pacing.Go(func() { // ends with room, the request or the asker
+	r.pacing.Go(func() { // exits on capacity, or when the request or connection ends
 		if w.requester.Outbox().WaitForCapacity(w.ctx, w, replyBatchBytes) != nil || !r.clearFlow(token) {
 			return
 		}
@@ -258,8 +261,8 @@ func (r *Relay) pace(token string, w *pendingRequest, subject string) {
 	})
 }
 
-// hasRoom notes that it is told that there is room; false when the request is gone,
-// which has been told.
+// clearFlow records that the flow control message is being sent. It returns false if the
+// request is no longer pending.
 func (r *Relay) clearFlow(token string) bool {
 	w := r.extendTimeout(token)
 	if w == nil {
@@ -271,8 +274,8 @@ func (r *Relay) clearFlow(token string) bool {
 	return true
 }
 
-// Forget drops the requests of an asker that is gone. The edge need not wait for it:
-// its user may be back already, and reads only so many answers at a time.
+// CancelAll drops the requests of a closed connection and tells the edge to stop. The user may
+// already have reconnected, and can have only a few replies in progress at a time.
 func (r *Relay) CancelAll(a Requester) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -287,6 +290,6 @@ func (r *Relay) CancelAll(a Requester) {
 	}
 }
 
-// gone tells the edge that nobody waits for the answer. If it does not hear that, it
-// has its own patience.
+// sendFlowGone tells the edge that the reply is no longer wanted. If the message is lost, the
+// edge times out.
 func (r *Relay) sendFlowGone(flow string) { _ = r.nc.Publish(flow, []byte(status.EdgeFlowGone)) }

@@ -26,14 +26,14 @@ func TestEachPartResetsRequestTimeout(t *testing.T) {
 			r.Reply(part)
 		}
 		if r.Parts != 8 || r.Pending() != 1 {
-			t.Fatalf("%d parts of 8, and %d waits", r.Parts, r.Pending())
+			t.Fatalf("got %d of 8 parts, %d requests pending", r.Parts, r.Pending())
 		}
 		time.Sleep(timeout)
 		synctest.Wait()
 		r.Reply(part)
 		r.Reply(last)
 		if r.Parts != 8 || r.Ends != 0 || r.Timeouts != 1 || r.Pending() != 0 {
-			t.Fatalf("after its time: %+v", r)
+			t.Fatalf("after the timeout: %+v", r)
 		}
 
 		last.Subject = r.Request()
@@ -47,8 +47,7 @@ func TestEachPartResetsRequestTimeout(t *testing.T) {
 	})
 }
 
-// asker is a connection that asks by a relay of its own; it counts what becomes of its
-// requests.
+// fakeRequester is a connection with its own relay. It counts the outcomes of its requests.
 type fakeRequester struct {
 	relay *relay.Relay
 	out   sendqueue.Outbox

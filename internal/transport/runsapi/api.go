@@ -118,7 +118,7 @@ func (a *API) execute(client context.Context, id bearer.Identity, req Request) (
 	if req.longPoll {
 		defer context.AfterFunc(client, cancel)()
 	}
-	if err := a.deps.Auth.Check(ctx, id); err != nil { // the body may have taken a while
+	if err := a.deps.Auth.Check(ctx, id); err != nil { // the key may have been revoked while the body was read
 		return nil, err
 	}
 	return req.Execute(func(body []byte) ([]byte, error) {

@@ -26,7 +26,7 @@ type Request struct {
 	op, run  string
 	body     []byte // a status.RunRequest
 	longPoll bool
-	paged    bool // the client follows "more" itself
+	paged    bool // the client requests further pages itself
 }
 
 // Read translates the path, query and body into a request to the run service, which validates

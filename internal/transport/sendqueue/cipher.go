@@ -6,20 +6,20 @@ import (
 	"sync"
 )
 
-// Cipher is a connection on which everything is encrypted before it is sent, in the
-// order in which it is: one that is TLS.
+// Cipher is a TLS connection that separates encrypting from sending. Data must be sent in the
+// order in which it was encrypted.
 type Cipher interface {
-	// Encrypt appends to dst what is to be sent for the plain bytes. It must not wait.
+	// Encrypt appends the ciphertext of plain to dst. It must not block.
 	Encrypt(dst, plain []byte) ([]byte, error)
-	// Carrier is where that is sent.
+	// RawConn returns the connection to write the ciphertext to.
 	RawConn() net.Conn
 }
 
-// What waits is not encrypted yet: many queues share the bytes of one message, and
-// each would have its own.
+// Queued data is encrypted only when it is written, so that many queues can share the bytes of
+// one message.
 const (
-	maxWriteBytes = 64 << 10 // of one write of the queue
-	scratchBytes  = 4 << 10  // of most messages
+	maxWriteBytes = 64 << 10 // size at which encrypted data is flushed
+	scratchBytes  = 4 << 10  // fits most messages
 )
 
 var scratch = sync.Pool{New: func() any {
@@ -27,7 +27,7 @@ var scratch = sync.Pool{New: func() any {
 	return &b
 }}
 
-// giveScratch gives back what scratch has grown to, unless that is much.
+// putScratch returns a buffer to the pool, unless it has grown too large.
 func putScratch(b *[]byte, grown []byte) {
 	if cap(grown) <= maxWriteBytes {
 		*b = grown[:0]
@@ -35,8 +35,8 @@ func putScratch(b *[]byte, grown []byte) {
 	}
 }
 
-// encryptDirectLocked encrypts, gives the kernel what it takes at once and returns the
-// rest; mu is held.
+// encryptDirectLocked encrypts plain, writes as much as possible without blocking, and returns
+// the remaining ciphertext. mu must be held.
 func (o *Outbox) encryptDirectLocked(plain []byte) (rest []byte) {
 	b := scratch.Get().(*[]byte)
 	sealed, err := o.cipher.Encrypt((*b)[:0], plain)
@@ -44,13 +44,13 @@ func (o *Outbox) encryptDirectLocked(plain []byte) (rest []byte) {
 	if err != nil {
 		o.closed = true
 		o.finishLocked()
-		_ = o.conn.Close() // the reader wakes up and ends the socket
+		_ = o.conn.Close() // wakes the reader, which ends the session
 		return nil
 	}
 	return bytes.Clone(o.sendLocked(sealed))
 }
 
-// write writes the queue: what is encrypted already, and the batch.
+// write writes the leftover ciphertext followed by the batch.
 func (o *Outbox) write(ciphertext []byte, batch net.Buffers) error {
 	if o.cipher == nil {
 		_, err := batch.WriteTo(o.conn)

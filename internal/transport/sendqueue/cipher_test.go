@@ -18,7 +18,7 @@ import (
 
 var _ sendqueue.Cipher = (*tlsconn.Conn)(nil)
 
-// tlsPair is a TLS connection, the server's side taken over.
+// tlsPair returns both ends of a TLS connection, with the server's end taken over.
 func tlsPair(t testing.TB) (*tlsconn.Conn, *tls.Conn) {
 	t.Helper()
 	dir := t.TempDir()
@@ -62,16 +62,16 @@ func TestTLSWritesDirectlyAndQueuesRemainderInOrder(t *testing.T) {
 	out := newOutbox(conn, 64<<20, time.Minute)
 	out.Put([]byte("a"))
 	if n := out.Backlog(); n != 0 {
-		t.Errorf("%d bytes wait", n)
+		t.Errorf("%d bytes are queued", n)
 	}
 	large := bytes.Repeat([]byte("b"), 32<<20)
 	out.Put(large)
 	if n := out.Backlog(); n == 0 || n >= len(large) {
-		t.Errorf("%d of %d bytes wait", n, len(large))
+		t.Errorf("%d of %d bytes are queued", n, len(large))
 	}
 	out.Put([]byte("c"))
 	finished := out.Close([]byte("d"))
-	go func() { // ends with the connection
+	go func() { // exits when the outbox finishes
 		<-finished
 		_ = conn.CloseWrite()
 	}()
@@ -84,8 +84,8 @@ func TestTLSWritesDirectlyAndQueuesRemainderInOrder(t *testing.T) {
 	}
 }
 
-// Several deliver at once, to a browser that reads now and then: each message comes
-// whole, and each one's in their order.
+// Several goroutines write to a client that reads intermittently. Each message must arrive
+// intact, and in its writer's order.
 func TestTLSConcurrentWritersWithStalledReader(t *testing.T) {
 	const writers, messages, size = 4, 3000, 2000
 	conn, client := tlsPair(t)
@@ -104,14 +104,14 @@ func TestTLSConcurrentWritersWithStalledReader(t *testing.T) {
 	b := make([]byte, size)
 	for i := range writers * messages {
 		if i%2000 == 1000 {
-			all.Wait() // with the kernel's buffers full and most of it in the queue
+			all.Wait() // fill the kernel's buffers, so that most data is queued
 		}
 		if _, err := io.ReadFull(client, b); err != nil {
 			t.Fatal(err)
 		}
 		w, n := b[0], binary.BigEndian.Uint32(b[1:])
 		if int(w) >= writers || n != next[w] || b[size-1] != w {
-			t.Fatalf("message %d is number %d of %d, which is at %d", i, n, w, next[w])
+			t.Fatalf("message %d is number %d of writer %d, want number %d", i, n, w, next[w])
 		}
 		next[w]++
 	}
@@ -128,7 +128,7 @@ func TestTLSBeginWritesBeforeHeldData(t *testing.T) {
 		t.Fatal("not begun")
 	}
 	finished := out.Close([]byte("last"))
-	go func() { // ends with the connection
+	go func() { // exits when the outbox finishes
 		<-finished
 		_ = conn.CloseWrite()
 	}()
@@ -146,16 +146,15 @@ func TestTLSOverflowClosesOutbox(t *testing.T) {
 		out.Put(make([]byte, 64<<10))
 	}
 	if owner.overflows != 1 || out.Backlog() > 1<<20 {
-		t.Errorf("told %+v, %d bytes wait", owner, out.Backlog())
+		t.Errorf("owner saw %+v, %d bytes are queued", owner, out.Backlog())
 	}
 }
 
-// BenchmarkDirect is one message of a status's size, taken by the kernel at once: by TLS
-// and in the clear.
+// BenchmarkDirect measures a direct write of one typical status, with and without TLS.
 func BenchmarkDirect(b *testing.B) {
 	message := bytes.Repeat([]byte("m"), 250)
 	run := func(b *testing.B, conn net.Conn, client io.Reader) {
-		go io.Copy(io.Discard, client) // ends with the connection
+		go io.Copy(io.Discard, client) // exits when the connection closes
 		out := newOutbox(conn, 64<<20, time.Minute)
 		b.ReportAllocs()
 		for b.Loop() {

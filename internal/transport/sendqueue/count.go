@@ -1,7 +1,7 @@
 package sendqueue
 
-// Count notes a message that DeliverRun wrote in a run of another subscription. The tally
-// must have no maximum.
+// Count counts a message that DeliverBatch wrote as part of another subscription's batch. The
+// tally must have no maximum.
 func (o *Outbox) Count(t *Tally) {
 	o.mu.Lock()
 	t.delivered++

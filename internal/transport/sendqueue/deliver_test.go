@@ -17,21 +17,21 @@ const (
 	half       = queueLimit / 2
 )
 
-// counting is an owner that counts what it is told.
+// countingOwner is an Owner that counts its notifications.
 type countingOwner struct{ overflows, dropped int }
 
 func (c *countingOwner) OnOverflow() { c.overflows++ }
 func (c *countingOwner) OnDrop()     { c.dropped++ }
 
-// box is an outbox on a pipe, which takes nothing until it is read: what is written is
-// in the queue, and its first part in the hands of the goroutine that writes.
+// pipeOutbox is an outbox on a pipe, which accepts nothing until it is read. All written data
+// therefore counts as queued.
 type pipeOutbox struct {
 	sendqueue.Outbox
 	owner countingOwner
 	conn  net.Conn
 }
 
-// inABox runs the test in a synctest bubble.
+// withPipeOutbox runs test with a new pipeOutbox in a synctest bubble.
 func withPipeOutbox(t *testing.T, test func(t *testing.T, b *pipeOutbox)) {
 	synctest.Test(t, func(t *testing.T) {
 		conn, client := net.Pipe()
@@ -43,13 +43,13 @@ func withPipeOutbox(t *testing.T, test func(t *testing.T, b *pipeOutbox)) {
 	})
 }
 
-// fill has n bytes wait.
+// fill queues n bytes.
 func (b *pipeOutbox) fill(n int) {
 	b.Put(make([]byte, n))
 	synctest.Wait()
 }
 
-// drain reads all there is until now.
+// drain reads everything that is currently queued.
 func (b *pipeOutbox) drain(t *testing.T) string {
 	t.Helper()
 	n := b.Backlog()
@@ -65,22 +65,22 @@ func TestDeliverStopsAtMessageLimit(t *testing.T) {
 	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var two, all sendqueue.Tally
 		if b.SetMaxMessages(&two, 2) {
-			t.Error("reached before anything came")
+			t.Error("limit reached before any delivery")
 		}
 		for i, last := range []bool{false, true, false} {
 			if got := b.Deliver(&two, []byte{'a' + byte(i)}, false); got != last {
 				t.Errorf("message %d is the last: %v", i, got)
 			}
 			if b.Deliver(&all, []byte{'x'}, false) {
-				t.Error("one without a limit ended")
+				t.Error("a subscription without a limit ended")
 			}
 		}
 		b.End(&all)
 		if b.Deliver(&all, []byte("y"), false) {
-			t.Error("what has ended had its last message")
+			t.Error("Deliver returned true for an ended subscription")
 		}
 		if taken, _ := b.Offer(&all, []byte("y"), false); taken {
-			t.Error("what has ended took an offer")
+			t.Error("an ended subscription accepted an offer")
 		}
 		if got, want := b.drain(t), "axbxx"; got != want {
 			t.Errorf("written: %q, want %q", got, want)
@@ -120,14 +120,14 @@ func TestOfferDeclinesWhenEndedCongestedOrClosed(t *testing.T) {
 		var other sendqueue.Tally
 		b.fill(half + 1 - b.Backlog())
 		if taken, _ := b.Offer(&other, []byte("m"), true); taken {
-			t.Error("more than half full, and it took one of low priority")
+			t.Error("accepted low priority while more than half full")
 		}
 		if taken, _ := b.Offer(&other, []byte("m"), false); !taken {
-			t.Error("more than half full, and it took none of another priority")
+			t.Error("declined normal priority while more than half full")
 		}
 		b.Close(nil)
 		if taken, _ := b.Offer(&other, []byte("m"), false); taken {
-			t.Error("closed, and it took one")
+			t.Error("accepted an offer after Close")
 		}
 	})
 }
@@ -136,11 +136,11 @@ func TestLowPriorityIsDroppedAboveHalfFull(t *testing.T) {
 	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally
 		b.fill(half)
-		b.Deliver(&tally, []byte("l"), true) // half is not more than half
+		b.Deliver(&tally, []byte("l"), true) // exactly half full is not congested
 		b.Deliver(&tally, []byte("m"), true)
 		b.Deliver(&tally, []byte("n"), false)
 		if n, _ := b.Counts(&tally); n != 2 || b.owner.dropped != 1 || b.owner.overflows != 0 {
-			t.Errorf("%d delivered, told %+v", n, b.owner)
+			t.Errorf("%d delivered, owner saw %+v", n, b.owner)
 		}
 		if got := b.drain(t)[half:]; got != "ln" {
 			t.Errorf("written: %q", got)
@@ -152,7 +152,7 @@ func TestOverflowClosesOutbox(t *testing.T) {
 	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		b.fill(queueLimit)
 		if b.owner.overflows != 0 {
-			t.Fatal("the bound itself is too much")
+			t.Fatal("overflowed at exactly the limit")
 		}
 		b.Put([]byte("x"))
 		b.Put([]byte("x"))
@@ -179,15 +179,15 @@ func TestDeliverBatchIsAllOrNothing(t *testing.T) {
 		var limited, ended sendqueue.Tally
 		b.SetMaxMessages(&limited, 1)
 		if b.DeliverBatch(&limited, 2, []byte("no")) {
-			t.Error("one with a limit was not counted one by one")
+			t.Error("batch was accepted despite a message limit")
 		}
 		b.End(&ended)
 		if !b.DeliverBatch(&ended, 2, []byte("no")) {
-			t.Error("what has ended is to be counted one by one")
+			t.Error("DeliverBatch returned false for an ended subscription")
 		}
 		b.fill(half + 1 - b.Backlog())
 		if b.DeliverBatch(&tally, 2, []byte("no")) {
-			t.Error("more than half full, and what may be left out was not looked for")
+			t.Error("batch was accepted while more than half full")
 		}
 		if got := b.drain(t); len(got) != half+1 || got[:3] != "abc" {
 			t.Errorf("written: %d bytes, %q", len(got), got[:3])
@@ -200,24 +200,24 @@ func TestUnackedFlagTracksDeliveries(t *testing.T) {
 		var tally sendqueue.Tally
 		b.Put([]byte("PONG"))
 		if b.HasUnacked() || b.TakeUnacked() {
-			t.Error("what nobody subscribed to asks for no receipt")
+			t.Error("Put set the unacked flag")
 		}
 		b.Deliver(&tally, []byte("m"), false)
 		if !b.HasUnacked() || !b.TakeUnacked() || b.HasUnacked() || b.TakeUnacked() {
-			t.Error("it is taken once")
+			t.Error("want the flag set by Deliver and cleared by TakeUnacked")
 		}
 		b.SetUnacked()
 		if !b.TakeUnacked() {
-			t.Error("it was put back")
+			t.Error("SetUnacked did not set the flag")
 		}
 		b.DeliverBatch(&tally, 2, []byte("mm"))
 		if !b.TakeUnacked() {
-			t.Error("a run was delivered")
+			t.Error("DeliverBatch did not set the flag")
 		}
 		b.End(&tally)
 		b.Deliver(&tally, []byte("m"), false)
 		if b.TakeUnacked() {
-			t.Error("nothing was delivered")
+			t.Error("the flag is set although nothing was delivered")
 		}
 	})
 }
@@ -234,7 +234,7 @@ func TestBeginWritesBeforeHeldData(t *testing.T) {
 			t.Error("begun twice")
 		}
 		if !b.Seal() {
-			t.Error("it has begun")
+			t.Error("Seal returned false after Begin")
 		}
 		synctest.Wait()
 		finished := b.Close([]byte("last"))
@@ -251,7 +251,7 @@ func TestSealedOutboxWritesOnlyCloseBytes(t *testing.T) {
 		b.Hold()
 		b.Put([]byte("never"))
 		if b.Seal() {
-			t.Error("it has not begun")
+			t.Error("Seal returned true before Begin")
 		}
 		if b.Begin([]byte("never")) {
 			t.Error("begun although sealed")
@@ -274,29 +274,29 @@ func TestBeginFailsWhenClosedOrNotHeld(t *testing.T) {
 		}
 		b.Put([]byte("never"))
 		if n := b.Backlog(); n != 0 {
-			t.Errorf("%d bytes wait", n)
+			t.Errorf("%d bytes are queued", n)
 		}
 	})
-	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) { // not held: there is nothing to begin
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) { // without Hold
 		if b.Begin([]byte("never")) {
 			t.Error("begun although it was not held")
 		}
 	})
 }
 
-// With a socket of the kernel's nothing waits in between.
+// Data that an OS socket accepts is not queued.
 func TestWritableSocketBypassesQueue(t *testing.T) {
 	conn, client := tcpPair(t)
 	out := newOutbox(conn, 64<<20, time.Minute)
 	out.Put([]byte("a"))
 	if n := out.Backlog(); n != 0 {
-		t.Errorf("%d bytes wait", n)
+		t.Errorf("%d bytes are queued", n)
 	}
-	// More than the kernel takes: the rest waits, in order.
+	// Data beyond what the kernel accepts is queued in order.
 	large := bytes.Repeat([]byte("b"), 32<<20)
 	out.Put(large)
 	if n := out.Backlog(); n == 0 || n >= len(large) {
-		t.Errorf("%d of %d bytes wait", n, len(large))
+		t.Errorf("%d of %d bytes are queued", n, len(large))
 	}
 	out.Put([]byte("c"))
 	if got := closeAndReadAll(t, out, conn, client, "d"); len(got) != len(large)+3 || got[0] != 'a' || !bytes.Equal(got[1:len(got)-2], large) || string(got[len(got)-2:]) != "cd" {
@@ -308,8 +308,8 @@ func TestResetSocketFinishesOutbox(t *testing.T) {
 	conn, client := tcpPair(t)
 	out := newOutbox(conn, 1<<20, time.Minute)
 	testkit.Must(t, client.(*net.TCPConn).SetLinger(0))
-	testkit.Must(t, client.Close()) // a reset
-	testkit.Eventually(t, "the socket is seen to be gone", func() bool {
+	testkit.Must(t, client.Close()) // causes a TCP reset
+	testkit.Eventually(t, "the outbox notices the reset", func() bool {
 		out.Put([]byte("x"))
 		select {
 		case <-out.Finished():
@@ -319,7 +319,7 @@ func TestResetSocketFinishesOutbox(t *testing.T) {
 		}
 	})
 	if n := out.Backlog(); n != 0 {
-		t.Errorf("%d bytes wait", n)
+		t.Errorf("%d bytes are queued", n)
 	}
 }
 
@@ -336,12 +336,13 @@ func tcpPair(t testing.TB) (conn, client net.Conn) {
 	return conn, client
 }
 
-// closed closes the outbox with its last words, and returns all that the browser gets.
+// closeAndReadAll closes the outbox with the given final bytes, and returns everything the
+// client receives.
 func closeAndReadAll(t *testing.T, out *sendqueue.Outbox, conn, client net.Conn, last string) []byte {
 	t.Helper()
 	finished := out.Close([]byte(last))
 	all := make(chan []byte, 1)
-	go func() { // ends with the connection
+	go func() { // exits when the connection closes
 		got, _ := io.ReadAll(client)
 		all <- got
 	}()

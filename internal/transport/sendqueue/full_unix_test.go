@@ -11,14 +11,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// The queue was written, and the kernel had no room for one byte more.
+// The queue is empty, but the kernel's buffer is completely full.
 func TestFullSocketQueuesInsteadOfClosing(t *testing.T) {
 	conn, client := tcpPair(t)
 	raw, err := conn.(syscall.Conn).SyscallConn()
 	testkit.Must(t, err)
 	out := newOutbox(conn, 1<<20, time.Minute)
 	payload := make([]byte, 64<<10)
-	testkit.Eventually(t, "the kernel takes nothing", func() bool {
+	testkit.Eventually(t, "the kernel's buffer is full", func() bool {
 		testkit.Must(t, raw.Control(func(fd uintptr) {
 			for err == nil {
 				_, err = syscall.Write(int(fd), payload)
@@ -28,7 +28,7 @@ func TestFullSocketQueuesInsteadOfClosing(t *testing.T) {
 		out.Put([]byte("y"))
 		select {
 		case <-out.Finished():
-			t.Fatal("it is given up")
+			t.Fatal("the outbox gave up")
 		default:
 		}
 		return out.Backlog() > 0

@@ -7,67 +7,65 @@ import (
 	"time"
 )
 
-// Outbox writes to one connection. What is written goes straight to the socket if the
-// kernel takes it at once; what it does not take waits in a bounded queue, and
-// a goroutine writes for as long as there is something in it. Nobody who
-// delivers ever waits. Safe for concurrent use.
+// Outbox writes to one connection without blocking its callers. Data goes straight to the
+// socket if the kernel accepts it. The remainder goes into a bounded queue, which a goroutine
+// writes until it is empty. It is safe for concurrent use.
 type Outbox struct {
-	// What a direct write needs stands together: with many sockets none of it is
-	// in the processor's cache.
-	raw     syscall.RawConn // nil: not a socket of the kernel's, everything goes through the queue
-	mu      sync.Mutex      // guards all up to finished, and each Tally
-	writing bool            // a goroutine writes the queue
-	closed  bool            // nothing is taken any more
-	unacked bool            // something was delivered that no receipt was asked for
+	// The fields used by a direct write are adjacent, because with many sockets they are rarely
+	// in the CPU cache.
+	raw     syscall.RawConn // nil if conn is not an OS socket; then everything is queued
+	mu      sync.Mutex      // guards the fields through finished, and each Tally
+	writing bool            // a goroutine is writing the queue
+	closed  bool            // no more data is accepted
+	unacked bool            // something was delivered since the last ack request
 
-	// Arguments and results of the one direct write at a time, so that it needs
-	// no allocation.
+	// Arguments and results of the current direct write, stored here to avoid an allocation.
 	sendFunc func(fd uintptr)
 	buf      []byte
 	n        int
 	err      error
 
-	cipher     Cipher // nil: what is written is sent as it is
-	ciphertext []byte // sent before the queue: it is encrypted already
+	cipher     Cipher // nil without TLS
+	ciphertext []byte // remainder of a direct write; sent before queue
 
 	queue    net.Buffers
-	queued   int           // bytes in the queue, in rest and in the hands of that goroutine
-	held     bool          // nothing is written yet, see Hold
-	sealed   bool          // nothing of the queue will be
-	finished chan struct{} // closed when all is written, or nothing can be any more
+	queued   int           // bytes in queue, in ciphertext and being written
+	held     bool          // see Hold
+	sealed   bool          // see Seal
+	finished chan struct{} // closed once everything is written or writing has failed
 
 	conn   net.Conn
 	limits Limits
 	owner  Owner
 
-	pacer *pacer // nil until somebody replays; guarded by mu
+	pacer *pacer // created on first use; guarded by mu
 }
 
-// Bounds are those of one outbox.
+// Limits holds the limits of an Outbox.
 type Limits struct {
-	MaxBytes     int           // of what waits
-	WriteTimeout time.Duration // the longest time that one write of the queue may take
+	MaxBytes     int           // maximum queue size
+	WriteTimeout time.Duration // timeout for one write from the queue
 }
 
-// Owner is whose outbox it is. What it is told by must not block.
+// Owner is notified of an outbox's events. Its methods must not block.
 type Owner interface {
-	// Overflow is called once, when what waits would exceed its bound: nothing more
-	// is taken from then on.
+	// OnOverflow is called once, when the queue would exceed its limit. The outbox accepts no
+	// more data after that.
 	OnOverflow()
-	// Shed is called for each message of low priority that is left out.
+	// OnDrop is called for each low-priority message that is dropped.
 	OnDrop()
 }
 
-// Tally counts the messages of one subscription, and ends them. It belongs to one
-// outbox, whose lock guards it. The zero value has no maximum.
+// Tally counts the messages of one subscription and records whether it has ended. It belongs to
+// one outbox, whose lock guards it. The zero value has no maximum.
 type Tally struct {
-	maxMessages int  // 0: none
+	maxMessages int  // 0 for no limit
 	delivered   int  // messages written
-	ended       bool // none is written any more
+	ended       bool // no further messages are written
 }
 
-// Init makes the zero value ready. It must not be copied afterwards.
-// A conn that is a Cipher is sent nothing that it has not encrypted.
+// Init initializes a zero Outbox, which must not be copied afterwards. If conn is a Cipher, all
+// data is encrypted with it.
 func (o *Outbox) Init(conn net.Conn, limits Limits, owner Owner) {
 	if c, ok := conn.(Cipher); ok {
 		o.cipher, conn = c, c.RawConn()
@@ -90,11 +88,11 @@ func LimitUnsent(conn syscall.Conn) {
 	}
 }
 
-// Hold has everything wait in the queue until Begin, or Close. Before anything
-// is written.
+// Hold queues all data until Begin or Close. Call it before the first write.
 func (o *Outbox) Hold() { o.writing, o.held = true, true }
 
-// Begin writes first, and then what waits. It is false when that is not to be.
+// Begin ends Hold: it writes first, followed by the queued data. It returns false if the outbox
+// is not held, or is sealed or closed.
 func (o *Outbox) Begin(first []byte) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -104,12 +102,12 @@ func (o *Outbox) Begin(first []byte) bool {
 	o.held = false
 	o.queue = append(net.Buffers{first}, o.queue...)
 	o.queued += len(first)
-	go o.drain() // ends when the queue is empty or the socket fails
+	go o.drain() // exits when the queue is empty or the socket fails
 	return true
 }
 
-// Seal is true once Begin was; if it was not yet, it will not be, and Close
-// writes nothing but its own last bytes.
+// Seal reports whether Begin has been called. If not, Begin fails from now on, and Close writes
+// only its own bytes.
 func (o *Outbox) Seal() (started bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -131,11 +129,11 @@ func (o *Outbox) Cork() bool {
 
 // Uncork ends a successful Cork.
 func (o *Outbox) Uncork() {
-	go o.drain() // ends when the queue is empty or the socket fails
+	go o.drain() // exits when the queue is empty or the socket fails
 }
 
-// Put takes what stands whole by itself. The bytes may be kept, and must not change
-// afterwards.
+// Put writes a complete frame that belongs to no subscription. b may be retained and must not
+// be modified afterwards.
 func (o *Outbox) Put(b []byte) {
 	o.mu.Lock()
 	full := o.writeLocked(b)
@@ -145,14 +143,14 @@ func (o *Outbox) Put(b []byte) {
 	}
 }
 
-// Deliver writes a message for the subscription, unless that has ended.
-// It is true when the subscription has now got its last message. What may be shed
-// is left out while the queue is more than half full.
+// Deliver writes a message for the subscription, unless that has ended. It reports whether the
+// subscription has reached its message limit. Low-priority messages are dropped while the queue
+// is more than half full.
 func (o *Outbox) Deliver(t *Tally, b []byte, low bool) (last bool) {
 	return o.deliver(t, b, low, false)
 }
 
-// deliver is Deliver. It keeps only a copy of b if that is borrowed.
+// deliver implements Deliver. If borrowed is true, it copies b instead of retaining it.
 func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 	o.mu.Lock()
 	if t.ended {
@@ -177,8 +175,8 @@ func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 	return last
 }
 
-// Offer is Deliver for a member of a queue group: what it cannot take now, or not
-// any more, another one may.
+// Offer is like Deliver for a queue group member. It declines a message that it cannot accept,
+// so that another member can take it.
 func (o *Outbox) Offer(t *Tally, b []byte, low bool) (taken, last bool) {
 	o.mu.Lock()
 	if t.ended || o.closed || low && o.isCongestedLocked() {
@@ -193,8 +191,8 @@ func (o *Outbox) Offer(t *Tally, b []byte, low bool) (taken, last bool) {
 	return true, last
 }
 
-// deliverLocked writes a message for the subscription and counts it; mu is
-// held. full is as of writeLocked.
+// deliverLocked writes and counts a message for the subscription. full is the result of
+// writeLocked. mu must be held.
 func (o *Outbox) deliverLocked(t *Tally, b []byte) (last, full bool) {
 	t.delivered++
 	last = t.maxMessages > 0 && t.delivered >= t.maxMessages
@@ -202,8 +200,8 @@ func (o *Outbox) deliverLocked(t *Tally, b []byte) (last, full bool) {
 	return last, o.writeLocked(b)
 }
 
-// DeliverRun writes n messages at once for the subscription, unless that has
-// ended. It is false, and nothing is written, when they have to be counted one by one.
+// DeliverBatch writes n messages for the subscription in one write, unless it has ended. It
+// writes nothing and returns false if they must be delivered one by one.
 func (o *Outbox) DeliverBatch(t *Tally, n int, b []byte) bool { return o.deliverBatch(t, n, b, false) }
 
 func (o *Outbox) deliverBatch(t *Tally, n int, b []byte, borrowed bool) bool {
@@ -227,8 +225,8 @@ func (o *Outbox) deliverBatch(t *Tally, n int, b []byte, borrowed bool) bool {
 	return true
 }
 
-// crowdedLocked is true while so much waits that low priority is left out; mu is
-// held.
+// isCongestedLocked reports whether the queue is full enough to drop low-priority messages. mu
+// must be held.
 func (o *Outbox) isCongestedLocked() bool { return o.queued > o.limits.MaxBytes/2 }
 
 // End marks the subscription as ended: after it returns, no message for it is written.
@@ -238,8 +236,8 @@ func (o *Outbox) End(t *Tally) {
 	o.mu.Unlock()
 }
 
-// Limit sets how many messages in all the subscription may get. It is true when
-// it has had them already.
+// SetMaxMessages sets the subscription's total message limit, and reports whether it has
+// already been reached.
 func (o *Outbox) SetMaxMessages(t *Tally, maxMessages int) (reached bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -247,8 +245,8 @@ func (o *Outbox) SetMaxMessages(t *Tally, maxMessages int) (reached bool) {
 	return t.delivered >= maxMessages
 }
 
-// writeLocked is true when the queue would exceed its bound: then nothing more
-// is taken. mu is held.
+// writeLocked writes or queues b. If the queue would exceed its limit, it closes the outbox and
+// returns true. mu must be held.
 func (o *Outbox) writeLocked(b []byte) (full bool) {
 	if o.closed {
 		return false
@@ -271,12 +269,12 @@ func (o *Outbox) writeLocked(b []byte) (full bool) {
 	o.queued += len(b)
 	if !o.writing {
 		o.writing = true
-		go o.drain() // ends when the queue is empty or the socket fails
+		go o.drain() // exits when the queue is empty or the socket fails
 	}
 	return false
 }
 
-// writeDirectLocked gives the kernel what it takes at once and returns the rest, and
+// writeDirectLocked writes as much as possible without blocking. It returns the remainder, and
 // whether that is encrypted.
 func (o *Outbox) writeDirectLocked(b []byte) (rest []byte, isEncrypted bool) {
 	if o.cipher == nil {
@@ -285,11 +283,11 @@ func (o *Outbox) writeDirectLocked(b []byte) (rest []byte, isEncrypted bool) {
 	return o.encryptDirectLocked(b), true
 }
 
-// sendLocked gives the kernel what it takes at once and returns the rest.
+// sendLocked writes as much as possible without blocking and returns the remainder.
 func (o *Outbox) sendLocked(b []byte) []byte {
 	o.buf = b
-	// Control holds the descriptor, as Write does, and costs less: nothing here
-	// waits for the socket, and mu keeps other writers off.
+	// Control keeps the descriptor valid, as Write does, but is cheaper. It suffices because
+	// this write never blocks and mu excludes other writers.
 	err := o.raw.Control(o.sendFunc)
 	o.buf = nil
 	switch {
@@ -299,7 +297,8 @@ func (o *Outbox) sendLocked(b []byte) []byte {
 	case o.err == syscall.EAGAIN || o.err == syscall.EINTR:
 		return b
 	}
-	// Its reader will see that, unless the other side has ended before.
+	// The write failed. The socket's reader will notice too, unless the peer has already closed
+	// its side.
 	o.closed = true
 	o.finishLocked()
 	return nil
@@ -334,7 +333,7 @@ func (o *Outbox) drain() {
 			o.closed, o.writing, o.queue, o.ciphertext = true, false, nil, nil
 			o.finishLocked()
 			o.mu.Unlock()
-			_ = o.conn.Close() // the reader wakes up and ends the socket
+			_ = o.conn.Close() // wakes the reader, which ends the session
 			return
 		}
 		o.mu.Unlock()
@@ -351,8 +350,8 @@ func (o *Outbox) finishLocked() {
 	}
 }
 
-// Close takes the last bytes, of which there may be none, and nothing after them. The
-// channel closes when all is written, or cannot be.
+// Close writes last, which may be empty, and accepts no more data. The returned channel is
+// closed once everything is written or writing has failed.
 func (o *Outbox) Close(last []byte) <-chan struct{} {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -371,14 +370,15 @@ func (o *Outbox) Close(last []byte) <-chan struct{} {
 	return o.finished
 }
 
-// Counts returns how many messages the subscription got, and its limit.
+// Counts returns the number of messages delivered for the subscription, and its limit.
 func (o *Outbox) Counts(t *Tally) (delivered, maxMessages int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return t.delivered, t.maxMessages
 }
 
-// TakeFresh is true when something was delivered since the last time.
+// TakeUnacked reports whether something was delivered since the last call, and clears that
+// flag.
 func (o *Outbox) TakeUnacked() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -387,26 +387,27 @@ func (o *Outbox) TakeUnacked() bool {
 	return unacked
 }
 
-// IsFresh is true when something was delivered since TakeFresh.
+// HasUnacked reports whether something was delivered since TakeUnacked.
 func (o *Outbox) HasUnacked() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.unacked
 }
 
-// SetFresh undoes TakeFresh.
+// SetUnacked sets the flag that TakeUnacked clears.
 func (o *Outbox) SetUnacked() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.unacked = true
 }
 
-// Backlog is how many bytes wait.
+// Backlog returns the number of queued bytes.
 func (o *Outbox) Backlog() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.queued
 }
 
-// Finished closes when all is written, or nothing can be any more.
+// Finished returns a channel that is closed once the outbox is closed and everything is
+// written, or writing has failed.
 func (o *Outbox) Finished() <-chan struct{} { return o.finished }

@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
-// A socket keeps the write deadline that its queue was last written under. When
-// that had passed, direct writes failed for it, and the frames were lost unseen.
+// A socket keeps the deadline of the last write from the queue. Direct writes must still
+// succeed after it has passed.
 func TestDirectWriteIgnoresExpiredDeadline(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(t, err)
@@ -33,7 +33,7 @@ func TestDirectWriteIgnoresExpiredDeadline(t *testing.T) {
 	testkit.Must(t, client.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 	frame := bytes.Repeat([]byte("x"), 64<<10)
 	sent := 0
-	for out.Backlog() == 0 { // until the kernel takes no more
+	for out.Backlog() == 0 { // until the kernel's buffer is full
 		out.Put(frame)
 		sent += len(frame)
 	}
@@ -58,7 +58,7 @@ func newOutbox(conn net.Conn, maxBytes int, writeTimeout time.Duration) *sendque
 	return &out
 }
 
-// nobody owns an outbox.
+// noopOwner ignores all notifications.
 type noopOwner struct{}
 
 func (noopOwner) OnOverflow() {}

@@ -7,28 +7,27 @@ import (
 	"time"
 )
 
-// pace keeps replays from filling a queue faster than it is read. An
-// outbox has none until somebody replays. Guarded by Outbox.mu, except turn.
+// pacer keeps replays from filling the queue faster than the client reads it. It is guarded by
+// Outbox.mu, except for waiter.
 type pacer struct {
-	waiter       chan struct{}       // holds a value while one waits for room; others wait for that
-	reservations map[any]reservation // for whom room is kept
-	spaceFreed   chan struct{}       // closed when there may be room; nil when nobody waits
+	waiter       chan struct{}       // semaphore; one sender at a time waits for capacity
+	reservations map[any]reservation // by sender
+	spaceFreed   chan struct{}       // closed when capacity may be available; nil without waiters
 }
 
-// room is kept for a batch until it must have come.
+// reservation is queue capacity set aside for a sender's next batch.
 type reservation struct {
 	bytes   int
 	expires time.Time
 }
 
-// roomTime is how long room is kept.
+// reservationTTL is how long a reservation lasts.
 const reservationTTL = 50 * time.Millisecond
 
-// Ready returns once who may send its next batch of old messages, of about so many
-// bytes: when the queue is at most a quarter full, counting the batches that others
-// were let send and that have not come yet. Otherwise several replays would all see
-// the same room. It fails when the socket is gone or the context ends. Whoever asks
-// again has sent its last batch.
+// WaitForCapacity blocks until the queue is at most a quarter full, and then reserves capacity
+// for sender's next batch of about the given size. Other senders' reservations count as queued,
+// so that concurrent replays do not all claim the same space. Calling it again releases the
+// previous reservation. It fails if the socket closes or ctx ends.
 func (o *Outbox) WaitForCapacity(ctx context.Context, sender any, bytes int) error {
 	p := o.pacerFor(sender)
 	select {
@@ -56,7 +55,7 @@ func (o *Outbox) WaitForCapacity(ctx context.Context, sender any, bytes int) err
 	}
 }
 
-// paceFor returns the outbox's pace; who has sent what it was let send.
+// pacerFor releases sender's previous reservation and returns the pacer.
 func (o *Outbox) pacerFor(sender any) *pacer {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -72,7 +71,7 @@ func (o *Outbox) pacerLocked() *pacer {
 	return o.pacer
 }
 
-// Settle gives back the room that was kept for who.
+// ReleaseReservation releases the capacity reserved for sender.
 func (o *Outbox) ReleaseReservation(sender any) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -86,8 +85,8 @@ func (o *Outbox) releaseReservationLocked(sender any) {
 	o.signalSpaceLocked()
 }
 
-// keep keeps room for a batch of who, or returns a channel that closes when there
-// may be room, and after which time to look in any case.
+// reserve tries to reserve capacity for sender. If there is none, it returns a channel that is
+// closed when there may be, and the longest time to wait before retrying.
 func (o *Outbox) reserve(sender any, bytes int) (<-chan struct{}, time.Duration, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -110,8 +109,7 @@ func (o *Outbox) reserve(sender any, bytes int) (<-chan struct{}, time.Duration,
 	return o.spaceFreedChanLocked(), wait, nil
 }
 
-// Drained returns when the queue is empty, when nothing of it will be written any
-// more, or when the context ends.
+// WaitDrained blocks until the queue is empty, the outbox is closed or ctx ends.
 func (o *Outbox) WaitDrained(ctx context.Context) {
 	for spaceFreed := o.progressChan(); spaceFreed != nil; spaceFreed = o.progressChan() {
 		select {
@@ -122,8 +120,8 @@ func (o *Outbox) WaitDrained(ctx context.Context) {
 	}
 }
 
-// waits returns a channel that closes when something of the queue was written; nil
-// when nothing is to be.
+// progressChan returns a channel that is closed when part of the queue has been written. It
+// returns nil if the queue is empty or closed.
 func (o *Outbox) progressChan() <-chan struct{} {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -133,7 +131,7 @@ func (o *Outbox) progressChan() <-chan struct{} {
 	return o.spaceFreedChanLocked()
 }
 
-// easedChanLocked closes with easedLocked; mu is held.
+// spaceFreedChanLocked returns the channel that signalSpaceLocked closes. mu must be held.
 func (o *Outbox) spaceFreedChanLocked() <-chan struct{} {
 	p := o.pacerLocked()
 	if p.spaceFreed == nil {
@@ -142,7 +140,7 @@ func (o *Outbox) spaceFreedChanLocked() <-chan struct{} {
 	return p.spaceFreed
 }
 
-// easedLocked wakes who waits for room; mu is held.
+// signalSpaceLocked wakes the goroutines that wait for capacity. mu must be held.
 func (o *Outbox) signalSpaceLocked() {
 	if o.pacer != nil && o.pacer.spaceFreed != nil {
 		close(o.pacer.spaceFreed)
@@ -150,15 +148,16 @@ func (o *Outbox) signalSpaceLocked() {
 	}
 }
 
-// HasRoom is true when Ready would return at once.
+// HasCapacity reports whether the outbox is open and at most a quarter full.
 func (o *Outbox) HasCapacity() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return !o.closed && o.queued <= o.limits.MaxBytes/4
 }
 
-// ReadyOrGone is Ready for who ends with the connection, and has nobody to tell why:
-// when that is gone, it waits for its context.
+// WaitForCapacityOrCancel is like WaitForCapacity, but if the socket closes it waits for ctx
+// and returns its error. It suits senders that are canceled with the connection and have
+// nowhere to report an error.
 func (o *Outbox) WaitForCapacityOrCancel(ctx context.Context, sender any, bytes int) error {
 	err := o.WaitForCapacity(ctx, sender, bytes)
 	if errors.Is(err, net.ErrClosed) {

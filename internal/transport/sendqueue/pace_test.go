@@ -13,24 +13,25 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
-// batch is what each that asks would send, in bytes.
+// batchBytes is the size of each sender's batch.
 const batchBytes = 128 << 10
 
-// pacedReader is a browser that reads when it is told to.
+// pacedReader is a client that reads only on demand.
 type pacedReader struct {
 	t    *testing.T
 	out  *sendqueue.Outbox
 	conn net.Conn
 }
 
-// newPacedReader is for a synctest bubble: the pipe takes nothing until it is read.
+// newPacedReader must be called in a synctest bubble. Its pipe accepts nothing until it is
+// read.
 func newPacedReader(t *testing.T) pacedReader {
 	conn, client := net.Pipe()
 	t.Cleanup(func() { client.Close(); synctest.Wait() })
 	return pacedReader{t, newOutbox(conn, 1<<20, time.Hour), client}
 }
 
-// wait queues bytes.
+// enqueue queues n bytes.
 func (r pacedReader) enqueue(n int) { r.out.Put(bytes.Repeat([]byte("x"), n)) }
 
 func (r pacedReader) read(n int) {
@@ -41,11 +42,12 @@ func (r pacedReader) read(n int) {
 	synctest.Wait()
 }
 
-// ask asks for room for each of who; the channel brings those that got it.
+// requestCapacity waits for capacity for each sender. The channel receives each sender's name,
+// or its error.
 func (r pacedReader) requestCapacity(ctx context.Context, senders ...string) <-chan string {
 	got := make(chan string, len(senders))
 	for _, w := range senders {
-		go func() { // ends with the room, the context or the socket
+		go func() { // exits on capacity, cancellation or close
 			if err := r.out.WaitForCapacity(ctx, w, batchBytes); err != nil {
 				w = err.Error()
 			}
@@ -66,12 +68,12 @@ func (r pacedReader) expect(got <-chan string, want ...string) {
 				r.t.Fatalf("got %q, want %q", g, w)
 			}
 		default:
-			r.t.Fatalf("%q has no room", w)
+			r.t.Fatalf("%q is still waiting", w)
 		}
 	}
 	select {
 	case g := <-got:
-		r.t.Fatalf("%q has room already", g)
+		r.t.Fatalf("%q got capacity too early", g)
 	default:
 	}
 }
@@ -79,7 +81,7 @@ func (r pacedReader) expect(got <-chan string, want ...string) {
 func TestWaitForCapacityBlocksUntilClientReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		r.expect(r.requestCapacity(t.Context(), "a"), "a") // nothing waits
+		r.expect(r.requestCapacity(t.Context(), "a"), "a") // the queue is empty
 		r.enqueue(256 << 10)
 		r.expect(r.requestCapacity(t.Context(), "a"), "a") // a quarter of the queue
 		r.enqueue(1)
@@ -91,22 +93,22 @@ func TestWaitForCapacityBlocksUntilClientReads(t *testing.T) {
 	})
 }
 
-// Who has missed little is served at once, or else has to wait for its turn.
+// HasCapacity lets a short replay be served immediately instead of waiting for its turn.
 func TestHasCapacityUpToQuarterFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
 		r.enqueue(256 << 10)
 		if !r.out.HasCapacity() {
-			t.Error("none with a quarter")
+			t.Error("no capacity at a quarter full")
 		}
 		r.enqueue(1)
 		if r.out.HasCapacity() {
-			t.Error("some with more than that")
+			t.Error("capacity above a quarter full")
 		}
 		r.read(256<<10 + 1)
 		r.out.Close(nil)
 		if r.out.HasCapacity() {
-			t.Error("some on a socket that is closed")
+			t.Error("capacity after Close")
 		}
 	})
 }
@@ -118,10 +120,10 @@ func TestWaitForCapacityCountsReservations(t *testing.T) {
 		r.expect(got, "a", "b", "c")
 		r.out.ReleaseReservation("b")
 		r.expect(got, "d")
-		again := r.requestCapacity(t.Context(), "a") // has sent its batch: e may, and then a
+		again := r.requestCapacity(t.Context(), "a") // releases a's reservation; e is next, then a
 		r.expect(got, "e")
 		r.expect(again)
-		time.Sleep(time.Second) // c, d and e send nothing
+		time.Sleep(time.Second) // the reservations of c, d and e expire
 		r.expect(again, "a")
 	})
 }
@@ -144,7 +146,7 @@ func TestWaitForCapacityFailsOnCloseOrCancel(t *testing.T) {
 		synctest.Wait()
 		for range 2 {
 			if err := <-got; err != net.ErrClosed.Error() {
-				t.Errorf("got %q, want that the socket is closed", err)
+				t.Errorf("got %q, want net.ErrClosed", err)
 			}
 		}
 		if err := r.out.WaitForCapacity(t.Context(), "c", batchBytes); !errors.Is(err, net.ErrClosed) {
@@ -156,12 +158,12 @@ func TestWaitForCapacityFailsOnCloseOrCancel(t *testing.T) {
 func TestWaitDrainedBlocksUntilQueueIsEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newPacedReader(t)
-		r.out.WaitDrained(t.Context()) // there is nothing
+		r.out.WaitDrained(t.Context()) // the queue is empty
 		r.enqueue(100)
 		r.enqueue(50)
 		drained := func(ctx context.Context) <-chan struct{} {
 			done := make(chan struct{})
-			go func() { // ends with the queue or the context
+			go func() { // exits when drained or canceled
 				r.out.WaitDrained(ctx)
 				close(done)
 			}()
@@ -180,23 +182,23 @@ func TestWaitDrainedBlocksUntilQueueIsEmpty(t *testing.T) {
 		all := drained(t.Context())
 		r.read(100)
 		if isDone(all) {
-			t.Error("drained while half waits")
+			t.Error("returned while data is queued")
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		canceled := drained(ctx)
 		cancel()
 		if !isDone(canceled) {
-			t.Error("waits beyond its context")
+			t.Error("still waiting after cancellation")
 		}
 		r.read(50)
 		if !isDone(all) {
-			t.Error("all is written, and it waits")
+			t.Error("still waiting after everything was written")
 		}
 		r.enqueue(10)
 		closed := drained(t.Context())
 		r.conn.Close()
 		if !isDone(closed) {
-			t.Error("nothing will be written, and it waits")
+			t.Error("still waiting after the socket closed")
 		}
 	})
 }

@@ -4,6 +4,6 @@ package sendqueue
 
 import "syscall"
 
-// sendNow takes nothing: there is no write that never waits, so everything goes
-// through the queue.
+// sendNonblocking always returns EAGAIN. This platform has no non-blocking write, so everything
+// is queued.
 func sendNonblocking(uintptr, []byte) (int, error) { return 0, syscall.EAGAIN }

@@ -4,5 +4,5 @@ package sendqueue
 
 import "syscall"
 
-// sendNow gives the kernel what it takes of b at once; fd does not block.
+// sendNonblocking writes as much of b as the kernel accepts. fd is in non-blocking mode.
 func sendNonblocking(fd uintptr, b []byte) (int, error) { return syscall.Write(int(fd), b) }

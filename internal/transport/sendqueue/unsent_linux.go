@@ -6,14 +6,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsentBytes is how much the kernel takes beside what is on its way to the browser. Left
-// alone it takes up to 4 MiB for a browser that reads nothing (tcp_wmem), which no bound of
-// ours sees: 50 connections of one user had 190 MB of the kernel's memory.
+// maxUnsentBytes limits the unsent data in the kernel's socket buffer. By default the kernel
+// buffers up to 4 MiB (tcp_wmem) for a client that does not read, outside the queue's limit: 50
+// such connections use about 190 MB.
 const maxUnsentBytes = 128 << 10
 
-// boundUnsent has what the kernel does not take yet wait in the queue, and count there.
+// limitUnsent limits the kernel's unsent data, so that the excess stays in the queue, where it
+// is counted.
 func limitUnsent(raw syscall.RawConn) {
-	// It may fail, where the socket is no TCP connection: then the kernel's own bound holds.
+	// This fails for non-TCP sockets, where the kernel's default applies.
 	_ = raw.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsentBytes)
 	})

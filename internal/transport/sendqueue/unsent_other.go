@@ -4,5 +4,5 @@ package sendqueue
 
 import "syscall"
 
-// boundUnsent leaves it to the kernel how much it takes.
+// limitUnsent does nothing on this platform.
 func limitUnsent(syscall.RawConn) {}

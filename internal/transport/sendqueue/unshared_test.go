@@ -24,7 +24,7 @@ func TestQueuedFrameSurvivesBufferReuse(t *testing.T) {
 		if i%2 == 0 {
 			out.DeliverUnshared(&tally, false, encode)
 		} else if !out.DeliverUnsharedBatch(&tally, 1, encode) {
-			t.Fatal("the run was not taken")
+			t.Fatal("the batch was not accepted")
 		}
 	}
 	testkit.Must(t, client.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))

@@ -11,23 +11,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// heartbeat is a comment, which EventSource passes over. What is written is never
-// changed.
+// heartbeat is an SSE comment, which EventSource ignores. It is shared and must not be
+// modified.
 var heartbeat = []byte(":\n\n")
 
-// Variants of a message, none of which another dialect has.
+// Frame variants, distinct from those of other transports.
 const (
 	variantEvent uint8 = iota + 16
 	variantTruncated
 )
 
-// encodeEvent makes the event of a status, the same for every stream:
+// encodeEvent encodes a status as an event that all streams share:
 //
 //	id: 53-d9fdx0sj3k3z-3.engine.3
 //	event: status
 //	data: {"category":"engine",…}
 //
-// In front of it stands what was dropped.
+// A truncated event precedes it if retention has removed earlier statuses.
 func encodeEvent(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
 	dst = slices.Grow(dst, len(m.Data)+160)
 	return appendStatus(appendTruncated(dst, m), cursor.Of(m), m.Data)
@@ -38,7 +38,7 @@ func appendStatus(b []byte, id cursor.ID, data []byte) []byte {
 	return appendEvent(append(b, '\n'), "status", strictjson.OneLine(data))
 }
 
-// encodeTruncated is encodeEvent for a stream that does not want the status.
+// encodeTruncated encodes only the truncated event, for a stream that skips the status.
 func encodeTruncated(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
 	return appendTruncated(dst, m)
 }
@@ -59,17 +59,18 @@ func appendEvent(b []byte, name string, line []byte) []byte {
 	return append(b, "\n\n"...)
 }
 
-// appendRetry appends how long the browser is to wait before it comes back. It is
-// a field of the event that follows, or of none.
+// appendRetry appends the retry field, the delay before the client reconnects. It may be part
+// of an event or stand alone.
 func appendRetry(b []byte, wait time.Duration) []byte {
 	b = append(b, "retry: "...)
 	b = strconv.AppendInt(b, wait.Milliseconds(), 10)
 	return append(b, '\n')
 }
 
-// appendOpening appends the first block of a stream: the reconnect delay, and the id with
-// which a client resumes when it is cut before its first status. Without data the block is no
-// event, but EventSource keeps its id. A page sees the id only in an event, so it can ask for one.
+// appendOpening appends the first block of a stream: the reconnect delay, and the id with which
+// a client resumes if it is disconnected before its first status. A block without data is not
+// an event, but EventSource keeps its id. Scripts see ids only in events, so asEvent makes the
+// block one.
 func appendOpening(b []byte, wait time.Duration, id cursor.ID, asEvent bool) []byte {
 	b = append(id.Append(append(appendRetry(b, wait), "id: "...)), '\n')
 	if asEvent {

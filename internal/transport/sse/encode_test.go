@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sse"
 )
 
-// A line end in the data would end the event, wherever it stands.
+// A line break anywhere in the data would end the event's data field.
 func TestMultilineStatusIsOneEvent(t *testing.T) {
 	for in, want := range map[string]string{
 		`{"a":1}`:         `{"a":1}`,

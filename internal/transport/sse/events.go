@@ -15,18 +15,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// events answers a request with the statuses of a conversation as server-sent
-// events (WHATWG HTML, section 9.2). Of several categories there is one
-// subscription upstream all the same, to the whole conversation, so that the ids
-// of the events are in the order of the stream and the last one says how far the
-// browser has everything; categories are filtered here. Each counts as a
-// subscription of its own.
+// events serves a conversation's statuses as server-sent events (WHATWG HTML, section 9.2). For
+// several categories it subscribes upstream to the whole conversation and filters here, so that
+// events are in stream order and the last id resumes all of them. Each category still counts as
+// one subscription.
 type events struct {
 	conversation status.ConversationID
 	stream       *Stream
 	query        eventsQuery
 	subs         []*clientconn.Subscription // set by open, before anything is delivered
-	all          *clientconn.Subscription   // the one for all categories, or nil
+	all          *clientconn.Subscription   // the wildcard subscription, or nil
 	up           *fanout.Subscription
 }
 
@@ -55,7 +53,7 @@ func (e *events) open(s *Stream) error {
 		return clienterr.End(clienterr.ClosePassing(s.UpstreamRefusal(e.subject(), err).Reason))
 	}
 	for _, sub := range e.subs {
-		sub.ShareUpstream(e.up) // when one ends, all do
+		sub.ShareUpstream(e.up) // they all end together
 		if !s.Register(sub) {
 			r := clienterr.LostAccess(e.conversation)
 			s.RecordRefusal(sub.Subject(), r)
@@ -69,10 +67,10 @@ func (e *events) open(s *Stream) error {
 	return s.begin(opening)
 }
 
-// subject is what is subscribed to upstream.
+// subject returns the subject to subscribe to upstream.
 func (e *events) subject() string {
 	if len(e.subs) == 1 {
-		return e.subs[0].Subject() // in the order of the stream all the same
+		return e.subs[0].Subject() // a single subject is already in stream order
 	}
 	return status.ConversationSubjects(e.conversation)
 }
@@ -84,7 +82,7 @@ func (e *events) release(s *Stream) {
 	}
 }
 
-// wanted is the subject that stands for all that is asked for, in the audit.
+// auditSubject returns the subject that represents the request in the audit log.
 func (e *events) auditSubject() string {
 	if len(e.query.categories) == 1 {
 		return status.Subject(e.conversation, e.query.categories[0])
@@ -92,7 +90,7 @@ func (e *events) auditSubject() string {
 	return status.ConversationSubjects(e.conversation)
 }
 
-// admit decides which subscriptions the stream has, and counts them.
+// admit creates the stream's subscriptions, authorizes them and counts them toward the limits.
 func (e *events) admit() clienterr.Refusal {
 	s := e.stream
 	if len(e.query.categories) > 0 {
@@ -104,7 +102,7 @@ func (e *events) admit() clienterr.Refusal {
 	if r != (clienterr.Refusal{Why: metrics.RefusalPermission}) {
 		return e.describeRefusal(r)
 	}
-	// A login decision of somebody's own may grant single categories.
+	// An external callout may grant individual categories.
 	if granted := s.GrantedCategories(e.conversation); len(granted) > 0 {
 		e.all = nil
 		return e.admitCategories(granted)
@@ -112,7 +110,7 @@ func (e *events) admit() clienterr.Refusal {
 	return e.describeRefusal(r)
 }
 
-// take has a subscription for each category.
+// admitCategories creates and admits one subscription per category.
 func (e *events) admitCategories(categories []status.Category) clienterr.Refusal {
 	s := e.stream
 	e.subs = make([]*clientconn.Subscription, len(categories))
@@ -123,7 +121,7 @@ func (e *events) admitCategories(categories []status.Category) clienterr.Refusal
 	return e.describeRefusal(s.Admit(e.subs...))
 }
 
-// inWords is the refusal in words that make sense here.
+// describeRefusal rewords a refusal for SSE clients.
 func (e *events) describeRefusal(r clienterr.Refusal) clienterr.Refusal {
 	switch {
 	case r.Limit == limit.Categories:
@@ -142,15 +140,15 @@ func (*events) serve(s *Stream) clienterr.Closing { return s.sendHeartbeats() }
 // sendHeartbeats sends a comment at intervals until the stream ends, and returns why it ended.
 func (s *Stream) sendHeartbeats() clienterr.Closing {
 	for {
-		// Comments show a proxy that the stream lives, and the kernel, by what is not
-		// acknowledged, that the browser does not: see giveUpAfter.
+		// Heartbeats keep proxies from timing the stream out, and let the kernel detect a dead
+		// client through missing TCP acknowledgements; see setUserTimeout.
 		beat := s.endpoint.opts.PingInterval
 		beat -= rand.N(beat * 2 / 5)
 		if err := s.Conn().SetReadDeadline(time.Now().Add(beat)); err != nil {
 			return clienterr.CloseDone()
 		}
 		if s.IsClosing() {
-			return clienterr.CloseDone() // the deadline just set would have undone close's
+			return clienterr.CloseDone() // the deadline above may have replaced the one set by Close
 		}
 		if closing, ended := s.awaitInput(); ended {
 			return closing
@@ -159,11 +157,11 @@ func (s *Stream) sendHeartbeats() clienterr.Closing {
 	}
 }
 
-// reconnectAfter is how long a browser is to wait before it comes back: not all
-// the same, or all would be back in the same moment.
+// reconnectAfter returns a random reconnect delay, so that clients do not all reconnect at
+// once.
 func reconnectAfter() time.Duration { return time.Second + rand.N(2*time.Second) }
 
-// sub is the subscription that a status belongs to, nil for none.
+// sub returns the subscription for a status subject, or nil.
 func (e *events) sub(subject string) *clientconn.Subscription {
 	if e.all != nil {
 		return e.all

@@ -9,8 +9,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ParseEventsQuery reads the query of a request for events; after as an id of an
-// event.
+// ParseEventsQuery parses an events request. after is formatted as an event id.
 func ParseEventsQuery(r *http.Request) (categories []string, after string, resumed bool, err error) {
 	q, err := parseEventsQuery(r)
 	for _, c := range q.categories {
@@ -19,11 +18,11 @@ func ParseEventsQuery(r *http.Request) (categories []string, after string, resum
 	return categories, string(q.from.After.Append(nil)), q.from.Resumed, err
 }
 
-// From is where somebody begins who has the event with the id.
+// ResumePosition returns the position at which a client with the given event id resumes.
 func ResumePosition(c status.ConversationID, id string) (streampos.Position, bool) {
 	parsed, ok := cursor.Parse(id)
 	return parsed.Position(c), ok
 }
 
-// OneLine is the JSON as it stands in an event.
+// OneLine returns the JSON as it appears in an event.
 func OneLine(json string) string { return string(strictjson.OneLine([]byte(json))) }

@@ -11,11 +11,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// latestEvents answers a request with the user's latest feed. Its events have no ids,
-// because every connection starts with the whole state.
+// latestEvents serves the user's latest feed. Its events have no ids, because every connection
+// starts with the whole state.
 type latestEvents struct {
 	*clientconn.Subscription
-	categories string        // the end of the subject: "" or ".engine,tool"
+	categories string        // subject suffix: "" or ".engine,tool"
 	complete   chan struct{} // closed by the first ready event; nil when following
 }
 

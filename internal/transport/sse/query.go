@@ -26,21 +26,21 @@ func parseFilter(q httpapi.Query) (fanout.Filter, error) {
 	return f, nil
 }
 
-// eventsQuery is what a request for events asks for.
+// eventsQuery holds the parameters of an events request.
 type eventsQuery struct {
-	categories []status.Category // none: all
+	categories []status.Category // empty means all
 	from       cursor.Request
-	position   bool // the opening id is an event too
+	position   bool // send the opening id as an event
 	filter     fanout.Filter
 }
 
-// lastEventID is the header that EventSource sends when it comes back (WHATWG
-// HTML, section 9.2), with the id of the last event that it has got.
+// lastEventID is the header in which a reconnecting EventSource sends the id of its last event
+// (WHATWG HTML, section 9.2).
 const lastEventID = "Last-Event-ID"
 
-// parseEventsQuery reads it. The header has precedence over the parameter lastEventId, which
-// polyfills add when they reconnect, and that over last_event_id, which a page sets when it
-// makes a new EventSource.
+// parseEventsQuery parses an events request. The Last-Event-ID header takes precedence over the
+// lastEventId parameter, which polyfills add when they reconnect. That in turn overrides
+// last_event_id, which a page sets when it creates an EventSource.
 func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms")
 	if err != nil {

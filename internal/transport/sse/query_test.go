@@ -13,8 +13,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// FuzzEventsQuery holds what is let through: known categories, each once, and an
-// id that was there.
+// FuzzEventsQuery checks that an accepted query has only valid, distinct categories, and yields
+// the event id that was given.
 func FuzzEventsQuery(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"", ""}, {"categories=engine,tool", "53"}, {"categories=engine&last_event_id=7", ""}, {"categories=a%2Cb,a", "0"},
@@ -37,7 +37,7 @@ func FuzzEventsQuery(f *testing.F) {
 		values := r.URL.Query()
 		for name, v := range values {
 			if name != "categories" && name != "last_event_id" && name != "snapshot" || len(v) != 1 {
-				t.Fatalf("%q was let through", query)
+				t.Fatalf("%q was accepted", query)
 			}
 		}
 		if values.Has("categories") != (len(categories) > 0) {
@@ -67,7 +67,7 @@ func FuzzEventsQuery(f *testing.F) {
 		}
 		if again, ok := sse.ResumePosition("c1", after); resumed && after != given {
 			if position, _ := sse.ResumePosition("c1", given); !ok || !reflect.DeepEqual(again, position) {
-				t.Fatalf("%q becomes %s, which is another place", given, after)
+				t.Fatalf("%q becomes %s, which is a different position", given, after)
 			}
 		}
 		if strings.Trim(epoch, "0123456789abcdefghijklmnopqrstuvwxyz") != "" || len(epoch) > 32 || hasEpoch && epoch == "" {

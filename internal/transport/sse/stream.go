@@ -21,19 +21,19 @@ import (
 
 // Options are the settings of an Endpoint. All are required.
 type Options struct {
-	PingInterval time.Duration // how often a quiet stream gets a comment, at most
-	PongTimeout  time.Duration // how long its kernel may take to acknowledge
+	PingInterval time.Duration // longest interval between heartbeats
+	PongTimeout  time.Duration // how long the peer's TCP stack may take to acknowledge
 	Logger       *slog.Logger
 }
 
-// Endpoint makes streams, and knows how far they were.
+// Endpoint creates streams.
 type Endpoint struct {
 	hub    *clientconn.Hub
 	fanout *fanout.Fanout
 	opts   Options
 }
 
-// New makes an endpoint whose streams are browsers of the hub.
+// New creates an endpoint whose streams are sessions of hub.
 func New(hub *clientconn.Hub, f *fanout.Fanout, opts Options) *Endpoint {
 	return &Endpoint{hub: hub, fanout: f, opts: opts}
 }
@@ -84,7 +84,7 @@ func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientc
 	return nil
 }
 
-// Run implements clientconn.Dialect.
+// Run implements clientconn.Transport.
 func (s *Stream) Run() *clienterr.Closing {
 	defer s.source.release(s)
 	err := s.LogInWithBearer(s.token, "sse")
@@ -139,7 +139,7 @@ func rawResponse(code int, h http.Header, body []byte) []byte {
 	return b.Bytes()
 }
 
-// SubEnded implements clientconn.Dialect: without it there is nothing to stay for.
+// SubscriptionEnded implements clientconn.Transport. It closes the stream.
 func (s *Stream) SubscriptionEnded(_ *clientconn.Subscription, r clienterr.Refusal) {
 	s.Close(clienterr.CloseRefused(r))
 }
@@ -158,10 +158,10 @@ func (s *Stream) awaitInput() (closing clienterr.Closing, ended bool) {
 	return clienterr.Closing{}, false
 }
 
-// Rest implements clientconn.Dialect.
+// DrainInput implements clientconn.Transport.
 func (s *Stream) DrainInput(buf []byte) (int, error) { return s.Conn().Read(buf) }
 
-// subscription is one of the stream's own, which the browser knows by sid.
+// subscription returns a new, unregistered subscription of the stream.
 func (s *Stream) subscription(subject, sid string) *clientconn.Subscription {
 	sub := &clientconn.Subscription{}
 	sub.Init(&s.Session, subject, "", sid)

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// giveUpAfter has the kernel end the connection when the other side has not
-// acknowledged anything for so long, or taken nothing (RFC 5482): who never sends
-// is not missed otherwise for a quarter of an hour.
+// setUserTimeout makes the kernel close the connection if the peer acknowledges or accepts no
+// data within timeout (RFC 5482). Otherwise a dead client that never sends goes unnoticed for
+// 15 minutes.
 func setUserTimeout(conn net.Conn, timeout time.Duration) {
 	tcp, ok := conn.(*net.TCPConn)
 	if wrapper, isWrapped := conn.(interface{ TCPConn() (*net.TCPConn, bool) }); isWrapped {
@@ -22,7 +22,7 @@ func setUserTimeout(conn net.Conn, timeout time.Duration) {
 	if err != nil {
 		return
 	}
-	// It may fail: then the kernel's own patience holds.
+	// If this fails, the kernel's default timeout applies.
 	_ = raw.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout.Milliseconds()))
 	})

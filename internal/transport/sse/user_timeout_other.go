@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// giveUpAfter leaves a dead connection to the kernel's own patience.
+// setUserTimeout does nothing on this platform, so the kernel's default timeout applies.
 func setUserTimeout(net.Conn, time.Duration) {}

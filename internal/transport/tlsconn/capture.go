@@ -7,25 +7,25 @@ import (
 	"sync"
 )
 
-// maxKeptBytes bounds what crypto/tls may write by itself before anything else is
-// sent. An answer to a new key takes some thirty bytes; a browser asks for none.
+// maxPendingBytes limits the records that crypto/tls may generate itself between two sends. A
+// key update reply takes about 30 bytes, and browsers request none.
 const maxPendingBytes = 4 << 10
 
 var errTooManyKeyUpdates = errors.New("tlsconn: peer keeps requesting key updates without reading")
 
-// wire is what a tls.Conn takes for the network. It never waits once the connection
-// is taken over.
+// captureConn is the connection underneath a tls.Conn. After TakeOver, it captures writes in
+// memory instead of sending them, so they never block.
 type captureConn struct {
 	net.Conn
 
-	mu         sync.Mutex // guards what follows; nothing is called while it is held
+	mu         sync.Mutex // guards the fields below; never held during a call
 	capturing  bool
-	pending    []byte // what nobody has asked for
-	dst        []byte // where it goes while Encrypt is at work
-	encrypting bool   // Encrypt is at work
+	pending    []byte // records written outside Encrypt
+	dst        []byte // output buffer during Encrypt
+	encrypting bool
 }
 
-// NetConn is the connection below, as tls.Conn has it.
+// NetConn returns the underlying connection, like tls.Conn.NetConn.
 func (w *captureConn) NetConn() net.Conn { return w.Conn }
 
 func (w *captureConn) startCapture() {
@@ -53,14 +53,14 @@ func (w *captureConn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// appendTo has what is written be appended to dst, behind what was kept.
+// beginEncrypt appends the pending records to dst, and directs subsequent writes there.
 func (w *captureConn) beginEncrypt(dst []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.dst, w.pending, w.encrypting = append(dst, w.pending...), nil, true
 }
 
-// appended ends appendTo.
+// endEncrypt returns the buffer that was filled since beginEncrypt.
 func (w *captureConn) endEncrypt() []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -69,14 +69,14 @@ func (w *captureConn) endEncrypt() []byte {
 	return b
 }
 
-// keepAgain undoes appendTo.
+// restorePending puts b back in front of the pending records.
 func (w *captureConn) restorePending(b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.pending = append(bytes.Clone(b), w.pending...)
 }
 
-// rest is what was kept.
+// takePending returns and clears the pending records.
 func (w *captureConn) takePending() []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// Server begins the server's side of TLS on the connection. It reads and writes
-// nothing yet: the handshake comes with the first Read, or when it is called for.
+// Server returns a server-side TLS connection that TakeOver accepts. As with tls.Server, the
+// handshake happens on the first Read or an explicit call.
 func Server(conn net.Conn, config *tls.Config) *tls.Conn {
 	return tls.Server(&captureConn{Conn: conn}, config)
 }
 
-// Conn is a connection that was taken over. Encrypt and Write are for one goroutine at
-// a time, as are Read and what else reads; the rest is safe for concurrent use.
+// Conn is a TLS connection returned by TakeOver. Only one goroutine at a time may call Encrypt
+// or Write, and only one may read. The other methods are safe for concurrent use.
 type Conn struct {
 	*tls.Conn
 	capture *captureConn
 }
 
-// TakeOver takes over a connection that Server has made, after its handshake and while
-// nobody writes. It is false for any other.
+// TakeOver converts a connection created by Server, and returns false for any other. Call it
+// after the handshake, while no write is in progress.
 func TakeOver(conn net.Conn) (*Conn, bool) {
 	t, ok := conn.(*tls.Conn)
 	if !ok {
@@ -34,9 +34,8 @@ func TakeOver(conn net.Conn) (*Conn, bool) {
 	return &Conn{t, w}, true
 }
 
-// Carrier is the connection below: what Encrypt returns is to be sent there, in this
-// order and nothing else. It is the TCP connection if there is one, whatever has
-// wrapped it.
+// RawConn returns the underlying connection, unwrapped to the TCP connection if there is one.
+// Write only the output of Encrypt to it, in order.
 func (c *Conn) RawConn() net.Conn {
 	if w, ok := c.capture.Conn.(interface{ TCPConn() (*net.TCPConn, bool) }); ok {
 		if tcp, ok := w.TCPConn(); ok {
@@ -46,8 +45,8 @@ func (c *Conn) RawConn() net.Conn {
 	return c.capture.Conn
 }
 
-// Encrypt appends to dst what is to be sent for the plain bytes. After an error the
-// connection is of no use any more: CloseWrite says why, if there is something to say.
+// Encrypt appends the ciphertext of plain to dst. After an error the connection is unusable,
+// and CloseWrite sends any pending alert.
 func (c *Conn) Encrypt(dst, plain []byte) ([]byte, error) {
 	c.capture.beginEncrypt(dst)
 	_, err := c.Conn.Write(plain)
@@ -59,7 +58,7 @@ func (c *Conn) Encrypt(dst, plain []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Write encrypts and sends, and waits for it.
+// Write encrypts and sends plain. It blocks on the network.
 func (c *Conn) Write(plain []byte) (int, error) {
 	b, err := c.Encrypt(nil, plain)
 	if err == nil {
@@ -71,13 +70,13 @@ func (c *Conn) Write(plain []byte) (int, error) {
 	return len(plain), nil
 }
 
-// closeTime is how long the last bytes may take where the network takes no more.
+// closeTimeout is the write timeout for the final TLS records.
 const closeTimeout = time.Second
 
-// CloseWrite says that nothing more comes (RFC 8446, section 6.1), and why if reading
-// has failed, and ends this side of the carrier. Nobody may write meanwhile.
+// CloseWrite sends close_notify (RFC 8446, section 6.1), or the pending alert if a read has
+// failed, and half-closes the underlying connection. It must not run concurrently with a write.
 func (c *Conn) CloseWrite() error {
-	_ = c.Conn.CloseWrite() // an alert that was said before is the last word
+	_ = c.Conn.CloseWrite() // fails if an alert is already pending
 	raw := c.RawConn()
 	_ = raw.SetWriteDeadline(time.Now().Add(closeTimeout))
 	_, err := raw.Write(c.capture.takePending())
@@ -87,10 +86,10 @@ func (c *Conn) CloseWrite() error {
 	return err
 }
 
-// Close ends the carrier, without a word.
+// Close closes the underlying connection without sending close_notify.
 func (c *Conn) Close() error { return c.capture.Conn.Close() }
 
-// SetLinger is that of the TCP connection below, if there is one.
+// SetLinger calls SetLinger on the underlying TCP connection, if there is one.
 func (c *Conn) SetLinger(seconds int) error {
 	if tcp, ok := c.TCPConn(); ok {
 		return tcp.SetLinger(seconds)
@@ -98,8 +97,8 @@ func (c *Conn) SetLinger(seconds int) error {
 	return nil
 }
 
-// TCPConn is the TCP connection below: for its options. What is written there past
-// Encrypt breaks the connection.
+// TCPConn returns the underlying TCP connection, for setting socket options. Writing anything
+// but the output of Encrypt to it corrupts the TLS stream.
 func (c *Conn) TCPConn() (*net.TCPConn, bool) {
 	tcp, ok := c.RawConn().(*net.TCPConn)
 	return tcp, ok

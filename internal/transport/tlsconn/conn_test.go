@@ -17,7 +17,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// pair is both sides of a connection after the handshake, the server's taken over.
+// connPair returns both ends of a TLS connection after the handshake, with the server's end
+// taken over.
 func connPair(t *testing.T, version uint16) (*tlsconn.Conn, *tls.Conn) {
 	t.Helper()
 	dir := t.TempDir()
@@ -81,10 +82,10 @@ func TestEncryptReturnsCiphertextWithoutSending(t *testing.T) {
 		}
 		client.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 		if _, err := client.Read(make([]byte, 1)); err == nil {
-			t.Error("it was sent before anybody did")
+			t.Error("Encrypt sent the data itself")
 		}
 		client.SetReadDeadline(time.Time{})
-		go func() { // ends with the connection
+		go func() { // exits when the connection closes
 			_, _ = c.RawConn().Write(b[len(before):])
 			_, _ = c.Write([]byte("and this"))
 			_ = c.CloseWrite()
@@ -102,7 +103,7 @@ func TestReadWorksAfterTimeout(t *testing.T) {
 		for range 3 {
 			c.SetReadDeadline(time.Now())
 			if _, err := c.Read(b[:]); err == nil {
-				t.Fatal("read what nobody wrote")
+				t.Fatal("Read succeeded without data")
 			}
 			c.SetReadDeadline(time.Now().Add(10 * time.Second))
 			if _, err := client.Write([]byte("ping")); err != nil {
@@ -114,13 +115,13 @@ func TestReadWorksAfterTimeout(t *testing.T) {
 		}
 		client.CloseWrite()
 		if _, err := c.Read(b[:]); !errors.Is(err, io.EOF) {
-			t.Errorf("the end reads as %v", err)
+			t.Errorf("got %v, want EOF", err)
 		}
 	})
 }
 
-// What is no record ends the connection with an alert, which goes out with the last
-// words and waits for nobody.
+// An invalid record causes an alert, which is held until CloseWrite so that Read does not block
+// on writing it.
 func TestInvalidRecordTriggersAlert(t *testing.T) {
 	forEachTLSVersion(t, func(t *testing.T, c *tlsconn.Conn, client *tls.Conn) {
 		if _, err := client.NetConn().Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
@@ -130,7 +131,7 @@ func TestInvalidRecordTriggersAlert(t *testing.T) {
 			t.Fatal("junk was read")
 		}
 		if _, err := c.Encrypt(nil, []byte("more")); err == nil {
-			t.Error("something is said after the alert")
+			t.Error("Encrypt succeeded after the alert")
 		}
 		_ = c.CloseWrite()
 		_, err := io.ReadAll(client)
@@ -152,8 +153,8 @@ func TestTakeOverRejectsForeignConnections(t *testing.T) {
 	}
 }
 
-// A client of crypto/tls never asks for new keys, so what it would have written comes
-// from the connection itself here: what crypto/tls writes of its own accord.
+// The crypto/tls client never requests key updates, so the test writes records of the same size
+// directly to the capturing connection.
 func TestPendingKeyUpdateRepliesAreLimited(t *testing.T) {
 	c, _ := connPair(t, tls.VersionTLS13)
 	wire := c.NetConn()
@@ -164,13 +165,13 @@ func TestPendingKeyUpdateRepliesAreLimited(t *testing.T) {
 			break
 		}
 		if written += n; written > 1<<20 {
-			t.Fatal("there is no end")
+			t.Fatal("pending data is not limited")
 		}
 	}
 	if _, err := c.Encrypt(nil, []byte("what comes behind")); err != nil {
-		t.Errorf("what is sent lets it go on: %v", err)
+		t.Errorf("Encrypt at the limit: %v", err)
 	}
 	if _, err := wire.Write(make([]byte, 27)); err != nil {
-		t.Errorf("nothing waits any more: %v", err)
+		t.Errorf("write after Encrypt cleared the pending data: %v", err)
 	}
 }

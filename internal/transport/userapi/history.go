@@ -114,7 +114,7 @@ type historyWriter struct {
 	lines   int
 }
 
-// Part implements relay.Receiver.
+// OnPart implements relay.Receiver.
 func (h *historyWriter) OnPart(header nats.Header, data []byte) {
 	s, subject := h.session, header.Get(status.HeaderSubject)
 	s.begin()
@@ -129,7 +129,7 @@ func (h *historyWriter) OnPart(header nats.Header, data []byte) {
 	s.Outbox().Put(historyLine(header.Get(status.HeaderSequence), subject, header.Get(status.HeaderTimeStamp), data))
 }
 
-// Last implements relay.Receiver.
+// OnLast implements relay.Receiver.
 func (h *historyWriter) OnLast(header nats.Header, data []byte) {
 	switch failure := relay.ReplyError(header, data); {
 	case relay.IsNoResponders(header):
@@ -142,10 +142,10 @@ func (h *historyWriter) OnLast(header nats.Header, data []byte) {
 	}
 }
 
-// NoAnswer implements relay.Receiver.
+// OnTimeout implements relay.Receiver.
 func (h *historyWriter) OnTimeout() { h.ended <- clienterr.ClosePassing(clienterr.ReasonUnavailable) }
 
-// historyLine is one status:
+// historyLine encodes one status:
 //
 //	{"seq":53,"subject":"status.demo.engine","time":"2026-01-19T12:00:00Z","status":{"category":"engine",…}}
 func historyLine(seq, subject, stored string, data []byte) []byte {
@@ -161,7 +161,7 @@ func historyLine(seq, subject, stored string, data []byte) []byte {
 	return append(b, "}\n"...)
 }
 
-// historyEnd is the last line:
+// historyEnd encodes the last line:
 //
 //	{"end":{"count":1,"next_after":53,"epoch":"d9fdx0sj3k3z","more":false,"truncated":6}}
 func historyEnd(count int, header nats.Header) []byte {

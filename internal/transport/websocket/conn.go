@@ -12,12 +12,12 @@ import (
 
 // Options are the settings that the connections of one transport share. All are required.
 type Options struct {
-	MaxFrameBytes    int64         // of a data frame's payload
-	MaxInflatedBytes int           // of a compressed message, after inflating it
-	Frames           limit.Rule    // frames a second that bring no operation
-	ConnectTimeout   time.Duration // from the upgrade to Conn.LoggedIn
-	PingInterval     time.Duration // how often an idle client gets a ping
-	PongTimeout      time.Duration // how long it may take to answer
+	MaxFrameBytes    int64         // limit on a data frame's payload
+	MaxInflatedBytes int           // limit on a compressed message after inflating it
+	Frames           limit.Rule    // limit on frames per second that carry no operation
+	ConnectTimeout   time.Duration // from the upgrade to Conn.SetLoggedIn
+	PingInterval     time.Duration // how often an idle client is pinged
+	PongTimeout      time.Duration // how long it may take to respond
 }
 
 // Handler receives a client's data messages. An error ends the connection.
@@ -38,35 +38,35 @@ type Conn struct {
 
 	started     time.Time
 	pingedAt    time.Time
-	emptyFrames limit.FrameMeter // frames that brought no operation
+	emptyFrames limit.FrameMeter // counts frames that carry no operation
 	text        utf8Validator
-	compressed  *compressedMessage // nil except while one arrives
+	compressed  *compressedMessage // non-nil only while receiving a compressed message
 
 	deflates     bool // permessage-deflate was negotiated; set by Init
 	loggedIn     bool
-	fragmented   bool // a message has begun and not ended
-	isText       bool // that message, or the last one
-	awaitingPong bool // a ping is unanswered
-	hasOperation bool // the current frame has brought an operation
+	fragmented   bool // a fragmented message is in progress
+	isText       bool // the current or last message is text
+	awaitingPong bool
+	hasOperation bool // the current frame carried an operation
 }
 
-// Init makes the zero value ready to read from in, which has read the request.
+// Init initializes a zero Conn. in is the reader that read the upgrade request.
 func (c *Conn) Init(session *clientconn.Session, in *readbuf.Reader, hs Handshake, opts *Options, h Handler) {
 	c.session, c.in, c.opts, c.handler = session, in, opts, h
 	c.deflates = hs.extensions != ""
 }
 
-// LoggedIn ends Options.ConnectTimeout: from now on a silent client is pinged.
+// SetLoggedIn cancels Options.ConnectTimeout. From then on, a silent client is pinged.
 func (c *Conn) SetLoggedIn() { c.loggedIn = true }
 
-// Operated notes that the current frame has brought an operation, which the transport
-// counts. Other frames count against Options.Frames.
+// RecordOperation records that the current frame carried an operation, which the transport
+// rate-limits. Other frames count against Options.Frames.
 func (c *Conn) RecordOperation() { c.hasOperation = true }
 
-// Rest reads raw bytes after ReadAll has returned.
+// ReadRaw reads raw bytes after ReadAll has returned.
 func (c *Conn) ReadRaw(buf []byte) (int, error) { return c.in.Read(buf) }
 
-// Ending returns how to close a connection whose ReadAll has returned err.
+// ClosingFor converts an error from ReadAll to the reason for closing the connection.
 func ClosingFor(err error) *clienterr.Closing {
 	if end, ok := errors.AsType[*clienterr.EndError](err); ok {
 		return &end.Closing

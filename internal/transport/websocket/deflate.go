@@ -78,11 +78,12 @@ func AppendDeflatedFrame(dst []byte, op ws.OpCode, prefix, body []byte) []byte {
 	return append(dst, body...)
 }
 
-// Deflates is true if the client has negotiated compression. Safe from any goroutine.
+// IsCompressed reports whether the client negotiated compression. It is safe to call from any
+// goroutine.
 func (c *Conn) IsCompressed() bool { return c.deflates }
 
-// AppendMessage appends a message for this client alone, compressed if that was negotiated
-// and makes it smaller. Safe from any goroutine.
+// AppendMessage appends an unshared message for this client, compressed if that was negotiated
+// and makes it smaller. It is safe to call from any goroutine.
 func (c *Conn) AppendMessage(dst []byte, op ws.OpCode, payload []byte) []byte {
 	if c.deflates {
 		if body := AppendDeflated(nil, payload); len(body) > 0 {

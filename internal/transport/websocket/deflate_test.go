@@ -69,7 +69,7 @@ func TestSmallOrIncompressibleDataIsNotDeflated(t *testing.T) {
 	}
 }
 
-// The standard library inflates here, so that the compressor is not its own judge.
+// The test inflates with compress/flate, independently of this package's decoder.
 func TestDeflatedBodyIsSharedBetweenPrefixes(t *testing.T) {
 	content := strings.Repeat("Processing the query. ", 100)
 	body := websocket.AppendDeflated(nil, []byte(content[:7]), []byte(content[7:]))
@@ -85,7 +85,7 @@ func TestDeflatedBodyIsSharedBetweenPrefixes(t *testing.T) {
 	}
 }
 
-// examples are those of RFC 7692, section 7.2.3. Each is "Hello".
+// examples are the encodings of "Hello" from RFC 7692, section 7.2.3.
 var examples = map[string]string{
 	"one block":    "\xf2\x48\xcd\xc9\xc9\x07\x00",
 	"stored block": "\x00\x05\x00\xfa\xffHello\x00",
@@ -113,8 +113,8 @@ func TestInflate(t *testing.T) {
 	}
 }
 
-// FuzzInflate holds that any input is refused or stays within the bound, and that what the
-// server compresses is inflated to the same bytes.
+// FuzzInflate checks that any input is rejected or stays within the limit, and that compressed
+// data round-trips.
 func FuzzInflate(f *testing.F) {
 	for _, message := range examples {
 		f.Add([]byte(message))

@@ -1,7 +1,7 @@
 package websocket
 
-// ValidText feeds a text in pieces; it says how many bytes can be UTF-8, and whether
-// all of it is.
+// ValidText validates a text in chunks. It returns the length of the valid prefix, and whether
+// the whole text is valid UTF-8.
 func ValidText(chunks ...[]byte) (n int, whole bool) {
 	var s utf8Validator
 	for _, chunk := range chunks {

@@ -9,10 +9,10 @@ func AppendFrame(dst []byte, op ws.OpCode, payload []byte) []byte {
 	return append(dst, payload...)
 }
 
-// MaxHeaderBytes is the longest header of a frame that is not masked.
+// MaxHeaderBytes is the maximum header size of an unmasked frame.
 const MaxHeaderBytes = 10
 
-// AppendHeader appends the header of such a frame, whose payload has the length.
+// AppendHeader appends the header of a final, unmasked frame with the given payload length.
 func AppendHeader(dst []byte, op ws.OpCode, length int) []byte {
 	dst = append(dst, 0x80|byte(op))
 	switch {
@@ -25,7 +25,7 @@ func AppendHeader(dst []byte, op ws.OpCode, length int) []byte {
 	return append(dst, 127, byte(n>>56), byte(n>>48), byte(n>>40), byte(n>>32), byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
 }
 
-// AppendClose appends a close frame. The reason may have 123 bytes.
+// AppendClose appends a close frame. The reason must be at most 123 bytes.
 func AppendClose(dst []byte, code ws.StatusCode, reason string) []byte {
 	return AppendFrame(dst, ws.OpClose, ws.NewCloseFrameBody(code, reason))
 }

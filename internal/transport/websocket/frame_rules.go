@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// checkClose looks at the body of a close frame (RFC 6455, section 5.5.1) and says
-// how to answer it.
+// checkClose validates the body of a close frame (RFC 6455, section 5.5.1) and returns how to
+// close in response.
 func checkClose(body []byte) clienterr.Closing {
 	switch {
 	case len(body) == 0:
@@ -26,9 +26,9 @@ func checkClose(body []byte) clienterr.Closing {
 	return clienterr.CloseDone()
 }
 
-// mayBeSent is true for the close codes that may stand in a frame (RFC 6455,
-// section 7.4, and the registry that it opens): not those for what no frame said
-// (1005, 1006, 1015), nor those that nobody has given a meaning.
+// isValidCloseCode reports whether code may appear in a close frame (RFC 6455, section 7.4, and
+// the IANA registry). Codes reserved for local use (1005, 1006, 1015) and unassigned codes may
+// not.
 func isValidCloseCode(code uint16) bool {
 	switch {
 	case code >= 1000 && code <= 1003, code >= 1007 && code <= 1014:
@@ -37,15 +37,15 @@ func isValidCloseCode(code uint16) bool {
 	return code >= 3000 && code <= 4999
 }
 
-// textState is where a text message stands, which must be UTF-8 (RFC 6455, section
-// 8.1). The zero value is between two characters.
+// utf8Validator incrementally checks that a text message is valid UTF-8 (RFC 6455, section
+// 8.1). The zero value is at a character boundary.
 type utf8Validator struct {
-	missing int  // bytes of the character that is under way
-	lo, hi  byte // what the next of them may be
+	missing int  // bytes still needed for the current character
+	lo, hi  byte // valid range of the next byte
 }
 
-// valid returns how many bytes of the piece, which goes on where the last one
-// ended, can be UTF-8: all of them, or those before the first that cannot.
+// validPrefix consumes the next chunk of the message, and returns the number of bytes before
+// the first invalid one.
 func (s *utf8Validator) validPrefix(chunk []byte) int {
 	for i, b := range chunk {
 		switch {
@@ -63,8 +63,8 @@ func (s *utf8Validator) validPrefix(chunk []byte) int {
 	return len(chunk)
 }
 
-// begin takes the first byte of a character of several (RFC 3629, section 4): what
-// may follow leaves out surrogates, what is too large, and what has a shorter form.
+// startRune handles the first byte of a multi-byte character (RFC 3629, section 4). It
+// restricts the next byte to exclude surrogates, out-of-range values and overlong encodings.
 func (s *utf8Validator) startRune(b byte) bool {
 	s.lo, s.hi = 0x80, 0xBF
 	switch {

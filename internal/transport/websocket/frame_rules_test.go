@@ -7,8 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
-// FuzzText holds that a text is refused at the byte where it ceases to be the
-// beginning of UTF-8, however it is cut.
+// FuzzText checks that a text is rejected at its first invalid UTF-8 byte, however it is split.
 func FuzzText(f *testing.F) {
 	for _, seed := range []string{"", "plain", "é€😀", "\xff", "\xc0\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xe0\x80", "\xf0\x8f", "ab\xe2\x82"} {
 		f.Add([]byte(seed), 1)
@@ -25,14 +24,15 @@ func FuzzText(f *testing.F) {
 		if valid == len(text) {
 			return
 		}
-		// What stands before the bad byte can be made whole, what has it cannot.
+		// The text before the invalid byte is a prefix of valid UTF-8; including that byte, it
+		// is not.
 		if !isUTF8Prefix(text[:valid]) || isUTF8Prefix(text[:valid+1]) {
 			t.Fatalf("%q is refused at byte %d", text, valid)
 		}
 	})
 }
 
-// beginsUTF8 is true for what some bytes more would make UTF-8.
+// isUTF8Prefix reports whether text is a prefix of valid UTF-8.
 func isUTF8Prefix(text []byte) bool {
 	for len(text) > 0 && utf8.FullRune(text) {
 		r, n := utf8.DecodeRune(text)

@@ -14,21 +14,21 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
 )
 
-// Of the opening handshake (RFC 6455, section 4.2).
+// Constants of the opening handshake (RFC 6455, section 4.2).
 const (
-	// Version is that of the protocol.
+	// Version is the supported WebSocket protocol version.
 	Version    = "13"
 	acceptGUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 	nonceBytes = 16
 )
 
-// IsUpgrade is true for a request that wants a WebSocket, as far as it says so in
-// Upgrade. What else it lacks it is told by Check.
+// IsUpgrade reports whether the request's Upgrade header asks for a WebSocket. Check validates
+// the rest of the handshake.
 func IsUpgrade(r *http.Request) bool {
 	return r.Method == http.MethodGet && headerHasToken(r.Header, "Upgrade", "websocket")
 }
 
-// Handshake is what the server answers to a valid upgrade request.
+// Handshake holds the server's response to a valid upgrade request.
 type Handshake struct {
 	Key         string // the client's Sec-WebSocket-Key
 	Subprotocol string // one of Subprotocols, set by the transport; "" for none
@@ -68,8 +68,8 @@ func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
 	return hs, nil
 }
 
-// TakeOver takes the connection of a request whose handshake is good from the HTTP
-// server. What is refused has been taken from nobody: the HTTP server answers.
+// Hijack takes over the connection of a valid upgrade request from the HTTP server. On failure,
+// the HTTP server still owns the connection and can send the error.
 func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrade) {
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
@@ -79,18 +79,18 @@ func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrad
 	if err != nil {
 		return nil, nil, clienterr.UpgradeUnavailable()
 	}
-	in := readbuf.New(rw.Reader, conn) // nothing of the HTTP server's is held once CONNECT has come
+	in := readbuf.New(rw.Reader, conn) // drops the HTTP server's buffer after the first read
 	conn = httpconn.Unwrap(conn)
 	_ = conn.SetDeadline(time.Time{})
 	return conn, in, nil
 }
 
-// Subprotocols returns those that the client offers, in its order.
+// Subprotocols returns the subprotocols that the client offers, in order.
 func Subprotocols(r *http.Request) []string { return headerList(r.Header, "Sec-WebSocket-Protocol") }
 
 // AppendResponse appends the 101 response that completes the handshake.
 func (h Handshake) AppendResponse(dst []byte) []byte {
-	sum := sha1.Sum([]byte(h.Key + acceptGUID)) // as section 4.2.2 has it; it keeps no secret
+	sum := sha1.Sum([]byte(h.Key + acceptGUID)) // required by section 4.2.2; not used for security
 	dst = base64.StdEncoding.AppendEncode(append(dst, responsePrefix...), sum[:])
 	if h.Subprotocol != "" {
 		dst = append(append(dst, "\r\nSec-WebSocket-Protocol: "...), h.Subprotocol...)
@@ -103,8 +103,8 @@ func (h Handshake) AppendResponse(dst []byte) []byte {
 
 const responsePrefix = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: "
 
-// headerHasToken is true when one of the comma-separated values of the header
-// is token, in any case (RFC 9110, section 5.6.1).
+// headerHasToken reports whether the header's comma-separated values include token, ignoring
+// case (RFC 9110, section 5.6.1).
 func headerHasToken(h http.Header, name, token string) bool {
 	return slices.ContainsFunc(headerList(h, name), func(v string) bool { return strings.EqualFold(v, token) })
 }

@@ -32,7 +32,7 @@ func FuzzHandshake(f *testing.F) {
 		case code != 0 && (code < 400 || code > 505):
 			t.Fatalf("refused with %d", code)
 		case code != 0 && got != "":
-			t.Fatal("refused, with a key")
+			t.Fatal("rejected handshake has a key")
 		case code == 0:
 			nonce, err := base64.StdEncoding.DecodeString(got)
 			if err != nil || len(nonce) != 16 || req.Method != "GET" || !req.ProtoAtLeast(1, 1) ||

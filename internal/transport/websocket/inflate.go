@@ -29,8 +29,8 @@ var inflaters = sync.Pool{New: func() any {
 	return f
 }}
 
-// inflate returns the content of a compressed message. It stops as soon as that exceeds
-// most bytes. It may append to message.
+// inflate returns the content of a compressed message. It fails as soon as that exceeds
+// maxBytes. It may append to message.
 func inflate(message []byte, maxBytes int) ([]byte, error) {
 	if len(message) == 0 {
 		return nil, nil
@@ -62,7 +62,7 @@ func inflate(message []byte, maxBytes int) ([]byte, error) {
 // complete, so that a slow sender holds no decompressor.
 type compressedMessage struct{ data []byte }
 
-// maxCompressedBytes bounds what is collected. A client that has not logged in gets less.
+// maxCompressedBytes returns the size limit of a compressed message. It is lower before login.
 func (c *Conn) maxCompressedBytes() int {
 	if !c.loggedIn {
 		return c.opts.MaxInflatedBytes / 4
@@ -70,7 +70,7 @@ func (c *Conn) maxCompressedBytes() int {
 	return c.opts.MaxInflatedBytes
 }
 
-// feedCompressed hands the collected message to the handler.
+// feedCompressed inflates the collected message and passes it to the handler.
 func (c *Conn) feedCompressed() error {
 	data := c.compressed.data
 	c.compressed = nil

@@ -24,8 +24,8 @@ func negotiate(h http.Header) string {
 	return ""
 }
 
-// answerOffer returns "" to decline. A value is a token even when quoted (RFC 6455,
-// section 9.1), so it contains no separator.
+// acceptOffer returns the response to one extension offer, or "" to decline it. A value is a
+// token even when quoted (RFC 6455, section 9.1), so it contains no separator.
 func acceptOffer(offer string) string {
 	parts := strings.Split(strings.ToLower(offer), ";")
 	if strings.TrimSpace(parts[0]) != "permessage-deflate" {
@@ -40,7 +40,7 @@ func acceptOffer(offer string) string {
 		switch name {
 		case "server_no_context_takeover", "client_no_context_takeover":
 			valid = !hasValue
-		case "client_max_window_bits": // any window can be inflated, so none is asked for
+		case "client_max_window_bits": // any window size can be inflated, so none is requested
 			valid = !hasValue || slices.Contains([]string{"8", "9", "10", "11", "12", "13", "14", fullWindow}, value)
 		case "server_max_window_bits":
 			valid = value == fullWindow

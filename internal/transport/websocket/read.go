@@ -13,12 +13,11 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// ReadAll reads and handles frames until the socket ends, and returns why.
+// ReadAll reads and handles frames until the connection ends, and returns the reason.
 //
-// Nearly all the time it waits for the next frame, and it does so here and not in
-// readFrame: the runtime shrinks a stack only while less than a quarter of it is used,
-// so who waits with large frames below it keeps 16 KiB, and who waits so keeps 4.
-// TestASilentSocketHasASmallStack keeps it.
+// It waits for the next frame here, outside readFrame, to keep idle stacks small. The runtime
+// shrinks a stack only while less than a quarter of it is in use, so waiting inside readFrame's
+// large stack frames would keep 16 KiB instead of 4. TestIdleSocketStackIsSmall checks this.
 func (c *Conn) ReadAll() error {
 	c.started = time.Now()
 	for {
@@ -31,14 +30,13 @@ func (c *Conn) ReadAll() error {
 	}
 }
 
-// awaitFrame returns when a frame has begun.
+// awaitFrame blocks until the first bytes of a frame arrive.
 func (c *Conn) awaitFrame() error {
 	_, err := c.peek(2)
 	return err
 }
 
-// readFrame reads one frame and handles what is in it. A data frame is handled in
-// pieces, as they arrive.
+// readFrame reads and handles one frame. A data frame is handled in chunks as they arrive.
 func (c *Conn) readFrame() error {
 	h, err := c.readFrameHeader()
 	if err != nil {
@@ -94,7 +92,6 @@ func (c *Conn) readFrame() error {
 	return nil
 }
 
-// endMessage handles the end of a message.
 func (c *Conn) endMessage() error {
 	if c.compressed != nil {
 		if err := c.feedCompressed(); err != nil {
@@ -107,8 +104,8 @@ func (c *Conn) endMessage() error {
 	return c.handler.MessageEnd(c.isText)
 }
 
-// feed handles a piece of a message. What stands before a byte that cannot be in a
-// text is handled still, wherever the network has cut it.
+// feed passes a chunk of a message to the handler. Text before an invalid UTF-8 byte is still
+// passed on, so that the result does not depend on how the input was split.
 func (c *Conn) feed(chunk []byte) error {
 	valid := len(chunk)
 	if c.isText {
@@ -123,7 +120,7 @@ func (c *Conn) feed(chunk []byte) error {
 	return nil
 }
 
-// idleFrame counts a frame that brings no operation, before the login as well.
+// countEmptyFrame rate-limits a frame that carries no operation. It also applies before login.
 func (c *Conn) countEmptyFrame() error {
 	v := c.emptyFrames.Take(time.Now(), c.opts.Frames)
 	switch {
@@ -135,8 +132,8 @@ func (c *Conn) countEmptyFrame() error {
 	return nil
 }
 
-// readFrameHeader reads a header and checks it (RFC 6455, section 5.2). Bytes
-// are only taken when the header is whole, so that a deadline loses none.
+// readFrameHeader reads and validates a frame header (RFC 6455, section 5.2). It consumes input
+// only once the header is complete, so that a timeout loses nothing.
 func (c *Conn) readFrameHeader() (ws.Header, error) {
 	b, err := c.peek(2)
 	if err != nil {
@@ -206,8 +203,8 @@ func (c *Conn) handleControlFrame(h ws.Header) error {
 	return err
 }
 
-// await returns the next n bytes without taking them. A browser that is silent
-// gets a ping; one that stays silent is taken for dead.
+// peek returns the next n bytes without consuming them. It pings a silent client, and fails if
+// the client stays silent.
 func (c *Conn) peek(n int) ([]byte, error) {
 	for {
 		if c.in.Buffered() >= n {
@@ -217,12 +214,12 @@ func (c *Conn) peek(n int) ([]byte, error) {
 			return nil, err
 		}
 		if c.session.IsClosing() {
-			return nil, io.EOF // the deadline just set would have undone close's
+			return nil, io.EOF // the deadline above may have replaced the one set by Close
 		}
 		before := c.in.Buffered()
 		b, err := c.in.Peek(n)
 		if len(b) > before {
-			c.awaitingPong = false // it lives
+			c.awaitingPong = false // any input shows that the client is alive
 			c.session.RecordActivity()
 		}
 		if err == nil {
@@ -240,7 +237,8 @@ func (c *Conn) peek(n int) ([]byte, error) {
 	}
 }
 
-// silent is for a browser that has said nothing for as long as it may.
+// handleReadTimeout pings a silent client. It ends the connection if the client has not logged
+// in or has not responded to the previous ping.
 func (c *Conn) handleReadTimeout() error {
 	switch {
 	case !c.loggedIn:
@@ -256,7 +254,7 @@ func (c *Conn) handleReadTimeout() error {
 	return nil
 }
 
-// patience is until when the browser may be silent.
+// readDeadline returns the time until which the client may stay silent.
 func (c *Conn) readDeadline() time.Time {
 	switch {
 	case !c.loggedIn:
