@@ -80,7 +80,7 @@ func New(deps Deps, opts Options) *API {
 	for _, rt := range routes() {
 		a.router.Handle(rt.Method+" "+rt.Path, func(r *httpapi.Request) error {
 			c := &call{api: a, r: r, route: rt, operation: rt.Operation}
-			return c.forClient(c.serve())
+			return c.clientError(c.serve())
 		})
 	}
 	return a

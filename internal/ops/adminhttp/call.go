@@ -45,7 +45,7 @@ func (c *call) body(limit int64) ([]byte, error) {
 
 // forClient returns the error to reply with. Any but a *status.Error is logged, and reported as
 // temporary.
-func (c *call) forClient(err error) error {
+func (c *call) clientError(err error) error {
 	if _, ok := errors.AsType[*status.Error](err); ok || err == nil {
 		return err
 	}

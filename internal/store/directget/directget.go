@@ -70,12 +70,12 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 	if err != nil {
 		return End{}, err
 	}
-	most, multi := req.Batch, len(req.MultiLast) > 0
+	maxMessages, multi := req.Batch, len(req.MultiLast) > 0
 	if multi {
-		most = maxSubjects
+		maxMessages = maxSubjects
 	}
 	// SubscribeSync would allocate a channel of half a megabyte.
-	replies := make(chan *nats.Msg, most+1)
+	replies := make(chan *nats.Msg, maxMessages+1)
 	sub, err := nc.ChanSubscribe(nc.NewInbox(), replies)
 	if err != nil {
 		return End{}, err
@@ -84,7 +84,7 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 	if err := nc.PublishRequest(SubjectPrefix+stream, sub.Subject, body); err != nil {
 		return End{}, err
 	}
-	for first := true; first || most > 0; first = false {
+	for first := true; first || maxMessages > 0; first = false {
 		var reply *nats.Msg
 		select {
 		case <-ctx.Done():
@@ -92,7 +92,7 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 		case reply = <-replies:
 		}
 		// A publisher can set a Status header too, but only a stored message has a sequence.
-		if h := reply.Header; h.Get(headerStatus) != "" && len(reply.Data) == 0 && last(h, nats.JSSequence) == "" {
+		if h := reply.Header; h.Get(headerStatus) != "" && len(reply.Data) == 0 && lastHeader(h, nats.JSSequence) == "" {
 			// For multi_last, "404 Message Not Found" means that a match could not be loaded.
 			return decodeEnd(h, first && (!multi || h.Get(headerDescription) == "No Results"))
 		}
@@ -129,11 +129,11 @@ func decodeEnd(h nats.Header, mayBeEmpty bool) (end End, err error) {
 // decodeMessage moves the server's headers from the reply into the fields of a Message.
 func decodeMessage(reply *nats.Msg) (m Message, err error) {
 	h := reply.Header
-	m = Message{Subject: last(h, nats.JSSubject), Data: reply.Data}
-	if m.Sequence, err = strconv.ParseUint(last(h, nats.JSSequence), 10, 64); err != nil {
+	m = Message{Subject: lastHeader(h, nats.JSSubject), Data: reply.Data}
+	if m.Sequence, err = strconv.ParseUint(lastHeader(h, nats.JSSequence), 10, 64); err != nil {
 		return Message{}, fmt.Errorf("%w: sequence: %v", ErrBadReply, err)
 	}
-	if m.Time, err = time.Parse(time.RFC3339Nano, last(h, nats.JSTimeStamp)); err != nil {
+	if m.Time, err = time.Parse(time.RFC3339Nano, lastHeader(h, nats.JSTimeStamp)); err != nil {
 		return Message{}, fmt.Errorf("%w: timestamp of message %d: %v", ErrBadReply, m.Sequence, err)
 	}
 	if m.Subject == "" {
@@ -150,7 +150,7 @@ func decodeMessage(reply *nats.Msg) (m Message, err error) {
 
 // last returns the last value of a header. The server appends its headers after the publisher's
 // (nats-server 2.15.2), so only the last value can be trusted.
-func last(h nats.Header, name string) string {
+func lastHeader(h nats.Header, name string) string {
 	if v := h[name]; len(v) > 0 {
 		return v[len(v)-1]
 	}

@@ -63,7 +63,7 @@ func TestGetReturnsMatchingMessages(t *testing.T) {
 	}
 }
 
-func TestGetKeepsPublisherHeadersButTrustsOnlyTheServers(t *testing.T) {
+func TestGetKeepsPublisherHeadersAndIgnoresForgedOnes(t *testing.T) {
 	t.Parallel()
 	nc := startStream(t, &nats.Msg{Subject: "s.a", Header: nats.Header{"Status": {"404"}, nats.JSSequence: {"99"}}})
 	var got directget.Message

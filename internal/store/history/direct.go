@@ -51,8 +51,8 @@ func (r *Reader) getOne(ctx context.Context, req request) (m Message, found bool
 }
 
 // read makes one direct get, and translates its errors to those of this package.
-func (r *Reader) read(ctx context.Context, from pool, req request) (page, error) {
-	p, err := roundTrip(ctx, r, from, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
+func (r *Reader) read(ctx context.Context, conns pool, req request) (page, error) {
+	p, err := roundTrip(ctx, r, conns, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
 		start := time.Now()
 		end, err := directget.Get(ctx, nc, "STATUS", req, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
 		p.pending, p.upTo, p.took = end.Pending, end.UpTo, time.Since(start)
