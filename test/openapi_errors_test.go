@@ -18,7 +18,7 @@ import (
 // lastLiteralSegment matches up to the end of a path's last segment that is not a wildcard.
 var lastLiteralSegment = regexp.MustCompile(`^.*/[\w.]+|^/$`)
 
-// testErrorsAreJSON sends each kind of faulty request to every route of the document that s serves.
+// testErrorsAreJSON sends each kind of invalid request to every OpenAPI route that s serves.
 func testErrorsAreJSON(t *testing.T, s *statuswire, c contract, callers []routeCaller, served func(route string) bool) {
 	for _, route := range slices.Sorted(maps.Keys(c.routes)) {
 		if !served(route) {
@@ -31,7 +31,7 @@ func testErrorsAreJSON(t *testing.T, s *statuswire, c contract, callers []routeC
 		for _, tt := range []struct {
 			name, method, path, body string
 			tokens                   []string
-			want                     []int // nil: it may succeed
+			want                     []int // nil if the request may succeed
 		}{
 			{"wrong method", http.MethodPatch, path, "", []string{caller.token}, []int{405}},
 			{"mistyped path", method, lastLiteralSegment.ReplaceAllString(path, "${0}x"), "", []string{caller.token}, []int{404}},
@@ -40,7 +40,7 @@ func testErrorsAreJSON(t *testing.T, s *statuswire, c contract, callers []routeC
 			{"two Authorization headers", method, path, "", []string{caller.token, caller.token}, statusesIf(needsToken, 400, 401, 426)},
 		} {
 			if tt.path == "/socket/longpoll" && tt.method == method {
-				continue // its one reply is a 404 in plain text, because JSON would stall a Phoenix client
+				continue // this route replies with a plain-text 404, because JSON would stall a Phoenix client
 			}
 			row := routeRow{route: route, url: pathParameter.ReplaceAllStringFunc(tt.path, samplePathValue)}
 			req := row.request(t, s, routeCaller{}, []byte(tt.body))

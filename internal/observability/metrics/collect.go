@@ -5,7 +5,7 @@ import "github.com/prometheus/client_golang/prometheus"
 // collector reads the sources at each scrape.
 type collector struct{ sources Sources }
 
-// emit sends metrics to Prometheus.
+// emitter sends metrics to Prometheus.
 type emitter chan<- prometheus.Metric
 
 // descriptor describes a metric whose value is read from a source.
@@ -24,8 +24,8 @@ func (to emitter) gauge(name, help string, labels ...string) descriptor {
 }
 
 // set sends one sample with these label values.
-func (f descriptor) set(value float64, labels ...string) {
-	f.to <- prometheus.MustNewConstMetric(f.desc, f.kind, value, labels...)
+func (d descriptor) set(value float64, labels ...string) {
+	d.to <- prometheus.MustNewConstMetric(d.desc, d.kind, value, labels...)
 }
 
 // Describe sends nothing, because each metric is declared where it is collected. The registry
