@@ -303,9 +303,9 @@ func (a *App) startFanout(ctx context.Context) error {
 			return err
 		}
 	}
-	read := historyadapter.Repair{Reader: history.NewReader(reads), Replays: history.NewReader(replays[:]...)}
+	read := historyadapter.StreamReader{Reader: history.NewReader(reads), ReplayReader: history.NewReader(replays[:]...)}
 	read.Reader.OnSequence(a.engine.SawSequence)
-	read.Replays.OnSequence(a.engine.SawSequence)
+	read.ReplayReader.OnSequence(a.engine.SawSequence)
 	opts := a.opts.Fanout
 	opts.Logger = a.log
 	opts.OnSequence = a.engine.SawSequence

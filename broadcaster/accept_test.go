@@ -16,9 +16,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestAnAcknowledgementCarriesStreamAndSequence(t *testing.T) {
+func TestAckHasStreamAndSequence(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
@@ -38,11 +38,11 @@ func TestAnAcknowledgementCarriesStreamAndSequence(t *testing.T) {
 	}
 }
 
-func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
+func TestDeliveredStatusKeepsPayloadAndHeaders(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
-	listener := h.listen(t, "status.c1.*")
+	listener := h.subscribe(t, "status.c1.*")
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	before := time.Now().Add(-time.Second)
@@ -79,11 +79,11 @@ func TestADeliveredStatusIsCompleteAndCarriesItsHeaders(t *testing.T) {
 	}
 }
 
-func TestAStatusWithoutReplyIsStored(t *testing.T) {
+func TestStoresStatusWithoutReplySubject(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
-	listener := h.listen(t, "status.c1.*")
+	listener := h.subscribe(t, "status.c1.*")
 	testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	m, err := listener.NextMsg(10 * time.Second)
 	testkit.Must(t, err)
@@ -92,9 +92,9 @@ func TestAStatusWithoutReplyIsStored(t *testing.T) {
 	}
 }
 
-func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
+func TestStoresMaxSizeStatusWithMaxHeaders(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	id := strings.Repeat("i", status.MaxIDBytes)
@@ -107,9 +107,9 @@ func TestTheLargestStatusWithTheLargestHeadersIsStored(t *testing.T) {
 	testkit.Must(t, err)
 }
 
-func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
+func TestDeduplicationIsPerSubject(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	publish := func(subject, payload string, opts ...jetstream.PublishOpt) *jetstream.PubAck {
@@ -119,9 +119,9 @@ func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
 		return ack
 	}
 	first := publish("status.c1.engine", `{"text":"hi"}`, jetstream.WithMsgID("7"))
-	again := publish("status.c1.engine", `{"text":"hi"}`, jetstream.WithMsgID("7"))
-	if !again.Duplicate || again.Sequence != first.Sequence {
-		t.Errorf("the same id: got %+v after %+v", again, first)
+	retry := publish("status.c1.engine", `{"text":"hi"}`, jetstream.WithMsgID("7"))
+	if !retry.Duplicate || retry.Sequence != first.Sequence {
+		t.Errorf("the same id: got %+v after %+v", retry, first)
 	}
 	if body := publish("status.c1.engine", `{"text":"hi","id":"7"}`); !body.Duplicate {
 		t.Errorf("the same id in the body: got %+v", body)
@@ -133,18 +133,18 @@ func TestEqualIDsAreDuplicatesOnOneSubjectOnly(t *testing.T) {
 	}
 }
 
-func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
+func TestPreservesOrderPerSubject(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
-	listener := h.listen(t, "status.>")
+	listener := h.subscribe(t, "status.>")
 	testkit.Must(t, listener.SetPendingLimits(-1, -1))
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	subjects := []string{"status.c1.engine", "status.c1.tool", "status.c2.engine", "status.c2.tool", "status.c3.engine"}
 	h.dir.put("c3")
-	const each = 400
-	for i := range each {
+	const perSubject = 400
+	for i := range perSubject {
 		for _, subject := range subjects {
 			_, err := js.PublishAsync(subject, fmt.Appendf(nil, `{"text":"%d"}`, i), jetstream.WithStallWait(10*time.Second))
 			testkit.Must(t, err)
@@ -152,7 +152,7 @@ func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
 	}
 	<-js.PublishAsyncComplete()
 	next := map[string]int{}
-	for range each * len(subjects) {
+	for range perSubject * len(subjects) {
 		m, err := listener.NextMsg(10 * time.Second)
 		testkit.Must(t, err)
 		if want := fmt.Sprintf(`"text":"%d"`, next[m.Subject]); !strings.Contains(string(m.Data), want) {
@@ -164,15 +164,15 @@ func TestTheOrderOfEachSubjectIsKept(t *testing.T) {
 
 // A service import gives the message a reply subject (_R_.…) that no client may
 // publish with: the broadcaster passes the answer on by itself.
-func TestAPublisherInAnotherAccountGetsItsAnswer(t *testing.T) {
+func TestRelaysAckToPublisherInOtherAccount(t *testing.T) {
 	t.Parallel()
 	config := string(statuswire.DefaultNATSConfig())
-	replace := func(old, by string) {
+	replace := func(old, replacement string) {
 		t.Helper()
 		if !strings.Contains(config, old) {
 			t.Fatalf("nats.conf has no %q", old)
 		}
-		config = strings.Replace(config, old, by, 1)
+		config = strings.Replace(config, old, replacement, 1)
 	}
 	replace("accounts {\n", `accounts {
   OTHER {
@@ -183,7 +183,7 @@ func TestAPublisherInAnotherAccountGetsItsAnswer(t *testing.T) {
 `)
 	replace("    exports: [\n", "    exports: [\n      { service: \"submit.*.*.*\", accounts: [OTHER] }\n")
 	replace("auth_users: [\n", "auth_users: [\n      other\n")
-	h := openConfigured(t, broadcaster.Options{}, []byte(config))
+	h := newFixtureWithConfig(t, broadcaster.Options{}, []byte(config))
 	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("other", "other"), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)

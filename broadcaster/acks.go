@@ -25,23 +25,23 @@ var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be store
 
 // acks collects JetStream's replies for publishers in this process. The reply to status i of
 // waiter n comes to <prefix><n>.<i>. Safe for concurrent use.
-type acks struct {
+type ackRouter struct {
 	prefix string
 	sub    *nats.Subscription
 	bursts chan struct{} // holds a value for each waiter with more than smallBurst statuses
 	// traced takes the replies to sampled statuses.
-	traced func(suffix string, reply []byte)
+	onTracedAck func(suffix string, reply []byte)
 
 	mu      sync.Mutex // guards what follows and the waiters' fields
-	last    uint64
+	lastID  uint64
 	waiters map[uint64]*waiter
 }
 
 type waiter struct {
-	number   uint64
-	outcomes []outcome
-	missing  int
-	done     chan struct{} // closed when missing is 0
+	id        uint64
+	outcomes  []outcome
+	remaining int
+	done      chan struct{} // closed when missing is 0
 }
 
 // outcome is the reply for one status; the zero value means none yet.
@@ -50,16 +50,16 @@ type outcome struct {
 	err *status.Error
 }
 
-func newAcks(nc *nats.Conn) *acks {
-	return &acks{prefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
+func newAckRouter(nc *nats.Conn) *ackRouter {
+	return &ackRouter{prefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
 }
 
-func (a *acks) start(nc *nats.Conn) (err error) {
+func (a *ackRouter) start(nc *nats.Conn) (err error) {
 	a.sub, err = nc.Subscribe(a.prefix+">", func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
 	return err
 }
 
-func (a *acks) stop() {
+func (a *ackRouter) stop() {
 	if a.sub != nil {
 		_ = a.sub.Unsubscribe()
 	}
@@ -67,7 +67,7 @@ func (a *acks) stop() {
 
 // expect registers a waiter for n statuses, which must be passed to finish. It returns nil if
 // there is no room before the timeout.
-func (a *acks) expect(n int, timeout <-chan time.Time) *waiter {
+func (a *ackRouter) register(n int, timeout <-chan time.Time) *waiter {
 	if n > smallBurst {
 		select {
 		case a.bursts <- struct{}{}:
@@ -75,55 +75,55 @@ func (a *acks) expect(n int, timeout <-chan time.Time) *waiter {
 			return nil
 		}
 	}
-	w := &waiter{outcomes: make([]outcome, n), missing: n, done: make(chan struct{})}
+	w := &waiter{outcomes: make([]outcome, n), remaining: n, done: make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.last++
-	w.number = a.last
-	a.waiters[w.number] = w
+	a.lastID++
+	w.id = a.lastID
+	a.waiters[w.id] = w
 	return w
 }
 
-func (a *acks) subject(w *waiter, i int) string {
-	return a.prefix + strconv.FormatUint(w.number, 10) + "." + strconv.Itoa(i)
+func (a *ackRouter) subject(w *waiter, i int) string {
+	return a.prefix + strconv.FormatUint(w.id, 10) + "." + strconv.Itoa(i)
 }
 
 // deliver records a reply. It reports whether the subject is one of ours.
-func (a *acks) deliver(subject string, reply []byte) bool {
-	rest, ours := strings.CutPrefix(subject, a.prefix)
-	if !ours {
+func (a *ackRouter) deliver(subject string, reply []byte) bool {
+	rest, ok := strings.CutPrefix(subject, a.prefix)
+	if !ok {
 		return false
 	}
 	first, second, _ := strings.Cut(rest, ".")
 	if first == tracedToken {
-		a.traced(second, reply)
+		a.onTracedAck(second, reply)
 		return true
 	}
-	number, _ := strconv.ParseUint(first, 10, 64)
+	id, _ := strconv.ParseUint(first, 10, 64)
 	i, err := strconv.Atoi(second)
 	o := parseOutcome(reply)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if w := a.waiters[number]; w != nil && err == nil && i >= 0 && i < len(w.outcomes) {
-		w.settle(i, o)
+	if w := a.waiters[id]; w != nil && err == nil && i >= 0 && i < len(w.outcomes) {
+		w.setOutcome(i, o)
 	}
 	return true
 }
 
 // failFrom settles the statuses from i on, which were not sent.
-func (a *acks) failFrom(w *waiter, i int, err *status.Error) {
+func (a *ackRouter) failFrom(w *waiter, i int, err *status.Error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for ; i < len(w.outcomes); i++ {
-		w.settle(i, outcome{err: err})
+		w.setOutcome(i, outcome{err: err})
 	}
 }
 
 // finish unregisters the waiter and returns its outcomes.
-func (a *acks) finish(w *waiter) []outcome {
+func (a *ackRouter) finish(w *waiter) []outcome {
 	a.failFrom(w, 0, errUnacknowledged)
 	a.mu.Lock()
-	delete(a.waiters, w.number)
+	delete(a.waiters, w.id)
 	a.mu.Unlock()
 	if len(w.outcomes) > smallBurst {
 		<-a.bursts
@@ -132,12 +132,12 @@ func (a *acks) finish(w *waiter) []outcome {
 }
 
 // settle keeps the first outcome of a status.
-func (w *waiter) settle(i int, o outcome) {
+func (w *waiter) setOutcome(i int, o outcome) {
 	if w.outcomes[i] != (outcome{}) {
 		return
 	}
 	w.outcomes[i] = o
-	if w.missing--; w.missing == 0 {
+	if w.remaining--; w.remaining == 0 {
 		close(w.done)
 	}
 }

@@ -40,13 +40,13 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 	defer run.close()
 	backoff := p.backoff()
 	for {
-		again := run.round(ctx)
-		if len(again) == 0 {
+		retries := run.sendPending(ctx)
+		if len(retries) == 0 {
 			break
 		}
-		run.todo = again
+		run.pending = retries
 		if !backoff.Wait(ctx.Done()) {
-			run.giveUp(ctx)
+			run.failPending(ctx)
 			break
 		}
 	}
@@ -55,23 +55,23 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 
 // batchRun is one batch on its way.
 type batchRun struct {
-	p       *Publisher
-	out     []*outgoing // nil where the message was refused at once
-	results []Result
-	todo    []int // of out, what has no result yet
+	p        *Publisher
+	messages []*preparedMessage // nil where the message was refused at once
+	results  []Result
+	pending  []int // of out, what has no result yet
 
 	inbox   string // an answer to out[i] comes to inbox.i
 	sub     *nats.Subscription
-	answers chan *nats.Msg
+	replies chan *nats.Msg
 }
 
 func (p *Publisher) newBatchRun(batch []Outgoing) (*batchRun, error) {
 	run := &batchRun{
-		p:       p,
-		out:     make([]*outgoing, len(batch)),
-		results: make([]Result, len(batch)),
-		inbox:   p.nc.NewInbox(),
-		answers: make(chan *nats.Msg, 2*p.opts.MaxInFlight),
+		p:        p,
+		messages: make([]*preparedMessage, len(batch)),
+		results:  make([]Result, len(batch)),
+		inbox:    p.nc.NewInbox(),
+		replies:  make(chan *nats.Msg, 2*p.opts.MaxInFlight),
 	}
 	for i, o := range batch {
 		out, err := prepare(o.Conversation, o.Message)
@@ -79,13 +79,13 @@ func (p *Publisher) newBatchRun(batch []Outgoing) (*batchRun, error) {
 			run.results[i].Err = err
 			continue
 		}
-		run.out[i] = out
-		run.todo = append(run.todo, i)
+		run.messages[i] = out
+		run.pending = append(run.pending, i)
 	}
-	if len(run.todo) == 0 {
+	if len(run.pending) == 0 {
 		return run, nil
 	}
-	sub, err := p.nc.ChanSubscribe(run.inbox+".*", run.answers)
+	sub, err := p.nc.ChanSubscribe(run.inbox+".*", run.replies)
 	if err != nil {
 		return nil, fmt.Errorf("publish a batch: subscribe to acknowledgements: %w", err)
 	}
@@ -101,85 +101,85 @@ func (run *batchRun) close() {
 
 // round sends everything that has no result yet and waits for the answers. It
 // returns what has to be sent again.
-func (run *batchRun) round(ctx context.Context) (again []int) {
+func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
 	inFlight := map[int]bool{}
-	sentAt := make([]time.Time, len(run.todo))
+	sentAt := make([]time.Time, len(run.pending))
 	oldest, next := 0, 0 // of todo: all before oldest are answered, all from next on unsent
 	timer := time.NewTimer(run.p.opts.AttemptTimeout)
 	defer timer.Stop()
 	for {
-		for next < len(run.todo) && len(inFlight) < run.p.opts.MaxInFlight && ctx.Err() == nil {
-			i := run.todo[next]
+		for next < len(run.pending) && len(inFlight) < run.p.opts.MaxInFlight && ctx.Err() == nil {
+			i := run.pending[next]
 			sentAt[next] = time.Now()
 			next++
 			if err := run.send(i); err != nil {
-				again = run.settle(i, Ack{}, err, again)
+				retries = run.recordResult(i, Ack{}, err, retries)
 				continue
 			}
 			inFlight[i] = true
 		}
-		for oldest < next && !inFlight[run.todo[oldest]] {
+		for oldest < next && !inFlight[run.pending[oldest]] {
 			oldest++
 		}
 		if oldest == next { // all is answered that could be sent
-			return append(again, run.todo[next:]...)
+			return append(retries, run.pending[next:]...)
 		}
 		timer.Reset(time.Until(sentAt[oldest].Add(run.p.opts.AttemptTimeout)))
 		select {
-		case m := <-run.answers:
+		case m := <-run.replies:
 			if i, ok := run.index(m); ok && inFlight[i] {
 				delete(inFlight, i)
-				ack, err := run.read(i, m)
-				again = run.settle(i, ack, err, again)
+				ack, err := run.parseReply(i, m)
+				retries = run.recordResult(i, ack, err, retries)
 			}
 		case <-timer.C:
-			i := run.todo[oldest]
+			i := run.pending[oldest]
 			delete(inFlight, i)
-			again = run.settle(i, Ack{}, fmt.Errorf("publish %s: %w", run.out[i].subject, nats.ErrTimeout), again)
+			retries = run.recordResult(i, Ack{}, fmt.Errorf("publish %s: %w", run.messages[i].subject, nats.ErrTimeout), retries)
 		case <-ctx.Done():
-			for _, i := range run.todo[oldest:next] {
+			for _, i := range run.pending[oldest:next] {
 				if inFlight[i] {
-					again = append(again, i)
+					retries = append(retries, i)
 				}
 			}
-			return append(again, run.todo[next:]...)
+			return append(retries, run.pending[next:]...)
 		}
 	}
 }
 
 func (run *batchRun) send(i int) error {
-	out := run.out[i]
-	if err := run.p.nc.PublishMsg(out.message(run.inbox + "." + strconv.Itoa(i))); err != nil {
+	out := run.messages[i]
+	if err := run.p.nc.PublishMsg(out.natsMsg(run.inbox + "." + strconv.Itoa(i))); err != nil {
 		return fmt.Errorf("publish %s: %w", out.subject, err)
 	}
 	return nil
 }
 
 // settle writes the result of one status, or puts it down for another attempt.
-func (run *batchRun) settle(i int, ack Ack, err error, again []int) []int {
+func (run *batchRun) recordResult(i int, ack Ack, err error, retries []int) []int {
 	if err != nil && retryable(err) {
-		run.out[i].last = err
-		return append(again, i)
+		run.messages[i].lastErr = err
+		return append(retries, i)
 	}
 	run.results[i] = Result{Ack: ack, Err: err}
-	return again
+	return retries
 }
 
 func (run *batchRun) index(m *nats.Msg) (int, bool) {
 	i, err := strconv.Atoi(strings.TrimPrefix(m.Subject, run.inbox+"."))
-	return i, err == nil && i >= 0 && i < len(run.out) && run.out[i] != nil
+	return i, err == nil && i >= 0 && i < len(run.messages) && run.messages[i] != nil
 }
 
-func (run *batchRun) read(i int, m *nats.Msg) (Ack, error) {
+func (run *batchRun) parseReply(i int, m *nats.Msg) (Ack, error) {
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		return Ack{}, fmt.Errorf("publish %s: %w", run.out[i].subject, nats.ErrNoResponders)
+		return Ack{}, fmt.Errorf("publish %s: %w", run.messages[i].subject, nats.ErrNoResponders)
 	}
-	return run.out[i].ack(m.Data)
+	return run.messages[i].parseAck(m.Data)
 }
 
-func (run *batchRun) giveUp(ctx context.Context) {
-	for _, i := range run.todo {
-		run.results[i].Err = run.out[i].gaveUp(ctx)
+func (run *batchRun) failPending(ctx context.Context) {
+	for _, i := range run.pending {
+		run.results[i].Err = run.messages[i].noAckError(ctx)
 	}
 }
 

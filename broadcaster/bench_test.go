@@ -21,21 +21,21 @@ const benchPayload = `{"text":"Processing query… step 3 of 12","metadata":{"st
 // and publisher share the process. "floor" is the same straight to the stream.
 func BenchmarkBroadcaster(b *testing.B) {
 	b.Run("floor", func(b *testing.B) {
-		h := open(b)
+		h := newFixture(b)
 		nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 		testkit.Must(b, err)
 		b.Cleanup(nc.Close)
-		pump(b, nc, "ingest")
+		benchmarkAsyncPublish(b, nc, "ingest")
 	})
 	for _, workers := range []int{1, 4} {
 		b.Run(fmt.Sprintf("%d workers", workers), func(b *testing.B) {
-			h := openWith(b, broadcaster.Options{Workers: workers})
-			pump(b, h.service(b), "status")
+			h := newFixtureWithOptions(b, broadcaster.Options{Workers: workers})
+			benchmarkAsyncPublish(b, h.service(b), "status")
 		})
 	}
 }
 
-func pump(b *testing.B, nc *nats.Conn, root string) {
+func benchmarkAsyncPublish(b *testing.B, nc *nats.Conn, root string) {
 	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(1000))
 	testkit.Must(b, err)
 	subjects := [8]string{}
@@ -55,7 +55,7 @@ func pump(b *testing.B, nc *nats.Conn, root string) {
 // BenchmarkPublisher is a service that waits for each acknowledgement, and one
 // that publishes batches of 1000.
 func BenchmarkPublisher(b *testing.B) {
-	h := open(b)
+	h := newFixture(b)
 	p, err := broadcaster.NewPublisher(h.service(b), broadcaster.PublisherOptions{})
 	testkit.Must(b, err)
 	m := status.Message{Category: "engine", Text: "Processing query…"}

@@ -39,22 +39,22 @@ type Broadcaster struct {
 	node   string
 	dir    Directory
 	opts   Options
-	counts *counts
+	counts *counters
 	relay  *relay
-	acks   *acks
-	recent *recent
+	acks   *ackRouter
+	recent *recentSends
 
 	storeSpans storeSpans
 
-	lookups chan struct{} // holds a value for each question to the directory that is waited for
+	lookupSlots chan struct{} // holds a value for each question to the directory that is waited for
 
-	intake  intake
-	workers []*worker
-	pending atomic.Int64    // bytes in the workers' queues
-	tasks   lifecycle.Group // the workers; its context bounds directory lookups
+	intake       intake
+	workers      []*worker
+	pendingBytes atomic.Int64    // bytes in the workers' queues
+	tasks        lifecycle.Group // the workers; its context bounds directory lookups
 
-	handed chan struct{} // closed when sub has handed over its last message
-	ended  chan struct{} // closed when Stop has ended everything
+	subClosed chan struct{} // closed when sub has handed over its last message
+	done      chan struct{} // closed when Stop has ended everything
 
 	mu  sync.Mutex // guards sub
 	sub *nats.Subscription
@@ -69,16 +69,16 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 	opts = options.Fill(opts, DefaultOptions())
 	b := &Broadcaster{
 		nc: nc, node: node, dir: dir, opts: opts,
-		counts:  newCounts(),
-		relay:   newRelay(nc),
-		acks:    newAcks(nc),
-		recent:  newRecent(),
-		lookups: make(chan struct{}, lookupsAtOnce),
-		workers: make([]*worker, opts.Workers),
-		handed:  make(chan struct{}),
-		ended:   make(chan struct{}),
+		counts:      newCounters(),
+		relay:       newRelay(nc),
+		acks:        newAckRouter(nc),
+		recent:      newRecentSends(),
+		lookupSlots: make(chan struct{}, maxConcurrentLookups),
+		workers:     make([]*worker, opts.Workers),
+		subClosed:   make(chan struct{}),
+		done:        make(chan struct{}),
 	}
-	b.acks.traced = b.tracedAck
+	b.acks.onTracedAck = b.handleTracedAck
 	b.intake.b, b.intake.forwarder = b, newForwarder(b)
 	for i := range b.workers {
 		b.workers[i] = newWorker(b)
@@ -103,7 +103,7 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 	sub, err := inproc.Subscribe(b.nc, status.SubmitSubjects(b.node), "", inproc.Handler{
 		Message: b.intake.receive,
 		Idle:    b.intake.flush,
-		Closed:  func() { close(b.handed) },
+		Closed:  func() { close(b.subClosed) },
 	})
 	if err != nil {
 		b.acks.stop()
@@ -128,13 +128,13 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 	b.mu.Unlock()
 	if !first {
 		select {
-		case <-b.ended:
+		case <-b.done:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	defer close(b.ended)
+	defer close(b.done)
 	defer b.tasks.Stop()
 	if !running {
 		return nil
@@ -155,11 +155,11 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 	}
 	var err error
 	select {
-	case <-b.handed:
+	case <-b.subClosed:
 	case <-ctx.Done():
 		err = ctx.Err()
 		_ = b.sub.Unsubscribe()
-		<-b.handed
+		<-b.subClosed
 	}
 	b.intake.close()
 	for _, w := range b.workers {
@@ -173,7 +173,7 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		return errors.Join(err, nats.ErrConnectionClosed)
 	}
 	if err == nil {
-		err = b.relay.finish(ctx)
+		err = b.relay.waitIdle(ctx)
 	}
 	if err == nil {
 		err = b.flush(ctx)
@@ -192,10 +192,10 @@ func (b *Broadcaster) flush(ctx context.Context) error {
 }
 
 // categories returns those of a conversation, as Directory.Categories does.
-type categories func(context.Context, status.ConversationID) ([]status.Category, error)
+type lookupFunc func(context.Context, status.ConversationID) ([]status.Category, error)
 
-func (b *Broadcaster) process(s submission, of categories) {
-	if refusal := b.submit(s, of); refusal != nil {
-		b.refuse(s.Subject, s.Reply, refusal)
+func (b *Broadcaster) process(s submission, lookup lookupFunc) {
+	if refusal := b.submit(s, lookup); refusal != nil {
+		b.reject(s.Subject, s.Reply, refusal)
 	}
 }

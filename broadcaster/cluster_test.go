@@ -17,10 +17,10 @@ import (
 )
 
 // Three broadcasters that share what one service publishes would overtake each other.
-func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
+func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
-	dir := &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
+	dir := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
 	var broadcasters []*broadcaster.Broadcaster
 	for _, e := range engines {
 		b, err := broadcaster.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), e.Node(), dir, broadcaster.Options{})
@@ -29,12 +29,12 @@ func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
 		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })
 		broadcasters = append(broadcasters, b)
 	}
-	const each = 500
+	const perNode = 500
 	for i, e := range engines {
 		js, err := jetstream.New(enginetest.Dial(t, e, options[i].Keys.Service))
 		testkit.Must(t, err)
-		for n := range each {
-			_, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, i*each+n))
+		for n := range perNode {
+			_, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, i*perNode+n))
 			testkit.Must(t, err)
 		}
 		select {
@@ -44,15 +44,15 @@ func TestAServicesStatusesAreStoredInOrderByItsOwnNode(t *testing.T) {
 		}
 	}
 	for i, b := range broadcasters {
-		if n := b.Stats().Received; n != each {
-			t.Errorf("%s took %d statuses, want the %d that were published there", engines[i].Node(), n, each)
+		if n := b.Stats().Received; n != perNode {
+			t.Errorf("%s took %d statuses, want the %d that were published there", engines[i].Node(), n, perNode)
 		}
 	}
 	operator, err := jetstream.New(enginetest.Dial(t, engines[0], options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator)))
 	testkit.Must(t, err)
 	stream, err := operator.Stream(waitContext(t), "STATUS")
 	testkit.Must(t, err)
-	for n := range each * len(engines) {
+	for n := range perNode * len(engines) {
 		m, err := stream.GetMsg(waitContext(t), uint64(n+1))
 		testkit.Must(t, err)
 		if want := fmt.Sprintf(`"text":"%d"`, n); !strings.Contains(string(m.Data), want) {

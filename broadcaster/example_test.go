@@ -168,19 +168,19 @@ func serve() (*nats.Conn, func()) {
 	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
 	exitOnError(err)
 	exitOnError(e.Start(ctx))
-	part, err := e.Connect(natsconf.ComponentBroadcaster)
+	broadcasterConn, err := e.Connect(natsconf.ComponentBroadcaster)
 	exitOnError(err)
 	state, err := e.Connect(natsconf.ComponentRuns)
 	exitOnError(err)
 	service := runs.New(runs.Deps{
-		Ingest: part, Reads: part, State: state, IsLeader: e.LeadsStatus, Logger: slog.New(slog.DiscardHandler),
+		Ingest: broadcasterConn, Reads: broadcasterConn, State: state, IsLeader: e.LeadsStatus, Logger: slog.New(slog.DiscardHandler),
 		CheckWritable: func() error { return nil }, Disruption: func() (bool, time.Time) { return false, time.Time{} }, Audit: func(audit.Event) {},
 		Authorize:  func(context.Context, status.ConversationID, runs.Sender) *status.Error { return nil },
 		MayPublish: func(string, status.ConversationID, status.Category, status.Category) bool { return true },
 		ReaderOf:   func(*nats.Msg) string { return "service" },
 	}, runs.Options{})
 	exitOnError(service.Start(ctx))
-	b, err := broadcaster.New(part, e.Node(), &memory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{Runs: service})
+	b, err := broadcaster.New(broadcasterConn, e.Node(), &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{Runs: service})
 	exitOnError(err)
 	exitOnError(b.Start(ctx))
 	public, err := set.Service.PublicKey()

@@ -37,28 +37,28 @@ func newForwarder(b *Broadcaster) *forwarder {
 
 // try returns false if r has to be passed to submit, after a flush. Otherwise r is refused, or
 // reaches the stream with the next flush.
-func (f *forwarder) try(r *received) bool {
+func (f *forwarder) tryForward(r *rawSubmission) bool {
 	b := f.b
-	if r.unusual || r.ingest == "" || f.cache == nil || !f.cache.KnowsCategory(r.conversation, r.category) {
+	if r.needsSlowPath || r.ingest == "" || f.cache == nil || !f.cache.KnowsCategory(r.conversation, r.category) {
 		return false
 	}
 	data, valid := f.normalize(r)
-	r.unusual = !valid || b.opts.Runs != nil && b.opts.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
-	if r.unusual {
+	r.needsSlowPath = !valid || b.opts.Runs != nil && b.opts.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
+	if r.needsSlowPath {
 		return false
 	}
-	refusal := b.send(r.ingest, borrow(r.reply), func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
+	refusal := b.send(r.ingest, unsafeString(r.reply), func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
 	if refusal != nil {
-		b.refuse(r.subject, string(r.reply), refusal)
+		b.reject(r.subject, string(r.reply), refusal)
 	}
 	return true
 }
 
 // normalize returns the payload to store. It leaves the publisher's headers in f.fields and
 // those to store in f.header.
-func (f *forwarder) normalize(r *received) (data []byte, valid bool) {
+func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	published, ok := natsproto.ParseHeader(r.header)
-	if !ok || len(r.reply) > 0 && !canAnswer(borrow(r.reply)) {
+	if !ok || len(r.reply) > 0 && !isAllowedReplySubject(unsafeString(r.reply)) {
 		return nil, false
 	}
 	f.fields, f.header = f.fields[:0], f.header[:0]
@@ -82,7 +82,7 @@ func (f *forwarder) normalize(r *received) (data []byte, valid bool) {
 }
 
 // sample makes the sampling decision for a valid status.
-func (f *forwarder) sample(r *received) bool {
+func (f *forwarder) sample(r *rawSubmission) bool {
 	if f.b.opts.Tracer == nil {
 		return false
 	}
@@ -91,11 +91,11 @@ func (f *forwarder) sample(r *received) bool {
 		switch {
 		case bytes.EqualFold(field.Name, []byte("traceparent")):
 			if parent.Traceparent == "" {
-				parent.Traceparent = borrow(field.Value)
+				parent.Traceparent = unsafeString(field.Value)
 			}
 		case !bytes.EqualFold(field.Name, []byte("tracestate")):
 		case parent.Tracestate == "":
-			parent.Tracestate = borrow(field.Value)
+			parent.Tracestate = unsafeString(field.Value)
 		default:
 			parent.Tracestate += "," + string(field.Value)
 		}
@@ -111,4 +111,4 @@ func (f *forwarder) flush() {
 }
 
 // borrow returns b as a string for a call that does not keep it.
-func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

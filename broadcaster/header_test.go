@@ -14,24 +14,24 @@ import (
 )
 
 // spoiler is a client that writes a line of its headers without the colon.
-type spoiler struct{ net.Dialer }
+type corruptingDialer struct{ net.Dialer }
 
-func (s *spoiler) Dial(network, address string) (net.Conn, error) {
+func (s *corruptingDialer) Dial(network, address string) (net.Conn, error) {
 	c, err := s.Dialer.Dial(network, address)
-	return spoilt{c}, err
+	return corruptingConn{c}, err
 }
 
-type spoilt struct{ net.Conn }
+type corruptingConn struct{ net.Conn }
 
-func (c spoilt) Write(p []byte) (int, error) {
+func (c corruptingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(bytes.ReplaceAll(p, []byte("Spoilt: "), []byte("Spoilt; ")))
 }
 
 // Else the id would be lost with the rest, and a repetition stored twice.
-func TestAStatusWhoseHeadersCannotBeReadIsRefusedAndNotStoredWithoutThem(t *testing.T) {
+func TestRejectsStatusWithMalformedHeaders(t *testing.T) {
 	t.Parallel()
-	h := open(t)
-	js, err := jetstream.New(h.service(t, nats.SetCustomDialer(&spoiler{})), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	h := newFixture(t)
+	js, err := jetstream.New(h.service(t, nats.SetCustomDialer(&corruptingDialer{})), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	_, err = js.PublishMsg(waitContext(t), &nats.Msg{
 		Subject: "status.c1.engine", Data: []byte(`{"text":"hi"}`), Header: nats.Header{"Nats-Msg-Id": {"7"}, "Spoilt": {"x"}},

@@ -24,18 +24,18 @@ type target struct {
 }
 
 // received is a submission whose bytes are borrowed from a buffer.
-type received struct {
+type rawSubmission struct {
 	*target
 	reply, header, data []byte
 
-	unusual bool      // a forwarder has found that it needs submit
-	span    span.Span // of its validation, if it was sampled
+	needsSlowPath bool      // a forwarder has found that it needs submit
+	span          span.Span // of its validation, if it was sampled
 }
 
 // size is what counts against Options.MaxPendingBytes.
-func (r *received) size() int {
-	const least = 128 // about the size of the struct
-	return max(len(r.header)+len(r.data), len(r.subject)+len(r.reply), least)
+func (r *rawSubmission) size() int {
+	const minSize = 128 // about the size of the struct
+	return max(len(r.header)+len(r.data), len(r.subject)+len(r.reply), minSize)
 }
 
 // submission is a copy of received that may be kept.
@@ -46,7 +46,7 @@ type submission struct {
 	span      span.Span
 }
 
-func (r *received) copy() submission {
+func (r *rawSubmission) copy() submission {
 	header, ok := natsproto.ParseHeader(r.header)
 	m := &nats.Msg{Subject: r.subject, Reply: string(r.reply), Header: header.Map(), Data: append([]byte(nil), r.data...)}
 	return submission{m, r.size(), !ok, r.span}
@@ -71,26 +71,26 @@ func (in *intake) receive(m *inproc.Msg) {
 	if in.closed {
 		return
 	}
-	b, r := in.b, received{target: in.targetOf(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
-	if (b.pending.Load()+int64(r.size()))/2 > int64(b.opts.MaxPendingBytes) {
+	b, r := in.b, rawSubmission{target: in.resolveTarget(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
+	if (b.pendingBytes.Load()+int64(r.size()))/2 > int64(b.opts.MaxPendingBytes) {
 		b.counts.dropped.Add(1)
 		return
 	}
 	b.counts.received.Add(1)
 	w := r.worker
 	if !m.Backlog && w.unfinished.Load() == 0 {
-		if w.used { // a new batch waits for what the worker has published through nats.go
-			w.used = false
+		if w.needsFlush { // a new batch waits for what the worker has published through nats.go
+			w.needsFlush = false
 			in.forwarder.flush()
 		}
-		if in.forwarder.try(&r) {
+		if in.forwarder.tryForward(&r) {
 			return
 		}
 	}
 	in.forwarder.flush()
-	w.used = true
+	w.needsFlush = true
 	w.unfinished.Add(1)
-	b.pending.Add(int64(r.size()))
+	b.pendingBytes.Add(int64(r.size()))
 	w.queue.push(r)
 }
 
@@ -109,7 +109,7 @@ func (in *intake) close() {
 	in.forwarder.flush()
 }
 
-func (in *intake) targetOf(subject []byte) *target {
+func (in *intake) resolveTarget(subject []byte) *target {
 	if t := in.targets[string(subject)]; t != nil {
 		return t
 	}

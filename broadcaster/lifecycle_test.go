@@ -21,9 +21,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestStopFinishesWhatHasArrived(t *testing.T) {
+func TestStopProcessesReceivedStatuses(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	var futures []jetstream.PubAckFuture
@@ -39,7 +39,7 @@ func TestStopFinishesWhatHasArrived(t *testing.T) {
 	}
 	// What it has forwarded is acknowledged, the rest was never taken.
 	stored := map[string]bool{}
-	testkit.Eventually(t, "what was forwarded is stored", func() bool { return h.count(t) == stats.Forwarded })
+	testkit.Eventually(t, "what was forwarded is stored", func() bool { return h.storedCount(t) == stats.Forwarded })
 	listener, err := h.operator(t).JetStream(nats.MaxWait(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for seq := uint64(1); seq <= stats.Forwarded; seq++ {
@@ -69,7 +69,7 @@ func TestStopFinishesWhatHasArrived(t *testing.T) {
 }
 
 // count is how many statuses the stream holds.
-func (h *house) count(t testing.TB) uint64 {
+func (h *fixture) storedCount(t testing.TB) uint64 {
 	t.Helper()
 	js, err := jetstream.New(h.operator(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
@@ -80,7 +80,7 @@ func (h *house) count(t testing.TB) uint64 {
 
 func TestStopAndStartInAnyOrder(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
@@ -127,12 +127,12 @@ func TestStopAndStartInAnyOrder(t *testing.T) {
 	})
 }
 
-func TestStopGivesUpWhenItsContextEnds(t *testing.T) {
+func TestStopReturnsAtContextDeadline(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	entered := make(chan struct{}, 1000)
 	h.dir.mu.Lock()
-	h.dir.hold = func(ctx context.Context, _ status.ConversationID) {
+	h.dir.beforeLookup = func(ctx context.Context, _ status.ConversationID) {
 		entered <- struct{}{}
 		<-ctx.Done()
 	}
@@ -150,7 +150,7 @@ func TestStopGivesUpWhenItsContextEnds(t *testing.T) {
 	}
 }
 
-func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
+func TestValidateRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	_, err := broadcaster.New(nil, "n1", nil, broadcaster.Options{Workers: -1, QueueLength: -2, MaxPendingBytes: -3})
 	for _, want := range []string{"workers is -1", "queue length is -2", "max pending bytes is -3"} {
@@ -174,21 +174,21 @@ func TestOptionsRefuseWhatCannotBeUsed(t *testing.T) {
 
 // The broadcaster is replaced again and again while services publish: every
 // status is stored, and stored once.
-func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
+func TestPublishersSurviveBroadcasterRestarts(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	p, err := broadcaster.NewPublisher(h.service(t), broadcaster.PublisherOptions{AttemptTimeout: 300 * time.Millisecond, RetryWait: 5 * time.Millisecond})
 	testkit.Must(t, err)
 
-	const publishers, each = 4, 100
+	const publishers, perPublisher = 4, 100
 	var publishing sync.WaitGroup
 	var published, restarts atomic.Uint64
 	for i := range publishers {
 		publishing.Go(func() {
-			for n := 0; n < each || restarts.Load() < 5; n++ {
+			for n := 0; n < perPublisher || restarts.Load() < 5; n++ {
 				published.Add(1)
 				_, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: fmt.Sprint(i, "/", n)})
 				if err != nil {
@@ -222,7 +222,7 @@ func TestPublishersSurviveRestartsOfTheBroadcaster(t *testing.T) {
 		testkit.Eventually(t, "it has some work to do", func() bool { return finished() || current.Stats().Received > 50 })
 		if finished() {
 			testkit.Must(t, current.Stop(waitContext(t)))
-			if n, want := h.count(t), published.Load()+uint64(len(batch)); n != want {
+			if n, want := h.storedCount(t), published.Load()+uint64(len(batch)); n != want {
 				t.Errorf("%d statuses are stored after %d restarts, want %d", n, restarts.Load(), want)
 			}
 			return

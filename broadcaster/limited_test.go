@@ -16,10 +16,10 @@ import (
 
 // openLimited adds a service that may publish the submissions in the account LIMITED,
 // beside the callout's, which there is none of here.
-func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
+func newLimitedFixture(t testing.TB, submissions string) (*fixture, *nats.Conn) {
 	t.Helper()
 	config := string(statuswire.DefaultNATSConfig())
-	for old, by := range map[string]string{
+	for old, replacement := range map[string]string{
 		"      { nkey: $LIMITED_KEY": `      { user: some, password: some, permissions: { publish: { allow: ["` + submissions + `"] }, subscribe: { allow: ["_INBOX_key.some.>"] } } }` +
 			"\n      { nkey: $LIMITED_KEY",
 		"auth_users: [\n": "auth_users: [\n      some\n",
@@ -27,9 +27,9 @@ func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
 		if strings.Count(config, old) != 1 {
 			t.Fatalf("nats.conf does not have %q once", old)
 		}
-		config = strings.Replace(config, old, by, 1)
+		config = strings.Replace(config, old, replacement, 1)
 	}
-	h := openConfigured(t, broadcaster.Options{}, []byte(config))
+	h := newFixtureWithConfig(t, broadcaster.Options{}, []byte(config))
 	nc, err := nats.Connect(h.engine.ClientURL(), nats.UserInfo("some", "some"), nats.CustomInboxPrefix("_INBOX_key.some"), nats.Timeout(testkit.WaitLimit),
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	testkit.Must(t, err)
@@ -38,12 +38,12 @@ func openLimited(t testing.TB, submissions string) (*house, *nats.Conn) {
 }
 
 // The server spells each id: none may get lost on the way, or become another.
-func TestAStatusOfALimitedServiceArrivesInEveryConversation(t *testing.T) {
+func TestLimitedAccountPreservesConversationIDs(t *testing.T) {
 	t.Parallel()
-	h, nc := openLimited(t, "submit.*.*.*.>")
+	h, nc := newLimitedFixture(t, "submit.*.*.*.>")
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
-	listener := h.listen(t, "status.>")
+	listener := h.subscribe(t, "status.>")
 	for i, id := range []string{
 		"a", "-", "_", "ab", "--", "a-", "-a", "--a", "a--b", "a-b-c", "---a---", "A_1", "0",
 		strings.Repeat("-", status.MaxConversationIDBytes), strings.Repeat("x-", status.MaxConversationIDBytes/2),
@@ -63,10 +63,10 @@ func TestAStatusOfALimitedServiceArrivesInEveryConversation(t *testing.T) {
 }
 
 // The server adds who asks to what comes from another account, reply or none.
-func TestAStatusOfALimitedServiceWithoutReplyIsStored(t *testing.T) {
+func TestLimitedAccountStripsRequestInfoHeader(t *testing.T) {
 	t.Parallel()
-	h, nc := openLimited(t, "submit.*.*.*.>")
-	listener := h.listen(t, "status.>")
+	h, nc := newLimitedFixture(t, "submit.*.*.*.>")
+	listener := h.subscribe(t, "status.>")
 	testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	m, err := listener.NextMsg(10 * time.Second)
 	testkit.Must(t, err)
@@ -77,9 +77,9 @@ func TestAStatusOfALimitedServiceWithoutReplyIsStored(t *testing.T) {
 
 // Who may publish to conversations that begin with c1 could name another one, and spell
 // c1: the server looks at the letters alone.
-func TestALieAboutTheConversationIsRefused(t *testing.T) {
+func TestLimitedAccountRejectsSpoofedConversation(t *testing.T) {
 	t.Parallel()
-	h, nc := openLimited(t, "submit.*.*.*.c.1.>")
+	h, nc := newLimitedFixture(t, "submit.*.*.*.c.1.>")
 	for _, subject := range []string{"c2.engine.c.1.x", "c1.engine.c.1.x", "c1x.engine.c.1.x.x"} {
 		answer, err := nc.RequestWithContext(waitContext(t), "submit."+h.engine.Node()+"."+subject, []byte(`{"text":"hi"}`))
 		testkit.Must(t, err)

@@ -21,14 +21,14 @@ const inProcessWait = 20 * time.Millisecond
 
 // Local returns the entry point for Statuswire's own transports, such as the HTTP API. It
 // works between Start and Stop.
-func (b *Broadcaster) Local() ingest.Sink { return local{b} }
+func (b *Broadcaster) Local() ingest.Sink { return localSink{b} }
 
-type local struct{ b *Broadcaster }
+type localSink struct{ b *Broadcaster }
 
-func (l local) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
-	m, refusal := l.b.check(s, l.categories(ctx))
-	if refusal != nil && refusal.Is(status.ErrUnknownCategory) && l.justAdded(ctx, s.Conversation, s.Category) {
-		return l.b.check(s, l.categories(ctx))
+func (l localSink) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
+	m, refusal := l.b.check(s, l.newLookupFunc(ctx))
+	if refusal != nil && refusal.Is(status.ErrUnknownCategory) && l.categoryExistsOnLeader(ctx, s.Conversation, s.Category) {
+		return l.b.check(s, l.newLookupFunc(ctx))
 	}
 	return m, refusal
 }
@@ -41,19 +41,19 @@ type categoryFinder interface {
 
 // justAdded reports whether another node has added a category that this one had not heard of.
 // Behind a load balancer, the publish that follows such a change may reach any node.
-func (l local) justAdded(ctx context.Context, c status.ConversationID, cat status.Category) bool {
-	ctx, cancel := context.WithTimeout(ctx, longestLookup)
+func (l localSink) categoryExistsOnLeader(ctx context.Context, c status.ConversationID, cat status.Category) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	finder, ok := l.b.dir.(categoryFinder)
 	return ok && finder.FindCategory(ctx, c, cat)
 }
 
-func (l local) Admit(ctx context.Context, c status.ConversationID) *status.Error {
-	return l.b.admit(l.categories(ctx), c, "info") // every conversation has this category
+func (l localSink) Admit(ctx context.Context, c status.ConversationID) *status.Error {
+	return l.b.checkCategory(l.newLookupFunc(ctx), c, "info") // every conversation has this category
 }
 
 // categories looks up a conversation, and waits for an external directory if it must.
-func (l local) categories(ctx context.Context) categories {
+func (l localSink) newLookupFunc(ctx context.Context) lookupFunc {
 	return func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
 		if l.b.dir.Remembers(id) {
 			return l.b.dir.Categories(ctx, id)
@@ -63,33 +63,33 @@ func (l local) categories(ctx context.Context) categories {
 	}
 }
 
-func (l local) Rejected(refusal *status.Error) {
+func (l localSink) Rejected(refusal *status.Error) {
 	l.b.counts.received.Add(1)
-	l.b.counts.refuse(refusal)
+	l.b.counts.countRejection(refusal)
 }
 
-func (l local) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
+func (l localSink) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
 	return l.StoreIf(msgs, func() *status.Error { return nil })
 }
 
-func (l local) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
-	deadline := time.Now().Add(longestWait)
+func (l localSink) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
+	deadline := time.Now().Add(ackTimeout)
 	outcomes := l.send(msgs, deadline, authorize)
 	for {
 		// A retry that overlaps the original request: wait until that one's statuses are stored.
-		var again []*nats.Msg
+		var retries []*nats.Msg
 		for i, o := range outcomes {
 			if o.inProcess() {
-				again = append(again, msgs[i])
+				retries = append(retries, msgs[i])
 			}
 		}
-		if len(again) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
+		if len(retries) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
 			break
 		}
-		repeated := l.send(again, deadline, authorize)
+		retryOutcomes := l.send(retries, deadline, authorize)
 		for i, o := range outcomes {
 			if o.inProcess() {
-				outcomes[i], repeated = repeated[0], repeated[1:]
+				outcomes[i], retryOutcomes = retryOutcomes[0], retryOutcomes[1:]
 			}
 		}
 	}
@@ -106,10 +106,10 @@ func (l local) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]inge
 func (o outcome) inProcess() bool { return o.err != nil && errors.Is(o.err, errInProcess) }
 
 // send forwards messages until one fails, and returns an outcome for every message.
-func (l local) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []outcome {
+func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []outcome {
 	timeout := time.NewTimer(time.Until(deadline))
 	defer timeout.Stop()
-	w := l.b.acks.expect(len(msgs), timeout.C)
+	w := l.b.acks.register(len(msgs), timeout.C)
 	if w == nil {
 		refusal := status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id")
 		l.Rejected(refusal)
@@ -123,9 +123,9 @@ func (l local) send(msgs []*nats.Msg, deadline time.Time, authorize func() *stat
 	for i, m := range msgs {
 		l.b.counts.received.Add(1)
 		m.Reply = l.b.acks.subject(w, i)
-		c, cat := ingested(m.Subject)
+		c, cat := splitIngestSubject(m.Subject)
 		if refusal := l.b.store(c, cat, m); refusal != nil {
-			l.b.counts.refuse(refusal)
+			l.b.counts.countRejection(refusal)
 			l.b.acks.failFrom(w, i, refusal)
 			break
 		}
@@ -139,7 +139,7 @@ func (l local) send(msgs []*nats.Msg, deadline time.Time, authorize func() *stat
 }
 
 // ingested splits a subject that status.IngestSubject made.
-func ingested(subject string) (status.ConversationID, status.Category) {
+func splitIngestSubject(subject string) (status.ConversationID, status.Category) {
 	_, rest, _ := strings.Cut(subject, ".")
 	c, cat, _ := strings.Cut(rest, ".")
 	return status.ConversationID(c), status.Category(cat)

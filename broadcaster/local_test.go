@@ -18,10 +18,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestLocalStoreStopsAtTheFirstFailure(t *testing.T) {
+func TestLocalStoreStopsAtFirstFailure(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int32
-	h := openWith(t, broadcaster.Options{Storable: func() error {
+	h := newFixtureWithOptions(t, broadcaster.Options{Storable: func() error {
 		if calls.Add(1) == 3 {
 			return errors.New("the disk is full")
 		}
@@ -48,12 +48,12 @@ func TestLocalStoreStopsAtTheFirstFailure(t *testing.T) {
 	}
 }
 
-func (d *memory) MayFindCategory(_ status.ConversationID, cat status.Category) bool {
+func (d *fakeDirectory) MayFindCategory(_ status.ConversationID, cat status.Category) bool {
 	return cat == "late" || cat == "never"
 }
 
 // FindCategory learns of the category "late", as if another node had just added it.
-func (d *memory) FindCategory(_ context.Context, id status.ConversationID, cat status.Category) bool {
+func (d *fakeDirectory) FindCategory(_ context.Context, id status.ConversationID, cat status.Category) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if cat == "late" {
@@ -62,20 +62,20 @@ func (d *memory) FindCategory(_ context.Context, id status.ConversationID, cat s
 	return cat == "late"
 }
 
-func TestACategoryThatAnotherNodeJustAddedIsAccepted(t *testing.T) {
+func TestAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc, sink := h.service(t), h.broadcaster.Local()
-	answers, err := nc.SubscribeSync(nc.NewInbox())
+	replies, err := nc.SubscribeSync(nc.NewInbox())
 	testkit.Must(t, err)
 	for _, cat := range []string{"never", "engine", "late", "never", "engine"} {
-		testkit.Must(t, nc.PublishRequest("status.c2."+cat, answers.Subject, []byte(`{"text":"a"}`)))
+		testkit.Must(t, nc.PublishRequest("status.c2."+cat, replies.Subject, []byte(`{"text":"a"}`)))
 	}
 	stored := 0
 	for range 5 {
-		m, err := answers.NextMsgWithContext(waitContext(t))
+		m, err := replies.NextMsgWithContext(waitContext(t))
 		testkit.Must(t, err)
-		var r reply
+		var r publishReply
 		testkit.Must(t, json.Unmarshal(m.Data, &r))
 		if r.Error == nil {
 			stored++
@@ -94,11 +94,11 @@ func TestACategoryThatAnotherNodeJustAddedIsAccepted(t *testing.T) {
 	}
 }
 
-func TestLocalPublishersAreToldThatTheStreamFailed(t *testing.T) {
+func TestStreamFailedNotifiesLocalPublishers(t *testing.T) {
 	t.Parallel()
-	var h *house
+	var h *fixture
 	// The failure is reported after the status is noted and before it is sent.
-	h = openWith(t, broadcaster.Options{Storable: func() error {
+	h = newFixtureWithOptions(t, broadcaster.Options{Storable: func() error {
 		h.broadcaster.StreamFailed(time.Time{})
 		return nil
 	}})

@@ -23,17 +23,17 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // memory is a directory in a map.
-type memory struct {
+type fakeDirectory struct {
 	mu            sync.Mutex
 	conversations map[status.ConversationID]directory.Conversation
-	unheard       map[status.ConversationID]bool               // which have to be asked about first
+	uncached      map[status.ConversationID]bool               // which have to be asked about first
 	err           error                                        // answered instead, when not nil
-	hold          func(context.Context, status.ConversationID) // called before each answer, when not nil
+	beforeLookup  func(context.Context, status.ConversationID) // called before each answer, when not nil
 }
 
-func (d *memory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {
+func (d *fakeDirectory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {
 	d.mu.Lock()
-	hold := d.hold
+	hold := d.beforeLookup
 	d.mu.Unlock()
 	if hold != nil {
 		hold(ctx, id)
@@ -51,26 +51,26 @@ func (d *memory) Categories(ctx context.Context, id status.ConversationID) ([]st
 	return c.AllCategories(), nil
 }
 
-func (d *memory) Remembers(id status.ConversationID) bool {
+func (d *fakeDirectory) Remembers(id status.ConversationID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return !d.unheard[id]
+	return !d.uncached[id]
 }
 
-func (d *memory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
+func (d *fakeDirectory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c, ok := d.conversations[id]
-	return ok && !d.unheard[id] && d.hold == nil && d.err == nil && c.HasCategory(cat)
+	return ok && !d.uncached[id] && d.beforeLookup == nil && d.err == nil && c.HasCategory(cat)
 }
 
-func (d *memory) put(id status.ConversationID) {
+func (d *fakeDirectory) put(id status.ConversationID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.conversations[id] = directory.Conversation{ID: id, Owner: "ann"}
 }
 
-func (d *memory) fail(err error) {
+func (d *fakeDirectory) setError(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.err = err
@@ -78,32 +78,32 @@ func (d *memory) fail(err error) {
 
 // house is a server with a broadcaster, and the conversations c1 (with the
 // category of its own "deploy") and c2.
-type house struct {
+type fixture struct {
 	engine      *engine.Engine
 	keys        *keys.Set
-	dir         *memory
+	dir         *fakeDirectory
 	nc          *nats.Conn // the broadcaster's
 	broadcaster *broadcaster.Broadcaster
-	log         *lines
+	log         *logBuffer
 }
 
-func open(t testing.TB) *house {
+func newFixture(t testing.TB) *fixture {
 	t.Helper()
-	return openWith(t, broadcaster.Options{})
+	return newFixtureWithOptions(t, broadcaster.Options{})
 }
 
-func openWith(t testing.TB, opts broadcaster.Options) *house {
+func newFixtureWithOptions(t testing.TB, opts broadcaster.Options) *fixture {
 	t.Helper()
-	return openConfigured(t, opts, nil)
+	return newFixtureWithConfig(t, opts, nil)
 }
 
 // openConfigured takes the text of nats.conf, nil for the shipped one.
-func openConfigured(t testing.TB, opts broadcaster.Options, config []byte) *house {
+func newFixtureWithConfig(t testing.TB, opts broadcaster.Options, config []byte) *fixture {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(t, err)
-	h := &house{keys: set, log: &lines{}, dir: &memory{conversations: map[status.ConversationID]directory.Conversation{
+	h := &fixture{keys: set, log: &logBuffer{}, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
 		"c1": {ID: "c1", Owner: "ann", Categories: []status.Category{"deploy"}},
 		"c2": {ID: "c2", Owner: "ben"},
 	}}}
@@ -125,18 +125,18 @@ func openConfigured(t testing.TB, opts broadcaster.Options, config []byte) *hous
 }
 
 // service connects over TCP as services do, operator as the nats CLI does.
-func (h *house) service(t testing.TB, opts ...nats.Option) *nats.Conn {
+func (h *fixture) service(t testing.TB, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	return h.dial(t, h.keys.Service, opts...)
 }
 
-func (h *house) operator(t testing.TB) *nats.Conn {
+func (h *fixture) operator(t testing.TB) *nats.Conn {
 	t.Helper()
 	return h.dial(t, h.keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
 }
 
 // listen subscribes as an operator; it returns when the server knows.
-func (h *house) listen(t testing.TB, subject string) *nats.Subscription {
+func (h *fixture) subscribe(t testing.TB, subject string) *nats.Subscription {
 	t.Helper()
 	nc := h.operator(t)
 	sub, err := nc.SubscribeSync(subject)
@@ -145,7 +145,7 @@ func (h *house) listen(t testing.TB, subject string) *nats.Subscription {
 	return sub
 }
 
-func (h *house) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
+func (h *fixture) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	public, err := kp.PublicKey()
 	testkit.Must(t, err)
@@ -156,19 +156,19 @@ func (h *house) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.
 }
 
 // lines collects what is logged.
-type lines struct {
+type logBuffer struct {
 	mu   sync.Mutex
 	text []byte
 }
 
-func (l *lines) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.text = append(l.text, p...)
 	return len(p), nil
 }
 
-func (l *lines) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return string(l.text)

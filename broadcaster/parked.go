@@ -13,9 +13,9 @@ import (
 const (
 	// lookupsAtOnce bounds the conversations that the directory is asked about at a time,
 	// so that services with ids of which nobody has heard leave it to browsers as well.
-	lookupsAtOnce = 4
+	maxConcurrentLookups = 4
 	// longestLookup is how long a status waits for the answer, with the wait for its turn.
-	longestLookup = 5 * time.Second
+	lookupTimeout = 5 * time.Second
 )
 
 // parked are the statuses whose conversation the directory has to look up first. They
@@ -25,111 +25,111 @@ const (
 //	   └────▶ line ─▶ the answer ─▶ all of the line is forwarded, or refused, in order
 //
 // Each worker has its own, which nobody else touches.
-type parked struct {
-	lines         map[status.ConversationID][]held
-	number, bytes int // of the statuses in all lines
-	answers       chan answer
+type parkedStatuses struct {
+	queues       map[status.ConversationID][]parkedSubmission
+	count, bytes int // of the statuses in all lines
+	results      chan lookupResult
 }
 
 // held is a submission in a line.
-type held struct {
+type parkedSubmission struct {
 	submission
 	release func() *status.Error // from Options.Hold
 }
 
-func (b *Broadcaster) hold(m submission, id status.ConversationID, cat status.Category) held {
+func (b *Broadcaster) park(m submission, id status.ConversationID, cat status.Category) parkedSubmission {
 	if b.opts.Hold == nil {
-		return held{m, func() *status.Error { return nil }}
+		return parkedSubmission{m, func() *status.Error { return nil }}
 	}
-	return held{m, b.opts.Hold(id, cat)}
+	return parkedSubmission{m, b.opts.Hold(id, cat)}
 }
 
 // answer is what the directory says of a conversation.
-type answer struct {
+type lookupResult struct {
 	id         status.ConversationID
 	categories []status.Category
 	err        error
-	covers     int // how many statuses were in the line when the lookup began
+	numCovered int // how many statuses were in the line when the lookup began
 }
 
-func newParked() *parked {
-	return &parked{lines: map[status.ConversationID][]held{}, answers: make(chan answer)}
+func newParkedStatuses() *parkedStatuses {
+	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult)}
 }
 
 // take processes a submission, or has it wait in its conversation's line.
-func (b *Broadcaster) take(p *parked, m submission) {
+func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 	id, cat, err := b.parse(m.Subject)
-	line, waits := p.lines[id]
+	waiting, isWaiting := p.queues[id]
 	switch {
-	case err != nil || !waits && b.dir.Remembers(id) && !b.mayFind(id, cat):
+	case err != nil || !isWaiting && b.dir.Remembers(id) && !b.mayFindCategory(id, cat):
 		b.process(m, b.dir.Categories)
 		return
-	case p.number >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
-		b.refuse(m.Subject, m.Reply, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
+	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
+		b.reject(m.Subject, m.Reply, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	p.lines[id] = append(line, b.hold(m, id, cat))
-	p.number++
+	p.queues[id] = append(waiting, b.park(m, id, cat))
+	p.count++
 	p.bytes += m.size
-	if !waits {
-		b.ask(p, id)
+	if !isWaiting {
+		b.startLookup(p, id)
 	}
 }
 
 // mayFind reports whether another node may have added a category that this one does not know.
-func (b *Broadcaster) mayFind(id status.ConversationID, cat status.Category) bool {
+func (b *Broadcaster) mayFindCategory(id status.ConversationID, cat status.Category) bool {
 	finder, ok := b.dir.(categoryFinder)
 	return ok && cat != status.RunRequests && finder.MayFindCategory(id, cat)
 }
 
 // ask starts one lookup for all the statuses that are in the conversation's line now.
-func (b *Broadcaster) ask(p *parked, id status.ConversationID) {
-	line := p.lines[id]
+func (b *Broadcaster) startLookup(p *parkedStatuses, id status.ConversationID) {
+	waiting := p.queues[id]
 	var wanted []status.Category
-	for _, m := range line {
-		if _, cat, _ := b.parse(m.Subject); b.mayFind(id, cat) {
+	for _, m := range waiting {
+		if _, cat, _ := b.parse(m.Subject); b.mayFindCategory(id, cat) {
 			wanted = append(wanted, cat)
 		}
 	}
-	covers := len(line)
+	numCovered := len(waiting)
 	go func() { // ends when the worker takes the answer, which it waits for
 		a := b.lookUp(id, wanted...)
-		a.covers = covers
-		p.answers <- a
+		a.numCovered = numCovered
+		p.results <- a
 	}()
 }
 
 // answered processes a line. A status that joined it during the lookup may have a category that is
 // newer than the answer. It waits for another lookup, and so do those behind it.
-func (b *Broadcaster) answered(p *parked, a answer) {
-	line := p.lines[a.id]
-	for i, m := range line {
-		if _, cat, _ := b.parse(m.Subject); i >= a.covers && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
-			p.lines[a.id] = slices.Clone(line[i:])
-			b.ask(p, a.id)
+func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
+	waiting := p.queues[a.id]
+	for i, m := range waiting {
+		if _, cat, _ := b.parse(m.Subject); i >= a.numCovered && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
+			p.queues[a.id] = slices.Clone(waiting[i:])
+			b.startLookup(p, a.id)
 			return
 		}
-		p.number--
+		p.count--
 		p.bytes -= m.size
 		if refusal := m.release(); refusal != nil {
-			b.refuse(m.Subject, m.Reply, refusal)
+			b.reject(m.Subject, m.Reply, refusal)
 			continue
 		}
 		b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 	}
-	delete(p.lines, a.id)
+	delete(p.queues, a.id)
 }
 
 // lookUp asks the directory when it is the conversation's turn. The wanted categories are
 // those for which mayFind is true.
-func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) answer {
-	ctx, cancel := context.WithTimeout(b.tasks.Context(), longestLookup)
+func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) lookupResult {
+	ctx, cancel := context.WithTimeout(b.tasks.Context(), lookupTimeout)
 	defer cancel()
 	select {
-	case b.lookups <- struct{}{}:
-		defer func() { <-b.lookups }()
+	case b.lookupSlots <- struct{}{}:
+		defer func() { <-b.lookupSlots }()
 	case <-ctx.Done():
-		return answer{id: id, err: fmt.Errorf("%w: too many conversation lookups in progress", directory.ErrUnavailable)}
+		return lookupResult{id: id, err: fmt.Errorf("%w: too many conversation lookups in progress", directory.ErrUnavailable)}
 	}
 	categories, err := b.dir.Categories(ctx, id)
 	if err == nil && len(wanted) > 0 {
@@ -140,5 +140,5 @@ func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category
 		}
 		categories, err = b.dir.Categories(ctx, id)
 	}
-	return answer{id: id, categories: categories, err: err}
+	return lookupResult{id: id, categories: categories, err: err}
 }

@@ -15,39 +15,39 @@ import (
 )
 
 // reply is what a publisher is answered.
-type reply struct {
+type publishReply struct {
 	Sequence uint64        `json:"seq"`
 	Error    *status.Error `json:"error"`
 }
 
-func TestAConversationThatIsLookedUpHoldsUpNoOther(t *testing.T) {
+func TestLookupDoesNotBlockOtherConversations(t *testing.T) {
 	t.Parallel()
-	for name, failed := range map[string]error{"and is there": nil, "and nobody answers": directory.ErrUnavailable} {
+	for name, lookupErr := range map[string]error{"and is there": nil, "and nobody answers": directory.ErrUnavailable} {
 		t.Run(name, func(t *testing.T) {
-			h := openWith(t, broadcaster.Options{Workers: 1, QueueLength: 3})
-			answer := make(chan struct{})
+			h := newFixtureWithOptions(t, broadcaster.Options{Workers: 1, QueueLength: 3})
+			release := make(chan struct{})
 			h.dir.mu.Lock()
-			h.dir.unheard = map[status.ConversationID]bool{"c1": true}
-			h.dir.hold = func(ctx context.Context, id status.ConversationID) {
+			h.dir.uncached = map[status.ConversationID]bool{"c1": true}
+			h.dir.beforeLookup = func(ctx context.Context, id status.ConversationID) {
 				if id == "c1" {
-					<-answer
+					<-release
 				}
 			}
 			h.dir.mu.Unlock()
 			nc := h.service(t)
 			inbox := nc.NewInbox()
-			answers, err := nc.SubscribeSync(inbox + ".*")
+			replies, err := nc.SubscribeSync(inbox + ".*")
 			testkit.Must(t, err)
 			for i := range 4 {
 				testkit.Must(t, nc.PublishRequest("status.c1.engine", fmt.Sprint(inbox, ".", i), []byte(`{"text":"hi"}`)))
 			}
-			next := func(who string) (r reply) {
+			next := func(suffix string) (r publishReply) {
 				t.Helper()
-				m, err := answers.NextMsgWithContext(waitContext(t))
+				m, err := replies.NextMsgWithContext(waitContext(t))
 				testkit.Must(t, err)
 				testkit.Must(t, json.Unmarshal(m.Data, &r))
-				if m.Subject != inbox+"."+who {
-					t.Fatalf("answered is %s, want %s", m.Subject, who)
+				if m.Subject != inbox+"."+suffix {
+					t.Fatalf("answered is %s, want %s", m.Subject, suffix)
 				}
 				return r
 			}
@@ -58,13 +58,13 @@ func TestAConversationThatIsLookedUpHoldsUpNoOther(t *testing.T) {
 			if r := next("other"); r.Sequence != 1 {
 				t.Errorf("the other conversation: %+v", r)
 			}
-			if failed != nil {
-				h.dir.fail(failed)
+			if lookupErr != nil {
+				h.dir.setError(lookupErr)
 			}
-			close(answer)
+			close(release)
 			for i := range 3 {
 				r := next(fmt.Sprint(i))
-				if failed == nil && r.Sequence != uint64(i+2) || failed != nil && (r.Error == nil || !r.Error.Retryable()) {
+				if lookupErr == nil && r.Sequence != uint64(i+2) || lookupErr != nil && (r.Error == nil || !r.Error.Retryable()) {
 					t.Errorf("status %d: %+v", i, r)
 				}
 			}

@@ -17,34 +17,34 @@ import (
 )
 
 // detour sends the statuses that contain "detour" along the path of runs, and takes none.
-type detour struct{ broadcaster.Runs }
+type slowPathRuns struct{ broadcaster.Runs }
 
-func (detour) Wants(_ status.ConversationID, _ status.Category, payload []byte) bool {
+func (slowPathRuns) Wants(_ status.ConversationID, _ status.Category, payload []byte) bool {
 	return bytes.Contains(payload, []byte("detour"))
 }
 
-func (detour) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
+func (slowPathRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
 	return false, nil
 }
 
 // A status is forwarded from the read loop, by a worker, through nats.go or after a lookup.
 // Whatever the mix, the stream gets the same statuses in the same order.
-func TestEveryPathStoresTheSameInOrder(t *testing.T) {
+func TestFastAndSlowPathsPreserveContentAndOrder(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
-	untapped, err := h.engine.Connect(natsconf.ComponentBroadcaster, func(o *nats.Options) error {
+	plainConn, err := h.engine.Connect(natsconf.ComponentBroadcaster, func(o *nats.Options) error {
 		o.InProcessServer = struct{ nats.InProcessConnProvider }{o.InProcessServer}
 		return nil
 	})
 	testkit.Must(t, err)
-	t.Cleanup(untapped.Close)
-	service, listener := h.service(t), h.listen(t, "status.*.*")
+	t.Cleanup(plainConn.Close)
+	service, listener := h.service(t), h.subscribe(t, "status.*.*")
 	for round, c := range []struct {
 		nc  *nats.Conn
 		dir broadcaster.Directory
-	}{{h.nc, h.dir}, {untapped, h.dir}, {h.nc, struct{ broadcaster.Directory }{h.dir}}} {
-		b, err := broadcaster.New(c.nc, h.engine.Node(), c.dir, broadcaster.Options{Runs: detour{}, QueueLength: 4096})
+	}{{h.nc, h.dir}, {plainConn, h.dir}, {h.nc, struct{ broadcaster.Directory }{h.dir}}} {
+		b, err := broadcaster.New(c.nc, h.engine.Node(), c.dir, broadcaster.Options{Runs: slowPathRuns{}, QueueLength: 4096})
 		testkit.Must(t, err)
 		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })
 		testkit.Must(t, b.Start(waitContext(t)))
@@ -60,7 +60,7 @@ func TestEveryPathStoresTheSameInOrder(t *testing.T) {
 				text = strings.Repeat("x", 10<<10)
 			case 4, 5:
 				h.dir.mu.Lock()
-				h.dir.unheard = map[status.ConversationID]bool{"c1": random.IntN(4) == 0}
+				h.dir.uncached = map[status.ConversationID]bool{"c1": random.IntN(4) == 0}
 				h.dir.mu.Unlock()
 			case 6, 7, 8, 9, 10, 11:
 				testkit.Must(t, service.FlushWithContext(waitContext(t))) // lets the workers become idle

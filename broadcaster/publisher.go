@@ -117,7 +117,7 @@ func (p *Publisher) backoff() pause.Backoff {
 	return pause.Backoff{First: p.opts.RetryWait, Max: maxRetryWait}
 }
 
-func (p *Publisher) send(ctx context.Context, out *outgoing) (Ack, error) {
+func (p *Publisher) send(ctx context.Context, out *preparedMessage) (Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
 	backoff := p.backoff()
@@ -126,34 +126,34 @@ func (p *Publisher) send(ctx context.Context, out *outgoing) (Ack, error) {
 		if err == nil || !retryable(err) {
 			return ack, err
 		}
-		out.last = err
+		out.lastErr = err
 		if !backoff.Wait(ctx.Done()) {
-			return Ack{}, out.gaveUp(ctx)
+			return Ack{}, out.noAckError(ctx)
 		}
 	}
 }
 
-func (p *Publisher) attempt(ctx context.Context, out *outgoing) (Ack, error) {
+func (p *Publisher) attempt(ctx context.Context, out *preparedMessage) (Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.AttemptTimeout)
 	defer cancel()
-	answer, err := p.nc.RequestMsgWithContext(ctx, out.message(""))
+	reply, err := p.nc.RequestMsgWithContext(ctx, out.natsMsg(""))
 	if err != nil {
 		return Ack{}, fmt.Errorf("publish %s: %w", out.subject, err)
 	}
-	return out.ack(answer.Data)
+	return out.parseAck(reply.Data)
 }
 
 // outgoing is a message that is ready to be sent, as often as need be.
-type outgoing struct {
+type preparedMessage struct {
 	subject string
 	id      string
 	header  nats.Header
 	data    []byte
-	last    error // of the last attempt
+	lastErr error // of the last attempt
 }
 
 // prepare checks the message as the broadcaster will and gives it an id.
-func prepare(c status.ConversationID, m status.Message) (*outgoing, error) {
+func prepare(c status.ConversationID, m status.Message) (*preparedMessage, error) {
 	if _, err := status.ParseConversationID(string(c)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
@@ -167,7 +167,7 @@ func prepare(c status.ConversationID, m status.Message) (*outgoing, error) {
 	if _, err := status.Normalize(data, m.Category, time.Time{}); err != nil {
 		return nil, err
 	}
-	out := &outgoing{subject: status.Subject(c, m.Category), id: m.ID, data: data}
+	out := &preparedMessage{subject: status.Subject(c, m.Category), id: m.ID, data: data}
 	if out.id == "" {
 		out.id = nuid.Next()
 		out.header = nats.Header{status.HeaderMsgID: {out.id}}
@@ -195,14 +195,14 @@ func encode(m status.Message) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
 }
 
-func (o *outgoing) message(reply string) *nats.Msg {
+func (o *preparedMessage) natsMsg(reply string) *nats.Msg {
 	return &nats.Msg{Subject: o.subject, Reply: reply, Header: o.header, Data: o.data}
 }
 
 // ack reads JetStream's answer, or the broadcaster's, which has the same shape.
-func (o *outgoing) ack(answer []byte) (Ack, error) {
+func (o *preparedMessage) parseAck(reply []byte) (Ack, error) {
 	var a pubAck
-	if err := json.Unmarshal(answer, &a); err != nil {
+	if err := json.Unmarshal(reply, &a); err != nil {
 		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: %w", o.subject, err)
 	}
 	if a.Error != nil {
@@ -215,18 +215,18 @@ func (o *outgoing) ack(answer []byte) (Ack, error) {
 }
 
 // gaveUp is the error when the context ended before an attempt succeeded.
-func (o *outgoing) gaveUp(ctx context.Context) error {
-	if o.last == nil || errors.Is(o.last, ctx.Err()) {
+func (o *preparedMessage) noAckError(ctx context.Context) error {
+	if o.lastErr == nil || errors.Is(o.lastErr, ctx.Err()) {
 		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", o.subject, o.id, ctx.Err())
 	}
-	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", o.subject, o.id, ctx.Err(), o.last)
+	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", o.subject, o.id, ctx.Err(), o.lastErr)
 }
 
 // retryable reports whether the next attempt may succeed where this one failed.
 func retryable(err error) bool {
-	var refused *status.Error
-	if errors.As(err, &refused) {
-		return refused.Retryable()
+	var statusErr *status.Error
+	if errors.As(err, &statusErr) {
+		return statusErr.Retryable()
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrTimeout) ||
 		errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrDisconnected)

@@ -14,7 +14,7 @@ import (
 )
 
 // deltaBytes fits in a status even if every byte needs a six-byte escape.
-const deltaBytes = 10 << 10
+const maxDeltaBytes = 10 << 10
 
 // Part returns the writer of a part. Write returns once the text is stored, and retries as
 // Publish does. It holds back an incomplete rune, and replaces invalid UTF-8 with U+FFFD. After
@@ -36,8 +36,8 @@ func (r *Run) flush(ctx context.Context) (err error) {
 	r.mu.Unlock()
 	for _, w := range writers {
 		w.mu.Lock()
-		if w.err == nil && len(w.rest) > 0 {
-			w.err, w.rest = w.send(ctx, w.rest), nil
+		if w.err == nil && len(w.partialRune) > 0 {
+			w.err, w.partialRune = w.send(ctx, w.partialRune), nil
 		}
 		if w.err != nil {
 			err = w.err
@@ -51,31 +51,31 @@ type partWriter struct {
 	run  *Run
 	name string
 
-	mu   sync.Mutex // guards what follows, and orders writes
-	rest []byte     // the beginning of a rune
-	err  error
+	mu          sync.Mutex // guards what follows, and orders writes
+	partialRune []byte     // the beginning of a rune
+	err         error
 }
 
 func (w *partWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	data := p
-	if len(w.rest) > 0 {
-		data = slices.Concat(w.rest, p)
+	if len(w.partialRune) > 0 {
+		data = slices.Concat(w.partialRune, p)
 	}
 	for w.err == nil {
 		n := 0
-		for n < deltaBytes && utf8.FullRune(data[n:]) {
+		for n < maxDeltaBytes && utf8.FullRune(data[n:]) {
 			_, size := utf8.DecodeRune(data[n:])
 			n += size
 		}
 		if n == 0 {
-			w.rest = slices.Clone(data)
+			w.partialRune = slices.Clone(data)
 			return len(p), nil
 		}
-		if w.err = w.send(w.run.life, data[:n]); w.err == nil {
+		if w.err = w.send(w.run.lifetimeCtx, data[:n]); w.err == nil {
 			data = data[n:]
-		} else if cause := context.Cause(w.run.life); cause != nil {
+		} else if cause := context.Cause(w.run.lifetimeCtx); cause != nil {
 			w.err = fmt.Errorf("run %q: %w", w.run.id, cause)
 		}
 	}

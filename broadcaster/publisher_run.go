@@ -22,7 +22,7 @@ import (
 var ErrRunCancelled = errors.New("a user cancelled the run")
 
 // runPoll is the duration of a long poll.
-const runPoll = 55 * time.Second
+const longPollDuration = 55 * time.Second
 
 // RunOptions configures a run. A zero field selects its default.
 type RunOptions struct {
@@ -55,14 +55,14 @@ type Question struct {
 // Run is a run in progress. It sends heartbeats until End is called or the context of StartRun
 // ends. It is safe for concurrent use.
 type Run struct {
-	p        *Publisher
-	c        status.ConversationID
-	id       string
-	category status.Category
-	life     context.Context // outlasts a cancel request, so that the worker can finish
-	stop     context.CancelCauseFunc
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
+	p           *Publisher
+	c           status.ConversationID
+	id          string
+	category    status.Category
+	lifetimeCtx context.Context // outlasts a cancel request, so that the worker can finish
+	stop        context.CancelCauseFunc
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
 
 	mu    sync.Mutex // guards parts
 	parts map[string]*partWriter
@@ -91,9 +91,9 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	if err != nil {
 		return nil, fmt.Errorf("run %q: %w", id, err)
 	}
-	r.life, r.stop = context.WithCancelCause(ctx)
-	r.ctx, r.cancel = context.WithCancelCause(r.life)
-	r.observe(state, nil)
+	r.lifetimeCtx, r.stop = context.WithCancelCause(ctx)
+	r.ctx, r.cancel = context.WithCancelCause(r.lifetimeCtx)
+	r.applyState(state, nil)
 	go r.sendHeartbeats(timeout / 4)
 	go r.watch(state.Rev)
 	return r, nil
@@ -106,10 +106,10 @@ func durationOrNone(d time.Duration) string {
 	return d.String()
 }
 
-func (r *Run) sendHeartbeats(every time.Duration) {
-	for range pause.Ticks(r.life.Done(), every) {
-		ctx, cancel := context.WithTimeout(r.life, every)
-		r.observe(r.call(ctx, status.RunRequest{Op: "heartbeat"}, 0))
+func (r *Run) sendHeartbeats(interval time.Duration) {
+	for range pause.Ticks(r.lifetimeCtx.Done(), interval) {
+		ctx, cancel := context.WithTimeout(r.lifetimeCtx, interval)
+		r.applyState(r.call(ctx, status.RunRequest{Op: "heartbeat"}, 0))
 		cancel()
 	}
 }
@@ -118,7 +118,7 @@ func (r *Run) sendHeartbeats(every time.Duration) {
 func (r *Run) watch(rev uint64) {
 	for r.ctx.Err() == nil {
 		state, err := r.poll(r.ctx, rev)
-		if r.observe(state, err); err != nil {
+		if r.applyState(state, err); err != nil {
 			pause.For(r.ctx.Done(), r.p.opts.RetryWait)
 			continue
 		}
@@ -126,7 +126,7 @@ func (r *Run) watch(rev uint64) {
 	}
 }
 
-func (r *Run) observe(state status.Run, err error) {
+func (r *Run) applyState(state status.Run, err error) {
 	switch {
 	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), errors.Is(err, nats.ErrConnectionClosed):
 		r.stop(err)
@@ -155,7 +155,7 @@ func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
 		case <-ctx.Done():
 		}
 	}()
-	state, err := r.call(ctx, status.RunRequest{Op: "get", Parts: new(bool), Wait: runPoll.String(), Rev: &rev}, runPoll)
+	state, err := r.call(ctx, status.RunRequest{Op: "get", Parts: new(bool), Wait: longPollDuration.String(), Rev: &rev}, longPollDuration)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
@@ -211,14 +211,14 @@ func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error
 	id := cmp.Or(q.ID, nuid.Next())
 	state, err := r.call(ctx, status.RunRequest{Op: "ask", Question: id, Text: q.Text, Options: q.Options, Timeout: durationOrNone(q.Timeout), Metadata: q.Metadata}, 0)
 	for err == nil && state.Questions[id].State == status.QuestionOpen {
-		next, failed := r.poll(ctx, state.Rev)
-		if failed == nil {
+		next, pollErr := r.poll(ctx, state.Rev)
+		if pollErr == nil {
 			state = next
-		} else if ctx.Err() != nil || !retryable(failed) {
-			err = failed
+		} else if ctx.Err() != nil || !retryable(pollErr) {
+			err = pollErr
 		}
 	}
-	r.observe(state, err)
+	r.applyState(state, err)
 	switch q := state.Questions[id]; {
 	case q.Answer != nil:
 		return *q.Answer, nil
@@ -257,14 +257,14 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 	if ctx.Err() != nil {
 		ctx = context.WithoutCancel(ctx)
 	}
-	lost := r.flush(ctx)
+	flushErr := r.flush(ctx)
 	switch {
 	case errors.Is(cause, ErrRunCancelled), errors.Is(cause, context.Canceled) && errors.Is(context.Cause(r.ctx), ErrRunCancelled):
 		return r.end(ctx, status.RunRequest{State: status.RunCancelled})
 	case cause != nil:
 		return r.fail(ctx, cause)
-	case lost != nil:
-		return errors.Join(lost, r.fail(ctx, lost))
+	case flushErr != nil:
+		return errors.Join(flushErr, r.fail(ctx, flushErr))
 	}
 	data, err := strictjson.Encode(result)
 	if err != nil {
@@ -272,7 +272,7 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 	} else {
 		err = r.end(ctx, status.RunRequest{State: status.RunCompleted, Result: data})
 	}
-	if bad, ok := errors.AsType[*status.Error](err); ok && (bad.Code == http.StatusBadRequest || errors.Is(bad, status.ErrTooLarge)) {
+	if statusErr, ok := errors.AsType[*status.Error](err); ok && (statusErr.Code == http.StatusBadRequest || errors.Is(statusErr, status.ErrTooLarge)) {
 		return errors.Join(err, r.fail(ctx, err))
 	}
 	return err

@@ -17,23 +17,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func publisher(t testing.TB, h *house, opts broadcaster.PublisherOptions) *broadcaster.Publisher {
+func newTestPublisher(t testing.TB, h *fixture, opts broadcaster.PublisherOptions) *broadcaster.Publisher {
 	t.Helper()
 	p, err := broadcaster.NewPublisher(h.service(t), opts)
 	testkit.Must(t, err)
 	return p
 }
 
-func TestPublisherStoresTheWholeMessage(t *testing.T) {
+func TestPublisherStoresAllFields(t *testing.T) {
 	t.Parallel()
-	h := open(t)
-	listener := h.listen(t, "status.c1.*")
+	h := newFixture(t)
+	listener := h.subscribe(t, "status.c1.*")
 	at := time.Date(2024, 1, 19, 13, 0, 0, 0, time.FixedZone("CET", 3600))
 	sent := status.Message{
 		Category: "engine", Text: "a < b & c\u2028", Metadata: json.RawMessage(`{"step": 1}`),
 		Timestamp: at, Priority: status.PriorityHigh, ID: "job-7",
 	}
-	ack, err := publisher(t, h, broadcaster.PublisherOptions{}).Publish(t.Context(), "c1", sent)
+	ack, err := newTestPublisher(t, h, broadcaster.PublisherOptions{}).Publish(t.Context(), "c1", sent)
 	testkit.Must(t, err)
 	if ack != (broadcaster.Ack{Stream: "STATUS", Sequence: 1, ID: "job-7"}) {
 		t.Errorf("got %+v", ack)
@@ -53,10 +53,10 @@ func TestPublisherStoresTheWholeMessage(t *testing.T) {
 	}
 }
 
-func TestPublisherRefusalsAreTyped(t *testing.T) {
+func TestPublisherReturnsTypedErrors(t *testing.T) {
 	t.Parallel()
-	h := open(t)
-	p := publisher(t, h, broadcaster.PublisherOptions{})
+	h := newFixture(t)
+	p := newTestPublisher(t, h, broadcaster.PublisherOptions{})
 	sent := h.broadcaster.Stats().Received
 	for _, c := range []struct {
 		name  string
@@ -97,11 +97,11 @@ func TestPublisherRefusalsAreTyped(t *testing.T) {
 	}
 }
 
-func TestPublisherRepeatsUntilSomebodyAnswers(t *testing.T) {
+func TestPublisherRetriesWhileUnavailable(t *testing.T) {
 	t.Parallel()
-	h := open(t)
-	h.dir.fail(errors.New("down"))
-	p := publisher(t, h, broadcaster.PublisherOptions{RetryWait: 5 * time.Millisecond})
+	h := newFixture(t)
+	h.dir.setError(errors.New("down"))
+	p := newTestPublisher(t, h, broadcaster.PublisherOptions{RetryWait: 5 * time.Millisecond})
 	failed := make(chan error, 1)
 	go func() {
 		ack, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: "hi"})
@@ -111,38 +111,38 @@ func TestPublisherRepeatsUntilSomebodyAnswers(t *testing.T) {
 		failed <- err
 	}()
 	testkit.Eventually(t, "three attempts were refused", func() bool { return h.broadcaster.Stats().Refused["unavailable"] >= 3 })
-	h.dir.fail(nil)
+	h.dir.setError(nil)
 	testkit.Must(t, <-failed)
 }
 
 // An acknowledgement that is lost leads to a second attempt, which must not
 // store the status twice.
-func TestAnAttemptWhoseAcknowledgementIsLostIsNotStoredTwice(t *testing.T) {
+func TestPublisherRetryAfterLostAckStoresOnce(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	h.dir.mu.Lock()
-	h.dir.hold = func(ctx context.Context, _ status.ConversationID) {
+	h.dir.beforeLookup = func(ctx context.Context, _ status.ConversationID) {
 		for h.broadcaster.Stats().Received < 2 && ctx.Err() == nil { // the first waits for the second
 			time.Sleep(time.Millisecond)
 		}
 	}
 	h.dir.mu.Unlock()
-	p := publisher(t, h, broadcaster.PublisherOptions{AttemptTimeout: 200 * time.Millisecond, RetryWait: time.Millisecond})
+	p := newTestPublisher(t, h, broadcaster.PublisherOptions{AttemptTimeout: 200 * time.Millisecond, RetryWait: time.Millisecond})
 	ack, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: "hi"})
 	testkit.Must(t, err)
 	if !ack.Duplicate || ack.Sequence != 1 {
 		t.Errorf("got %+v, want the duplicate of sequence 1", ack)
 	}
-	if n := h.count(t); n != 1 {
+	if n := h.storedCount(t); n != 1 {
 		t.Errorf("%d are stored", n)
 	}
 }
 
-func TestPublisherGivesUpWithItsContext(t *testing.T) {
+func TestPublisherStopsAtContextDeadline(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
-	p := publisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
+	p := newTestPublisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
 	testkit.Eventually(t, "it tells what happened before", func() bool { // on a busy machine nothing may have
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
@@ -160,10 +160,10 @@ func TestPublisherGivesUpWithItsContext(t *testing.T) {
 	}
 }
 
-func TestABatchHasAResultForEachStatus(t *testing.T) {
+func TestPublishBatchReturnsResultPerStatus(t *testing.T) {
 	t.Parallel()
-	h := open(t)
-	p := publisher(t, h, broadcaster.PublisherOptions{MaxInFlight: 7})
+	h := newFixture(t)
+	p := newTestPublisher(t, h, broadcaster.PublisherOptions{MaxInFlight: 7})
 	good := func(text string) broadcaster.Outgoing {
 		return broadcaster.Outgoing{Conversation: "c1", Message: status.Message{Category: "engine", Text: text}}
 	}
@@ -222,7 +222,7 @@ func TestABatchHasAResultForEachStatus(t *testing.T) {
 	})
 }
 
-func TestServicesDoNotBringTheServerAlong(t *testing.T) {
+func TestPackageDoesNotImportNATSServer(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", ".", "../status").Output()
 	testkit.Must(t, err)

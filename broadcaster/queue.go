@@ -11,7 +11,7 @@ const chunkBytes = 32 << 10
 
 // chunk holds consecutive submissions and their bytes.
 type chunk struct {
-	items []received
+	items []rawSubmission
 	bytes []byte
 	next  *chunk
 }
@@ -19,7 +19,7 @@ type chunk struct {
 var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
 
 // keep copies b into the chunk.
-func (c *chunk) keep(b []byte) []byte {
+func (c *chunk) appendBytes(b []byte) []byte {
 	start := len(c.bytes)
 	c.bytes = append(c.bytes, b...)
 	return c.bytes[start:len(c.bytes):len(c.bytes)]
@@ -47,7 +47,7 @@ type queue struct {
 func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
 
 // push adds a copy of r.
-func (q *queue) push(r received) {
+func (q *queue) push(r rawSubmission) {
 	need := len(r.reply) + len(r.header) + len(r.data)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -55,7 +55,7 @@ func (q *queue) push(r received) {
 		q.growLocked(need)
 	}
 	c := q.last
-	r.reply, r.header, r.data = c.keep(r.reply), c.keep(r.header), c.keep(r.data)
+	r.reply, r.header, r.data = c.appendBytes(r.reply), c.appendBytes(r.header), c.appendBytes(r.data)
 	c.items = append(c.items, r)
 }
 

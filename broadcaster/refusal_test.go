@@ -52,15 +52,15 @@ func refusalCases() []refusalCase {
 	}
 }
 
-func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
+func TestRejectionsAreAPIErrorsAndNotDelivered(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	legacy, err := nc.JetStream(nats.MaxWait(testkit.WaitLimit))
 	testkit.Must(t, err)
-	listener := h.listen(t, "status.>")
+	listener := h.subscribe(t, "status.>")
 	testkit.Must(t, nc.Flush())
 	for _, c := range refusalCases() {
 		t.Run(c.name, func(t *testing.T) {
@@ -72,14 +72,14 @@ func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
 			if !errors.As(err, &api) {
 				t.Fatalf("jetstream: got %v, want an API error", err)
 			}
-			compare(t, c, api.Code, int(api.ErrorCode), api.Description)
+			checkAPIError(t, c, api.Code, int(api.ErrorCode), api.Description)
 
 			_, err = legacy.PublishMsg(message(), nats.Context(waitContext(t)))
 			var legacyAPI *nats.APIError
 			if !errors.As(err, &legacyAPI) {
 				t.Fatalf("legacy: got %v, want an API error", err)
 			}
-			compare(t, c, legacyAPI.Code, int(legacyAPI.ErrorCode), legacyAPI.Description)
+			checkAPIError(t, c, legacyAPI.Code, int(legacyAPI.ErrorCode), legacyAPI.Description)
 
 			future, err := js.PublishMsgAsync(message())
 			testkit.Must(t, err)
@@ -115,7 +115,7 @@ func TestEachRefusalIsAnAPIErrorAndReachesNobody(t *testing.T) {
 	}
 }
 
-func compare(t *testing.T, c refusalCase, code, errCode int, description string) {
+func checkAPIError(t *testing.T, c refusalCase, code, errCode int, description string) {
 	t.Helper()
 	if code != c.want.Code || errCode != c.want.ErrCode {
 		t.Errorf("got %d/%d, want %d/%d", code, errCode, c.want.Code, c.want.ErrCode)
@@ -128,11 +128,11 @@ func compare(t *testing.T, c refusalCase, code, errCode int, description string)
 // JetStream acknowledges to whatever reply subject it is given, with nobody's
 // permissions: an acknowledgement must not become a status, a mark, a conversation
 // or an order, nor a refusal; and it comes into no inbox but a publisher's.
-func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
+func TestRejectsNonInboxReplySubjects(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
-	listener := h.listen(t, "status.>")
+	listener := h.subscribe(t, "status.>")
 	replies := []string{
 		"ingest.c2.engine", "status.c2.engine", "submit.statuswire.c2.engine", "edge.c1.join", "presence.c1", "presence.node.diff",
 		"marks.x", "audit.x", "audit.admin", "admin.conversation.delete", "directory.changed.c1", "gateway.token",
@@ -166,9 +166,9 @@ func TestAnAnswerGoesToAnInboxAndNowhereElse(t *testing.T) {
 	}
 }
 
-func TestARefusalWithoutReplyIsLoggedWithoutItsPayload(t *testing.T) {
+func TestRejectionWithoutReplyIsLoggedWithoutPayload(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
 	for range 1000 {
 		testkit.Must(t, nc.Publish("status.nobody.engine", []byte(`{"text":"password=hunter2"}`)))
@@ -188,10 +188,10 @@ func TestARefusalWithoutReplyIsLoggedWithoutItsPayload(t *testing.T) {
 	}
 }
 
-func TestADirectoryThatFailsIsPassing(t *testing.T) {
+func TestDirectoryFailureIsRetryable(t *testing.T) {
 	t.Parallel()
-	h := open(t)
-	h.dir.fail(errors.New("secret details"))
+	h := newFixture(t)
+	h.dir.setError(errors.New("secret details"))
 	js, err := jetstream.New(h.service(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	_, err = js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"hi"}`))
@@ -204,12 +204,12 @@ func TestADirectoryThatFailsIsPassing(t *testing.T) {
 	}
 }
 
-func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
+func TestOverloadRejectsInsteadOfDropping(t *testing.T) {
 	t.Parallel()
-	h := openWith(t, broadcaster.Options{Workers: 1, QueueLength: 1, MaxPendingBytes: 4096})
+	h := newFixtureWithOptions(t, broadcaster.Options{Workers: 1, QueueLength: 1, MaxPendingBytes: 4096})
 	release := make(chan struct{})
 	h.dir.mu.Lock()
-	h.dir.hold = func(ctx context.Context, _ status.ConversationID) {
+	h.dir.beforeLookup = func(ctx context.Context, _ status.ConversationID) {
 		select {
 		case <-release:
 		case <-ctx.Done():
@@ -217,9 +217,9 @@ func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
 	}
 	h.dir.mu.Unlock()
 	nc := h.service(t)
-	answers := make(chan *nats.Msg, 1000)
+	replies := make(chan *nats.Msg, 1000)
 	inbox := nc.NewInbox()
-	_, err := nc.ChanSubscribe(inbox+".*", answers)
+	_, err := nc.ChanSubscribe(inbox+".*", replies)
 	testkit.Must(t, err)
 	const n = 60 // of 130 bytes: more than 4 KiB, less than twice that
 	payload := []byte(`{"text":"` + strings.Repeat("x", 119) + `"}`)
@@ -231,7 +231,7 @@ func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
 	stored, overloaded := 0, 0
 	for range n {
 		select {
-		case m := <-answers:
+		case m := <-replies:
 			var answer struct{ Error *status.Error }
 			testkit.Must(t, json.Unmarshal(m.Data, &answer))
 			switch {
@@ -251,19 +251,19 @@ func TestTooManyPendingAreRefusedNotDropped(t *testing.T) {
 	}
 }
 
-func TestOneInboxForManyPublishesGetsEveryRefusal(t *testing.T) {
+func TestSharedInboxReceivesEveryRejection(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
 	inbox := nc.NewInbox()
-	answers, err := nc.SubscribeSync(inbox)
+	replies, err := nc.SubscribeSync(inbox)
 	testkit.Must(t, err)
 	const n = 100
 	for range n {
 		testkit.Must(t, nc.PublishRequest("status.c1.engine", inbox, []byte(`{"text":7}`)))
 	}
 	for i := range n {
-		if _, err := answers.NextMsg(10 * time.Second); err != nil {
+		if _, err := replies.NextMsg(10 * time.Second); err != nil {
 			t.Fatalf("%d of %d refusals arrived: %v", i, n, err)
 		}
 	}

@@ -11,10 +11,10 @@ import (
 // RefuseAll rejects every status published through the node with status.ErrUnavailable, until
 // nc is closed. Use it while a Broadcaster cannot start yet. why returns the reason for the
 // error text, such as "this server is starting". nc needs the same permissions as for New.
-func RefuseAll(nc *nats.Conn, node string, why func() string) error {
+func RefuseAll(nc *nats.Conn, node string, reason func() string) error {
 	_, err := nc.Subscribe(status.SubmitSubjects(node), func(m *nats.Msg) {
-		if canAnswer(m.Reply) {
-			_ = nc.Publish(m.Reply, status.ErrUnavailable.Withf("%s: publish again with the same id", why()).Response())
+		if isAllowedReplySubject(m.Reply) {
+			_ = nc.Publish(m.Reply, status.ErrUnavailable.Withf("%s: publish again with the same id", reason()).Response())
 		}
 	})
 	if err != nil {

@@ -14,13 +14,13 @@ import (
 // otherAccount begins the reply subjects of messages that came through a service
 // import from another account. No client may publish with such a reply subject
 // (nats-server 2.15.2), but it may answer to it.
-const otherAccount = status.ReplyImport + "."
+const importReplyPrefix = status.ReplyImport + "."
 
 // headerRequestInfo is what the server itself adds to what comes from another account,
 // with a reply subject or without: who asks. That is nothing for the browsers.
 const headerRequestInfo = "Nats-Request-Info"
 
-func fromOtherAccount(reply string) bool { return strings.HasPrefix(reply, otherAccount) }
+func fromOtherAccount(reply string) bool { return strings.HasPrefix(reply, importReplyPrefix) }
 
 // maxRelayWait is how long Stop waits for acknowledgements that are to be passed on.
 const maxRelayWait = 5 * time.Second
@@ -42,7 +42,7 @@ func newRelay(nc *nats.Conn) *relay {
 }
 
 func (r *relay) start() (err error) {
-	r.sub, err = r.nc.Subscribe(r.prefix+">", r.pass)
+	r.sub, err = r.nc.Subscribe(r.prefix+">", r.forwardReply)
 	return err
 }
 
@@ -60,7 +60,7 @@ func (r *relay) expect(reply string) string {
 	return r.prefix + reply
 }
 
-func (r *relay) forget() {
+func (r *relay) release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.outstanding > 0 {
@@ -72,8 +72,8 @@ func (r *relay) forget() {
 	}
 }
 
-func (r *relay) pass(m *nats.Msg) {
-	defer r.forget()
+func (r *relay) forwardReply(m *nats.Msg) {
+	defer r.release()
 	data := m.Data
 	if m.Header.Get("Status") == "503" {
 		data = status.ErrUnavailable.Withf("the stream is not responding: publish again with the same id").Response()
@@ -82,7 +82,7 @@ func (r *relay) pass(m *nats.Msg) {
 }
 
 // finish waits for the answers that are outstanding.
-func (r *relay) finish(ctx context.Context) error {
+func (r *relay) waitIdle(ctx context.Context) error {
 	r.mu.Lock()
 	if r.outstanding == 0 {
 		r.mu.Unlock()

@@ -42,8 +42,8 @@ func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Categ
 }
 
 // request passes on a run request for a conversation that exists.
-func (b *Broadcaster) request(m *nats.Msg, of categories, c status.ConversationID) *status.Error {
-	if refusal := b.admit(of, c, status.RunRequests); refusal != nil {
+func (b *Broadcaster) handleRunRequest(m *nats.Msg, lookup lookupFunc, c status.ConversationID) *status.Error {
+	if refusal := b.checkCategory(lookup, c, status.RunRequests); refusal != nil {
 		return refusal
 	}
 	respond := func(reply []byte) {
@@ -80,7 +80,7 @@ func (b *Broadcaster) route(c status.ConversationID, cat status.Category, m *nat
 	case !taken:
 		return b.forward(m)
 	case reply != "":
-		b.recent.note(sent{reply: reply, at: time.Now()})
+		b.recent.record(sendRecord{reply: reply, sentAt: time.Now()})
 	}
 	b.counts.forwarded.Add(1)
 	return nil

@@ -15,26 +15,26 @@ type Stats struct {
 	Dropped    uint64            // dropped under extreme overload, without being rejected
 }
 
-type counts struct {
+type counters struct {
 	received, forwarded, unanswered, dropped atomic.Uint64
-	refused                                  map[int]*refusals // by ErrCode; never changes
+	rejected                                 map[int]*rejectionCounter // by ErrCode; never changes
 }
 
-type refusals struct {
+type rejectionCounter struct {
 	name string
 	n    atomic.Uint64
 }
 
-func newCounts() *counts {
-	c := &counts{refused: map[int]*refusals{}}
+func newCounters() *counters {
+	c := &counters{rejected: map[int]*rejectionCounter{}}
 	for _, e := range status.Errors() {
-		c.refused[e.Error.ErrCode] = &refusals{name: e.Name}
+		c.rejected[e.Error.ErrCode] = &rejectionCounter{name: e.Name}
 	}
 	return c
 }
 
-func (c *counts) refuse(e *status.Error) {
-	if r := c.refused[e.ErrCode]; r != nil {
+func (c *counters) countRejection(e *status.Error) {
+	if r := c.rejected[e.ErrCode]; r != nil {
 		r.n.Add(1)
 	}
 }
@@ -48,7 +48,7 @@ func (b *Broadcaster) Stats() Stats {
 		Dropped:    b.counts.dropped.Load(),
 		Refused:    map[string]uint64{},
 	}
-	for _, r := range b.counts.refused {
+	for _, r := range b.counts.rejected {
 		if n := r.n.Load(); n > 0 {
 			s.Refused[r.name] = n
 		}

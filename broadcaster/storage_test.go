@@ -15,10 +15,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestWhileTheStreamCannotStoreAStatusIsRefusedAtOnceWithTheReason(t *testing.T) {
+func TestRejectsWithReasonWhileStreamCannotStore(t *testing.T) {
 	t.Parallel()
 	var failing atomic.Bool
-	h := openWith(t, broadcaster.Options{Storable: func() error {
+	h := newFixtureWithOptions(t, broadcaster.Options{Storable: func() error {
 		if failing.Load() {
 			return errors.New("stream STATUS cannot store: no space left on device")
 		}
@@ -49,41 +49,41 @@ func TestWhileTheStreamCannotStoreAStatusIsRefusedAtOnceWithTheReason(t *testing
 	}
 }
 
-func TestWhoWaitsForAStreamThatHasFailedIsAnswered(t *testing.T) {
+func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
 	t.Parallel()
-	h := open(t)
+	h := newFixture(t)
 	nc := h.service(t)
 	before := time.Now()
 	inbox := nc.NewRespInbox()
-	answers, err := nc.SubscribeSync(inbox)
+	replies, err := nc.SubscribeSync(inbox)
 	testkit.Must(t, err)
-	ask := func() string {
+	nextReply := func() string {
 		t.Helper()
-		m, err := answers.NextMsg(10 * time.Second)
+		m, err := replies.NextMsg(10 * time.Second)
 		testkit.Must(t, err)
 		return string(m.Data)
 	}
 	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
-	if got := ask(); !strings.Contains(got, `"seq":1`) {
+	if got := nextReply(); !strings.Contains(got, `"seq":1`) {
 		t.Fatalf("got %s", got)
 	}
 	h.broadcaster.StreamFailed(time.Now().Add(time.Hour)) // all was well until after it
 	h.broadcaster.StreamFailed(before)
 	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
-	if got := ask(); !strings.Contains(got, `"seq":2`) {
+	if got := nextReply(); !strings.Contains(got, `"seq":2`) {
 		t.Errorf("told twice, or too early: %s", got)
 	}
 	h.broadcaster.StreamFailed(before)
-	if got := ask(); !strings.Contains(got, `"err_code":20030`) {
+	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) {
 		t.Errorf("got %s", got)
 	}
 
 	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
-	if got := ask(); !strings.Contains(got, `"seq":3`) {
+	if got := nextReply(); !strings.Contains(got, `"seq":3`) {
 		t.Errorf("got %s", got)
 	}
 	h.broadcaster.LeaderElected() // it does not know what was acknowledged
-	if got := ask(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "leader changed") {
+	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "leader changed") {
 		t.Errorf("got %s", got)
 	}
 }

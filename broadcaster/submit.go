@@ -16,21 +16,21 @@ import (
 
 // canAnswer reports whether a publisher may have an answer there: JetStream's
 // acknowledgement, which no permission of ours bounds, or our refusal.
-func canAnswer(reply string) bool {
+func isAllowedReplySubject(reply string) bool {
 	return status.CanReply(reply, status.ReplyDefault, status.ReplyKey, status.ReplyImport)
 }
 
 // submit checks a submission and forwards it to the stream.
-func (b *Broadcaster) submit(m submission, of categories) *status.Error {
-	if m.Reply != "" && !canAnswer(m.Reply) {
+func (b *Broadcaster) submit(m submission, lookup lookupFunc) *status.Error {
+	if m.Reply != "" && !isAllowedReplySubject(m.Reply) {
 		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
 	}
 	c, cat, err := b.parse(m.Subject)
 	if err != nil {
-		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(published(m.Subject)), err)
+		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(originalSubject(m.Subject)), err)
 	}
 	if cat == status.RunRequests {
-		return b.request(m.Msg, of, c)
+		return b.handleRunRequest(m.Msg, lookup, c)
 	}
 	if m.malformed { // its id would be lost, and a retry stored twice
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
@@ -40,9 +40,9 @@ func (b *Broadcaster) submit(m submission, of categories) *status.Error {
 	var checked *nats.Msg
 	var refusal *status.Error
 	if m.span != nil {
-		checked, refusal = b.validateIn(m.span, s, of)
+		checked, refusal = b.validateInSpan(m.span, s, lookup)
 	} else {
-		checked, refusal = b.check(s, of)
+		checked, refusal = b.check(s, lookup)
 	}
 	if refusal != nil {
 		return refusal
@@ -52,15 +52,15 @@ func (b *Broadcaster) submit(m submission, of categories) *status.Error {
 }
 
 // check validates a status from any transport and returns the message for the stream.
-func (b *Broadcaster) check(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+func (b *Broadcaster) check(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
 	if b.opts.Tracer != nil {
-		return b.checkTraced(s, of)
+		return b.checkTraced(s, lookup)
 	}
-	return b.validate(s, of)
+	return b.validate(s, lookup)
 }
 
 // validate is check without tracing.
-func (b *Broadcaster) validate(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
 	c, cat := s.Conversation, s.Category
 	stored, err := status.Normalize(s.Payload, cat, time.Now())
 	if err != nil {
@@ -75,15 +75,15 @@ func (b *Broadcaster) validate(s ingest.Submission, of categories) (*nats.Msg, *
 	if err != nil {
 		return nil, wireError(err)
 	}
-	if refusal := b.admit(of, c, cat); refusal != nil {
+	if refusal := b.checkCategory(lookup, c, cat); refusal != nil {
 		return nil, refusal
 	}
 	return &nats.Msg{Subject: status.IngestSubject(c, cat), Header: header, Data: stored.Data}, nil
 }
 
 // admit says whether the conversation has the category.
-func (b *Broadcaster) admit(of categories, c status.ConversationID, cat status.Category) *status.Error {
-	all, err := of(b.tasks.Context(), c)
+func (b *Broadcaster) checkCategory(lookup lookupFunc, c status.ConversationID, cat status.Category) *status.Error {
+	all, err := lookup(b.tasks.Context(), c)
 	switch {
 	case errors.Is(err, directory.ErrNotFound):
 		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)
@@ -94,10 +94,10 @@ func (b *Broadcaster) admit(of categories, c status.ConversationID, cat status.C
 	if cat == status.RunRequests || slices.Contains(all, cat) {
 		return nil
 	}
-	return status.ErrUnknownCategory.Withf("unknown category %q: conversation %q has %s", cat, c, list(all))
+	return status.ErrUnknownCategory.Withf("unknown category %q: conversation %q has %s", cat, c, joinCategories(all))
 }
 
-func list(categories []status.Category) string {
+func joinCategories(categories []status.Category) string {
 	names := make([]string, len(categories))
 	for i, cat := range categories {
 		names[i] = string(cat)
@@ -118,7 +118,7 @@ func (b *Broadcaster) forward(m *nats.Msg) *status.Error {
 func (b *Broadcaster) send(subject, reply string, publish func(reply string) error) *status.Error {
 	relayed := fromOtherAccount(reply)
 	if reply != "" {
-		b.recent.note(sent{reply, relayed, time.Now()})
+		b.recent.record(sendRecord{reply, relayed, time.Now()})
 	}
 	// Looked at behind the note: whoever passes here is told by StreamFailed.
 	if err := b.opts.Storable(); err != nil {
@@ -134,7 +134,7 @@ func (b *Broadcaster) send(subject, reply string, publish func(reply string) err
 	}
 	b.counts.forwarded.Add(^uint64(0))
 	if relayed {
-		b.relay.forget()
+		b.relay.release()
 	}
 	b.opts.Logger.Warn("failed to forward status to the stream", "subject", subject, "error", err)
 	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")
@@ -142,7 +142,7 @@ func (b *Broadcaster) send(subject, reply string, publish func(reply string) err
 
 // published is the subject as the publisher has it; the account's mapping has made it
 // submit.<node>.<conversation>.<category>.<letters>.
-func published(subject string) string {
+func originalSubject(subject string) string {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(subject, "submit."), ".")
 	id, rest, _ := strings.Cut(rest, ".")
 	category, _, _ := strings.Cut(rest, ".")
@@ -150,16 +150,16 @@ func published(subject string) string {
 }
 
 // refuse answers the publisher, or the log when there is nobody to answer.
-func (b *Broadcaster) refuse(subject, reply string, refusal *status.Error) {
-	b.counts.refuse(refusal)
-	if !canAnswer(reply) {
+func (b *Broadcaster) reject(subject, reply string, refusal *status.Error) {
+	b.counts.countRejection(refusal)
+	if !isAllowedReplySubject(reply) {
 		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", published(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
+		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", originalSubject(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
 		return
 	}
 	if err := b.nc.Publish(reply, refusal.Response()); err != nil {
 		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("failed to reply to a rejected status", "subject", published(subject), "reason", refusal.Description, "error", err)
+		b.opts.Logger.Warn("failed to reply to a rejected status", "subject", originalSubject(subject), "reason", refusal.Description, "error", err)
 	}
 }
 

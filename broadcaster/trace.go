@@ -25,9 +25,9 @@ const (
 
 // storeSpans are the spans that wait for JetStream's reply. The zero value is ready for use.
 type storeSpans struct {
-	mu   sync.Mutex // guards what follows
-	last uint64
-	open map[uint64]*storeSpan
+	mu     sync.Mutex // guards what follows
+	lastID uint64
+	open   map[uint64]*storeSpan
 }
 
 type storeSpan struct {
@@ -37,16 +37,16 @@ type storeSpan struct {
 }
 
 // checkTraced is validate, in a span if the status is sampled.
-func (b *Broadcaster) checkTraced(s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
+func (b *Broadcaster) checkTraced(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
 	if sp := b.opts.Tracer.Validate(span.ParentOf(s.Header)); sp != nil {
-		return b.validateIn(sp, s, of)
+		return b.validateInSpan(sp, s, lookup)
 	}
-	return b.validate(s, of)
+	return b.validate(s, lookup)
 }
 
 // validateIn validates a status, marks it as sampled and ends the span.
-func (b *Broadcaster) validateIn(sp span.Span, s ingest.Submission, of categories) (*nats.Msg, *status.Error) {
-	m, refusal := b.validate(s, of)
+func (b *Broadcaster) validateInSpan(sp span.Span, s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	m, refusal := b.validate(s, lookup)
 	if refusal == nil {
 		if m.Header == nil {
 			m.Header = nats.Header{}
@@ -68,10 +68,10 @@ func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, 
 	}
 	m.Header[span.Header] = []string{sp.Traceparent()}
 	s := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
-	number, waits := b.awaitAck(s, m)
+	number, registered := b.awaitAck(s, m)
 	refusal := b.route(c, cat, m)
 	switch {
-	case !waits:
+	case !registered:
 		s.outcome.Err = refusal
 		sp.End(s.outcome)
 	case refusal != nil:
@@ -81,7 +81,7 @@ func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, 
 }
 
 // awaitAck registers the span and redirects the reply to m, unless a limit is reached.
-func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, waits bool) {
+func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, registered bool) {
 	spans := &b.storeSpans
 	spans.mu.Lock()
 	defer spans.mu.Unlock()
@@ -91,23 +91,23 @@ func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, waits 
 	if spans.open == nil {
 		spans.open = map[uint64]*storeSpan{}
 	}
-	spans.last++
-	number = spans.last
+	spans.lastID++
+	number = spans.lastID
 	spans.open[number] = s
 	b.relay.expect("") // Stop waits until the reply is passed on
-	s.timeout = time.AfterFunc(longestWait, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
+	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
 	m.Reply = strings.TrimSuffix(b.acks.prefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true
 }
 
 // tracedAck passes JetStream's reply on to the publisher, even if the span has timed out.
 // suffix is the reply subject after tracedToken.
-func (b *Broadcaster) tracedAck(suffix string, reply []byte) {
+func (b *Broadcaster) handleTracedAck(suffix string, reply []byte) {
 	first, publisher, _ := strings.Cut(suffix, ".")
 	if len(reply) == 0 { // no responders
 		reply = errUnacknowledged.Response()
 	}
-	if publisher != "" && !b.acks.deliver(publisher, reply) && canAnswer(publisher) {
+	if publisher != "" && !b.acks.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
 		_ = b.nc.Publish(publisher, reply) // without it, the service retries
 	}
 	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
@@ -128,5 +128,5 @@ func (b *Broadcaster) endStoreSpan(number uint64, o outcome) {
 	s.timeout.Stop()
 	s.outcome.Sequence, s.outcome.Duplicate, s.outcome.Err = o.ack.Sequence, o.ack.Duplicate, o.err
 	s.span.End(s.outcome)
-	b.relay.forget()
+	b.relay.release()
 }

@@ -9,9 +9,9 @@ import (
 
 const (
 	// longestWait is how long JetStream's clients wait for an acknowledgement by default.
-	longestWait = 5 * time.Second
+	ackTimeout = 5 * time.Second
 	// ackTime is within what acknowledgements arrive that come at all.
-	ackTime = 500 * time.Millisecond
+	ackGracePeriod = 500 * time.Millisecond
 )
 
 // StreamFailed notifies the publishers of statuses forwarded since the given time that these
@@ -19,13 +19,13 @@ const (
 // wait for their timeout. Publishers that already have an acknowledgement ignore the notice.
 // Call it only after Options.Storable has begun to return an error.
 func (b *Broadcaster) StreamFailed(since time.Time) {
-	sent := b.recent.takeSince(since)
-	for _, s := range sent {
+	records := b.recent.takeSince(since)
+	for _, s := range records {
 		if s.relayed {
-			b.relay.forget() // the stream's answer does not come
+			b.relay.release() // the stream's answer does not come
 		}
 	}
-	b.doubt(sent, "the status may not be stored, because the stream failed: publish again with the same id")
+	b.notifyUnacknowledged(records, "the status may not be stored, because the stream failed: publish again with the same id")
 }
 
 // LeaderElected notifies the publishers of statuses forwarded so far that these may not have
@@ -33,15 +33,15 @@ func (b *Broadcaster) StreamFailed(since time.Time) {
 // its successor stores (nats-server 2.15.2). Acknowledgements in flight get time to arrive
 // first.
 func (b *Broadcaster) LeaderElected() {
-	sent := b.recent.takeSince(time.Now().Add(-longestWait))
-	if pause.For(b.tasks.Done(), ackTime) {
-		b.doubt(sent, "the status may not be stored, because the stream leader changed: publish again with the same id")
+	records := b.recent.takeSince(time.Now().Add(-ackTimeout))
+	if pause.For(b.tasks.Done(), ackGracePeriod) {
+		b.notifyUnacknowledged(records, "the status may not be stored, because the stream leader changed: publish again with the same id")
 	}
 }
 
-func (b *Broadcaster) doubt(sent []sent, why string) {
-	refusal := status.ErrUnavailable.Withf("%s", why).Response()
-	for _, s := range sent {
+func (b *Broadcaster) notifyUnacknowledged(records []sendRecord, reason string) {
+	refusal := status.ErrUnavailable.Withf("%s", reason).Response()
+	for _, s := range records {
 		if b.acks.deliver(s.reply, refusal) {
 			continue
 		}

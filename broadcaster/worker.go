@@ -11,31 +11,31 @@ type worker struct {
 	b         *Broadcaster
 	queue     *queue
 	forwarder *forwarder
-	parked    *parked
+	parked    *parkedStatuses
 
 	unfinished atomic.Int64 // submissions that are queued, parked or not yet published
-	used       bool         // something was queued since the intake last saw none; guarded by intake.mu
+	needsFlush bool         // something was queued since the intake last saw none; guarded by intake.mu
 }
 
 func newWorker(b *Broadcaster) *worker {
-	return &worker{b: b, queue: newQueue(), forwarder: newForwarder(b), parked: newParked()}
+	return &worker{b: b, queue: newQueue(), forwarder: newForwarder(b), parked: newParkedStatuses()}
 }
 
 // run returns when the queue is closed and nothing waits any more.
 func (w *worker) run() {
-	for open := true; open || len(w.parked.lines) > 0; {
-		held := w.parked.number
+	for open := true; open || len(w.parked.queues) > 0; {
+		outstanding := w.parked.count
 		select {
 		case <-w.queue.ready:
 			var c *chunk
 			if c, open = w.queue.pop(); c != nil {
-				held += len(c.items)
+				outstanding += len(c.items)
 				w.process(c)
 			}
-		case a := <-w.parked.answers:
-			w.b.answered(w.parked, a)
+		case a := <-w.parked.results:
+			w.b.finishLookup(w.parked, a)
 		}
-		w.unfinished.Add(int64(w.parked.number - held))
+		w.unfinished.Add(int64(w.parked.count - outstanding))
 	}
 }
 
@@ -45,14 +45,14 @@ func (w *worker) process(c *chunk) {
 		r := &c.items[i]
 		switch {
 		case b.tasks.Context().Err() != nil: // Stop has run out of time
-		case b.pending.Load() > int64(b.opts.MaxPendingBytes):
-			b.refuse(r.subject, string(r.reply), status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
-		case w.parked.lines[r.conversation] == nil && w.forwarder.try(r):
+		case b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
+			b.reject(r.subject, string(r.reply), status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
+		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()
-			b.take(w.parked, r.copy())
+			b.processOrPark(w.parked, r.copy())
 		}
-		b.pending.Add(-int64(r.size()))
+		b.pendingBytes.Add(-int64(r.size()))
 	}
 	w.forwarder.flush()
 	c.recycle()

@@ -39,5 +39,5 @@ type Deps struct {
 	Runs func(ctx context.Context, c status.ConversationID, u status.UserID, body []byte) ([]byte, error)
 	// Known returns when this node knows who has lost access, with how often it may have missed
 	// that, as doubt.Guard does. nil: it always knows.
-	Known func(context.Context) (doubts uint64, err error)
+	Known func(context.Context) (fenceCount uint64, err error)
 }

@@ -13,7 +13,7 @@ var ErrStarted = errors.New("edge was already started or stopped: create a new o
 // refusalOf maps each error of a request to what the asker is told. Errors of
 // the table of wire errors go as they are; everything else, a directory or a
 // stream that does not answer, a timeout, is hidden behind one that is passing.
-func refusalOf(err error) *status.Error {
+func toStatusError(err error) *status.Error {
 	var refusal *status.Error
 	if errors.As(err, &refusal) {
 		return refusal

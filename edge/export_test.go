@@ -16,25 +16,25 @@ func ParseHistoryRequest(body []byte) (q history.Query, limit int, err error) {
 }
 
 // RestAfter is how long a place of the user rests after an answer.
-func (s *Service) RestAfter(u status.UserID, took time.Duration, bytes int) time.Duration {
-	return s.restAfter(u, took, bytes)
+func (s *Service) CooldownAfter(u status.UserID, elapsed time.Duration, bytes int) time.Duration {
+	return s.cooldownAfter(u, elapsed, bytes)
 }
 
 // Replays are the turns of histories.
-type Replays struct{ replays *replays }
+type ReplayScheduler struct{ replays *replayScheduler }
 
 // NewReplays lets each user have so many bytes a second.
-func NewReplays(perSecond int) Replays {
-	return Replays{newReplays(DefaultOptions().History, limit.NewAllowance[status.UserID](limit.ByteRate{Peak: perSecond, Steady: perSecond}))}
+func NewReplayScheduler(perSecond int) ReplayScheduler {
+	return ReplayScheduler{newReplayScheduler(DefaultOptions().History, limit.NewAllowance[status.UserID](limit.ByteRate{Peak: perSecond, Steady: perSecond}))}
 }
 
 // Enter is true for one that is not too many.
-func (r Replays) Enter(u status.UserID) bool { return r.replays.enter(u) == nil }
+func (r ReplayScheduler) Admit(u status.UserID) bool { return r.replays.admit(u) == nil }
 
 // Leave counts out.
-func (r Replays) Leave(u status.UserID) { r.replays.leave(u) }
+func (r ReplayScheduler) Finish(u status.UserID) { r.replays.finish(u) }
 
 // Turn does one batch in its turn.
-func (r Replays) Turn(ctx context.Context, u status.UserID, batch func() (bytes int, more bool, err error)) error {
-	return r.replays.turn(ctx, u, batch)
+func (r ReplayScheduler) RunBatch(ctx context.Context, u status.UserID, batch func() (bytes int, more bool, err error)) error {
+	return r.replays.runBatch(ctx, u, batch)
 }

@@ -19,111 +19,111 @@ import (
 )
 
 // moment is how long a test looks whether something comes that must not.
-const moment = 100 * time.Millisecond
+const quietPeriod = 100 * time.Millisecond
 
 // batch reads up to the part that asks whether there is room, and returns the
 // subject to tell it on.
-func (a teller) batch(t testing.TB) (parts []*nats.Msg, flow string) {
+func (a historyClient) readBatch(t testing.TB) (statuses []*nats.Msg, flow string) {
 	t.Helper()
 	for {
 		m := a.next(t, testkit.WaitLimit)
 		if m == nil || m.Header.Get(status.HeaderSubject) == "" {
-			t.Fatalf("the answer ends after %d parts of a batch: %v", len(parts), m)
+			t.Fatalf("the answer ends after %d parts of a batch: %v", len(statuses), m)
 		}
-		parts = append(parts, m)
+		statuses = append(statuses, m)
 		if m.Reply != "" {
-			return parts, m.Reply
+			return statuses, m.Reply
 		}
 	}
 }
 
 // stalls is true when nothing comes.
-func (a teller) stalls(t testing.TB) bool {
+func (a historyClient) isPaused(t testing.TB) bool {
 	t.Helper()
-	return a.next(t, moment) == nil
+	return a.next(t, quietPeriod) == nil
 }
 
-func (a teller) room(t testing.TB, flow string) {
+func (a historyClient) signalReady(t testing.TB, flow string) {
 	t.Helper()
 	if err := a.nc.Publish(flow, nil); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestABrowsersHistoryWaitsForRoom(t *testing.T) {
+func TestClientHistoryIsFlowControlled(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 500, `{"text":"x"}`)
-	a := tell(t, r.gateway, aliceAsks, "")
+	a := startHistory(t, r.gateway, aliceHistorySubject, "")
 	got := 0
 	for range 2 {
-		parts, flow := a.batch(t)
-		if len(parts) > history.MaxBatch || !strings.HasPrefix(flow, "edge.c1.flow.") {
-			t.Fatalf("%d parts, then %s", len(parts), flow)
+		statuses, flow := a.readBatch(t)
+		if len(statuses) > history.MaxBatch || !strings.HasPrefix(flow, "edge.c1.flow.") {
+			t.Fatalf("%d parts, then %s", len(statuses), flow)
 		}
-		got += len(parts)
-		if !a.stalls(t) {
+		got += len(statuses)
+		if !a.isPaused(t) {
 			t.Fatalf("it goes on after %d without room", got)
 		}
 		// Others' words, and forged ones, do not count.
-		a.room(t, "edge.c1.flow.x.statuswire")
-		a.room(t, flow+"x")
-		if !a.stalls(t) {
+		a.signalReady(t, "edge.c1.flow.x.statuswire")
+		a.signalReady(t, flow+"x")
+		if !a.isPaused(t) {
 			t.Fatal("it goes on although another's answer has room")
 		}
-		a.room(t, flow)
+		a.signalReady(t, flow)
 	}
-	rest := a.rest(t)
-	if got += len(rest.parts); got != 500 || rest.last.Header.Get(status.HeaderMore) != "" {
+	rest := a.readRest(t)
+	if got += len(rest.statuses); got != 500 || rest.last.Header.Get(status.HeaderMore) != "" {
 		t.Errorf("%d statuses, last %v", got, rest.last.Header)
 	}
-	if n := len(rest.parts); rest.parts[n-1].Reply != "" {
+	if n := len(rest.statuses); rest.statuses[n-1].Reply != "" {
 		t.Error("the last batch asks for room")
 	}
 }
 
-func TestNobodyButTheGatewayTellsThatThereIsRoom(t *testing.T) {
+func TestOnlyGatewayMaySendFlowSignal(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 300, `{"text":"x"}`)
-	a := tell(t, r.gateway, aliceAsks, "")
-	_, flow := a.batch(t)
+	a := startHistory(t, r.gateway, aliceHistorySubject, "")
+	_, flow := a.readBatch(t)
 	if err := r.operator.Publish(flow, nil); err != nil { // refused by nats.conf
 		t.Fatal(err)
 	}
 	if err := r.operator.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	if !a.stalls(t) {
+	if !a.isPaused(t) {
 		t.Error("an operator's word counts")
 	}
 }
 
-func TestAnOperatorsHistoryIsNotPaced(t *testing.T) {
+func TestOperatorHistoryHasNoFlowControl(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 500, `{"text":"x"}`)
-	got := askHistory(t, r.operator, "edge.c1.history", "")
-	if len(got.parts) != 500 || slices.ContainsFunc(got.parts, func(m *nats.Msg) bool { return m.Reply != "" }) {
-		t.Errorf("%d statuses", len(got.parts))
+	got := fetchHistory(t, r.operator, "edge.c1.history", "")
+	if len(got.statuses) != 500 || slices.ContainsFunc(got.statuses, func(m *nats.Msg) bool { return m.Reply != "" }) {
+		t.Errorf("%d statuses", len(got.statuses))
 	}
 }
 
-func TestAHistoryThatIsPacedAwayEnds(t *testing.T) {
+func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name string
-		opts edge.HistoryOptions
-		room bool // the browser reads, but slowly
+		name         string
+		opts         edge.HistoryOptions
+		signalsReady bool // the browser reads, but slowly
 	}{
 		{"no room in time", edge.HistoryOptions{FlowTimeout: 50 * time.Millisecond}, false},
 		{"too old", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, false},
 		{"too old, although there is room", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := start(t, setup{opts: edge.Options{History: c.opts}})
+			r := newFixture(t, fixtureOptions{opts: edge.Options{History: c.opts}})
 			r.fill(t, 10_000, `{"text":"x"}`)
-			a := tell(t, r.gateway, aliceAsks, `{"limit":10000}`)
+			a := startHistory(t, r.gateway, aliceHistorySubject, `{"limit":10000}`)
 			got := 0
 			for {
 				m := a.next(t, testkit.WaitLimit)
@@ -131,41 +131,41 @@ func TestAHistoryThatIsPacedAwayEnds(t *testing.T) {
 					t.Fatal("it does not end")
 				}
 				if m.Header.Get(status.HeaderSubject) == "" {
-					if m.Header.Get(status.HeaderMore) != "true" || number(m, status.HeaderNextAfter) != uint64(got) || number(m, status.HeaderCount) != uint64(got) {
+					if m.Header.Get(status.HeaderMore) != "true" || headerUint(m, status.HeaderNextAfter) != uint64(got) || headerUint(m, status.HeaderCount) != uint64(got) {
 						t.Errorf("after %d statuses: %v %s", got, m.Header, m.Data)
 					}
 					break
 				}
 				got++
-				if m.Reply != "" && c.room {
+				if m.Reply != "" && c.signalsReady {
 					time.AfterFunc(20*time.Millisecond, func() { r.gateway.Publish(m.Reply, nil) })
 				}
 			}
 			if got == 0 || got >= 10_000 {
 				t.Errorf("%d statuses came", got)
 			}
-			if more := askHistory(t, r.gateway, aliceAsks, fmt.Sprintf(`{"after":%d,"limit":1}`, got)); more.refusal != nil {
-				t.Errorf("asked again: %v", more.refusal)
+			if more := fetchHistory(t, r.gateway, aliceHistorySubject, fmt.Sprintf(`{"after":%d,"limit":1}`, got)); more.err != nil {
+				t.Errorf("asked again: %v", more.err)
 			}
 		})
 	}
 }
 
-func TestOneAnswerIsBoundedInBytes(t *testing.T) {
+func TestHistoryReplyRespectsMaxBytes(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{MaxBytes: 300 << 10}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{MaxBytes: 300 << 10}}})
 	last := r.fill(t, 50, `{"text":"`+strings.Repeat("x", 20<<10)+`"}`)
 	var all []uint64
 	for after := uint64(0); after < last; {
-		got := askHistory(t, r.gateway, aliceAsks, fmt.Sprintf(`{"after":%d}`, after))
+		got := fetchHistory(t, r.gateway, aliceHistorySubject, fmt.Sprintf(`{"after":%d}`, after))
 		size := 0
-		for _, m := range got.parts {
+		for _, m := range got.statuses {
 			size += len(m.Data)
 		}
-		if size > 300<<10 || len(got.parts) < 10 && got.last.Header.Get(status.HeaderMore) == "true" {
-			t.Fatalf("%d statuses of %d bytes", len(got.parts), size)
+		if size > 300<<10 || len(got.statuses) < 10 && got.last.Header.Get(status.HeaderMore) == "true" {
+			t.Fatalf("%d statuses of %d bytes", len(got.statuses), size)
 		}
-		all, after = append(all, got.sequences()...), number(got.last, status.HeaderNextAfter)
+		all, after = append(all, got.sequences()...), headerUint(got.last, status.HeaderNextAfter)
 		if more := got.last.Header.Get(status.HeaderMore) == "true"; more != (after < last) {
 			t.Fatalf("more %v after %d of %d", more, after, last)
 		}
@@ -175,140 +175,140 @@ func TestOneAnswerIsBoundedInBytes(t *testing.T) {
 	}
 }
 
-func TestHistoriesAtOnceAreBoundedForEachUserAndForAll(t *testing.T) {
+func TestHistoryConcurrencyLimits(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{PerUser: 2, AtOnce: 3, Waiting: 1}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{PerUser: 2, AtOnce: 3, Waiting: 1}}})
 	r.fill(t, 300, `{"text":"x"}`)
-	var waiting []teller
+	var waiting []historyClient
 	var flows []string
 	var first []int
-	hang := func(subject string) {
+	startPaused := func(subject string) {
 		t.Helper()
-		a := tell(t, r.gateway, subject, "")
-		parts, flow := a.batch(t)
-		waiting, flows, first = append(waiting, a), append(flows, flow), append(first, len(parts))
+		a := startHistory(t, r.gateway, subject, "")
+		statuses, flow := a.readBatch(t)
+		waiting, flows, first = append(waiting, a), append(flows, flow), append(first, len(statuses))
 	}
-	hang(aliceAsks)
-	hang(aliceAsks)
-	got := askHistory(t, r.gateway, aliceAsks, "")
-	if !errors.Is(got.refusal, status.ErrTooManyReplays) || !got.refusal.Retryable() || !strings.Contains(got.refusal.Description, "wait for one to finish") {
-		t.Errorf("alice's third: %+v", got.refusal)
+	startPaused(aliceHistorySubject)
+	startPaused(aliceHistorySubject)
+	got := fetchHistory(t, r.gateway, aliceHistorySubject, "")
+	if !errors.Is(got.err, status.ErrTooManyReplays) || !got.err.Retryable() || !strings.Contains(got.err.Description, "wait for one to finish") {
+		t.Errorf("alice's third: %+v", got.err)
 	}
-	hang("edge.c1.history.bob.statuswire")
-	hang("edge.c1.history.bob.statuswire") // once one of the others has given its place back
-	if got := askHistory(t, r.operator, "edge.c1.history", ""); !errors.Is(got.refusal, status.ErrOverloaded) {
-		t.Errorf("the fifth of all: %+v", got.refusal)
+	startPaused("edge.c1.history.bob.statuswire")
+	startPaused("edge.c1.history.bob.statuswire") // once one of the others has given its place back
+	if got := fetchHistory(t, r.operator, "edge.c1.history", ""); !errors.Is(got.err, status.ErrOverloaded) {
+		t.Errorf("the fifth of all: %+v", got.err)
 	}
 	// Meanwhile nothing else waits.
 	for range 50 {
-		if _, refusal, _ := ask(t, r.operator, "edge.c1.join"); refusal != nil {
+		if _, refusal, _ := mustRequest(t, r.operator, "edge.c1.join"); refusal != nil {
 			t.Fatal(refusal)
 		}
 	}
 	for i, a := range waiting {
-		a.room(t, flows[i])
-		if rest := a.rest(t); rest.refusal != nil || first[i]+len(rest.parts) != 300 {
-			t.Errorf("one that waited: %d statuses, %v", len(rest.parts), rest.refusal)
+		a.signalReady(t, flows[i])
+		if rest := a.readRest(t); rest.err != nil || first[i]+len(rest.statuses) != 300 {
+			t.Errorf("one that waited: %d statuses, %v", len(rest.statuses), rest.err)
 		}
 	}
 }
 
 // Browsers that do not read leave their places to those that do.
-func TestWhoDoesNotReadHoldsUpNobody(t *testing.T) {
+func TestSlowHistoryClientsDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{AtOnce: 2, WaitTimeout: testkit.WaitLimit, FlowTimeout: time.Hour}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{AtOnce: 2, WaitTimeout: testkit.WaitLimit, FlowTimeout: time.Hour}}})
 	r.fill(t, 300, `{"text":"x"}`)
-	var asleep []teller
+	var paused []historyClient
 	var flows []string
 	var first []int
 	for range 2 {
-		a := tell(t, r.gateway, aliceAsks, "")
-		parts, flow := a.batch(t)
-		asleep, flows, first = append(asleep, a), append(flows, flow), append(first, len(parts))
+		a := startHistory(t, r.gateway, aliceHistorySubject, "")
+		statuses, flow := a.readBatch(t)
+		paused, flows, first = append(paused, a), append(flows, flow), append(first, len(statuses))
 	}
-	if got := askHistory(t, r.operator, "edge.c1.history", ""); got.refusal != nil || len(got.parts) != 300 {
-		t.Errorf("one that reads: %d statuses, %v", len(got.parts), got.refusal)
+	if got := fetchHistory(t, r.operator, "edge.c1.history", ""); got.err != nil || len(got.statuses) != 300 {
+		t.Errorf("one that reads: %d statuses, %v", len(got.statuses), got.err)
 	}
-	for i, a := range asleep {
-		a.room(t, flows[i])
-		if rest := a.rest(t); rest.refusal != nil || first[i]+len(rest.parts) != 300 {
-			t.Errorf("one that wakes up: %d statuses, %v", len(rest.parts), rest.refusal)
+	for i, a := range paused {
+		a.signalReady(t, flows[i])
+		if rest := a.readRest(t); rest.err != nil || first[i]+len(rest.statuses) != 300 {
+			t.Errorf("one that wakes up: %d statuses, %v", len(rest.statuses), rest.err)
 		}
 	}
 }
 
 // Who has the last message of an answer has its place back.
-func TestTheNextHistoryCanBeAskedForAtOnce(t *testing.T) {
+func TestHistorySlotIsFreeAfterLastMessage(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
 	r.fill(t, 1, `{"text":"x"}`)
 	for i := range 500 {
 		body := [2]string{"", "no request"}[i%2]
-		if got := askHistory(t, r.gateway, aliceAsks, body); got.refusal != nil && errors.Is(got.refusal, status.ErrTooManyReplays) {
-			t.Fatalf("number %d: %v", i+1, got.refusal)
+		if got := fetchHistory(t, r.gateway, aliceHistorySubject, body); got.err != nil && errors.Is(got.err, status.ErrTooManyReplays) {
+			t.Fatalf("number %d: %v", i+1, got.err)
 		}
 	}
 }
 
 // Who has left holds no place: its user may be back already.
-func TestAHistoryEndsWhenItsReaderHasGone(t *testing.T) {
+func TestHistoryEndsWhenClientLeaves(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
 	r.fill(t, 300, `{"text":"x"}`)
-	a := tell(t, r.gateway, aliceAsks, "")
-	parts, flow := a.batch(t)
+	a := startHistory(t, r.gateway, aliceHistorySubject, "")
+	statuses, flow := a.readBatch(t)
 	for range 2 {
 		if err := r.gateway.Publish(flow, []byte(status.EdgeFlowGone)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	last := a.next(t, testkit.WaitLimit)
-	if last == nil || last.Header.Get(status.HeaderMore) != "true" || number(last, status.HeaderCount) != uint64(len(parts)) {
-		t.Fatalf("after %d statuses: %v", len(parts), last)
+	if last == nil || last.Header.Get(status.HeaderMore) != "true" || headerUint(last, status.HeaderCount) != uint64(len(statuses)) {
+		t.Fatalf("after %d statuses: %v", len(statuses), last)
 	}
-	if got := askHistory(t, r.gateway, aliceAsks, `{"limit":1}`); got.refusal != nil {
-		t.Errorf("asked again: %v", got.refusal)
+	if got := fetchHistory(t, r.gateway, aliceHistorySubject, `{"limit":1}`); got.err != nil {
+		t.Errorf("asked again: %v", got.err)
 	}
 }
 
 // A gateway waits only so long for the next part: who looks for what is rare is told
 // in time how far the reading has come.
-func TestAHistoryThatFindsNothingForLongSaysHowFarItIs(t *testing.T) {
+func TestLongHistoryScanWithoutMatchesReportsProgress(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Millisecond}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Millisecond}}})
 	last := r.fill(t, 3000, `{"text":"x"}`)
-	answers := 0
-	for after, more := uint64(0), true; more; answers++ {
-		got := askHistory(t, r.gateway, aliceAsks, fmt.Sprintf(`{"after":%d,"min_priority":"urgent"}`, after))
+	replies := 0
+	for after, more := uint64(0), true; more; replies++ {
+		got := fetchHistory(t, r.gateway, aliceHistorySubject, fmt.Sprintf(`{"after":%d,"min_priority":"urgent"}`, after))
 		more = got.last.Header.Get(status.HeaderMore) == "true"
-		next := number(got.last, status.HeaderNextAfter)
-		if got.refusal != nil || len(got.parts) > 0 || next <= after || more != (next < last) {
-			t.Fatalf("after %d: %d statuses, %v, %v", after, len(got.parts), got.last.Header, got.refusal)
+		next := headerUint(got.last, status.HeaderNextAfter)
+		if got.err != nil || len(got.statuses) > 0 || next <= after || more != (next < last) {
+			t.Fatalf("after %d: %d statuses, %v, %v", after, len(got.statuses), got.last.Header, got.err)
 		}
 		after = next
 	}
-	if answers < 2 {
+	if replies < 2 {
 		t.Error("it was one answer")
 	}
 }
 
 // stuck is a directory that answers when it is opened.
-type stuck struct{ entered, open chan struct{} }
+type blockingDirectory struct{ entered, release chan struct{} }
 
-func (s stuck) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
+func (s blockingDirectory) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
 	s.entered <- struct{}{}
-	<-s.open
+	<-s.release
 	return nil, directory.ErrNotFound
 }
 
-func (s stuck) Admits(ctx context.Context, c status.ConversationID, _ status.UserID) (bool, error) {
+func (s blockingDirectory) Admits(ctx context.Context, c status.ConversationID, _ status.UserID) (bool, error) {
 	_, err := s.Categories(ctx, c)
 	return false, err
 }
 
 // A request that waits for a place is told when there is none in time, and when the
 // service stops.
-func TestAHistoryDoesNotWaitForeverForItsPlace(t *testing.T) {
+func TestHistorySlotWaitEndsOnTimeoutOrStop(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -320,20 +320,20 @@ func TestAHistoryDoesNotWaitForeverForItsPlace(t *testing.T) {
 		{"the edge stops", testkit.WaitLimit, true, status.ErrUnavailable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := stuck{entered: make(chan struct{}, 1), open: make(chan struct{})}
-			r := start(t, setup{directory: d, opts: edge.Options{History: edge.HistoryOptions{AtOnce: 1, WaitTimeout: c.wait}}})
-			t.Cleanup(func() { close(d.open) })
-			tell(t, r.gateway, aliceAsks, "")
+			d := blockingDirectory{entered: make(chan struct{}, 1), release: make(chan struct{})}
+			r := newFixture(t, fixtureOptions{directory: d, opts: edge.Options{History: edge.HistoryOptions{AtOnce: 1, WaitTimeout: c.wait}}})
+			t.Cleanup(func() { close(d.release) })
+			startHistory(t, r.gateway, aliceHistorySubject, "")
 			<-d.entered // it has the place
-			second := tell(t, r.gateway, "edge.c1.history.bob.statuswire", "")
+			second := startHistory(t, r.gateway, "edge.c1.history.bob.statuswire", "")
 			if c.stop {
 				if err := r.gateway.Flush(); err != nil { // it has reached the edge's subscription
 					t.Fatal(err)
 				}
 				go func() { _ = r.service.Stop(t.Context()) }()
 			}
-			if got := second.rest(t); !errors.Is(got.refusal, c.want) || !got.refusal.Retryable() || len(got.parts) > 0 {
-				t.Errorf("%d statuses, refusal %v", len(got.parts), got.refusal)
+			if got := second.readRest(t); !errors.Is(got.err, c.want) || !got.err.Retryable() || len(got.statuses) > 0 {
+				t.Errorf("%d statuses, refusal %v", len(got.statuses), got.err)
 			}
 		})
 	}
@@ -341,9 +341,9 @@ func TestAHistoryDoesNotWaitForeverForItsPlace(t *testing.T) {
 
 // One user with as many histories as are allowed delays another's by as many
 // batches as that are, and not by their whole length.
-func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
+func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 10_000, `{"text":"x"}`)
 	// One subscription for all: its order is the order in which the edge has sent.
 	inbox := r.gateway.NewInbox()
@@ -353,31 +353,31 @@ func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer sub.Unsubscribe()
-	const greedy = 4
-	for i := range greedy {
-		if err := r.gateway.PublishRequest(aliceAsks, fmt.Sprintf("%s.alice%d", inbox, i), []byte(`{"limit":10000}`)); err != nil {
+	const aliceRequests = 4
+	for i := range aliceRequests {
+		if err := r.gateway.PublishRequest(aliceHistorySubject, fmt.Sprintf("%s.alice%d", inbox, i), []byte(`{"limit":10000}`)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	under := map[string]bool{}
-	asked := false
-	between, most, bobs, ended := 0, 0, 0, 0
-	for ended < greedy+1 {
+	started := map[string]bool{}
+	bobRequested := false
+	between, maxBetween, bobStatuses, ended := 0, 0, 0, 0
+	for ended < aliceRequests+1 {
 		var m *nats.Msg
 		select {
 		case m = <-all:
 		case <-time.After(testkit.WaitLimit):
 			t.Fatalf("nothing more; %d have ended", ended)
 		}
-		who := m.Subject[len(inbox)+1:]
+		requester := m.Subject[len(inbox)+1:]
 		switch {
 		case m.Header.Get(status.HeaderSubject) == "":
-			if ended++; who == "bob" && ended > 1 {
+			if ended++; requester == "bob" && ended > 1 {
 				t.Error("one of alice's, five times as long, ended before bob's")
 			}
 			continue
-		case who == "bob":
-			bobs++
+		case requester == "bob":
+			bobStatuses++
 		}
 		if m.Reply == "" {
 			continue
@@ -385,14 +385,14 @@ func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
 		if err := r.gateway.Publish(m.Reply, nil); err != nil {
 			t.Fatal(err)
 		}
-		if who == "bob" {
-			most = max(most, between)
+		if requester == "bob" {
+			maxBetween = max(maxBetween, between)
 			between = 0
-		} else if asked {
+		} else if bobRequested {
 			between++
 		}
-		if under[who] = true; len(under) == greedy && !asked {
-			asked = true
+		if started[requester] = true; len(started) == aliceRequests && !bobRequested {
+			bobRequested = true
 			if err := r.gateway.PublishRequest("edge.c1.history.bob.statuswire", inbox+".bob", []byte(`{"limit":2000}`)); err != nil {
 				t.Fatal(err)
 			}
@@ -400,38 +400,38 @@ func TestBatchesOfDifferentRequestsTakeTurns(t *testing.T) {
 	}
 	// In one round each of alice's has one batch; what is sent and not yet received
 	// makes it up to two rounds more.
-	if bobs != 2000 || most > 3*greedy {
-		t.Errorf("bob has %d statuses, and up to %d batches of alice's before one of his", bobs, most)
+	if bobStatuses != 2000 || maxBetween > 3*aliceRequests {
+		t.Errorf("bob has %d statuses, and up to %d batches of alice's before one of his", bobStatuses, maxBetween)
 	}
 }
 
-func TestStopEndsAHistoryWithWhereToGoOn(t *testing.T) {
+func TestStopEndsHistoryWithResumePosition(t *testing.T) {
 	// If Stop waited for the client, its context would expire first.
-	r := start(t, setup{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Hour}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Hour}}})
 	r.fill(t, 500, `{"text":"x"}`)
-	paced := tell(t, r.gateway, aliceAsks, "")
-	parts, _ := paced.batch(t)
+	client := startHistory(t, r.gateway, aliceHistorySubject, "")
+	statuses, _ := client.readBatch(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	testkit.Must(t, r.service.Stop(ctx))
 	testkit.Must(t, ctx.Err())
-	last := paced.next(t, testkit.WaitLimit)
-	if last == nil || last.Header.Get(status.HeaderMore) != "true" || number(last, status.HeaderNextAfter) != number(parts[len(parts)-1], status.HeaderSequence) {
+	last := client.next(t, testkit.WaitLimit)
+	if last == nil || last.Header.Get(status.HeaderMore) != "true" || headerUint(last, status.HeaderNextAfter) != headerUint(statuses[len(statuses)-1], status.HeaderSequence) {
 		t.Errorf("last message %v", last)
 	}
 }
 
-func TestAHistoryEndsWithTheAccess(t *testing.T) {
+func TestHistoryEndsWhenAccessIsRevoked(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 500, `{"text":"x"}`)
-	a := tell(t, r.gateway, "edge.c1.history.bob.statuswire", "")
-	_, flow := a.batch(t)
+	a := startHistory(t, r.gateway, "edge.c1.history.bob.statuswire", "")
+	_, flow := a.readBatch(t)
 	if _, err := r.directory.RemoveMember(t.Context(), "c1", "bob"); err != nil {
 		t.Fatal(err)
 	}
-	a.room(t, flow)
-	if rest := a.rest(t); !errors.Is(rest.refusal, status.ErrNotTheirs) || len(rest.parts) > 0 {
-		t.Errorf("%d statuses more, refusal %v", len(rest.parts), rest.refusal)
+	a.signalReady(t, flow)
+	if rest := a.readRest(t); !errors.Is(rest.err, status.ErrNotTheirs) || len(rest.statuses) > 0 {
+		t.Errorf("%d statuses more, refusal %v", len(rest.statuses), rest.err)
 	}
 }

@@ -53,15 +53,15 @@ func FuzzHistoryRequest(f *testing.F) {
 		if q.MinPriority != "" && !q.MinPriority.Known() {
 			t.Fatalf("priority %q", q.MinPriority)
 		}
-		again, limitAgain, err := edge.ParseHistoryRequest(write(t, q, limit))
-		if err != nil || limitAgain != limit || !same(q, again) {
-			t.Fatalf("written again it is %+v, %d, %v; it was %+v, %d", again, limitAgain, err, q, limit)
+		reparsed, reparsedLimit, err := edge.ParseHistoryRequest(encodeHistoryRequest(t, q, limit))
+		if err != nil || reparsedLimit != limit || !equalQueries(q, reparsed) {
+			t.Fatalf("written again it is %+v, %d, %v; it was %+v, %d", reparsed, reparsedLimit, err, q, limit)
 		}
 	})
 }
 
 // write is the request for the query.
-func write(t *testing.T, q history.Query, limit int) []byte {
+func encodeHistoryRequest(t *testing.T, q history.Query, limit int) []byte {
 	t.Helper()
 	seen := map[status.Category]uint64{}
 	for subject, seq := range q.Place.Seen {
@@ -85,7 +85,7 @@ func write(t *testing.T, q history.Query, limit int) []byte {
 	return body
 }
 
-func same(a, b history.Query) bool {
+func equalQueries(a, b history.Query) bool {
 	sameTime := a.Since.Equal(b.Since)
 	a.Since, b.Since = time.Time{}, time.Time{}
 	if len(a.Categories) == 0 && len(b.Categories) == 0 {

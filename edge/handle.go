@@ -25,8 +25,8 @@ type job struct {
 	request        request
 	handle         handler
 	stats          *endpointStats
-	arrived        time.Time
-	local          func([]*nats.Msg) // takes the reply to a history request, if it does not go over NATS
+	receivedAt     time.Time
+	deliverLocal   func([]*nats.Msg) // takes the reply to a history request, if it does not go over NATS
 }
 
 // receive makes the micro handler of an endpoint. It runs in the endpoint's only
@@ -35,12 +35,12 @@ type job struct {
 func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 	return func(stats *endpointStats) micro.HandlerFunc {
 		return func(m micro.Request) {
-			j := job{subject: m.Subject(), reply: m.Reply(), handle: h, stats: stats, arrived: time.Now()}
-			if !canAnswer(j) {
+			j := job{subject: m.Subject(), reply: m.Reply(), handle: h, stats: stats, receivedAt: time.Now()}
+			if !hasAllowedReplySubject(j) {
 				return
 			}
 			if err := s.enqueue(j, m); err != nil {
-				s.refuse(j, refusalOf(err))
+				s.reject(j, toStatusError(err))
 			}
 		}
 	}
@@ -49,7 +49,7 @@ func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 // canAnswer reports whether the answer may go where it is asked to: to the gateway
 // when it forwards for a user, otherwise to another account, as operators', or to a
 // browser's inbox on the server's own WebSocket listener.
-func canAnswer(j job) bool {
+func hasAllowedReplySubject(j job) bool {
 	if strings.Count(j.subject, ".") == 4 {
 		return status.CanReply(j.reply, status.ReplyGateway)
 	}
@@ -65,26 +65,26 @@ func (s *Service) enqueue(j job, m micro.Request) error {
 	if !s.tasks.Enter() {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
-	switch s.answers.Enter(j.request.user) {
+	switch s.queue.Enter(j.request.user) {
 	case fairqueue.UserLimitReached:
 		s.tasks.Leave()
-		return status.ErrTooManyRequests.Withf("%d of your requests are pending, which is the limit: wait for their replies, then try again", s.answers.Limits().RequestsPerUser)
+		return status.ErrTooManyRequests.Withf("%d of your requests are pending, which is the limit: wait for their replies, then try again", s.queue.Limits().RequestsPerUser)
 	case fairqueue.TotalLimitReached:
 		s.tasks.Leave()
 		return status.ErrOverloaded.Withf("too many requests at the moment: try again")
 	}
-	s.answers.AcquireFunc(j.request.user, func() { go s.answerInTurn(j) })
+	s.queue.AcquireFunc(j.request.user, func() { go s.serveQueued(j) })
 	return nil
 }
 
 // answerInTurn answers a request whose turn it is, and its user then rests. Who has the
 // answer may ask again at once.
-func (s *Service) answerInTurn(j job) {
+func (s *Service) serveQueued(j job) {
 	defer s.tasks.Leave()
-	begun := time.Now()
-	m := s.answerOf(j)
-	s.answers.Release(j.request.user, s.restAfter(j.request.user, time.Since(begun), len(m.Data)))
-	s.answers.Leave(j.request.user)
+	start := time.Now()
+	m := s.buildReply(j)
+	s.queue.Release(j.request.user, s.cooldownAfter(j.request.user, time.Since(start), len(m.Data)))
+	s.queue.Leave(j.request.user)
 	s.send(j, m)
 }
 
@@ -92,34 +92,34 @@ func (s *Service) answerInTurn(j job) {
 // that one user's requests, however many, leave half of the time to others, or until
 // the user's allowance of bytes is there again: making them costs little beside handing
 // them on, to the gateway and to the browser, which nobody counts there.
-func (s *Service) restAfter(u status.UserID, took time.Duration, bytes int) time.Duration {
-	return max(min(took, longestRest), s.bytes.Spend(time.Now(), u, bytes))
+func (s *Service) cooldownAfter(u status.UserID, elapsed time.Duration, bytes int) time.Duration {
+	return max(min(elapsed, maxCooldown), s.byteAllowance.Spend(time.Now(), u, bytes))
 }
 
 // answerOf makes the answer to one request. A panic in what it calls ends that request
 // only.
-func (s *Service) answerOf(j job) (m *nats.Msg) {
+func (s *Service) buildReply(j job) (m *nats.Msg) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Logger.Error("edge: panic in request handler", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
-			m = refused(j, refusalOf(errors.New("panic")))
+			m = errorReply(j, toStatusError(errors.New("panic")))
 		}
 	}()
-	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.arrived.Add(s.opts.Timeout))
+	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.receivedAt.Add(s.opts.Timeout))
 	defer cancel()
-	data, err := answer(ctx, j)
+	data, err := runHandler(ctx, j)
 	if err != nil {
-		refusal := refusalOf(err)
+		refusal := toStatusError(err)
 		if refusal.Retryable() {
 			s.opts.Logger.Warn("edge: request failed", "subject", j.subject, "error", err)
 		}
-		return refused(j, refusal)
+		return errorReply(j, refusal)
 	}
-	j.stats.done(time.Since(j.arrived), nil) // who has the answer finds it counted
+	j.stats.record(time.Since(j.receivedAt), nil) // who has the answer finds it counted
 	return &nats.Msg{Subject: j.reply, Data: data}
 }
 
-func answer(ctx context.Context, j job) ([]byte, error) {
+func runHandler(ctx context.Context, j job) ([]byte, error) {
 	if err := ctx.Err(); err != nil { // it may have waited too long in the queue
 		return nil, err
 	}
@@ -127,10 +127,10 @@ func answer(ctx context.Context, j job) ([]byte, error) {
 }
 
 // refuse answers with a micro service's error headers and the wire error.
-func (s *Service) refuse(j job, e *status.Error) { s.send(j, refused(j, e)) }
+func (s *Service) reject(j job, e *status.Error) { s.send(j, errorReply(j, e)) }
 
-func refused(j job, e *status.Error) *nats.Msg {
-	j.stats.done(time.Since(j.arrived), e)
+func errorReply(j job, e *status.Error) *nats.Msg {
+	j.stats.record(time.Since(j.receivedAt), e)
 	return &nats.Msg{
 		Subject: j.reply,
 		Header: nats.Header{

@@ -23,8 +23,8 @@ const batchTimeout = 10 * time.Second
 // a goroutine of its own, so that neither another history nor a join waits for it.
 func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 	return func(m micro.Request) {
-		j := job{subject: m.Subject(), reply: m.Reply(), stats: stats, arrived: time.Now()}
-		if !canAnswer(j) {
+		j := job{subject: m.Subject(), reply: m.Reply(), stats: stats, receivedAt: time.Now()}
+		if !hasAllowedReplySubject(j) {
 			return
 		}
 		var err error
@@ -32,7 +32,7 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 			err = s.startReplay(j, m.Data())
 		}
 		if err != nil {
-			s.refuse(j, refusalOf(err))
+			s.reject(j, toStatusError(err))
 		}
 	}
 }
@@ -42,12 +42,12 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 // messages, batch by batch, and must not block either. An error is still published to reply.
 func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool {
 	r, err := parseRequest(subject)
-	j := job{subject: subject, reply: reply, request: r, stats: s.stats[status.EdgeHistory+"-as"], arrived: time.Now(), local: deliver}
-	if err != nil || r.verb != status.EdgeHistory || r.user == "" || !canAnswer(j) {
+	j := job{subject: subject, reply: reply, request: r, stats: s.stats[status.EdgeHistory+"-as"], receivedAt: time.Now(), deliverLocal: deliver}
+	if err != nil || r.verb != status.EdgeHistory || r.user == "" || !hasAllowedReplySubject(j) {
 		return false
 	}
 	if err := s.startReplay(j, bytes.Clone(body)); err != nil {
-		s.refuse(j, refusalOf(err))
+		s.reject(j, toStatusError(err))
 	}
 	return true
 }
@@ -57,7 +57,7 @@ func (s *Service) startReplay(j job, body []byte) error {
 	if !s.tasks.Enter() {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
-	if err := s.replays.enter(r.user); err != nil {
+	if err := s.replays.admit(r.user); err != nil {
 		s.tasks.Leave()
 		return err
 	}
@@ -71,46 +71,46 @@ func (s *Service) startReplay(j job, body []byte) error {
 // replay answers one request and gives its place back before the last message:
 // who has that may ask again at once.
 func (s *Service) replay(j job, r request, body []byte) {
-	a := answering{service: s, job: j, request: r, heard: j.arrived}
-	err := a.parts(body)
-	s.replays.leave(r.user)
+	a := historyReply{service: s, job: j, request: r, lastReadyAt: j.receivedAt}
+	err := a.sendStatuses(body)
+	s.replays.finish(r.user)
 	if err != nil {
 		a.flush()
-		refusal := refusalOf(err)
+		refusal := toStatusError(err)
 		if refusal.Retryable() {
 			s.opts.Logger.Warn("edge: history request failed", "subject", j.subject, "error", err)
 		}
-		s.refuse(j, refusal)
+		s.reject(j, refusal)
 		return
 	}
-	j.stats.done(time.Since(j.arrived), nil)
-	a.end()
+	j.stats.record(time.Since(j.receivedAt), nil)
+	a.sendEnd()
 }
 
 // answering is the answer to one request for the history.
-type answering struct {
+type historyReply struct {
 	service *Service
 	job     job
 	request request
 
-	unsent    []*nats.Msg // see emit
-	flow      *flow       // nil for operators, who are not paced
-	left      int         // statuses that may still be sent
-	bytes     int         // sent so far
-	count     int
-	nextAfter uint64
-	epoch     string // of nextAfter
-	truncated uint64
-	gap       uint64 // as truncated, until a status has told it
-	more      bool
-	read      bool      // at least one batch
-	placed    bool      // it has a place to read
-	heard     time.Time // when the gateway asked, or last told that there is room
+	unsent           []*nats.Msg // see emit
+	flow             *flow       // nil for operators, who are not paced
+	remaining        int         // statuses that may still be sent
+	sentBytes        int         // sent so far
+	count            int
+	nextAfter        uint64
+	epoch            string // of nextAfter
+	truncated        uint64
+	pendingTruncated uint64 // as truncated, until a status has told it
+	more             bool
+	hasReadBatch     bool      // at least one batch
+	hasSlot          bool      // it has a place to read
+	lastReadyAt      time.Time // when the gateway asked, or last told that there is room
 }
 
 // parts sends everything but the last message. A panic in what it calls ends this
 // request only.
-func (a *answering) parts(body []byte) (err error) {
+func (a *historyReply) sendStatuses(body []byte) (err error) {
 	s, j := a.service, a.job
 	defer func() {
 		if p := recover(); p != nil {
@@ -118,107 +118,107 @@ func (a *answering) parts(body []byte) (err error) {
 			err = errors.New("panic")
 		}
 	}()
-	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.arrived.Add(s.opts.History.MaxAge))
+	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.receivedAt.Add(s.opts.History.MaxAge))
 	defer cancel()
-	asked, err := parseHistoryRequest(body, s.opts.History.MaxStatuses)
+	req, err := parseHistoryRequest(body, s.opts.History.MaxStatuses)
 	if err != nil {
 		return err
 	}
-	if err := a.take(ctx); err != nil {
+	if err := a.acquireSlot(ctx); err != nil {
 		return err
 	}
-	defer a.give()
-	return a.stream(ctx, asked)
+	defer a.releaseSlot()
+	return a.sendBatches(ctx, req)
 }
 
 // take waits for a place to read; give it back with give.
-func (a *answering) take(ctx context.Context) error {
-	err := a.service.replays.begin(ctx, a.request.user, a.service.tasks.Closing())
-	a.placed = err == nil
+func (a *historyReply) acquireSlot(ctx context.Context) error {
+	err := a.service.replays.acquireSlot(ctx, a.request.user, a.service.tasks.Closing())
+	a.hasSlot = err == nil
 	return err
 }
 
 // give gives the place back, if there is one.
-func (a *answering) give() {
-	if a.placed {
-		a.placed = false
-		a.service.replays.end(a.request.user)
+func (a *historyReply) releaseSlot() {
+	if a.hasSlot {
+		a.hasSlot = false
+		a.service.replays.releaseSlot(a.request.user)
 	}
 }
 
 // stream is parts once there is a place to read, and until ctx ends.
-func (a *answering) stream(ctx context.Context, asked historyRequest) error {
+func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) error {
 	if a.request.user != "" {
 		fl, closeFlow := a.service.flows.open(a.request.conversation)
 		defer closeFlow()
 		a.flow = fl
 	}
-	a.left = asked.limit
-	replay := a.service.deps.History.Replay(asked.query(a.request.conversation))
-	if asked.last > 0 {
+	a.remaining = req.limit
+	replay := a.service.deps.History.Replay(req.query(a.request.conversation))
+	if req.last > 0 {
 		if err := a.seek(ctx, replay); err != nil {
 			return err
 		}
 	}
 	for {
 		// Access may end while the answer is under way.
-		doubts, err := a.service.check(ctx, a.request)
+		fenceCount, err := a.service.checkAccess(ctx, a.request)
 		if err != nil {
 			return err
 		}
 		// A client that catches up reads its first batch before its turn, so that many of them
 		// can share requests to the stream. The reader's connections bound the load.
 		var b history.Batch
-		early := !a.read && asked.after > 0 && asked.last == 0
-		if early {
+		prefetch := !a.hasReadBatch && req.after > 0 && req.last == 0
+		if prefetch {
 			if b, err = a.next(ctx, replay); err != nil {
 				return err
 			}
 		}
 		sent := 0
-		err = a.service.replays.turn(ctx, a.request.user, func() (bytes int, more bool, err error) {
-			if !early {
+		err = a.service.replays.runBatch(ctx, a.request.user, func() (bytes int, more bool, err error) {
+			if !prefetch {
 				if b, err = a.next(ctx, replay); err != nil {
 					return 0, false, err
 				}
 			}
-			if err := a.service.recheck(ctx, a.request, doubts); err != nil {
+			if err := a.service.recheckAccess(ctx, a.request, fenceCount); err != nil {
 				return 0, false, err
 			}
-			before := a.bytes
-			a.read, sent = true, len(b.Messages)
-			if a.more = a.send(b) || !b.Done; a.more {
+			before := a.sentBytes
+			a.hasReadBatch, sent = true, len(b.Messages)
+			if a.more = a.sendBatch(b) || !b.Done; a.more {
 				a.flush()
 			}
-			return a.bytes - before, a.more, nil
+			return a.sentBytes - before, a.more, nil
 		})
-		if a.read && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		if a.hasReadBatch && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			a.more = true // it has become too old
 			return nil
 		}
-		if err != nil || !a.more || !a.goesOn(ctx) {
+		if err != nil || !a.more || !a.canContinue(ctx) {
 			return err
 		}
 		switch {
 		case sent == 0: // there is nothing to pace, and nobody to ask
-			if a.flow != nil && time.Since(a.heard) > a.service.opts.History.FlowTimeout {
+			if a.flow != nil && time.Since(a.lastReadyAt) > a.service.opts.History.FlowTimeout {
 				return nil // soon nobody would wait for it any more
 			}
-		case a.flow != nil && !a.mayGoOn(ctx):
+		case a.flow != nil && !a.waitForClient(ctx):
 			return nil
 		}
 	}
 }
 
 // seek finds where the last statuses begin, one batch in each turn.
-func (a *answering) seek(ctx context.Context, replay *history.Replay) error {
-	if _, err := a.service.check(ctx, a.request); err != nil {
+func (a *historyReply) seek(ctx context.Context, replay *history.Replay) error {
+	if _, err := a.service.checkAccess(ctx, a.request); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.service.opts.History.FlowTimeout) // nothing is sent meanwhile
 	defer cancel()
 	for done := false; !done; {
-		err := a.service.replays.turn(ctx, a.request.user, func() (bytes int, more bool, err error) {
+		err := a.service.replays.runBatch(ctx, a.request.user, func() (bytes int, more bool, err error) {
 			done, err = replay.Seek(ctx)
 			return 0, !done, readError(err)
 		})
@@ -230,28 +230,28 @@ func (a *answering) seek(ctx context.Context, replay *history.Replay) error {
 }
 
 // keepPlace is how long an answer keeps its place while the browser has no room.
-const keepPlace = 250 * time.Millisecond
+const slotHoldTime = 250 * time.Millisecond
 
 // mayGoOn returns true when there is room for the next batch, and a place to read it.
 // Who reads slowly gives its place back meanwhile, and holds up nobody.
-func (a *answering) mayGoOn(ctx context.Context) bool {
-	s, patience := a.service, a.service.opts.History.FlowTimeout
-	if a.flow.wait(ctx, min(keepPlace, patience), s.tasks.Closing()) {
-		a.heard = time.Now()
+func (a *historyReply) waitForClient(ctx context.Context) bool {
+	s, timeout := a.service, a.service.opts.History.FlowTimeout
+	if a.flow.wait(ctx, min(slotHoldTime, timeout), s.tasks.Closing()) {
+		a.lastReadyAt = time.Now()
 		return true
 	}
-	a.give()
-	if !a.flow.wait(ctx, patience-keepPlace, s.tasks.Closing()) {
+	a.releaseSlot()
+	if !a.flow.wait(ctx, timeout-slotHoldTime, s.tasks.Closing()) {
 		return false
 	}
-	a.heard = time.Now()
-	return a.take(ctx) == nil
+	a.lastReadyAt = time.Now()
+	return a.acquireSlot(ctx) == nil
 }
 
-func (a *answering) next(ctx context.Context, replay *history.Replay) (history.Batch, error) {
+func (a *historyReply) next(ctx context.Context, replay *history.Replay) (history.Batch, error) {
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
-	b, err := replay.Next(ctx, min(a.left, history.MaxBatch))
+	b, err := replay.Next(ctx, min(a.remaining, history.MaxBatch))
 	return b, readError(err)
 }
 
@@ -270,52 +270,54 @@ func readError(err error) error {
 }
 
 // goesOn is true while no bound has been reached.
-func (a *answering) goesOn(ctx context.Context) bool {
+func (a *historyReply) canContinue(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
 		return false
 	case <-a.service.tasks.Closing():
 		return false
 	default:
-		return a.hasRoom()
+		return a.withinLimits()
 	}
 }
 
 // hasRoom is true while neither the limit nor the bound in bytes is reached.
-func (a *answering) hasRoom() bool { return a.left > 0 && a.bytes < a.service.opts.History.MaxBytes }
+func (a *historyReply) withinLimits() bool {
+	return a.remaining > 0 && a.sentBytes < a.service.opts.History.MaxBytes
+}
 
 // send sends the batch. It is true when not all of it fitted.
-func (a *answering) send(b history.Batch) (cut bool) {
+func (a *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	a.epoch = b.Epoch
 	if b.Truncated > 0 {
-		a.truncated, a.gap = b.Truncated, b.Truncated
+		a.truncated, a.pendingTruncated = b.Truncated, b.Truncated
 	}
 	for i, m := range b.Messages {
-		part := a.part(m)
-		if a.gap > 0 {
-			part.Header.Set(status.HeaderTruncated, strconv.FormatUint(a.gap, 10))
-			a.gap = 0
+		msg := a.statusMessage(m)
+		if a.pendingTruncated > 0 {
+			msg.Header.Set(status.HeaderTruncated, strconv.FormatUint(a.pendingTruncated, 10))
+			a.pendingTruncated = 0
 		}
-		size := part.Size()
-		if a.count > 0 && a.bytes+size > a.service.opts.History.MaxBytes {
-			a.bytes = a.service.opts.History.MaxBytes
+		size := msg.Size()
+		if a.count > 0 && a.sentBytes+size > a.service.opts.History.MaxBytes {
+			a.sentBytes = a.service.opts.History.MaxBytes
 			return true
 		}
-		a.bytes += size
-		a.left--
+		a.sentBytes += size
+		a.remaining--
 		a.count++
 		a.nextAfter = m.Sequence
-		if a.flow != nil && i == len(b.Messages)-1 && !b.Done && a.hasRoom() {
-			part.Reply = a.flow.subject
+		if a.flow != nil && i == len(b.Messages)-1 && !b.Done && a.withinLimits() {
+			msg.Reply = a.flow.subject
 		}
-		a.emit(part)
+		a.emit(msg)
 	}
 	a.nextAfter = b.UpTo
 	return false
 }
 
 // part is the message for one status. It takes m's header.
-func (a *answering) part(m history.Message) *nats.Msg {
+func (a *historyReply) statusMessage(m history.Message) *nats.Msg {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
@@ -327,7 +329,7 @@ func (a *answering) part(m history.Message) *nats.Msg {
 
 // end sends the last message. Its payload is empty: by that nats-core's
 // requestMany knows it.
-func (a *answering) end() {
+func (a *historyReply) sendEnd() {
 	last := &nats.Msg{Subject: a.job.reply, Header: nats.Header{
 		"Status":               {"204"},
 		"Description":          {"EOB"},
@@ -346,17 +348,17 @@ func (a *answering) end() {
 }
 
 // emit publishes a message of the reply, or for a local request keeps it until flush.
-func (a *answering) emit(m *nats.Msg) {
-	if a.job.local == nil {
+func (a *historyReply) emit(m *nats.Msg) {
+	if a.job.deliverLocal == nil {
 		a.service.send(a.job, m)
 		return
 	}
 	a.unsent = append(a.unsent, m)
 }
 
-func (a *answering) flush() {
+func (a *historyReply) flush() {
 	if len(a.unsent) > 0 {
-		a.job.local(a.unsent)
+		a.job.deliverLocal(a.unsent)
 		a.unsent = nil
 	}
 }

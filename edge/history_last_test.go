@@ -7,9 +7,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestHistoryOfTheLastStatuses(t *testing.T) {
+func TestHistoryReturnsLastNStatuses(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	end := r.fill(t, 1300, `{"text":"x"}`)
 	for _, c := range []struct {
 		body         string
@@ -22,11 +22,11 @@ func TestHistoryOfTheLastStatuses(t *testing.T) {
 		{`{"last":100,"limit":10}`, end - 99, 10, "true"},
 		{fmt.Sprintf(`{"last":100,"after":%d}`, end-3), end - 2, 3, ""},
 	} {
-		got := askHistory(t, r.gateway, aliceAsks, c.body)
-		if s := got.sequences(); got.refusal != nil || uint64(len(s)) != c.count || s[0] != c.first {
-			t.Fatalf("%s: got %v, %v; want %d from %d", c.body, s, got.refusal, c.count, c.first)
+		got := fetchHistory(t, r.gateway, aliceHistorySubject, c.body)
+		if s := got.sequences(); got.err != nil || uint64(len(s)) != c.count || s[0] != c.first {
+			t.Fatalf("%s: got %v, %v; want %d from %d", c.body, s, got.err, c.count, c.first)
 		}
-		if more, next := got.last.Header.Get(status.HeaderMore), number(got.last, status.HeaderNextAfter); more != c.more || next != c.first+c.count-1 {
+		if more, next := got.last.Header.Get(status.HeaderMore), headerUint(got.last, status.HeaderNextAfter); more != c.more || next != c.first+c.count-1 {
 			t.Errorf("%s: ends with %v", c.body, got.last.Header)
 		}
 	}
@@ -37,12 +37,12 @@ func TestHistoryOfTheLastStatuses(t *testing.T) {
 		`{"last":5,"epoch":"another"}`: status.ErrAheadOfStream,
 		`{"last":5,"after":99999}`:     status.ErrAheadOfStream,
 	} {
-		if got := askHistory(t, r.gateway, aliceAsks, body).refusal; got == nil || got.ErrCode != want.ErrCode {
+		if got := fetchHistory(t, r.gateway, aliceHistorySubject, body).err; got == nil || got.ErrCode != want.ErrCode {
 			t.Errorf("%s: refused with %v, want %v", body, got, want)
 		}
 	}
 	// A tight loop, as the statuses become older than a millisecond at once.
-	for tries := 0; len(askHistory(t, r.gateway, aliceAsks, `{"max_age_ms":1,"limit":1}`).parts) > 0; tries++ {
+	for tries := 0; len(fetchHistory(t, r.gateway, aliceHistorySubject, `{"max_age_ms":1,"limit":1}`).statuses) > 0; tries++ {
 		if tries == 1000 {
 			t.Fatal("max_age_ms leaves nothing out")
 		}

@@ -28,7 +28,7 @@ const (
 	defaultHistoryLimit = 1000
 
 	// longestMaxAge is longer than any retention, and fits into a time.Duration.
-	longestMaxAge = 100 * 365 * 24 * time.Hour
+	maxAgeLimit = 100 * 365 * 24 * time.Hour
 )
 
 // historyRequest is the payload of edge.<c>.history:
@@ -63,7 +63,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return r, status.ErrBadRequest.Withf("the request is not a JSON object")
 	}
-	had, limited := map[string]bool{}, false
+	seenFields, hasLimit := map[string]bool{}, false
 	for d.More() {
 		t, err := d.Token()
 		name, ok := t.(string)
@@ -71,14 +71,14 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 		if err != nil || !ok || d.Decode(&value) != nil {
 			return r, status.ErrBadRequest.Withf("the request is not valid JSON")
 		}
-		if had[name] {
+		if seenFields[name] {
 			return r, status.ErrBadRequest.Withf("field %s appears more than once", status.Quote(name))
 		}
-		had[name] = true
+		seenFields[name] = true
 		if string(value) == "null" || name == "seen" && string(value) == "[]" { // unset, or PHP's empty map
 			continue
 		}
-		limited = limited || name == "limit"
+		hasLimit = hasLimit || name == "limit"
 		if err := r.set(name, value, maxLimit); err != nil {
 			return r, err
 		}
@@ -89,7 +89,7 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return r, status.ErrBadRequest.Withf("unexpected data after the request's JSON object")
 	}
-	if r.last > 0 && !limited {
+	if r.last > 0 && !hasLimit {
 		r.limit = maxLimit // last bounds the answer
 	}
 	return r, nil
@@ -126,7 +126,7 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 		if err != nil || millis < 1 {
 			return status.ErrBadRequest.Withf("max_age_ms is %s: it must be a whole number of milliseconds above 0", status.Quote(string(value)))
 		}
-		r.maxAge = time.Duration(min(millis, longestMaxAge.Milliseconds())) * time.Millisecond
+		r.maxAge = time.Duration(min(millis, maxAgeLimit.Milliseconds())) * time.Millisecond
 	case "min_priority":
 		if json.Unmarshal(value, &r.minPriority) != nil || !r.minPriority.Known() {
 			return status.ErrBadRequest.Withf("min_priority is %s: it must be low, normal, high or urgent", quoteText(value))
@@ -178,21 +178,21 @@ func (r *historyRequest) setSeen(value json.RawMessage) error {
 	return nil
 }
 
-func setCount(into *int, name string, value json.RawMessage, most int) error {
+func setCount(dst *int, name string, value json.RawMessage, maxValue int) error {
 	n, err := strconv.Atoi(string(value))
-	if err != nil || n < 1 || n > most {
-		return status.ErrBadRequest.Withf("%s is %s: it must be a number from 1 to %d", name, status.Quote(string(value)), most)
+	if err != nil || n < 1 || n > maxValue {
+		return status.ErrBadRequest.Withf("%s is %s: it must be a number from 1 to %d", name, status.Quote(string(value)), maxValue)
 	}
-	*into = n
+	*dst = n
 	return nil
 }
 
-func setSequence(into *uint64, name string, value json.RawMessage) error {
+func setSequence(dst *uint64, name string, value json.RawMessage) error {
 	n, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {
 		return status.ErrBadRequest.Withf("%s is %s: it must be a sequence number", name, status.Quote(string(value)))
 	}
-	*into = n
+	*dst = n
 	return nil
 }
 

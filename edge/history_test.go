@@ -19,34 +19,34 @@ import (
 )
 
 // told is a whole answer to a request for the history.
-type told struct {
-	parts   []*nats.Msg
-	last    *nats.Msg
-	refusal *status.Error
+type historyResult struct {
+	statuses []*nats.Msg
+	last     *nats.Msg
+	err      *status.Error
 }
 
-func (a told) sequences() []uint64 {
+func (a historyResult) sequences() []uint64 {
 	var s []uint64
-	for _, m := range a.parts {
-		s = append(s, number(m, status.HeaderSequence))
+	for _, m := range a.statuses {
+		s = append(s, headerUint(m, status.HeaderSequence))
 	}
 	return s
 }
 
 // number reads a header; 0 when it is not there.
-func number(m *nats.Msg, header string) uint64 {
+func headerUint(m *nats.Msg, header string) uint64 {
 	n, _ := strconv.ParseUint(m.Header.Get(header), 10, 64)
 	return n
 }
 
 // teller is one request for the history, seen from the side that asked.
-type teller struct {
+type historyClient struct {
 	nc  *nats.Conn
 	sub *nats.Subscription
 }
 
 // tell asks. The inbox must be known to the server first.
-func tell(t testing.TB, nc *nats.Conn, subject, body string) teller {
+func startHistory(t testing.TB, nc *nats.Conn, subject, body string) historyClient {
 	t.Helper()
 	inbox := nc.NewInbox()
 	sub, err := nc.SubscribeSync(inbox)
@@ -57,11 +57,11 @@ func tell(t testing.TB, nc *nats.Conn, subject, body string) teller {
 	if err := nc.PublishRequest(subject, inbox, []byte(body)); err != nil {
 		t.Fatal(err)
 	}
-	return teller{nc, sub}
+	return historyClient{nc, sub}
 }
 
 // next returns the next message; nil when there is none for a moment.
-func (a teller) next(t testing.TB, wait time.Duration) *nats.Msg {
+func (a historyClient) next(t testing.TB, wait time.Duration) *nats.Msg {
 	t.Helper()
 	m, err := a.sub.NextMsg(wait)
 	if errors.Is(err, nats.ErrTimeout) {
@@ -74,13 +74,13 @@ func (a teller) next(t testing.TB, wait time.Duration) *nats.Msg {
 }
 
 // rest reads up to the last message, telling that there is room when asked to.
-func (a teller) rest(t testing.TB) told {
+func (a historyClient) readRest(t testing.TB) historyResult {
 	t.Helper()
-	var all told
+	var all historyResult
 	for {
 		m := a.next(t, testkit.WaitLimit)
 		if m == nil {
-			t.Fatalf("no last message after %d parts", len(all.parts))
+			t.Fatalf("no last message after %d parts", len(all.statuses))
 		}
 		if m.Header.Get(status.HeaderSubject) == "" {
 			all.last = m
@@ -89,11 +89,11 @@ func (a teller) rest(t testing.TB) told {
 				if err := json.Unmarshal(m.Data, &body); err != nil {
 					t.Fatal(err)
 				}
-				all.refusal = body.Error
+				all.err = body.Error
 			}
 			return all
 		}
-		all.parts = append(all.parts, m)
+		all.statuses = append(all.statuses, m)
 		if m.Reply != "" {
 			if err := a.nc.Publish(m.Reply, nil); err != nil {
 				t.Fatal(err)
@@ -102,17 +102,17 @@ func (a teller) rest(t testing.TB) told {
 	}
 }
 
-func askHistory(t testing.TB, nc *nats.Conn, subject, body string) told {
+func fetchHistory(t testing.TB, nc *nats.Conn, subject, body string) historyResult {
 	t.Helper()
-	return tell(t, nc, subject, body).rest(t)
+	return startHistory(t, nc, subject, body).readRest(t)
 }
 
-const aliceAsks = "edge.c1.history.alice.statuswire"
+const aliceHistorySubject = "edge.c1.history.alice.statuswire"
 
 // epoch is what a join says.
-func (r *rig) epoch(t testing.TB) string {
+func (r *fixture) epoch(t testing.TB) string {
 	t.Helper()
-	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
 	if refusal != nil || w.Epoch == "" {
 		t.Fatalf("epoch %q, %v", w.Epoch, refusal)
 	}
@@ -120,7 +120,7 @@ func (r *rig) epoch(t testing.TB) string {
 }
 
 // fill stores n statuses of c1.engine without waiting for each.
-func (r *rig) fill(t testing.TB, n int, data string) (last uint64) {
+func (r *fixture) fill(t testing.TB, n int, data string) (last uint64) {
 	t.Helper()
 	for range n - 1 {
 		if err := r.store.Publish(status.IngestSubject("c1", "engine"), []byte(data)); err != nil {
@@ -130,9 +130,9 @@ func (r *rig) fill(t testing.TB, n int, data string) (last uint64) {
 	return r.ingest(t, "c1", "engine", data)
 }
 
-func TestHistoryIsEachStatusAsItIsStored(t *testing.T) {
+func TestHistoryReturnsStatusesAsStored(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	before := time.Now().Add(-time.Minute)
 	m := nats.NewMsg(status.IngestSubject("c1", "engine"))
 	m.Header.Set("traceparent", "00-ab-cd-01")
@@ -151,15 +151,15 @@ func TestHistoryIsEachStatusAsItIsStored(t *testing.T) {
 		subject string
 	}{
 		{"an operator", r.operator, "edge.c1.history"},
-		{"the owner", r.gateway, aliceAsks},
+		{"the owner", r.gateway, aliceHistorySubject},
 		{"a member", r.gateway, "edge.c1.history.bob.statuswire"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := askHistory(t, c.nc, c.subject, "")
-			if got.refusal != nil || len(got.parts) != 2 {
-				t.Fatalf("%d statuses, refusal %v", len(got.parts), got.refusal)
+			got := fetchHistory(t, c.nc, c.subject, "")
+			if got.err != nil || len(got.statuses) != 2 {
+				t.Fatalf("%d statuses, refusal %v", len(got.statuses), got.err)
 			}
-			one, two := got.parts[0], got.parts[1]
+			one, two := got.statuses[0], got.statuses[1]
 			if string(one.Data) != `{"text":"<b>one</b>"}` || string(two.Data) != `{"text":"two"}` {
 				t.Errorf("statuses %s, %s", one.Data, two.Data)
 			}
@@ -184,9 +184,9 @@ func TestHistoryIsEachStatusAsItIsStored(t *testing.T) {
 	}
 }
 
-func TestHistoryOfWhatIsAskedFor(t *testing.T) {
+func TestHistoryFilters(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	priorities := []string{"", "low", "high", "", "urgent", ""}
 	for i, category := range []string{"engine", "tool", "engine", "info", "tool", "engine"} { // 1 to 6
 		m := nats.NewMsg(status.IngestSubject("c1", status.Category(category)))
@@ -230,23 +230,23 @@ func TestHistoryOfWhatIsAskedFor(t *testing.T) {
 		{`{"since":"2020-01-01T00:00:00+05:00","after":5}`, []uint64{6}, 6, false},
 		{`{"since":"` + now[:3] + `9-01-01T00:00:00.5Z"}`, nil, 6, false},
 	} {
-		got := askHistory(t, r.gateway, aliceAsks, c.body)
-		if got.refusal != nil {
-			t.Errorf("%s: %v", c.body, got.refusal)
+		got := fetchHistory(t, r.gateway, aliceHistorySubject, c.body)
+		if got.err != nil {
+			t.Errorf("%s: %v", c.body, got.err)
 			continue
 		}
-		if !slices.Equal(got.sequences(), c.want) || number(got.last, status.HeaderCount) != uint64(len(c.want)) {
+		if !slices.Equal(got.sequences(), c.want) || headerUint(got.last, status.HeaderCount) != uint64(len(c.want)) {
 			t.Errorf("%s: %v, want %v; %v", c.body, got.sequences(), c.want, got.last.Header)
 		}
-		if next, more := number(got.last, status.HeaderNextAfter), got.last.Header.Get(status.HeaderMore); next != c.next || (more == "true") != c.more {
+		if next, more := headerUint(got.last, status.HeaderNextAfter), got.last.Header.Get(status.HeaderMore); next != c.next || (more == "true") != c.more {
 			t.Errorf("%s: next after %d, more %q; want %d, %v", c.body, next, more, c.next, c.more)
 		}
 	}
 }
 
-func TestTenThousandInPagesEachOnce(t *testing.T) {
+func TestHistoryPaginationReturnsEachStatusOnce(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	const stored = 10_000
 	var want []uint64
 	for i := range stored {
@@ -263,15 +263,15 @@ func TestTenThousandInPagesEachOnce(t *testing.T) {
 		var got []uint64
 		pages := 0
 		for after := uint64(0); ; pages++ {
-			a := askHistory(t, r.gateway, aliceAsks, fmt.Sprintf(`{"after":%d,"limit":%d}`, after, limit))
-			if a.refusal != nil {
-				t.Fatal(a.refusal)
+			a := fetchHistory(t, r.gateway, aliceHistorySubject, fmt.Sprintf(`{"after":%d,"limit":%d}`, after, limit))
+			if a.err != nil {
+				t.Fatal(a.err)
 			}
 			got = append(got, a.sequences()...)
-			if len(a.parts) > limit {
-				t.Fatalf("%d statuses, the limit is %d", len(a.parts), limit)
+			if len(a.statuses) > limit {
+				t.Fatalf("%d statuses, the limit is %d", len(a.statuses), limit)
 			}
-			after = number(a.last, status.HeaderNextAfter)
+			after = headerUint(a.last, status.HeaderNextAfter)
 			if a.last.Header.Get(status.HeaderMore) == "" {
 				if after != last {
 					t.Errorf("next after %d, the stream's last is %d", after, last)
@@ -291,9 +291,9 @@ func TestTenThousandInPagesEachOnce(t *testing.T) {
 	}
 }
 
-func TestForgedAndAbsurdRequests(t *testing.T) {
+func TestHistoryRejectsInvalidRequests(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.ingest(t, "c1", "engine", `{"text":"x"}`)
 	many := strings.Repeat(`"engine",`, 999) + `"engine"`
 	var seen []string
@@ -365,36 +365,36 @@ func TestForgedAndAbsurdRequests(t *testing.T) {
 		{`{"since":"` + "\x00" + `"}`, status.ErrBadRequest, "not valid JSON"},
 	} {
 		name := c.body[:min(len(c.body), 40)]
-		got := askHistory(t, r.gateway, aliceAsks, c.body)
-		if !errors.Is(got.refusal, c.want) || got.refusal.Code != c.want.Code || len(got.parts) > 0 {
-			t.Errorf("%q: %d statuses, refusal %v, want %v", name, len(got.parts), got.refusal, c.want)
+		got := fetchHistory(t, r.gateway, aliceHistorySubject, c.body)
+		if !errors.Is(got.err, c.want) || got.err.Code != c.want.Code || len(got.statuses) > 0 {
+			t.Errorf("%q: %d statuses, refusal %v, want %v", name, len(got.statuses), got.err, c.want)
 			continue
 		}
-		if !strings.Contains(got.refusal.Description, c.text) || len(got.refusal.Description) > 300 {
-			t.Errorf("%q: text %q, want %q in it", name, got.refusal.Description, c.text)
+		if !strings.Contains(got.err.Description, c.text) || len(got.err.Description) > 300 {
+			t.Errorf("%q: text %q, want %q in it", name, got.err.Description, c.text)
 		}
-		if got.last.Header.Get("Nats-Service-Error-Code") != strconv.Itoa(c.want.Code) || got.last.Header.Get("Nats-Service-Error") != got.refusal.Description {
+		if got.last.Header.Get("Nats-Service-Error-Code") != strconv.Itoa(c.want.Code) || got.last.Header.Get("Nats-Service-Error") != got.err.Description {
 			t.Errorf("%q: headers %v", name, got.last.Header)
 		}
 	}
 }
 
-func TestUnsetFieldsOfAHistoryRequestAreAbsent(t *testing.T) {
+func TestHistoryRequestIgnoresNullFields(t *testing.T) {
 	want, wantLimit, _ := edge.ParseHistoryRequest([]byte(`{"last":5}`))
 	for _, body := range []string{
 		"\ufeff" + `{"last":5}`,
 		`{"last":5,"seen":[]}`,
 		`{"last":5,"categories":null,"epoch":null,"after":null,"seen":null,"since":null,"limit":null,"min_priority":null,"max_age_ms":null}`,
 	} {
-		if got, limit, err := edge.ParseHistoryRequest([]byte(body)); err != nil || limit != wantLimit || !same(got, want) {
+		if got, limit, err := edge.ParseHistoryRequest([]byte(body)); err != nil || limit != wantLimit || !equalQueries(got, want) {
 			t.Errorf("%s: got %+v, limit %d, %v", body, got, limit, err)
 		}
 	}
 }
 
-func TestHistoryOfOthersIsRefused(t *testing.T) {
+func TestHistoryRejectsNonMembers(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.ingest(t, "c2", "engine", `{"text":"carol's"}`)
 	for _, c := range []struct {
 		subject string
@@ -407,15 +407,15 @@ func TestHistoryOfOthersIsRefused(t *testing.T) {
 		{"edge.c+9.history.alice.statuswire", r.gateway, status.ErrBadRequest},
 		{"edge.c1.history.=61lice.statuswire", r.gateway, status.ErrBadRequest},
 	} {
-		if got := askHistory(t, c.nc, c.subject, ""); !errors.Is(got.refusal, c.want) || len(got.parts) > 0 {
-			t.Errorf("%s: %d statuses, refusal %v, want %v", c.subject, len(got.parts), got.refusal, c.want)
+		if got := fetchHistory(t, c.nc, c.subject, ""); !errors.Is(got.err, c.want) || len(got.statuses) > 0 {
+			t.Errorf("%s: %d statuses, refusal %v, want %v", c.subject, len(got.statuses), got.err, c.want)
 		}
 	}
 }
 
-func TestHistoryTellsWhatRetentionHasDropped(t *testing.T) {
+func TestHistoryReportsTruncation(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 10, `{"text":"x"}`)
 	m, err := connect(t, r.engine, natsconf.ComponentAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), `"purged":5`) {
@@ -433,32 +433,32 @@ func TestHistoryTellsWhatRetentionHasDropped(t *testing.T) {
 		{`{"after":10}`, "", nil},
 		{`{"after":2,"categories":["tool"]}`, "6", nil},
 	} {
-		got := askHistory(t, r.gateway, aliceAsks, c.body)
+		got := fetchHistory(t, r.gateway, aliceHistorySubject, c.body)
 		if got.last.Header.Get(status.HeaderTruncated) != c.truncated || !slices.Equal(got.sequences(), c.want) {
 			t.Errorf("%s: %v, last %v; want %v, truncated %q", c.body, got.sequences(), got.last.Header, c.want, c.truncated)
 		}
-		if len(got.parts) > 0 && got.parts[0].Header.Get(status.HeaderTruncated) != c.truncated {
-			t.Errorf("%s: the first status has %v", c.body, got.parts[0].Header)
+		if len(got.statuses) > 0 && got.statuses[0].Header.Get(status.HeaderTruncated) != c.truncated {
+			t.Errorf("%s: the first status has %v", c.body, got.statuses[0].Header)
 		}
 	}
 }
 
-func TestTheFirstStatusBehindAGapSaysSoHoweverFarItIs(t *testing.T) {
+func TestFirstStatusAfterTruncationHasHeaderInLaterBatch(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 600, `{"text":"not wanted"}`) // more than one batch
 	want := []uint64{r.ingest(t, "c1", "tool", `{"text":"x"}`), r.ingest(t, "c1", "info", `{"text":"x"}`)}
 	m, err := connect(t, r.engine, natsconf.ComponentAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
 	if err != nil || !strings.Contains(string(m.Data), `"purged":5`) {
 		t.Fatalf("purge: %s, %v", m.Data, err)
 	}
-	got := askHistory(t, r.gateway, aliceAsks, `{"after":2,"categories":["tool","info"]}`)
+	got := fetchHistory(t, r.gateway, aliceHistorySubject, `{"after":2,"categories":["tool","info"]}`)
 	if !slices.Equal(got.sequences(), want) {
 		t.Fatalf("got %v, want %v", got.sequences(), want)
 	}
 	for i, first := range []string{"6", ""} {
-		if told := got.parts[i].Header.Get(status.HeaderTruncated); told != first {
-			t.Errorf("status %d says truncated before %q, want %q", i, told, first)
+		if header := got.statuses[i].Header.Get(status.HeaderTruncated); header != first {
+			t.Errorf("status %d says truncated before %q, want %q", i, header, first)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // join answers edge.<c>.join.
-func (s *Service) join(ctx context.Context, r request) ([]byte, error) {
-	doubts, err := s.check(ctx, r)
+func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
+	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -22,11 +22,11 @@ func (s *Service) join(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}
-	list := s.list(r.conversation)
-	if err := s.recheck(ctx, r, doubts); err != nil {
+	list := s.listMembers(r.conversation)
+	if err := s.recheckAccess(ctx, r, fenceCount); err != nil {
 		return nil, err
 	}
-	members, size := firstMembers(list[:min(len(list), maxWelcomed)], s.room())
+	members, size := firstMembers(list[:min(len(list), maxWelcomeMembers)], s.replyCapacity())
 	return Welcome{
 		Conversation: r.conversation,
 		Categories:   categories,
@@ -35,39 +35,39 @@ func (s *Service) join(ctx context.Context, r request) ([]byte, error) {
 		Presence:          members,
 		PresenceTruncated: len(members) < len(list),
 		Epoch:             snapshot.Epoch,
-		Snapshot:          s.snapshot(snapshot, s.room()-size),
+		Snapshot:          s.snapshot(snapshot, s.replyCapacity()-size),
 	}.encode()
 }
 
 // maxWelcomed is how many members a Welcome names.
-const maxWelcomed = 100
+const maxWelcomeMembers = 100
 
 // answerReserve is what an answer needs beside its statuses and members: the names of
 // 38 categories, twice if they are left out, the limits and the headers take less.
-const answerReserve = 8 << 10
+const replyOverhead = 8 << 10
 
 // room is how many bytes of statuses and members fit into one answer.
-func (s *Service) room() int64 {
-	return min(s.nc.MaxPayload()-answerReserve, int64(s.opts.MaxAnswerBytes))
+func (s *Service) replyCapacity() int64 {
+	return min(s.nc.MaxPayload()-replyOverhead, int64(s.opts.MaxAnswerBytes))
 }
 
 // snapshot makes the answer's form of a snapshot, as much of it as fits into room,
 // the newest first choice.
-func (s *Service) snapshot(from history.Snapshot, room int64) Snapshot {
-	first := len(from.Messages)
+func (s *Service) snapshot(src history.Snapshot, capacity int64) Snapshot {
+	first := len(src.Messages)
 	for ; first > 0; first-- {
-		m := from.Messages[first-1]
-		if room -= int64(len(m.Data) + len(m.Subject) + storedBytes); room < 0 {
+		m := src.Messages[first-1]
+		if capacity -= int64(len(m.Data) + len(m.Subject) + storedStatusOverhead); capacity < 0 {
 			break
 		}
 	}
-	out := Snapshot{UpToSequence: from.UpToSequence, Truncated: first > 0}
-	for _, m := range from.Messages[:first] {
+	out := Snapshot{UpToSequence: src.UpToSequence, Truncated: first > 0}
+	for _, m := range src.Messages[:first] {
 		if _, c, err := status.ParseSubject(m.Subject); err == nil {
 			out.LeftOut = append(out.LeftOut, LeftOut{Category: c, Sequence: m.Sequence})
 		}
 	}
-	for _, m := range from.Messages[first:] {
+	for _, m := range src.Messages[first:] {
 		if !status.WellFormed(m.Data) { // the broadcaster stores none; somebody wrote past it
 			s.opts.Logger.Error("edge: stored status is not valid JSON", "subject", m.Subject, "sequence", m.Sequence)
 			continue

@@ -16,9 +16,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
+func TestJoinReturnsCategoriesLimitsAndSnapshot(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{opts: edge.Options{Limits: edge.Limits{Categories: 5}}})
+	r := newFixture(t, fixtureOptions{opts: edge.Options{Limits: edge.Limits{Categories: 5}}})
 	r.ingest(t, "c1", "engine", `{"text":"old"}`)
 	r.ingest(t, "c1", "deploy", `{"text":"rolling <b>out</b>","metadata":{"n":12345678901234567890}}`)
 	r.ingest(t, "c2", "engine", `{"text":"another's"}`)
@@ -34,7 +34,7 @@ func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
 		{"a member", r.gateway, status.AskedBy(status.EdgeSubject("c1", status.EdgeJoin), "bob", r.engine.Node())},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w, refusal, _ := ask(t, c.nc, c.subject)
+			w, refusal, _ := mustRequest(t, c.nc, c.subject)
 			if refusal != nil {
 				t.Fatal(refusal)
 			}
@@ -58,9 +58,9 @@ func TestJoinAnswersCategoriesLimitsAndSnapshot(t *testing.T) {
 	}
 }
 
-func TestJoinOfAConversationWithoutStatuses(t *testing.T) {
+func TestJoinEmptyConversation(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	m, err := r.gateway.Request(status.AskedBy(status.EdgeSubject("c2", status.EdgeJoin), "carol@example.com", r.engine.Node()), nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
@@ -75,19 +75,19 @@ func TestJoinOfAConversationWithoutStatuses(t *testing.T) {
 
 // A browser that joins before the first status asks the history from there on, and
 // must not be told then that others' statuses, long gone, were its own.
-func TestJoinOfAConversationWithoutStatusesIsTrueUpToTheStreamsLast(t *testing.T) {
+func TestJoinEmptyConversationReturnsLastStreamSequence(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	last := r.fill(t, 3, `{"text":"another's"}`)
-	w, refusal, _ := ask(t, r.operator, "edge.c2.join")
+	w, refusal, _ := mustRequest(t, r.operator, "edge.c2.join")
 	if refusal != nil || w.Snapshot.UpToSequence != last || len(w.Snapshot.Statuses) != 0 {
 		t.Errorf("snapshot %+v up to the stream's last, %d; %v", w.Snapshot, last, refusal)
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestJoinErrors(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	for _, c := range []struct {
 		name, subject string
 		operator      bool
@@ -106,7 +106,7 @@ func TestRefusals(t *testing.T) {
 			if c.operator {
 				nc = r.operator
 			}
-			_, refusal, header := ask(t, nc, c.subject)
+			_, refusal, header := mustRequest(t, nc, c.subject)
 			if !errors.Is(refusal, c.want) || refusal.Code != c.want.Code {
 				t.Fatalf("refusal %+v, want %v", refusal, c.want)
 			}
@@ -123,26 +123,26 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func TestAccessThatEndsIsSeenAtOnce(t *testing.T) {
+func TestJoinRejectsRemovedMemberImmediately(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	subject := status.AskedBy(status.EdgeSubject("c1", status.EdgeJoin), "bob", r.engine.Node())
-	if _, refusal, _ := ask(t, r.gateway, subject); refusal != nil {
+	if _, refusal, _ := mustRequest(t, r.gateway, subject); refusal != nil {
 		t.Fatal(refusal)
 	}
 	if _, err := r.directory.RemoveMember(t.Context(), "c1", "bob"); err != nil {
 		t.Fatal(err)
 	}
-	if _, refusal, _ := ask(t, r.gateway, subject); !errors.Is(refusal, status.ErrNotTheirs) {
+	if _, refusal, _ := mustRequest(t, r.gateway, subject); !errors.Is(refusal, status.ErrNotTheirs) {
 		t.Errorf("after bob was removed: %v", refusal)
 	}
 }
 
 // A join of many large statuses was as large as one message may be, which is what a
 // browser's socket lets wait in all.
-func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
+func TestOversizedSnapshotListsOmittedCategories(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	text := strings.Repeat("<", 60<<10) // six times as long with HTML escapes
 	var last uint64
 	stored := map[status.Category]uint64{}
@@ -152,23 +152,23 @@ func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
 		last = r.ingest(t, "c1", c, `{"text":"`+text+`"}`)
 		stored[c] = last
 	}
-	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
 	if refusal != nil {
 		t.Fatal(refusal)
 	}
-	shot := w.Snapshot
-	n := len(shot.Statuses)
-	if !shot.Truncated || n != 4 || shot.UpToSequence != last || len(shot.LeftOut) != 25-n {
-		t.Fatalf("truncated %v, %d statuses, up to %d, left out %v", shot.Truncated, n, shot.UpToSequence, shot.LeftOut)
+	snapshot := w.Snapshot
+	n := len(snapshot.Statuses)
+	if !snapshot.Truncated || n != 4 || snapshot.UpToSequence != last || len(snapshot.LeftOut) != 25-n {
+		t.Fatalf("truncated %v, %d statuses, up to %d, left out %v", snapshot.Truncated, n, snapshot.UpToSequence, snapshot.LeftOut)
 	}
-	if shot.Statuses[n-1].Sequence != last {
-		t.Errorf("the newest is %d, want %d: the oldest are to be left out", shot.Statuses[n-1].Sequence, last)
+	if snapshot.Statuses[n-1].Sequence != last {
+		t.Errorf("the newest is %d, want %d: the oldest are to be left out", snapshot.Statuses[n-1].Sequence, last)
 	}
 	// What docs/reference/protocol.md says brings the rest, and nothing else.
-	query := map[string]any{"epoch": w.Epoch, "after": shot.LeftOut[0].Sequence - 1, "limit": len(shot.LeftOut)}
+	query := map[string]any{"epoch": w.Epoch, "after": snapshot.LeftOut[0].Sequence - 1, "limit": len(snapshot.LeftOut)}
 	seen := map[status.Category]uint64{}
 	var categories []status.Category
-	for _, l := range shot.LeftOut {
+	for _, l := range snapshot.LeftOut {
 		categories = append(categories, l.Category)
 		seen[l.Category] = l.Sequence - 1
 	}
@@ -178,36 +178,36 @@ func TestAnAnswerThatWouldBeTooLargeSaysWhatIsLeftOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.ingest(t, "c1", categories[0], `{"text":"meanwhile"}`) // comes by the subscription
-	got := askHistory(t, r.operator, "edge.c1.history", string(body))
-	if got.refusal != nil || len(got.parts) != len(shot.LeftOut) {
-		t.Fatalf("refusal %v, %d statuses, want %d", got.refusal, len(got.parts), len(shot.LeftOut))
+	got := fetchHistory(t, r.operator, "edge.c1.history", string(body))
+	if got.err != nil || len(got.statuses) != len(snapshot.LeftOut) {
+		t.Fatalf("refusal %v, %d statuses, want %d", got.err, len(got.statuses), len(snapshot.LeftOut))
 	}
-	for i, p := range got.parts {
-		if want := fmt.Sprint(shot.LeftOut[i].Sequence); p.Header.Get(status.HeaderSequence) != want {
+	for i, p := range got.statuses {
+		if want := fmt.Sprint(snapshot.LeftOut[i].Sequence); p.Header.Get(status.HeaderSequence) != want {
 			t.Errorf("sequence %s, want %s", p.Header.Get(status.HeaderSequence), want)
 		}
 	}
 }
 
-func TestAStoredStatusThatIsNotJSONIsLeftOut(t *testing.T) {
+func TestSnapshotOmitsInvalidJSON(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	r.ingest(t, "c1", "tool", `not JSON`)
 	r.ingest(t, "c1", "info", `{}},{"seq":9,"subject":"status.c2.info","status":{"text":"forged"}`)
 	r.ingest(t, "c1", "engine", `{"text":"fine"}`)
-	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
 	if refusal != nil || len(w.Snapshot.Statuses) != 1 || w.Snapshot.Statuses[0].Subject != "status.c1.engine" {
 		t.Errorf("%v, %+v", refusal, w.Snapshot)
 	}
 }
 
-func TestAStatusIsInTheSnapshotByteForByte(t *testing.T) {
+func TestSnapshotPreservesStatusBytes(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	stored := []string{"{\n  \"text\": \"<b>\u2028\\u00e4\"\n}", `{"text":"a","statuses":[]}`}
 	r.ingest(t, "c1", "tool", stored[0])
 	r.ingest(t, "c1", "engine", stored[1])
-	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
 	if refusal != nil || len(w.Snapshot.Statuses) != len(stored) {
 		t.Fatalf("%v, %+v", refusal, w.Snapshot)
 	}
@@ -218,9 +218,9 @@ func TestAStatusIsInTheSnapshotByteForByte(t *testing.T) {
 	}
 }
 
-func TestOnlyTheGatewayMaySpeakForAUser(t *testing.T) {
+func TestOnlyGatewayMayRequestForUser(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
+	r := newFixture(t, fixtureOptions{})
 	if m, err := r.operator.Request("edge.c1.join.alice.statuswire", nil, 300*time.Millisecond); err == nil {
 		t.Errorf("an operator spoke for alice: %s", m.Data)
 	}
@@ -233,7 +233,7 @@ func BenchmarkJoin(b *testing.B) {
 	for _, size := range []int{150, 40 << 10} {
 		b.Run(fmt.Sprintf("six of %d bytes", size), func(b *testing.B) {
 			const unbounded = 1 << 30
-			r := start(b, setup{opts: edge.Options{UserBytesPerSecond: unbounded, UserSteadyBytesPerSecond: unbounded, UserBurstBytes: unbounded}})
+			r := newFixture(b, fixtureOptions{opts: edge.Options{UserBytesPerSecond: unbounded, UserSteadyBytesPerSecond: unbounded, UserBurstBytes: unbounded}})
 			for i := range 60 {
 				r.ingest(b, "c1", status.DefaultCategories()[i%6], fmt.Sprintf(`{"text":%q}`, strings.Repeat("x", size)))
 			}

@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // rig is a real server with the edge, a directory and the stream, as app wires them.
-type rig struct {
+type fixture struct {
 	engine    *engine.Engine
 	keys      *keys.Set
 	directory *kv.Directory
@@ -35,7 +35,7 @@ type rig struct {
 }
 
 // setup is what a test changes of the rig. Zero: the real thing.
-type setup struct {
+type fixtureOptions struct {
 	directory edge.Directory
 	history   edge.History
 	presence  edge.Presence
@@ -43,7 +43,7 @@ type setup struct {
 	opts      edge.Options
 }
 
-func start(tb testing.TB, s setup) *rig {
+func newFixture(tb testing.TB, s fixtureOptions) *fixture {
 	tb.Helper()
 	dir := tb.TempDir()
 	set, err := keys.Load(dir)
@@ -58,7 +58,7 @@ func start(tb testing.TB, s setup) *rig {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { stop(tb, e.Stop) })
-	r := &rig{engine: e, keys: set}
+	r := &fixture{engine: e, keys: set}
 	r.startDirectory(tb)
 	r.store, r.gateway = connect(tb, e, natsconf.ComponentBroadcaster), connect(tb, e, natsconf.ComponentGateway)
 	r.operator = r.dialOperator(tb)
@@ -67,7 +67,7 @@ func start(tb testing.TB, s setup) *rig {
 }
 
 // startDirectory makes c1 of alice with member bob, and the empty c2 of carol.
-func (r *rig) startDirectory(tb testing.TB) {
+func (r *fixture) startDirectory(tb testing.TB) {
 	tb.Helper()
 	r.directory = kv.New(connect(tb, r.engine, natsconf.ComponentDirectory), kv.Options{})
 	if err := r.directory.Start(tb.Context()); err != nil {
@@ -84,7 +84,7 @@ func (r *rig) startDirectory(tb testing.TB) {
 	}
 }
 
-func (r *rig) startEdge(tb testing.TB, s setup) {
+func (r *fixture) startEdge(tb testing.TB, s fixtureOptions) {
 	tb.Helper()
 	nc := connect(tb, r.engine, natsconf.ComponentEdge)
 	deps := edge.Deps{Directory: s.directory, History: s.history, Presence: s.presence, Known: s.known}
@@ -110,9 +110,9 @@ func (r *rig) startEdge(tb testing.TB, s setup) {
 	tb.Cleanup(func() { stop(tb, r.service.Stop) })
 }
 
-func connect(tb testing.TB, e *engine.Engine, part natsconf.Component) *nats.Conn {
+func connect(tb testing.TB, e *engine.Engine, component natsconf.Component) *nats.Conn {
 	tb.Helper()
-	nc, err := e.Connect(part)
+	nc, err := e.Connect(component)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func connect(tb testing.TB, e *engine.Engine, part natsconf.Component) *nats.Con
 	return nc
 }
 
-func (r *rig) dialOperator(tb testing.TB) *nats.Conn {
+func (r *fixture) dialOperator(tb testing.TB) *nats.Conn {
 	tb.Helper()
 	public, err := r.keys.Operator.PublicKey()
 	if err != nil {
@@ -144,7 +144,7 @@ func stop(tb testing.TB, stop func(context.Context) error) {
 }
 
 // ingest stores one status as the broadcaster does, and returns its sequence.
-func (r *rig) ingest(tb testing.TB, c status.ConversationID, cat status.Category, data string) uint64 {
+func (r *fixture) ingest(tb testing.TB, c status.ConversationID, cat status.Category, data string) uint64 {
 	tb.Helper()
 	m, err := r.store.Request(status.IngestSubject(c, cat), []byte(data), testkit.WaitLimit)
 	if err != nil {
@@ -161,7 +161,7 @@ func (r *rig) ingest(tb testing.TB, c status.ConversationID, cat status.Category
 }
 
 // ask sends a request and returns the answer, taken apart.
-func ask(tb testing.TB, nc *nats.Conn, subject string) (edge.Welcome, *status.Error, nats.Header) {
+func mustRequest(tb testing.TB, nc *nats.Conn, subject string) (edge.Welcome, *status.Error, nats.Header) {
 	tb.Helper()
 	w, refusal, header, err := request(nc, subject, testkit.WaitLimit)
 	if err != nil {

@@ -179,6 +179,6 @@ func (o Options) withDefaults() Options {
 
 // pace is how many bytes of answers, and again of histories, a user may have: steady a
 // second in the long run.
-func (o Options) pace(steady int) limit.ByteRate {
-	return limit.ByteRate{Peak: o.UserBytesPerSecond, Steady: steady, Burst: o.UserBurstBytes}
+func (o Options) byteRate(sustained int) limit.ByteRate {
+	return limit.ByteRate{Peak: o.UserBytesPerSecond, Steady: sustained, Burst: o.UserBurstBytes}
 }

@@ -20,35 +20,35 @@ type Present struct {
 }
 
 // nobody is the presence of a service that was given none.
-type nobody struct{}
+type emptyPresence struct{}
 
-func (nobody) List(status.ConversationID) []presence.Member { return nil }
+func (emptyPresence) List(status.ConversationID) []presence.Member { return nil }
 
 // presence answers edge.<c>.presence, to those who may see the conversation.
-func (s *Service) presence(ctx context.Context, r request) ([]byte, error) {
-	doubts, err := s.check(ctx, r)
+func (s *Service) handlePresence(ctx context.Context, r request) ([]byte, error) {
+	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	list := s.list(r.conversation)
-	if err := s.recheck(ctx, r, doubts); err != nil {
+	list := s.listMembers(r.conversation)
+	if err := s.recheckAccess(ctx, r, fenceCount); err != nil {
 		return nil, err
 	}
-	members, _ := firstMembers(list, s.room())
+	members, _ := firstMembers(list, s.replyCapacity())
 	return strictjson.Encode(Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)})
 }
 
 // list is never nil: in JSON nobody is [].
-func (s *Service) list(c status.ConversationID) []presence.Member {
+func (s *Service) listMembers(c status.ConversationID) []presence.Member {
 	return append([]presence.Member{}, s.deps.Presence.List(c)...)
 }
 
 // firstMembers returns as many members as fit into room, and about what they take.
-func firstMembers(list []presence.Member, room int64) (members []presence.Member, size int64) {
+func firstMembers(list []presence.Member, capacity int64) (members []presence.Member, size int64) {
 	for i, m := range list {
 		// A user id has no control characters, so an escape at most doubles it.
 		next := size + int64(2*len(m.User)+len(`{"user":"","connections":1048576,"since":"2026-01-19T12:00:00.000000000Z"},`))
-		if next > room {
+		if next > capacity {
 			return list[:i], size
 		}
 		size = next

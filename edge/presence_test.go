@@ -19,9 +19,9 @@ import (
 )
 
 // crowd is a presence of n users in c1 and nobody elsewhere.
-type crowd int
+type fakePresence int
 
-func (n crowd) List(c status.ConversationID) (list []presence.Member) {
+func (n fakePresence) List(c status.ConversationID) (list []presence.Member) {
 	if c != "c1" {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (n crowd) List(c status.ConversationID) (list []presence.Member) {
 }
 
 // who asks for a conversation's presence.
-func who(t *testing.T, nc *nats.Conn, subject string) (edge.Present, *status.Error, string) {
+func requestPresence(t *testing.T, nc *nats.Conn, subject string) (edge.Present, *status.Error, string) {
 	t.Helper()
 	m, err := nc.Request(subject, nil, testkit.WaitLimit)
 	if err != nil {
@@ -52,9 +52,9 @@ func who(t *testing.T, nc *nats.Conn, subject string) (edge.Present, *status.Err
 	return body.Present, body.Error, string(m.Data)
 }
 
-func TestPresenceIsAnsweredToThoseWhoMaySeeTheConversation(t *testing.T) {
+func TestPresenceRequiresAccess(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{presence: crowd(2)})
+	r := newFixture(t, fixtureOptions{presence: fakePresence(2)})
 	for _, c := range []struct {
 		name    string
 		nc      *nats.Conn
@@ -70,7 +70,7 @@ func TestPresenceIsAnsweredToThoseWhoMaySeeTheConversation(t *testing.T) {
 		{"an unknown conversation", r.operator, "edge.c9.presence", 0, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p, refusal, body := who(t, c.nc, c.subject)
+			p, refusal, body := requestPresence(t, c.nc, c.subject)
 			if c.refused != (refusal != nil) || refusal != nil && !errors.Is(refusal, status.ErrNotTheirs) {
 				t.Fatalf("refusal %v", refusal)
 			}
@@ -87,34 +87,34 @@ func TestPresenceIsAnsweredToThoseWhoMaySeeTheConversation(t *testing.T) {
 	}
 }
 
-func TestJoinHasThePresence(t *testing.T) {
+func TestJoinIncludesPresence(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{presence: crowd(3)})
-	w, refusal, _ := ask(t, r.gateway, "edge.c1.join.alice.statuswire")
-	if refusal != nil || !slices.Equal(w.Presence, crowd(3).List("c1")) || w.PresenceTruncated {
+	r := newFixture(t, fixtureOptions{presence: fakePresence(3)})
+	w, refusal, _ := mustRequest(t, r.gateway, "edge.c1.join.alice.statuswire")
+	if refusal != nil || !slices.Equal(w.Presence, fakePresence(3).List("c1")) || w.PresenceTruncated {
 		t.Errorf("refusal %v, presence %v", refusal, w.Presence)
 	}
 }
 
-func TestACrowdIsCutAndSaysSo(t *testing.T) {
+func TestLargeMemberListIsTruncated(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{presence: crowd(5000)})
+	r := newFixture(t, fixtureOptions{presence: fakePresence(5000)})
 	for i := range 25 { // and statuses enough to fill the rest
 		r.ingest(t, "c1", status.Category(fmt.Sprintf("cat%d", i)), `{"text":"`+strings.Repeat("x", 60<<10)+`"}`)
 	}
-	p, refusal, _ := who(t, r.operator, "edge.c1.presence")
+	p, refusal, _ := requestPresence(t, r.operator, "edge.c1.presence")
 	if refusal != nil || p.Users != 5000 || !p.Truncated || len(p.Members) < 400 || len(p.Members) == 5000 {
 		t.Errorf("refusal %v, %d users, %d members, truncated %v", refusal, p.Users, len(p.Members), p.Truncated)
 	}
-	w, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
 	if refusal != nil || len(w.Presence) != 100 || !w.PresenceTruncated || !w.Snapshot.Truncated || len(w.Snapshot.Statuses) < 3 {
 		t.Errorf("refusal %v, presence %d, truncated %v, %d statuses", refusal, len(w.Presence), w.PresenceTruncated, len(w.Snapshot.Statuses))
 	}
 }
 
-func TestPresenceComesFromTheTracker(t *testing.T) {
+func TestPresenceUsesTracker(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{}) // the tracker may be on another server than the edge
+	r := newFixture(t, fixtureOptions{}) // the tracker may be on another server than the edge
 	tracker, err := presence.New(connect(t, r.engine, natsconf.ComponentPresence), presence.Options{Node: r.engine.Node()})
 	if err != nil {
 		t.Fatal(err)
@@ -124,8 +124,8 @@ func TestPresenceComesFromTheTracker(t *testing.T) {
 	}
 	t.Cleanup(func() { stop(t, tracker.Stop) })
 	tracker.Join("c1", "alice", 7)
-	with := start(t, setup{presence: tracker})
-	if p, _, body := who(t, with.operator, "edge.c1.presence"); p.Users != 1 || p.Members[0].User != "alice" {
+	tracked := newFixture(t, fixtureOptions{presence: tracker})
+	if p, _, body := requestPresence(t, tracked.operator, "edge.c1.presence"); p.Users != 1 || p.Members[0].User != "alice" {
 		t.Errorf("answered %s", body)
 	}
 }

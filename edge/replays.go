@@ -13,50 +13,50 @@ import (
 )
 
 // lanes is how many batches are read and sent at the same time.
-const lanes = 2
+const maxConcurrentBatches = 2
 
 // longestRest bounds the rest after a batch, or an answer.
-const longestRest = 20 * time.Millisecond
+const maxCooldown = 20 * time.Millisecond
 
 // replays are the histories that are being read, or wait for that. Each reads batch by
 // batch, for which its user takes turns again.
-type replays struct {
-	patience time.Duration // of those that wait
-	reading  *fairqueue.Queue[status.UserID]
-	batches  *fairqueue.Queue[status.UserID]
-	bytes    *limit.Allowance[status.UserID]
+type replayScheduler struct {
+	waitTimeout   time.Duration // of those that wait
+	readSlots     *fairqueue.Queue[status.UserID]
+	batchSlots    *fairqueue.Queue[status.UserID]
+	byteAllowance *limit.Allowance[status.UserID]
 }
 
-func newReplays(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replays {
-	return &replays{
-		patience: o.WaitTimeout,
-		reading:  fairqueue.New[status.UserID](fairqueue.Limits{Slots: o.AtOnce, SlotsPerUser: o.AtOnce, Requests: o.AtOnce + o.Waiting, RequestsPerUser: o.PerUser}),
-		batches:  fairqueue.New[status.UserID](fairqueue.Limits{Slots: lanes, SlotsPerUser: lanes, Requests: math.MaxInt, RequestsPerUser: math.MaxInt}),
-		bytes:    bytes,
+func newReplayScheduler(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replayScheduler {
+	return &replayScheduler{
+		waitTimeout:   o.WaitTimeout,
+		readSlots:     fairqueue.New[status.UserID](fairqueue.Limits{Slots: o.AtOnce, SlotsPerUser: o.AtOnce, Requests: o.AtOnce + o.Waiting, RequestsPerUser: o.PerUser}),
+		batchSlots:    fairqueue.New[status.UserID](fairqueue.Limits{Slots: maxConcurrentBatches, SlotsPerUser: maxConcurrentBatches, Requests: math.MaxInt, RequestsPerUser: math.MaxInt}),
+		byteAllowance: bytes,
 	}
 }
 
 // enter counts a request in, or says why it is one too many.
-func (r *replays) enter(u status.UserID) *status.Error {
-	switch r.reading.Enter(u) {
+func (r *replayScheduler) admit(u status.UserID) *status.Error {
+	switch r.readSlots.Enter(u) {
 	case fairqueue.UserLimitReached:
-		return status.ErrTooManyReplays.Withf("you have %d history requests in progress, which is the limit: wait for one to finish", r.reading.Limits().RequestsPerUser)
+		return status.ErrTooManyReplays.Withf("you have %d history requests in progress, which is the limit: wait for one to finish", r.readSlots.Limits().RequestsPerUser)
 	case fairqueue.TotalLimitReached:
-		return errNoPlace()
+		return errHistoryOverloaded()
 	}
-	r.batches.Enter(u)
+	r.batchSlots.Enter(u)
 	return nil
 }
 
-func errNoPlace() *status.Error {
+func errHistoryOverloaded() *status.Error {
 	return status.ErrOverloaded.Withf("too many history requests are in progress: try again")
 }
 
 // begin waits for a place to read. Give it back with end.
-func (r *replays) begin(ctx context.Context, u status.UserID, stopping <-chan struct{}) error {
-	waiting, cancel := context.WithTimeout(ctx, r.patience)
+func (r *replayScheduler) acquireSlot(ctx context.Context, u status.UserID, stopping <-chan struct{}) error {
+	waitCtx, cancel := context.WithTimeout(ctx, r.waitTimeout)
 	defer cancel()
-	err := r.reading.Acquire(waiting, u, stopping)
+	err := r.readSlots.Acquire(waitCtx, u, stopping)
 	switch {
 	case err == nil:
 		return nil
@@ -65,33 +65,33 @@ func (r *replays) begin(ctx context.Context, u status.UserID, stopping <-chan st
 	case errors.Is(err, fairqueue.ErrAborted):
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
-	return errNoPlace()
+	return errHistoryOverloaded()
 }
 
-func (r *replays) end(u status.UserID) { r.reading.Release(u, 0) }
+func (r *replayScheduler) releaseSlot(u status.UserID) { r.readSlots.Release(u, 0) }
 
 // leave counts out what entered.
-func (r *replays) leave(u status.UserID) {
-	r.batches.Leave(u)
-	r.reading.Leave(u)
+func (r *replayScheduler) finish(u status.UserID) {
+	r.batchSlots.Leave(u)
+	r.readSlots.Leave(u)
 }
 
 // turn does one batch when it is the user's turn. When there is more to come, the lane
 // then rests for as long as the batch took, so that however many histories are read,
 // half of the lanes' time is left to what is live. A user who has had more bytes than
 // its allowance rests, and others have the lane meanwhile.
-func (r *replays) turn(ctx context.Context, u status.UserID, batch func() (bytes int, more bool, err error)) error {
-	if err := r.batches.Acquire(ctx, u, nil); err != nil {
+func (r *replayScheduler) runBatch(ctx context.Context, u status.UserID, batch func() (bytes int, more bool, err error)) error {
+	if err := r.batchSlots.Acquire(ctx, u, nil); err != nil {
 		return err
 	}
-	var rest time.Duration
-	defer func() { r.batches.Release(u, rest) }()
-	begun := time.Now()
+	var cooldown time.Duration
+	defer func() { r.batchSlots.Release(u, cooldown) }()
+	start := time.Now()
 	bytes, more, err := batch()
-	took := time.Since(begun)
+	elapsed := time.Since(start)
 	if err == nil && more {
-		pause.For(ctx.Done(), min(took, longestRest))
+		pause.For(ctx.Done(), min(elapsed, maxCooldown))
 	}
-	rest = r.bytes.Spend(time.Now(), u, bytes)
+	cooldown = r.byteAllowance.Spend(time.Now(), u, bytes)
 	return err
 }

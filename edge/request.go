@@ -42,12 +42,12 @@ func parseRequest(subject string) (request, error) {
 
 // check returns an error unless whoever asks may see the conversation. Operators may
 // see each that there is. doubts are for recheck, when something has been read.
-func (s *Service) check(ctx context.Context, r request) (doubts uint64, err error) {
+func (s *Service) checkAccess(ctx context.Context, r request) (fenceCount uint64, err error) {
 	if r.user == "" {
 		_, err := s.categories(ctx, r)
 		return 0, err
 	}
-	if doubts, err = s.known(ctx); err != nil {
+	if fenceCount, err = s.awaitAccessData(ctx); err != nil {
 		return 0, err
 	}
 	admitted, err := s.deps.Directory.Admits(ctx, r.conversation, r.user)
@@ -55,32 +55,32 @@ func (s *Service) check(ctx context.Context, r request) (doubts uint64, err erro
 		return 0, fmt.Errorf("directory: %w", err)
 	}
 	if !admitted {
-		return 0, notTheirs(r)
+		return 0, notFoundOrDenied(r)
 	}
-	return doubts, nil
+	return fenceCount, nil
 }
 
 // recheck is check once more if there were more doubts meanwhile: what was read since may
 // have been published when access had ended.
-func (s *Service) recheck(ctx context.Context, r request, doubts uint64) error {
+func (s *Service) recheckAccess(ctx context.Context, r request, fenceCount uint64) error {
 	if r.user == "" {
 		return nil
 	}
-	now, err := s.known(ctx)
-	if err == nil && now != doubts {
-		_, err = s.check(ctx, r)
+	current, err := s.awaitAccessData(ctx)
+	if err == nil && current != fenceCount {
+		_, err = s.checkAccess(ctx, r)
 	}
 	return err
 }
 
 // known waits for Deps.Known no longer than a join may take: a history has minutes.
-func (s *Service) known(ctx context.Context) (doubts uint64, err error) {
+func (s *Service) awaitAccessData(ctx context.Context) (fenceCount uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
-	if doubts, err = s.deps.Known(ctx); err != nil {
+	if fenceCount, err = s.deps.Known(ctx); err != nil {
 		return 0, status.ErrUnavailable.Withf("this server was stalled or partitioned and is reloading access data: try again")
 	}
-	return doubts, nil
+	return fenceCount, nil
 }
 
 // categories are those of the request's conversation.
@@ -88,13 +88,13 @@ func (s *Service) categories(ctx context.Context, r request) ([]status.Category,
 	all, err := s.deps.Directory.Categories(ctx, r.conversation)
 	switch {
 	case errors.Is(err, directory.ErrNotFound):
-		return nil, notTheirs(r)
+		return nil, notFoundOrDenied(r)
 	case err != nil:
 		return nil, fmt.Errorf("directory: %w", err)
 	}
 	return all, nil
 }
 
-func notTheirs(r request) error {
+func notFoundOrDenied(r request) error {
 	return status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(r.conversation)))
 }

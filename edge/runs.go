@@ -7,8 +7,8 @@ import (
 )
 
 // run passes a request about runs on, for a user or an operator who may see the conversation.
-func (s *Service) run(ctx context.Context, r request) ([]byte, error) {
-	doubts, err := s.check(ctx, r)
+func (s *Service) handleRun(ctx context.Context, r request) ([]byte, error) {
+	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -16,5 +16,5 @@ func (s *Service) run(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return reply, s.recheck(ctx, r, doubts)
+	return reply, s.recheckAccess(ctx, r, fenceCount)
 }

@@ -25,10 +25,10 @@ type Service struct {
 	opts  Options
 	stats map[string]*endpointStats // by the endpoint's name; not changed after New
 
-	answers *fairqueue.Queue[status.UserID] // operators count as one
-	replays *replays
-	flows   *flows
-	bytes   *limit.Allowance[status.UserID] // of the answers; histories have one of their own
+	queue         *fairqueue.Queue[status.UserID] // operators count as one
+	replays       *replayScheduler
+	flows         *flowRegistry
+	byteAllowance *limit.Allowance[status.UserID] // of the answers; histories have one of their own
 
 	tasks lifecycle.Group // unanswered requests and histories, including those that wait
 
@@ -48,12 +48,12 @@ type endpoint struct {
 func (s *Service) endpoints() []endpoint {
 	var list []endpoint
 	verbs := map[string]func(*endpointStats) micro.HandlerFunc{
-		status.EdgeJoin:     s.receive(s.join),
-		status.EdgePresence: s.receive(s.presence),
+		status.EdgeJoin:     s.receive(s.handleJoin),
+		status.EdgePresence: s.receive(s.handlePresence),
 		status.EdgeHistory:  s.receiveHistory,
 	}
 	if s.deps.Runs != nil {
-		verbs[status.EdgeRun] = s.receive(s.run)
+		verbs[status.EdgeRun] = s.receive(s.handleRun)
 	}
 	for verb, receive := range verbs {
 		list = append(list,
@@ -71,7 +71,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		return nil, err
 	}
 	if deps.Presence == nil {
-		deps.Presence = nobody{}
+		deps.Presence = emptyPresence{}
 	}
 	if deps.Known == nil {
 		deps.Known = func(context.Context) (uint64, error) { return 0, nil }
@@ -83,13 +83,13 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	s := &Service{
 		nc: nc, node: node, deps: deps, opts: opts,
 		stats: map[string]*endpointStats{},
-		answers: fairqueue.New[status.UserID](fairqueue.Limits{
+		queue: fairqueue.New[status.UserID](fairqueue.Limits{
 			Slots: opts.AtOnce, SlotsPerUser: opts.UserAtOnce,
 			Requests: opts.AtOnce + opts.Waiting, RequestsPerUser: opts.UserAtOnce + opts.UserWaiting,
 		}),
-		bytes:   limit.NewAllowance[status.UserID](opts.pace(opts.UserSteadyBytesPerSecond)),
-		replays: newReplays(opts.History, limit.NewAllowance[status.UserID](opts.pace(opts.History.UserSteadyBytesPerSecond))),
-		flows:   newFlows(node),
+		byteAllowance: limit.NewAllowance[status.UserID](opts.byteRate(opts.UserSteadyBytesPerSecond)),
+		replays:       newReplayScheduler(opts.History, limit.NewAllowance[status.UserID](opts.byteRate(opts.History.UserSteadyBytesPerSecond))),
+		flows:         newFlowRegistry(node),
 	}
 	for _, e := range s.endpoints() {
 		s.stats[e.name] = &endpointStats{}
@@ -121,19 +121,19 @@ func (s *Service) Start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("edge: %w", err)
 	}
-	if err := s.listen(ctx, service); err != nil {
+	if err := s.subscribe(ctx, service); err != nil {
 		s.tasks.Cancel()
-		return errors.Join(fmt.Errorf("edge: %w", err), service.Stop(), s.unlisten())
+		return errors.Join(fmt.Errorf("edge: %w", err), service.Stop(), s.unsubscribeFlows())
 	}
 	s.service = service
 	return nil
 }
 
 // listen subscribes to everything that the service answers or hears.
-func (s *Service) listen(ctx context.Context, service micro.Service) error {
+func (s *Service) subscribe(ctx context.Context, service micro.Service) error {
 	var err error
 	flows := status.EdgeFlowSubjects(s.node)
-	if s.flowSub, err = s.nc.Subscribe(flows, s.flows.heard); err != nil {
+	if s.flowSub, err = s.nc.Subscribe(flows, s.flows.handleFlowMessage); err != nil {
 		return fmt.Errorf("subscribe to %s: %w", flows, err)
 	}
 	for _, e := range s.endpoints() {
@@ -163,14 +163,14 @@ func (s *Service) Stop(ctx context.Context) error {
 	if !s.nc.IsClosed() { // what the server has sent before it heard of the end is then here
 		err = errors.Join(err, s.flush(ctx))
 	}
-	if err = errors.Join(err, s.tasks.Drain(ctx), s.unlisten()); err != nil {
+	if err = errors.Join(err, s.tasks.Drain(ctx), s.unsubscribeFlows()); err != nil {
 		return fmt.Errorf("edge: stop: %w", err)
 	}
 	return nil
 }
 
 // unlisten ends what the end of the micro service leaves.
-func (s *Service) unlisten() error {
+func (s *Service) unsubscribeFlows() error {
 	if s.flowSub == nil || s.nc.IsClosed() {
 		return nil
 	}

@@ -20,20 +20,22 @@ import (
 )
 
 // gate is a history that answers when it is opened, or what it is told to.
-type gate struct {
+type blockingHistory struct {
 	entered chan struct{} // one for each request that waits
-	open    chan struct{}
+	release chan struct{}
 }
 
-func newGate() gate { return gate{entered: make(chan struct{}, 1000), open: make(chan struct{})} }
+func newBlockingHistory() blockingHistory {
+	return blockingHistory{entered: make(chan struct{}, 1000), release: make(chan struct{})}
+}
 
-func (g gate) Snapshot(ctx context.Context, c status.ConversationID) (history.Snapshot, error) {
+func (g blockingHistory) Snapshot(ctx context.Context, c status.ConversationID) (history.Snapshot, error) {
 	if c == "c2" {
 		panic("no such stream")
 	}
 	g.entered <- struct{}{}
 	select {
-	case <-g.open:
+	case <-g.release:
 		return history.Snapshot{UpToSequence: 7}, nil
 	case <-ctx.Done():
 		return history.Snapshot{}, ctx.Err()
@@ -41,71 +43,71 @@ func (g gate) Snapshot(ctx context.Context, c status.ConversationID) (history.Sn
 }
 
 // Replay implements edge.History; nobody here reads one.
-func (g gate) Replay(history.Query) *history.Replay { panic("no such stream") }
+func (g blockingHistory) Replay(history.Query) *history.Replay { panic("no such stream") }
 
-func TestASlowHistoryIsPassing(t *testing.T) {
+func TestJoinTimeoutIsRetryable(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{history: newGate(), opts: edge.Options{Timeout: 100 * time.Millisecond}})
-	_, refusal, header := ask(t, r.operator, "edge.c1.join")
+	r := newFixture(t, fixtureOptions{history: newBlockingHistory(), opts: edge.Options{Timeout: 100 * time.Millisecond}})
+	_, refusal, header := mustRequest(t, r.operator, "edge.c1.join")
 	if !errors.Is(refusal, status.ErrUnavailable) || !refusal.Retryable() || header.Get(micro.ErrorCodeHeader) != "503" {
 		t.Errorf("refusal %+v, headers %v", refusal, header)
 	}
 }
 
 // down is a directory that does not work.
-type down struct{}
+type failingDirectory struct{}
 
-func (down) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
+func (failingDirectory) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
 	return nil, fmt.Errorf("dial 10.0.0.7:5432: %w", directory.ErrUnavailable)
 }
 
-func (d down) Admits(ctx context.Context, c status.ConversationID, _ status.UserID) (bool, error) {
+func (d failingDirectory) Admits(ctx context.Context, c status.ConversationID, _ status.UserID) (bool, error) {
 	_, err := d.Categories(ctx, c)
 	return false, err
 }
 
-func TestADirectoryThatFailsIsPassingAndKeepsItsAddress(t *testing.T) {
+func TestDirectoryErrorIsRetryableAndHidesDetails(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{directory: down{}})
-	_, refusal, _ := ask(t, r.operator, "edge.c1.join")
+	r := newFixture(t, fixtureOptions{directory: failingDirectory{}})
+	_, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
 	if !errors.Is(refusal, status.ErrUnavailable) || refusal.Description != "the request cannot be served at the moment: try again" {
 		t.Errorf("refusal %+v", refusal)
 	}
 }
 
-func TestAPanicEndsOneRequestOnly(t *testing.T) {
+func TestPanicFailsOnlyItsRequest(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	close(g.open)
-	r := start(t, setup{history: g, opts: edge.Options{AtOnce: 1}})
-	if _, refusal, _ := ask(t, r.operator, "edge.c2.join"); !errors.Is(refusal, status.ErrUnavailable) {
+	g := newBlockingHistory()
+	close(g.release)
+	r := newFixture(t, fixtureOptions{history: g, opts: edge.Options{AtOnce: 1}})
+	if _, refusal, _ := mustRequest(t, r.operator, "edge.c2.join"); !errors.Is(refusal, status.ErrUnavailable) {
 		t.Errorf("the one that panics: %+v", refusal)
 	}
-	if w, refusal, _ := ask(t, r.operator, "edge.c1.join"); refusal != nil || w.Snapshot.UpToSequence != 7 {
+	if w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join"); refusal != nil || w.Snapshot.UpToSequence != 7 {
 		t.Errorf("the next: %+v, %+v", w, refusal)
 	}
 }
 
-func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
+func TestRequestConcurrencyAndQueueLimits(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	r := start(t, setup{history: g, opts: edge.Options{AtOnce: 2, Waiting: 1}})
-	var waiting sync.WaitGroup
-	answers := make(chan error, 3)
-	wait := func() {
-		waiting.Go(func() {
+	g := newBlockingHistory()
+	r := newFixture(t, fixtureOptions{history: g, opts: edge.Options{AtOnce: 2, Waiting: 1}})
+	var wg sync.WaitGroup
+	results := make(chan error, 3)
+	startJoin := func() {
+		wg.Go(func() {
 			m, err := r.operator.Request("edge.c1.join", nil, testkit.WaitLimit)
 			if err == nil && m.Header.Get(micro.ErrorHeader) != "" {
 				err = errors.New(m.Header.Get(micro.ErrorHeader))
 			}
-			answers <- err
+			results <- err
 		})
 	}
-	wait()
-	wait()
+	startJoin()
+	startJoin()
 	<-g.entered // both workers wait at the same time
 	<-g.entered
-	wait() // the queue's
+	startJoin() // the queue's
 
 	// One more is refused; that it is not the queued one shows the order: first
 	// come, first served.
@@ -117,11 +119,11 @@ func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
 	if !errors.Is(refusal, status.ErrOverloaded) {
 		t.Errorf("refusal %+v, want overloaded", refusal)
 	}
-	close(g.open)
-	waiting.Wait()
+	close(g.release)
+	wg.Wait()
 	refused := 0
 	for range 3 {
-		if err := <-answers; err != nil {
+		if err := <-results; err != nil {
 			refused++
 		}
 	}
@@ -133,17 +135,17 @@ func TestRequestsAreAnsweredAtTheSameTimeUpToABound(t *testing.T) {
 	}
 }
 
-func TestStopAnswersWhoWaits(t *testing.T) {
+func TestStopFinishesPendingRequests(t *testing.T) {
 	t.Parallel()
-	g := newGate()
-	r := start(t, setup{history: g})
-	answer := make(chan error, 1)
+	g := newBlockingHistory()
+	r := newFixture(t, fixtureOptions{history: g})
+	result := make(chan error, 1)
 	go func() { // ends when the gate opens
 		_, refusal, _, err := request(r.operator, "edge.c1.join", testkit.WaitLimit)
 		if refusal != nil {
 			err = refusal
 		}
-		answer <- err
+		result <- err
 	}()
 	<-g.entered
 	stopped := make(chan error, 1)
@@ -153,11 +155,11 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 		t.Fatalf("Stop returned %v while a request waited", err)
 	case <-time.After(50 * time.Millisecond):
 	}
-	close(g.open)
+	close(g.release)
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}
-	if err := <-answer; err != nil {
+	if err := <-result; err != nil {
 		t.Errorf("who waited: %v", err)
 	}
 	if _, err := r.operator.Request("edge.c1.join", nil, testkit.WaitLimit); !errors.Is(err, nats.ErrNoResponders) {
@@ -171,17 +173,17 @@ func TestStopAnswersWhoWaits(t *testing.T) {
 	}
 }
 
-func TestStopWithoutTimeRefusesWhoWaits(t *testing.T) {
+func TestStopTimeoutRejectsPendingRequests(t *testing.T) {
 	t.Parallel()
-	g := newGate() // stays shut
-	r := start(t, setup{history: g})
-	answer := make(chan *status.Error, 1)
+	g := newBlockingHistory() // stays shut
+	r := newFixture(t, fixtureOptions{history: g})
+	result := make(chan *status.Error, 1)
 	go func() { // ends with the refusal
 		_, refusal, _, err := request(r.operator, "edge.c1.join", testkit.WaitLimit)
 		if err != nil {
 			t.Error(err)
 		}
-		answer <- refusal
+		result <- refusal
 	}()
 	<-g.entered
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -189,15 +191,15 @@ func TestStopWithoutTimeRefusesWhoWaits(t *testing.T) {
 	if err := r.service.Stop(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Stop: %v, want the context's error", err)
 	}
-	if refusal := <-answer; !errors.Is(refusal, status.ErrUnavailable) {
+	if refusal := <-result; !errors.Is(refusal, status.ErrUnavailable) {
 		t.Errorf("refusal %v, want unavailable", refusal)
 	}
 }
 
-func TestItIsAMicroService(t *testing.T) {
+func TestMicroStatsIncludeEndpointCounters(t *testing.T) {
 	t.Parallel()
-	r := start(t, setup{})
-	ask(t, r.operator, "edge.c1.join")
+	r := newFixture(t, fixtureOptions{})
+	mustRequest(t, r.operator, "edge.c1.join")
 	m, err := r.operator.Request("$SRV.STATS.edge", nil, testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
@@ -210,17 +212,17 @@ func TestItIsAMicroService(t *testing.T) {
 		t.Fatalf("endpoints %+v", stats.Endpoints)
 	}
 	for _, e := range stats.Endpoints {
-		var ours edge.EndpointStats
-		if err := json.Unmarshal(e.Data, &ours); err != nil {
+		var counters edge.EndpointStats
+		if err := json.Unmarshal(e.Data, &counters); err != nil {
 			t.Fatal(err)
 		}
-		if want := map[string]uint64{"edge.*.join": 1, "edge.*.join.*.statuswire": 0}[e.Subject]; ours.Answered != want {
-			t.Errorf("%s: %+v, want %d answered", e.Subject, ours, want)
+		if want := map[string]uint64{"edge.*.join": 1, "edge.*.join.*.statuswire": 0}[e.Subject]; counters.Answered != want {
+			t.Errorf("%s: %+v, want %d answered", e.Subject, counters, want)
 		}
 	}
 }
 
-func TestOptionsThatCannotBeUsed(t *testing.T) {
+func TestValidateRejectsNegativeOptions(t *testing.T) {
 	t.Parallel()
 	for _, o := range []edge.Options{
 		{AtOnce: -1}, {UserAtOnce: -1}, {Waiting: -1}, {UserWaiting: -1}, {MaxAnswerBytes: -1}, {Timeout: -1}, {Limits: edge.Limits{Categories: -1}},

@@ -25,7 +25,7 @@ type endpointStats struct {
 	stats EndpointStats
 }
 
-func (e *endpointStats) done(took time.Duration, refusal *status.Error) {
+func (e *endpointStats) record(elapsed time.Duration, refusal *status.Error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if refusal == nil {
@@ -34,8 +34,8 @@ func (e *endpointStats) done(took time.Duration, refusal *status.Error) {
 		e.stats.Refused++
 		e.stats.LastRefusal = refusal.ErrCode
 	}
-	e.stats.DurationTotal += took
-	e.stats.DurationMax = max(e.stats.DurationMax, took)
+	e.stats.DurationTotal += elapsed
+	e.stats.DurationMax = max(e.stats.DurationMax, elapsed)
 }
 
 func (e *endpointStats) snapshot() EndpointStats {

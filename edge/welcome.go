@@ -56,7 +56,7 @@ type StoredStatus struct {
 }
 
 // storedBytes is what a StoredStatus takes in a list at most, beside its subject and status.
-const storedBytes = len(`{"seq":18446744073709551615,"subject":"","status":},`)
+const storedStatusOverhead = len(`{"seq":18446744073709551615,"subject":"","status":},`)
 
 // encode is the welcome in JSON. Its statuses are well-formed, and are copied in as they
 // are: encoding/json would read each of their bytes once more, which for a large snapshot
@@ -64,17 +64,17 @@ const storedBytes = len(`{"seq":18446744073709551615,"subject":"","status":},`)
 func (w Welcome) encode() ([]byte, error) {
 	statuses := w.Snapshot.Statuses
 	w.Snapshot.Statuses = []StoredStatus{}
-	rest, err := strictjson.Encode(w)
+	envelope, err := strictjson.Encode(w)
 	if err != nil {
 		return nil, err
 	}
-	size := len(rest)
+	size := len(envelope)
 	for _, st := range statuses {
-		size += storedBytes + len(st.Subject) + len(st.Status)
+		size += storedStatusOverhead + len(st.Subject) + len(st.Status)
 	}
-	const list = `"statuses":[` // in no string, where quotes are escaped
-	at := bytes.Index(rest, []byte(list)) + len(list)
-	out := append(make([]byte, 0, size), rest[:at]...)
+	const marker = `"statuses":[` // in no string, where quotes are escaped
+	offset := bytes.Index(envelope, []byte(marker)) + len(marker)
+	out := append(make([]byte, 0, size), envelope[:offset]...)
 	for i, st := range statuses {
 		subject, err := json.Marshal(st.Subject)
 		if err != nil {
@@ -88,5 +88,5 @@ func (w Welcome) encode() ([]byte, error) {
 		out = append(append(out, `,"status":`...), st.Status...)
 		out = append(out, '}')
 	}
-	return append(out, rest[at:]...), nil
+	return append(out, envelope[offset:]...), nil
 }

@@ -23,10 +23,10 @@ var webhookSecret = webhook.Secrets{[]byte("the secret of the team, long enough"
 
 // withChangeHandler installs a handler that accepts every signed change except the body "slip".
 func withChangeHandler(received chan<- string) func(*gateway.Deps) {
-	var inbox webhook.Inbox
+	var inbox webhook.Verifier
 	return func(d *gateway.Deps) {
 		d.Hear = func(h http.Header, body []byte) error {
-			if err := inbox.Take(time.Now(), webhookSecret, h, body); err != nil {
+			if err := inbox.Verify(time.Now(), webhookSecret, h, body); err != nil {
 				return err
 			}
 			if string(body) == "slip" {

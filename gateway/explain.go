@@ -184,7 +184,7 @@ func (x *explainer) explainGrant(ctx context.Context) error {
 			from = "current grant, extended as the auth callout would now"
 		}
 		x.addGrantStep(from, fmt.Sprintf("connection %v", b.SessionID()), o)
-		x.Sessions = append(x.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.Is(), Answer: x.errorText(o)})
+		x.Sessions = append(x.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.IsRefused(), Answer: x.errorText(o)})
 		x.next = o
 		x.addLimitsStep(fmt.Sprintf("connection %v", b.SessionID()), o)
 	}
@@ -252,7 +252,7 @@ func (x *explainer) addLimitsStep(owner string, o clientconn.Outcome) {
 }
 
 func (x *explainer) explainDecision() {
-	x.Allowed, x.Answer = !x.next.Refused.Is(), x.errorText(x.next)
+	x.Allowed, x.Answer = !x.next.Refused.IsRefused(), x.errorText(x.next)
 	differ := false
 	for _, v := range x.Sessions {
 		differ = differ || v.Allowed != x.Sessions[0].Allowed
@@ -279,7 +279,7 @@ func (x *explainer) explainDecision() {
 // errorText returns the text of the -ERR that the client would receive.
 func (x *explainer) errorText(o clientconn.Outcome) string {
 	switch {
-	case !o.Refused.Is():
+	case !o.Refused.IsRefused():
 		return ""
 	case x.Action == session.Publish:
 		return clienterr.PubText(x.Subject, o.Refused.Tagged())

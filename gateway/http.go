@@ -131,7 +131,7 @@ func (g *Gateway) admitRequest(r *httpapi.Request) (admittedClient, error) {
 }
 
 // httpError returns the reason for refusing a connection as an API error.
-func httpError(reason *clienterr.Upgrade) *httpapi.Error {
+func httpError(reason *clienterr.UpgradeError) *httpapi.Error {
 	e := status.ErrBadRequest
 	switch reason.Code {
 	case http.StatusForbidden:

@@ -107,7 +107,7 @@ func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps
 	r.callout = newCallout(t, connect(natsconf.ComponentCallout), set, registry, r.members)
 	r.upstream = connect(natsconf.ComponentFanout)
 	reader := history.NewReader(connect(natsconf.ComponentFanout))
-	r.reads = &faultyRepair{Repair: historyadapter.Repair{Reader: reader, Replays: reader}}
+	r.reads = &faultyRepair{StreamReader: historyadapter.StreamReader{Reader: reader, ReplayReader: reader}}
 	// The default recovery timeout would slow the tests down, and a periodic check would hide a
 	// lost delivery.
 	r.fanout = fanout.New(r.upstream, r.reads, fanout.Options{Patience: time.Second, CheckEvery: time.Hour})
@@ -205,7 +205,7 @@ func (r *fixture) handleJoin() {
 
 // faultyRepair reads the stream, or fails with errors injected by the test.
 type faultyRepair struct {
-	historyadapter.Repair
+	historyadapter.StreamReader
 	mu          sync.Mutex
 	replayErr   error
 	positionErr error
@@ -225,7 +225,7 @@ func (r *faultyRepair) LastSequences(ctx context.Context, subjects ...string) (m
 	if err != nil {
 		return nil, 0, err
 	}
-	return r.Repair.LastSequences(ctx, subjects...)
+	return r.StreamReader.LastSequences(ctx, subjects...)
 }
 
 func (r *faultyRepair) failReplays(err error) {
@@ -235,11 +235,11 @@ func (r *faultyRepair) failReplays(err error) {
 }
 
 func (r *faultyRepair) Replay(subject string, place streampos.Position) fanout.Replay {
-	return faultyReplay{r.Repair.Replay(subject, place), r}
+	return faultyReplay{r.StreamReader.Replay(subject, place), r}
 }
 
-func (r *faultyRepair) Mend(subject string, place streampos.Position) fanout.Replay {
-	return faultyReplay{r.Repair.Mend(subject, place), r}
+func (r *faultyRepair) RecoverGap(subject string, place streampos.Position) fanout.Replay {
+	return faultyReplay{r.StreamReader.RecoverGap(subject, place), r}
 }
 
 type faultyReplay struct {
@@ -247,12 +247,12 @@ type faultyReplay struct {
 	repair *faultyRepair
 }
 
-func (r faultyReplay) Next(ctx context.Context) (fanout.Piece, error) {
+func (r faultyReplay) Next(ctx context.Context) (fanout.Page, error) {
 	r.repair.mu.Lock()
 	err := r.repair.replayErr
 	r.repair.mu.Unlock()
 	if err != nil {
-		return fanout.Piece{}, err
+		return fanout.Page{}, err
 	}
 	return r.Replay.Next(ctx)
 }

@@ -563,7 +563,7 @@ func TestLoginWithMoreCheckpointsThanGrantCapacity(t *testing.T) {
 	k := checkpoint.Key{User: "alice", Name: tabName}
 	h := r.checkpoints.Open(k)
 	for i := range 120 {
-		h.Set(map[string]checkpoint.Mark{fmt.Sprintf("status.c%d.engine", i): {Place: streampos.Position{After: 1}, Subscriptions: 1}})
+		h.Set(map[string]checkpoint.Checkpoint{fmt.Sprintf("status.c%d.engine", i): {Place: streampos.Position{After: 1}, Subscriptions: 1}})
 	}
 	h.Close()
 	if got := len(r.checkpoints.Subjects(k)); got != 120 {

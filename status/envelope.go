@@ -40,8 +40,8 @@ func (e *envelope) value(data []byte, f field) []byte {
 // most MaxDepth levels deep, with no known field repeated. Such data, which includes every
 // result of Normalize, can be embedded in other JSON as is. Field values are not validated.
 func WellFormed(data []byte) bool {
-	_, bad := parseEnvelope(data)
-	return bad == nil
+	_, statusErr := parseEnvelope(data)
+	return statusErr == nil
 }
 
 // parseEnvelope checks all of the payload's syntax and finds the known fields.
@@ -52,7 +52,7 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 		return env, ErrNotUTF8.Withf("payload is not valid UTF-8 at byte %d: encode it as UTF-8", invalidUTF8At(data))
 	}
 	s := scanner{data: data}
-	s.space()
+	s.skipSpace()
 	if s.pos == len(data) {
 		return env, ErrNotJSON.Withf(`payload is empty: send at least {"text":"…"}`)
 	}
@@ -61,7 +61,7 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 		if err := s.value(1); err != nil {
 			return env, err
 		}
-		return env, ErrNotObject.Withf(`payload is %s, not a JSON object: send at least {"text":"…"}`, kind(data[start:]))
+		return env, ErrNotObject.Withf(`payload is %s, not a JSON object: send at least {"text":"…"}`, describeType(data[start:]))
 	}
 	env.body = s.pos + 1
 	err := s.object(1, func(key, value span) *Error {
@@ -78,7 +78,7 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 	if err != nil {
 		return env, err
 	}
-	s.space()
+	s.skipSpace()
 	if s.pos < len(data) {
 		return env, s.unexpected("nothing after the object")
 	}

@@ -62,10 +62,12 @@ func (e *Error) Response() []byte {
 
 // inProcess is the code with which JetStream refuses an id while a cluster agrees on the
 // status that came with it before (nats-server 2.15.2).
-const inProcess = 10158
+const errCodeDuplicateInProcess = 10158
 
 // Retryable reports whether the same request may succeed after a short wait.
-func (e *Error) Retryable() bool { return e.Code == 503 || e.Code == 429 || e.ErrCode == inProcess }
+func (e *Error) Retryable() bool {
+	return e.Code == 503 || e.Code == 429 || e.ErrCode == errCodeDuplicateInProcess
+}
 
 // Errors for a published status. A rejected status is neither stored nor delivered.
 var (

@@ -33,7 +33,7 @@ func TestDocsListEveryWireError(t *testing.T) {
 	}
 }
 
-func TestWireErrorsHaveTheirOwnCodes(t *testing.T) {
+func TestWireErrorsHaveUniqueCodes(t *testing.T) {
 	last := 19999
 	names := map[string]bool{}
 	for _, e := range status.Errors() {
@@ -51,7 +51,7 @@ func TestWireErrorsHaveTheirOwnCodes(t *testing.T) {
 	}
 }
 
-func TestAnErrorFromTheWireIsItsSentinel(t *testing.T) {
+func TestDecodedErrorMatchesSentinel(t *testing.T) {
 	sent := status.ErrUnknownCategory.Withf("unknown category %q", "bad")
 	var received struct{ Error *status.Error }
 	if err := json.Unmarshal(sent.Response(), &received); err != nil {
@@ -72,7 +72,7 @@ func TestAnErrorFromTheWireIsItsSentinel(t *testing.T) {
 	}
 }
 
-func TestQuoteCutsBetweenRunes(t *testing.T) {
+func TestQuoteTruncatesAtRuneBoundary(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
 		{"short stays", "abc", `"abc"`},
 		{"control characters are escaped", "a\n\x00", `"a\n\x00"`},
@@ -87,7 +87,7 @@ func TestQuoteCutsBetweenRunes(t *testing.T) {
 	}
 }
 
-func TestWhatPassesIsRetryable(t *testing.T) {
+func TestErrorRetryable(t *testing.T) {
 	for _, c := range []struct {
 		err  status.Error
 		want bool

@@ -39,13 +39,13 @@ func ExampleMessage() {
 
 func ExampleError() {
 	// What a JetStream publish is answered when it is refused.
-	answer := []byte(`{"error":{"code":400,"err_code":20003,"description":"unknown category \"enginee\""}}`)
-	var refused struct{ Error *status.Error }
-	if err := json.Unmarshal(answer, &refused); err != nil {
+	reply := []byte(`{"error":{"code":400,"err_code":20003,"description":"unknown category \"enginee\""}}`)
+	var decoded struct{ Error *status.Error }
+	if err := json.Unmarshal(reply, &decoded); err != nil {
 		panic(err)
 	}
-	fmt.Println(refused.Error)
-	fmt.Println(errors.Is(refused.Error, status.ErrUnknownCategory), refused.Error.Retryable())
+	fmt.Println(decoded.Error)
+	fmt.Println(errors.Is(decoded.Error, status.ErrUnknownCategory), decoded.Error.Retryable())
 	// Output:
 	// unknown category "enginee" (err_code 20003)
 	// true false

@@ -35,7 +35,7 @@ func FuzzNormalize(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, payload []byte, cut uint16) {
 		before := bytes.Clone(payload)
-		n, err := status.Normalize(payload, "engine", arrival)
+		n, err := status.Normalize(payload, "engine", arrivalTime)
 		if !bytes.Equal(payload, before) {
 			t.Fatal("the payload was changed")
 		}
@@ -50,8 +50,8 @@ func FuzzNormalize(f *testing.F) {
 			checkError(t, err)
 			return
 		}
-		checkMeaning(t, n, want)
-		checkCut(t, payload, int(cut))
+		checkNormalizedValue(t, n, want)
+		checkTruncatedIsRejected(t, payload, int(cut))
 	})
 }
 
@@ -63,7 +63,7 @@ func checkError(t *testing.T, err error) {
 	}
 }
 
-func checkMeaning(t *testing.T, n status.Normalized, want map[string]any) {
+func checkNormalizedValue(t *testing.T, n status.Normalized, want map[string]any) {
 	t.Helper()
 	var got map[string]any
 	if err := json.Unmarshal(n.Data, &got); err != nil {
@@ -73,9 +73,9 @@ func checkMeaning(t *testing.T, n status.Normalized, want map[string]any) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
 	if len(n.Data) <= status.MaxMessageBytes {
-		again, err := status.Normalize(n.Data, "engine", arrival)
-		if err != nil || !bytes.Equal(again.Data, n.Data) {
-			t.Fatalf("a second time: %q, %v", again.Data, err)
+		renormalized, err := status.Normalize(n.Data, "engine", arrivalTime)
+		if err != nil || !bytes.Equal(renormalized.Data, n.Data) {
+			t.Fatalf("a second time: %q, %v", renormalized.Data, err)
 		}
 	}
 	var m status.Message
@@ -90,11 +90,11 @@ func checkMeaning(t *testing.T, n status.Normalized, want map[string]any) {
 	}
 }
 
-func checkCut(t *testing.T, payload []byte, cut int) {
+func checkTruncatedIsRejected(t *testing.T, payload []byte, cut int) {
 	t.Helper()
 	whole := bytes.TrimRight(payload, " \t\r\n")
 	if cut < len(whole) {
-		if _, err := status.Normalize(payload[:cut], "engine", arrival); err == nil {
+		if _, err := status.Normalize(payload[:cut], "engine", arrivalTime); err == nil {
 			t.Fatalf("accepted %q, a part of %q", payload[:cut], payload)
 		}
 	}

@@ -130,7 +130,7 @@ func checkHeader(published []HeaderField) *Error {
 
 // separators are not allowed in a header name, as in HTTP. nats.go cannot publish such a name,
 // so a status that had one could not be sent in a history reply.
-const separators = `"(),/;<=>?@[\]{}`
+const headerNameSeparators = `"(),/;<=>?@[\]{}`
 
 func checkHeaderName(name []byte) *Error {
 	switch string(name) {
@@ -144,7 +144,7 @@ func checkHeaderName(name []byte) *Error {
 			return ErrBadHeader.Withf("header name %s is not one word of printable ASCII without a colon", Quote(string(name)))
 		}
 	}
-	if i := bytes.IndexAny(name, separators); i >= 0 {
+	if i := bytes.IndexAny(name, headerNameSeparators); i >= 0 {
 		return ErrBadHeader.Withf("header name %s has the character %q: use letters, digits and hyphens", Quote(string(name)), name[i])
 	}
 	switch {

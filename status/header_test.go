@@ -14,7 +14,7 @@ import (
 
 type header = map[string][]string
 
-func TestNormalizeHeaderStores(t *testing.T) {
+func TestNormalizeHeaderReturnsStoredHeaders(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		in   header
@@ -63,7 +63,7 @@ func TestNormalizeHeaderStores(t *testing.T) {
 	}
 }
 
-func TestNormalizeHeaderRefuses(t *testing.T) {
+func TestNormalizeHeaderRejectsInvalidHeaders(t *testing.T) {
 	many := header{}
 	for i := range status.MaxHeaders + 1 {
 		many["X-"+strconv.Itoa(i)] = []string{"1"}

@@ -63,7 +63,7 @@ func (p Priority) Known() bool {
 
 // AtLeast reports whether p is at least as urgent as least. An unknown priority counts as
 // normal.
-func (p Priority) AtLeast(least Priority) bool { return p.rank() >= least.rank() }
+func (p Priority) AtLeast(minimum Priority) bool { return p.rank() >= minimum.rank() }
 
 func (p Priority) rank() int {
 	switch p {
@@ -88,7 +88,7 @@ func (m *Message) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	var decoded Message
-	for f, into := range [numFields]any{
+	for f, dst := range [numFields]any{
 		fieldCategory:  &decoded.Category,
 		fieldText:      &decoded.Text,
 		fieldMetadata:  &decoded.Metadata,
@@ -97,7 +97,7 @@ func (m *Message) UnmarshalJSON(data []byte) error {
 		fieldID:        &decoded.ID,
 	} {
 		if raw := env.value(data, field(f)); raw != nil {
-			if err := json.Unmarshal(raw, into); err != nil {
+			if err := json.Unmarshal(raw, dst); err != nil {
 				return err
 			}
 		}

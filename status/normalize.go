@@ -58,28 +58,28 @@ func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byt
 	if len(payload) > MaxMessageBytes {
 		return nil, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
 	}
-	payload, env, bad := parsePublished(payload)
-	if bad == nil {
-		bad = env.checkText(payload)
+	payload, env, statusErr := parsePublished(payload)
+	if statusErr == nil {
+		statusErr = env.checkText(payload)
 	}
-	if bad == nil {
-		bad = env.checkCategory(payload, cat)
+	if statusErr == nil {
+		statusErr = env.checkCategory(payload, cat)
 	}
-	if bad == nil {
-		bad = env.checkMetadata(payload)
+	if statusErr == nil {
+		statusErr = env.checkMetadata(payload)
 	}
-	if bad == nil {
-		n.priority, bad = env.priority(payload)
+	if statusErr == nil {
+		n.priority, statusErr = env.priority(payload)
 	}
-	if bad == nil {
-		n.id, bad = env.id(payload)
+	if statusErr == nil {
+		n.id, statusErr = env.id(payload)
 	}
 	var inUTC []byte
-	if bad == nil {
-		inUTC, bad = env.timestamp(payload)
+	if statusErr == nil {
+		inUTC, statusErr = env.timestamp(payload)
 	}
-	if bad != nil {
-		return nil, bad
+	if statusErr != nil {
+		return nil, statusErr
 	}
 	if inUTC == nil && env.value(payload, fieldCategory) != nil && env.value(payload, fieldTimestamp) != nil {
 		return payload, nil
@@ -94,7 +94,7 @@ func (e *envelope) checkText(payload []byte) *Error {
 	case raw == nil:
 		return ErrNoText.Withf(`text is missing: put what happened into "text"`)
 	case raw[0] != '"':
-		return ErrBadText.Withf("text is %s: make it a string", kind(raw))
+		return ErrBadText.Withf("text is %s: make it a string", describeType(raw))
 	case len(raw) == len(`""`):
 		return ErrNoText.Withf(`text is empty: put what happened into "text"`)
 	}
@@ -107,9 +107,9 @@ func (e *envelope) checkCategory(payload []byte, cat Category) *Error {
 		return nil
 	}
 	if raw[0] != '"' {
-		return ErrCategoryMismatch.Withf("category is %s, the subject says %q: omit it or use the subject's", kind(raw), cat)
+		return ErrCategoryMismatch.Withf("category is %s, the subject says %q: omit it or use the subject's", describeType(raw), cat)
 	}
-	if plainly := raw[1 : len(raw)-1]; string(plainly) == string(cat) {
+	if content := raw[1 : len(raw)-1]; string(content) == string(cat) {
 		return nil
 	}
 	if got := unquote(raw); got != string(cat) {
@@ -120,7 +120,7 @@ func (e *envelope) checkCategory(payload []byte, cat Category) *Error {
 
 func (e *envelope) checkMetadata(payload []byte) *Error {
 	if raw := e.value(payload, fieldMetadata); raw != nil && raw[0] != '{' {
-		return ErrBadMetadata.Withf("metadata is %s: make it an object or leave it out", kind(raw))
+		return ErrBadMetadata.Withf("metadata is %s: make it an object or leave it out", describeType(raw))
 	}
 	return nil
 }
@@ -131,9 +131,9 @@ func (e *envelope) priority(payload []byte) (Priority, *Error) {
 		return "", nil
 	}
 	if raw[0] != '"' {
-		return "", ErrBadPriority.Withf("priority is %s: use low, normal, high or urgent, or leave it out", kind(raw))
+		return "", ErrBadPriority.Withf("priority is %s: use low, normal, high or urgent, or leave it out", describeType(raw))
 	}
-	text := unquoted(raw)
+	text := unquoteBytes(raw)
 	for _, p := range [...]Priority{PriorityLow, PriorityNormal, PriorityHigh, PriorityUrgent} {
 		if string(text) == string(p) {
 			return p, nil
@@ -143,7 +143,7 @@ func (e *envelope) priority(payload []byte) (Priority, *Error) {
 }
 
 // unquoted is unquote that copies only a string with escapes.
-func unquoted(raw []byte) []byte {
+func unquoteBytes(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return raw[1 : len(raw)-1]
 	}
@@ -156,9 +156,9 @@ func (e *envelope) id(payload []byte) ([]byte, *Error) {
 		return nil, nil
 	}
 	if raw[0] != '"' {
-		return nil, ErrBadID.Withf("id is %s: make it a string or leave it out", kind(raw))
+		return nil, ErrBadID.Withf("id is %s: make it a string or leave it out", describeType(raw))
 	}
-	id := unquoted(raw)
+	id := unquoteBytes(raw)
 	if err := checkID("id", id); err != nil {
 		return nil, err
 	}
@@ -166,19 +166,19 @@ func (e *envelope) id(payload []byte) ([]byte, *Error) {
 }
 
 // checkID checks a message's id, wherever it came from.
-func checkID(what string, id []byte) *Error {
+func checkID(source string, id []byte) *Error {
 	switch {
 	case len(id) == 0:
-		return ErrBadID.Withf("%s is empty: use 1 to %d printable ASCII characters", what, MaxIDBytes)
+		return ErrBadID.Withf("%s is empty: use 1 to %d printable ASCII characters", source, MaxIDBytes)
 	case len(id) > MaxIDBytes:
-		return ErrBadID.Withf("%s has %d bytes, at most %d are allowed", what, len(id), MaxIDBytes)
+		return ErrBadID.Withf("%s has %d bytes, at most %d are allowed", source, len(id), MaxIDBytes)
 	case len(bytes.TrimSpace(id)) != len(id):
-		return ErrBadID.Withf("%s %s begins or ends with a space: remove the space", what, Quote(string(id)))
+		return ErrBadID.Withf("%s %s begins or ends with a space: remove the space", source, Quote(string(id)))
 	}
 	for i, c := range id {
 		if c < ' ' || c > '~' {
 			r, _ := utf8.DecodeRune(id[i:])
-			return ErrBadID.Withf("%s %s has the character %q: use printable ASCII characters", what, Quote(string(id)), r)
+			return ErrBadID.Withf("%s %s has the character %q: use printable ASCII characters", source, Quote(string(id)), r)
 		}
 	}
 	return nil
@@ -189,8 +189,8 @@ func checkID(what string, id []byte) *Error {
 func (e *envelope) fill(out, payload []byte, cat Category, now time.Time, inUTC []byte) []byte {
 	noCategory := e.value(payload, fieldCategory) == nil
 	noTimestamp := e.value(payload, fieldTimestamp) == nil
-	const room = len(`"category":"","timestamp":"",`) + MaxCategoryBytes + len(timestampLayout)
-	out = slices.Grow(out, len(payload)+room)
+	const maxAdded = len(`"category":"","timestamp":"",`) + MaxCategoryBytes + len(timestampLayout)
+	out = slices.Grow(out, len(payload)+maxAdded)
 	out = append(out, payload[:e.body]...)
 	// The object has "text" at least, so a comma always belongs behind.
 	if noCategory {

@@ -10,9 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-var arrival = time.Date(2024, 1, 19, 13, 0, 0, 123_456_789, time.FixedZone("CET", 3600))
+var arrivalTime = time.Date(2024, 1, 19, 13, 0, 0, 123_456_789, time.FixedZone("CET", 3600))
 
-func TestNormalizeFillsInWhatIsMissing(t *testing.T) {
+func TestNormalizeFillsMissingFields(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
 		{
 			"category and timestamp are filled in",
@@ -91,7 +91,7 @@ func TestNormalizeFillsInWhatIsMissing(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n, err := status.Normalize([]byte(c.in), "engine", arrival)
+			n, err := status.Normalize([]byte(c.in), "engine", arrivalTime)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -103,7 +103,7 @@ func TestNormalizeFillsInWhatIsMissing(t *testing.T) {
 }
 
 func TestNormalizeFindsIDAndPriority(t *testing.T) {
-	n, err := status.Normalize([]byte(`{"text":"hi","id":"job 7/\u0041","priority":"urgent"}`), "engine", arrival)
+	n, err := status.Normalize([]byte(`{"text":"hi","id":"job 7/\u0041","priority":"urgent"}`), "engine", arrivalTime)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestNormalizeFindsIDAndPriority(t *testing.T) {
 	}
 }
 
-func TestNormalizeRefuses(t *testing.T) {
+func TestNormalizeRejectsInvalidPayloads(t *testing.T) {
 	deep := func(levels int) string {
 		return `{"text":"hi","metadata":` + strings.Repeat(`{"a":`, levels-1) + "1" + strings.Repeat("}", levels-1) + "}"
 	}
@@ -187,7 +187,7 @@ func TestNormalizeRefuses(t *testing.T) {
 		{"an id with a space at its end", `{"text":"hi","id":"a "}`, status.ErrBadID, "ends with a space"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := status.Normalize([]byte(c.in), "engine", arrival)
+			_, err := status.Normalize([]byte(c.in), "engine", arrivalTime)
 			var got *status.Error
 			if !errors.As(err, &got) {
 				t.Fatalf("got %v, want a *status.Error", err)
@@ -205,13 +205,13 @@ func TestNormalizeRefuses(t *testing.T) {
 	}
 }
 
-func TestNormalizeTakesTheLargestAndTheDeepest(t *testing.T) {
+func TestNormalizeAcceptsMaxSizeAndDepth(t *testing.T) {
 	for _, c := range []struct{ name, in string }{
 		{"64 KiB", `{"text":"` + strings.Repeat("x", status.MaxMessageBytes-11) + `"}`},
 		{"64 levels", `{"text":"hi","metadata":` + strings.Repeat(`{"a":`, 63) + "1" + strings.Repeat("}", 63) + "}"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n, err := status.Normalize([]byte(c.in), "engine", arrival)
+			n, err := status.Normalize([]byte(c.in), "engine", arrivalTime)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -222,7 +222,7 @@ func TestNormalizeTakesTheLargestAndTheDeepest(t *testing.T) {
 	}
 }
 
-func TestMessageReadsWhatNormalizeWrites(t *testing.T) {
+func TestMessageRoundTripsThroughNormalize(t *testing.T) {
 	in, err := json.Marshal(status.Message{Text: "hi", Metadata: json.RawMessage(`{"step":1}`), Priority: "low", ID: "7"})
 	if err != nil {
 		t.Fatal(err)
@@ -230,7 +230,7 @@ func TestMessageReadsWhatNormalizeWrites(t *testing.T) {
 	if want := `{"text":"hi","metadata":{"step":1},"priority":"low","id":"7"}`; string(in) != want {
 		t.Errorf("got  %s\nwant %s", in, want)
 	}
-	n, err := status.Normalize(in, "engine", arrival)
+	n, err := status.Normalize(in, "engine", arrivalTime)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,12 +241,12 @@ func TestMessageReadsWhatNormalizeWrites(t *testing.T) {
 	if m.Category != "engine" || m.Text != "hi" || string(m.Metadata) != `{"step":1}` || m.Priority != "low" || m.ID != "7" {
 		t.Errorf("got %+v", m)
 	}
-	if !m.Timestamp.Equal(arrival.Truncate(time.Millisecond)) {
-		t.Errorf("got %v, want %v", m.Timestamp, arrival)
+	if !m.Timestamp.Equal(arrivalTime.Truncate(time.Millisecond)) {
+		t.Errorf("got %v, want %v", m.Timestamp, arrivalTime)
 	}
 }
 
-func TestMessageTellsFieldsApartByCase(t *testing.T) {
+func TestMessageFieldNamesAreCaseSensitive(t *testing.T) {
 	var m status.Message
 	if err := json.Unmarshal([]byte(`{"text":"hi","TEXT":5,"Category":["x"]}`), &m); err != nil {
 		t.Fatal(err)
@@ -272,14 +272,14 @@ func BenchmarkNormalize(b *testing.B) {
 			b.SetBytes(int64(len(in)))
 			b.ReportAllocs()
 			for b.Loop() {
-				_, _ = status.Normalize(in, "engine", arrival)
+				_, _ = status.Normalize(in, "engine", arrivalTime)
 			}
 		})
 	}
 }
 
 // The floor: what only checking the syntax costs with encoding/json.
-func BenchmarkNormalizeFloorJSONValid(b *testing.B) {
+func BenchmarkNormalizeBaselineJSONValid(b *testing.B) {
 	in := []byte(`{"category":"engine","text":"Processing query… step 3 of 12","metadata":{"step":3,"total_steps":12,"tool":"search"},"timestamp":"2024-01-19T12:00:00.000Z"}`)
 	b.SetBytes(int64(len(in)))
 	b.ReportAllocs()

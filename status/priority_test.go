@@ -6,14 +6,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestPrioritiesAreInOrderAndNoneIsNormal(t *testing.T) {
+func TestPriorityOrderTreatsUnknownAsNormal(t *testing.T) {
 	order := [][]status.Priority{{status.PriorityLow}, {status.PriorityNormal, "", "unheard-of"}, {status.PriorityHigh}, {status.PriorityUrgent}}
 	for i, group := range order {
 		for j, others := range order {
 			for _, p := range group {
-				for _, least := range others {
-					if got := p.AtLeast(least); got != (i >= j) {
-						t.Errorf("%q at least %q: %v", p, least, got)
+				for _, minimum := range others {
+					if got := p.AtLeast(minimum); got != (i >= j) {
+						t.Errorf("%q at least %q: %v", p, minimum, got)
 					}
 				}
 			}

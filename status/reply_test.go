@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestAnswersGoToTheRootsThatAreNamedAndNowhereElse(t *testing.T) {
+func TestCanReplyAllowsOnlyGivenRoots(t *testing.T) {
 	roots := []string{status.ReplyDefault, status.ReplyKey, status.ReplyImport}
 	for reply, want := range map[string]bool{
 		"_INBOX.abc":             true,
@@ -44,7 +44,7 @@ func TestAnswersGoToTheRootsThatAreNamedAndNowhereElse(t *testing.T) {
 	}
 }
 
-func FuzzAReplySubjectThatIsTakenIsALiteralOneBelowItsRoot(f *testing.F) {
+func FuzzCanReplyAcceptsOnlyLiteralSubjectsUnderRoot(f *testing.F) {
 	for _, seed := range []string{"_INBOX.a", "_R_.x.y", "_INBOX.>", "marks.x", ".", "_INBOX.a\nb"} {
 		f.Add(seed)
 	}
@@ -64,7 +64,7 @@ func FuzzAReplySubjectThatIsTakenIsALiteralOneBelowItsRoot(f *testing.F) {
 	})
 }
 
-func TestCheckingAReplySubjectAllocatesNothing(t *testing.T) {
+func TestCanReplyDoesNotAllocate(t *testing.T) {
 	n := testing.AllocsPerRun(100, func() {
 		if !status.CanReply("_INBOX.abc.1", status.ReplyDefault, status.ReplyKey, status.ReplyImport) {
 			t.Fatal("refused")

@@ -168,7 +168,7 @@ func RunFieldsOf(data []byte) (f RunFields) {
 		return f
 	}
 	var run []byte
-	members(data, func(name, value []byte) {
+	forEachMember(data, func(name, value []byte) {
 		switch string(name) {
 		case "run":
 			run, f.ambiguous = value, f.ambiguous || run != nil
@@ -215,9 +215,9 @@ func runID(value []byte) string {
 }
 
 // members calls f with the decoded name and the raw value of each member of a valid object.
-func members(object []byte, f func(name, value []byte)) {
+func forEachMember(object []byte, f func(name, value []byte)) {
 	s := scanner{data: object}
-	s.space()
+	s.skipSpace()
 	_ = s.object(1, func(key, value span) *Error { // cannot fail: it was parsed before
 		name := object[key.start+1 : key.end-1]
 		if bytes.IndexByte(name, '\\') >= 0 {
@@ -231,23 +231,23 @@ func members(object []byte, f func(name, value []byte)) {
 // Impersonates returns the runs for whose event a subscriber could take this status. Decoders
 // differ on repeated fields and on letter case, so every reading counts.
 func (f RunFields) Impersonates(cat Category) (runs []string) {
-	workflow, claims := cat == "workflow", false
+	workflow, hasEventField := cat == "workflow", false
 	if !f.ambiguous && (!workflow || f.Run == "") {
 		return nil
 	}
-	members(f.data, func(name, value []byte) {
+	forEachMember(f.data, func(name, value []byte) {
 		switch {
 		case isName(name, "run") && runID(value) != "":
 			runs = append(runs, runID(value))
 		case isName(name, "category") && value[0] == '"':
 			workflow = workflow || unquote(value) == "workflow"
 		case isName(name, "metadata") && value[0] == '{':
-			members(value, func(name, _ []byte) {
-				claims = claims || isName(name, "state") || isName(name, "run_event")
+			forEachMember(value, func(name, _ []byte) {
+				hasEventField = hasEventField || isName(name, "state") || isName(name, "run_event")
 			})
 		}
 	})
-	if !workflow || !claims {
+	if !workflow || !hasEventField {
 		return nil
 	}
 	return runs
@@ -255,7 +255,7 @@ func (f RunFields) Impersonates(cat Category) (runs []string) {
 
 // Delta returns the part and the text to append to it. Both are empty for a status without
 // "append".
-func (f RunFields) Delta() (part, text string, bad *Error) {
+func (f RunFields) Delta() (part, text string, statusErr *Error) {
 	if f.part == nil || f.part[0] == 'n' {
 		return "", "", nil
 	}

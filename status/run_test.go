@@ -34,7 +34,7 @@ func TestImpersonates(t *testing.T) {
 	}
 }
 
-func TestAStatusWithoutARunAllocatesNothing(t *testing.T) {
+func TestRunFieldsOfDoesNotAllocateWithoutRun(t *testing.T) {
 	data := []byte(`{"text":"caf\u00e9 is \"running\"","runs":3,"metadata":{"run":"r"}}`)
 	if n := testing.AllocsPerRun(10, func() { status.RunFieldsOf(data) }); n > 0 {
 		t.Errorf("%v allocations", n)
@@ -64,11 +64,11 @@ func FuzzRunFields(f *testing.F) {
 		if fields.Run != want {
 			t.Fatalf("run is %q, want %q", fields.Run, want)
 		}
-		switch part, text, bad := fields.Delta(); {
+		switch part, text, statusErr := fields.Delta(); {
 		case want == "":
-		case bad != nil:
-			if name, _ := decoded["append"].(string); status.ValidRunID(name) && !errors.Is(bad, status.ErrNotUTF8) {
-				t.Fatal(bad)
+		case statusErr != nil:
+			if name, _ := decoded["append"].(string); status.ValidRunID(name) && !errors.Is(statusErr, status.ErrNotUTF8) {
+				t.Fatal(statusErr)
 			}
 		case decoded["append"] != nil && (part != decoded["append"] || text != decoded["text"]):
 			t.Fatalf("appends %q to %q", text, part)

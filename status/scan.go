@@ -14,7 +14,7 @@ type scanner struct {
 // starting here would have.
 func (s *scanner) value(depth int) *Error {
 	if s.pos >= len(s.data) {
-		return s.cut()
+		return s.unexpectedEnd()
 	}
 	switch c := s.data[s.pos]; {
 	case c == '"':
@@ -45,8 +45,8 @@ func (s *scanner) object(depth int, member func(key, value span) *Error) *Error 
 		return s.tooDeep()
 	}
 	s.pos++ // {
-	s.space()
-	if s.is('}') {
+	s.skipSpace()
+	if s.consume('}') {
 		return nil
 	}
 	for {
@@ -58,11 +58,11 @@ func (s *scanner) object(depth int, member func(key, value span) *Error) *Error 
 			return err
 		}
 		key.end = s.pos
-		s.space()
-		if !s.is(':') {
+		s.skipSpace()
+		if !s.consume(':') {
 			return s.unexpected("a colon after the field name")
 		}
-		s.space()
+		s.skipSpace()
 		value := span{start: s.pos}
 		if err := s.value(depth + 1); err != nil {
 			return err
@@ -73,14 +73,14 @@ func (s *scanner) object(depth int, member func(key, value span) *Error) *Error 
 				return err
 			}
 		}
-		s.space()
+		s.skipSpace()
 		switch {
-		case s.is('}'):
+		case s.consume('}'):
 			return nil
-		case !s.is(','):
+		case !s.consume(','):
 			return s.unexpected("a comma or }")
 		}
-		s.space()
+		s.skipSpace()
 	}
 }
 
@@ -89,27 +89,27 @@ func (s *scanner) array(depth int) *Error {
 		return s.tooDeep()
 	}
 	s.pos++ // [
-	s.space()
-	if s.is(']') {
+	s.skipSpace()
+	if s.consume(']') {
 		return nil
 	}
 	for {
 		if err := s.value(depth + 1); err != nil {
 			return err
 		}
-		s.space()
+		s.skipSpace()
 		switch {
-		case s.is(']'):
+		case s.consume(']'):
 			return nil
-		case !s.is(','):
+		case !s.consume(','):
 			return s.unexpected("a comma or ]")
 		}
-		s.space()
+		s.skipSpace()
 	}
 }
 
 // plain marks the bytes that stand for themselves within a string.
-var plain = func() (t [256]bool) {
+var isLiteralStringByte = func() (t [256]bool) {
 	for c := range t {
 		t[c] = c >= ' ' && c != '"' && c != '\\'
 	}
@@ -118,16 +118,16 @@ var plain = func() (t [256]bool) {
 
 func (s *scanner) str() *Error {
 	if s.pos >= len(s.data) {
-		return s.cut()
+		return s.unexpectedEnd()
 	}
 	i := s.pos + 1 // after the quote
 	for {
-		for i < len(s.data) && plain[s.data[i]] {
+		for i < len(s.data) && isLiteralStringByte[s.data[i]] {
 			i++
 		}
 		if i >= len(s.data) {
 			s.pos = i
-			return s.cut()
+			return s.unexpectedEnd()
 		}
 		switch s.data[i] {
 		case '"':
@@ -149,7 +149,7 @@ func (s *scanner) str() *Error {
 func (s *scanner) escape() *Error {
 	s.pos++ // backslash
 	if s.pos >= len(s.data) {
-		return s.cut()
+		return s.unexpectedEnd()
 	}
 	switch s.data[s.pos] {
 	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
@@ -159,7 +159,7 @@ func (s *scanner) escape() *Error {
 		s.pos++
 		for range 4 {
 			if s.pos >= len(s.data) {
-				return s.cut()
+				return s.unexpectedEnd()
 			}
 			if !isHex(s.data[s.pos]) {
 				return s.unexpected(`four hexadecimal digits after \u`)
@@ -172,22 +172,22 @@ func (s *scanner) escape() *Error {
 }
 
 func (s *scanner) number() *Error {
-	s.is('-')
-	if s.is('0') {
+	s.consume('-')
+	if s.consume('0') {
 		if s.pos < len(s.data) && isDigit(s.data[s.pos]) {
 			return s.unexpected("no digit after a leading zero")
 		}
 	} else if err := s.digits(); err != nil {
 		return err
 	}
-	if s.is('.') {
+	if s.consume('.') {
 		if err := s.digits(); err != nil {
 			return err
 		}
 	}
-	if s.is('e') || s.is('E') {
-		if !s.is('+') {
-			s.is('-')
+	if s.consume('e') || s.consume('E') {
+		if !s.consume('+') {
+			s.consume('-')
 		}
 		return s.digits()
 	}
@@ -207,14 +207,14 @@ func (s *scanner) digits() *Error {
 
 func (s *scanner) literal(word string) *Error {
 	for i := range len(word) {
-		if !s.is(word[i]) {
+		if !s.consume(word[i]) {
 			return s.unexpected(word)
 		}
 	}
 	return nil
 }
 
-func (s *scanner) space() {
+func (s *scanner) skipSpace() {
 	for s.pos < len(s.data) {
 		switch s.data[s.pos] {
 		case ' ', '\t', '\n', '\r':
@@ -226,7 +226,7 @@ func (s *scanner) space() {
 }
 
 // is steps over c if it comes next.
-func (s *scanner) is(c byte) bool {
+func (s *scanner) consume(c byte) bool {
 	if s.pos < len(s.data) && s.data[s.pos] == c {
 		s.pos++
 		return true
@@ -236,13 +236,13 @@ func (s *scanner) is(c byte) bool {
 
 func (s *scanner) unexpected(want string) *Error {
 	if s.pos >= len(s.data) {
-		return s.cut()
+		return s.unexpectedEnd()
 	}
 	r, _ := utf8.DecodeRune(s.data[s.pos:])
 	return ErrNotJSON.Withf("payload is not valid JSON: %q at byte %d, want %s", r, s.pos, want)
 }
 
-func (s *scanner) cut() *Error {
+func (s *scanner) unexpectedEnd() *Error {
 	return ErrNotJSON.Withf("payload is not valid JSON: unexpected end after %d bytes", len(s.data))
 }
 
@@ -257,7 +257,7 @@ func isHex(c byte) bool {
 }
 
 // kind names the kind of a valid value for an error text.
-func kind(value []byte) string {
+func describeType(value []byte) string {
 	switch value[0] {
 	case '"':
 		return "a string"

@@ -76,12 +76,12 @@ func ParseSubmitSubject(subject string) (ConversationID, Category, error) {
 	root, rest, _ := strings.Cut(subject, ".")
 	_, rest, _ = strings.Cut(rest, ".")
 	id, rest, _ := strings.Cut(rest, ".")
-	category, letters, spelled := strings.Cut(rest, ".")
+	category, letters, hasLetters := strings.Cut(rest, ".")
 	if root != submitRoot {
 		return "", "", fmt.Errorf("subject %q is not submit.<node>.<conversation>.<category>", subject)
 	}
 	c, cat, err := parsePair(id, category)
-	if err == nil && spelled && letters != Letters(id) {
+	if err == nil && hasLetters && letters != Letters(id) {
 		return "", "", fmt.Errorf("conversation %q does not match the subject suffix %s: publish to status.<conversation>.<category> instead", id, Quote(letters))
 	}
 	return c, cat, err

@@ -9,7 +9,7 @@ import (
 
 // A publisher is let through for the letters: they must be those of the conversation
 // under which the status is stored.
-func TestASubmissionWhoseLettersAreAnothersIsNone(t *testing.T) {
+func TestParseSubmitSubjectRejectsMismatchedSuffix(t *testing.T) {
 	longest := strings.Repeat("x", status.MaxConversationIDBytes)
 	for _, id := range []string{"a", "-", "--", "ab", "acme-1", "a--b", "-a", "a-", "_", longest} {
 		subject := "submit.n1." + id + ".engine." + status.Letters(id)

@@ -17,17 +17,17 @@ func (e *envelope) timestamp(payload []byte) ([]byte, *Error) {
 		return nil, nil
 	}
 	if raw[0] != '"' {
-		return nil, ErrBadTimestamp.Withf(`timestamp is %s: write it as "2024-01-19T12:00:00Z"`, kind(raw))
+		return nil, ErrBadTimestamp.Withf(`timestamp is %s: write it as "2024-01-19T12:00:00Z"`, describeType(raw))
 	}
 	text := raw[1 : len(raw)-1]
 	if bytes.IndexByte(text, '\\') >= 0 {
 		text = []byte(unquote(raw))
 	}
-	t, plain, ok := parseRFC3339(text)
+	t, canonical, ok := parseRFC3339(text)
 	if !ok {
 		return nil, ErrBadTimestamp.Withf("timestamp %s is not RFC 3339: write it as 2024-01-19T12:00:00Z", Quote(string(text)))
 	}
-	if plain && text[len(text)-1] == 'Z' {
+	if canonical && text[len(text)-1] == 'Z' {
 		return nil, nil
 	}
 	inUTC, err := t.UTC().AppendText(make([]byte, 0, len(time.RFC3339Nano)))
@@ -54,7 +54,7 @@ func ParseTime(text string) (time.Time, error) {
 }
 
 // parseRFC3339 reads a moment. It is plain when everybody reads it as it is written.
-func parseRFC3339(text []byte) (t time.Time, plain, ok bool) {
+func parseRFC3339(text []byte) (t time.Time, canonical, ok bool) {
 	if !looksLikeRFC3339(text) {
 		return t, false, false
 	}
@@ -63,14 +63,14 @@ func parseRFC3339(text []byte) (t time.Time, plain, ok bool) {
 	}
 	text = bytes.ToUpper(text)
 	const seconds = len("0000-00-00T00:00:")
-	leaps := string(text[seconds:seconds+2]) == "60"
-	if leaps {
+	isLeapSecond := string(text[seconds:seconds+2]) == "60"
+	if isLeapSecond {
 		copy(text[seconds:], "59")
 	}
 	if t.UnmarshalText(text) != nil {
 		return t, false, false
 	}
-	if !leaps {
+	if !isLeapSecond {
 		return t, false, true
 	}
 	next := t.Add(time.Second)

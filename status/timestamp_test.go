@@ -21,16 +21,16 @@ func FuzzParseTime(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		at, err := status.ParseTime(text)
-		_, refused := status.Normalize(fmt.Appendf(nil, `{"text":"hi","timestamp":%q}`, text), "engine", arrival)
-		if !strings.ContainsAny(text, "\"\\") && isPrintable(text) && (err == nil) != (refused == nil) {
-			t.Fatalf("%q as a time: %v, as a timestamp: %v", text, err, refused)
+		_, normalizeErr := status.Normalize(fmt.Appendf(nil, `{"text":"hi","timestamp":%q}`, text), "engine", arrivalTime)
+		if !strings.ContainsAny(text, "\"\\") && isPrintable(text) && (err == nil) != (normalizeErr == nil) {
+			t.Fatalf("%q as a time: %v, as a timestamp: %v", text, err, normalizeErr)
 		}
 		if err != nil {
 			return
 		}
 		written := at.Format(time.RFC3339Nano)
-		if again, err := status.ParseTime(written); err != nil || !again.Equal(at) || at.Location() != time.UTC {
-			t.Fatalf("%q is %s, which is %v, %v", text, written, again, err)
+		if reparsed, err := status.ParseTime(written); err != nil || !reparsed.Equal(at) || at.Location() != time.UTC {
+			t.Fatalf("%q is %s, which is %v, %v", text, written, reparsed, err)
 		}
 		if want, err := time.Parse(time.RFC3339, strings.ToUpper(text)); err == nil && !want.Equal(at) {
 			t.Fatalf("%q is %s, package time says %v", text, written, want)

@@ -22,15 +22,15 @@ func isUnset(f field, raw []byte) bool {
 // to remove a field.
 func parsePublished(payload []byte) ([]byte, envelope, *Error) {
 	payload = bytes.TrimPrefix(payload, []byte(byteOrderMark))
-	env, bad := parseEnvelope(payload)
-	for f := fieldCategory; bad == nil && f < numFields; f++ {
+	env, statusErr := parseEnvelope(payload)
+	for f := fieldCategory; statusErr == nil && f < numFields; f++ {
 		if isUnset(f, env.value(payload, f)) {
 			payload = withoutUnset(payload, env)
-			env, bad = parseEnvelope(payload)
+			env, statusErr = parseEnvelope(payload)
 			break
 		}
 	}
-	return payload, env, bad
+	return payload, env, statusErr
 }
 
 // withoutUnset copies a payload that parseEnvelope has accepted, leaving out its unset fields.

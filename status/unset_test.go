@@ -17,7 +17,7 @@ func TestUnsetFieldsAreTreatedAsAbsent(t *testing.T) {
 		"other nulls remain": {`{"id":null,"text":"x","own":null,"metadata":{"id":null},"list":[]}`, `"text":"x","own":null,"metadata":{"id":null},"list":[]}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, err := status.Normalize([]byte(tt.payload), "engine", arrival)
+			n, err := status.Normalize([]byte(tt.payload), "engine", arrivalTime)
 			if err != nil || string(n.Data) != filled+tt.want || n.ID != "" || n.Priority != "" {
 				t.Errorf("got %s (id %q, priority %q), %v; want %s", n.Data, n.ID, n.Priority, err, filled+tt.want)
 			}

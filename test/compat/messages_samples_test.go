@@ -49,8 +49,8 @@ func messageSamples(t *testing.T) map[string]messageSample {
 			wireMessage{Line: errText(clienterr.SubText("status.c1.*", "q", r.Reason))},
 			wireMessage{Line: errText(clienterr.SubText("status.c1.*", "q", r.Tagged()))},
 		}
-		if c := clienterr.CloseRefused(r.InWords()); r.Why != metrics.RefusalToken {
-			addJSON(name, c.Wire, c.RetryAfter, false)
+		if c := clienterr.CloseRefused(r.WithDefaultReason()); r.Metric != metrics.RefusalToken {
+			addJSON(name, c.HTTPError, c.RetryAfter, false)
 		}
 	}
 	for name, c := range closingSamples(tokens) {
@@ -58,11 +58,11 @@ func messageSamples(t *testing.T) map[string]messageSample {
 			wireMessage{Line: errText(c.Err), CloseCode: int(c.Code), Reason: c.Reason},
 			wireMessage{Line: errText(c.TaggedErr()), CloseCode: int(c.Code), Reason: c.TaggedReason()},
 		}
-		if c.Wire != nil {
-			addJSON("close "+name, c.Wire, c.RetryAfter, false)
+		if c.HTTPError != nil {
+			addJSON("close "+name, c.HTTPError, c.RetryAfter, false)
 		}
 	}
-	upgrades := map[string]*clienterr.Upgrade{
+	upgrades := map[string]*clienterr.UpgradeError{
 		"origin": clienterr.UpgradeOrigin(), "starting": clienterr.UpgradeStarting(),
 		"stopping": clienterr.UpgradeStopping(), "unavailable": clienterr.UpgradeUnavailable(),
 	}
@@ -88,56 +88,56 @@ func refusalSamples(t *testing.T, tokens map[string]string) map[string]clienterr
 	wildcard, copies := sampleLimitResult(limit.Categories), sampleLimitResult(limit.Subscriptions)
 	wildcard.Wanted, copies.Copies = 2, true
 	all := map[string]clienterr.Refusal{
-		"not granted":      {Why: metrics.RefusalPermission},
-		"not served":       {Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed},
-		"no category":      {Why: metrics.RefusalPermission, Reason: clienterr.ReasonNoCategory},
-		"long queue":       {Why: metrics.RefusalPermission, Reason: clienterr.ReasonLongQueue},
-		"not theirs":       {Why: metrics.RefusalConversation, Reason: status.NotTheirs("c1")},
+		"not granted":      {Metric: metrics.RefusalPermission},
+		"not served":       {Metric: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed},
+		"no category":      {Metric: metrics.RefusalPermission, Reason: clienterr.ReasonInvalidCategory},
+		"long queue":       {Metric: metrics.RefusalPermission, Reason: clienterr.ReasonQueueTooLong},
+		"not theirs":       {Metric: metrics.RefusalConversation, Reason: status.NotTheirs("c1")},
 		"lost access":      clienterr.LostAccess("c1"),
-		"wildcard":         clienterr.By(wildcard),
-		"copies":           clienterr.By(copies),
+		"wildcard":         clienterr.ByLimit(wildcard),
+		"copies":           clienterr.ByLimit(copies),
 		"grant full":       clienterr.GrantFull(100),
-		"groups":           clienterr.ManyGroups(10),
-		"requests":         {Why: metrics.RefusalRequests, Reason: clienterr.ReasonTooManyRequests(64)},
-		"unavailable":      {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable},
-		"upstream full":    {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFull},
-		"upstream failure": {Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFails},
-		"gap":              {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/repair.go")},
-		"reset":            {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "epoch.go")},
-		"replay":           {Why: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/replay.go")},
+		"groups":           clienterr.TooManyGroups(10),
+		"requests":         {Metric: metrics.RefusalRequests, Reason: clienterr.ReasonTooManyRequests(64)},
+		"unavailable":      {Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable},
+		"upstream full":    {Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFull},
+		"upstream failure": {Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFailed},
+		"gap":              {Metric: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/repair.go")},
+		"reset":            {Metric: metrics.RefusalUnavailable, Reason: fanoutReason(t, "epoch.go")},
+		"replay":           {Metric: metrics.RefusalUnavailable, Reason: fanoutReason(t, "topic/replay.go")},
 	}
 	for _, name := range []limit.Name{limit.Categories, limit.Subscriptions, limit.SubscriptionChanges, limit.GrantChanges} {
-		all[string(name)] = clienterr.By(sampleLimitResult(name))
+		all[string(name)] = clienterr.ByLimit(sampleLimitResult(name))
 	}
 	for name, reason := range tokens {
-		all[name] = clienterr.Refusal{Why: metrics.RefusalToken, Reason: reason}
+		all[name] = clienterr.Refusal{Metric: metrics.RefusalToken, Reason: reason}
 	}
 	return all
 }
 
-func closingSamples(tokens map[string]string) map[string]clienterr.Closing {
+func closingSamples(tokens map[string]string) map[string]clienterr.CloseReason {
 	_, badID := status.ParseConversationID("a [expired] b")
-	all := map[string]clienterr.Closing{
+	all := map[string]clienterr.CloseReason{
 		"stopping":        clienterr.CloseStopping(),
 		"expired":         clienterr.CloseExpired(),
-		"dead":            clienterr.CloseDead(),
-		"slow":            clienterr.CloseSlow(),
+		"dead":            clienterr.ClosePingTimeout(),
+		"slow":            clienterr.CloseSlowConsumer(),
 		"access lost":     clienterr.CloseAccessLost(),
 		"kicked":          clienterr.CloseByOperator(),
-		"unavailable":     clienterr.ClosePassing(clienterr.ReasonUnavailable),
+		"unavailable":     clienterr.CloseTransient(clienterr.ReasonUnavailable),
 		"connect timeout": clienterr.CloseConnectTimeout(),
-		"long CONNECT":    clienterr.CloseLongConnect(4096),
+		"long CONNECT":    clienterr.CloseConnectTooLong(4096),
 		"operation":       clienterr.CloseProtocol(natsproto.ErrUnknownOperation),
 		"arguments":       clienterr.CloseProtocol(fmt.Errorf("%w: PUB with a bad size", natsproto.ErrUnknownOperation)),
 		"payload":         clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 65536),
 		"control line":    clienterr.CloseTooLarge(natsproto.ErrControlLineTooLong, 4096),
-		"long frame":      clienterr.CloseLongFrame(1 << 20),
-		"frame":           clienterr.CloseFrame("unknown opcode 3"),
+		"long frame":      clienterr.CloseFrameTooLong(1 << 20),
+		"frame":           clienterr.CloseInvalidFrame("unknown opcode 3"),
 		"not UTF-8":       clienterr.CloseNotUTF8(),
 		"operations":      clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100}),
 		"frames":          clienterr.CloseOverLimit(limit.Result{Name: limit.Frames, Limit: 50}),
 		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(sampleLimitResult(limit.FailedLogins)), 12),
-		"grant changes":   clienterr.CloseLimited(clienterr.By(sampleLimitResult(limit.GrantChanges)).Reason, 12),
+		"grant changes":   clienterr.CloseLimited(clienterr.ByLimit(sampleLimitResult(limit.GrantChanges)).Reason, 12),
 		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(sampleLimitResult(limit.ConnectionsPerUser)), 5),
 		"CONNECT first":   clienterr.CloseDenied(clienterr.ReasonConnectFirst),
 		"CONNECT twice":   clienterr.CloseDenied(clienterr.ReasonConnectTwice),
@@ -154,7 +154,7 @@ func closingSamples(tokens map[string]string) map[string]clienterr.Closing {
 // its source, so that new ones are covered automatically.
 func tokenReasons(t *testing.T) map[string]string {
 	reasons := map[string]string{
-		"no token": clienterr.ReasonNoToken, "no bearer": clienterr.ReasonNoBearer, "token bytes": clienterr.ReasonTokenBytes,
+		"no token": clienterr.ReasonNoToken, "no bearer": clienterr.ReasonNoBearer, "token bytes": clienterr.ReasonTokenInvalidBytes,
 		"long token": clienterr.ReasonTokenTooLong(4096), "revoked": clienterr.ReasonRevoked, "other user": clienterr.ReasonOtherUser,
 		"blocked": clienterr.ReasonBlocked("see [no_token]"), "external": "the authorization service refused this login",
 	}

@@ -21,7 +21,7 @@ type Client interface {
 	// no grant.
 	ApplyGrant() bool
 	// Close closes the connection.
-	Close(reason clienterr.Closing)
+	Close(reason clienterr.CloseReason)
 	// AddActiveConversations adds to used the conversations in which the client has
 	// subscriptions or requests.
 	AddActiveConversations(used map[status.ConversationID]struct{})

@@ -397,7 +397,7 @@ func TestFullGrantEvictsLeastRecentlyUsedConversation(t *testing.T) {
 	if err := b.join(last); err == nil || err.Error() != clienterr.GrantFull(session.MaxConversations).Reason {
 		t.Errorf("join with a full, active grant: %v", err)
 	}
-	if err := b.cred.Join(b.ctx, b, last, false); !errors.Is(err, access.ErrGrantFull) || !access.Refusal(err).Is() {
+	if err := b.cred.Join(b.ctx, b, last, false); !errors.Is(err, access.ErrGrantFull) || !access.Refusal(err).IsRefused() {
 		t.Errorf("Join without a check: %v", err)
 	}
 	if _, err := b.cred.PlanGrant(last); !errors.Is(err, access.ErrGrantFull) {
@@ -419,11 +419,11 @@ func TestGrantChangesAreLimitedPerUser(t *testing.T) {
 				switch exceeded := i == 2 && !dry; {
 				case exceeded && (refused.Limit != limit.GrantChanges || !errors.As(err, &limited)):
 					t.Errorf("third join: %+v, %v", refused, err)
-				case !exceeded && (refused.Is() || err != nil):
+				case !exceeded && (refused.IsRefused() || err != nil):
 					t.Errorf("join %d: %+v, %v", i, refused, err)
 				}
 			}
-			if exempt := r.CheckJoin(b.ctx, "c2", "alice", b.cred, true); exempt.Is() {
+			if exempt := r.CheckJoin(b.ctx, "c2", "alice", b.cred, true); exempt.IsRefused() {
 				t.Errorf("exempt join was rejected: %+v", exempt)
 			}
 			if dry != (len(b.dryRunHits) == 1) {
@@ -490,8 +490,8 @@ func TestInvalidTokenSkipsAuthorizer(t *testing.T) {
 		{"forged token over the limit is throttled", "forged", "", full, clienterr.ReasonLimited(full), 0},
 		{"expired token is not counted", "expired", "", full, "expired", 0},
 		{"too long", strings.Repeat("x", 101), "", limit.Result{}, clienterr.ReasonTokenTooLong(100), 1},
-		{"control characters", "alice\n", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
-		{"invalid UTF-8", "alice\xff", "", limit.Result{}, clienterr.ReasonTokenBytes, 1},
+		{"control characters", "alice\n", "", limit.Result{}, clienterr.ReasonTokenInvalidBytes, 1},
+		{"invalid UTF-8", "alice\xff", "", limit.Result{}, clienterr.ReasonTokenInvalidBytes, 1},
 		{"valid token, another user's conversation", "alice", "c9", full, status.NotTheirs("c9"), 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {

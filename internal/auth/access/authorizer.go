@@ -54,14 +54,14 @@ func (c *Credential) setCalloutConn(l *calloutconn.Conn) {
 	}
 	c.access.tasks.Go(func() { // exits when the connection or the credential is closed
 		if end := l.Serve(); !end.Ours {
-			c.onCalloutConnClosed(clienterr.CloseLinkEnded(end.Last, end.ServerRuns))
+			c.onCalloutConnClosed(clienterr.CloseCalloutConnEnded(end.Last, end.ServerRuns))
 		}
 	})
 }
 
 // onCalloutConnClosed closes the clients after their callout connection closed unexpectedly,
 // including a client that is still logging in.
-func (c *Credential) onCalloutConnClosed(reason clienterr.Closing) {
+func (c *Credential) onCalloutConnClosed(reason clienterr.CloseReason) {
 	c.mu.Lock()
 	c.connCloseReason = &reason
 	c.mu.Unlock()

@@ -42,8 +42,8 @@ type Credential struct {
 	shrunkAt        time.Time // when the grant last lost a conversation
 	clients         map[Client]struct{}
 	timer           *time.Timer
-	calloutConn     *calloutconn.Conn  // nil unless Options.KeepCalloutConns is set
-	connCloseReason *clienterr.Closing // set if the callout connection closed unexpectedly
+	calloutConn     *calloutconn.Conn      // nil unless Options.KeepCalloutConns is set
+	connCloseReason *clienterr.CloseReason // set if the callout connection closed unexpectedly
 
 	// Review state; see review.go.
 	pendingReview map[status.ConversationID]struct{} // empty if no review is scheduled
@@ -296,7 +296,7 @@ func (c *Credential) replaceLocked(g *session.Grant) {
 	c.grant = g
 }
 
-func (c *Credential) closeAll(reason clienterr.Closing) {
+func (c *Credential) closeAll(reason clienterr.CloseReason) {
 	for _, b := range c.attachedClients() {
 		b.Close(reason)
 	}

@@ -18,25 +18,25 @@ type ExtendFunc func(g *session.Grant) (*session.Grant, clienterr.Refusal)
 // the SUB is allowed.
 func Subscribe(g *session.Grant, subject, queue string, extend ExtendFunc) clienterr.Refusal {
 	if queue == systemQueue {
-		return clienterr.Refusal{Why: metrics.RefusalPermission}
+		return clienterr.Refusal{Metric: metrics.RefusalPermission}
 	}
 	if reason := invalidSubscriptionReason(subject, queue); reason != "" {
-		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: reason}
+		return clienterr.Refusal{Metric: metrics.RefusalPermission, Reason: reason}
 	}
 	if !g.CanSubscribe(subject, queue) {
 		var r clienterr.Refusal
 		if g, r = extend(g); !g.CanSubscribe(subject, queue) {
-			return r.OrPermission()
+			return r.OrPermissionDenied()
 		}
 	}
 	if session.IsLatest(subject) {
 		if _, err := session.LatestCategories(subject); err != nil {
-			return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNoCategory}
+			return clienterr.Refusal{Metric: metrics.RefusalPermission, Reason: clienterr.ReasonInvalidCategory}
 		}
 		return clienterr.Refusal{}
 	}
 	if _, ok := status.ConversationOf(subject); !ok && !isInbox(subject) || IsRequest(subject) {
-		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
+		return clienterr.Refusal{Metric: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
 	return clienterr.Refusal{}
 }
@@ -49,11 +49,11 @@ func Publish(g *session.Grant, subject string, extend ExtendFunc) clienterr.Refu
 			g, r = extend(g)
 		}
 		if !canPublish(g, subject) {
-			return r.OrPermission()
+			return r.OrPermissionDenied()
 		}
 	}
 	if subject != status.GatewayToken && subject != status.GatewaySubscriptions && subject != status.GatewayOptions && !IsRequest(subject) {
-		return clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
+		return clienterr.Refusal{Metric: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
 	return clienterr.Refusal{}
 }
@@ -72,7 +72,7 @@ func canPublish(g *session.Grant, subject string) bool {
 // grant change limit does not apply.
 func (a *Access) CheckJoin(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
 	if v := a.checkGrantChange(user); v.Refused() && !exempt {
-		return clienterr.By(v) // skip the directory lookup
+		return clienterr.ByLimit(v) // skip the directory lookup
 	}
 	return a.checkAccess(ctx, id, user, c)
 }
@@ -81,7 +81,7 @@ func (a *Access) CheckJoin(ctx context.Context, id status.ConversationID, user s
 // grant change limit, because the directory lookup may have cost a database query.
 func (a *Access) RequestJoin(ctx context.Context, b Client, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
 	r := a.CheckJoin(ctx, id, user, c, exempt)
-	if r.Why == metrics.RefusalConversation {
+	if r.Metric == metrics.RefusalConversation {
 		_ = a.countGrantChange(b, user) // the join is already rejected
 	}
 	return r
@@ -93,9 +93,9 @@ func (a *Access) checkAccess(ctx context.Context, id status.ConversationID, user
 	switch {
 	case err != nil:
 		a.opts.Logger.Warn("the directory is not responding", "error", err)
-		return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
+		return clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 	case !admitted:
-		return clienterr.Refusal{Why: metrics.RefusalConversation, Reason: status.NotTheirs(string(id))}
+		return clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: status.NotTheirs(string(id))}
 	case c != nil && c.isFull():
 		return clienterr.GrantFull(session.MaxConversations)
 	}
@@ -113,7 +113,7 @@ const maxQueueBytes = 128
 // that sends an overlong line, and all clients share the fan-out's connection.
 func invalidSubscriptionReason(subject, queue string) string {
 	if len(queue) > maxQueueBytes {
-		return clienterr.ReasonLongQueue
+		return clienterr.ReasonQueueTooLong
 	}
 	root, rest, _ := strings.Cut(subject, ".")
 	_, last, more := strings.Cut(rest, ".")
@@ -124,7 +124,7 @@ func invalidSubscriptionReason(subject, queue string) string {
 		return ""
 	}
 	if _, err := status.ParseCategory(last); err != nil {
-		return clienterr.ReasonNoCategory
+		return clienterr.ReasonInvalidCategory
 	}
 	return ""
 }

@@ -41,20 +41,20 @@ func TestSubscribeAllowsOnlySupportedSubjects(t *testing.T) {
 		{"presence.c1", "", ""},
 		{"_INBOX.x", "", ""},
 		{"_INBOX.>", "", ""},
-		{"status.c1.engine", longest + "q", clienterr.ReasonLongQueue},
-		{"status.c1.Engine", "", clienterr.ReasonNoCategory},
-		{"status.c1.engine.more", "", clienterr.ReasonNoCategory},
+		{"status.c1.engine", longest + "q", clienterr.ReasonQueueTooLong},
+		{"status.c1.Engine", "", clienterr.ReasonInvalidCategory},
+		{"status.c1.engine.more", "", clienterr.ReasonInvalidCategory},
 		{"presence.c1.more", "", clienterr.ReasonNotServed},
 		{"edge.c1.join", "", clienterr.ReasonNotServed},
 		{"other.x", "", clienterr.ReasonNotServed},
 		{"ingest.c1.engine", "", clienterr.ReasonNotServed},
 	} {
 		r := access.Subscribe(g, c.subject, c.queue, noExtend(clienterr.Refusal{}))
-		if r.Is() != (c.reason != "") || r.Reason != c.reason {
+		if r.IsRefused() != (c.reason != "") || r.Reason != c.reason {
 			t.Errorf("SUB %s %s: %+v, want %q", c.subject, c.queue, r, c.reason)
 		}
 	}
-	if r := access.Subscribe(g, "status.c1.engine", "_sys_", noExtend(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
+	if r := access.Subscribe(g, "status.c1.engine", "_sys_", noExtend(clienterr.Refusal{})); r.Metric != metrics.RefusalPermission {
 		t.Errorf("reserved queue group: %+v", r)
 	}
 }
@@ -65,7 +65,7 @@ func TestPublishAllowsOnlyRequests(t *testing.T) {
 		"edge.c1.join": true, "gateway.token": true, "gateway.subscriptions": true,
 		"gateway.other": false, "status.c1.engine": false, "other.x": false,
 	} {
-		if r := access.Publish(g, subject, noExtend(clienterr.Refusal{})); r.Is() == served || !served && r.Reason != clienterr.ReasonNotServed {
+		if r := access.Publish(g, subject, noExtend(clienterr.Refusal{})); r.IsRefused() == served || !served && r.Reason != clienterr.ReasonNotServed {
 			t.Errorf("PUB %s: %+v", subject, r)
 		}
 	}
@@ -83,24 +83,24 @@ func TestGrantExtendsOnlyForUncoveredSubjects(t *testing.T) {
 		{"covered SUB", access.Subscribe(small, "status.c1.engine", "", extend), 0},
 		{"covered PUB", access.Publish(small, "edge.c1.join", extend), 0},
 	} {
-		if c.r.Is() || calls != c.more {
+		if c.r.IsRefused() || calls != c.more {
 			t.Errorf("%d, %s: %+v, asked %d times", i, c.name, c.r, calls)
 		}
 	}
-	if r := access.Subscribe(small, "status.c2.engine", "", extend); r.Is() || calls != 1 {
+	if r := access.Subscribe(small, "status.c2.engine", "", extend); r.IsRefused() || calls != 1 {
 		t.Errorf("SUB that extends the grant: %+v, %d calls", r, calls)
 	}
-	if r := access.Publish(small, "edge.c2.join", extend); r.Is() || calls != 2 {
+	if r := access.Publish(small, "edge.c2.join", extend); r.IsRefused() || calls != 2 {
 		t.Errorf("PUB that extends the grant: %+v, %d calls", r, calls)
 	}
-	if r := access.Publish(small, "status.c2.engine", extend); r.Why != metrics.RefusalPermission || calls != 2 {
+	if r := access.Publish(small, "status.c2.engine", extend); r.Metric != metrics.RefusalPermission || calls != 2 {
 		t.Errorf("PUB that is not a request: %+v, %d calls", r, calls)
 	}
-	reason := clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"}
+	reason := clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: "not theirs"}
 	if r := access.Subscribe(small, "status.c2.engine", "", noExtend(reason)); r != reason {
 		t.Errorf("SUB with a rejected extension: %+v", r)
 	}
-	if r := access.Publish(small, "edge.c2.join", noExtend(clienterr.Refusal{})); r.Why != metrics.RefusalPermission {
+	if r := access.Publish(small, "edge.c2.join", noExtend(clienterr.Refusal{})); r.Metric != metrics.RefusalPermission {
 		t.Errorf("PUB with a rejected extension: %+v", r)
 	}
 }

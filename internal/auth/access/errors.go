@@ -24,7 +24,7 @@ func Refusal(err error) clienterr.Refusal {
 	var limited *LimitedError
 	switch {
 	case errors.As(err, &limited):
-		return clienterr.By(limited.Result)
+		return clienterr.ByLimit(limited.Result)
 	case errors.Is(err, ErrGrantFull):
 		return clienterr.GrantFull(session.MaxConversations)
 	}

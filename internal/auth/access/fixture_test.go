@@ -165,7 +165,7 @@ type fakeClient struct {
 
 	mu              sync.Mutex // guards the fields below
 	grant           *session.Grant
-	closed          []clienterr.Closing
+	closed          []clienterr.CloseReason
 	used            map[status.ConversationID]struct{}
 	categoryUpdates []status.ConversationID
 	dryRunHits      []limit.Result
@@ -203,7 +203,7 @@ func (r *fixture) mustLogin(id uint64, token string) *fakeClient {
 }
 
 func (b *fakeClient) join(c status.ConversationID) error {
-	if r := b.fixture.RequestJoin(b.ctx, b, c, userOf(b.token), b.cred, false); r.Is() {
+	if r := b.fixture.RequestJoin(b.ctx, b, c, userOf(b.token), b.cred, false); r.IsRefused() {
 		return errors.New(r.Reason)
 	}
 	return b.cred.Join(b.ctx, b, c, false)
@@ -244,7 +244,7 @@ func (b *fakeClient) ApplyGrant() bool {
 	return true
 }
 
-func (b *fakeClient) Close(reason clienterr.Closing) {
+func (b *fakeClient) Close(reason clienterr.CloseReason) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = append(b.closed, reason)

@@ -28,7 +28,7 @@ func (a *Access) RetryDecision(ctx context.Context, decide func() (*session.Gran
 	backoff := pause.Backoff{First: initialBackoff, Max: maxBackoff}
 	for {
 		g, r := decide()
-		if wait := backoff.Next(); !r.Passing() || !pause.For(ctx.Done(), wait/2+rand.N(wait)) {
+		if wait := backoff.Next(); !r.IsTransient() || !pause.For(ctx.Done(), wait/2+rand.N(wait)) {
 			return g, r
 		}
 	}

@@ -48,8 +48,8 @@ func (a *Access) screenJoin(ctx context.Context, b Client, token string, user st
 	if v := a.checkGrantChange(user); v.Refused() && !cached {
 		return &LimitedError{v}
 	}
-	if r := a.RequestJoin(ctx, b, join, user, nil, cached); r.Is() {
-		return &session.Denial{Reason: r.Reason, Final: r.Why == metrics.RefusalConversation, User: user}
+	if r := a.RequestJoin(ctx, b, join, user, nil, cached); r.IsRefused() {
+		return &session.Denial{Reason: r.Reason, Final: r.Metric == metrics.RefusalConversation, User: user}
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func checkTokenFormat(token string, maxBytes int) *session.Denial {
 		return &session.Denial{Reason: clienterr.ReasonTokenTooLong(maxBytes), Final: true, BadToken: true}
 	case !utf8.ValidString(token) || strings.ContainsFunc(token, unicode.IsControl):
 		// JSON encoding would alter these bytes.
-		return &session.Denial{Reason: clienterr.ReasonTokenBytes, Final: true, BadToken: true}
+		return &session.Denial{Reason: clienterr.ReasonTokenInvalidBytes, Final: true, BadToken: true}
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func readObject(segment string, names []string) (map[string]json.RawMessage, *To
 	}
 	fields, err := strictjson.Select(payload, names...)
 	switch {
-	case errors.Is(err, strictjson.ErrTwice):
+	case errors.Is(err, strictjson.ErrDuplicateField):
 		return nil, ErrDuplicateClaim
 	case err != nil:
 		return nil, ErrBadClaims

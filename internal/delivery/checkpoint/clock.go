@@ -13,7 +13,7 @@ import (
 const clockHeader = "Marks-Clock" // milliseconds of Unix time
 
 // message is one of the subject that says what its node's clock shows.
-func message(subject string, records []byte) *nats.Msg {
+func newMessageWithClock(subject string, records []byte) *nats.Msg {
 	m := nats.NewMsg(subject)
 	m.Data = records
 	m.Header.Set(clockHeader, strconv.FormatInt(time.Now().UnixMilli(), 10))
@@ -22,17 +22,17 @@ func message(subject string, records []byte) *nats.Msg {
 
 // byThisClock has the marks end when they do, by the clock of this node, which showed made
 // when the message was made. One of an earlier version does not tell its node's clock.
-func byThisClock(records []record, header nats.Header, made time.Time) {
-	theirs, err := strconv.ParseInt(header.Get(clockHeader), 10, 64)
+func adjustForClockSkew(records []record, header nats.Header, createdAt time.Time) {
+	senderMillis, err := strconv.ParseInt(header.Get(clockHeader), 10, 64)
 	if err != nil {
 		return
 	}
-	ahead := made.Sub(time.UnixMilli(theirs))
+	skew := createdAt.Sub(time.UnixMilli(senderMillis))
 	for _, r := range records {
-		for subject, sp := range r.marks {
-			if !sp.until.IsZero() {
-				sp.until = sp.until.Add(ahead)
-				r.marks[subject] = sp
+		for subject, cp := range r.checkpoints {
+			if !cp.expiresAt.IsZero() {
+				cp.expiresAt = cp.expiresAt.Add(skew)
+				r.checkpoints[subject] = cp
 			}
 		}
 	}

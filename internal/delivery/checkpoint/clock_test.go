@@ -14,43 +14,43 @@ import (
 
 // leftBehind is what a node writes when the tab has left it at place 100, and its clock is
 // so much ahead of this one's.
-func leftBehind(subject string, ahead time.Duration) *nats.Msg {
-	clock := time.Now().Add(ahead)
+func skewedRecordMessage(subject string, skew time.Duration) *nats.Msg {
+	clock := time.Now().Add(skew)
 	m := nats.NewMsg(subject)
 	m.Header.Set("Marks-Clock", strconv.FormatInt(clock.UnixMilli(), 10))
 	m.Data = fmt.Appendf(nil, `{"u":%q,"n":%q,"v":1,"i":["mkkqe8lf2k7"],"m":{"c1":{"engine":{"a":100,"t":%d}}}}`+"\n",
-		tab.User, tab.Name, clock.Add(checkpoint.DefaultOptions().Keep).UnixMilli())
+		tabKey.User, tabKey.Name, clock.Add(checkpoint.DefaultOptions().Keep).UnixMilli())
 	return m
 }
 
-var clocks = map[string]time.Duration{"behind": -time.Hour, "ahead": time.Hour}
+var clockSkews = map[string]time.Duration{"behind": -time.Hour, "ahead": time.Hour}
 
-func TestATabGoesOnThatComesFromANodeWhoseClockIsWrong(t *testing.T) {
+func TestResumeFromNodeWithClockSkew(t *testing.T) {
 	t.Parallel()
-	for name, ahead := range clocks {
+	for name, skew := range clockSkews {
 		t.Run(name, func(t *testing.T) {
 			s := clusterServer(t)
-			store := sharing(t, s, "n2")
+			store := startClusterStore(t, s, "n2")
 			n1 := connect(t, s)
-			if err := n1.PublishMsg(leftBehind("marks.n1.now", ahead)); err != nil {
+			if err := n1.PublishMsg(skewedRecordMessage("marks.n1.now", skew)); err != nil {
 				t.Fatal(err)
 			}
 			testkit.Eventually(t, "the other node is heard", func() bool { return store.Stats().Keys > 0 })
-			wantTaken(t, open(t, store, tab), engineOf(1), 100)
+			wantResumesFrom(t, mustOpen(t, store, tabKey), engineSubject(1), 100)
 		})
 	}
 }
 
-func TestWhatANodeHasStoredWhoseClockIsWrongIsReadBack(t *testing.T) {
+func TestLoadFromNodeWithClockSkew(t *testing.T) {
 	t.Parallel()
-	for name, ahead := range clocks {
+	for name, skew := range clockSkews {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t)
-			if _, err := s.connect().RequestMsg(leftBehind("marks.n2", ahead), testkit.WaitLimit); err != nil {
+			if _, err := s.connect().RequestMsg(skewedRecordMessage("marks.n2", skew), testkit.WaitLimit); err != nil {
 				t.Fatal(err)
 			}
-			store, _ := s.process(checkpoint.Options{})
-			wantTaken(t, open(t, store, tab), engineOf(1), 100)
+			store, _ := s.startNode(checkpoint.Options{})
+			wantResumesFrom(t, mustOpen(t, store, tabKey), engineSubject(1), 100)
 		})
 	}
 }

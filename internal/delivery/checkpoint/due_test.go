@@ -15,30 +15,30 @@ import (
 )
 
 // Each record that is written again without need is one more of the stream's bytes.
-func TestOnlyWhatHasChangedIsDue(t *testing.T) {
+func TestOnlyChangedOrOldKeysAreDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, checkpoint.Options{RewriteEvery: time.Minute})
-		want := func(what string, n int) {
+		want := func(step string, n int) {
 			t.Helper()
 			if got := s.Due(); got != n {
-				t.Fatalf("%s: %d keys are due, want %d", what, got, n)
+				t.Fatalf("%s: %d keys are due, want %d", step, got, n)
 			}
 			s.Write()
 		}
-		h := open(t, s, key("alice", "1"))
+		h := mustOpen(t, s, key("alice", "1"))
 		want("opened, with nothing to remember", 0)
-		set(h, engineOf(1), 5)
+		setSequence(h, engineSubject(1), 5)
 		want("a first mark", 1)
 		want("written", 0)
-		set(h, engineOf(1), 5)
+		setSequence(h, engineSubject(1), 5)
 		want("the same again", 0)
-		setN(h, engineOf(1), 5, 2)
+		setWithSubscriptions(h, engineSubject(1), 5, 2)
 		want("one subscription more", 1)
-		set(h, engineOf(1), 6)
+		setSequence(h, engineSubject(1), 6)
 		want("further", 1)
-		set(h, engineOf(2), 1)
+		setSequence(h, engineSubject(2), 1)
 		want("another subject", 1)
-		h.Set(map[string]checkpoint.Mark{engineOf(3): {}})
+		h.Set(map[string]checkpoint.Checkpoint{engineSubject(3): {}})
 		want("the end of one that never was", 0)
 		time.Sleep(time.Minute - time.Millisecond)
 		want("not yet old", 0)
@@ -46,11 +46,11 @@ func TestOnlyWhatHasChangedIsDue(t *testing.T) {
 		want("old", 1)
 		h.Close()
 		want("its connection has ended", 1)
-		again := open(t, s, key("alice", "1"))
+		reopened := mustOpen(t, s, key("alice", "1"))
 		want("it is back", 1)
-		again.Set(map[string]checkpoint.Mark{engineOf(1): {}, engineOf(2): {}})
+		reopened.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}, engineSubject(2): {}})
 		want("all its subscriptions have ended", 1)
-		again.Close()
+		reopened.Close()
 		s.Write()
 		if st := s.Stats(); st.Keys != 0 || st.Bytes != 0 {
 			t.Errorf("%+v", st)
@@ -59,18 +59,18 @@ func TestOnlyWhatHasChangedIsDue(t *testing.T) {
 }
 
 // The record of a key that has nothing any more has to be written over.
-func TestWhatHasEndedIsWrittenOnceMore(t *testing.T) {
+func TestEmptyRecordIsWrittenOnce(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
-	h := open(t, s, key("alice", "1"))
+	h := mustOpen(t, s, key("alice", "1"))
 	if n := s.Write(); n != 0 {
 		t.Fatalf("%d records of a connection without a mark", n)
 	}
-	set(h, engineOf(1), 5)
+	setSequence(h, engineSubject(1), 5)
 	if n := s.Write(); n != 1 {
 		t.Fatalf("%d records", n)
 	}
-	h.Set(map[string]checkpoint.Mark{engineOf(1): {}})
+	h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
 	if n := s.Write(); n != 1 {
 		t.Fatalf("%d records of what the stream has to forget", n)
 	}
@@ -81,26 +81,26 @@ func TestWhatHasEndedIsWrittenOnceMore(t *testing.T) {
 
 // Of two tabs of one name one had never subscribed: when both had come back, the marks
 // stayed for a third that there was not.
-func TestAConnectionWithoutMarksDoesNotComeBackForAny(t *testing.T) {
+func TestConnectionWithoutCheckpointsIsNotExpectedToResume(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
-	empty := open(t, s, key("alice", "1"))
-	h := open(t, s, key("alice", "1"))
-	set(h, engineOf(1), 5)
+	empty := mustOpen(t, s, key("alice", "1"))
+	h := mustOpen(t, s, key("alice", "1"))
+	setSequence(h, engineSubject(1), 5)
 	empty.Heard() // it is no older life of the other
 	empty.Close()
 	h.Close()
-	next := open(t, s, key("alice", "1"))
-	wantTaken(t, next, engineOf(1), 5)
-	next.Set(map[string]checkpoint.Mark{engineOf(1): {}})
-	wantTaken(t, open(t, s, key("alice", "1")), engineOf(1), 0)
+	next := mustOpen(t, s, key("alice", "1"))
+	wantResumesFrom(t, next, engineSubject(1), 5)
+	next.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
+	wantResumesFrom(t, mustOpen(t, s, key("alice", "1")), engineSubject(1), 0)
 }
 
-func TestTheBoundsAreWhatMayBe(t *testing.T) {
+func TestStoreLimitsAreInclusive(t *testing.T) {
 	t.Parallel()
 	measure := func(s *checkpoint.Store) int {
-		h := open(t, s, key("alice", "1"))
-		set(h, engineOf(1), 5)
+		h := mustOpen(t, s, key("alice", "1"))
+		setSequence(h, engineSubject(1), 5)
 		if n := s.Stats().Refused; n != 0 {
 			t.Errorf("%d are refused", n)
 		}
@@ -111,24 +111,24 @@ func TestTheBoundsAreWhatMayBe(t *testing.T) {
 		t.Errorf("%d bytes, want %d", got, bytes)
 	}
 	small := newStore(t, checkpoint.Options{MaxBytes: bytes - 1})
-	set(open(t, small, key("alice", "1")), engineOf(1), 5)
+	setSequence(mustOpen(t, small, key("alice", "1")), engineSubject(1), 5)
 	if n := small.Stats().Refused; n != 1 {
 		t.Errorf("a byte too few: %d are refused", n)
 	}
 	one := newStore(t, checkpoint.Options{MaxKeys: 1})
-	open(t, one, key("alice", "1"))
+	mustOpen(t, one, key("alice", "1"))
 	if one.Open(key("alice", "2")) != nil {
 		t.Error("a key too many was taken")
 	}
 }
 
-func TestOptionsAtTheirBounds(t *testing.T) {
+func TestValidateMinimumValues(t *testing.T) {
 	t.Parallel()
-	least := checkpoint.Options{
+	minimum := checkpoint.Options{
 		Keep: time.Millisecond, MaxKeys: 1, MaxBytes: 1, MaxAwayPerUser: 2,
 		WriteEvery: time.Millisecond, RewriteEvery: time.Millisecond, MaxWriteRate: 1, Timeout: time.Millisecond,
 	}
-	if err := least.Validate(); err != nil {
+	if err := minimum.Validate(); err != nil {
 		t.Error(err)
 	}
 	below := checkpoint.Options{
@@ -146,39 +146,39 @@ func TestOptionsAtTheirBounds(t *testing.T) {
 	}
 }
 
-func TestAnOperatorHearsOfAStreamThatTakesNothingOnce(t *testing.T) {
+func TestWriteFailureIsLoggedOncePerOutage(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	var log logtest.Log
-	store, k := s.process(checkpoint.Options{WriteEvery: 5 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	store, k := s.startNode(checkpoint.Options{WriteEvery: 5 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	const text = "failed to write checkpoints"
-	h := open(t, store, key("alice", "1"))
+	h := mustOpen(t, store, key("alice", "1"))
 	for i := range 2 {
 		before := k.Stats().Failures
-		refuse(t, s, true)
-		set(h, engineOf(1), uint64(5+i))
+		rejectWrites(t, s, true)
+		setSequence(h, engineSubject(1), uint64(5+i))
 		testkit.Eventually(t, "some failures", func() bool { return k.Stats().Failures >= before+4 })
-		gone := open(t, store, key("alice", "2")) // nothing of it is left to be written
-		set(gone, engineOf(1), 5)
-		gone.Set(map[string]checkpoint.Mark{engineOf(1): {}})
-		gone.Close()
+		unsubscribed := mustOpen(t, store, key("alice", "2")) // nothing of it is left to be written
+		setSequence(unsubscribed, engineSubject(1), 5)
+		unsubscribed.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
+		unsubscribed.Close()
 		testkit.Eventually(t, "more failures", func() bool { return k.Stats().Failures >= before+12 })
 		if n := log.Count(text); n != i+1 {
 			t.Errorf("outage %d: it was logged %d times", i+1, n)
 		}
 		written := k.Stats().Written
-		refuse(t, s, false)
+		rejectWrites(t, s, false)
 		testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written > written })
 	}
 }
 
-func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
+func TestLoadFailuresAreLogged(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	var quiet logtest.Log
-	_, k := s.process(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&quiet, nil))})
+	var cleanLog logtest.Log
+	_, k := s.startNode(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&cleanLog, nil))})
 	stop(t, k)
-	if n := quiet.Count("level=WARN"); n != 0 {
+	if n := cleanLog.Count("level=WARN"); n != 0 {
 		t.Errorf("nothing is wrong, and it was logged %d times", n)
 	}
 	js, err := jetstream.New(s.connect(), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -188,14 +188,14 @@ func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
 	if _, err := js.Publish(t.Context(), "marks.other", []byte("nonsense")); err != nil {
 		t.Fatal(err)
 	}
-	var nonsense logtest.Log
-	_, k = s.process(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&nonsense, nil))})
+	var invalidLog logtest.Log
+	_, k = s.startNode(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&invalidLog, nil))})
 	stop(t, k)
-	if n := nonsense.Count("ignoring invalid stored checkpoints"); n != 1 {
+	if n := invalidLog.Count("ignoring invalid stored checkpoints"); n != 1 {
 		t.Errorf("nonsense in the stream was logged %d times", n)
 	}
-	var gone logtest.Log
-	store := newStore(t, checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&gone, nil)), Timeout: 100 * time.Millisecond})
+	var missingLog logtest.Log
+	store := newStore(t, checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&missingLog, nil)), Timeout: 100 * time.Millisecond})
 	if k, err = checkpoint.NewKeeper(s.connect(), "NO_SUCH_STREAM", "n1", store); err != nil {
 		t.Fatal(err)
 	}
@@ -203,24 +203,24 @@ func TestAnOperatorHearsOfMarksThatCannotBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop(t, k)
-	if n := gone.Count("failed to load checkpoints"); n != 1 {
+	if n := missingLog.Count("failed to load checkpoints"); n != 1 {
 		t.Errorf("a stream that there is not was logged %d times", n)
 	}
 }
 
 // Of two tabs of one name one had ended, and the record said until when that one counts: a
 // process that was killed later had forgotten the other one, which was there all the time.
-func TestTheRecordOfAnOpenConnectionHasNoEnd(t *testing.T) {
+func TestRecordOfOpenConnectionDoesNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := checkpoint.Nodes{"a": newStore(t, checkpoint.Options{RewriteEvery: time.Hour})}
-		first, second := open(t, nodes["a"], key("alice", "1")), open(t, nodes["a"], key("alice", "1"))
+		first, second := mustOpen(t, nodes["a"], key("alice", "1")), mustOpen(t, nodes["a"], key("alice", "1"))
 		first.Heard() // it is no older life of the second one
-		set(first, engineOf(1), 5)
-		set(second, engineOf(1), 6)
+		setSequence(first, engineSubject(1), 5)
+		setSequence(second, engineSubject(1), 6)
 		first.Close()
-		stream := map[string]checkpoint.Written{"a": nodes.Write("a")}
+		stream := map[string]checkpoint.WrittenRecords{"a": nodes.Write("a")}
 		time.Sleep(checkpoint.DefaultOptions().Keep + time.Second)
 		nodes.Restart("a", newStore(t, checkpoint.Options{}), stream)
-		wantTaken(t, open(t, nodes["a"], key("alice", "1")), engineOf(1), 5)
+		wantResumesFrom(t, mustOpen(t, nodes["a"], key("alice", "1")), engineSubject(1), 5)
 	})
 }

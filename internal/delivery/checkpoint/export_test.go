@@ -7,12 +7,12 @@ func ReadRecords(data []byte) (int, error) {
 }
 
 // Due is how many keys the stream does not have as they are, or has had for too long.
-func (s *Store) Due() int { return len(s.due()) }
+func (s *Store) Due() int { return len(s.dueKeys()) }
 
 // Write is what a keeper does whose stream takes everything.
 func (s *Store) Write() (records int) {
-	all := s.records(s.due())
-	s.wrote(all)
+	all := s.takeRecords(s.dueKeys())
+	s.confirmWritten(all)
 	return len(all)
 }
 
@@ -20,49 +20,49 @@ func (s *Store) Write() (records int) {
 type Nodes map[string]*Store
 
 // Share has each remember what it is to tell the others.
-func (n Nodes) Share() Nodes {
+func (n Nodes) EnableBroadcasts() Nodes {
 	for _, s := range n {
-		s.share()
+		s.enableBroadcasts()
 	}
 	return n
 }
 
 // Tell has the others hear what the node has to tell at once.
-func (n Nodes) Tell(node string) { n.Late(node)() }
+func (n Nodes) Broadcast(node string) { n.DelayBroadcast(node)() }
 
 // Late is Tell for what is heard when arrive is called.
-func (n Nodes) Late(node string) (arrive func()) {
-	all := n[node].told()
-	return func() { n.hear(node, all) }
+func (n Nodes) DelayBroadcast(node string) (deliver func()) {
+	all := n[node].takeBroadcasts()
+	return func() { n.deliver(node, all) }
 }
 
 // Write has them hear what it writes to the stream.
-func (n Nodes) Write(node string) Written {
-	all := n[node].records(n[node].due())
-	n[node].wrote(all)
-	n.hear(node, all)
+func (n Nodes) Write(node string) WrittenRecords {
+	all := n[node].takeRecords(n[node].dueKeys())
+	n[node].confirmWritten(all)
+	n.deliver(node, all)
 	return all
 }
 
 // Written is what a node has written to the stream in one go.
-type Written []record
+type WrittenRecords []record
 
 // Restart puts a new store in the place of the node's, which was killed. It reads what each
 // node has written last.
-func (n Nodes) Restart(node string, s *Store, stream map[string]Written) {
+func (n Nodes) Restart(node string, s *Store, stream map[string]WrittenRecords) {
 	n[node] = s
-	s.share()
+	s.enableBroadcasts()
 	s.restore(stream[node])
 	for name, all := range stream {
 		for _, r := range all {
 			if name != node {
-				s.hear(name, r)
+				s.applyRemote(name, r)
 			}
 		}
 	}
 }
 
-func (n Nodes) hear(node string, all []record) {
+func (n Nodes) deliver(node string, all []record) {
 	for _, r := range all {
 		line, err := appendRecord(nil, r)
 		if err != nil {
@@ -72,12 +72,12 @@ func (n Nodes) hear(node string, all []record) {
 			if name == node {
 				continue
 			}
-			heard, err := readRecords(line)
+			decoded, err := readRecords(line)
 			if err != nil {
 				panic(err)
 			}
-			for _, r := range heard {
-				s.hear(node, r)
+			for _, r := range decoded {
+				s.applyRemote(node, r)
 			}
 		}
 	}

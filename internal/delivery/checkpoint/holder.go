@@ -22,16 +22,16 @@ type Holder struct {
 	superseded atomic.Bool
 
 	// Guarded by Store.mu; see takeover.go.
-	over     []string // the connections that it has followed, the last ones
-	followed bool     // by a connection of another node: it is superseded
+	predecessors []string // the connections that it has followed, the last ones
+	takenOver    bool     // by a connection of another node: it is superseded
 
-	followedAt time.Time
-	subscribed time.Time // when the last of its subscriptions was made
+	takenOverAt      time.Time
+	lastSubscribedAt time.Time // when the last of its subscriptions was made
 
-	closed bool
-	held   map[string]spot // of its subscriptions
-	left   map[string]spot // taken over, and not subscribed to yet
-	taken  map[string]spot // of the subscription that is being made
+	closed    bool
+	active    map[string]timedCheckpoint // of its subscriptions
+	inherited map[string]timedCheckpoint // taken over, and not subscribed to yet
+	resuming  map[string]timedCheckpoint // of the subscription that is being made
 }
 
 // Take is for a new subscription of the subject: it returns from where it goes on.
@@ -42,78 +42,78 @@ type Holder struct {
 func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	sp, ok := h.left[subject]
+	cp, ok := h.inherited[subject]
 	if !ok {
 		return streampos.Position{}, false
 	}
-	h.store.deleteLocked(h.left, subject)
-	if !sp.until.After(time.Now()) {
+	h.store.deleteLocked(h.inherited, subject)
+	if !cp.expiresAt.After(time.Now()) {
 		return streampos.Position{}, false
 	}
-	if sp.Subscriptions > 1 {
-		rest := sp
+	if cp.Subscriptions > 1 {
+		rest := cp
 		rest.Subscriptions--
-		h.store.putLocked(h.left, subject, rest)
+		h.store.putLocked(h.inherited, subject, rest)
 	}
-	sp.Subscriptions = 1
-	h.store.putLocked(h.taken, subject, sp)
-	return sp.Place, true
+	cp.Subscriptions = 1
+	h.store.putLocked(h.resuming, subject, cp)
+	return cp.Place, true
 }
 
 // Filter returns the filter of the mark that Take has just returned for the subject.
 func (h *Holder) Filter(subject string) filter.Filter {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	return h.taken[subject].Filter
+	return h.resuming[subject].Filter
 }
 
 // Subjects are those that the connection may go on with.
 func (h *Holder) Subjects() []string {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	return slices.Collect(maps.Keys(h.left))
+	return slices.Collect(maps.Keys(h.inherited))
 }
 
 // Set enters how far the subscriptions of each subject have arrived. No
 // subscriptions: the subject is forgotten.
-func (h *Holder) Set(marks map[string]Mark) {
+func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 	s := h.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h.closed {
 		return
 	}
-	for subject, m := range marks {
-		before, known := h.held[subject]
-		_, taken := h.taken[subject]
-		if m.Subscriptions > before.Subscriptions {
-			h.subscribed = time.Now()
+	for subject, m := range checkpoints {
+		prev, known := h.active[subject]
+		_, isResuming := h.resuming[subject]
+		if m.Subscriptions > prev.Subscriptions {
+			h.lastSubscribedAt = time.Now()
 		}
-		if m.Subscriptions == 0 || m.Subscriptions > before.Subscriptions {
-			s.deleteLocked(h.taken, subject) // it is made, or will not be
+		if m.Subscriptions == 0 || m.Subscriptions > prev.Subscriptions {
+			s.deleteLocked(h.resuming, subject) // it is made, or will not be
 		}
 		switch {
 		case m.Subscriptions == 0:
-			_, left := h.left[subject]
-			if !known && !left && !taken {
+			_, isInherited := h.inherited[subject]
+			if !known && !isInherited && !isResuming {
 				continue
 			}
-			s.deleteLocked(h.held, subject)
-			s.deleteLocked(h.left, subject)
-		case known && before.Subscriptions == m.Subscriptions && before.Filter == m.Filter && before.Place.Equal(m.Place):
+			s.deleteLocked(h.active, subject)
+			s.deleteLocked(h.inherited, subject)
+		case known && prev.Subscriptions == m.Subscriptions && prev.Filter == m.Filter && prev.Place.Equal(m.Place):
 			continue
 		default:
-			s.putLocked(h.held, subject, spot{Mark: m})
-			if !s.fitLocked(h.entry) {
+			s.putLocked(h.active, subject, timedCheckpoint{Checkpoint: m})
+			if !s.evictToFitLocked(h.entry) {
 				s.stats.Refused++
-				s.deleteLocked(h.held, subject)
+				s.deleteLocked(h.active, subject)
 				if known {
-					s.putLocked(h.held, subject, before) // the lower place is as good
+					s.putLocked(h.active, subject, prev) // the lower place is as good
 				}
 				continue
 			}
-			if !known && !taken {
-				s.beginLocked(h.entry)
+			if !known && !isResuming {
+				s.markUrgentLocked(h.entry)
 			}
 		}
 		h.entry.dirty = true
@@ -129,16 +129,16 @@ func (h *Holder) Leave(subject string, p streampos.Position) {
 	if h.closed {
 		return
 	}
-	sp := spot{Mark{Place: p, Subscriptions: 1, Filter: cmp.Or(h.taken[subject].Filter, h.held[subject].Filter)}, time.Now().Add(s.opts.Keep)}
-	s.deleteLocked(h.taken, subject)
-	if have, ok := h.left[subject]; ok {
-		sp.Lower(have.Mark)
-		sp.Subscriptions += have.Subscriptions
+	cp := timedCheckpoint{Checkpoint{Place: p, Subscriptions: 1, Filter: cmp.Or(h.resuming[subject].Filter, h.active[subject].Filter)}, time.Now().Add(s.opts.Keep)}
+	s.deleteLocked(h.resuming, subject)
+	if existing, ok := h.inherited[subject]; ok {
+		cp.Lower(existing.Checkpoint)
+		cp.Subscriptions += existing.Subscriptions
 	}
-	s.putLocked(h.left, subject, sp)
-	if !s.fitLocked(h.entry) {
+	s.putLocked(h.inherited, subject, cp)
+	if !s.evictToFitLocked(h.entry) {
 		s.stats.Refused++
-		s.deleteLocked(h.left, subject)
+		s.deleteLocked(h.inherited, subject)
 	}
 	h.entry.dirty = true
 }
@@ -150,7 +150,7 @@ func (h *Holder) Heard() {
 	}
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	if h.livesLocked() {
+	if h.reviveLocked() {
 		h.superseded.Store(false)
 		h.entry.dirty = true
 	}
@@ -167,50 +167,50 @@ func (h *Holder) Close() {
 		return
 	}
 	h.closed = true
-	switch all := h.allLocked(now); {
+	switch all := h.checkpointsLocked(now); {
 	case h.superseded.Load():
 	case len(all) == 0:
-		s.tellLocked(e, h.id)
+		s.queueBroadcastLocked(e, h.id)
 	default:
-		s.mergeLocked(e.away, all)
-		e.connections++
-		e.ended = append(e.ended, h.id)
-		e.over = lastFollowed(append(e.over, h.over...))
+		s.mergeLocked(e.closedCheckpoints, all)
+		e.closedCount++
+		e.closedIDs = append(e.closedIDs, h.id)
+		e.predecessors = latestIDs(append(e.predecessors, h.predecessors...))
 	}
-	s.clearLocked(h.held)
-	s.clearLocked(h.left)
-	s.clearLocked(h.taken)
+	s.clearLocked(h.active)
+	s.clearLocked(h.inherited)
+	s.clearLocked(h.resuming)
 	e.holders = slices.DeleteFunc(slices.Clone(e.holders), func(other *Holder) bool { return other == h })
 	e.dirty = true
-	s.tellLocked(e)
-	s.settleLocked(e, now)
-	s.fitLocked(nil)
+	s.queueBroadcastLocked(e)
+	s.retainOrDropLocked(e, now)
+	s.evictToFitLocked(nil)
 }
 
 // allLocked is what a next connection would need of this one.
-func (h *Holder) allLocked(now time.Time) map[string]spot {
-	until := now.Add(h.store.opts.Keep)
-	all := make(map[string]spot, len(h.held)+len(h.left)+len(h.taken))
-	add := func(subject string, sp spot) {
-		if have, ok := all[subject]; ok {
-			sp.Lower(have.Mark)
-			sp.Subscriptions += have.Subscriptions
-			if have.until.After(sp.until) {
-				sp.until = have.until
+func (h *Holder) checkpointsLocked(now time.Time) map[string]timedCheckpoint {
+	expiresAt := now.Add(h.store.opts.Keep)
+	all := make(map[string]timedCheckpoint, len(h.active)+len(h.inherited)+len(h.resuming))
+	add := func(subject string, cp timedCheckpoint) {
+		if existing, ok := all[subject]; ok {
+			cp.Lower(existing.Checkpoint)
+			cp.Subscriptions += existing.Subscriptions
+			if existing.expiresAt.After(cp.expiresAt) {
+				cp.expiresAt = existing.expiresAt
 			}
 		}
-		all[subject] = sp
+		all[subject] = cp
 	}
-	for _, spots := range []map[string]spot{h.left, h.taken} {
-		for subject, sp := range spots {
-			if sp.until.After(now) {
-				add(subject, sp)
+	for _, checkpoints := range []map[string]timedCheckpoint{h.inherited, h.resuming} {
+		for subject, cp := range checkpoints {
+			if cp.expiresAt.After(now) {
+				add(subject, cp)
 			}
 		}
 	}
-	for subject, sp := range h.held {
-		sp.until = until
-		add(subject, sp)
+	for subject, cp := range h.active {
+		cp.expiresAt = expiresAt
+		add(subject, cp)
 	}
 	return all
 }

@@ -19,19 +19,19 @@ import (
 // written yet; then more comes twice. The first mark of a subject is written soon:
 // without it nothing would come of what was missed.
 type Keeper struct {
-	store  *Store
-	opts   Options
-	nc     *nats.Conn
-	js     jetstream.JetStream
-	stream string
-	node   string               // this one
-	hears  []*nats.Subscription // to other nodes
+	store    *Store
+	opts     Options
+	nc       *nats.Conn
+	js       jetstream.JetStream
+	stream   string
+	node     string               // this one
+	peerSubs []*nats.Subscription // to other nodes
 
 	mu      sync.Mutex // guards started
 	started bool
 
-	tasks   lifecycle.Group // run
-	running sync.WaitGroup  // who tells other nodes
+	tasks         lifecycle.Group // run
+	broadcastLoop sync.WaitGroup  // who tells other nodes
 
 	written, failures, bytes atomic.Uint64
 	restored                 atomic.Uint64
@@ -66,11 +66,11 @@ func (k *Keeper) Start(ctx context.Context) error {
 	}
 	k.started = true
 	if k.nc.ConnectedClusterName() != "" {
-		if err := k.share(); err != nil {
+		if err := k.startPeerSync(); err != nil {
 			return err
 		}
 	}
-	if err := k.readBack(ctx); err != nil {
+	if err := k.load(ctx); err != nil {
 		k.opts.Logger.Warn("failed to load checkpoints; reconnecting clients will receive only new statuses", "error", err)
 	}
 	k.tasks.Go(k.run) // ends with Stop
@@ -86,9 +86,9 @@ func (k *Keeper) Stop(ctx context.Context) error {
 	if !started {
 		return nil
 	}
-	k.running.Wait()
+	k.broadcastLoop.Wait()
 	if first {
-		k.endSharing()
+		k.stopPeerSync()
 	}
 	if err := k.tasks.Wait(ctx); err != nil {
 		return fmt.Errorf("checkpoint: stop: %w", err)
@@ -96,8 +96,8 @@ func (k *Keeper) Stop(ctx context.Context) error {
 	if !first {
 		return nil
 	}
-	if _, err := k.write(ctx, k.store.due()); err != nil {
-		if len(k.hears) > 0 {
+	if _, err := k.write(ctx, k.store.dueKeys()); err != nil {
+		if len(k.peerSubs) > 0 {
 			k.opts.Logger.Warn("failed to write final checkpoints; the other nodes have copies", "error", err)
 			return nil
 		}
@@ -120,7 +120,7 @@ func (k *Keeper) run() {
 	timer := time.NewTimer(k.opts.WriteEvery)
 	defer timer.Stop()
 	failing := false
-	write := func(keys []Key) (took time.Duration) {
+	write := func(keys []Key) (minDelay time.Duration) {
 		if len(keys) == 0 {
 			return 0 // which tells nothing of the stream
 		}
@@ -135,9 +135,9 @@ func (k *Keeper) run() {
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(max(k.opts.WriteEvery, write(k.store.due())))
-		case <-k.store.begins:
-			if !pause.For(k.tasks.Done(), beginWait) || !pause.For(k.tasks.Done(), write(k.store.begunKeys())) {
+			timer.Reset(max(k.opts.WriteEvery, write(k.store.dueKeys())))
+		case <-k.store.urgentSignal:
+			if !pause.For(k.tasks.Done(), urgentWriteDelay) || !pause.For(k.tasks.Done(), write(k.store.urgentKeys())) {
 				return
 			}
 		case <-k.tasks.Done():
@@ -147,13 +147,13 @@ func (k *Keeper) run() {
 }
 
 // beginWait is how long the first mark of a subject waits for others.
-const beginWait = 100 * time.Millisecond
+const urgentWriteDelay = 100 * time.Millisecond
 
 const (
 	// maxMessageBytes is how large a message of the stream gets, and a record.
 	maxMessageBytes = 256 << 10
 	// recordsAtOnce are read under the store's lock together.
-	recordsAtOnce = 64
+	recordBatchSize = 64
 )
 
 // write sends what is known of the keys and returns how many bytes that was.
@@ -166,10 +166,10 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 		}
 		err := k.publish(ctx, message)
 		if err != nil {
-			k.store.failed(pending)
+			k.store.markWriteFailed(pending)
 			k.failures.Add(1)
 		} else {
-			k.store.wrote(pending)
+			k.store.confirmWritten(pending)
 			k.written.Add(uint64(len(pending)))
 			k.bytes.Add(uint64(len(message)))
 			size += len(message)
@@ -178,8 +178,8 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 		return err
 	}
 	for len(keys) > 0 {
-		n := min(recordsAtOnce, len(keys))
-		records := k.store.records(keys[:n])
+		n := min(recordBatchSize, len(keys))
+		records := k.store.takeRecords(keys[:n])
 		keys = keys[n:]
 		for i, r := range records {
 			line, err := appendRecord(nil, r)
@@ -192,7 +192,7 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 			}
 			if len(message)+len(line) > maxMessageBytes {
 				if err := send(); err != nil {
-					k.store.failed(records[i:])
+					k.store.markWriteFailed(records[i:])
 					return size, err
 				}
 			}
@@ -205,6 +205,6 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 func (k *Keeper) publish(ctx context.Context, lines []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, k.opts.Timeout)
 	defer cancel()
-	_, err := k.js.PublishMsg(ctx, message(subjectRoot+k.node, lines), jetstream.WithRetryAttempts(0))
+	_, err := k.js.PublishMsg(ctx, newMessageWithClock(subjectRoot+k.node, lines), jetstream.WithRetryAttempts(0))
 	return err
 }

@@ -15,9 +15,9 @@ import (
 )
 
 // plainServer is a nats-server without users, with JetStream in the folder or without it.
-func plainServer(t *testing.T, dir string, stores bool) (*natsserver.Server, *nats.Conn) {
+func plainServer(t *testing.T, dir string, enableJetStream bool) (*natsserver.Server, *nats.Conn) {
 	t.Helper()
-	srv, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, StoreDir: dir, JetStream: stores, NoLog: true, NoSigs: true})
+	srv, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, StoreDir: dir, JetStream: enableJetStream, NoLog: true, NoSigs: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func startKeeper(t *testing.T, nc *nats.Conn) (*checkpoint.Store, <-chan error) 
 
 // A stream that has lost its leader does not answer for some seconds. Browsers that came to
 // a node which had started just then began from now.
-func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
+func TestLoadRetriesUntilStreamResponds(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	first, nc := plainServer(t, dir, true)
@@ -64,8 +64,8 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 	if err := <-started; err != nil {
 		t.Fatal(err)
 	}
-	h := open(t, store, key("alice", "1"))
-	set(h, engineOf(1), 9)
+	h := mustOpen(t, store, key("alice", "1"))
+	setSequence(h, engineSubject(1), 9)
 	written := func() bool {
 		stream, err := js.Stream(t.Context(), engine.StreamCheckpoints)
 		return err == nil && stream.CachedInfo().State.Msgs > 0
@@ -75,12 +75,12 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 	first.Shutdown()
 
 	second, nc := plainServer(t, dir, false)
-	questions, err := nc.SubscribeSync("$JS.API.STREAM.INFO." + engine.StreamCheckpoints)
+	requests, err := nc.SubscribeSync("$JS.API.STREAM.INFO." + engine.StreamCheckpoints)
 	if err != nil {
 		t.Fatal(err)
 	}
 	store, started = startKeeper(t, nc)
-	if _, err := questions.NextMsg(testkit.WaitLimit); err != nil {
+	if _, err := requests.NextMsg(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	if err := second.EnableJetStream(&natsserver.JetStreamConfig{StoreDir: dir}); err != nil {
@@ -89,5 +89,5 @@ func TestMarksAreReadBackAsSoonAsTheStreamAnswers(t *testing.T) {
 	if err := <-started; err != nil {
 		t.Fatal(err)
 	}
-	wantTaken(t, open(t, store, key("alice", "1")), engineOf(1), 9)
+	wantResumesFrom(t, mustOpen(t, store, key("alice", "1")), engineSubject(1), 9)
 }

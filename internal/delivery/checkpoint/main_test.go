@@ -26,7 +26,7 @@ func key(user, name string) checkpoint.Key {
 	return checkpoint.Key{User: status.UserID(user), Name: "the-name-of-browser-tab-" + name}
 }
 
-func open(t testing.TB, s *checkpoint.Store, k checkpoint.Key) *checkpoint.Holder {
+func mustOpen(t testing.TB, s *checkpoint.Store, k checkpoint.Key) *checkpoint.Holder {
 	t.Helper()
 	h := s.Open(k)
 	if h == nil {
@@ -36,15 +36,17 @@ func open(t testing.TB, s *checkpoint.Store, k checkpoint.Key) *checkpoint.Holde
 }
 
 // set marks a subject with one subscription.
-func set(h *checkpoint.Holder, subject string, after uint64) { setN(h, subject, after, 1) }
+func setSequence(h *checkpoint.Holder, subject string, after uint64) {
+	setWithSubscriptions(h, subject, after, 1)
+}
 
-func setN(h *checkpoint.Holder, subject string, after uint64, subscriptions int) {
-	h.Set(map[string]checkpoint.Mark{subject: {Place: streampos.Position{After: after}, Subscriptions: subscriptions}})
+func setWithSubscriptions(h *checkpoint.Holder, subject string, after uint64, subscriptions int) {
+	h.Set(map[string]checkpoint.Checkpoint{subject: {Place: streampos.Position{After: after}, Subscriptions: subscriptions}})
 }
 
 // wantTaken holds what the next subscriptions of the subject go on from; 0 stands
 // for none.
-func wantTaken(t testing.TB, h *checkpoint.Holder, subject string, want ...uint64) {
+func wantResumesFrom(t testing.TB, h *checkpoint.Holder, subject string, want ...uint64) {
 	t.Helper()
 	for i, after := range want {
 		p, ok := h.Take(subject)
@@ -54,4 +56,4 @@ func wantTaken(t testing.TB, h *checkpoint.Holder, subject string, want ...uint6
 	}
 }
 
-func engineOf(c int) string { return fmt.Sprintf("status.c%d.engine", c) }
+func engineSubject(c int) string { return fmt.Sprintf("status.c%d.engine", c) }

@@ -17,12 +17,12 @@ import (
 // record is what the stream keeps of one key. Without marks it says that there are
 // none any more.
 type record struct {
-	key         Key
-	version     int64    // of the node's records of the key the highest counts
-	connections int      // how many may come back
-	ids         []string // theirs, as far as known
-	over        []string // those that they have followed
-	marks       map[string]spot
+	key          Key
+	version      int64    // of the node's records of the key the highest counts
+	connections  int      // how many may come back
+	ids          []string // theirs, as far as known
+	predecessors []string // those that they have followed
+	checkpoints  map[string]timedCheckpoint
 }
 
 // A message of the stream has one record a line. The last record of a key counts.
@@ -36,27 +36,27 @@ type record struct {
 // In a cluster also v version, i the connections' ids and o those
 // that they have followed: "v":1768824191500000,"i":["mkkqe8lf2k7"],"o":["mkkqc01a9x0"].
 type wireRecord struct {
-	User        status.UserID                                 `json:"u"`
-	Name        string                                        `json:"n"`
-	Version     int64                                         `json:"v,omitempty"`
-	Connections int                                           `json:"k,omitempty"`
-	IDs         []string                                      `json:"i,omitempty"`
-	Over        []string                                      `json:"o,omitempty"`
-	Marks       map[status.ConversationID]map[string]wireMark `json:"m,omitempty"`
+	User         status.UserID                                       `json:"u"`
+	Name         string                                              `json:"n"`
+	Version      int64                                               `json:"v,omitempty"`
+	Connections  int                                                 `json:"k,omitempty"`
+	IDs          []string                                            `json:"i,omitempty"`
+	Predecessors []string                                            `json:"o,omitempty"`
+	Checkpoints  map[status.ConversationID]map[string]wireCheckpoint `json:"m,omitempty"`
 }
 
-type wireMark struct {
+type wireCheckpoint struct {
 	Epoch         string            `json:"e,omitempty"`
 	After         uint64            `json:"a,omitempty"`
 	Seen          map[string]uint64 `json:"s,omitempty"`
 	Subscriptions int               `json:"n,omitempty"`
-	Until         int64             `json:"t,omitempty"`
+	ExpiresAt     int64             `json:"t,omitempty"`
 	MinPriority   string            `json:"p,omitempty"`
 	Conflate      int64             `json:"c,omitempty"`
 }
 
 // split takes a subject apart at its last dot: status.<c>. and the rest.
-func split(subject string) (c status.ConversationID, last string, err error) {
+func splitSubject(subject string) (c status.ConversationID, last string, err error) {
 	rest, ok := strings.CutPrefix(subject, subjectPrefix)
 	id, last, _ := strings.Cut(rest, ".")
 	if !ok || last == "" || strings.Contains(last, ".") {
@@ -68,38 +68,38 @@ func split(subject string) (c status.ConversationID, last string, err error) {
 
 const subjectPrefix = "status."
 
-func join(c status.ConversationID, last string) string {
+func joinSubject(c status.ConversationID, last string) string {
 	return subjectPrefix + string(c) + "." + last
 }
 
 // appendRecord appends the record's line.
 func appendRecord(dst []byte, r record) ([]byte, error) {
-	w := wireRecord{User: r.key.User, Name: r.key.Name, Version: r.version, IDs: r.ids, Over: r.over, Marks: map[status.ConversationID]map[string]wireMark{}}
+	w := wireRecord{User: r.key.User, Name: r.key.Name, Version: r.version, IDs: r.ids, Predecessors: r.predecessors, Checkpoints: map[status.ConversationID]map[string]wireCheckpoint{}}
 	if r.connections > 1 {
 		w.Connections = r.connections
 	}
-	for subject, sp := range r.marks {
-		c, last, err := split(subject)
+	for subject, cp := range r.checkpoints {
+		c, last, err := splitSubject(subject)
 		if err != nil {
 			return nil, err
 		}
-		m := wireMark{Epoch: sp.Place.Epoch, After: sp.Place.After, MinPriority: string(sp.Filter.MinPriority), Conflate: sp.Filter.Conflate.Milliseconds()}
-		if sp.Subscriptions > 1 {
-			m.Subscriptions = sp.Subscriptions
+		m := wireCheckpoint{Epoch: cp.Place.Epoch, After: cp.Place.After, MinPriority: string(cp.Filter.MinPriority), Conflate: cp.Filter.Conflate.Milliseconds()}
+		if cp.Subscriptions > 1 {
+			m.Subscriptions = cp.Subscriptions
 		}
-		if !sp.until.IsZero() {
-			m.Until = sp.until.UnixMilli()
+		if !cp.expiresAt.IsZero() {
+			m.ExpiresAt = cp.expiresAt.UnixMilli()
 		}
-		for literal, seq := range sp.Place.Seen {
+		for literal, seq := range cp.Place.Seen {
 			if m.Seen == nil {
 				m.Seen = map[string]uint64{}
 			}
-			m.Seen[strings.TrimPrefix(literal, join(c, ""))] = seq
+			m.Seen[strings.TrimPrefix(literal, joinSubject(c, ""))] = seq
 		}
-		if w.Marks[c] == nil {
-			w.Marks[c] = map[string]wireMark{}
+		if w.Checkpoints[c] == nil {
+			w.Checkpoints[c] = map[string]wireCheckpoint{}
 		}
-		w.Marks[c][last] = m
+		w.Checkpoints[c][last] = m
 	}
 	line, err := json.Marshal(w)
 	if err != nil {
@@ -133,25 +133,25 @@ func readRecord(line []byte) (record, error) {
 	if w.User == "" || !Resumable(w.Name) || w.Connections < 0 {
 		return record{}, errors.New("checkpoint has an invalid user, name or connection count")
 	}
-	r := record{key: Key{w.User, w.Name}, version: w.Version, connections: max(1, w.Connections), ids: w.IDs, over: w.Over, marks: map[string]spot{}}
-	for c, marks := range w.Marks {
-		for last, m := range marks {
-			subject := join(c, last)
-			if _, _, err := split(subject); err != nil {
+	r := record{key: Key{w.User, w.Name}, version: w.Version, connections: max(1, w.Connections), ids: w.IDs, predecessors: w.Predecessors, checkpoints: map[string]timedCheckpoint{}}
+	for c, checkpoints := range w.Checkpoints {
+		for last, m := range checkpoints {
+			subject := joinSubject(c, last)
+			if _, _, err := splitSubject(subject); err != nil {
 				return record{}, err
 			}
-			sp := spot{Mark: Mark{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: max(1, m.Subscriptions)}}
-			sp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
-			if m.Until != 0 {
-				sp.until = time.UnixMilli(m.Until)
+			cp := timedCheckpoint{Checkpoint: Checkpoint{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: max(1, m.Subscriptions)}}
+			cp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
+			if m.ExpiresAt != 0 {
+				cp.expiresAt = time.UnixMilli(m.ExpiresAt)
 			}
 			for category, seq := range m.Seen {
-				if sp.Place.Seen == nil {
-					sp.Place.Seen = map[string]uint64{}
+				if cp.Place.Seen == nil {
+					cp.Place.Seen = map[string]uint64{}
 				}
-				sp.Place.Seen[join(c, category)] = seq
+				cp.Place.Seen[joinSubject(c, category)] = seq
 			}
-			r.marks[subject] = sp
+			r.checkpoints[subject] = cp
 		}
 	}
 	return r, nil

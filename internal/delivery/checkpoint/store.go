@@ -40,7 +40,7 @@ func Resumable(name string) bool {
 }
 
 // Mark is how far the subscriptions of one subject are.
-type Mark struct {
+type Checkpoint struct {
 	Place streampos.Position
 	// Subscriptions is how many of the connection had the subject: as many resume.
 	Subscriptions int
@@ -49,15 +49,15 @@ type Mark struct {
 }
 
 // Lower moves m back so that it skips nothing that other still has to receive.
-func (m *Mark) Lower(other Mark) {
+func (m *Checkpoint) Lower(other Checkpoint) {
 	m.Place, m.Filter = streampos.Lower(m.Place, other.Place), filter.Common(m.Filter, other.Filter)
 }
 
 // spot is a mark and until when it may be taken over; the zero time while the
 // connection that it belongs to is open.
-type spot struct {
-	Mark
-	until time.Time
+type timedCheckpoint struct {
+	Checkpoint
+	expiresAt time.Time
 }
 
 // Stats counts what a Store holds now, and what it did since it was made.
@@ -74,18 +74,18 @@ type Stats struct {
 type Store struct {
 	opts Options
 
-	mu      sync.Mutex // guards what follows, and the fields of each entry and Holder
-	entries map[Key]*entry
-	away    *list.List                            // of the *entry without an open connection, which ended first in front
-	users   map[status.UserID]map[*entry]struct{} // those away, by user
-	begun   map[Key]struct{}                      // have a subject of which the stream knows nothing
-	telling map[Key][]string                      // other nodes are to hear of them at once, and of connections that have left nothing
-	shares  bool                                  // there are other nodes
-	version int64                                 // of the last record; goes on over restarts
-	stats   Stats
+	mu                 sync.Mutex // guards what follows, and the fields of each entry and Holder
+	entries            map[Key]*entry
+	disconnected       *list.List                            // of the *entry without an open connection, which ended first in front
+	disconnectedByUser map[status.UserID]map[*entry]struct{} // those away, by user
+	urgent             map[Key]struct{}                      // have a subject of which the stream knows nothing
+	pendingBroadcasts  map[Key][]string                      // other nodes are to hear of them at once, and of connections that have left nothing
+	clustered          bool                                  // there are other nodes
+	version            int64                                 // of the last record; goes on over restarts
+	stats              Stats
 
-	begins chan struct{} // holds a value when begun may have keys
-	tells  chan struct{} // likewise telling
+	urgentSignal    chan struct{} // holds a value when begun may have keys
+	broadcastSignal chan struct{} // likewise telling
 }
 
 // entry is what belongs to one key.
@@ -95,19 +95,19 @@ type entry struct {
 
 	// Of connections that have ended: the lower marks of all, and how many
 	// connections there were. Each may be back once.
-	away        map[string]spot
-	connections int
-	ended       []string // their ids, as far as known
-	over        []string // those that they have followed, the last ones
+	closedCheckpoints map[string]timedCheckpoint
+	closedCount       int
+	closedIDs         []string // their ids, as far as known
+	predecessors      []string // those that they have followed, the last ones
 
-	others map[string]*elsewhere // by node; nil for none
+	remote map[string]*remoteState // by node; nil for none
 
-	parked *list.Element // in Store.away, while there is no holder
-	until  time.Time     // when it is forgotten, while parked
+	listElem  *list.Element // in Store.away, while there is no holder
+	expiresAt time.Time     // when it is forgotten, while parked
 
-	dirty   bool      // the stream does not have it as it is
-	stored  bool      // the stream has marks of it
-	written time.Time // when it was last written
+	dirty     bool      // the stream does not have it as it is
+	stored    bool      // the stream has marks of it
+	writtenAt time.Time // when it was last written
 }
 
 // New returns a Store that knows nobody.
@@ -116,15 +116,15 @@ func New(opts Options) (*Store, error) {
 		return nil, err
 	}
 	return &Store{
-		opts:    options.Fill(opts, DefaultOptions()),
-		entries: map[Key]*entry{},
-		away:    list.New(),
-		users:   map[status.UserID]map[*entry]struct{}{},
-		begun:   map[Key]struct{}{},
-		telling: map[Key][]string{},
-		version: time.Now().UnixMicro(),
-		begins:  make(chan struct{}, 1),
-		tells:   make(chan struct{}, 1),
+		opts:               options.Fill(opts, DefaultOptions()),
+		entries:            map[Key]*entry{},
+		disconnected:       list.New(),
+		disconnectedByUser: map[status.UserID]map[*entry]struct{}{},
+		urgent:             map[Key]struct{}{},
+		pendingBroadcasts:  map[Key][]string{},
+		version:            time.Now().UnixMicro(),
+		urgentSignal:       make(chan struct{}, 1),
+		broadcastSignal:    make(chan struct{}, 1),
 	}, nil
 }
 
@@ -134,7 +134,7 @@ func (s *Store) Stats() Stats {
 	defer s.mu.Unlock()
 	s.expireLocked(time.Now())
 	st := s.stats
-	st.Keys, st.Away = len(s.entries), s.away.Len()
+	st.Keys, st.Away = len(s.entries), s.disconnected.Len()
 	return st
 }
 
@@ -151,36 +151,36 @@ func (s *Store) Open(key Key) *Holder {
 	if e == nil {
 		e = s.addLocked(key)
 	}
-	h := &Holder{store: s, entry: e, id: newID(), held: map[string]spot{}, left: map[string]spot{}, taken: map[string]spot{}}
-	older, here, tabs := e.holders, slices.Concat(e.over, e.ended), e.connections
+	h := &Holder{store: s, entry: e, id: newID(), active: map[string]timedCheckpoint{}, inherited: map[string]timedCheckpoint{}, resuming: map[string]timedCheckpoint{}}
+	older, localIDs, tabs := e.holders, slices.Concat(e.predecessors, e.closedIDs), e.closedCount
 	for _, other := range older {
 		if other.superseded.Load() {
 			continue // a newer one has its marks, here or on another node
 		}
-		s.mergeLocked(h.left, other.allLocked(now))
-		here = append(append(here, other.over...), other.id)
+		s.mergeLocked(h.inherited, other.checkpointsLocked(now))
+		localIDs = append(append(localIDs, other.predecessors...), other.id)
 		tabs++
 	}
-	several := tabs > 1
-	s.mergeLocked(h.left, e.away)
-	s.unparkLocked(e)
-	if !several {
-		h.over = lastFollowed(here)
+	multipleTabs := tabs > 1
+	s.mergeLocked(h.inherited, e.closedCheckpoints)
+	s.removeDisconnectedLocked(e)
+	if !multipleTabs {
+		h.predecessors = latestIDs(localIDs)
 	}
-	s.takeOneLocked(e)
-	h.takeElsewhereLocked(here, several, now)
+	s.claimClosedLocked(e)
+	h.inheritRemoteLocked(localIDs, multipleTabs, now)
 	e.holders = append(e.holders[:len(older):len(older)], h)
-	if !s.fitLocked(e) {
+	if !s.evictToFitLocked(e) {
 		s.stats.Refused++
-		s.clearLocked(h.left)
+		s.clearLocked(h.inherited)
 		e.holders = older
-		s.settleLocked(e, now)
+		s.retainOrDropLocked(e, now)
 		return nil
 	}
 	for _, other := range older {
 		other.superseded.Store(true)
 	}
-	if len(h.left) > 0 {
+	if len(h.inherited) > 0 {
 		e.dirty = true
 	}
 	return h
@@ -197,21 +197,21 @@ func (s *Store) Subjects(key Key) []string {
 		return nil
 	}
 	known := map[string]struct{}{}
-	note := func(spots map[string]spot) {
-		for subject, sp := range spots {
-			if sp.until.IsZero() || sp.until.After(now) {
+	collect := func(checkpoints map[string]timedCheckpoint) {
+		for subject, cp := range checkpoints {
+			if cp.expiresAt.IsZero() || cp.expiresAt.After(now) {
 				known[subject] = struct{}{}
 			}
 		}
 	}
-	note(e.away)
-	for _, other := range e.others {
-		note(other.marks)
+	collect(e.closedCheckpoints)
+	for _, other := range e.remote {
+		collect(other.checkpoints)
 	}
 	for _, h := range e.holders {
-		note(h.held)
-		note(h.left)
-		note(h.taken)
+		collect(h.active)
+		collect(h.inherited)
+		collect(h.resuming)
 	}
 	return slices.Collect(maps.Keys(known))
 }
@@ -224,14 +224,14 @@ func (s *Store) Places() map[string]streampos.Position {
 	defer s.mu.Unlock()
 	s.expireLocked(now)
 	all := map[string]streampos.Position{}
-	for e := s.away.Front(); e != nil; e = e.Next() {
-		for subject, sp := range e.Value.(*entry).away {
-			switch have, ok := all[subject]; {
-			case !sp.until.After(now):
+	for e := s.disconnected.Front(); e != nil; e = e.Next() {
+		for subject, cp := range e.Value.(*entry).closedCheckpoints {
+			switch existing, ok := all[subject]; {
+			case !cp.expiresAt.After(now):
 			case ok:
-				all[subject] = streampos.Lower(have, sp.Place)
+				all[subject] = streampos.Lower(existing, cp.Place)
 			default:
-				all[subject] = sp.Place
+				all[subject] = cp.Place
 			}
 		}
 	}
@@ -239,7 +239,7 @@ func (s *Store) Places() map[string]streampos.Position {
 }
 
 func (s *Store) addLocked(key Key) *entry {
-	e := &entry{key: key, away: map[string]spot{}}
+	e := &entry{key: key, closedCheckpoints: map[string]timedCheckpoint{}}
 	s.entries[key] = e
 	s.stats.Bytes += e.baseBytes()
 	return e
@@ -248,87 +248,87 @@ func (s *Store) addLocked(key Key) *entry {
 // settleLocked parks an entry that no connection holds any more, or forgets it
 // when there is nothing to remember. One that the stream has marks of stays until
 // the stream has been told.
-func (s *Store) settleLocked(e *entry, now time.Time) {
+func (s *Store) retainOrDropLocked(e *entry, now time.Time) {
 	if len(e.holders) > 0 {
 		return
 	}
-	if len(e.away) == 0 && len(e.others) == 0 && !e.stored {
+	if len(e.closedCheckpoints) == 0 && len(e.remote) == 0 && !e.stored {
 		s.dropLocked(e)
 		return
 	}
-	life := s.opts.Keep
-	if len(e.others) > 0 {
-		life = s.openLife()
+	ttl := s.opts.Keep
+	if len(e.remote) > 0 {
+		ttl = s.remoteOpenTTL()
 	}
-	s.parkLocked(e, now.Add(life))
+	s.addDisconnectedLocked(e, now.Add(ttl))
 }
 
 // takeOneLocked notes that one of those that have ended is back. With the last one nothing
 // of them is kept.
-func (s *Store) takeOneLocked(e *entry) {
-	if e.connections--; e.connections <= 0 {
-		s.clearLocked(e.away)
-		e.connections, e.ended, e.over = 0, nil, nil
+func (s *Store) claimClosedLocked(e *entry) {
+	if e.closedCount--; e.closedCount <= 0 {
+		s.clearLocked(e.closedCheckpoints)
+		e.closedCount, e.closedIDs, e.predecessors = 0, nil, nil
 	}
 }
 
-func (s *Store) parkLocked(e *entry, until time.Time) {
-	s.unparkLocked(e)
-	e.until = until
-	e.parked = s.away.PushBack(e)
-	mine := s.users[e.key.User]
-	if mine == nil {
-		mine = map[*entry]struct{}{}
-		s.users[e.key.User] = mine
+func (s *Store) addDisconnectedLocked(e *entry, expiresAt time.Time) {
+	s.removeDisconnectedLocked(e)
+	e.expiresAt = expiresAt
+	e.listElem = s.disconnected.PushBack(e)
+	userEntries := s.disconnectedByUser[e.key.User]
+	if userEntries == nil {
+		userEntries = map[*entry]struct{}{}
+		s.disconnectedByUser[e.key.User] = userEntries
 	}
-	mine[e] = struct{}{}
-	if len(mine) <= s.opts.MaxAwayPerUser {
+	userEntries[e] = struct{}{}
+	if len(userEntries) <= s.opts.MaxAwayPerUser {
 		return
 	}
 	var oldest *entry
-	for other := range mine {
-		if other != e && (oldest == nil || other.until.Before(oldest.until)) {
+	for other := range userEntries {
+		if other != e && (oldest == nil || other.expiresAt.Before(oldest.expiresAt)) {
 			oldest = other
 		}
 	}
-	s.forgetLocked(oldest)
+	s.evictLocked(oldest)
 }
 
-func (s *Store) unparkLocked(e *entry) {
-	if e.parked == nil {
+func (s *Store) removeDisconnectedLocked(e *entry) {
+	if e.listElem == nil {
 		return
 	}
-	s.away.Remove(e.parked)
-	e.parked = nil
-	mine := s.users[e.key.User]
-	delete(mine, e)
-	if len(mine) == 0 {
-		delete(s.users, e.key.User)
+	s.disconnected.Remove(e.listElem)
+	e.listElem = nil
+	userEntries := s.disconnectedByUser[e.key.User]
+	delete(userEntries, e)
+	if len(userEntries) == 0 {
+		delete(s.disconnectedByUser, e.key.User)
 	}
 }
 
 // dropLocked takes out an entry that no connection holds.
 func (s *Store) dropLocked(e *entry) {
-	s.unparkLocked(e)
-	s.clearLocked(e.away)
-	for node := range e.others {
-		s.forgetNodeLocked(e, node)
+	s.removeDisconnectedLocked(e)
+	s.clearLocked(e.closedCheckpoints)
+	for node := range e.remote {
+		s.deleteRemoteLocked(e, node)
 	}
 	s.stats.Bytes -= e.baseBytes()
 	delete(s.entries, e.key)
-	delete(s.begun, e.key)
+	delete(s.urgent, e.key)
 }
 
 // forgetLocked drops an entry before its time.
-func (s *Store) forgetLocked(e *entry) {
+func (s *Store) evictLocked(e *entry) {
 	s.stats.Forgotten++
 	s.dropLocked(e)
 }
 
 func (s *Store) expireLocked(now time.Time) {
-	for front := s.away.Front(); front != nil; front = s.away.Front() {
+	for front := s.disconnected.Front(); front != nil; front = s.disconnected.Front() {
 		e := front.Value.(*entry)
-		if e.until.After(now) {
+		if e.expiresAt.After(now) {
 			return
 		}
 		s.dropLocked(e)
@@ -337,66 +337,66 @@ func (s *Store) expireLocked(now time.Time) {
 
 // fitLocked forgets those that are away, the oldest first, until the bounds hold.
 // It is false when that is not enough. The entry kept is not forgotten.
-func (s *Store) fitLocked(kept *entry) bool {
+func (s *Store) evictToFitLocked(keep *entry) bool {
 	for s.stats.Bytes > s.opts.MaxBytes || len(s.entries) > s.opts.MaxKeys {
-		front := s.away.Front()
-		if front != nil && front.Value.(*entry) == kept {
+		front := s.disconnected.Front()
+		if front != nil && front.Value.(*entry) == keep {
 			front = front.Next()
 		}
 		if front == nil {
 			return false
 		}
-		s.forgetLocked(front.Value.(*entry))
+		s.evictLocked(front.Value.(*entry))
 	}
 	return true
 }
 
 // mergeLocked puts the spots into a map that has others: of two for one subject the
 // lower place counts, the later end, and the larger number of subscriptions.
-func (s *Store) mergeLocked(into, more map[string]spot) {
-	for subject, sp := range more {
-		if have, ok := into[subject]; ok {
-			sp.Lower(have.Mark)
-			sp.Subscriptions = max(sp.Subscriptions, have.Subscriptions)
-			if have.until.After(sp.until) {
-				sp.until = have.until
+func (s *Store) mergeLocked(dst, src map[string]timedCheckpoint) {
+	for subject, cp := range src {
+		if existing, ok := dst[subject]; ok {
+			cp.Lower(existing.Checkpoint)
+			cp.Subscriptions = max(cp.Subscriptions, existing.Subscriptions)
+			if existing.expiresAt.After(cp.expiresAt) {
+				cp.expiresAt = existing.expiresAt
 			}
 		}
-		s.putLocked(into, subject, sp)
+		s.putLocked(dst, subject, cp)
 	}
 }
 
-func (s *Store) putLocked(into map[string]spot, subject string, sp spot) {
-	s.deleteLocked(into, subject)
-	into[subject] = sp
-	s.stats.Bytes += sizeOf(subject, sp)
+func (s *Store) putLocked(dst map[string]timedCheckpoint, subject string, cp timedCheckpoint) {
+	s.deleteLocked(dst, subject)
+	dst[subject] = cp
+	s.stats.Bytes += sizeOf(subject, cp)
 }
 
-func (s *Store) deleteLocked(from map[string]spot, subject string) {
-	if sp, ok := from[subject]; ok {
-		s.stats.Bytes -= sizeOf(subject, sp)
-		delete(from, subject)
+func (s *Store) deleteLocked(m map[string]timedCheckpoint, subject string) {
+	if cp, ok := m[subject]; ok {
+		s.stats.Bytes -= sizeOf(subject, cp)
+		delete(m, subject)
 	}
 }
 
-func (s *Store) clearLocked(spots map[string]spot) {
-	for subject := range spots {
-		s.deleteLocked(spots, subject)
+func (s *Store) clearLocked(checkpoints map[string]timedCheckpoint) {
+	for subject := range checkpoints {
+		s.deleteLocked(checkpoints, subject)
 	}
 }
 
 // What the memory of a key, a mark and a position beside its strings is taken for.
 const (
-	entryBytes    = 512
-	spotBytes     = 128
-	positionBytes = 48
+	entryBytes      = 512
+	checkpointBytes = 128
+	positionBytes   = 48
 )
 
 func (e *entry) baseBytes() int { return entryBytes + len(e.key.User) + len(e.key.Name) }
 
-func sizeOf(subject string, sp spot) int {
-	n := spotBytes + len(subject) + len(sp.Place.Epoch)
-	for seen := range sp.Place.Seen {
+func sizeOf(subject string, cp timedCheckpoint) int {
+	n := checkpointBytes + len(subject) + len(cp.Place.Epoch)
+	for seen := range cp.Place.Seen {
 		n += positionBytes + len(seen)
 	}
 	return n

@@ -12,29 +12,29 @@ import (
 
 // What is missing is read from the stream, where it may have been stored when somebody had
 // lost access already: so that waits as well.
-func TestNothingIsHandedOverBeforeItIsKnownWhoMayHaveIt(t *testing.T) {
+func TestDeliveryWaitsForAccessData(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int32
-	known := make(chan struct{})
-	r := newRig(t, fanout.Options{Await: func(ctx context.Context) error {
-		asked.Add(1)
+	var calls atomic.Int32
+	accessReady := make(chan struct{})
+	r := newFixture(t, fanout.Options{Await: func(ctx context.Context) error {
+		calls.Add(1)
 		select {
-		case <-known:
+		case <-accessReady:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}})
-	live, back := newCollector(), newCollector()
+	live, resumed := newCollector(), newCollector()
 	r.store("c1", "engine", "before")
 	r.subscribe("status.c1.engine", "", live)
-	r.subscribeAfter("status.c1.*", back, streampos.Position{})
+	r.subscribeAfter("status.c1.*", resumed, streampos.Position{})
 	r.store("c1", "engine", "after")
-	testkit.Eventually(t, "both ways wait", func() bool { return asked.Load() >= 2 })
-	if len(live.has())+len(back.has()) != 0 {
-		t.Errorf("live came %v, and of what was missed %v", live.has(), back.has())
+	testkit.Eventually(t, "both ways wait", func() bool { return calls.Load() >= 2 })
+	if len(live.sequences())+len(resumed.sequences()) != 0 {
+		t.Errorf("live came %v, and of what was missed %v", live.sequences(), resumed.sequences())
 	}
-	close(known)
+	close(accessReady)
 	live.waitFor(t, 1)
-	back.waitFor(t, 2)
+	resumed.waitFor(t, 2)
 }

@@ -8,7 +8,7 @@ import (
 
 // barrier returns when all that had come from the stream for the topic before the
 // call was handed over.
-func (s *feedSet) barrier(ctx context.Context, f *feed) error {
+func (s *upstreamSet) barrier(ctx context.Context, f *upstream) error {
 	// The server has one queue for what it sends to us: behind the answer to the
 	// PING nothing is under way any more.
 	ctx, cancel := context.WithTimeout(ctx, s.opts.ReplayTimeout) // a flush wants a deadline
@@ -17,11 +17,11 @@ func (s *feedSet) barrier(ctx context.Context, f *feed) error {
 		return err
 	}
 	done := make(chan struct{})
-	mark := &topic.Message{} // from the server, every message has a subject
-	s.marks.Store(mark, waiterOf{f, done})
-	defer s.marks.Delete(mark)
+	marker := &topic.Message{} // from the server, every message has a subject
+	s.barriers.Store(marker, barrierWaiter{f, done})
+	defer s.barriers.Delete(marker)
 	select {
-	case f.shard <- arrival{f, mark}:
+	case f.shard <- shardItem{f, marker}:
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.shared.Context.Done():
@@ -38,18 +38,18 @@ func (s *feedSet) barrier(ctx context.Context, f *feed) error {
 }
 
 // waiterOf is who waits for a mark.
-type waiterOf struct {
-	topic *feed
-	done  chan struct{}
+type barrierWaiter struct {
+	upstream *upstream
+	done     chan struct{}
 }
 
 // passMark tells who waits for the mark that it has come through the shard: now, or
 // when the topic is mended.
-func (s *feedSet) passMark(mark *topic.Message) {
-	v, ok := s.marks.LoadAndDelete(mark)
+func (s *upstreamSet) releaseBarrier(marker *topic.Message) {
+	v, ok := s.barriers.LoadAndDelete(marker)
 	if !ok {
 		return // nobody waits for it any more
 	}
-	w := v.(waiterOf)
-	w.topic.Mark(w.done)
+	w := v.(barrierWaiter)
+	w.upstream.NotifyWhenDrained(w.done)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func (r *rig) settle(s *fanout.Subscription) {
+func (r *fixture) waitDelivered(s *fanout.Subscription) {
 	r.t.Helper()
 	if err := r.fanout.Settle(r.t.Context(), s); err != nil {
 		r.t.Fatal(err)
@@ -22,17 +22,17 @@ func (r *rig) settle(s *fanout.Subscription) {
 }
 
 // has is what the collector has got by now.
-func (c *collector) has() []uint64 {
+func (c *collector) sequences() []uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.seqs)
 }
 
-func TestWhatWasAcknowledgedIsHandedOverWhenSettled(t *testing.T) {
+func TestSettleDeliversAcknowledgedStatuses(t *testing.T) {
 	t.Parallel()
 	for _, subject := range []string{"status.c1.engine", "status.c1.*"} {
 		t.Run(subject, func(t *testing.T) {
-			r := newRig(t, fanout.Options{})
+			r := newFixture(t, fanout.Options{})
 			c := newCollector()
 			s := r.subscribe(subject, "", c)
 			var others sync.WaitGroup // that the shards have something to do
@@ -47,8 +47,8 @@ func TestWhatWasAcknowledgedIsHandedOverWhenSettled(t *testing.T) {
 			}
 			for i := range 200 {
 				r.store("c1", "engine", fmt.Sprint(i))
-				r.settle(s)
-				if got := len(c.has()); got != i+1 {
+				r.waitDelivered(s)
+				if got := len(c.sequences()); got != i+1 {
 					t.Fatalf("%d of %d statuses", got, i+1)
 				}
 			}
@@ -58,76 +58,76 @@ func TestWhatWasAcknowledgedIsHandedOverWhenSettled(t *testing.T) {
 	}
 }
 
-func TestSettlingWaitsForAHoleToBeMended(t *testing.T) {
+func TestSettleWaitsForGapRecovery(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	c := newCollector()
 	s := r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
-	r.repair.fail(errors.New("the stream is away"))
-	r.without("status.c1.engine", func() { r.store("c1", "engine", "2") })
+	r.stream.setReadErr(errors.New("the stream is away"))
+	r.dropLive("status.c1.engine", func() { r.store("c1", "engine", "2") })
 	r.store("c1", "engine", "3")
 	settled := make(chan error, 1)
 	go func() { settled <- r.fanout.Settle(t.Context(), s) }()
-	testkit.Eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
+	testkit.Eventually(t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
 	select {
 	case err := <-settled:
 		t.Fatalf("settled with %v while a status is missing", err)
 	default:
 	}
-	r.repair.fail(nil)
+	r.stream.setReadErr(nil)
 	if err := <-settled; err != nil {
 		t.Fatal(err)
 	}
-	if got := c.has(); !slices.Equal(got, numbers(1, 3)) {
+	if got := c.sequences(); !slices.Equal(got, sequenceRange(1, 3)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestSettlingEndsWithTheSubscriptionsOfAHoleThatCannotBeMended(t *testing.T) {
+func TestSettleReturnsWhenGapRecoveryFails(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{RepairAttempts: 2})
+	r := newFixture(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	s := r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
-	r.repair.fail(errors.New("the stream is away"))
-	r.without("status.c1.engine", func() { r.store("c1", "engine", "2") })
+	r.stream.setReadErr(errors.New("the stream is away"))
+	r.dropLive("status.c1.engine", func() { r.store("c1", "engine", "2") })
 	r.store("c1", "engine", "3")
-	r.settle(s)
+	r.waitDelivered(s)
 	c.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 }
 
-func TestSettlingWaitsForTheReplay(t *testing.T) {
+func TestSettleWaitsForReplay(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
-	g := newGate()
+	g := newPacedCollector()
 	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
-	<-g.wait
+	<-g.waiting
 	r.store("c1", "engine", "21")
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := r.fanout.Settle(ctx, s); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("settled with %v before the replay", err)
 	}
-	close(g.open)
-	r.settle(s)
-	if got := g.has(); !slices.Equal(got, numbers(2, 21)) {
+	close(g.proceed)
+	r.waitDelivered(s)
+	if got := g.sequences(); !slices.Equal(got, sequenceRange(2, 21)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestSettlingAnEndedSubscriptionDoesNotWait(t *testing.T) {
+func TestSettleReturnsForEndedSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	s := r.subscribe("status.c1.engine", "", newCollector())
 	r.fanout.Unsubscribe(s)
-	r.settle(s)
+	r.waitDelivered(s)
 	queued := r.subscribe("status.c1.engine", "q", newCollector())
-	r.settle(queued)
-	r.settle(r.subscribe("presence.c1", "", newCollector()))
+	r.waitDelivered(queued)
+	r.waitDelivered(r.subscribe("presence.c1", "", newCollector()))
 	if err := r.fanout.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -40,10 +40,10 @@ func BenchmarkDeliver(b *testing.B) {
 				r.Deliver(m, subs[i])
 			}
 		}
-		report(b, receivers)
+		reportPerDelivery(b, receivers)
 	})
 	b.Run("topic", func(b *testing.B) {
-		r := newRig(b, fanout.Options{})
+		r := newFixture(b, fanout.Options{})
 		var counters []*counter
 		for i := range receivers {
 			c := &counter{}
@@ -62,9 +62,9 @@ func BenchmarkDeliver(b *testing.B) {
 			m.Data = payload
 			m.Header["Nats-Sequence"] = []string{strconv.Itoa(sent)}
 			m.Header["Nats-Last-Sequence"] = []string{strconv.Itoa(sent - 1)}
-			r.replay(m)
+			r.inject(m)
 		}
-		report(b, receivers)
+		reportPerDelivery(b, receivers)
 		for i, c := range counters {
 			if c.n != sent*len(payload) {
 				b.Fatal(fmt.Errorf("receiver %d has %d bytes of %d messages", i, c.n, sent))
@@ -74,25 +74,25 @@ func BenchmarkDeliver(b *testing.B) {
 }
 
 // runCounter is a counter that takes runs.
-type runCounter struct{ counter }
+type batchCounter struct{ counter }
 
-func (c *runCounter) DeliverRun(r *fanout.Run, s *fanout.Subscription) {
+func (c *batchCounter) DeliverBatch(r *fanout.Batch, s *fanout.Subscription) {
 	c.n += len(r.Encoded(s.SID, 0, func(dst []byte, m *fanout.Message, _ string, _ uint8) []byte { return append(dst, m.Data...) }))
 }
 
 // BenchmarkComeBack is somebody who comes back and is handed ten statuses from memory.
-func BenchmarkComeBack(b *testing.B) {
-	r := newRig(b, keep())
-	place := r.leave("status.c1.engine")
+func BenchmarkResumeFromCache(b *testing.B) {
+	r := newFixture(b, keepIdleOptions())
+	pos := r.openIdleTopic("status.c1.engine")
 	const missed = 10
 	for range missed {
 		r.store("c1", "engine", "Processing the query")
 	}
-	r.settled("status.c1.engine")
-	c := &runCounter{}
+	r.waitTopicCurrent("status.c1.engine")
+	c := &batchCounter{}
 	b.ReportAllocs()
 	for b.Loop() {
-		s, err := r.fanout.SubscribeAfter(b.Context(), "status.c1.engine", "1", c, place)
+		s, err := r.fanout.SubscribeAfter(b.Context(), "status.c1.engine", "1", c, pos)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -103,6 +103,6 @@ func BenchmarkComeBack(b *testing.B) {
 	}
 }
 
-func report(b *testing.B, receivers int) {
+func reportPerDelivery(b *testing.B, receivers int) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(receivers), "ns/delivery")
 }

@@ -17,98 +17,98 @@ import (
 type Interest struct{ Subject, Queue string }
 
 // ErrFull is returned when the server allows no further subscription.
-var ErrFull = errors.New("upstream connection has reached its subscription limit")
+var ErrUpstreamLimit = errors.New("upstream connection has reached its subscription limit")
 
 const (
 	// reserved is how many subscriptions are left for what is no topic: answers,
 	// elections.
-	reserved = 8
+	reservedSubscriptions = 8
 
 	// The alarm goes off at alarmPercent of the limit, and may again below calmPercent.
-	alarmPercent = 80
-	calmPercent  = 70
+	alarmPercent      = 80
+	alarmResetPercent = 70
 )
 
 // room counts what may yet be subscribed to upstream.
-type room struct {
+type capacity struct {
 	nc  *nats.Conn
 	max int // 0: no bound
 
-	mu      sync.Mutex // guards what follows
-	opening int        // taken, and not subscribed to yet
-	alarmed bool
-	full    bool // told since the alarm
+	mu         sync.Mutex // guards what follows
+	reserved   int        // taken, and not subscribed to yet
+	alarmed    bool
+	loggedFull bool // told since the alarm
 }
 
 // alarm is what is to be told of one more that was taken, or was not.
-type alarm int
+type capacityAlarm int
 
 const (
-	quiet alarm = iota
-	nearlyFull
-	nowFull
+	alarmNone capacityAlarm = iota
+	alarmNearlyFull
+	alarmFull
 )
 
 // take takes room for one more. It is false when there is none. So many of those that
 // are there give way when they have to.
-func (r *room) take(giveWay int) (ok bool, tell alarm) {
+func (r *capacity) reserve(evictable int) (ok bool, alarm capacityAlarm) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.max == 0 {
-		return true, quiet
+		return true, alarmNone
 	}
-	used, usable := r.nc.NumSubscriptions()+r.opening-giveWay, r.max-reserved
-	if used*100 < usable*calmPercent {
-		r.alarmed, r.full = false, false
+	used, usable := r.nc.NumSubscriptions()+r.reserved-evictable, r.max-reservedSubscriptions
+	if used*100 < usable*alarmResetPercent {
+		r.alarmed, r.loggedFull = false, false
 	}
 	switch {
 	case used >= usable:
-		if !r.full {
-			r.alarmed, r.full = true, true
-			return false, nowFull
+		if !r.loggedFull {
+			r.alarmed, r.loggedFull = true, true
+			return false, alarmFull
 		}
-		return false, quiet
+		return false, alarmNone
 	case used*100 >= usable*alarmPercent && !r.alarmed:
 		r.alarmed = true
-		tell = nearlyFull
+		alarm = alarmNearlyFull
 	}
-	r.opening++
-	return true, tell
+	r.reserved++
+	return true, alarm
 }
 
 // opened says that what was taken counts by itself now, or is given up.
-func (r *room) opened() {
+func (r *capacity) releaseReservation() {
 	if r.max == 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.opening--
+	r.reserved--
 }
 
 // takeRoomLocked is ErrFull when there is none for one more topic, also not in place of
 // one that is only kept; feedSet.mu is held.
-func (s *feedSet) takeRoomLocked() error {
-	ok, tell := s.room.take(s.kept.Len())
-	switch tell {
-	case nearlyFull:
+func (s *upstreamSet) reserveCapacityLocked() error {
+	ok, alarm := s.capacity.reserve(s.idle.Len())
+	switch alarm {
+	case alarmNearlyFull:
 		s.opts.Logger.Error("upstream subscriptions are close to the limit: raise max_subscriptions in nats.conf",
-			"subscriptions", s.nc.NumSubscriptions(), "limit", s.room.max)
-	case nowFull:
+			"subscriptions", s.nc.NumSubscriptions(), "limit", s.capacity.max)
+	case alarmFull:
 		s.opts.Logger.Error("upstream subscription limit reached, rejecting subscriptions to new subjects: raise max_subscriptions in nats.conf",
-			"subscriptions", s.nc.NumSubscriptions(), "limit", s.room.max)
+			"subscriptions", s.nc.NumSubscriptions(), "limit", s.capacity.max)
 	}
 	if !ok {
-		return ErrFull
+		return ErrUpstreamLimit
 	}
-	for s.room.exceeded() && s.endKeptLocked() {
+	for s.capacity.exceeded() && s.evictOldestIdleLocked() {
 	}
 	return nil
 }
 
 // exceeded is true when there is more than the server allows, with what was taken.
-func (r *room) exceeded() bool {
+func (r *capacity) exceeded() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.max > 0 && r.nc.NumSubscriptions()+r.opening > r.max-reserved
+	return r.max > 0 && r.nc.NumSubscriptions()+r.reserved > r.max-reservedSubscriptions
 }

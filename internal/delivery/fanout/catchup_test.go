@@ -16,9 +16,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func (r *rig) subscribeAfter(subject string, to fanout.Receiver, place streampos.Position) *fanout.Subscription {
+func (r *fixture) subscribeAfter(subject string, to fanout.Receiver, pos streampos.Position) *fanout.Subscription {
 	r.t.Helper()
-	s, err := r.fanout.SubscribeAfter(r.t.Context(), subject, "1", to, place)
+	s, err := r.fanout.SubscribeAfter(r.t.Context(), subject, "1", to, pos)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func (r *rig) subscribeAfter(subject string, to fanout.Receiver, place streampos
 }
 
 // live waits until the topic delivers to the receiver itself.
-func (r *rig) waitLive(s *fanout.Subscription) {
+func (r *fixture) waitLive(s *fanout.Subscription) {
 	r.t.Helper()
 	defer func() {
 		if r.t.Failed() {
@@ -37,7 +37,7 @@ func (r *rig) waitLive(s *fanout.Subscription) {
 	testkit.Eventually(r.t, "live", func() bool { return s.Live() })
 }
 
-func numbers(from, to uint64) []uint64 {
+func sequenceRange(from, to uint64) []uint64 {
 	var all []uint64
 	for n := from; n <= to; n++ {
 		all = append(all, n)
@@ -45,9 +45,9 @@ func numbers(from, to uint64) []uint64 {
 	return all
 }
 
-func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
+func TestSubscribeAfterReplaysThenGoesLive(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	for i := range 30 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
@@ -55,7 +55,7 @@ func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 10})
 	r.waitLive(s)
 	r.store("c1", "engine", "31")
-	if got := c.waitFor(t, 21); !slices.Equal(got, numbers(11, 31)) {
+	if got := c.waitFor(t, 21); !slices.Equal(got, sequenceRange(11, 31)) {
 		t.Fatalf("got %v", got)
 	}
 	for i, m := range c.all {
@@ -78,9 +78,9 @@ func TestWhoWasAwayGetsWhatWasMissedAndThenWhatIsLive(t *testing.T) {
 	}
 }
 
-func TestWhatThePlaceNamesDoesNotComeAgain(t *testing.T) {
+func TestSubscribeAfterSkipsSeenStatuses(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", []string{"engine", "tool"}[i%2], fmt.Sprint(i+1)) // engine has the odd ones
 	}
@@ -93,9 +93,9 @@ func TestWhatThePlaceNamesDoesNotComeAgain(t *testing.T) {
 	}
 }
 
-func TestNothingMissedIsNothingReplayed(t *testing.T) {
+func TestSubscribeAfterAtEndReplaysNothing(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	r.store("c1", "engine", "1")
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
@@ -106,11 +106,11 @@ func TestNothingMissedIsNothingReplayed(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeStoredIsNotReplayed(t *testing.T) {
+func TestPresenceIsNotReplayed(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	s := r.subscribeAfter("presence.c1", newCollector(), streampos.Position{After: 1})
-	if r.repair.replays != 0 || !s.Live() {
+	if r.stream.replays != 0 || !s.Live() {
 		t.Fatal("presence is read back")
 	}
 	if _, ok := r.fanout.Place(s); ok {
@@ -119,34 +119,34 @@ func TestWhatCannotBeStoredIsNotReplayed(t *testing.T) {
 }
 
 // gate is a receiver that lets a replay read on only when it is told to.
-type gate struct {
+type pacedCollector struct {
 	*collector
-	open chan error
-	wait chan struct{} // says that the replay waits
+	proceed chan error
+	waiting chan struct{} // says that the replay waits
 }
 
-func newGate() *gate {
-	return &gate{collector: newCollector(), open: make(chan error), wait: make(chan struct{}, 1)}
+func newPacedCollector() *pacedCollector {
+	return &pacedCollector{collector: newCollector(), proceed: make(chan error), waiting: make(chan struct{}, 1)}
 }
 
-func (g *gate) HasRoom() bool { return false }
+func (g *pacedCollector) HasRoom() bool { return false }
 
-func (g *gate) User() status.UserID { return "alice" }
+func (g *pacedCollector) User() status.UserID { return "alice" }
 
-func (g *gate) Ready(ctx context.Context) error {
+func (g *pacedCollector) Ready(ctx context.Context) error {
 	select {
-	case g.wait <- struct{}{}:
+	case g.waiting <- struct{}{}:
 	default:
 	}
 	select {
-	case err := <-g.open:
+	case err := <-g.proceed:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
+func TestLiveStatusesAreBufferedDuringReplay(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -159,15 +159,15 @@ func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
 		{"too large", fanout.Options{MaxHeldBytes: 100}, 50, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, c.opts)
+			r := newFixture(t, c.opts)
 			for i := range 20 {
 				r.store("c1", "engine", fmt.Sprint(i+1))
 			}
 			plain := newCollector()
 			r.subscribe("status.c1.engine", "", plain)
-			g := newGate()
+			g := newPacedCollector()
 			s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 5})
-			<-g.wait
+			<-g.waiting
 			for i := range c.live {
 				r.store("c1", "engine", fmt.Sprint(21+i))
 			}
@@ -175,10 +175,10 @@ func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
 			if len(g.seqs) != 0 {
 				t.Fatalf("got %v before it was ready", g.seqs)
 			}
-			close(g.open)
+			close(g.proceed)
 			r.waitLive(s)
 			r.store("c1", "engine", "and on")
-			if got := g.waitFor(t, 15+c.live+1); !slices.Equal(got, numbers(6, uint64(21+c.live))) {
+			if got := g.waitFor(t, 15+c.live+1); !slices.Equal(got, sequenceRange(6, uint64(21+c.live))) {
 				t.Fatalf("got %v", got)
 			}
 			if n := int(r.fanout.Stats().Replayed); (n < 15+c.live) != c.fit {
@@ -188,13 +188,13 @@ func TestLiveStatusesWaitUntilTheReplayIsIn(t *testing.T) {
 	}
 }
 
-func TestAReceiverThatIsNotReadyEndsItsSubscription(t *testing.T) {
+func TestPacerErrorEndsSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	r.store("c1", "engine", "1")
-	g := newGate()
+	g := newPacedCollector()
 	r.subscribeAfter("status.c1.engine", g, streampos.Position{})
-	g.open <- errors.New("the browser stopped reading")
+	g.proceed <- errors.New("the browser stopped reading")
 	g.collector.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 	if g.ended[0] != "the browser stopped reading" || r.fanout.Stats().Topics != 0 {
 		t.Fatalf("ended %q, %+v", g.ended, r.fanout.Stats())
@@ -202,39 +202,39 @@ func TestAReceiverThatIsNotReadyEndsItsSubscription(t *testing.T) {
 }
 
 // What it could not take any more was handed to it all the same.
-func TestAReceiverThatIsNotReadyForWhatWasHeldEndsItsSubscription(t *testing.T) {
+func TestPacerErrorWhileDrainingBufferEndsSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	r.store("c1", "engine", "stored")
-	here, g := newCollector(), newGate()
-	r.subscribe("status.c1.engine", "", here)
+	existing, g := newCollector(), newPacedCollector()
+	r.subscribe("status.c1.engine", "", existing)
 	r.subscribeAfter("status.c1.engine", g, streampos.Position{})
-	<-g.wait // it holds what comes from now on
+	<-g.waiting // it holds what comes from now on
 	const held = 100
 	for range held {
 		r.store("c1", "engine", "held")
 	}
-	here.waitFor(t, held)
-	g.open <- nil // to read
-	g.open <- nil // to be handed what was read
-	g.open <- errors.New("the browser stopped reading")
+	existing.waitFor(t, held)
+	g.proceed <- nil // to read
+	g.proceed <- nil // to be handed what was read
+	g.proceed <- errors.New("the browser stopped reading")
 	g.collector.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
-	if g.ended[0] != "the browser stopped reading" || len(g.has()) > held {
-		t.Fatalf("ended %q after %d", g.ended, len(g.has()))
+	if g.ended[0] != "the browser stopped reading" || len(g.sequences()) > held {
+		t.Fatalf("ended %q after %d", g.ended, len(g.sequences()))
 	}
 }
 
-func TestUnsubscribeEndsAReplay(t *testing.T) {
+func TestUnsubscribeStopsReplay(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
-	g := newGate()
+	g := newPacedCollector()
 	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
-	g.open <- nil // to read
-	g.open <- nil // to hand the first piece over
-	first := g.waitFor(t, replayPiece)
+	g.proceed <- nil // to read
+	g.proceed <- nil // to hand the first piece over
+	first := g.waitFor(t, replayPageSize)
 	testkit.Eventually(t, "the place is noted", func() bool { p, _ := r.fanout.Place(s); return p.After == first[len(first)-1] })
 	r.fanout.Unsubscribe(s)
 	if got := r.fanout.Stats().Topics; got != 0 {
@@ -246,39 +246,39 @@ func TestUnsubscribeEndsAReplay(t *testing.T) {
 	if p, _ := r.fanout.Place(s); p.After != first[len(first)-1] {
 		t.Errorf("place %v after %v", p, first)
 	}
-	if len(g.seqs) != replayPiece || len(g.ended) != 0 {
+	if len(g.seqs) != replayPageSize || len(g.ended) != 0 {
 		t.Fatalf("got %v, ended %v", g.seqs, g.ended)
 	}
 }
 
-func TestAReplayThatFailsForAWhileGoesOn(t *testing.T) {
+func TestReplayRetriesAfterTransientFailure(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	for i := range 20 {
 		r.store("c1", "engine", fmt.Sprint(i+1))
 	}
-	g := newGate()
+	g := newPacedCollector()
 	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
-	g.open <- nil
-	g.open <- nil
-	g.waitFor(t, replayPiece)
-	r.repair.fail(errors.New("the stream is away"))
-	close(g.open)
-	testkit.Eventually(t, "a second try", func() bool { return r.repair.tried() >= 3 })
-	r.repair.fail(nil)
+	g.proceed <- nil
+	g.proceed <- nil
+	g.waitFor(t, replayPageSize)
+	r.stream.setReadErr(errors.New("the stream is away"))
+	close(g.proceed)
+	testkit.Eventually(t, "a second try", func() bool { return r.stream.replayCount() >= 3 })
+	r.stream.setReadErr(nil)
 	r.waitLive(s)
-	if got := g.waitFor(t, 19); !slices.Equal(got, numbers(2, 20)) {
+	if got := g.waitFor(t, 19); !slices.Equal(got, sequenceRange(2, 20)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestAReplayThatFailsForGoodEndsTheSubscriptionWithAReason(t *testing.T) {
+func TestPermanentReplayFailureEndsSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{RepairAttempts: 2})
+	r := newFixture(t, fanout.Options{RepairAttempts: 2})
 	r.store("c1", "engine", "1")
 	c, other := newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "", other)
-	r.repair.fail(errors.New("the stream is away"))
+	r.stream.setReadErr(errors.New("the stream is away"))
 	r.subscribeAfter("status.c1.engine", c, streampos.Position{})
 	c.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 	if !strings.Contains(c.ended[0], "subscribe again") {
@@ -291,14 +291,14 @@ func TestAReplayThatFailsForGoodEndsTheSubscriptionWithAReason(t *testing.T) {
 	other.waitFor(t, 1)
 }
 
-func TestTruncationIsToldByTheNextMessage(t *testing.T) {
+func TestNextMessageReportsTruncation(t *testing.T) {
 	t.Parallel()
 	t.Run("a replayed one", func(t *testing.T) {
-		r := newRig(t, fanout.Options{})
+		r := newFixture(t, fanout.Options{})
 		for i := range 20 {
 			r.store("c1", "engine", fmt.Sprint(i+1))
 		}
-		r.dropBelow(6)
+		r.purgeBelow(6)
 		c := newCollector()
 		r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 2})
 		c.waitFor(t, 15)
@@ -307,15 +307,15 @@ func TestTruncationIsToldByTheNextMessage(t *testing.T) {
 		}
 	})
 	t.Run("a live one when nothing else is left", func(t *testing.T) {
-		r := newRig(t, fanout.Options{})
+		r := newFixture(t, fanout.Options{})
 		for i := range 3 {
 			r.store("c1", "engine", fmt.Sprint(i+1))
 		}
-		r.dropBelow(4)
+		r.purgeBelow(4)
 		c, other := newCollector(), newCollector()
 		r.subscribe("status.c1.engine", "", other)
 		s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
-		r.settle(s) // the replay is over
+		r.waitDelivered(s) // the replay is over
 		if got, _ := r.fanout.Place(s); got.After != 1 {
 			t.Fatalf("place %v before the truncation was told", got)
 		}
@@ -333,12 +333,12 @@ func TestTruncationIsToldByTheNextMessage(t *testing.T) {
 	})
 }
 
-func TestAPlaceOfOtherDataBringsEverythingAndSaysSo(t *testing.T) {
+func TestPositionAheadOfStreamReplaysAllWithTruncation(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{RepairAttempts: 2})
+	r := newFixture(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 400, Seen: map[string]uint64{"status.c1.engine": 500}})
-	r.settle(s) // the replay is over
+	r.waitDelivered(s) // the replay is over
 	r.store("c1", "engine", "1")
 	r.store("c1", "engine", "2")
 	if got := c.waitFor(t, 2); !slices.Equal(got, []uint64{1, 2}) {
@@ -350,14 +350,14 @@ func TestAPlaceOfOtherDataBringsEverythingAndSaysSo(t *testing.T) {
 	r.waitLive(s)
 }
 
-func TestAHoleThatIsMendedMeanwhileIsNotDoubled(t *testing.T) {
+func TestGapRecoveryDuringReplayCausesNoDuplicates(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	plain := newCollector()
 	r.subscribe("status.c1.engine", "", plain)
 	r.store("c1", "engine", "1")
 	plain.waitFor(t, 1)
-	r.without("status.c1.engine", func() {
+	r.dropLive("status.c1.engine", func() {
 		r.store("c1", "engine", "2")
 		r.store("c1", "engine", "3")
 	})
@@ -366,24 +366,24 @@ func TestAHoleThatIsMendedMeanwhileIsNotDoubled(t *testing.T) {
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
 	c.waitFor(t, 2)
 	r.store("c1", "engine", "4") // the topic finds the hole
-	if got := c.waitFor(t, 3); !slices.Equal(got, numbers(2, 4)) {
+	if got := c.waitFor(t, 3); !slices.Equal(got, sequenceRange(2, 4)) {
 		t.Fatalf("got %v", got)
 	}
-	if got := plain.waitFor(t, 4); !slices.Equal(got, numbers(1, 4)) {
+	if got := plain.waitFor(t, 4); !slices.Equal(got, sequenceRange(1, 4)) {
 		t.Fatalf("the other got %v", got)
 	}
 	r.waitLive(s)
 	r.store("c1", "engine", "5")
-	if got := c.waitFor(t, 4); !slices.Equal(got, numbers(2, 5)) {
+	if got := c.waitFor(t, 4); !slices.Equal(got, sequenceRange(2, 5)) {
 		t.Fatalf("and on: %v", got)
 	}
 }
 
-func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
+func TestConcurrentResumesDeliverExactlyOnce(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{MaxHeld: 20})
-	r.repair.piece = 50
-	const before, meanwhile, after = 100, 200, 20
+	r := newFixture(t, fanout.Options{MaxHeld: 20})
+	r.stream.pageSize = 50
+	const before, during, after = 100, 200, 20
 	for i := range before {
 		r.store("c1", []string{"engine", "tool", "info"}[i%3], fmt.Sprint(i))
 	}
@@ -391,7 +391,7 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 	var subs []*fanout.Subscription
 	var storing sync.WaitGroup
 	storing.Go(func() {
-		for i := range meanwhile {
+		for i := range during {
 			r.store("c1", []string{"engine", "tool", "info"}[i%3], fmt.Sprint(i))
 		}
 	})
@@ -408,14 +408,14 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 		r.store("c1", []string{"engine", "tool", "info"}[i%3], fmt.Sprint(i))
 	}
 	for i, c := range all {
-		got := c.waitFor(t, before+meanwhile+after-i)
-		if want := numbers(uint64(i+1), before+meanwhile+after); !slices.Equal(got, want) {
+		got := c.waitFor(t, before+during+after-i)
+		if want := sequenceRange(uint64(i+1), before+during+after); !slices.Equal(got, want) {
 			t.Fatalf("the one after %d got %v", i, got)
 		}
 	}
 	testkit.Eventually(t, "the place is that of the last one", func() bool {
 		p, _ := r.fanout.Place(subs[0])
-		return len(p.Seen) > 0 && slices.Max(slices.Collect(maps.Values(p.Seen))) == before+meanwhile+after
+		return len(p.Seen) > 0 && slices.Max(slices.Collect(maps.Values(p.Seen))) == before+during+after
 	})
 	p, ok := r.fanout.Place(subs[0])
 	for _, s := range subs {
@@ -425,9 +425,9 @@ func TestManyWhoComeBackAtOnceAllGetEverythingOnce(t *testing.T) {
 	}
 }
 
-func TestAPlaceMovesWithWhatIsHandedOver(t *testing.T) {
+func TestPositionAdvancesWithDelivery(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	r.store("c2", "engine", "1")
 	r.store("c1", "engine", "2")
 	c := newCollector()
@@ -453,11 +453,11 @@ func TestAPlaceMovesWithWhatIsHandedOver(t *testing.T) {
 func (c *collector) truncations() map[uint64]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	told := map[uint64]string{}
+	truncated := map[uint64]string{}
 	for _, m := range c.all {
 		if v := m.Header.Get(status.HeaderTruncated); v != "" {
-			told[m.Sequence] = v
+			truncated[m.Sequence] = v
 		}
 	}
-	return told
+	return truncated
 }

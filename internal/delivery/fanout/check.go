@@ -19,36 +19,36 @@ import (
 
 const (
 	// checksAtOnce bounds what is asked at a time.
-	checksAtOnce = 4
+	maxConcurrentChecks = 4
 
 	// leaderElected is published when the stream gets another leader: what the old
 	// one has stored last it may not have republished. Only in a cluster, and only
 	// for a stream with replicas (nats-server 2.15.2, sendStreamLeaderElectAdvisory).
-	leaderElected = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS"
+	leaderElectedSubject = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS"
 )
 
 // watch says when topics are due: by turns, and all of them
 // after a leader change or when the connection was away.
-func (f *Fanout) watch() error {
-	logging := f.nc.ErrorHandler()
+func (f *Fanout) startChecks() error {
+	prevHandler := f.nc.ErrorHandler()
 	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) { // first: a refusal comes once
 		switch {
-		case errors.Is(err, nats.ErrSlowConsumer) && (sub.Subject == purgeOrder || sub.Subject == deleteOrder):
-			f.set.forgetPurged("") // which order it was nobody knows
-		case isServerRefusal(err):
-			f.noteUnheard(err)
-			pause.Wake(f.refused)
+		case errors.Is(err, nats.ErrSlowConsumer) && (sub.Subject == purgeSubject || sub.Subject == msgDeleteSubject):
+			f.set.suspendCaches("") // which order it was nobody knows
+		case isSubscriptionRejection(err):
+			f.disableCacheIfDeletionsDenied(err)
+			pause.Wake(f.rejected)
 		}
-		if logging != nil {
-			logging(nc, sub, err)
+		if prevHandler != nil {
+			prevHandler(nc, sub, err)
 		}
 	})
-	elections, orders := make(chan *nats.Msg, 8), make(chan *nats.Msg, 64)
+	elections, deletions := make(chan *nats.Msg, 8), make(chan *nats.Msg, 64)
 	var subs []*nats.Subscription
-	for subject, to := range map[string]chan *nats.Msg{leaderElected: elections, purgeOrder: orders, deleteOrder: orders} {
-		sub, err := f.nc.ChanSubscribe(subject, to)
+	for subject, ch := range map[string]chan *nats.Msg{leaderElectedSubject: elections, purgeSubject: deletions, msgDeleteSubject: deletions} {
+		sub, err := f.nc.ChanSubscribe(subject, ch)
 		if err != nil {
-			f.nc.SetErrorHandler(logging)
+			f.nc.SetErrorHandler(prevHandler)
 			return err
 		}
 		subs = append(subs, sub)
@@ -60,61 +60,61 @@ func (f *Fanout) watch() error {
 				_ = sub.Unsubscribe()
 			}
 		}()
-		defer f.nc.SetErrorHandler(logging)
+		defer f.nc.SetErrorHandler(prevHandler)
 		defer f.nc.RemoveStatusListener(connected)
-		turns := f.set.due.Turns()
-		ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(turns))
+		buckets := f.set.checks.NumBuckets()
+		ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(buckets))
 		defer ticker.Stop()
-		for turn := 0; ; {
+		for bucket := 0; ; {
 			select {
 			case <-ticker.C:
-				f.set.due.TurnSoon(turn)
-				turn = (turn + 1) % turns
-				f.set.endExpired()
+				f.set.checks.ScheduleBucket(bucket)
+				bucket = (bucket + 1) % buckets
+				f.set.evictExpiredIdle()
 			case <-elections:
 				f.set.stateChanged()
-				f.set.due.AllSoon()
-			case m := <-orders:
-				f.ordered(m, len(orders)+1 >= cap(orders))
+				f.set.checks.ScheduleAll()
+			case m := <-deletions:
+				f.handleDeleteRequest(m, len(deletions)+1 >= cap(deletions))
 			case <-connected:
-				f.set.forgetPurged("") // what was ordered meanwhile was not heard
-				f.checkAgain()
+				f.set.suspendCaches("") // what was ordered meanwhile was not heard
+				f.checkAfterReconnect()
 			case <-f.set.ctx().Done():
-				f.set.due.Stop()
+				f.set.checks.Stop()
 				return
 			}
 		}
 	})
 	f.set.tasks.Go(f.watchEpoch)
 	f.set.tasks.Go(f.set.watchRoutes)
-	f.set.tasks.Go(f.findRefused)
-	for range checksAtOnce {
-		f.set.tasks.Go(f.check)
+	f.set.tasks.Go(f.watchRejections)
+	for range maxConcurrentChecks {
+		f.set.tasks.Go(f.checkLoop)
 	}
 	return nil
 }
 
 // checkAgain checks every topic after the connection was away: when the server
 // knows the interest again, so that nothing is lost behind the check.
-func (f *Fanout) checkAgain() {
+func (f *Fanout) checkAfterReconnect() {
 	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
 	if f.Flush(ctx) == nil { // otherwise it is away again
-		f.set.due.AllSoon()
+		f.set.checks.ScheduleAll()
 	}
 }
 
 // check asks for due topics, some at a time, until Stop.
-func (f *Fanout) check() {
+func (f *Fanout) checkLoop() {
 	for {
-		due := f.set.due.Next()
+		due := f.set.checks.Next()
 		if len(due) == 0 {
 			return
 		}
 		err := f.checkTopics(due...)
 		if errors.Is(err, errStateUnavailable) {
 			for _, t := range due {
-				f.set.due.Soon(t)
+				f.set.checks.Schedule(t)
 			}
 		} else if err != nil && len(due) > 1 {
 			// One by one: what is wrong need not be wrong with all of them.
@@ -123,25 +123,25 @@ func (f *Fanout) check() {
 			}
 			continue
 		}
-		f.checked(due[0], err)
+		f.retryFailedCheck(due[0], err)
 	}
 }
 
-func (f *Fanout) checkOne(t *feed) { f.checked(t, f.checkTopics(t)) }
+func (f *Fanout) checkOne(t *upstream) { f.retryFailedCheck(t, f.checkTopics(t)) }
 
 // checked has a check that failed made again.
-func (f *Fanout) checked(t *feed, err error) {
+func (f *Fanout) retryFailedCheck(t *upstream, err error) {
 	if err == nil || f.set.ctx().Err() != nil {
 		return
 	}
 	f.opts.Logger.Warn("failed to check subject for missed statuses", "subject", t.Subject(), "error", err)
-	f.set.due.Soon(t)
+	f.set.checks.Schedule(t)
 	pause.For(f.set.ctx().Done(), 10*f.opts.RetryWait)
 }
 
 // checkTopics asks the stream whether it has newer statuses than were delivered, and
 // mends what is missing.
-func (f *Fanout) checkTopics(topics ...*feed) error {
+func (f *Fanout) checkTopics(topics ...*upstream) error {
 	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
 	subjects := make([]string, 0, len(topics))
@@ -163,12 +163,12 @@ func (f *Fanout) checkTopics(topics ...*feed) error {
 		return err
 	}
 	for _, t := range topics {
-		g := &recovery.Gap{Subject: t.Subject(), Last: t.Own(last), UpTo: upTo}
-		if t.Err() != nil || t.NothingMissing(g) {
+		g := &recovery.Gap{Subject: t.Subject(), Last: t.FilterSequences(last), UpTo: upTo}
+		if t.Err() != nil || t.IsComplete(g) {
 			continue
 		}
 		_ = t.Barrier(ctx) // what is on its way need not be fetched
-		t.MendMissing(g)
+		t.RecoverMissing(g)
 	}
 	return nil
 }

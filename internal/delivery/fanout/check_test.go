@@ -18,23 +18,23 @@ import (
 // never is longer than any test: no check comes by its turn.
 const never = 24 * time.Hour
 
-func TestAStatusThatNeverCameIsFoundWithinOneCheck(t *testing.T) {
+func TestPeriodicCheckRecoversLostStatus(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: 250 * time.Millisecond})
-	literal, wild := newCollector(), newCollector()
+	r := newFixture(t, fanout.Options{CheckEvery: 250 * time.Millisecond})
+	literal, wildcard := newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "", literal)
-	r.subscribe("status.c1.*", "", wild)
+	r.subscribe("status.c1.*", "", wildcard)
 	r.store("c1", "engine", "1")
 	literal.waitFor(t, 1)
-	wild.waitFor(t, 1)
+	wildcard.waitFor(t, 1)
 	var before int
-	r.repair.unchecked(func() {
-		r.without("status.c1.engine", func() {
-			r.without("status.c1.*", func() {
+	r.stream.withChecksBlocked(func() {
+		r.dropLive("status.c1.engine", func() {
+			r.dropLive("status.c1.*", func() {
 				r.store("c1", "engine", "2")
 				r.store("c1", "info", "3") // on a subject that had nothing
 				r.store("c1", "engine", "4")
-				before = r.repair.checked("status.c1.engine")
+				before = r.stream.checkCount("status.c1.engine")
 			})
 		})
 	})
@@ -43,10 +43,10 @@ func TestAStatusThatNeverCameIsFoundWithinOneCheck(t *testing.T) {
 		t.Fatalf("literal: %v", got)
 	}
 	// The first check finds it. Others come while the machine is busy.
-	if n := r.repair.checked("status.c1.engine") - before; n < 1 || n > 4 {
+	if n := r.stream.checkCount("status.c1.engine") - before; n < 1 || n > 4 {
 		t.Errorf("it took %d checks", n)
 	}
-	if got := wild.waitFor(t, 4); !slices.Equal(got, numbers(1, 4)) {
+	if got := wildcard.waitFor(t, 4); !slices.Equal(got, sequenceRange(1, 4)) {
 		t.Fatalf("wildcard: %v", got)
 	}
 	r.store("c1", "engine", "5")
@@ -55,9 +55,9 @@ func TestAStatusThatNeverCameIsFoundWithinOneCheck(t *testing.T) {
 	}
 }
 
-func TestADuplicatePublishWhoseRepublishWasLostIsFound(t *testing.T) {
+func TestCheckRecoversLostStatusAfterDuplicatePublish(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: 50 * time.Millisecond})
+	r := newFixture(t, fanout.Options{CheckEvery: 50 * time.Millisecond})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
 	publish := func() string {
@@ -70,7 +70,7 @@ func TestADuplicatePublishWhoseRepublishWasLostIsFound(t *testing.T) {
 		}
 		return string(ack.Data)
 	}
-	r.without("status.c1.engine", func() { publish() })
+	r.dropLive("status.c1.engine", func() { publish() })
 	if ack := publish(); !strings.Contains(ack, `"duplicate": true`) && !strings.Contains(ack, `"duplicate":true`) {
 		t.Fatalf("not a duplicate: %s", ack)
 	}
@@ -79,41 +79,41 @@ func TestADuplicatePublishWhoseRepublishWasLostIsFound(t *testing.T) {
 	}
 }
 
-func TestWhatWasProbablyLostIsLookedForAtOnce(t *testing.T) {
+func TestLikelyLossTriggersImmediateCheck(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name   string
-		happen func(*rig)
+		name    string
+		trigger func(*fixture)
 	}{
-		{"the stream has a new leader", func(r *rig) {
+		{"the stream has a new leader", func(r *fixture) {
 			if err := r.admin.Publish("$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS", []byte("{}")); err != nil {
 				r.t.Fatal(err)
 			}
 		}},
-		{"the connection was away", func(r *rig) {
+		{"the connection was away", func(r *fixture) {
 			if err := r.live.ForceReconnect(); err != nil {
 				r.t.Fatal(err)
 			}
 		}},
-		{"another one was lost", func(r *rig) { r.store("c1", "tool", "4") }},
+		{"another one was lost", func(r *fixture) { r.store("c1", "tool", "4") }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRig(t, fanout.Options{CheckEvery: never})
-			wild, other := newCollector(), newCollector()
-			r.subscribe("status.c1.*", "", wild)
+			r := newFixture(t, fanout.Options{CheckEvery: never})
+			wildcard, other := newCollector(), newCollector()
+			r.subscribe("status.c1.*", "", wildcard)
 			r.subscribe("status.c1.engine", "", other)
-			r.without("status.c1.*", func() {
+			r.dropLive("status.c1.*", func() {
 				r.store("c1", "engine", "1")
 				r.store("c1", "tool", "2")
 				r.store("c1", "engine", "3")
 			})
 			other.waitFor(t, 2)
-			if got := wild.has(); len(got) != 0 {
+			if got := wildcard.sequences(); len(got) != 0 {
 				t.Fatalf("got %v", got)
 			}
-			c.happen(r)
-			got := wild.waitFor(t, 3)
-			wild.wait(t, "the other subject", func(c *collector) bool { return slices.Contains(c.seqs, 1) && slices.Contains(c.seqs, 2) })
+			c.trigger(r)
+			got := wildcard.waitFor(t, 3)
+			wildcard.wait(t, "the other subject", func(c *collector) bool { return slices.Contains(c.seqs, 1) && slices.Contains(c.seqs, 2) })
 			if slices.Index(got, 1) > slices.Index(got, 3) && slices.Contains(got, 3) {
 				t.Fatalf("got %v", got)
 			}
@@ -122,44 +122,44 @@ func TestWhatWasProbablyLostIsLookedForAtOnce(t *testing.T) {
 }
 
 // They came with the topic's next turn, up to half a minute late.
-func TestWhatIsDroppedAfterACheckHasStoppedWaitingForRoomIsFetched(t *testing.T) {
+func TestRecoversMessagesDroppedAfterCheckTimeout(t *testing.T) {
 	t.Parallel()
 	const subject, stored = "status.c1.engine", 60
-	r := newRig(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
-	slow := newRunner()
+	r := newFixture(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
+	slow := newBatchCollector()
 	r.subscribe(subject, "", slow)
 	r.store("c1", "engine", "1")
-	<-slow.began
-	before := r.repair.checked(subject)
+	<-slow.blocked
+	before := r.stream.checkCount(subject)
 	for n := 2; n <= stored; n++ {
 		r.store("c1", "engine", fmt.Sprint(n))
 		if n == 10 {
-			testkit.Eventually(t, "the check asks", func() bool { return r.repair.checked(subject) > before })
+			testkit.Eventually(t, "the check asks", func() bool { return r.stream.checkCount(subject) > before })
 		}
 	}
 	if err := r.live.Flush(); err != nil { // the last one is dropped too
 		t.Error(err)
 	}
-	close(slow.goOn)
-	if got := slow.waitFor(t, stored); !slices.Equal(got, numbers(1, stored)) {
+	close(slow.release)
+	if got := slow.waitFor(t, stored); !slices.Equal(got, sequenceRange(1, stored)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestWhatTheClientHadNoRoomForIsFetched(t *testing.T) {
+func TestRecoversMessagesDroppedByFullShardQueue(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
-	slow := newRunner()
+	r := newFixture(t, fanout.Options{CheckEvery: never, Shards: 1, ShardQueue: 4})
+	slow := newBatchCollector()
 	r.subscribe("status.c1.engine", "", slow)
 	r.store("c1", "engine", "1")
-	<-slow.began
+	<-slow.blocked
 	const stored = 300
 	for i := range stored - 1 {
 		r.store("c1", "engine", fmt.Sprint(i+2))
 	}
-	close(slow.goOn)
+	close(slow.release)
 	// Nothing more is published.
-	if got := slow.waitFor(t, stored); !slices.Equal(got, numbers(1, uint64(stored))) {
+	if got := slow.waitFor(t, stored); !slices.Equal(got, sequenceRange(1, uint64(stored))) {
 		t.Fatalf("got %v", got)
 	}
 	if r.fanout.Stats().Mended == 0 {
@@ -167,71 +167,71 @@ func TestWhatTheClientHadNoRoomForIsFetched(t *testing.T) {
 	}
 }
 
-func TestWhatDidNotFitBehindAHoleIsFetched(t *testing.T) {
+func TestRecoversMessagesDroppedDuringGapRecovery(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: never, MaxWaiting: 3})
+	r := newFixture(t, fanout.Options{CheckEvery: never, MaxWaiting: 3})
 	c := newCollector()
 	s := r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
-	r.settle(s)
-	r.repair.fail(errors.New("the stream is away"))
-	r.without("status.c1.engine", func() { r.store("c1", "engine", "2") })
+	r.waitDelivered(s)
+	r.stream.setReadErr(errors.New("the stream is away"))
+	r.dropLive("status.c1.engine", func() { r.store("c1", "engine", "2") })
 	for i := range 10 {
 		r.store("c1", "engine", fmt.Sprint(i+3))
 	}
-	testkit.Eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
-	r.repair.fail(nil)
-	if got := c.waitFor(t, 12); !slices.Equal(got, numbers(1, 12)) {
+	testkit.Eventually(t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	r.stream.setReadErr(nil)
+	if got := c.waitFor(t, 12); !slices.Equal(got, sequenceRange(1, 12)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestHolesOfAWildcardAreMendedInTheOrderOfTheStream(t *testing.T) {
+func TestWildcardGapsAreRecoveredInStreamOrder(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: 20 * time.Millisecond})
+	r := newFixture(t, fanout.Options{CheckEvery: 20 * time.Millisecond})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)
 	const lost = 30
-	r.without("status.c1.*", func() {
+	r.dropLive("status.c1.*", func() {
 		for i := range lost {
 			r.store("c1", []string{"engine", "tool", "info"}[i%3], fmt.Sprint(i))
 		}
 	})
-	if got := c.waitFor(t, lost); !slices.Equal(got, numbers(1, lost)) {
+	if got := c.waitFor(t, lost); !slices.Equal(got, sequenceRange(1, lost)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestWhatIsOnItsWayIsNotFetched(t *testing.T) {
-	r := newRig(t, fanout.Options{CheckEvery: time.Millisecond, Shards: 1})
+func TestCheckDoesNotFetchStatusesInFlight(t *testing.T) {
+	r := newFixture(t, fanout.Options{CheckEvery: time.Millisecond, Shards: 1})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
 	stored := 0
-	for begun := time.Now(); stored < 300 || r.repair.checked("status.c1.engine") < 10 && time.Since(begun) < 10*time.Second; stored++ {
+	for start := time.Now(); stored < 300 || r.stream.checkCount("status.c1.engine") < 10 && time.Since(start) < 10*time.Second; stored++ {
 		r.store("c1", "engine", fmt.Sprint(stored))
 	}
-	if got := c.waitFor(t, stored); !slices.Equal(got, numbers(1, uint64(stored))) {
+	if got := c.waitFor(t, stored); !slices.Equal(got, sequenceRange(1, uint64(stored))) {
 		t.Fatalf("got %v", got)
 	}
 	if got := r.fanout.Stats(); got.Mended != 0 || got.Doubles != 0 {
 		t.Fatalf("%+v", got)
 	}
-	if n := r.repair.checked("status.c1.engine"); n < 10 {
+	if n := r.stream.checkCount("status.c1.engine"); n < 10 {
 		t.Fatalf("checked %d times", n)
 	}
 }
 
-func TestACheckThatFailsIsMadeAgain(t *testing.T) {
+func TestFailedCheckIsRetried(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: never})
+	r := newFixture(t, fanout.Options{CheckEvery: never})
 	c := newCollector()
 	s := r.subscribe("status.c1.*", "", c)
-	r.without("status.c1.*", func() { r.store("c1", "tool", "1") })
-	r.repair.fails(errors.New("the stream is away"))
-	before := r.repair.checked("status.c1.*")
+	r.dropLive("status.c1.*", func() { r.store("c1", "tool", "1") })
+	r.stream.setPositionsErr(errors.New("the stream is away"))
+	before := r.stream.checkCount("status.c1.*")
 	r.fanout.CheckAll()
-	testkit.Eventually(t, "a check", func() bool { return r.repair.checked("status.c1.*") > before })
-	r.repair.fails(nil)
+	testkit.Eventually(t, "a check", func() bool { return r.stream.checkCount("status.c1.*") > before })
+	r.stream.setPositionsErr(nil)
 	if got := c.waitFor(t, 1); !slices.Equal(got, []uint64{1}) {
 		t.Fatalf("got %v", got)
 	}
@@ -239,9 +239,9 @@ func TestACheckThatFailsIsMadeAgain(t *testing.T) {
 }
 
 // Its place would stay where it was, and retention pass it: told of a loss that was none.
-func TestWhoComesBackFurtherThanTheTopicGoesOnWithIt(t *testing.T) {
+func TestSubscriberAheadOfTopicGoesLiveAfterCheck(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: never, TailBytes: -1})
+	r := newFixture(t, fanout.Options{CheckEvery: never, TailBytes: -1})
 	r.subscribe("status.c1.*", "", newCollector())
 	r.store("c1", "engine", "1")
 	r.store("c2", "engine", "2")
@@ -256,15 +256,15 @@ func TestWhoComesBackFurtherThanTheTopicGoesOnWithIt(t *testing.T) {
 	}
 }
 
-func TestWithoutTheStreamNobodyCanSubscribe(t *testing.T) {
+func TestSubscribeFailsWhileStreamIsUnavailable(t *testing.T) {
 	t.Parallel()
-	away := errors.New("the stream is away")
-	r := newRig(t, fanout.Options{RepairAttempts: 2, RetryWait: time.Millisecond})
-	r.repair.fails(away)
-	if _, err := r.fanout.Subscribe(t.Context(), "status.c1.engine", "", "1", newCollector()); !errors.Is(err, away) {
+	errDown := errors.New("the stream is away")
+	r := newFixture(t, fanout.Options{RepairAttempts: 2, RetryWait: time.Millisecond})
+	r.stream.setPositionsErr(errDown)
+	if _, err := r.fanout.Subscribe(t.Context(), "status.c1.engine", "", "1", newCollector()); !errors.Is(err, errDown) {
 		t.Errorf("err = %v", err)
 	}
-	if n := r.repair.checked("status.c1.engine"); n != 2 {
+	if n := r.stream.checkCount("status.c1.engine"); n != 2 {
 		t.Errorf("%d attempts", n)
 	}
 	// What is not of one conversation needs no positions, and has none.
@@ -273,27 +273,27 @@ func TestWithoutTheStreamNobodyCanSubscribe(t *testing.T) {
 	if _, ok := r.fanout.Place(s); ok {
 		t.Error("all conversations have a place")
 	}
-	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.*.*", "1", newCollector(), streampos.Position{}); !errors.Is(err, fanout.ErrNoPlace) {
+	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.*.*", "1", newCollector(), streampos.Position{}); !errors.Is(err, fanout.ErrNotResumable) {
 		t.Errorf("err = %v", err)
 	}
 	r.store("c1", "engine", "1")
 	r.store("c2", "engine", "2")
 	all.waitFor(t, 2)
-	r.without("status.*.*", func() { r.store("c1", "engine", "3") })
+	r.dropLive("status.*.*", func() { r.store("c1", "engine", "3") })
 	r.store("c1", "engine", "4") // shows the hole
-	if got := all.waitFor(t, 4); !slices.Equal(got, numbers(1, 4)) {
+	if got := all.waitFor(t, 4); !slices.Equal(got, sequenceRange(1, 4)) {
 		t.Errorf("got %v", got)
 	}
-	r.repair.fails(nil)
+	r.stream.setPositionsErr(nil)
 	r.subscribe("status.c1.engine", "", newCollector())
 	if n := r.fanout.Stats().Topics; n != 2 {
 		t.Errorf("%d topics", n)
 	}
 }
 
-func TestAnIdleTopicIsKnownUpToItsLastCheck(t *testing.T) {
+func TestCheckAdvancesPositionOfQuietTopic(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: 10 * time.Millisecond})
+	r := newFixture(t, fanout.Options{CheckEvery: 10 * time.Millisecond})
 	idle := r.subscribe("status.c1.*", "", newCollector())
 	r.subscribe("status.c2.engine", "", newCollector())
 	for range 10 {
@@ -302,10 +302,10 @@ func TestAnIdleTopicIsKnownUpToItsLastCheck(t *testing.T) {
 	testkit.Eventually(t, "the check", func() bool { p, _ := r.fanout.Place(idle); return p.After == 10 && p.Seen == nil })
 }
 
-func TestManyTopicsAreCheckedAFewAtATime(t *testing.T) {
+func TestCheckConcurrencyIsLimited(t *testing.T) {
 	t.Parallel()
 	const topics = 300
-	r := newRig(t, fanout.Options{CheckEvery: never})
+	r := newFixture(t, fanout.Options{CheckEvery: never})
 	r.store("c0", "engine", "x")
 	for i := range topics {
 		r.subscribe(fmt.Sprintf("status.c%d.engine", i), "", newCollector())
@@ -314,9 +314,9 @@ func TestManyTopicsAreCheckedAFewAtATime(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range topics {
-		testkit.Eventually(t, "a check", func() bool { return r.repair.checked(fmt.Sprintf("status.c%d.engine", i)) >= 2 })
+		testkit.Eventually(t, "a check", func() bool { return r.stream.checkCount(fmt.Sprintf("status.c%d.engine", i)) >= 2 })
 	}
-	if r.repair.mostAsking > fanout.ChecksAtOnce {
-		t.Fatalf("%d asked at once", r.repair.mostAsking)
+	if r.stream.maxConcurrent > fanout.MaxConcurrentChecks {
+		t.Fatalf("%d asked at once", r.stream.maxConcurrent)
 	}
 }

@@ -6,10 +6,10 @@ import (
 
 // stored is the topics whose messages are in the stream, but for those that are
 // about to open.
-func (s *feedSet) stored() (all []*feed) {
+func (s *upstreamSet) storedUpstreams() (all []*upstream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, f := range s.feeds {
+	for _, f := range s.upstreams {
 		if f.IsOpen() && f.openErr == nil && f.IsStored() {
 			all = append(all, f)
 		}
@@ -18,10 +18,10 @@ func (s *feedSet) stored() (all []*feed) {
 }
 
 // allOpen returns the topics of now that are subscribed to upstream.
-func (s *feedSet) allOpen(ctx context.Context) (all []*feed, err error) {
+func (s *upstreamSet) allOpen(ctx context.Context) (all []*upstream, err error) {
 	s.mu.Lock()
-	topics := make([]*feed, 0, len(s.feeds))
-	for _, f := range s.feeds {
+	topics := make([]*upstream, 0, len(s.upstreams))
+	for _, f := range s.upstreams {
 		topics = append(topics, f)
 	}
 	s.mu.Unlock()
@@ -40,14 +40,14 @@ func (s *feedSet) allOpen(ctx context.Context) (all []*feed, err error) {
 
 // detach has nobody find the topic any more. It is false when it has ended meanwhile,
 // or just now, because it was only kept.
-func (s *feedSet) detach(f *feed) bool {
+func (s *upstreamSet) detach(f *upstream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.feeds[f.key] != f {
+	if s.upstreams[f.key] != f {
 		return false
 	}
-	if f.kept != nil {
-		s.endLocked(f)
+	if f.idleElem != nil {
+		s.evictIdleLocked(f)
 		return false
 	}
 	s.removeLocked(f)

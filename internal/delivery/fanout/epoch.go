@@ -14,7 +14,7 @@ import (
 
 // watchEpoch looks at the stream's epoch until Stop, as often as checks have a turn.
 func (f *Fanout) watchEpoch() {
-	for range pause.Ticks(f.set.ctx().Done(), f.opts.CheckEvery/time.Duration(f.set.due.Turns())) {
+	for range pause.Ticks(f.set.ctx().Done(), f.opts.CheckEvery/time.Duration(f.set.checks.NumBuckets())) {
 		f.CheckEpoch()
 	}
 }
@@ -22,16 +22,16 @@ func (f *Fanout) watchEpoch() {
 // CheckEpoch ends the topics whose stream is no more. That is done once a second;
 // who knows that the stream was made anew need not wait.
 func (f *Fanout) CheckEpoch() {
-	waited := f.set.purgedBefore()
+	purged := f.set.agePurges()
 	state, err := f.set.readState()
 	if err != nil || state.Epoch == "" {
 		return // the checks ask the stream too, and say so
 	}
-	now := state.Epoch
-	f.set.rememberAgain(waited, state.Last)
-	var old []*feed
-	for _, t := range f.set.stored() {
-		if t.IsOther(now) && f.set.detach(t) {
+	epoch := state.Epoch
+	f.set.resumeCaches(purged, state.Last)
+	var old []*upstream
+	for _, t := range f.set.storedUpstreams() {
+		if t.IsFromOtherEpoch(epoch) && f.set.detach(t) {
 			old = append(old, t)
 		}
 	}

@@ -14,15 +14,15 @@ import (
 )
 
 // becomes has the stream be another one from now on; "" for what it is.
-func (s *stream) becomes(epoch string) {
+func (s *faultyStream) setEpoch(epoch string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.epoch = epoch
 }
 
-func (r *rig) epoch() string {
+func (r *fixture) epoch() string {
 	r.t.Helper()
-	epoch, err := r.repair.reader.Epoch(r.t.Context())
+	epoch, err := r.stream.reader.Epoch(r.t.Context())
 	if err != nil || epoch == "" {
 		r.t.Fatal(epoch, err)
 	}
@@ -30,27 +30,27 @@ func (r *rig) epoch() string {
 }
 
 // The sequence would do: the stream has more.
-func TestAPlaceOfAnotherEpochIsNoPlace(t *testing.T) {
+func TestPositionFromOtherEpochReplaysFromStart(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{RetryWait: time.Millisecond})
+	r := newFixture(t, fanout.Options{RetryWait: time.Millisecond})
 	for _, text := range []string{"1", "2", "3"} {
 		r.store("c1", "engine", text)
 	}
-	for _, place := range []streampos.Position{
+	for _, pos := range []streampos.Position{
 		{Epoch: "another", After: 2},
 		{Epoch: "another", Seen: map[string]uint64{"status.c1.engine": 3}},
 		{Epoch: "another"},
 	} {
 		c := newCollector()
-		s, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "1", c, place)
+		s, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "1", c, pos)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := c.waitFor(t, 3); !slices.Equal(got, []uint64{1, 2, 3}) {
-			t.Fatalf("after %+v came %v", place, got)
+			t.Fatalf("after %+v came %v", pos, got)
 		}
-		if told := c.all[0].Header.Get(status.HeaderTruncated); told != "1" || c.all[1].Header.Get(status.HeaderTruncated) != "" {
-			t.Errorf("after %+v the first one tells %q, the second %q", place, told, c.all[1].Header.Get(status.HeaderTruncated))
+		if truncated := c.all[0].Header.Get(status.HeaderTruncated); truncated != "1" || c.all[1].Header.Get(status.HeaderTruncated) != "" {
+			t.Errorf("after %+v the first one tells %q, the second %q", pos, truncated, c.all[1].Header.Get(status.HeaderTruncated))
 		}
 		testkit.Eventually(t, "it is live", s.Live)
 		if at, ok := r.fanout.Place(s); !ok || at.Epoch != r.epoch() {
@@ -60,9 +60,9 @@ func TestAPlaceOfAnotherEpochIsNoPlace(t *testing.T) {
 	}
 }
 
-func TestEveryStatusSaysItsEpoch(t *testing.T) {
+func TestEveryStatusCarriesEpoch(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	r.store("c1", "engine", "stored")
 	c := newCollector()
 	s, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "1", c, streampos.Position{})
@@ -73,7 +73,7 @@ func TestEveryStatusSaysItsEpoch(t *testing.T) {
 	c.waitFor(t, 1)
 	testkit.Eventually(t, "it is live", s.Live)
 	r.store("c1", "engine", "live")
-	r.without("status.c1.*", func() { r.store("c1", "engine", "missing") })
+	r.dropLive("status.c1.*", func() { r.store("c1", "engine", "missing") })
 	r.store("c1", "engine", "live again")
 	c.waitFor(t, 4)
 	for i, m := range c.all {
@@ -83,9 +83,9 @@ func TestEveryStatusSaysItsEpoch(t *testing.T) {
 	}
 }
 
-func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
+func TestRecreatedStreamEndsOldSubscriptions(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: 50 * time.Millisecond})
+	r := newFixture(t, fanout.Options{CheckEvery: 50 * time.Millisecond})
 	r.store("c1", "engine", "1")
 	subjects := []string{"status.c1.*", "status.c1.engine", "status.*.engine"}
 	var all []*collector
@@ -94,18 +94,18 @@ func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
 		all = append(all, c)
 		r.subscribe(subject, "", c)
 	}
-	presence, behind := newCollector(), newCollector()
+	presence, resumed := newCollector(), newCollector()
 	r.subscribe("presence.c1", "", presence)
-	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "2", behind, streampos.Position{}); err != nil {
+	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.*", "2", resumed, streampos.Position{}); err != nil {
 		t.Fatal(err)
 	}
-	all = append(all, behind)
+	all = append(all, resumed)
 	live := r.live.NumSubscriptions()
-	r.repair.becomes("another")
+	r.stream.setEpoch("another")
 	for i, c := range all[:2] {
 		c.wait(t, subjects[i]+" ends", func(c *collector) bool { return len(c.ended) == 1 && strings.Contains(c.ended[0], "reset") })
 	}
-	behind.wait(t, "what was still reading ends", func(c *collector) bool { return len(c.ended) == 1 })
+	resumed.wait(t, "what was still reading ends", func(c *collector) bool { return len(c.ended) == 1 })
 	testkit.Eventually(t, "nothing of it is left upstream", func() bool { return r.live.NumSubscriptions() <= live-2 })
 	if n := len(presence.ended); n != 0 {
 		t.Error("presence is in no stream, and ended")
@@ -119,37 +119,37 @@ func TestAStreamThatIsMadeAnewEndsWhatIsOfTheOldOne(t *testing.T) {
 	}
 	r.store("c1", "engine", "2")
 	c.waitFor(t, 1)
-	r.repair.becomes("yet another") // the wildcard has learned of the one before, or of this
+	r.stream.setEpoch("yet another") // the wildcard has learned of the one before, or of this
 	c.wait(t, "it ends", func(c *collector) bool { return len(c.ended) == 1 })
 	all[2].wait(t, "the wildcard ends", func(c *collector) bool { return len(c.ended) == 1 })
 }
 
 // The topic had the positions of one stream, and the epoch of the next.
-func TestAStreamThatIsMadeAnewWhileATopicOpensIsReadAgain(t *testing.T) {
+func TestOpenRetriesIfStreamIsRecreated(t *testing.T) {
 	t.Parallel()
 	const subject = "status.c1.engine"
-	r := newRig(t, fanout.Options{CheckEvery: never, RetryWait: time.Millisecond})
+	r := newFixture(t, fanout.Options{CheckEvery: never, RetryWait: time.Millisecond})
 	r.store("c1", "engine", "1")
-	r.repair.becomes("one")
+	r.stream.setEpoch("one")
 	var once sync.Once
-	r.repair.onPositions = func() { once.Do(func() { r.repair.becomes("another") }) }
+	r.stream.onPositions = func() { once.Do(func() { r.stream.setEpoch("another") }) }
 	c := newCollector()
 	s := r.subscribe(subject, "", c)
-	if at, _ := r.fanout.Place(s); at.Epoch != "another" || r.repair.checked(subject) != 2 {
-		t.Errorf("it begins at %+v, read %d times", at, r.repair.checked(subject))
+	if at, _ := r.fanout.Place(s); at.Epoch != "another" || r.stream.checkCount(subject) != 2 {
+		t.Errorf("it begins at %+v, read %d times", at, r.stream.checkCount(subject))
 	}
 	r.store("c1", "engine", "2")
 	c.waitFor(t, 1)
 }
 
-func TestAStreamOfAnUnknownEpochEndsNothing(t *testing.T) {
+func TestUnknownEpochKeepsSubscriptions(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: never})
+	r := newFixture(t, fanout.Options{CheckEvery: never})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
-	r.repair.mu.Lock()
-	r.repair.nameless = true
-	r.repair.mu.Unlock()
+	r.stream.mu.Lock()
+	r.stream.unknownEpoch = true
+	r.stream.mu.Unlock()
 	r.fanout.CheckEpoch()
 	r.store("c1", "engine", "1")
 	c.waitFor(t, 1)

@@ -127,7 +127,7 @@ func (o Options) topicOptions() topic.Options {
 	return topic.Options{
 		MaxWaiting: o.MaxWaiting, MaxHeld: o.MaxHeld, MaxHeldBytes: o.MaxHeldBytes,
 		RepairTimeout: o.RepairTimeout, ReplayTimeout: o.ReplayTimeout,
-		RepairAttempts: o.RepairAttempts, Patience: o.Patience, RetryWait: o.RetryWait,
+		RepairAttempts: o.RepairAttempts, RetryWindow: o.Patience, RetryWait: o.RetryWait,
 		OnDelivered: o.OnDelivered, Logger: o.Logger,
 	}
 }
@@ -154,16 +154,16 @@ type Stats struct {
 
 // Fanout is the fan-out of one process. Safe for concurrent use.
 type Fanout struct {
-	opts    Options
-	nc      *nats.Conn
-	set     *feedSet
-	refused chan struct{} // signalled when the server has refused a subscription
+	opts     Options
+	nc       *nats.Conn
+	set      *upstreamSet
+	rejected chan struct{} // signalled when the server has refused a subscription
 }
 
 // New makes a fan-out on the connection nc, which must have an inproc.Tap. It starts nothing.
-func New(nc *nats.Conn, repair Repair, opts Options) *Fanout {
+func New(nc *nats.Conn, reader StreamReader, opts Options) *Fanout {
 	opts = opts.withDefaults()
-	return &Fanout{opts: opts, nc: nc, set: newFeedSet(nc, repair, opts), refused: make(chan struct{}, 1)}
+	return &Fanout{opts: opts, nc: nc, set: newUpstreamSet(nc, reader, opts), rejected: make(chan struct{}, 1)}
 }
 
 // Start begins to deliver.
@@ -172,7 +172,7 @@ func (f *Fanout) Start(ctx context.Context) error {
 		return errors.New("start the fan-out: the connection has no inproc.Tap")
 	}
 	f.set.start()
-	if err := f.watch(); err != nil {
+	if err := f.startChecks(); err != nil {
 		return fmt.Errorf("start the fan-out: %w", errors.Join(err, f.Stop(ctx)))
 	}
 	return nil
@@ -208,14 +208,14 @@ func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Re
 // each part of it if r is a Pacer. If retention has dropped something after place,
 // the next message that r gets says so, status.HeaderTruncated. A replay that
 // fails for good ends the subscription.
-func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, place streampos.Position) (*Subscription, error) {
+func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, pos streampos.Position) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
 		t, err := f.set.join(ctx, subject, "", topic.UserOf(r))
 		if err != nil {
 			return nil, err
 		}
-		added, catchUp, err := t.AddAfter(s, place)
+		added, catchUp, err := t.AddAfter(s, pos)
 		switch {
 		case !added:
 			t.Leave()
@@ -267,8 +267,8 @@ func (f *Fanout) Settle(ctx context.Context, s *Subscription) error {
 // were at the places: after a restart those come back all at once. What they have missed
 // is read once for all of them, in the order of the stream, as far as it is not more than
 // is remembered. Who comes meanwhile waits for it. With an error some are not restored.
-func (f *Fanout) Restore(ctx context.Context, places map[string]streampos.Position) error {
-	return f.set.restore(ctx, places)
+func (f *Fanout) Restore(ctx context.Context, positions map[string]streampos.Position) error {
+	return f.set.restore(ctx, positions)
 }
 
 // Newest is the highest sequence of the stream of which this node has heard. Whoever reads
@@ -278,27 +278,27 @@ func (f *Fanout) Newest() uint64 { return f.set.newest.Load() }
 // Stats returns the counts of now.
 func (f *Fanout) Stats() Stats {
 	f.set.mu.Lock()
-	feeds, kept := len(f.set.feeds), f.set.kept.Len()
+	upstreams, idle := len(f.set.upstreams), f.set.idle.Len()
 	f.set.mu.Unlock()
 	var cached replaycache.Stats
-	if tails := f.set.shared.Tails; tails != nil {
-		cached = tails.Stats()
+	if cacheStore := f.set.shared.CacheStore; cacheStore != nil {
+		cached = cacheStore.Stats()
 	}
-	counts := f.set.counts()
+	counts := f.set.counters()
 	return Stats{
-		Topics:     feeds,
-		Kept:       kept,
+		Topics:     upstreams,
+		Kept:       idle,
 		Upstream:   f.nc.NumSubscriptions(),
-		Limit:      f.set.room.max,
+		Limit:      f.set.capacity.max,
 		CatchingUp: int(counts.CatchingUp.Load()),
 		Delivered:  counts.Delivered.Load(),
-		Doubles:    counts.Doubles.Load(),
-		Mended:     counts.Mended.Load(),
+		Doubles:    counts.Duplicates.Load(),
+		Mended:     counts.Recovered.Load(),
 		Replayed:   counts.Replayed.Load(),
 		Failed:     counts.Failed.Load(),
 		Tail:       cached,
 		Hits:       counts.Hits.Load(),
 		Misses:     counts.Misses.Load(),
-		Recalled:   counts.Recalled.Load(),
+		Recalled:   counts.FromCache.Load(),
 	}
 }

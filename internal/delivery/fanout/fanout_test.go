@@ -16,9 +16,9 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestAThousandReceiversShareOneUpstreamSubscription(t *testing.T) {
+func TestReceiversShareOneUpstreamSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	before := r.live.NumSubscriptions()
 	var all []*collector
 	var subs []*fanout.Subscription
@@ -46,9 +46,9 @@ func TestAThousandReceiversShareOneUpstreamSubscription(t *testing.T) {
 	}
 }
 
-func TestAWildcardReceivesEveryCategoryInOrder(t *testing.T) {
+func TestWildcardReceivesAllCategoriesInOrder(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)
 	for i := range 50 {
@@ -61,9 +61,9 @@ func TestAWildcardReceivesEveryCategoryInOrder(t *testing.T) {
 	}
 }
 
-func TestAQueueGroupDeliversEachMessageToOneMember(t *testing.T) {
+func TestQueueGroupDeliversEachMessageToOneMember(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	a, b, plain := newCollector(), newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "q", a)
 	r.subscribe("status.c1.engine", "q", b)
@@ -79,16 +79,16 @@ func TestAQueueGroupDeliversEachMessageToOneMember(t *testing.T) {
 	}
 }
 
-func TestAHoleIsMendedBeforeTheNextStatusIsDelivered(t *testing.T) {
+func TestGapIsRecoveredBeforeNextStatus(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
 	c.waitFor(t, 1)
 	for _, n := range []int{1, 3, 450} { // a single one, some, more than a batch
 		have := len(c.waitFor(t, 1))
-		r.without("status.c1.engine", func() {
+		r.dropLive("status.c1.engine", func() {
 			for i := range n {
 				r.store("c1", "engine", fmt.Sprint("lost ", i))
 			}
@@ -106,15 +106,15 @@ func TestAHoleIsMendedBeforeTheNextStatusIsDelivered(t *testing.T) {
 	}
 }
 
-func TestSeveralHolesInAWildcardAreMendedInOrderOfEachSubject(t *testing.T) {
+func TestWildcardGapRecoveryPreservesSubjectOrder(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)
 	r.store("c1", "engine", "1")
 	r.store("c1", "tool", "2")
 	c.waitFor(t, 2)
-	r.without("status.c1.*", func() {
+	r.dropLive("status.c1.*", func() {
 		r.store("c1", "engine", "3")
 		r.store("c1", "tool", "4")
 		r.store("c1", "info", "5")
@@ -132,18 +132,18 @@ func TestSeveralHolesInAWildcardAreMendedInOrderOfEachSubject(t *testing.T) {
 	}
 }
 
-func TestADoubleIsDropped(t *testing.T) {
+func TestDuplicateIsDropped(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
 	r.store("c1", "engine", "2")
 	c.waitFor(t, 2)
-	again := nats.NewMsg("status.c1.engine")
-	again.Header.Set("Nats-Sequence", "1")
-	again.Header.Set("Nats-Last-Sequence", "0")
-	r.replay(again)
+	duplicate := nats.NewMsg("status.c1.engine")
+	duplicate.Header.Set("Nats-Sequence", "1")
+	duplicate.Header.Set("Nats-Last-Sequence", "0")
+	r.inject(duplicate)
 	r.store("c1", "engine", "3")
 	if got := c.waitFor(t, 3); !slices.Equal(got, []uint64{1, 2, 3}) {
 		t.Fatalf("got %v", got)
@@ -153,15 +153,15 @@ func TestADoubleIsDropped(t *testing.T) {
 	}
 }
 
-func TestAHoleThatCannotBeMendedEndsTheSubscriptionWithAReason(t *testing.T) {
+func TestUnrecoverableGapEndsSubscription(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{RepairAttempts: 2})
+	r := newFixture(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
 	c.waitFor(t, 1)
-	r.repair.fail(errors.New("the stream is away"))
-	r.without("status.c1.engine", func() { r.store("c1", "engine", "2") })
+	r.stream.setReadErr(errors.New("the stream is away"))
+	r.dropLive("status.c1.engine", func() { r.store("c1", "engine", "2") })
 	r.store("c1", "engine", "3")
 	c.wait(t, "the end of the subscription", func(c *collector) bool { return len(c.ended) == 1 })
 	if !strings.Contains(c.ended[0], "subscribe again") {
@@ -174,15 +174,15 @@ func TestAHoleThatCannotBeMendedEndsTheSubscriptionWithAReason(t *testing.T) {
 
 // losesWhileAway subscribes, has status 1 arrive and those up to last get lost, while
 // the stream cannot be read.
-func (r *rig) losesWhileAway(subject string, last int) (*collector, *fanout.Subscription) {
+func (r *fixture) loseStatusesDuringOutage(subject string, last int) (*collector, *fanout.Subscription) {
 	r.t.Helper()
 	c := newCollector()
 	s := r.subscribe(subject, "", c)
 	r.store("c1", "engine", "1")
-	r.settle(s)
-	r.repair.fail(errors.New("the stream is away"))
-	r.repair.unchecked(func() { // without would wait until what a check has found is mended
-		r.without(subject, func() {
+	r.waitDelivered(s)
+	r.stream.setReadErr(errors.New("the stream is away"))
+	r.stream.withChecksBlocked(func() { // without would wait until what a check has found is mended
+		r.dropLive(subject, func() {
 			for i := 2; i <= last; i++ {
 				r.store("c1", "engine", fmt.Sprint(i))
 			}
@@ -193,21 +193,21 @@ func (r *rig) losesWhileAway(subject string, last int) (*collector, *fanout.Subs
 
 // dropWhatIsMissing lets the stream be read again once mending has been tried, without
 // what is below first.
-func (r *rig) dropWhatIsMissing(first uint64) {
+func (r *fixture) purgeAndEndOutage(first uint64) {
 	r.t.Helper()
-	testkit.Eventually(r.t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
-	r.dropBelow(first)
-	r.repair.fail(nil)
+	testkit.Eventually(r.t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	r.purgeBelow(first)
+	r.stream.setReadErr(nil)
 }
 
-func TestWhatRetentionHasTakenIsTold(t *testing.T) {
+func TestGapRecoveryReportsTruncation(t *testing.T) {
 	t.Parallel()
 	t.Run("by the message that shows the hole", func(t *testing.T) {
-		r := newRig(t, fanout.Options{CheckEvery: never})
-		c, _ := r.losesWhileAway("status.c1.*", 3)
+		r := newFixture(t, fanout.Options{CheckEvery: never})
+		c, _ := r.loseStatusesDuringOutage("status.c1.*", 3)
 		r.store("c1", "engine", "4")
 		r.store("c1", "engine", "5")
-		r.dropWhatIsMissing(4)
+		r.purgeAndEndOutage(4)
 		if got := c.waitFor(t, 3); !slices.Equal(got, []uint64{1, 4, 5}) {
 			t.Fatalf("got %v", got)
 		}
@@ -216,10 +216,10 @@ func TestWhatRetentionHasTakenIsTold(t *testing.T) {
 		}
 	})
 	t.Run("by the first one that is left", func(t *testing.T) {
-		r := newRig(t, fanout.Options{CheckEvery: never})
-		c, _ := r.losesWhileAway("status.c1.engine", 5)
+		r := newFixture(t, fanout.Options{CheckEvery: never})
+		c, _ := r.loseStatusesDuringOutage("status.c1.engine", 5)
 		r.store("c1", "engine", "6")
-		r.dropWhatIsMissing(4)
+		r.purgeAndEndOutage(4)
 		if got := c.waitFor(t, 4); !slices.Equal(got, []uint64{1, 4, 5, 6}) {
 			t.Fatalf("got %v", got)
 		}
@@ -230,12 +230,12 @@ func TestWhatRetentionHasTakenIsTold(t *testing.T) {
 }
 
 // Nobody's place goes past a gap that is still to be told, whoever else catches up.
-func TestAPlaceWaitsForItsGapToBeTold(t *testing.T) {
+func TestPositionStaysBeforeUnreportedGap(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: 20 * time.Millisecond, RepairAttempts: 1000})
-	c, s := r.losesWhileAway("status.c1.engine", 3)
-	r.dropWhatIsMissing(4)
-	r.settle(s)
+	r := newFixture(t, fanout.Options{CheckEvery: 20 * time.Millisecond, RepairAttempts: 1000})
+	c, s := r.loseStatusesDuringOutage("status.c1.engine", 3)
+	r.purgeAndEndOutage(4)
+	r.waitDelivered(s)
 	r.waitLive(r.subscribeAfter("status.c1.engine", newCollector(), streampos.Position{After: 3}))
 	if p, _ := r.fanout.Place(s); p.After != 1 || p.Seen["status.c1.engine"] > 1 {
 		t.Errorf("the place is %+v", p)
@@ -247,9 +247,9 @@ func TestAPlaceWaitsForItsGapToBeTold(t *testing.T) {
 	}
 }
 
-func TestAReplicaThatLagsBehindIsAskedAgain(t *testing.T) {
+func TestGapRecoveryRetriesLaggingReplica(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{CheckEvery: never})
+	r := newFixture(t, fanout.Options{CheckEvery: never})
 	c := newCollector()
 	r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
@@ -261,20 +261,20 @@ func TestAReplicaThatLagsBehindIsAskedAgain(t *testing.T) {
 		m.Header.Set("Nats-Last-Sequence", prev)
 		return m
 	}
-	r.replay(ahead("3", "2"))
-	testkit.Eventually(t, "an attempt at mending", func() bool { return r.repair.called() > 0 })
-	r.without("status.c1.engine", func() {
+	r.inject(ahead("3", "2"))
+	testkit.Eventually(t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	r.dropLive("status.c1.engine", func() {
 		r.store("c1", "engine", "2")
 		r.store("c1", "engine", "3")
 	})
-	if got := c.waitFor(t, 3); !slices.Equal(got, numbers(1, 3)) {
+	if got := c.waitFor(t, 3); !slices.Equal(got, sequenceRange(1, 3)) {
 		t.Fatalf("got %v", got)
 	}
 }
 
-func TestSubscribeAfterStopIsRefused(t *testing.T) {
+func TestSubscribeFailsOnceStopped(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	if err := r.fanout.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -287,9 +287,9 @@ func TestSubscribeAfterStopIsRefused(t *testing.T) {
 	}
 }
 
-func TestReceiversThatComeAndGoLeaveNothing(t *testing.T) {
+func TestSubscriptionChurnLeaksNoTopics(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	done := make(chan struct{})
 	for g := range 8 {
 		go func() {

@@ -30,9 +30,9 @@ func upstreamQueue(queue string) string {
 // All topics of a group belong to one shard, so that each member gets what it gets
 // in the order of the stream.
 type group struct {
-	topics []*feed // guarded by feedSet.mu; replaced as a whole
-	turn   int     // of the shard's goroutine
-	first  member  // for whom it was begun; guarded by feedSet.mu
+	upstreams  []*upstream  // guarded by feedSet.mu; replaced as a whole
+	nextMember int          // of the shard's goroutine
+	creator    groupCreator // for whom it was begun; guarded by feedSet.mu
 }
 
 // MaxGroups is how many queue groups there may be that one user has begun in a
@@ -41,10 +41,10 @@ type group struct {
 const MaxGroups = 10
 
 // ErrGroups is returned for one more.
-var ErrGroups = errors.New("user has reached the limit of queue groups in this conversation")
+var ErrTooManyGroups = errors.New("user has reached the limit of queue groups in this conversation")
 
 // member is a user in the conversation that the root of a groupKey names.
-type member struct {
+type groupCreator struct {
 	user status.UserID
 	root string
 }
@@ -63,55 +63,55 @@ func groupOf(queue, subject string) groupKey {
 
 // mayGroupLocked is ErrGroups when the subscription would be in one queue group too many
 // that the user has begun; feedSet.mu is held.
-func (s *feedSet) mayGroupLocked(k key, u status.UserID) error {
+func (s *upstreamSet) checkGroupLimitLocked(k upstreamKey, u status.UserID) error {
 	if k.queue == "" || u == "" {
 		return nil
 	}
-	at := groupOf(k.queue, k.subject)
-	if s.groups[at] == nil && s.begun[member{u, at.root}] >= MaxGroups {
-		return ErrGroups
+	gk := groupOf(k.queue, k.subject)
+	if s.groups[gk] == nil && s.groupsByCreator[groupCreator{u, gk.root}] >= MaxGroups {
+		return ErrTooManyGroups
 	}
 	return nil
 }
 
 // joinGroupLocked enters the topic, which is opened for the user; feedSet.mu is held.
-func (s *feedSet) joinGroupLocked(f *feed, u status.UserID) {
+func (s *upstreamSet) joinGroupLocked(f *upstream, u status.UserID) {
 	key := groupOf(f.key.queue, f.key.subject)
 	g := s.groups[key]
 	if g == nil {
-		g = &group{first: member{u, key.root}}
+		g = &group{creator: groupCreator{u, key.root}}
 		s.groups[key] = g
-		s.begun[g.first]++
+		s.groupsByCreator[g.creator]++
 	}
-	g.topics = append(slices.Clip(g.topics), f)
+	g.upstreams = append(slices.Clip(g.upstreams), f)
 	f.group = g
 }
 
 // leaveGroupLocked takes the topic out; feedSet.mu is held.
-func (s *feedSet) leaveGroupLocked(f *feed) {
+func (s *upstreamSet) leaveGroupLocked(f *upstream) {
 	g := f.group
-	g.topics = slices.DeleteFunc(slices.Clone(g.topics), func(other *feed) bool { return other == f })
-	if len(g.topics) > 0 {
+	g.upstreams = slices.DeleteFunc(slices.Clone(g.upstreams), func(other *upstream) bool { return other == f })
+	if len(g.upstreams) > 0 {
 		return
 	}
 	delete(s.groups, groupOf(f.key.queue, f.key.subject))
-	if s.begun[g.first]--; s.begun[g.first] == 0 {
-		delete(s.begun, g.first)
+	if s.groupsByCreator[g.creator]--; s.groupsByCreator[g.creator] == 0 {
+		delete(s.groupsByCreator, g.creator)
 	}
 }
 
 // passQueued hands a message to one member of the group. The topic that it came for
 // may have ended meanwhile.
-func (s *feedSet) passQueued(from key, m *topic.Message) {
+func (s *upstreamSet) deliverToGroup(from upstreamKey, m *topic.Message) {
 	s.mu.Lock()
 	g := s.groups[groupOf(from.queue, from.subject)]
-	var topics []*feed
+	var topics []*upstream
 	if g != nil {
-		topics = g.topics
+		topics = g.upstreams
 	}
 	s.mu.Unlock()
-	var few [8][]topic.Recipient
-	lists, n := few[:0], 0
+	var buf [8][]topic.Recipient
+	lists, n := buf[:0], 0
 	for _, f := range topics {
 		if natsproto.Matches(f.key.subject, m.Subject) {
 			members := f.Recipients()
@@ -122,14 +122,14 @@ func (s *feedSet) passQueued(from key, m *topic.Message) {
 	if n == 0 {
 		return
 	}
-	g.turn++
+	g.nextMember++
 	for i := range n {
-		if nth(lists, (g.turn+i)%n).Offer(m) {
+		if nth(lists, (g.nextMember+i)%n).Offer(m) {
 			s.shared.CountDelivered(m, 1)
 			return
 		}
 	}
-	nth(lists, g.turn%n).Deliver(m)
+	nth(lists, g.nextMember%n).Deliver(m)
 	s.shared.CountDelivered(m, 1)
 }
 

@@ -12,51 +12,51 @@ import (
 )
 
 // both hand on to each of two collectors.
-type both [2]*collector
+type teeReceiver [2]*collector
 
-func (b both) Deliver(m *fanout.Message, s *fanout.Subscription) {
+func (b teeReceiver) Deliver(m *fanout.Message, s *fanout.Subscription) {
 	b[0].Deliver(m, s)
 	b[1].Deliver(m, s)
 }
 
-func (b both) Ended(*fanout.Subscription, string) {}
+func (b teeReceiver) Ended(*fanout.Subscription, string) {}
 
 // picky is a collector that takes only so many messages.
-type picky struct {
+type limitedCollector struct {
 	*collector
-	takes atomic.Int64
+	remaining atomic.Int64
 }
 
-func (p *picky) Offer(m *fanout.Message, s *fanout.Subscription) bool {
-	if p.takes.Add(-1) < 0 {
+func (p *limitedCollector) Offer(m *fanout.Message, s *fanout.Subscription) bool {
+	if p.remaining.Add(-1) < 0 {
 		return false
 	}
 	p.Deliver(m, s)
 	return true
 }
 
-func TestAQueueGroupIsOneOverAllItsPatterns(t *testing.T) {
+func TestQueueGroupSpansPatterns(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{Shards: 4})
+	r := newFixture(t, fanout.Options{Shards: 4})
 	all := newCollector() // hears what all of them hear, so that a double shows
 	var members []*collector
 	for _, pattern := range []string{"status.c1.*", "status.c1.*", "status.c1.engine", "status.c1.>", "status.c1.engine"} {
 		c := newCollector()
 		members = append(members, c)
-		r.subscribe(pattern, "q", both{c, all})
+		r.subscribe(pattern, "q", teeReceiver{c, all})
 	}
 	other, tool := newCollector(), newCollector()
 	r.subscribe("status.c1.engine", "another", other)
 	r.subscribe("status.c1.tool", "q", tool)
-	const each = 20
-	for i := range each * len(members) {
+	const count = 20
+	for i := range count * len(members) {
 		r.store("c1", "engine", fmt.Sprint(i))
 	}
-	all.waitFor(t, each*len(members))
-	other.waitFor(t, each*len(members))
+	all.waitFor(t, count*len(members))
+	other.waitFor(t, count*len(members))
 	for i, c := range members {
-		got := c.waitFor(t, each)
-		if len(got) != each || !slices.IsSorted(got) {
+		got := c.waitFor(t, count)
+		if len(got) != count || !slices.IsSorted(got) {
 			t.Errorf("member %d got %v", i, got)
 		}
 	}
@@ -65,12 +65,12 @@ func TestAQueueGroupIsOneOverAllItsPatterns(t *testing.T) {
 	}
 }
 
-func TestAMemberThatTakesNoMoreIsPassedOver(t *testing.T) {
+func TestQueueGroupSkipsMemberThatRejectsOffer(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
-	first, second, rest := &picky{collector: newCollector()}, &picky{collector: newCollector()}, newCollector()
-	first.takes.Store(3)
-	second.takes.Store(5)
+	r := newFixture(t, fanout.Options{})
+	first, second, rest := &limitedCollector{collector: newCollector()}, &limitedCollector{collector: newCollector()}, newCollector()
+	first.remaining.Store(3)
+	second.remaining.Store(5)
 	r.subscribe("status.c1.*", "q", first)
 	r.subscribe("status.c1.engine", "q", second)
 	r.subscribe("status.c1.engine", "q", rest)
@@ -83,22 +83,22 @@ func TestAMemberThatTakesNoMoreIsPassedOver(t *testing.T) {
 	}
 }
 
-func TestAMessageThatNobodyTakesIsDeliveredAllTheSame(t *testing.T) {
+func TestQueueGroupDeliversWhenAllOffersAreRejected(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
-	only := &picky{collector: newCollector()}
+	r := newFixture(t, fanout.Options{})
+	only := &limitedCollector{collector: newCollector()}
 	r.subscribe("status.c1.engine", "q", only)
 	r.store("c1", "engine", "the receiver knows why it does not want it")
 	only.waitFor(t, 1)
 }
 
 // held is a receiver that does not return until it is released.
-type held struct {
+type blockingCollector struct {
 	*collector
 	reached, release chan struct{}
 }
 
-func (h held) Deliver(m *fanout.Message, s *fanout.Subscription) {
+func (h blockingCollector) Deliver(m *fanout.Message, s *fanout.Subscription) {
 	select {
 	case h.reached <- struct{}{}:
 	default:
@@ -107,10 +107,10 @@ func (h held) Deliver(m *fanout.Message, s *fanout.Subscription) {
 	h.collector.Deliver(m, s)
 }
 
-func TestWhatIsOnItsWayToTheLastMemberOfAPatternGoesToAnotherOne(t *testing.T) {
+func TestQueueGroupReroutesInFlightMessagesOnUnsubscribe(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{Shards: 1})
-	slow := held{newCollector(), make(chan struct{}, 1), make(chan struct{})}
+	r := newFixture(t, fanout.Options{Shards: 1})
+	slow := blockingCollector{newCollector(), make(chan struct{}, 1), make(chan struct{})}
 	r.subscribe("status.c2.engine", "", slow) // it holds up everything
 	r.store("c2", "engine", "wait")
 	<-slow.reached
@@ -136,9 +136,9 @@ func TestWhatIsOnItsWayToTheLastMemberOfAPatternGoesToAnotherOne(t *testing.T) {
 
 // A member of a browsers' group took a third of what a service's group of the same name
 // was to get.
-func TestABrowsersQueueGroupTakesNothingFromAGroupOfServices(t *testing.T) {
+func TestClientQueueGroupIsSeparateFromServiceGroup(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	services := newCollector()
 	for range 2 {
 		if _, err := r.live.QueueSubscribe("status.c1.*", "indexer", func(m *nats.Msg) {
@@ -150,9 +150,9 @@ func TestABrowsersQueueGroupTakesNothingFromAGroupOfServices(t *testing.T) {
 	if err := r.live.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	browsers := newCollector()
+	clients := newCollector()
 	for range 3 {
-		r.subscribe("status.c1.*", "indexer", browsers)
+		r.subscribe("status.c1.*", "indexer", clients)
 	}
 	odd := newCollector() // a name that is no token
 	r.subscribe("status.c1.*", "in dexer.*.>", odd)
@@ -160,9 +160,9 @@ func TestABrowsersQueueGroupTakesNothingFromAGroupOfServices(t *testing.T) {
 	for i := range n {
 		r.store("c1", "engine", fmt.Sprint(i))
 	}
-	for what, c := range map[string]*collector{"services": services, "browsers": browsers, "browsers of an odd name": odd} {
+	for name, c := range map[string]*collector{"services": services, "browsers": clients, "browsers of an odd name": odd} {
 		if got := c.waitFor(t, n); len(got) != n {
-			t.Errorf("%s: %d statuses, want %d", what, len(got), n)
+			t.Errorf("%s: %d statuses, want %d", name, len(got), n)
 		}
 	}
 }

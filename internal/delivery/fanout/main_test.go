@@ -27,26 +27,26 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // rig is a fan-out on a real server, and a way to store statuses.
-type rig struct {
+type fixture struct {
 	t      testing.TB
 	fanout *fanout.Fanout
-	repair *stream
+	stream *faultyStream
 	ingest *nats.Conn
 	live   *nats.Conn
 	admin  *nats.Conn
 	// operator connects as an operator, over TCP and in the account of operators.
-	operator func() *nats.Conn
-	reads    func() *nats.Conn // a connection that reads the stream
+	operator    func() *nats.Conn
+	newReadConn func() *nats.Conn // a connection that reads the stream
 }
 
-func newRig(t testing.TB, opts fanout.Options) *rig {
+func newFixture(t testing.TB, opts fanout.Options) *fixture {
 	t.Helper()
-	return newRigOn(t, opts)
+	return newFixtureWithConfig(t, opts)
 }
 
 // newRigOn is newRig with other pieces of nats.conf: each old one, then what stands in its
 // place.
-func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
+func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...string) *fixture {
 	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
@@ -56,11 +56,11 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 	// The tests themselves say that there is a new leader.
 	purge := `publish: { allow: ["$JS.API.STREAM.PURGE.STATUS"`
 	conf := strings.Replace(string(statuswire.DefaultNATSConfig()), purge, purge+`, "$JS.EVENT.>"`, 1)
-	for piece := range slices.Chunk(pieces, 2) {
-		if !strings.Contains(conf, piece[0]) {
-			t.Fatalf("nats.conf has no %s", piece[0])
+	for pair := range slices.Chunk(replacements, 2) {
+		if !strings.Contains(conf, pair[0]) {
+			t.Fatalf("nats.conf has no %s", pair[0])
 		}
-		conf = strings.Replace(conf, piece[0], piece[1], 1)
+		conf = strings.Replace(conf, pair[0], pair[1], 1)
 	}
 	e, err := engine.New(engine.Options{Config: []byte(conf), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
 	if err != nil {
@@ -89,8 +89,8 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 		t.Cleanup(nc.Close)
 		return nc
 	}
-	r := &rig{t: t, operator: operator, reads: func() *nats.Conn { return connect(natsconf.ComponentFanout) }, ingest: connect(natsconf.ComponentBroadcaster), live: connect(natsconf.ComponentFanout), admin: connect(natsconf.ComponentAdmin)}
-	r.repair = &stream{reader: history.NewReader(connect(natsconf.ComponentFanout)), piece: replayPiece, asked: map[string]int{}}
+	r := &fixture{t: t, operator: operator, newReadConn: func() *nats.Conn { return connect(natsconf.ComponentFanout) }, ingest: connect(natsconf.ComponentBroadcaster), live: connect(natsconf.ComponentFanout), admin: connect(natsconf.ComponentAdmin)}
+	r.stream = &faultyStream{reader: history.NewReader(connect(natsconf.ComponentFanout)), pageSize: replayPageSize, checksBySubject: map[string]int{}}
 	if opts.Interest == nil {
 		opts.Interest = func(clientID uint64) (all []fanout.Interest, err error) {
 			subs, err := e.SubscriptionsOf(clientID)
@@ -103,7 +103,7 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 	if opts.RepairAttempts > 0 && opts.Patience == 0 {
 		opts.Patience = time.Millisecond // they alone count
 	}
-	r.fanout = fanout.New(r.live, r.repair, opts)
+	r.fanout = fanout.New(r.live, r.stream, opts)
 	if err := r.fanout.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func newRigOn(t testing.TB, opts fanout.Options, pieces ...string) *rig {
 }
 
 // store puts a status into the stream and returns when it is acknowledged.
-func (r *rig) store(conversation, category, text string) {
+func (r *fixture) store(conversation, category, text string) {
 	r.t.Helper()
 	ack, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), testkit.WaitLimit)
 	if err != nil {
@@ -128,15 +128,15 @@ func (r *rig) store(conversation, category, text string) {
 }
 
 // dropBelow takes away what has a lower sequence, as retention does.
-func (r *rig) dropBelow(seq uint64) {
+func (r *fixture) purgeBelow(seq uint64) {
 	r.t.Helper()
-	answer, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, seq), testkit.WaitLimit)
-	if err != nil || !strings.Contains(string(answer.Data), `"success":true`) {
-		r.t.Fatal(answer, err)
+	reply, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, seq), testkit.WaitLimit)
+	if err != nil || !strings.Contains(string(reply.Data), `"success":true`) {
+		r.t.Fatal(reply, err)
 	}
 }
 
-func (r *rig) subscribe(subject, queue string, to fanout.Receiver) *fanout.Subscription {
+func (r *fixture) subscribe(subject, queue string, to fanout.Receiver) *fanout.Subscription {
 	r.t.Helper()
 	s, err := r.fanout.Subscribe(r.t.Context(), subject, queue, "1", to)
 	if err != nil {
@@ -147,7 +147,7 @@ func (r *rig) subscribe(subject, queue string, to fanout.Receiver) *fanout.Subsc
 }
 
 // flush returns when upstream knows of every subscription.
-func (r *rig) flush() {
+func (r *fixture) flush() {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), 10*time.Second)
 	defer cancel()
@@ -157,53 +157,53 @@ func (r *rig) flush() {
 }
 
 // stream is the real history, with a door to make it fail.
-type stream struct {
-	reader  *history.Reader
-	door    sync.RWMutex // held by who asks for positions
-	mu      sync.Mutex
-	err     error
-	calls   int
-	replays int
-	piece   int // statuses in a piece
+type faultyStream struct {
+	reader    *history.Reader
+	checkGate sync.RWMutex // held by who asks for positions
+	mu        sync.Mutex
+	err       error
+	calls     int
+	replays   int
+	pageSize  int // statuses in a piece
 
 	reads chan string // not nil: takes the subject of each piece before it is read, one by one
 
-	epoch    string // "": the stream's
-	nameless bool   // its epoch is not known
-	lags     int    // how many more times positions are those of an empty stream
+	epoch          string // "": the stream's
+	unknownEpoch   bool   // its epoch is not known
+	laggingReplies int    // how many more times positions are those of an empty stream
 	// onPositions is called when positions are asked for; nil for nothing.
 	onPositions func()
 
-	blind              error          // what asking for positions fails with
-	stateless          error          // what asking for the state and for parts fails with
-	held, heldState    chan struct{}  // not nil: parts, and the state, wait for it
-	inRange            bool           // a part is waited for
-	questioned         int            // positions, states and parts that were asked for
-	asked              map[string]int // how often
-	asking, mostAsking int            // how many ask at a time
+	positionsErr              error          // what asking for positions fails with
+	stateErr                  error          // what asking for the state and for parts fails with
+	rangeBlock, stateBlock    chan struct{}  // not nil: parts, and the state, wait for it
+	inRange                   bool           // a part is waited for
+	queries                   int            // positions, states and parts that were asked for
+	checksBySubject           map[string]int // how often
+	concurrent, maxConcurrent int            // how many ask at a time
 }
 
 // unchecked has no check see what do does before it is done.
-func (s *stream) unchecked(do func()) {
-	s.door.Lock()
-	defer s.door.Unlock()
+func (s *faultyStream) withChecksBlocked(do func()) {
+	s.checkGate.Lock()
+	defer s.checkGate.Unlock()
 	do()
 }
 
-func (s *stream) LastSequences(ctx context.Context, subjects ...string) (map[string]uint64, uint64, error) {
-	s.door.RLock()
-	defer s.door.RUnlock()
+func (s *faultyStream) LastSequences(ctx context.Context, subjects ...string) (map[string]uint64, uint64, error) {
+	s.checkGate.RLock()
+	defer s.checkGate.RUnlock()
 	s.mu.Lock()
 	for _, subject := range subjects {
-		s.asked[subject]++
+		s.checksBySubject[subject]++
 	}
-	s.questioned++
-	s.asking++
-	s.mostAsking = max(s.mostAsking, s.asking)
-	err, hook := s.blind, s.onPositions
-	behind := s.lags > 0
+	s.queries++
+	s.concurrent++
+	s.maxConcurrent = max(s.maxConcurrent, s.concurrent)
+	err, hook := s.positionsErr, s.onPositions
+	behind := s.laggingReplies > 0
 	if behind {
-		s.lags--
+		s.laggingReplies--
 	}
 	s.mu.Unlock()
 	if hook != nil {
@@ -211,7 +211,7 @@ func (s *stream) LastSequences(ctx context.Context, subjects ...string) (map[str
 	}
 	defer func() {
 		s.mu.Lock()
-		s.asking--
+		s.concurrent--
 		s.mu.Unlock()
 	}()
 	if err != nil || behind {
@@ -221,17 +221,17 @@ func (s *stream) LastSequences(ctx context.Context, subjects ...string) (map[str
 }
 
 // lag has a replica answer n times that has nothing yet.
-func (s *stream) lag(n int) {
+func (s *faultyStream) lag(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lags = n
+	s.laggingReplies = n
 }
 
 // State implements fanout.Repair.
-func (s *stream) State(ctx context.Context) (fanout.StreamState, error) {
+func (s *faultyStream) State(ctx context.Context) (fanout.StreamState, error) {
 	s.mu.Lock()
-	s.questioned++
-	err, held := s.stateless, s.heldState
+	s.queries++
+	err, held := s.stateErr, s.stateBlock
 	s.mu.Unlock()
 	if held != nil {
 		<-held
@@ -245,18 +245,18 @@ func (s *stream) State(ctx context.Context) (fanout.StreamState, error) {
 	if s.epoch != "" {
 		state.Epoch = s.epoch
 	}
-	if s.nameless {
+	if s.unknownEpoch {
 		state.Epoch = ""
 	}
 	return fanout.StreamState(state), err
 }
 
 // Range implements fanout.Repair.
-func (s *stream) Range(ctx context.Context, from uint64) ([]fanout.Stored, error) {
+func (s *faultyStream) Range(ctx context.Context, from uint64) ([]fanout.StoredStatus, error) {
 	s.mu.Lock()
-	s.questioned++
+	s.queries++
 	s.inRange = true
-	err, held := s.stateless, s.held
+	err, held := s.stateErr, s.rangeBlock
 	s.mu.Unlock()
 	if held != nil {
 		<-held
@@ -265,121 +265,121 @@ func (s *stream) Range(ctx context.Context, from uint64) ([]fanout.Stored, error
 		return nil, err
 	}
 	messages, err := s.reader.Range(ctx, from)
-	return stored(messages), err
+	return toStoredStatuses(messages), err
 }
 
 // questions is how often the stream was asked, but for what is missing.
-func (s *stream) questions() int {
+func (s *faultyStream) queryCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.questioned
+	return s.queries
 }
 
 // refuse sets what asking for the state, and for parts, fails with.
-func (s *stream) refuse(err error) {
+func (s *faultyStream) setStateErr(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.stateless = err
+	s.stateErr = err
 }
 
-func (s *stream) holdRange(until chan struct{}) {
+func (s *faultyStream) blockRange(until chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.held = until
+	s.rangeBlock = until
 }
 
-func (s *stream) holdState(until chan struct{}) {
+func (s *faultyStream) blockState(until chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heldState = until
+	s.stateBlock = until
 }
 
-func (s *stream) ranging() bool {
+func (s *faultyStream) rangeStarted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.inRange
 }
 
 // checked is how often the positions of the subject were asked for.
-func (s *stream) checked(subject string) int {
+func (s *faultyStream) checkCount(subject string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.asked[subject]
+	return s.checksBySubject[subject]
 }
 
 // fails sets what asking for positions fails with.
-func (s *stream) fails(err error) {
+func (s *faultyStream) setPositionsErr(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.blind = err
+	s.positionsErr = err
 }
 
-func (s *stream) Replay(subject string, place streampos.Position) fanout.Replay {
+func (s *faultyStream) Replay(subject string, pos streampos.Position) fanout.Replay {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replays++
-	return s.replay(subject, place, s.piece)
+	return s.replay(subject, pos, s.pageSize)
 }
 
-func (s *stream) Mend(subject string, place streampos.Position) fanout.Replay {
-	return s.replay(subject, place, history.MaxBatch)
+func (s *faultyStream) RecoverGap(subject string, pos streampos.Position) fanout.Replay {
+	return s.replay(subject, pos, history.MaxBatch)
 }
 
-func (s *stream) replay(subject string, place streampos.Position, piece int) fanout.Replay {
-	q := history.Query{Place: streampos.Position(place)}
+func (s *faultyStream) replay(subject string, pos streampos.Position, pageSize int) fanout.Replay {
+	q := history.Query{Place: streampos.Position(pos)}
 	q.Conversation, _ = status.ConversationOf(subject)
 	if _, category, err := status.ParseSubject(subject); err == nil {
 		q.Categories = []status.Category{category}
 	}
-	return &replay{s, subject, piece, s.reader.Replay(q)}
+	return &pagedReplay{s, subject, pageSize, s.reader.Replay(q)}
 }
 
 // replay reads a piece at a time.
-type replay struct {
-	stream  *stream
-	subject string
-	piece   int
+type pagedReplay struct {
+	stream   *faultyStream
+	subject  string
+	pageSize int
 	*history.Replay
 }
 
 // replayPiece is a few statuses.
-const replayPiece = 7
+const replayPageSize = 7
 
-func (r *replay) Next(ctx context.Context) (fanout.Piece, error) {
-	if err := r.stream.call(); err != nil {
-		return fanout.Piece{}, err
+func (r *pagedReplay) Next(ctx context.Context) (fanout.Page, error) {
+	if err := r.stream.recordRead(); err != nil {
+		return fanout.Page{}, err
 	}
 	if r.stream.reads != nil {
 		select {
 		case r.stream.reads <- r.subject:
 		case <-ctx.Done():
-			return fanout.Piece{}, ctx.Err()
+			return fanout.Page{}, ctx.Err()
 		}
 	}
-	b, err := r.Replay.Next(ctx, r.piece)
+	b, err := r.Replay.Next(ctx, r.pageSize)
 	if errors.Is(err, history.ErrAheadOfStream) {
 		err = fanout.ErrAheadOfStream
 	}
-	return fanout.Piece{Statuses: stored(b.Messages), Epoch: b.Epoch, UpTo: b.UpTo, Truncated: b.Truncated, Done: b.Done}, err
+	return fanout.Page{Statuses: toStoredStatuses(b.Messages), Epoch: b.Epoch, UpTo: b.UpTo, Truncated: b.Truncated, Done: b.Done}, err
 }
 
-func stored(messages []history.Message) []fanout.Stored {
-	var all []fanout.Stored
+func toStoredStatuses(messages []history.Message) []fanout.StoredStatus {
+	var all []fanout.StoredStatus
 	for _, m := range messages {
-		all = append(all, fanout.Stored{Subject: m.Subject, Sequence: m.Sequence, Header: m.Header, Data: m.Data})
+		all = append(all, fanout.StoredStatus{Subject: m.Subject, Sequence: m.Sequence, Header: m.Header, Data: m.Data})
 	}
 	return all
 }
 
 // call notes a read and says whether it fails.
-func (s *stream) call() error {
+func (s *faultyStream) recordRead() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls++
 	return s.err
 }
 
-func (s *stream) fail(err error) {
+func (s *faultyStream) setReadErr(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = err
@@ -421,7 +421,7 @@ func (c *collector) wake() {
 }
 
 // wait returns the sequences once there are n, or fails.
-func (c *collector) wait(t testing.TB, what string, done func(*collector) bool) {
+func (c *collector) wait(t testing.TB, description string, done func(*collector) bool) {
 	t.Helper()
 	deadline := time.After(testkit.WaitLimit)
 	for {
@@ -436,7 +436,7 @@ func (c *collector) wait(t testing.TB, what string, done func(*collector) bool) 
 		case <-deadline:
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			t.Fatalf("%s: not within %v; got %v, ended %q", what, testkit.WaitLimit, c.seqs, c.ended)
+			t.Fatalf("%s: not within %v; got %v, ended %q", description, testkit.WaitLimit, c.seqs, c.ended)
 		}
 	}
 }
@@ -450,25 +450,25 @@ func (c *collector) waitFor(t testing.TB, n int) []uint64 {
 }
 
 // without stores while the fan-out hears nothing of the topic.
-func (r *rig) without(subject string, do func()) {
+func (r *fixture) dropLive(subject string, do func()) {
 	r.t.Helper()
-	if err := r.fanout.Deaf(subject, do); err != nil {
+	if err := r.fanout.DropLive(subject, do); err != nil {
 		r.t.Fatal(err)
 	}
 }
 
 // replay lets a message pass that upstream did not send.
-func (r *rig) replay(m *nats.Msg) { r.fanout.Take(m.Subject, m) }
+func (r *fixture) inject(m *nats.Msg) { r.fanout.Take(m.Subject, m) }
 
 // called is how many reads there were, but for positions.
-func (s *stream) called() int {
+func (s *faultyStream) readCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.calls
 }
 
 // tried is how many replays were begun.
-func (s *stream) tried() int {
+func (s *faultyStream) replayCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.replays

@@ -5,23 +5,23 @@ import "strings"
 // forgetPurged has all topics forget what they remember that share subjects with the
 // filter; all topics for "". They remember nothing until the order was carried out:
 // what was stored before may still be on its way.
-func (s *feedSet) forgetPurged(filter string) {
+func (s *upstreamSet) suspendCaches(filter string) {
 	s.mu.Lock()
-	var about []*feed
-	for _, f := range s.feeds {
-		if f.Remembers() && (filter == "" || overlap(filter, f.key.subject)) {
+	var affected []*upstream
+	for _, f := range s.upstreams {
+		if f.HasCache() && (filter == "" || subjectsOverlap(filter, f.key.subject)) {
 			s.purged[f] = false
-			about = append(about, f)
+			affected = append(affected, f)
 		}
 	}
 	s.mu.Unlock()
-	for _, f := range about {
-		f.Forget()
+	for _, f := range affected {
+		f.SuspendCache()
 	}
 }
 
 // isPurged is true when the topic must not remember anything now.
-func (s *feedSet) isPurged(f *feed) bool {
+func (s *upstreamSet) isPurged(f *upstream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, purged := s.purged[f]
@@ -30,11 +30,11 @@ func (s *feedSet) isPurged(f *feed) bool {
 
 // purgedBefore is the topics whose purge was there a turn ago already, when the stream
 // was last asked: since then it has been carried out.
-func (s *feedSet) purgedBefore() (all []*feed) {
+func (s *upstreamSet) agePurges() (all []*upstream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for f, waited := range s.purged {
-		if waited {
+	for f, aged := range s.purged {
+		if aged {
 			all = append(all, f)
 		}
 		s.purged[f] = true
@@ -43,26 +43,26 @@ func (s *feedSet) purgedBefore() (all []*feed) {
 }
 
 // rememberAgain has topics remember what comes behind the stream's last sequence.
-func (s *feedSet) rememberAgain(topics []*feed, last uint64) {
+func (s *upstreamSet) resumeCaches(topics []*upstream, last uint64) {
 	for _, f := range topics {
-		f.RememberAgain(last, func() bool { return s.endPurge(f) })
+		f.ResumeCache(last, func() bool { return s.endPurge(f) })
 	}
 }
 
 // endPurge is true when the topic may remember again: it has not been purged again
 // meanwhile, nor has it ended.
-func (s *feedSet) endPurge(f *feed) bool {
+func (s *upstreamSet) endPurge(f *upstream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waited := s.purged[f]
-	if waited {
+	aged := s.purged[f]
+	if aged {
 		delete(s.purged, f)
 	}
-	return waited && s.feeds[f.key] == f
+	return aged && s.upstreams[f.key] == f
 }
 
 // overlap is true when some subject matches both patterns.
-func overlap(a, b string) bool {
+func subjectsOverlap(a, b string) bool {
 	as, bs := strings.Split(a, "."), strings.Split(b, ".")
 	for i := 0; ; i++ {
 		switch {

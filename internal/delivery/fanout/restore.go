@@ -16,27 +16,27 @@ import (
 const maxRestored = 20_000
 
 // restoring is a topic that is opened for those who will come back, to a place.
-type restoring struct {
-	opening
-	place streampos.Position
-	topic.Beginning
+type pendingRestore struct {
+	pendingOpen
+	pos streampos.Position
+	topic.InitialState
 }
 
 // restore opens the feeds of the subjects and keeps them, as if their last receivers had
 // just left, who were at the places. What these have missed is read once for all of them.
-func (s *feedSet) restore(ctx context.Context, places map[string]streampos.Position) error {
+func (s *upstreamSet) restore(ctx context.Context, positions map[string]streampos.Position) error {
 	if s.opts.Keep <= 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.opts.RepairTimeout)
 	defer cancel()
-	all := s.reopen(places)
-	err := s.readBack(ctx, all)
+	all := s.reopen(positions)
+	err := s.startRestored(ctx, all)
 	for _, r := range all {
 		if err != nil {
-			s.openSoon(r.opening) // somebody may be waiting for it
+			s.enqueueOpen(r.pendingOpen) // somebody may be waiting for it
 		}
-		s.leave(r.topic)
+		s.leave(r.upstream)
 	}
 	if err != nil {
 		return fmt.Errorf("restore %d subjects: %w", len(all), err)
@@ -45,15 +45,15 @@ func (s *feedSet) restore(ctx context.Context, places map[string]streampos.Posit
 }
 
 // reopen subscribes to what nobody has subscribed to yet, as long as there is room.
-func (s *feedSet) reopen(places map[string]streampos.Position) (all []*restoring) {
-	for subject, place := range places {
-		if _, whole := status.ConversationOf(subject); !whole || !status.CarriesStatuses(subject) {
+func (s *upstreamSet) reopen(positions map[string]streampos.Position) (all []*pendingRestore) {
+	for subject, pos := range positions {
+		if _, singleConversation := status.ConversationOf(subject); !singleConversation || !status.CarriesStatuses(subject) {
 			continue
 		}
 		if len(all) == s.opts.MaxKept {
 			break
 		}
-		f, created, err := s.acquire(key{subject: subject}, "")
+		f, created, err := s.acquire(upstreamKey{subject: subject}, "")
 		if err != nil {
 			break
 		}
@@ -66,13 +66,13 @@ func (s *feedSet) reopen(places map[string]streampos.Position) (all []*restoring
 			s.leave(f)
 			continue
 		}
-		all = append(all, &restoring{opening: o, place: place})
+		all = append(all, &pendingRestore{pendingOpen: o, pos: pos})
 	}
 	return all
 }
 
 // readBack begins all of them, with what was stored behind their places.
-func (s *feedSet) readBack(ctx context.Context, all []*restoring) error {
+func (s *upstreamSet) startRestored(ctx context.Context, all []*pendingRestore) error {
 	if len(all) == 0 {
 		return nil
 	}
@@ -83,55 +83,55 @@ func (s *feedSet) readBack(ctx context.Context, all []*restoring) error {
 	if err != nil {
 		return err
 	}
-	for some := range slices.Chunk(all, askTogether) {
-		if err := s.findLast(state, some); err != nil {
+	for batch := range slices.Chunk(all, maxTopicsPerQuery) {
+		if err := s.readLastSequences(state, batch); err != nil {
 			return err
 		}
 	}
-	from, to := missedBy(all, state.Epoch)
+	from, to := missedRange(all, state.Epoch)
 	stored, err := s.readRange(ctx, from, to)
 	if err != nil {
 		return err
 	}
-	now, err := s.stateSince(state)
+	current, err := s.rereadState(state)
 	if err != nil {
 		return err
 	}
-	begun := make([]*feed, len(all))
+	started := make([]*upstream, len(all))
 	for i, r := range all {
-		r.State, r.From, r.Stored = now, from, stored[r.topic.key.subject]
-		r.topic.Begin(r.Beginning)
-		close(r.topic.opened)
-		begun[i] = r.topic
+		r.State, r.From, r.Stored = current, from, stored[r.upstream.key.subject]
+		r.upstream.Start(r.InitialState)
+		close(r.upstream.opened)
+		started[i] = r.upstream
 	}
-	s.checkBegun(begun)
+	s.scheduleInitialChecks(started)
 	return nil
 }
 
 // findLast reads the newest sequences of some topics at once.
-func (s *feedSet) findLast(state recovery.StreamState, some []*restoring) error {
-	subjects := make([]string, len(some))
-	for i, r := range some {
-		subjects[i] = r.topic.key.subject
+func (s *upstreamSet) readLastSequences(state recovery.StreamState, batch []*pendingRestore) error {
+	subjects := make([]string, len(batch))
+	for i, r := range batch {
+		subjects[i] = r.upstream.key.subject
 	}
 	last, upTo, err := s.positions(state, subjects)
 	if err != nil {
 		return err
 	}
-	for _, r := range some {
-		r.Last, r.UpTo = r.topic.Own(last), upTo
+	for _, r := range batch {
+		r.Last, r.UpTo = r.upstream.FilterSequences(last), upTo
 	}
 	return nil
 }
 
 // missedBy is the part of the stream in which somebody misses something; 0 for none.
-func missedBy(all []*restoring, epoch string) (from, to uint64) {
+func missedRange(all []*pendingRestore, epoch string) (from, to uint64) {
 	for _, r := range all {
-		if r.place.Epoch != epoch {
+		if r.pos.Epoch != epoch {
 			continue // everything there is: from the stream, with a word
 		}
 		for subject, seq := range r.Last {
-			if known := max(r.place.After, r.place.Seen[subject]); seq > known {
+			if known := max(r.pos.After, r.pos.Seen[subject]); seq > known {
 				to = max(to, seq)
 				if from == 0 {
 					from = known + 1
@@ -145,24 +145,24 @@ func missedBy(all []*restoring, epoch string) (from, to uint64) {
 
 // readRange reads the stream from from to to, and returns it by subject and by
 // conversation.
-func (s *feedSet) readRange(ctx context.Context, from, to uint64) (map[string][]recovery.Stored, error) {
-	by := map[string][]recovery.Stored{}
+func (s *upstreamSet) readRange(ctx context.Context, from, to uint64) (map[string][]recovery.StoredStatus, error) {
+	bySubject := map[string][]recovery.StoredStatus{}
 	for next := from; from > 0 && next <= to; {
-		page, err := s.shared.Repair.Range(ctx, next)
+		page, err := s.shared.Reader.Range(ctx, next)
 		if err != nil {
 			return nil, err
 		}
 		if len(page) == 0 {
-			return nil, recovery.ErrBehind
+			return nil, recovery.ErrReplicaBehind
 		}
 		for _, st := range page {
-			by[st.Subject] = append(by[st.Subject], st)
+			bySubject[st.Subject] = append(bySubject[st.Subject], st)
 			if c, ok := status.ConversationOf(st.Subject); ok {
-				all := status.ConversationSubjects(c)
-				by[all] = append(by[all], st)
+				wildcard := status.ConversationSubjects(c)
+				bySubject[wildcard] = append(bySubject[wildcard], st)
 			}
 		}
 		next = page[len(page)-1].Sequence + 1
 	}
-	return by, nil
+	return bySubject, nil
 }

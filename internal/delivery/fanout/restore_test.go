@@ -15,12 +15,12 @@ import (
 )
 
 // restart has another fan-out take the place of the rig's.
-func (r *rig) restart(opts fanout.Options) {
+func (r *fixture) restart(opts fanout.Options) {
 	r.t.Helper()
 	if err := r.fanout.Stop(r.t.Context()); err != nil {
 		r.t.Fatal(err)
 	}
-	r.fanout = fanout.New(r.live, r.repair, opts)
+	r.fanout = fanout.New(r.live, r.stream, opts)
 	if err := r.fanout.Start(r.t.Context()); err != nil {
 		r.t.Fatal(err)
 	}
@@ -28,28 +28,28 @@ func (r *rig) restart(opts fanout.Options) {
 	r.t.Cleanup(func() { _ = f.Stop(context.Background()) })
 }
 
-func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
+func TestRestoreReadsMissedStatusesOnce(t *testing.T) {
 	t.Parallel()
 	const conversations = 100
-	r := newRig(t, keep())
-	places := map[string]streampos.Position{}
+	r := newFixture(t, keepIdleOptions())
+	positions := map[string]streampos.Position{}
 	subject := func(i int) string { return fmt.Sprintf("status.c%d.%s", i, []string{"engine", "*"}[i%2]) }
 	for i := range conversations {
-		places[subject(i)] = r.leave(subject(i))
+		positions[subject(i)] = r.openIdleTopic(subject(i))
 	}
 	for n := range 3 {
 		for i := range conversations {
 			r.store(fmt.Sprintf("c%d", i), "engine", fmt.Sprint(n))
 		}
 	}
-	places["status.*.engine"], places["presence.c1"], places["no subject"] = streampos.Position{}, streampos.Position{}, streampos.Position{}
-	r.restart(keep())
-	before := r.repair.questions()
-	if err := r.fanout.Restore(t.Context(), places); err != nil {
+	positions["status.*.engine"], positions["presence.c1"], positions["no subject"] = streampos.Position{}, streampos.Position{}, streampos.Position{}
+	r.restart(keepIdleOptions())
+	before := r.stream.queryCount()
+	if err := r.fanout.Restore(t.Context(), positions); err != nil {
 		t.Fatal(err)
 	}
 	// Positions of 100 subjects, the state before and after, two pages of statuses.
-	if n := r.repair.questions() - before; n > 8 {
+	if n := r.stream.queryCount() - before; n > 8 {
 		t.Errorf("the stream was asked %d times", n)
 	}
 	if got := r.fanout.Stats(); got.Topics != conversations || got.Kept != conversations || got.Tail.Statuses != 3*conversations {
@@ -57,9 +57,9 @@ func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
 	}
 	for i := range conversations {
 		r.store(fmt.Sprintf("c%d", i), "engine", "after the restart")
-		r.settled(subject(i))
+		r.waitTopicCurrent(subject(i))
 		c := newCollector()
-		if !r.fromMemory(func() { r.subscribeAfter(subject(i), c, places[subject(i)]) }) {
+		if !r.servedFromCache(func() { r.subscribeAfter(subject(i), c, positions[subject(i)]) }) {
 			t.Fatalf("%s from the stream", subject(i))
 		}
 		n := uint64(i + 1)
@@ -74,23 +74,23 @@ func TestAfterARestartWhatManyMissedIsReadOnce(t *testing.T) {
 	}
 }
 
-func TestWhoMissedNothingOverARestartNeedsNoStream(t *testing.T) {
+func TestRestoredTopicServesUpToDateClientFromCache(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, keep())
+	r := newFixture(t, keepIdleOptions())
 	r.store("c1", "engine", "1")
-	place := r.leave("status.c1.engine")
+	pos := r.openIdleTopic("status.c1.engine")
 	for range 10 {
 		r.store("c2", "engine", "of others")
 	}
-	r.restart(keep())
-	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err != nil {
+	r.restart(keepIdleOptions())
+	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": pos}); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.fanout.Stats(); got.Tail.Statuses != 0 {
 		t.Errorf("%+v", got)
 	}
 	c := newCollector()
-	if !r.fromMemory(func() { r.subscribeAfter("status.c1.engine", c, place) }) {
+	if !r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos) }) {
 		t.Error("from the stream")
 	}
 	r.store("c1", "engine", "live")
@@ -99,85 +99,85 @@ func TestWhoMissedNothingOverARestartNeedsNoStream(t *testing.T) {
 	}
 }
 
-func TestAPlaceOfAnotherEpochIsNotRestored(t *testing.T) {
+func TestRestoreIgnoresPositionFromOtherEpoch(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, keep())
+	r := newFixture(t, keepIdleOptions())
 	r.store("c1", "engine", "1")
-	r.restart(keep())
-	place := streampos.Position{Epoch: "another", After: 0}
-	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err != nil {
+	r.restart(keepIdleOptions())
+	pos := streampos.Position{Epoch: "another", After: 0}
+	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": pos}); err != nil {
 		t.Fatal(err)
 	}
 	c := newCollector()
-	if r.fromMemory(func() { r.subscribeAfter("status.c1.engine", c, place); c.waitFor(t, 1) }) {
+	if r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos); c.waitFor(t, 1) }) {
 		t.Error("from memory")
 	}
-	if told := c.truncations(); told[1] != "1" {
-		t.Errorf("told %v", told)
+	if truncated := c.truncations(); truncated[1] != "1" {
+		t.Errorf("told %v", truncated)
 	}
 }
 
-func TestWhoComesWhileItIsReadBackWaitsForThat(t *testing.T) {
+func TestSubscribeWaitsForRestore(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, keep())
-	place := r.leave("status.c1.engine")
+	r := newFixture(t, keepIdleOptions())
+	pos := r.openIdleTopic("status.c1.engine")
 	r.store("c1", "engine", "1")
-	r.restart(keep())
+	r.restart(keepIdleOptions())
 	hold := make(chan struct{})
-	r.repair.holdRange(hold)
+	r.stream.blockRange(hold)
 	var restoring sync.WaitGroup
 	restoring.Go(func() {
-		if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err != nil {
+		if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": pos}); err != nil {
 			t.Error(err)
 		}
 	})
 	testkit.Eventually(t, "it is subscribed upstream", func() bool { return r.fanout.Stats().Topics == 1 })
 	c := newCollector()
-	var back sync.WaitGroup
-	back.Go(func() {
-		if _, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.engine", "1", c, place); err != nil {
+	var resumed sync.WaitGroup
+	resumed.Go(func() {
+		if _, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.engine", "1", c, pos); err != nil {
 			t.Error(err)
 		}
 	})
-	testkit.Eventually(t, "the stream is being read", func() bool { return r.repair.ranging() })
+	testkit.Eventually(t, "the stream is being read", func() bool { return r.stream.rangeStarted() })
 	r.store("c1", "engine", "2")
 	close(hold)
 	restoring.Wait()
-	back.Wait()
+	resumed.Wait()
 	if got := c.waitFor(t, 2); !slices.Equal(got, []uint64{1, 2}) {
 		t.Errorf("got %v", got)
 	}
 }
 
-func TestWhatCannotBeReadBackIsOpenedAllTheSame(t *testing.T) {
+func TestTopicOpensAfterFailedRestore(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, keep())
-	place := r.leave("status.c1.engine")
+	r := newFixture(t, keepIdleOptions())
+	pos := r.openIdleTopic("status.c1.engine")
 	r.store("c1", "engine", "1")
 	r.restart(fanout.Options{Keep: never, Patience: time.Second})
-	r.repair.refuse(errors.New("the stream is away"))
-	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": place}); err == nil {
+	r.stream.setStateErr(errors.New("the stream is away"))
+	if err := r.fanout.Restore(t.Context(), map[string]streampos.Position{"status.c1.engine": pos}); err == nil {
 		t.Error("no error")
 	}
-	r.repair.refuse(nil)
+	r.stream.setStateErr(nil)
 	c := newCollector()
 	testkit.Eventually(t, "somebody can subscribe", func() bool {
-		_, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.engine", "1", c, place)
+		_, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.engine", "1", c, pos)
 		return err == nil
 	})
 	c.waitFor(t, 1)
 }
 
-func TestManyThatAreOpenedAtOnceAreAskedForTogether(t *testing.T) {
+func TestConcurrentOpensAreBatched(t *testing.T) {
 	t.Parallel()
 	const topics = 200
-	r := newRig(t, fanout.Options{})
+	r := newFixture(t, fanout.Options{})
 	for i := range topics {
 		r.store(fmt.Sprintf("c%d", i), "engine", "1")
 	}
-	before := r.repair.questions()
+	before := r.stream.queryCount()
 	hold := make(chan struct{})
-	r.repair.holdState(hold)
+	r.stream.blockState(hold)
 	var all sync.WaitGroup
 	for i := range topics {
 		all.Go(func() {
@@ -194,7 +194,7 @@ func TestManyThatAreOpenedAtOnceAreAskedForTogether(t *testing.T) {
 	testkit.Eventually(t, "all wait", func() bool { return r.fanout.Stats().Topics == topics })
 	close(hold)
 	all.Wait()
-	if n := r.repair.questions() - before; n > topics/4 {
+	if n := r.stream.queryCount() - before; n > topics/4 {
 		t.Errorf("the stream was asked %d times for %d topics", n, topics)
 	}
 }

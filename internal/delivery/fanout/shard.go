@@ -7,19 +7,19 @@ import (
 )
 
 // arrival is what waits for a shard: a message of a feed, or a mark (see barrier.go).
-type arrival struct {
-	feed    *feed
-	message *topic.Message
+type shardItem struct {
+	upstream *upstream
+	message  *topic.Message
 }
 
-func (a arrival) isMark() bool { return a.message.Subject == "" }
+func (a shardItem) isBarrier() bool { return a.message.Subject == "" }
 
 // receive copies a message out of the connection's read buffer and queues it for the feed's
 // shard. It runs in the read loop, which no receiver may hold up.
-func (f *feed) receive(in *inproc.Msg) {
+func (f *upstream) receive(in *inproc.Msg) {
 	header, _ := natsproto.ParseHeader(in.Header) // delivered without headers if they are malformed
 	select {
-	case f.shard <- arrival{f, f.set.maker.New(f.subjectOf(in.Subject), header, in.Data)}:
+	case f.shard <- shardItem{f, f.set.factory.New(f.subjectOf(in.Subject), header, in.Data)}:
 		f.overflowing = false
 	default:
 		if !f.overflowing && f.routed.Load() {
@@ -35,7 +35,7 @@ func (f *feed) receive(in *inproc.Msg) {
 const maxSubjects = 16
 
 // subjectOf returns the subject as a string, without allocating for one that came before.
-func (f *feed) subjectOf(subject []byte) string {
+func (f *upstream) subjectOf(subject []byte) string {
 	if string(subject) == f.key.subject {
 		return f.key.subject
 	}
@@ -52,14 +52,14 @@ func (f *feed) subjectOf(subject []byte) string {
 }
 
 // serve delivers the messages of one shard.
-func (s *feedSet) serve(shard <-chan arrival) {
-	all, run := make([]arrival, 0, topic.MaxRun), make([]*topic.Message, 0, topic.MaxRun)
+func (s *upstreamSet) serve(shard <-chan shardItem) {
+	all, scratch := make([]shardItem, 0, topic.MaxBatch), make([]*topic.Message, 0, topic.MaxBatch)
 	for {
 		select {
 		case a := <-shard:
-			all = batch(append(all[:0], a), shard)
-			if s.await(all) {
-				s.pass(all, run)
+			all = fillBatch(append(all[:0], a), shard)
+			if s.awaitAccessData(all) {
+				s.dispatch(all, scratch)
 			}
 			clear(all)
 		case <-s.shared.Context.Done():
@@ -69,8 +69,8 @@ func (s *feedSet) serve(shard <-chan arrival) {
 }
 
 // batch appends what else waits for the shard.
-func batch(all []arrival, shard <-chan arrival) []arrival {
-	for len(all) < topic.MaxRun {
+func fillBatch(all []shardItem, shard <-chan shardItem) []shardItem {
+	for len(all) < topic.MaxBatch {
 		select {
 		case a := <-shard:
 			all = append(all, a)
@@ -83,42 +83,42 @@ func batch(all []arrival, shard <-chan arrival) []arrival {
 
 // pass hands each topic its messages of the batch, in order. Topics have no order
 // among each other, but for those of one queue group. run is scratch space.
-func (s *feedSet) pass(all []arrival, run []*topic.Message) {
+func (s *upstreamSet) dispatch(all []shardItem, msgs []*topic.Message) {
 	for i, first := range all {
-		f := first.feed
+		f := first.upstream
 		if f == nil {
 			continue
 		}
 		if f.key.queue != "" {
-			if first.isMark() {
-				s.passMark(first.message)
+			if first.isBarrier() {
+				s.releaseBarrier(first.message)
 			} else {
-				s.passQueued(f.key, first.message)
+				s.deliverToGroup(f.key, first.message)
 			}
 			continue
 		}
-		run = run[:0]
-		var marks []*topic.Message // what stood before them is in run
+		msgs = msgs[:0]
+		var markers []*topic.Message // what stood before them is in run
 		for j, a := range all[i:] {
 			switch {
-			case a.feed != f:
+			case a.upstream != f:
 				continue
-			case a.isMark():
-				marks = append(marks, a.message)
+			case a.isBarrier():
+				markers = append(markers, a.message)
 			default:
-				run = append(run, a.message)
+				msgs = append(msgs, a.message)
 			}
-			all[i+j].feed = nil
+			all[i+j].upstream = nil
 		}
-		if len(run) > 0 {
-			s.heard(run[len(run)-1].Sequence) // before anybody has it
+		if len(msgs) > 0 {
+			s.observeSequence(msgs[len(msgs)-1].Sequence) // before anybody has it
 		}
 		if f.routed.Load() {
-			f.Take(run...)
+			f.Receive(msgs...)
 		}
-		clear(run)
-		for _, m := range marks {
-			s.passMark(m)
+		clear(msgs)
+		for _, m := range markers {
+			s.releaseBarrier(m)
 		}
 	}
 }

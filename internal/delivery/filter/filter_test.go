@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestAFilteredSnapshotKeepsTheDeltasAndEventsOfRuns(t *testing.T) {
+func TestPassesStoredKeepsRunDeltasAndEvents(t *testing.T) {
 	high := filter.Filter{MinPriority: status.PriorityHigh}
 	for payload, want := range map[string]bool{
 		`{"category":"tool","text":"a","priority":"high"}`:                              true,

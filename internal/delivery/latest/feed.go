@@ -19,7 +19,7 @@ const (
 	// access is checked. The oldest are dropped.
 	maxQueued = 64
 	// roomRetry is how soon a feed tries again when its client's send queue is filling up.
-	roomRetry = 20 * time.Millisecond
+	backpressureRetry = 20 * time.Millisecond
 )
 
 // Sink takes the events of a feed. Its methods must not block, and of the feed's methods
@@ -52,7 +52,7 @@ type Feed struct {
 	ready       bool // the client has a ready event with the current value of truncated
 	resets      int
 	timer       *time.Timer
-	due         time.Time // of the timer; zero if it is not running
+	timerDue    time.Time // of the timer; zero if it is not running
 }
 
 // entry is one conversation of a feed.
@@ -61,15 +61,15 @@ type entry struct {
 	id   status.ConversationID
 	key  string // see Deps.Key
 
-	queue     []*update // unsent; all but the last are immediate
-	sequence  uint64    // of the newest status that was queued
-	next      time.Time // when the next ordinary status may be sent
-	changes   uint32    // counts requests for a check, to recognize an outdated answer
-	unchecked bool      // access is to be checked
-	held      bool      // nothing is sent until access is confirmed
-	loaded    bool      // the last stored status was read
-	announced bool      // the client knows the conversation
-	removed   bool
+	queue      []*update // unsent; all but the last are immediate
+	sequence   uint64    // of the newest status that was queued
+	nextSendAt time.Time // when the next ordinary status may be sent
+	changes    uint32    // counts requests for a check, to recognize an outdated answer
+	unchecked  bool      // access is to be checked
+	held       bool      // nothing is sent until access is confirmed
+	loaded     bool      // the last stored status was read
+	announced  bool      // the client knows the conversation
+	removed    bool
 }
 
 func newFeed(h *Hub, req Request, to Sink) *Feed {
@@ -198,15 +198,15 @@ func (f *Feed) sendLocked(e *entry) {
 	for len(e.queue) > 0 {
 		u := e.queue[0]
 		switch live := u.immediate && e.announced; { // stored errors must not flood a new client
-		case !u.immediate && now.Before(e.next):
-			f.sendAtLocked(e, e.next)
+		case !u.immediate && now.Before(e.nextSendAt):
+			f.sendAtLocked(e, e.nextSendAt)
 			return
 		case !live && !f.sink.HasRoom():
-			f.sendAtLocked(e, now.Add(roomRetry))
+			f.sendAtLocked(e, now.Add(backpressureRetry))
 			return
 		}
 		e.queue = slices.Delete(e.queue, 0, 1)
-		e.next = now.Add(Interval)
+		e.nextSendAt = now.Add(Interval)
 		f.announceLocked(e, u.event())
 	}
 	if e.loaded && !e.announced {
@@ -240,10 +240,10 @@ func (f *Feed) sendReadyLocked() {
 
 func (f *Feed) sendAtLocked(e *entry, at time.Time) {
 	f.waiting[e] = struct{}{}
-	if !f.due.IsZero() && !at.Before(f.due) {
+	if !f.timerDue.IsZero() && !at.Before(f.timerDue) {
 		return
 	}
-	f.due = at
+	f.timerDue = at
 	if f.timer == nil {
 		f.timer = time.AfterFunc(time.Until(at), f.flush)
 	} else {
@@ -258,7 +258,7 @@ func (f *Feed) flush() {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.due = time.Time{}
+	f.timerDue = time.Time{}
 	for _, e := range slices.Collect(maps.Keys(f.waiting)) {
 		f.sendLocked(e)
 	}

@@ -56,17 +56,17 @@ type Deps struct {
 
 // directoryCalls bounds the lists, and separately the access checks, that all feeds together
 // request at a time, so that they leave an external directory free for logins.
-const directoryCalls = 4
+const maxDirectoryCalls = 4
 
 // Hub holds the feeds of a node. It does nothing while there are none. Safe for concurrent use.
 type Hub struct {
 	deps          Deps
 	lists, checks *semaphore.Weighted
-	heard         atomic.Uint64
+	lastSequence  atomic.Uint64
 
-	opening  *semaphore.Weighted // guards upstream and users; held while the stream is asked
-	upstream *upstream
-	users    int
+	upstreamLock *semaphore.Weighted // guards upstream and users; held while the stream is asked
+	upstream     *upstream
+	upstreamRefs int
 
 	mu      sync.RWMutex // guards what follows
 	feeds   index[string, *Feed]
@@ -82,8 +82,8 @@ func New(deps Deps) *Hub {
 		deps.Await = func(context.Context) error { return nil }
 	}
 	return &Hub{
-		deps: deps, opening: semaphore.NewWeighted(1),
-		lists: semaphore.NewWeighted(directoryCalls), checks: semaphore.NewWeighted(directoryCalls),
+		deps: deps, upstreamLock: semaphore.NewWeighted(1),
+		lists: semaphore.NewWeighted(maxDirectoryCalls), checks: semaphore.NewWeighted(maxDirectoryCalls),
 		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
 	}
 }
@@ -96,7 +96,7 @@ func (h *Hub) Stop(context.Context) error {
 
 // Heard returns the highest stream sequence that was passed to feeds. Stream.LastOf must
 // not answer from a replica that is behind it.
-func (h *Hub) Heard() uint64 { return h.heard.Load() }
+func (h *Hub) Heard() uint64 { return h.lastSequence.Load() }
 
 // Request describes a feed.
 type Request struct {
@@ -180,7 +180,7 @@ func (h *Hub) eachFeedLocked(do func(*Feed)) {
 
 // dispatch passes a status to the feeds that contain its conversation.
 func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data []byte) {
-	h.heard.Store(max(h.heard.Load(), sequence)) // first: a feed that misses it then reads it
+	h.lastSequence.Store(max(h.lastSequence.Load(), sequence)) // first: a feed that misses it then reads it
 	c, _ := status.ConversationOf(subject)
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -237,7 +237,7 @@ func (h *Hub) unlink(entries ...*entry) {
 	}
 }
 
-func (h *Hub) forget(f *Feed) {
+func (h *Hub) removeFeed(f *Feed) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.feeds.remove(h.key(string(f.req.User)), f)

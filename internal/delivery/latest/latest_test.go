@@ -26,7 +26,7 @@ import (
 
 // world is a stream and an external directory that a test controls, so that it can lose
 // statuses and delay answers. A user owns the listed conversations that start with their name.
-type world struct {
+type fixture struct {
 	t   testing.TB
 	nc  *nats.Conn
 	hub *latest.Hub
@@ -40,14 +40,14 @@ type world struct {
 	checks  int
 }
 
-func newWorld(t testing.TB, listed ...status.ConversationID) *world {
+func newFixture(t testing.TB, listed ...status.ConversationID) *fixture {
 	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Start()
 	t.Cleanup(s.Shutdown)
-	w := &world{t: t, epoch: "first", listed: listed, denied: map[status.ConversationID]bool{}}
+	w := &fixture{t: t, epoch: "first", listed: listed, denied: map[status.ConversationID]bool{}}
 	if w.nc, err = nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
@@ -57,14 +57,14 @@ func newWorld(t testing.TB, listed ...status.ConversationID) *world {
 	return w
 }
 
-func (w *world) set(change func()) {
+func (w *fixture) withLock(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change()
 }
 
-func (w *world) OfUser(_ context.Context, u status.UserID, limit int) (ids []status.ConversationID, _ error) {
-	w.set(func() {
+func (w *fixture) OfUser(_ context.Context, u status.UserID, limit int) (ids []status.ConversationID, _ error) {
+	w.withLock(func() {
 		for _, c := range w.listed {
 			if strings.HasPrefix(string(c), string(u)) && len(ids) < limit {
 				ids = append(ids, c)
@@ -74,8 +74,8 @@ func (w *world) OfUser(_ context.Context, u status.UserID, limit int) (ids []sta
 	return ids, nil
 }
 
-func (w *world) Admits(_ context.Context, c status.ConversationID, _ status.UserID) (ok bool, err error) {
-	w.set(func() {
+func (w *fixture) Admits(_ context.Context, c status.ConversationID, _ status.UserID) (ok bool, err error) {
+	w.withLock(func() {
 		w.checks++
 		if ok = !w.denied[c]; w.failing {
 			err = errors.New("the directory is down")
@@ -84,18 +84,18 @@ func (w *world) Admits(_ context.Context, c status.ConversationID, _ status.User
 	return ok, err
 }
 
-func (w *world) State(context.Context) (s history.State, _ error) {
-	w.set(func() { s = history.State{Epoch: w.epoch, First: 1, Last: uint64(len(w.stored))} })
+func (w *fixture) State(context.Context) (s history.State, _ error) {
+	w.withLock(func() { s = history.State{Epoch: w.epoch, First: 1, Last: uint64(len(w.stored))} })
 	return s, nil
 }
 
-func (w *world) Range(_ context.Context, from uint64) (ms []history.Message, _ error) {
-	w.set(func() { ms = slices.Clone(w.stored[min(int(from)-1, len(w.stored)):]) })
+func (w *fixture) Range(_ context.Context, from uint64) (ms []history.Message, _ error) {
+	w.withLock(func() { ms = slices.Clone(w.stored[min(int(from)-1, len(w.stored)):]) })
 	return ms, nil
 }
 
-func (w *world) LastOf(_ context.Context, ids []status.ConversationID) (ms []history.Message, _ error) {
-	w.set(func() {
+func (w *fixture) LastOf(_ context.Context, ids []status.ConversationID) (ms []history.Message, _ error) {
+	w.withLock(func() {
 		for _, m := range w.stored {
 			if c, _ := status.ConversationOf(m.Subject); slices.Contains(ids, c) {
 				ms = append(ms, m)
@@ -106,8 +106,8 @@ func (w *world) LastOf(_ context.Context, ids []status.ConversationID) (ms []his
 }
 
 // store stores a status without republishing it.
-func (w *world) store(subject, text string) (m history.Message) {
-	w.set(func() {
+func (w *fixture) store(subject, text string) (m history.Message) {
+	w.withLock(func() {
 		m = history.Message{Subject: "status." + subject, Sequence: uint64(len(w.stored) + 1), Data: fmt.Appendf(nil, `{"text":%q}`, text)}
 		w.stored = append(w.stored, m)
 	})
@@ -115,7 +115,7 @@ func (w *world) store(subject, text string) (m history.Message) {
 }
 
 // publish takes the value of status.HeaderRun as an optional last argument.
-func (w *world) publish(subject, text string, run ...string) {
+func (w *fixture) publish(subject, text string, run ...string) {
 	m := w.store(subject, text)
 	header := nats.Header{nats.JSSequence: {strconv.FormatUint(m.Sequence, 10)}, status.HeaderRun: run}
 	if err := w.nc.PublishMsg(&nats.Msg{Subject: m.Subject, Header: header, Data: m.Data}); err != nil {
@@ -124,7 +124,7 @@ func (w *world) publish(subject, text string, run ...string) {
 }
 
 // dispatched waits until the hub has passed on everything that was published.
-func (w *world) dispatched() {
+func (w *fixture) waitDispatched() {
 	w.publish("other.info", "marker")
 	state, _ := w.State(context.Background())
 	testkit.Eventually(w.t, "statuses are dispatched", func() bool { return w.hub.Heard() >= state.Last })
@@ -137,7 +137,7 @@ type client struct {
 	full   atomic.Bool
 }
 
-func (w *world) open(user status.UserID, limit int) *client {
+func (w *fixture) open(user status.UserID, limit int) *client {
 	c := &client{t: w.t, events: make(chan string, 256)}
 	var err error
 	if c.Feed, err = w.hub.Open(w.t.Context(), latest.Request{User: user, Limit: limit}, c); err != nil {
@@ -182,9 +182,9 @@ func (c *client) expect(events ...string) {
 	}
 }
 
-func TestLostStatusesAreReadFromTheStream(t *testing.T) {
+func TestLostStatusesAreReadFromStream(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1")
+	w := newFixture(t, "a1")
 	c := w.open("a", 10)
 	c.expect("empty a1", "ready")
 	w.store("a1.error", "before another")
@@ -194,37 +194,37 @@ func TestLostStatusesAreReadFromTheStream(t *testing.T) {
 	c.expect("status a1 the last of all")
 }
 
-func TestAReplacedStreamIsReadAgain(t *testing.T) {
+func TestFeedReloadsAfterStreamIsRecreated(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1", "a2")
+	w := newFixture(t, "a1", "a2")
 	w.store("a2.info", "old")
 	w.store("a1.info", "old")
 	c := w.open("a", 10)
 	c.expect("status a1 old", "status a2 old", "ready")
-	w.set(func() { w.epoch, w.stored = "second", nil })
+	w.withLock(func() { w.epoch, w.stored = "second", nil })
 	c.expect("empty a1", "empty a2")
 	w.publish("a1.info", "new")
 	c.expect("status a1 new")
 }
 
-func TestStatusesWaitForTheDirectoryAfterAChange(t *testing.T) {
+func TestDirectoryChangePausesStatusesUntilChecked(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string][2]string{"conversation": {"A1", ""}, "user": {"", "A"}, "everything": {}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, "a1")
+			w := newFixture(t, "a1")
 			c := w.open("a", 10)
 			c.expect("empty a1", "ready")
 			for _, lost := range []bool{false, true} {
-				w.set(func() { w.failing, w.denied["a1"] = true, lost })
+				w.withLock(func() { w.failing, w.denied["a1"] = true, lost })
 				w.hub.Changed(status.ConversationID(change[0]), status.UserID(change[1]))
 				w.publish("a1.error", "one")
 				w.publish("a1.info", "two")
-				w.dispatched()
+				w.waitDispatched()
 				if len(c.events) > 0 {
 					t.Fatalf("got %q before the directory answered", <-c.events)
 				}
-				w.set(func() { w.failing = false })
+				w.withLock(func() { w.failing = false })
 				if !lost {
 					c.expect("status a1 one", "status a1 two")
 				}
@@ -234,15 +234,15 @@ func TestStatusesWaitForTheDirectoryAfterAChange(t *testing.T) {
 	}
 }
 
-func TestAChangeOfEverythingNeedsOnlyTheListForIdleConversations(t *testing.T) {
+func TestGlobalChangeSkipsChecksOfIdleConversations(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1", "a2")
+	w := newFixture(t, "a1", "a2")
 	c := w.open("a", 10)
 	c.expect("empty a1", "empty a2", "ready")
-	w.set(func() { w.listed, w.checks = w.listed[:1], 0 })
+	w.withLock(func() { w.listed, w.checks = w.listed[:1], 0 })
 	w.hub.Changed("", "")
 	c.expect("removed a2")
-	w.set(func() {
+	w.withLock(func() {
 		if w.checks != 0 {
 			t.Errorf("the directory got %d access checks", w.checks)
 		}
@@ -253,17 +253,17 @@ func TestAChangeOfEverythingNeedsOnlyTheListForIdleConversations(t *testing.T) {
 
 func TestRecheckFindsUnreportedChanges(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1")
+	w := newFixture(t, "a1")
 	c := w.open("a", 10)
 	c.expect("empty a1", "ready")
-	w.set(func() { w.denied["a1"], w.listed = true, append(w.listed, "a2") })
+	w.withLock(func() { w.denied["a1"], w.listed = true, append(w.listed, "a2") })
 	c.Recheck()
 	c.expect("removed a1", "empty a2")
 }
 
-func TestListedButDeniedDuplicateAndForbiddenEntriesAreLeftOut(t *testing.T) {
+func TestFeedOmitsDeniedAndDuplicateEntries(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1", "a1", "a2")
+	w := newFixture(t, "a1", "a1", "a2")
 	w.denied["a2"] = true
 	w.store("a1.info", "allowed")
 	w.store("a1.secret", "denied by the grant")
@@ -271,28 +271,28 @@ func TestListedButDeniedDuplicateAndForbiddenEntriesAreLeftOut(t *testing.T) {
 	c := w.open("a", 2)
 	c.expect("status a1 allowed", "ready")
 	w.publish("a1.secret", "denied by the grant")
-	w.dispatched()
+	w.waitDispatched()
 	w.publish("a1.error", "next")
 	c.expect("status a1 next")
 }
 
-func TestASlowClientGetsOnlyTheLastStatus(t *testing.T) {
+func TestSlowClientGetsOnlyLastStatus(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1")
+	w := newFixture(t, "a1")
 	c := w.open("a", 10)
 	c.expect("empty a1", "ready")
 	c.full.Store(true)
 	for i := range 50 {
 		w.publish("a1.info", strconv.Itoa(i))
 	}
-	w.dispatched()
+	w.waitDispatched()
 	c.full.Store(false)
 	c.expect("status a1 49")
 }
 
-func TestEventsOfRunsAreKeptAndDeltasAreMarked(t *testing.T) {
+func TestFeedKeepsRunEventsAndMarksDeltas(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, "a1")
+	w := newFixture(t, "a1")
 	c := w.open("a", 10)
 	c.expect("empty a1", "ready")
 	c.full.Store(true)
@@ -300,14 +300,14 @@ func TestEventsOfRunsAreKeptAndDeltasAreMarked(t *testing.T) {
 	w.publish("a1.workflow", "asked", status.RunHeaderEvent)
 	w.publish("a1.engine", "first", status.RunHeaderDelta)
 	w.publish("a1.engine", "second", status.RunHeaderDelta)
-	w.dispatched()
+	w.waitDispatched()
 	c.full.Store(false)
 	c.expect("status a1 started", "status a1 asked", "status partial a1 second")
 }
 
-func TestTheUpstreamSubscriptionEndsWithTheLastFeed(t *testing.T) {
+func TestUpstreamClosesWithLastFeed(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
+	w := newFixture(t)
 	first, second := w.open("a", 10), w.open("b", 10)
 	first.expect("ready")
 	if n := w.nc.NumSubscriptions(); n != 1 {
@@ -329,7 +329,7 @@ func BenchmarkFeedMemory(b *testing.B) {
 		return float64(m.HeapInuse + m.StackInuse)
 	}
 	for b.Loop() {
-		w := newWorld(b)
+		w := newFixture(b)
 		for i := range users * conversations {
 			id := fmt.Sprintf("u%02d-%032d", i%users, i)
 			w.listed = append(w.listed, status.ConversationID(id))

@@ -16,20 +16,20 @@ import (
 
 const (
 	// listPause is the least time between two lists of one feed.
-	listPause = 400 * time.Millisecond
+	minListInterval = 400 * time.Millisecond
 	// listInterval is how often an external directory is listed even without a change,
 	// because it need not report any.
 	listInterval = 30 * time.Second
 	// loadBatch is how many conversations are read from the stream at a time.
 	loadBatch = 25
 	// After a failure, the wait doubles from firstRetry to lastRetry.
-	firstRetry = 250 * time.Millisecond
-	lastRetry  = 8 * time.Second
+	minRetryDelay = 250 * time.Millisecond
+	maxRetryDelay = 8 * time.Second
 )
 
 // run is the feed's goroutine. It reports the outcome of the first list to opened.
 func (f *Feed) run(opened chan<- error) {
-	defer f.hub.forget(f)
+	defer f.hub.removeFeed(f)
 	defer f.cancel()
 	if err := f.hub.retain(f.ctx); err != nil {
 		opened <- err
@@ -63,15 +63,15 @@ func (f *Feed) clear() {
 func (f *Feed) refresh() {
 	timer := time.NewTimer(listInterval)
 	defer timer.Stop()
-	listed, retry := time.Now(), pause.Backoff{First: firstRetry, Max: lastRetry}
+	listedAt, retry := time.Now(), pause.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for f.ctx.Err() == nil {
 		err := f.check()
-		if f.untilList(listed) <= 0 {
+		if f.timeUntilList(listedAt) <= 0 {
 			err = errors.Join(err, f.list())
-			listed = time.Now()
+			listedAt = time.Now()
 		}
 		more, loadErr := f.load()
-		wait := f.untilList(listed)
+		wait := f.timeUntilList(listedAt)
 		switch err = errors.Join(err, loadErr); {
 		case err != nil && f.ctx.Err() == nil:
 			f.hub.deps.Logger.Warn("failed to update a latest feed; retrying", "error", err)
@@ -79,8 +79,8 @@ func (f *Feed) refresh() {
 		case more && f.sink.HasRoom():
 			continue
 		case more:
-			wait = roomRetry
-		case wait > listPause: // no list is outstanding
+			wait = backpressureRetry
+		case wait > minListInterval: // no list is outstanding
 			retry.Reset()
 		}
 		timer.Reset(wait)
@@ -93,16 +93,16 @@ func (f *Feed) refresh() {
 }
 
 // untilList returns the time until the next list is due.
-func (f *Feed) untilList(listed time.Time) time.Duration {
+func (f *Feed) timeUntilList(listedAt time.Time) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
 	case f.relist:
-		return listPause - time.Since(listed)
+		return minListInterval - time.Since(listedAt)
 	case f.hub.deps.Cached != nil:
 		return time.Hour
 	}
-	return listInterval - time.Since(listed)
+	return listInterval - time.Since(listedAt)
 }
 
 // list makes the entries match the directory's list. New ones are held until checked.
@@ -113,8 +113,8 @@ func (f *Feed) list() error {
 	f.mu.Lock()
 	f.relist = false
 	f.mu.Unlock()
-	most := 2*f.req.Limit + 1 // a query may return a conversation twice, for owner and member
-	ids, err := f.hub.deps.Directory.OfUser(f.ctx, f.req.User, most)
+	fetchLimit := 2*f.req.Limit + 1 // a query may return a conversation twice, for owner and member
+	ids, err := f.hub.deps.Directory.OfUser(f.ctx, f.req.User, fetchLimit)
 	f.hub.lists.Release(1)
 	if err != nil {
 		f.mu.Lock()
@@ -122,7 +122,7 @@ func (f *Feed) list() error {
 		f.mu.Unlock()
 		return err
 	}
-	wanted, truncated := make(map[status.ConversationID]bool, min(len(ids), f.req.Limit)), len(ids) >= most
+	wanted, truncated := make(map[status.ConversationID]bool, min(len(ids), f.req.Limit)), len(ids) >= fetchLimit
 	for _, id := range ids {
 		if len(wanted) < f.req.Limit {
 			wanted[id] = true
@@ -175,20 +175,20 @@ func (f *Feed) check() error {
 	}
 	f.mu.Unlock()
 
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	var failed atomic.Pointer[error]
 	for _, e := range append(urgent, rest...) {
 		if failed.Load() != nil || f.hub.checks.Acquire(f.ctx, 1) != nil {
 			break
 		}
-		asking.Go(func() {
+		wg.Go(func() {
 			defer f.hub.checks.Release(1)
 			if err := f.checkOne(e); err != nil {
 				failed.Store(&err)
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	if err := failed.Load(); err != nil {
 		return *err
 	}

@@ -37,25 +37,25 @@ type upstream struct {
 
 // retain opens the upstream subscription for the first feed. Call release after success.
 func (h *Hub) retain(ctx context.Context) error {
-	if err := h.opening.Acquire(ctx, 1); err != nil {
+	if err := h.upstreamLock.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer h.opening.Release(1)
-	if h.users == 0 {
+	defer h.upstreamLock.Release(1)
+	if h.upstreamRefs == 0 {
 		var err error
 		if h.upstream, err = openUpstream(ctx, h); err != nil {
 			return fmt.Errorf("subscribe to all statuses: %w", err)
 		}
 	}
-	h.users++
+	h.upstreamRefs++
 	return nil
 }
 
 // release closes the upstream subscription after the last feed.
 func (h *Hub) release() {
-	_ = h.opening.Acquire(context.Background(), 1) // fails only if the context ends
-	defer h.opening.Release(1)
-	if h.users--; h.users == 0 {
+	_ = h.upstreamLock.Acquire(context.Background(), 1) // fails only if the context ends
+	defer h.upstreamLock.Release(1)
+	if h.upstreamRefs--; h.upstreamRefs == 0 {
 		h.upstream.cancel()
 		<-h.upstream.done
 		h.upstream = nil
@@ -78,7 +78,7 @@ func openUpstream(ctx context.Context, h *Hub) (*upstream, error) {
 		_ = sub.Unsubscribe() // fails only if the connection is closed
 		return nil, err
 	}
-	h.heard.Store(state.Last)
+	h.lastSequence.Store(state.Last)
 	u := &upstream{hub: h, done: make(chan struct{}), epoch: state.Epoch, complete: state.Last}
 	ctx, u.cancel = context.WithCancel(h.tasks.Context())
 	go func() { // release waits for it
@@ -150,7 +150,7 @@ func (u *upstream) receive(ctx context.Context, m *nats.Msg) {
 func (u *upstream) check(ctx context.Context, state history.State) {
 	if state.Epoch != u.epoch {
 		u.epoch, u.complete, u.stuck = state.Epoch, state.Last, false
-		u.hub.heard.Store(state.Last)
+		u.hub.lastSequence.Store(state.Last)
 		u.hub.reset()
 		return
 	}
@@ -163,8 +163,8 @@ func (u *upstream) check(ctx context.Context, state history.State) {
 // fill dispatches the stored statuses up to the sequence.
 func (u *upstream) fill(ctx context.Context, upTo uint64) {
 	for u.stuck = false; u.complete < upTo; {
-		read, cancel := context.WithTimeout(ctx, streamTimeout)
-		stored, err := u.hub.deps.Stream.Range(read, u.complete+1)
+		readCtx, cancel := context.WithTimeout(ctx, streamTimeout)
+		stored, err := u.hub.deps.Stream.Range(readCtx, u.complete+1)
 		cancel()
 		if err != nil || u.hub.deps.Await(ctx) != nil {
 			u.stuck = true

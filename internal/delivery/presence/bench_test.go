@@ -11,7 +11,7 @@ import (
 
 // crowded is a node with n members, 100 in each conversation, and what it has sent
 // to one that it knows.
-func crowded(n int) (node *presence.Node, now time.Time, sent []presence.Packet) {
+func newNodeWithMembers(n int) (node *presence.Node, now time.Time, sent []presence.Packet) {
 	now = time.Unix(1_700_000_000, 0)
 	node = presence.NewNode("n1", 1, presence.Options{})
 	node.Start(now)
@@ -24,7 +24,7 @@ func crowded(n int) (node *presence.Node, now time.Time, sent []presence.Packet)
 }
 
 func BenchmarkJoinAndLeave(b *testing.B) {
-	node, now, _ := crowded(10_000)
+	node, now, _ := newNodeWithMembers(10_000)
 	b.ReportAllocs()
 	for b.Loop() {
 		node.Join(now, "conversation-1", "alice", 1)
@@ -34,8 +34,8 @@ func BenchmarkJoinAndLeave(b *testing.B) {
 	}
 }
 
-func BenchmarkSnapshotOfTenThousandMembers(b *testing.B) {
-	node, now, _ := crowded(10_000)
+func BenchmarkSnapshot10000Members(b *testing.B) {
+	node, now, _ := newNodeWithMembers(10_000)
 	b.Run("send", func(b *testing.B) {
 		b.ReportAllocs()
 		bytes := 0
@@ -51,7 +51,7 @@ func BenchmarkSnapshotOfTenThousandMembers(b *testing.B) {
 		b.ReportMetric(float64(bytes), "wire-bytes")
 	})
 	b.Run("receive", func(b *testing.B) {
-		_, now, sent := crowded(10_000)
+		_, now, sent := newNodeWithMembers(10_000)
 		other := presence.NewNode("n2", 1, presence.Options{})
 		b.ReportAllocs()
 		for b.Loop() {
@@ -64,8 +64,8 @@ func BenchmarkSnapshotOfTenThousandMembers(b *testing.B) {
 	})
 }
 
-func BenchmarkListOfAHundredMembers(b *testing.B) {
-	node, _, _ := crowded(10_000)
+func BenchmarkList100Members(b *testing.B) {
+	node, _, _ := newNodeWithMembers(10_000)
 	b.ReportAllocs()
 	for b.Loop() {
 		node.List("conversation-1")

@@ -35,11 +35,11 @@ func (m message) Verb() string { return m.verb }
 func (e entry) Bucket() int { return e.key().bucket() }
 
 // Encode and Decode are the node protocol's.
-func Encode(m Message) []byte                             { return encode(m) }
-func Decode(subject string, data []byte) (Message, error) { return decode(subject, data) }
-func Pick(nodes []string, c status.ConversationID) string { return pick(nodes, c) }
-func Compare(before, after map[status.UserID]Member) ([]Member, []Left) {
-	return compare(before, after)
+func Encode(m Message) []byte                                      { return encode(m) }
+func Decode(subject string, data []byte) (Message, error)          { return decode(subject, data) }
+func PickAnnouncer(nodes []string, c status.ConversationID) string { return pickAnnouncer(nodes, c) }
+func DiffMembers(before, after map[status.UserID]Member) ([]Member, []Departure) {
+	return diffMembers(before, after)
 }
 
 // Replica is one node's replica.
@@ -86,10 +86,10 @@ type Packet struct {
 }
 
 // Node is a machine: presence without connection and clock.
-type Node struct{ m *machine }
+type Node struct{ m *stateMachine }
 
-func NewNode(name string, born uint64, opts Options) *Node {
-	return &Node{newMachine(name, born, options.Fill(opts, DefaultOptions()))}
+func NewNode(name string, incarnation uint64, opts Options) *Node {
+	return &Node{newStateMachine(name, incarnation, options.Fill(opts, DefaultOptions()))}
 }
 
 func (n *Node) Start(now time.Time) { n.m.start(now) }
@@ -121,8 +121,8 @@ func (n *Node) List(c status.ConversationID) []Member { return n.m.view.list(c) 
 // Size counts everything that the node remembers.
 func (n *Node) Size() int {
 	size := len(n.m.local.keys) + len(n.m.local.leaving) + len(n.m.view.present) + len(n.m.dirty) +
-		len(n.m.told.told) + len(n.m.told.pending) + len(n.m.told.confirms) + len(n.m.told.repeats) +
-		len(n.m.told.recent) + len(n.m.told.olds)
+		len(n.m.announcer.announced) + len(n.m.announcer.pending) + len(n.m.announcer.confirms) + len(n.m.announcer.repeats) +
+		len(n.m.announcer.recent) + len(n.m.announcer.recentExpiries)
 	for r := range maps.Values(n.m.view.replicas) {
 		size += r.count
 	}
@@ -137,17 +137,21 @@ func packets(out []outgoing) (all []Packet) {
 }
 
 // Wire is what a tracker needs of a connection.
-type Wire interface {
+type Transport interface {
 	Listen(subject string) (<-chan *nats.Msg, func() error, error)
 	Publish(subject string, data []byte) error
 	Flush(ctx context.Context) error
 }
 
-type exportedWire struct{ Wire }
+type transportAdapter struct{ Transport }
 
-func (w exportedWire) listen(s string) (<-chan *nats.Msg, func() error, error) { return w.Listen(s) }
-func (w exportedWire) publish(s string, data []byte) error                     { return w.Publish(s, data) }
-func (w exportedWire) flush(ctx context.Context) error                         { return w.Flush(ctx) }
+func (w transportAdapter) subscribe(s string) (<-chan *nats.Msg, func() error, error) {
+	return w.Listen(s)
+}
+func (w transportAdapter) publish(s string, data []byte) error { return w.Publish(s, data) }
+func (w transportAdapter) flush(ctx context.Context) error     { return w.Flush(ctx) }
 
 // NewOnWire makes a tracker on another wire than NATS.
-func NewOnWire(w Wire, opts Options) (*Tracker, error) { return newTracker(exportedWire{w}, opts) }
+func NewWithTransport(w Transport, opts Options) (*Tracker, error) {
+	return newTracker(transportAdapter{w}, opts)
+}

@@ -27,10 +27,10 @@ func startEngine(t *testing.T) (*engine.Engine, *keys.Set) {
 	return enginetest.Start(t, opts), opts.Keys
 }
 
-func connect(t *testing.T, e *engine.Engine, part natsconf.Component) *nats.Conn {
+func connect(t *testing.T, e *engine.Engine, component natsconf.Component) *nats.Conn {
 	t.Helper()
-	return enginetest.Connect(t, e, part, nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-		t.Errorf("the connection of %s: %v", part, err)
+	return enginetest.Connect(t, e, component, nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		t.Errorf("the connection of %s: %v", component, err)
 	}))
 }
 
@@ -60,12 +60,12 @@ func stop(t *testing.T, stop func(context.Context) error) {
 // bus is a network in the memory, for a time that is not real. What it carries is
 // what core NATS carries.
 type bus struct {
-	mu    sync.Mutex // guards what follows
-	heard []heard
-	ears  map[chan *nats.Msg]string
+	mu          sync.Mutex // guards what follows
+	published   []publishedMsg
+	subscribers map[chan *nats.Msg]string
 }
 
-type heard struct {
+type publishedMsg struct {
 	at      time.Time
 	subject string
 	data    []byte
@@ -75,14 +75,14 @@ func (b *bus) Listen(subject string) (<-chan *nats.Msg, func() error, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	in := make(chan *nats.Msg, 1000)
-	if b.ears == nil {
-		b.ears = map[chan *nats.Msg]string{}
+	if b.subscribers == nil {
+		b.subscribers = map[chan *nats.Msg]string{}
 	}
-	b.ears[in] = strings.TrimSuffix(subject, "*")
+	b.subscribers[in] = strings.TrimSuffix(subject, "*")
 	return in, func() error {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		delete(b.ears, in)
+		delete(b.subscribers, in)
 		return nil
 	}, nil
 }
@@ -90,8 +90,8 @@ func (b *bus) Listen(subject string) (<-chan *nats.Msg, func() error, error) {
 func (b *bus) Publish(subject string, data []byte) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.heard = append(b.heard, heard{time.Now(), subject, data})
-	for in, prefix := range b.ears {
+	b.published = append(b.published, publishedMsg{time.Now(), subject, data})
+	for in, prefix := range b.subscribers {
 		if strings.HasPrefix(subject, prefix) {
 			in <- &nats.Msg{Subject: subject, Data: data}
 		}
@@ -106,8 +106,8 @@ func (b *bus) announcements(t *testing.T, c string) (all []presence.Announcement
 	t.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var rest []heard
-	for _, h := range b.heard {
+	var rest []publishedMsg
+	for _, h := range b.published {
 		if h.subject != "presence."+c {
 			rest = append(rest, h)
 			continue
@@ -118,6 +118,6 @@ func (b *bus) announcements(t *testing.T, c string) (all []presence.Announcement
 		}
 		all = append(all, a)
 	}
-	b.heard = rest
+	b.published = rest
 	return all
 }

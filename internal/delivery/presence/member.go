@@ -19,7 +19,7 @@ type Member struct {
 }
 
 // Left names a user who is not present any more.
-type Left struct {
+type Departure struct {
 	User status.UserID `json:"user"`
 }
 
@@ -34,9 +34,9 @@ type Announcement struct {
 	After   uint64 `json:"after"`
 	// Reset: Joins are the beginning of a whole list, who is not in it or in the
 	// announcements after it is not present. After is 0 then.
-	Reset  bool     `json:"reset,omitempty"`
-	Joins  []Member `json:"joins"`
-	Leaves []Left   `json:"leaves"`
+	Reset  bool        `json:"reset,omitempty"`
+	Joins  []Member    `json:"joins"`
+	Leaves []Departure `json:"leaves"`
 }
 
 // byArrival orders members for people: who came first, first.
@@ -45,7 +45,7 @@ func byArrival(a, b Member) int {
 }
 
 // compare returns what makes the list after out of the list before. Pure.
-func compare(before, after map[status.UserID]Member) (joins []Member, leaves []Left) {
+func diffMembers(before, after map[status.UserID]Member) (joins []Member, leaves []Departure) {
 	for u, m := range after {
 		if old, ok := before[u]; !ok || old != m {
 			joins = append(joins, m)
@@ -53,10 +53,10 @@ func compare(before, after map[status.UserID]Member) (joins []Member, leaves []L
 	}
 	for u := range before {
 		if _, ok := after[u]; !ok {
-			leaves = append(leaves, Left{u})
+			leaves = append(leaves, Departure{u})
 		}
 	}
 	slices.SortFunc(joins, byArrival)
-	slices.SortFunc(leaves, func(a, b Left) int { return cmp.Compare(a.User, b.User) })
+	slices.SortFunc(leaves, func(a, b Departure) int { return cmp.Compare(a.User, b.User) })
 	return joins, leaves
 }

@@ -164,14 +164,14 @@ func (m message) checkEntry(e entry) error {
 	if _, err := status.ParseUserID(string(e.User)); err != nil {
 		return fmt.Errorf("presence: %w", err)
 	}
-	least := 0
+	minConnections := 0
 	if m.verb == verbSnapshot {
-		least = 1
+		minConnections = 1
 		if b := e.key().bucket(); b < m.From || b >= m.To {
 			return fmt.Errorf("presence: entry of bucket %d is outside the message's buckets %d to %d", b, m.From, m.To)
 		}
 	}
-	if e.Connections < least || e.Connections > maxConnections || e.Since < 0 || e.Since > maxUnixMillis {
+	if e.Connections < minConnections || e.Connections > maxConnections || e.Since < 0 || e.Since > maxUnixMillis {
 		return fmt.Errorf("presence: connection count %d or start time %d is out of range", e.Connections, e.Since)
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestMessagesThatMakeNoSenseAreRefused(t *testing.T) {
+func TestDecodeRejectsInvalidMessages(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, verb, data string }{
 		{"no JSON", "diff", `nonsense`},
@@ -59,7 +59,7 @@ func TestDecodeIgnoresUnknownFields(t *testing.T) {
 	}
 }
 
-func TestAUserOfAnyKindGoesThrough(t *testing.T) {
+func TestMessageRoundTripsUnusualIDs(t *testing.T) {
 	t.Parallel()
 	want := presence.Message{Node: "n.1 ü", Incarnation: 7, Seq: 3, Entries: []presence.Entry{
 		{Conversation: "node", User: `"<é\u2028>"`, Connections: 2, Since: 1_700_000_000_000},
@@ -78,9 +78,9 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := presence.Decode("presence.node."+m.Verb(), presence.Encode(m))
-		if err != nil || !bytes.Equal(presence.Encode(again), presence.Encode(m)) {
-			t.Errorf("%s: once more: %+v, %v", data, again, err)
+		decoded, err := presence.Decode("presence.node."+m.Verb(), presence.Encode(m))
+		if err != nil || !bytes.Equal(presence.Encode(decoded), presence.Encode(m)) {
+			t.Errorf("%s: once more: %+v, %v", data, decoded, err)
 		}
 		(&presence.Replica{}).Apply(m, 10)
 		n := presence.NewNode("n0", 1, presence.Options{})
@@ -90,18 +90,18 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestEachConversationHasOneAnnouncerAndAllDoTheirShare(t *testing.T) {
+func TestPickAnnouncerIsStableAndBalanced(t *testing.T) {
 	t.Parallel()
 	nodes := []string{"n1", "n2", "n3"}
 	share := map[string]int{}
 	for i := range 3000 {
 		c := status.ConversationID(fmt.Sprintf("c%d", i))
-		best := presence.Pick(nodes, c)
+		best := presence.PickAnnouncer(nodes, c)
 		share[best]++
-		if other := presence.Pick([]string{"n3", "n1", "n2"}, c); other != best {
+		if other := presence.PickAnnouncer([]string{"n3", "n1", "n2"}, c); other != best {
 			t.Fatalf("%s: %s or %s", c, best, other)
 		}
-		if without := presence.Pick([]string{"n1", "n2"}, c); best != "n3" && without != best {
+		if without := presence.PickAnnouncer([]string{"n1", "n2"}, c); best != "n3" && without != best {
 			t.Fatalf("%s goes from %s to %s because n3 went", c, best, without)
 		}
 	}

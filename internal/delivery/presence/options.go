@@ -80,4 +80,4 @@ func (o Options) Validate() error {
 }
 
 // missed is the silence after which a node is gone.
-func (o Options) missed() time.Duration { return 3*o.SnapshotInterval + o.SnapshotInterval/2 }
+func (o Options) nodeTimeout() time.Duration { return 3*o.SnapshotInterval + o.SnapshotInterval/2 }

@@ -14,11 +14,11 @@ type replica struct {
 	// entries have those above their bucket's base as diffs told, among them
 	// values of no connections, kept so that an older message does not bring the
 	// key back; and the others as the snapshot told.
-	entries [numBuckets]map[key]numbered
+	entries [numBuckets]map[key]versionedValue
 	count   int // entries
 }
 
-type numbered struct {
+type versionedValue struct {
 	value
 	seq uint64
 }
@@ -49,27 +49,27 @@ func (r *replica) apply(m message, limit int, changed func(change)) (dropped int
 		r.ended = true
 	case verbDiff:
 		for _, e := range m.Entries {
-			dropped += r.put(e.key(), numbered{e.value(), m.Seq}, limit, changed)
+			dropped += r.put(e.key(), versionedValue{e.value(), m.Seq}, limit, changed)
 		}
 	case verbSnapshot:
-		dropped = r.replace(m, limit, changed)
+		dropped = r.applySnapshot(m, limit, changed)
 	}
 	return dropped
 }
 
 // put takes what a diff says of one key.
-func (r *replica) put(k key, n numbered, limit int, changed func(change)) (dropped int) {
+func (r *replica) put(k key, n versionedValue, limit int, changed func(change)) (dropped int) {
 	if n.seq <= r.base[k.bucket()] {
 		return 0
 	}
 	if n.connections == 0 {
 		n.since = 0
 	}
-	return r.decide(k, n, limit, changed)
+	return r.putIfNewer(k, n, limit, changed)
 }
 
 // decide stores a value unless one with as high a number is there.
-func (r *replica) decide(k key, n numbered, limit int, changed func(change)) (dropped int) {
+func (r *replica) putIfNewer(k key, n versionedValue, limit int, changed func(change)) (dropped int) {
 	b := k.bucket()
 	old, known := r.entries[b][k]
 	if known && n.seq <= old.seq {
@@ -81,7 +81,7 @@ func (r *replica) decide(k key, n numbered, limit int, changed func(change)) (dr
 		}
 		r.count++
 		if r.entries[b] == nil {
-			r.entries[b] = map[key]numbered{}
+			r.entries[b] = map[key]versionedValue{}
 		}
 	}
 	r.entries[b][k] = n
@@ -104,20 +104,20 @@ func (r *replica) set(k key, v value, changed func(change)) {
 		delete(r.entries[b], k)
 		r.count--
 	case known:
-		r.entries[b][k] = numbered{value: v}
+		r.entries[b][k] = versionedValue{value: v}
 	default:
 		r.count++
 		if r.entries[b] == nil {
-			r.entries[b] = map[key]numbered{}
+			r.entries[b] = map[key]versionedValue{}
 		}
-		r.entries[b][k] = numbered{value: v}
+		r.entries[b][k] = versionedValue{value: v}
 	}
 	changed(change{k, old.value, v})
 }
 
 // replace takes a snapshot: of each bucket that has no newer one it decides all
 // that no newer diff has decided.
-func (r *replica) replace(m message, limit int, changed func(change)) (dropped int) {
+func (r *replica) applySnapshot(m message, limit int, changed func(change)) (dropped int) {
 	fresh := map[key]value{}
 	for _, e := range m.Entries {
 		if m.Seq > r.base[e.key().bucket()] {
@@ -130,7 +130,7 @@ func (r *replica) replace(m message, limit int, changed func(change)) (dropped i
 		}
 		r.base[b] = m.Seq
 		for k, old := range r.entries[b] {
-			if _, stays := fresh[k]; !stays && old.seq <= m.Seq {
+			if _, inSnapshot := fresh[k]; !inSnapshot && old.seq <= m.Seq {
 				delete(r.entries[b], k)
 				r.count--
 				if old.value != (value{}) {
@@ -140,7 +140,7 @@ func (r *replica) replace(m message, limit int, changed func(change)) (dropped i
 		}
 	}
 	for k, v := range fresh {
-		dropped += r.decide(k, numbered{v, m.Seq}, limit, changed)
+		dropped += r.putIfNewer(k, versionedValue{v, m.Seq}, limit, changed)
 	}
 	return dropped
 }

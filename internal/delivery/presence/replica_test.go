@@ -12,16 +12,16 @@ import (
 )
 
 // life is a node's life as the messages it sent, and what is true at its end.
-type life struct {
-	messages []presence.Message
-	truth    map[string]int
+type nodeHistory struct {
+	messages   []presence.Message
+	finalState map[string]int
 }
 
 // live makes up a life of some incarnations. The last message is a whole snapshot.
-func live(r *rand.Rand, incarnations int) life {
-	var l life
+func randomHistory(r *rand.Rand, incarnations int) nodeHistory {
+	var l nodeHistory
 	for inc := 1; inc <= incarnations; inc++ {
-		l.truth = map[string]int{}
+		l.finalState = map[string]int{}
 		entries := map[string]presence.Entry{}
 		var seq uint64
 		send := func(m presence.Message, verb string) {
@@ -55,8 +55,8 @@ func live(r *rand.Rand, incarnations int) life {
 				}
 				entries[name] = e
 				m.Entries = append(m.Entries, e)
-				if l.truth[name] = e.Connections; e.Connections == 0 {
-					delete(l.truth, name)
+				if l.finalState[name] = e.Connections; e.Connections == 0 {
+					delete(l.finalState, name)
 				}
 			}
 			send(m, presence.VerbDiff)
@@ -80,18 +80,18 @@ func apply(messages []presence.Message) *presence.Replica {
 	return r
 }
 
-func TestReplicasConvergeWhateverTheOrderAndHoweverOften(t *testing.T) {
+func TestReplicasConvergeDespiteReorderingAndDuplicates(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		l := live(r, 1+r.IntN(3))
-		some := slices.DeleteFunc(slices.Clone(l.messages), func(presence.Message) bool { return r.IntN(4) == 0 })
-		want := apply(some).State()
+		l := randomHistory(r, 1+r.IntN(3))
+		subset := slices.DeleteFunc(slices.Clone(l.messages), func(presence.Message) bool { return r.IntN(4) == 0 })
+		want := apply(subset).State()
 
-		other := slices.Clone(some)
+		other := slices.Clone(subset)
 		for range r.IntN(10) {
-			if len(some) > 0 {
-				other = append(other, some[r.IntN(len(some))])
+			if len(subset) > 0 {
+				other = append(other, subset[r.IntN(len(subset))])
 			}
 		}
 		r.Shuffle(len(other), func(i, j int) { other[i], other[j] = other[j], other[i] })
@@ -101,31 +101,31 @@ func TestReplicasConvergeWhateverTheOrderAndHoweverOften(t *testing.T) {
 	}
 }
 
-func TestASnapshotMakesUpForEverythingLost(t *testing.T) {
+func TestSnapshotRepairsLostMessages(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(2000) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		l := live(r, 1+r.IntN(3))
+		l := randomHistory(r, 1+r.IntN(3))
 		last := len(l.messages) - 2 // the final snapshot's two parts
-		some := slices.DeleteFunc(slices.Clone(l.messages[:last]), func(presence.Message) bool { return r.IntN(2) == 0 })
-		some = append(some, l.messages[last:]...)
-		r.Shuffle(len(some), func(i, j int) { some[i], some[j] = some[j], some[i] })
-		got := apply(some)
-		if !maps.Equal(got.Visible(), l.truth) {
-			t.Fatalf("seed %d: got %v, want %v", seed, got.Visible(), l.truth)
+		subset := slices.DeleteFunc(slices.Clone(l.messages[:last]), func(presence.Message) bool { return r.IntN(2) == 0 })
+		subset = append(subset, l.messages[last:]...)
+		r.Shuffle(len(subset), func(i, j int) { subset[i], subset[j] = subset[j], subset[i] })
+		got := apply(subset)
+		if !maps.Equal(got.Visible(), l.finalState) {
+			t.Fatalf("seed %d: got %v, want %v", seed, got.Visible(), l.finalState)
 		}
-		if got.Count() < len(l.truth) {
-			t.Fatalf("seed %d: %d entries counted for %d", seed, got.Count(), len(l.truth))
+		if got.Count() < len(l.finalState) {
+			t.Fatalf("seed %d: %d entries counted for %d", seed, got.Count(), len(l.finalState))
 		}
 	}
 }
 
-func TestAMessageThatWasAppliedChangesNothingAgain(t *testing.T) {
+func TestApplyIsIdempotent(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		replica := &presence.Replica{}
-		for _, m := range live(r, 2).messages {
+		for _, m := range randomHistory(r, 2).messages {
 			replica.Apply(m, 1000)
 			if changes, _ := replica.Apply(m, 1000); len(changes) != 0 {
 				t.Fatalf("seed %d: %+v changed %v the second time", seed, m, changes)
@@ -134,7 +134,7 @@ func TestAMessageThatWasAppliedChangesNothingAgain(t *testing.T) {
 	}
 }
 
-func TestAReplicaKeepsNoMoreThanItsBound(t *testing.T) {
+func TestReplicaRespectsEntryLimit(t *testing.T) {
 	t.Parallel()
 	r := &presence.Replica{}
 	m := presence.Message{Node: "n1", Incarnation: 1, Seq: 1}
@@ -154,7 +154,7 @@ func TestAReplicaKeepsNoMoreThanItsBound(t *testing.T) {
 	}
 }
 
-func TestARestartReplacesTheOldMembersAtOnce(t *testing.T) {
+func TestNewIncarnationReplacesOldMembers(t *testing.T) {
 	t.Parallel()
 	r := &presence.Replica{}
 	r.Apply(presence.Message{Incarnation: 1, Seq: 9, Entries: []presence.Entry{{Conversation: "c1", User: "alice", Connections: 2}}}.As(presence.VerbDiff), 10)

@@ -17,29 +17,29 @@ import (
 
 // world is nodes, watchers of every conversation beside each node, and a network
 // between them that loses, doubles and delays, in a time of its own.
-type world struct {
+type simulation struct {
 	t     *testing.T
 	r     *rand.Rand
 	seed  uint64
 	now   time.Time
-	nodes map[string]*host
+	nodes map[string]*simNode
 	// apart names pairs of nodes between which nothing passes.
-	apart map[string]bool
-	rough bool // the network between nodes loses and doubles
-	born  uint64
-	sent  int
-	opts  presence.Options
+	partitioned     map[string]bool
+	lossy           bool // the network between nodes loses and doubles
+	lastIncarnation uint64
+	sent            int
+	opts            presence.Options
 }
 
-type host struct {
+type simNode struct {
 	*presence.Node
-	name    string
-	up      bool
-	next    time.Time
-	inbox   []delivery
-	watch   map[status.ConversationID]*watcher
-	connect map[connection]bool // what the gateway of the node has
-	missed  int                 // announcements to the watchers here that are still to be lost
+	name              string
+	up                bool
+	next              time.Time
+	inbox             []delivery
+	watch             map[status.ConversationID]*watcher
+	conns             map[connection]bool // what the gateway of the node has
+	dropAnnouncements int                 // announcements to the watchers here that are still to be lost
 }
 
 type connection struct {
@@ -79,7 +79,7 @@ func (w *watcher) apply(t *testing.T, data []byte) {
 	w.version = a.Version
 }
 
-func (h *host) watcher(c status.ConversationID) *watcher {
+func (h *simNode) watcher(c status.ConversationID) *watcher {
 	if h.watch[c] == nil {
 		h.watch[c] = &watcher{list: map[status.UserID]presence.Member{}}
 	}
@@ -87,7 +87,7 @@ func (h *host) watcher(c status.ConversationID) *watcher {
 }
 
 // subscribe has watchers beside the node who begin with its list.
-func (h *host) subscribe() {
+func (h *simNode) subscribe() {
 	h.watch = map[status.ConversationID]*watcher{}
 	for i := range 4 {
 		c := status.ConversationID(fmt.Sprintf("c%d", i))
@@ -97,32 +97,32 @@ func (h *host) subscribe() {
 	}
 }
 
-func newWorld(t *testing.T, seed uint64, nodes int) *world {
-	w := &world{
+func newSimulation(t *testing.T, seed uint64, nodes int) *simulation {
+	w := &simulation{
 		t: t, r: rand.New(rand.NewPCG(seed, 4)), seed: seed, now: time.Unix(1_700_000_000, 0),
-		nodes: map[string]*host{}, apart: map[string]bool{}, opts: presence.Options{},
+		nodes: map[string]*simNode{}, partitioned: map[string]bool{}, opts: presence.Options{},
 	}
 	for i := range nodes {
 		name := fmt.Sprintf("n%d", i+1)
-		w.nodes[name] = &host{name: name, watch: map[status.ConversationID]*watcher{}}
+		w.nodes[name] = &simNode{name: name, watch: map[status.ConversationID]*watcher{}}
 		w.boot(name)
 	}
 	return w
 }
 
-func (w *world) names() []string { return slices.Sorted(maps.Keys(w.nodes)) }
+func (w *simulation) names() []string { return slices.Sorted(maps.Keys(w.nodes)) }
 
-func (w *world) boot(name string) {
-	w.born++
+func (w *simulation) boot(name string) {
+	w.lastIncarnation++
 	h := w.nodes[name]
-	h.Node, h.up, h.inbox = presence.NewNode(name, w.born, w.opts), true, nil
-	h.connect = map[connection]bool{}
+	h.Node, h.up, h.inbox = presence.NewNode(name, w.lastIncarnation, w.opts), true, nil
+	h.conns = map[connection]bool{}
 	h.Start(w.now)
 	h.next = w.now
 }
 
 // post carries what a node publishes to everybody.
-func (w *world) post(from *host, packets []presence.Packet) {
+func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
 	// The order of subjects within a step is not determined; of one subject it is.
 	slices.SortStableFunc(packets, func(a, b presence.Packet) int { return cmp.Compare(a.Subject, b.Subject) })
 	for _, p := range packets {
@@ -130,12 +130,12 @@ func (w *world) post(from *host, packets []presence.Packet) {
 		announcement := !strings.HasPrefix(p.Subject, "presence.node.")
 		for _, name := range w.names() {
 			to := w.nodes[name]
-			if w.apart[pair(from.name, name)] {
+			if w.partitioned[pair(from.name, name)] {
 				continue
 			}
 			if announcement {
-				if to.missed > 0 {
-					to.missed--
+				if to.dropAnnouncements > 0 {
+					to.dropAnnouncements--
 					continue
 				}
 				if c := status.ConversationID(strings.TrimPrefix(p.Subject, "presence.")); to.watch != nil {
@@ -144,12 +144,12 @@ func (w *world) post(from *host, packets []presence.Packet) {
 				continue
 			}
 			copies := 1
-			if w.rough {
+			if w.lossy {
 				copies = w.r.IntN(3)
 			}
 			for range copies {
 				delay := time.Duration(w.r.Int64N(int64(20 * time.Millisecond)))
-				if w.rough {
+				if w.lossy {
 					delay = time.Duration(w.r.Int64N(int64(3 * time.Second)))
 				}
 				to.inbox = append(to.inbox, delivery{w.now.Add(delay), p})
@@ -161,7 +161,7 @@ func (w *world) post(from *host, packets []presence.Packet) {
 func pair(a, b string) string { return min(a, b) + "|" + max(a, b) }
 
 // run lets the time pass.
-func (w *world) run(d time.Duration) {
+func (w *simulation) run(d time.Duration) {
 	end := w.now.Add(d)
 	for {
 		at := end
@@ -186,14 +186,14 @@ func (w *world) run(d time.Duration) {
 		}
 		for _, name := range w.names() {
 			if h := w.nodes[name]; h.up {
-				w.turn(h)
+				w.stepNode(h)
 			}
 		}
 	}
 }
 
 // turn lets a node take what has arrived and do what is due.
-func (w *world) turn(h *host) {
+func (w *simulation) stepNode(h *simNode) {
 	slices.SortStableFunc(h.inbox, func(a, b delivery) int { return a.at.Compare(b.at) })
 	for len(h.inbox) > 0 && !h.inbox[0].at.After(w.now) {
 		p := h.inbox[0].Packet
@@ -211,11 +211,11 @@ func (w *world) turn(h *host) {
 		w.t.Fatalf("seed %d: step wants to be called again at once", w.seed)
 	}
 	h.next = next
-	w.post(h, out)
+	w.broadcast(h, out)
 }
 
 // act does something at random on a node.
-func (w *world) act() {
+func (w *simulation) randomAction() {
 	names := w.names()
 	h := w.nodes[names[w.r.IntN(len(names))]]
 	if !h.up {
@@ -234,40 +234,40 @@ func (w *world) act() {
 	case n < 94:
 		w.crash(h)
 	case n < 96:
-		w.post(h, h.Bye(w.now))
+		w.broadcast(h, h.Bye(w.now))
 		w.crash(h)
 	default:
 		other := names[w.r.IntN(len(names))]
-		w.apart[pair(h.name, other)] = other != h.name && w.r.IntN(2) == 0
+		w.partitioned[pair(h.name, other)] = other != h.name && w.r.IntN(2) == 0
 	}
 }
 
-func (h *host) connections() []connection {
-	return slices.SortedFunc(maps.Keys(h.connect), func(a, b connection) int {
+func (h *simNode) connections() []connection {
+	return slices.SortedFunc(maps.Keys(h.conns), func(a, b connection) int {
 		return cmp.Or(cmp.Compare(a.conversation, b.conversation), cmp.Compare(a.user, b.user), cmp.Compare(a.conn, b.conn))
 	})
 }
 
-func (w *world) join(h *host, c status.ConversationID, u status.UserID, conn uint64) {
-	h.connect[connection{c, u, conn}] = true
+func (w *simulation) join(h *simNode, c status.ConversationID, u status.UserID, conn uint64) {
+	h.conns[connection{c, u, conn}] = true
 	h.Join(w.now, c, u, conn)
 	h.next = w.now
 }
 
-func (w *world) leave(h *host, c connection) {
-	delete(h.connect, c)
+func (w *simulation) leave(h *simNode, c connection) {
+	delete(h.conns, c)
 	h.Leave(w.now, c.conversation, c.user, c.conn)
 	h.next = w.now
 }
 
 // crash ends a node and the connections of the watchers beside it.
-func (w *world) crash(h *host) { h.up, h.connect, h.watch = false, nil, nil }
+func (w *simulation) crash(h *simNode) { h.up, h.conns, h.watch = false, nil, nil }
 
 // truth is who is connected, as the gateways have it: user → connections.
-func (w *world) truth(c status.ConversationID) map[status.UserID]int {
+func (w *simulation) expectedMembers(c status.ConversationID) map[status.UserID]int {
 	out := map[status.UserID]int{}
 	for _, h := range w.nodes {
-		for k := range h.connect {
+		for k := range h.conns {
 			if k.conversation == c {
 				out[k.user]++
 			}
@@ -288,16 +288,16 @@ func counts(list []presence.Member) map[status.UserID]int {
 // the same time it may be that nobody is left who knows that somebody was told of a
 // conversation's last member. A browser does not see that: who watches is present.
 const (
-	all       = false
-	inhabited = true
+	checkAllWatchers  = false
+	checkNonEmptyOnly = true
 )
 
 // check wants every node and every watcher to have the truth, and the same list.
-func (w *world) check(inhabited bool) {
+func (w *simulation) check(nonEmptyOnly bool) {
 	w.t.Helper()
 	for i := range 4 {
 		c := status.ConversationID(fmt.Sprintf("c%d", i))
-		want := w.truth(c)
+		want := w.expectedMembers(c)
 		var list []presence.Member
 		for _, name := range w.names() {
 			h := w.nodes[name]
@@ -316,7 +316,7 @@ func (w *world) check(inhabited bool) {
 			}
 		}
 		for _, name := range w.names() {
-			if inhabited && len(want) == 0 {
+			if nonEmptyOnly && len(want) == 0 {
 				break
 			}
 			seen := slices.SortedFunc(maps.Values(w.nodes[name].watcher(c).list), func(a, b presence.Member) int {
@@ -329,17 +329,17 @@ func (w *world) check(inhabited bool) {
 	}
 }
 
-func TestNodesAndWatchersConvergeAfterLossDoublesDelaysCrashesAndPartitions(t *testing.T) {
+func TestClusterConvergesAfterRandomFaults(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(80) {
-		w := newWorld(t, seed, 1+int(seed%4))
-		w.rough = seed%2 == 1
+		w := newSimulation(t, seed, 1+int(seed%4))
+		w.lossy = seed%2 == 1
 		for range 100 {
-			w.act()
+			w.randomAction()
 			w.run(time.Duration(w.r.Int64N(int64(2 * time.Second))))
 		}
-		clear(w.apart)
-		w.rough = false
+		clear(w.partitioned)
+		w.lossy = false
 		for _, name := range w.names() {
 			if !w.nodes[name].up {
 				w.boot(name)
@@ -352,23 +352,23 @@ func TestNodesAndWatchersConvergeAfterLossDoublesDelaysCrashesAndPartitions(t *t
 			}
 		}
 		w.run(6 * time.Minute)
-		w.check(inhabited)
+		w.check(checkNonEmptyOnly)
 		for i := range 4 {
 			w.join(w.nodes["n1"], status.ConversationID(fmt.Sprintf("c%d", i)), "u0", 9)
 		}
 		w.run(time.Minute)
-		w.check(all)
+		w.check(checkAllWatchers)
 		if t.Failed() {
 			return
 		}
 
 		for _, h := range w.nodes { // and nothing is left when all have gone
-			for c := range h.connect {
+			for c := range h.conns {
 				w.leave(h, c)
 			}
 		}
 		w.run(6 * time.Minute)
-		w.check(all)
+		w.check(checkAllWatchers)
 		for name, h := range w.nodes {
 			if n := h.Size(); n != 0 {
 				t.Fatalf("seed %d: %s remembers %d things of nobody", seed, name, n)
@@ -377,42 +377,42 @@ func TestNodesAndWatchersConvergeAfterLossDoublesDelaysCrashesAndPartitions(t *t
 	}
 }
 
-func TestAWatcherThatMissedTheLastAnnouncementIsSetRight(t *testing.T) {
+func TestConfirmationRepairsMissedAnnouncement(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 1, 2)
+	w := newSimulation(t, 1, 2)
 	w.run(5 * time.Second)
 	w.join(w.nodes["n1"], "c1", "alice", 1)
 	w.run(time.Second)
-	w.nodes["n2"].missed = 1
+	w.nodes["n2"].dropAnnouncements = 1
 	w.join(w.nodes["n2"], "c1", "bob", 1)
 	w.run(time.Second)
 	if got := len(w.nodes["n2"].watch["c1"].list); got != 1 {
 		t.Fatalf("the watcher sees %d members: it missed nothing", got)
 	}
 	w.run(20 * time.Second)
-	w.check(all)
+	w.check(checkAllWatchers)
 }
 
-func TestChangesOfAQuietClusterAreSeenEverywhereAtOnce(t *testing.T) {
+func TestChangesPropagateQuicklyInIdleCluster(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 2, 3)
+	w := newSimulation(t, 2, 3)
 	w.run(10 * time.Second)
 	for i, name := range w.names() {
 		w.join(w.nodes[name], "c0", status.UserID(fmt.Sprintf("u%d", i)), 1)
 		w.join(w.nodes[name], "c1", "alice", 1)
 	}
 	w.run(400 * time.Millisecond) // two network delays, and the spacing
-	w.check(all)
+	w.check(checkAllWatchers)
 }
 
-func TestOneNodeAloneSendsOnlySignsOfLife(t *testing.T) {
+func TestSingleNodeSendsOnlyHeartbeats(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, 3, 1)
+	w := newSimulation(t, 3, 1)
 	w.join(w.nodes["n1"], "c1", "alice", 1)
 	w.run(time.Minute)
 	// 13 signs of life and one when it was ready; one announcement, confirmed once.
 	if w.sent > 16 {
 		t.Errorf("%d messages in a minute", w.sent)
 	}
-	w.check(all)
+	w.check(checkAllWatchers)
 }

@@ -18,13 +18,13 @@ import (
 // Tracker is the presence of one node. New makes it, Start and Stop are its one
 // life. Safe for concurrent use.
 type Tracker struct {
-	opts  Options
-	wire  wire
-	wake  chan struct{} // something changed that step should see
-	tasks lifecycle.Group
+	opts      Options
+	transport transport
+	wake      chan struct{} // something changed that step should see
+	tasks     lifecycle.Group
 
 	mu       sync.Mutex // guards what follows
-	state    *machine
+	state    *stateMachine
 	started  bool
 	received uint64
 	invalid  uint64
@@ -32,8 +32,8 @@ type Tracker struct {
 
 // wire is what the tracker needs of a NATS connection. listen hands over what
 // comes on the subject until the returned function is called.
-type wire interface {
-	listen(subject string) (<-chan *nats.Msg, func() error, error)
+type transport interface {
+	subscribe(subject string) (<-chan *nats.Msg, func() error, error)
 	publish(subject string, data []byte) error
 	flush(ctx context.Context) error
 }
@@ -45,10 +45,10 @@ func New(nc *nats.Conn, opts Options) (*Tracker, error) {
 	if nc == nil {
 		return nil, errors.New("presence: the connection is required")
 	}
-	return newTracker(natsWire{nc}, opts)
+	return newTracker(natsTransport{nc}, opts)
 }
 
-func newTracker(w wire, opts Options) (*Tracker, error) {
+func newTracker(w transport, opts Options) (*Tracker, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
@@ -57,9 +57,9 @@ func newTracker(w wire, opts Options) (*Tracker, error) {
 	}
 	opts = options.Fill(opts, DefaultOptions())
 	return &Tracker{
-		opts: opts, wire: w,
+		opts: opts, transport: w,
 		wake:  make(chan struct{}, 1),
-		state: newMachine(opts.Node, uint64(time.Now().UnixMicro()), opts),
+		state: newStateMachine(opts.Node, uint64(time.Now().UnixMicro()), opts),
 	}, nil
 }
 
@@ -71,16 +71,16 @@ func (t *Tracker) Start(ctx context.Context) error {
 	if !t.tasks.Start() {
 		return ErrStarted
 	}
-	in, unlisten, err := t.wire.listen(nodeSubjects)
+	in, unsubscribe, err := t.transport.subscribe(nodeSubjects)
 	if err != nil {
 		return fmt.Errorf("presence: subscribe to %s: %w", nodeSubjects, err)
 	}
-	if err := t.wire.flush(ctx); err != nil {
-		return errors.Join(fmt.Errorf("presence: subscribe to %s: %w", nodeSubjects, err), unlisten())
+	if err := t.transport.flush(ctx); err != nil {
+		return errors.Join(fmt.Errorf("presence: subscribe to %s: %w", nodeSubjects, err), unsubscribe())
 	}
 	t.state.start(time.Now())
 	t.started = true
-	t.tasks.Go(func() { t.run(in, unlisten) })
+	t.tasks.Go(func() { t.run(in, unsubscribe) })
 	return nil
 }
 
@@ -101,7 +101,7 @@ func (t *Tracker) Stop(ctx context.Context) error {
 	out := t.state.bye(time.Now())
 	t.mu.Unlock()
 	t.publish(out)
-	if err := t.wire.flush(ctx); err != nil {
+	if err := t.transport.flush(ctx); err != nil {
 		return fmt.Errorf("presence: stop: %w", err)
 	}
 	return nil
@@ -170,7 +170,7 @@ func (t *Tracker) Stats() Stats {
 		Conversations: len(m.view.present),
 		Members:       m.view.users,
 		Connections:   m.local.connections,
-		Announced:     m.told.sent,
+		Announced:     m.announcer.sent,
 		Received:      t.received,
 		Invalid:       t.invalid,
 		Overflow:      m.overflow,
@@ -178,9 +178,9 @@ func (t *Tracker) Stats() Stats {
 }
 
 // run receives, and does what is due, until Stop.
-func (t *Tracker) run(in <-chan *nats.Msg, unlisten func() error) {
+func (t *Tracker) run(in <-chan *nats.Msg, unsubscribe func() error) {
 	defer func() {
-		if err := unlisten(); err != nil {
+		if err := unsubscribe(); err != nil {
 			t.opts.Logger.Warn("presence: failed to unsubscribe", "error", err)
 		}
 	}()
@@ -211,7 +211,7 @@ func (t *Tracker) step() time.Duration {
 
 func (t *Tracker) publish(out []outgoing) {
 	for _, o := range out {
-		if err := t.wire.publish(o.subject, encode(o.body)); err != nil {
+		if err := t.transport.publish(o.subject, encode(o.body)); err != nil {
 			t.opts.Logger.Warn("presence: failed to publish", "subject", o.subject, "error", err)
 		}
 	}
@@ -228,12 +228,12 @@ func (t *Tracker) receive(m *nats.Msg) {
 		t.opts.Logger.Warn("presence: ignoring invalid message from another node", "subject", m.Subject, "error", err)
 		return
 	}
-	nodes, clashes := len(t.state.peers), t.state.clashes
+	nodes, conflicts := len(t.state.peers), t.state.nameConflicts
 	t.state.receive(time.Now(), msg)
 	if len(t.state.peers) > nodes {
 		t.opts.Logger.Info("presence: discovered a node", "node", msg.Node)
 	}
-	if t.state.clashes > clashes {
+	if t.state.nameConflicts > conflicts {
 		t.opts.Logger.Warn("presence: another node has this node's name: give each its own server_name in nats.conf", "node", msg.Node)
 	}
 }

@@ -20,10 +20,10 @@ import (
 )
 
 // inBubble runs do with a tracker in a time of its own, when it is ready.
-func inBubble(t *testing.T, do func(t *testing.T, p *presence.Tracker, b *bus)) {
+func withReadyTracker(t *testing.T, do func(t *testing.T, p *presence.Tracker, b *bus)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bus{}
-		p := onBus(t, b, "n1")
+		p := startTrackerOnBus(t, b, "n1")
 		time.Sleep(2 * time.Second)
 		do(t, p, b)
 		if err := p.Stop(t.Context()); err != nil {
@@ -32,9 +32,9 @@ func inBubble(t *testing.T, do func(t *testing.T, p *presence.Tracker, b *bus)) 
 	})
 }
 
-func onBus(t *testing.T, b presence.Wire, name string) *presence.Tracker {
+func startTrackerOnBus(t *testing.T, b presence.Transport, name string) *presence.Tracker {
 	t.Helper()
-	p, err := presence.NewOnWire(b, presence.Options{Node: name})
+	p, err := presence.NewWithTransport(b, presence.Options{Node: name})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,13 +58,13 @@ func wantList(t *testing.T, p *presence.Tracker, c status.ConversationID, want .
 	}
 }
 
-func TestAJoinIsAnnouncedAtOnceAndConfirmed(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *presence.Tracker, b *bus) {
-		begun := time.Now().UTC().Truncate(time.Millisecond)
+func TestJoinIsAnnouncedImmediatelyAndConfirmed(t *testing.T) {
+	withReadyTracker(t, func(t *testing.T, p *presence.Tracker, b *bus) {
+		start := time.Now().UTC().Truncate(time.Millisecond)
 		p.Join("c1", "alice", 1)
 		synctest.Wait()
 		got := b.announcements(t, "c1")
-		want := presence.Member{User: "alice", Connections: 1, Since: begun}
+		want := presence.Member{User: "alice", Connections: 1, Since: start}
 		if len(got) != 1 || !got[0].Reset || len(got[0].Joins) != 1 || got[0].Joins[0] != want || got[0].After != 0 {
 			t.Fatalf("announced %+v, want %+v", got, want)
 		}
@@ -76,15 +76,15 @@ func TestAJoinIsAnnouncedAtOnceAndConfirmed(t *testing.T) {
 			t.Errorf("announced %+v", early)
 		}
 		time.Sleep(2 * time.Second)
-		again := b.announcements(t, "c1")
-		if len(again) != 1 || !again[0].Reset || len(again[0].Joins) != 1 || again[0].Joins[0] != want || again[0].Version <= got[0].Version {
-			t.Errorf("confirmed by %+v", again)
+		confirmations := b.announcements(t, "c1")
+		if len(confirmations) != 1 || !confirmations[0].Reset || len(confirmations[0].Joins) != 1 || confirmations[0].Joins[0] != want || confirmations[0].Version <= got[0].Version {
+			t.Errorf("confirmed by %+v", confirmations)
 		}
 	})
 }
 
-func TestALeaveIsAnnouncedAfterTheGrace(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *presence.Tracker, b *bus) {
+func TestLeaveIsAnnouncedAfterGracePeriod(t *testing.T) {
+	withReadyTracker(t, func(t *testing.T, p *presence.Tracker, b *bus) {
 		p.Join("c1", "alice", 1)
 		time.Sleep(time.Second)
 		first := b.announcements(t, "c1")
@@ -107,8 +107,8 @@ func TestALeaveIsAnnouncedAfterTheGrace(t *testing.T) {
 	})
 }
 
-func TestAReloadDoesNotFlap(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *presence.Tracker, b *bus) {
+func TestPageReloadIsNotAnnounced(t *testing.T) {
+	withReadyTracker(t, func(t *testing.T, p *presence.Tracker, b *bus) {
 		p.Join("c1", "alice", 1)
 		time.Sleep(time.Second)
 		since := p.List("c1")[0].Since
@@ -131,8 +131,8 @@ func TestAReloadDoesNotFlap(t *testing.T) {
 	})
 }
 
-func TestEachUserCountsConnectionsOnce(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *presence.Tracker, _ *bus) {
+func TestJoinAndLeaveAreIdempotent(t *testing.T) {
+	withReadyTracker(t, func(t *testing.T, p *presence.Tracker, _ *bus) {
 		p.Join("c1", "alice", 1)
 		p.Join("c1", "alice", 1)
 		time.Sleep(time.Millisecond)
@@ -154,8 +154,8 @@ func TestEachUserCountsConnectionsOnce(t *testing.T) {
 	})
 }
 
-func TestManyChangesOfOneConversationGoTogether(t *testing.T) {
-	inBubble(t, func(t *testing.T, p *presence.Tracker, b *bus) {
+func TestChangesAreBatchedPerConversation(t *testing.T) {
+	withReadyTracker(t, func(t *testing.T, p *presence.Tracker, b *bus) {
 		for i := range 1000 {
 			p.Join("c1", status.UserID(fmt.Sprint(i)), uint64(i))
 			time.Sleep(time.Millisecond)
@@ -174,21 +174,21 @@ func TestManyChangesOfOneConversationGoTogether(t *testing.T) {
 	})
 }
 
-func TestASilentNodesMembersLeaveAfterThreeSnapshots(t *testing.T) {
+func TestMembersOfSilentNodeTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := &bus{}, &bus{}
 		b := &relay{a: near, b: far}
-		p, q := onBus(t, b.side(near), "n1"), onBus(t, b.side(far), "n2")
+		p, q := startTrackerOnBus(t, b.side(near), "n1"), startTrackerOnBus(t, b.side(far), "n2")
 		q.Join("c1", "alice", 1)
 		time.Sleep(3 * time.Second)
 		wantList(t, p, "c1", "alice:1")
-		b.cut()
+		b.partition()
 		time.Sleep(13 * time.Second)
 		wantList(t, p, "c1", "alice:1")
 		time.Sleep(5 * time.Second)
 		wantList(t, p, "c1")
 		wantList(t, q, "c1", "alice:1")
-		b.join()
+		b.heal()
 		time.Sleep(6 * time.Second)
 		wantList(t, p, "c1", "alice:1")
 		for _, x := range []*presence.Tracker{p, q} {
@@ -199,10 +199,10 @@ func TestASilentNodesMembersLeaveAfterThreeSnapshots(t *testing.T) {
 	})
 }
 
-func TestTheMembersOfANodeThatSaysByeLeaveAfterTheGrace(t *testing.T) {
+func TestMembersOfStoppedNodeLeaveAfterGracePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bus{}
-		p, q := onBus(t, b, "n1"), onBus(t, b, "n2")
+		p, q := startTrackerOnBus(t, b, "n1"), startTrackerOnBus(t, b, "n2")
 		q.Join("c1", "alice", 1)
 		time.Sleep(3 * time.Second)
 		if err := q.Stop(t.Context()); err != nil {
@@ -221,10 +221,10 @@ func TestTheMembersOfANodeThatSaysByeLeaveAfterTheGrace(t *testing.T) {
 	})
 }
 
-func TestTheLastNodeSaysThatNobodyIsThere(t *testing.T) {
+func TestLastNodeAnnouncesLeavesOnStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bus{}
-		p := onBus(t, b, "n1")
+		p := startTrackerOnBus(t, b, "n1")
 		p.Join("c1", "alice", 1)
 		time.Sleep(3 * time.Second)
 		if err := p.Stop(t.Context()); err != nil {
@@ -265,7 +265,7 @@ func TestTwoNodesOnOneServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	running := []*presence.Tracker{p, q}
-	both := func(want string) {
+	waitForList := func(want string) {
 		t.Helper()
 		for c, w := range watches {
 			for i, x := range running {
@@ -285,23 +285,23 @@ func TestTwoNodesOnOneServer(t *testing.T) {
 	for c := range watches {
 		p.Join(c, "alice", 1)
 	}
-	both("[alice:1]")
+	waitForList("[alice:1]")
 	for c := range watches {
 		q.Join(c, "bob@example.com", 1)
 		q.Join(c, "alice", 2)
 	}
-	both("[alice:2 bob@example.com:1]")
+	waitForList("[alice:2 bob@example.com:1]")
 	for c := range watches {
 		q.Leave(c, "bob@example.com", 1)
 		p.Leave(c, "alice", 1)
 	}
-	both("[alice:1]")
+	waitForList("[alice:1]")
 	if a, b := p.Stats().Announced, q.Stats().Announced; a == 0 || b == 0 {
 		t.Errorf("one of the two announced everything: %d, %d", a, b)
 	}
 	stop(t, q.Stop)
 	running = running[:1]
-	both("[]")
+	waitForList("[]")
 }
 
 func countsOf(w *watcher) map[status.UserID]int {
@@ -312,7 +312,7 @@ func countsOf(w *watcher) map[status.UserID]int {
 	return counts(list)
 }
 
-func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
+func TestRestartedNodeReplacesOldMembersImmediately(t *testing.T) {
 	t.Parallel()
 	e, _ := startEngine(t)
 	opts := presence.Options{Settle: 50 * time.Millisecond, Grace: time.Hour}
@@ -333,7 +333,7 @@ func TestARestartedNodeReplacesItsOldMembersAtOnce(t *testing.T) {
 	}
 }
 
-func TestNonsenseOnTheWireIsCountedAndLeftAlone(t *testing.T) {
+func TestInvalidMessagesAreCountedAndIgnored(t *testing.T) {
 	t.Parallel()
 	e, _ := startEngine(t)
 	opts := presence.Options{Node: "n1", Settle: 10 * time.Millisecond, MaxNodes: 3}
@@ -359,7 +359,7 @@ func TestNonsenseOnTheWireIsCountedAndLeftAlone(t *testing.T) {
 	wantList(t, p, "c1", "alice:1")
 }
 
-func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
+func TestServicesReceiveAnnouncementsButNotNodeMessages(t *testing.T) {
 	t.Parallel()
 	e, set := startEngine(t)
 	public, err := set.Service.PublicKey()
@@ -390,7 +390,7 @@ func TestServicesHearAnnouncementsButNotTheNodes(t *testing.T) {
 	}
 }
 
-func TestItHasOneLife(t *testing.T) {
+func TestTrackerCannotBeRestarted(t *testing.T) {
 	t.Parallel()
 	e, _ := startEngine(t)
 	nc := connect(t, e, natsconf.ComponentPresence)
@@ -420,7 +420,7 @@ func TestItHasOneLife(t *testing.T) {
 	stop(t, q.Stop)
 }
 
-func TestMembersBeyondTheBoundAreLeftOut(t *testing.T) {
+func TestMaxMembersDropsExcessMembers(t *testing.T) {
 	t.Parallel()
 	n := presence.NewNode("n1", 1, presence.Options{MaxMembers: 2})
 	now := time.Unix(1, 0)
@@ -433,7 +433,7 @@ func TestMembersBeyondTheBoundAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestOptionsThatCannotBeUsed(t *testing.T) {
+func TestValidateRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	for _, o := range []presence.Options{
 		{Grace: -1}, {SnapshotInterval: time.Microsecond}, {MaxMembers: -1}, {MaxNodes: 5000}, {Node: "a\nb"},
@@ -452,24 +452,24 @@ func TestOptionsThatCannotBeUsed(t *testing.T) {
 
 // relay joins two buses until it is cut.
 type relay struct {
-	a, b  *bus
-	apart atomic.Bool
+	a, b        *bus
+	partitioned atomic.Bool
 }
 
-func (r *relay) cut()  { r.apart.Store(true) }
-func (r *relay) join() { r.apart.Store(false) }
+func (r *relay) partition() { r.partitioned.Store(true) }
+func (r *relay) heal()      { r.partitioned.Store(false) }
 
-func (r *relay) side(own *bus) *end { return &end{own, r} }
+func (r *relay) side(own *bus) *relayEndpoint { return &relayEndpoint{own, r} }
 
 // end is a node's end of a relay.
-type end struct {
+type relayEndpoint struct {
 	*bus
 	relay *relay
 }
 
-func (e *end) Publish(subject string, data []byte) error {
+func (e *relayEndpoint) Publish(subject string, data []byte) error {
 	for _, b := range []*bus{e.relay.a, e.relay.b} {
-		if b == e.bus || !e.relay.apart.Load() {
+		if b == e.bus || !e.relay.partitioned.Load() {
 			if err := b.Publish(subject, data); err != nil {
 				return err
 			}

@@ -33,8 +33,8 @@ func (v *view) replica(node string) *replica {
 
 // changed keeps present in step with the replicas.
 func (v *view) changed(c change) {
-	was, is := c.old.connections > 0, c.new.connections > 0
-	if was == is {
+	wasPresent, isPresent := c.old.connections > 0, c.new.connections > 0
+	if wasPresent == isPresent {
 		return
 	}
 	users := v.present[c.conversation]
@@ -42,7 +42,7 @@ func (v *view) changed(c change) {
 		users = map[status.UserID]int{}
 		v.present[c.conversation] = users
 	}
-	if is {
+	if isPresent {
 		users[c.user]++
 		if users[c.user] == 1 {
 			v.users++

@@ -10,17 +10,17 @@ type Gap struct {
 }
 
 // Place is where to read from, and false when nothing is missing any more.
-func (g *Gap) Place(at *Positions) (p streampos.Position, open bool) {
-	p = streampos.Position{After: at.after.Load(), Seen: map[string]uint64{}}
+func (g *Gap) ReadPosition(tracker *Tracker) (p streampos.Position, hasMissing bool) {
+	p = streampos.Position{After: tracker.after.Load(), Seen: map[string]uint64{}}
 	for subject, seq := range g.Last {
-		open = open || at.Behind(subject, seq)
+		hasMissing = hasMissing || tracker.IsMissing(subject, seq)
 	}
-	for subject, known := range at.bySubject {
-		if known.passed > p.After && (subject == g.Subject || g.Subject == at.subject) {
-			p.Seen[subject] = known.passed
+	for subject, state := range tracker.bySubject {
+		if state.accepted > p.After && (subject == g.Subject || g.Subject == tracker.subject) {
+			p.Seen[subject] = state.accepted
 		}
 	}
-	return p, open
+	return p, hasMissing
 }
 
 // End is the last sequence of the gap.

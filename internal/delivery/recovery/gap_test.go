@@ -7,13 +7,13 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-func TestAGapIsReadFromWhereItsSubjectsAre(t *testing.T) {
+func TestGapReadPosition(t *testing.T) {
 	const a, b = "status.c.a", "status.c.b"
 	for _, c := range []struct {
-		name string
-		gap  Gap
-		open bool
-		want streampos.Position
+		name       string
+		gap        Gap
+		hasMissing bool
+		want       streampos.Position
 	}{
 		{"all of the topic", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
 		{"one subject of it", Gap{Subject: a, Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
@@ -23,20 +23,20 @@ func TestAGapIsReadFromWhereItsSubjectsAre(t *testing.T) {
 		{"nothing is asked for", Gap{Subject: b}, false, streampos.Position{After: 5, Seen: map[string]uint64{b: 12}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := NewPositions("status.c.*", true)
-			p.Known(5)
-			p.Settle(a, 9)
-			p.Settle(b, 12)
-			p.Settle("status.c.old", 5) // what After covers is not told once more
-			got, open := c.gap.Place(p)
-			if open != c.open || got.After != c.want.After || !maps.Equal(got.Seen, c.want.Seen) {
-				t.Fatalf("got %v, %v", got, open)
+			p := NewTracker("status.c.*", true)
+			p.MarkComplete(5)
+			p.SkipTo(a, 9)
+			p.SkipTo(b, 12)
+			p.SkipTo("status.c.old", 5) // what After covers is not told once more
+			got, hasMissing := c.gap.ReadPosition(p)
+			if hasMissing != c.hasMissing || got.After != c.want.After || !maps.Equal(got.Seen, c.want.Seen) {
+				t.Fatalf("got %v, %v", got, hasMissing)
 			}
 		})
 	}
 }
 
-func TestAGapEndsWithItsLastStatus(t *testing.T) {
+func TestGapEndIsHighestSequence(t *testing.T) {
 	if end := (&Gap{}).End(); end != 0 {
 		t.Fatal(end)
 	}
@@ -45,7 +45,7 @@ func TestAGapEndsWithItsLastStatus(t *testing.T) {
 	}
 }
 
-func TestATopicCoversWhoHasNothingThatItIsStillToHandOver(t *testing.T) {
+func TestTrackerCovers(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		subject string
@@ -63,9 +63,9 @@ func TestATopicCoversWhoHasNothingThatItIsStillToHandOver(t *testing.T) {
 		{"who has everything up to behind it", "status.c.a", 10, nil, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := NewPositions(c.subject, true)
-			p.Known(5)
-			p.Settle("status.c.a", 9)
+			p := NewTracker(c.subject, true)
+			p.MarkComplete(5)
+			p.SkipTo("status.c.a", 9)
 			if got := p.Covers(c.after, c.seen); got != c.want {
 				t.Fatal(got)
 			}

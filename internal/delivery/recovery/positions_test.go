@@ -7,80 +7,80 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-func TestRecoveryRule(t *testing.T) {
+func TestTrackerClassify(t *testing.T) {
 	tests := []struct {
 		name      string
 		last      uint64 // 0: the subject is not known
-		whole     bool
+		resumable bool
 		seq, prev uint64
 		want      Action
 	}{
 		{"the first one of one of many conversations", 0, false, 7, 3, Deliver},
 		{"the first one of a subject that had nothing stored", 0, true, 7, 0, Deliver},
-		{"the second one of a subject that had nothing stored", 0, true, 7, 3, Mend},
+		{"the second one of a subject that had nothing stored", 0, true, 7, 3, Recover},
 		{"the next one", 7, true, 9, 7, Deliver},
 		{"the next one after all before it expired", 7, true, 9, 0, Deliver},
 		{"the next one after the newest before it expired", 7, true, 9, 2, Deliver},
-		{"one is missing", 7, true, 11, 9, Mend},
+		{"one is missing", 7, true, 11, 9, Recover},
 		{"the same one again", 7, true, 7, 3, Drop},
 		{"an older one", 7, true, 5, 3, Drop},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			p := NewPositions("status.c.*", tt.whole)
+			p := NewTracker("status.c.*", tt.resumable)
 			if tt.last > 0 {
-				p.Settle("status.c.engine", tt.last)
+				p.SkipTo("status.c.engine", tt.last)
 			}
-			if got := p.See("status.c.engine", tt.seq, tt.prev); got != tt.want {
+			if got := p.Classify("status.c.engine", tt.seq, tt.prev); got != tt.want {
 				t.Fatalf("got %d, want %d", got, tt.want)
 			}
 		})
 	}
 }
 
-func TestPositionsNeverGoBack(t *testing.T) {
-	p := NewPositions("status.c.*", true)
-	p.Settle("a", 5)
-	p.Settle("a", 3)
-	if p.Passed("a") != 5 || p.of("a").handed.Load() != 5 {
-		t.Fatalf("went back to %d", p.Passed("a"))
+func TestTrackerNeverMovesBackward(t *testing.T) {
+	p := NewTracker("status.c.*", true)
+	p.SkipTo("a", 5)
+	p.SkipTo("a", 3)
+	if p.AcceptedUpTo("a") != 5 || p.stateOf("a").delivered.Load() != 5 {
+		t.Fatalf("went back to %d", p.AcceptedUpTo("a"))
 	}
 }
 
-func TestAPlaceClaimsOnlyWhatWasHandedOver(t *testing.T) {
+func TestPositionCoversOnlyDeliveredStatuses(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		subject string
-		do      func(p *Positions)
+		do      func(p *Tracker)
 		want    streampos.Position
 	}{
-		{"nothing yet", "status.c.*", func(*Positions) {}, streampos.Position{}},
-		{"what was stored before", "status.c.*", func(p *Positions) { p.Settle("a", 3); p.Known(7) }, streampos.Position{After: 7}},
-		{"what passes is not handed over", "status.c.*", func(p *Positions) { p.Known(7); p.Pass("a", 9) }, streampos.Position{After: 7}},
-		{"what was handed over", "status.c.*", func(p *Positions) { p.Known(7); p.Pass("a", 9).Hand(9); p.Settle("b", 11) }, streampos.Position{After: 7, Seen: map[string]uint64{"a": 9, "b": 11}}},
-		{"all is known up to later", "status.c.*", func(p *Positions) { p.Settle("a", 9); p.Settle("b", 12); p.Known(10) }, streampos.Position{After: 10, Seen: map[string]uint64{"b": 12}}},
-		{"one subject is all there is", "a", func(p *Positions) { p.Known(7); p.Pass("a", 9).Hand(9) }, streampos.Position{After: 9}},
-		{"one subject, stale", "a", func(p *Positions) { p.Known(12); p.Settle("a", 9) }, streampos.Position{After: 12}},
+		{"nothing yet", "status.c.*", func(*Tracker) {}, streampos.Position{}},
+		{"what was stored before", "status.c.*", func(p *Tracker) { p.SkipTo("a", 3); p.MarkComplete(7) }, streampos.Position{After: 7}},
+		{"what passes is not handed over", "status.c.*", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9) }, streampos.Position{After: 7}},
+		{"what was handed over", "status.c.*", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9).MarkDelivered(9); p.SkipTo("b", 11) }, streampos.Position{After: 7, Seen: map[string]uint64{"a": 9, "b": 11}}},
+		{"all is known up to later", "status.c.*", func(p *Tracker) { p.SkipTo("a", 9); p.SkipTo("b", 12); p.MarkComplete(10) }, streampos.Position{After: 10, Seen: map[string]uint64{"b": 12}}},
+		{"one subject is all there is", "a", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9).MarkDelivered(9) }, streampos.Position{After: 9}},
+		{"one subject, stale", "a", func(p *Tracker) { p.MarkComplete(12); p.SkipTo("a", 9) }, streampos.Position{After: 12}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := NewPositions(c.subject, true)
-			if before := p.Place(); before.After != 0 || before.Seen != nil {
+			p := NewTracker(c.subject, true)
+			if before := p.Position(); before.After != 0 || before.Seen != nil {
 				t.Fatalf("began with %v", before)
 			}
 			c.do(p)
-			p.Handed()
-			if got := p.Place(); got.After != c.want.After || !maps.Equal(got.Seen, c.want.Seen) {
+			p.InvalidatePosition()
+			if got := p.Position(); got.After != c.want.After || !maps.Equal(got.Seen, c.want.Seen) {
 				t.Fatalf("got %v, want %v", got, c.want)
 			}
 		})
 	}
 }
 
-func TestAPlaceIsSharedUntilSomethingIsHandedOver(t *testing.T) {
-	p := NewPositions("status.c.*", true)
-	p.Settle("a", 9)
-	p.Place()
-	if n := testing.AllocsPerRun(100, func() { p.Place() }); n != 0 {
+func TestPositionIsCachedBetweenDeliveries(t *testing.T) {
+	p := NewTracker("status.c.*", true)
+	p.SkipTo("a", 9)
+	p.Position()
+	if n := testing.AllocsPerRun(100, func() { p.Position() }); n != 0 {
 		t.Fatalf("%v allocations", n)
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Repair reads the STATUS stream where the live flow is not enough.
-type Repair interface {
+type StreamReader interface {
 	// State is the stream's of now, or of a second ago. What is read afterwards may at
 	// most be of a later epoch.
 	State(ctx context.Context) (StreamState, error)
@@ -20,13 +20,13 @@ type Repair interface {
 	LastSequences(ctx context.Context, subjects ...string) (last map[string]uint64, upTo uint64, err error)
 	// Range returns what is stored from the sequence on, of whatever subject, in order,
 	// as much as comes at once; nothing at the stream's end.
-	Range(ctx context.Context, from uint64) ([]Stored, error)
+	Range(ctx context.Context, from uint64) ([]StoredStatus, error)
 	// Replay reads what is stored after place on subject, a literal or all of a
 	// conversation.
-	Replay(subject string, place streampos.Position) Replay
+	Replay(subject string, pos streampos.Position) Replay
 	// Mend is a Replay that is not to wait behind others: everybody who receives
 	// from a topic waits for it.
-	Mend(subject string, place streampos.Position) Replay
+	RecoverGap(subject string, pos streampos.Position) Replay
 }
 
 // StreamState is what the stream says of itself.
@@ -40,20 +40,20 @@ type StreamState struct {
 type Replay interface {
 	// Next returns the next piece. After an error it is not called again.
 	// ErrAheadOfStream says that the place is of other data.
-	Next(ctx context.Context) (Piece, error)
+	Next(ctx context.Context) (Page, error)
 }
 
 // Piece is a part of a replay.
-type Piece struct {
-	Statuses  []Stored // in order; may be none although there are more
-	Epoch     string   // what UpTo is of
-	UpTo      uint64   // everything wanted up to this sequence was returned
-	Truncated uint64   // not 0: something wanted before Statuses was dropped by retention; the first sequence that can be had
-	Done      bool     // this is the end; Next then asks for what came since
+type Page struct {
+	Statuses  []StoredStatus // in order; may be none although there are more
+	Epoch     string         // what UpTo is of
+	UpTo      uint64         // everything wanted up to this sequence was returned
+	Truncated uint64         // not 0: something wanted before Statuses was dropped by retention; the first sequence that can be had
+	Done      bool           // this is the end; Next then asks for what came since
 }
 
 // Stored is a status as the stream keeps it.
-type Stored struct {
+type StoredStatus struct {
 	Subject  string
 	Sequence uint64
 	Time     time.Time // when it was stored; zero when that is not known
@@ -67,4 +67,4 @@ var ErrAheadOfStream = errors.New("position does not belong to the current strea
 
 // ErrBehind says that the stream's answer is older than what came from it: a replica
 // that lags behind has given it.
-var ErrBehind = errors.New("stream replica is behind the statuses already received")
+var ErrReplicaBehind = errors.New("stream replica is behind the statuses already received")

@@ -39,7 +39,7 @@ func (s *Store) Stats() Stats {
 }
 
 // Over is true when all tails together have more than they may.
-func (s *Store) Over() bool {
+func (s *Store) OverLimit() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stats.Bytes > s.limits.Bytes
@@ -50,14 +50,14 @@ func (s *Store) DropOldest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.oldest != nil {
-		s.oldest.tail.dropFirstLocked()
+		s.oldest.cache.dropFirstLocked()
 	}
 }
 
 // node is a status in its tail, and among all.
 type node struct {
 	Status
-	tail         *Tail
+	cache        *Cache
 	next         *node // in its tail
 	older, newer *node // of all
 }
@@ -70,20 +70,20 @@ func (n *node) bytes() int { return nodeBytes + len(n.Header) + len(n.Data) }
 
 // Nodes are allocated nodesAtOnce at a time, and up to maxSpares dropped ones are used again.
 const (
-	nodesAtOnce = 8
-	maxSpares   = 1024
+	nodeAllocBatch = 8
+	maxSpares      = 1024
 )
 
-func (s *Store) newNodeLocked(st Status, t *Tail) *node {
+func (s *Store) newNodeLocked(st Status, t *Cache) *node {
 	if s.spare == nil {
-		nodes := make([]node, nodesAtOnce)
+		nodes := make([]node, nodeAllocBatch)
 		for i := range nodes {
 			s.recycleLocked(&nodes[i])
 		}
 	}
 	n := s.spare
 	s.spare, s.spares = n.next, s.spares-1
-	*n = node{Status: st, tail: t}
+	*n = node{Status: st, cache: t}
 	return n
 }
 

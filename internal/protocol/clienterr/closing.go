@@ -17,7 +17,7 @@ import (
 
 // Closing is why a socket ends: what goes out as -ERR, if anything, and as the
 // close frame. Every way to end one stands in this file, or in limits.go.
-type Closing struct {
+type CloseReason struct {
 	Err    string // text of a last -ERR; "" for none
 	Code   ws.StatusCode
 	Reason string // at most 123 bytes (RFC 6455, section 5.5)
@@ -26,96 +26,98 @@ type Closing struct {
 
 	// What a stream over HTTP says in its place; nil for nothing. RetryAfter is in
 	// seconds, 0 for as long as you like.
-	Wire       *status.Error
+	HTTPError  *status.Error
 	RetryAfter int
-	Tail       []byte // how an answer over HTTP ends that has come to its end
+	FinalBytes []byte // how an answer over HTTP ends that has come to its end
 
 	// For those who look on: what is counted as refused, and what is written to
 	// the audit; "" for nothing.
-	Why  metrics.Refusal
-	Kind audit.Kind
-	User status.UserID // of a login that was denied, if known
+	Metric metrics.Refusal
+	Kind   audit.Kind
+	User   status.UserID // of a login that was denied, if known
 }
 
 // EndError is a Closing on its way up to whoever ends the socket.
-type EndError struct{ Closing }
+type EndError struct{ CloseReason }
 
 func (e *EndError) Error() string { return e.Reason }
 
 // End is the error that ends a socket so.
-func End(c Closing) error { return &EndError{c} }
+func End(c CloseReason) error { return &EndError{c} }
 
 // comesBack ends a socket whose client should come back, as nats-core and nats.ws do by
 // themselves; wire may be nil.
-func comesBack(code ws.StatusCode, reason string, wire *status.Error) Closing {
-	c := Closing{Code: code, Reason: reason, ErrorCode: CodeOf(reason)}
-	if wire != nil {
-		c.Wire = wire.Withf("%s", reason)
+func retryableClose(code ws.StatusCode, reason string, httpErr *status.Error) CloseReason {
+	c := CloseReason{Code: code, Reason: reason, ErrorCode: CodeOf(reason)}
+	if httpErr != nil {
+		c.HTTPError = httpErr.Withf("%s", reason)
 	}
 	return c
 }
 
 // CloseStopping ends a socket because the server stops.
-func CloseStopping() Closing {
-	return comesBack(ws.StatusGoingAway, "server is stopping: reconnect", status.ErrUnavailable)
+func CloseStopping() CloseReason {
+	return retryableClose(ws.StatusGoingAway, "server is stopping: reconnect", status.ErrUnavailable)
 }
 
 // CloseExpired ends a socket whose grant is over.
-func CloseExpired() Closing {
-	return comesBack(ws.StatusNormalClosure, "grant expired: reconnect with a fresh token", status.ErrExpired)
+func CloseExpired() CloseReason {
+	return retryableClose(ws.StatusNormalClosure, "grant expired: reconnect with a fresh token", status.ErrExpired)
 }
 
 // CloseDead ends a socket whose browser does not answer.
-func CloseDead() Closing { return comesBack(ws.StatusGoingAway, "no answer to a ping", nil) }
+func ClosePingTimeout() CloseReason {
+	return retryableClose(ws.StatusGoingAway, "no answer to a ping", nil)
+}
 
 // CloseSlow ends a socket whose browser reads too slowly.
-func CloseSlow() Closing {
-	return comesBack(ws.StatusPolicyViolation, "slow consumer: statuses were queued for too long; reconnect and read the history", nil)
+func CloseSlowConsumer() CloseReason {
+	return retryableClose(ws.StatusPolicyViolation, "slow consumer: statuses were queued for too long; reconnect and read the history", nil)
 }
 
 // CloseAccessLost ends a socket whose access has changed, nobody can say to what.
-func CloseAccessLost() Closing {
-	return comesBack(ws.StatusGoingAway, "access changed and could not be read again: reconnect", status.ErrUnavailable)
+func CloseAccessLost() CloseReason {
+	return retryableClose(ws.StatusGoingAway, "access changed and could not be read again: reconnect", status.ErrUnavailable)
 }
 
 // CloseDone ends a socket because its browser has ended it.
-func CloseDone() Closing { return Closing{Code: ws.StatusNormalClosure} }
+func CloseNormal() CloseReason { return CloseReason{Code: ws.StatusNormalClosure} }
 
 // CloseByOperator ends a socket that an operator wants gone without a reason.
-func CloseByOperator() Closing { return CloseKicked("connection ended by an operator: reconnect") }
+func CloseByOperator() CloseReason { return CloseKicked("connection ended by an operator: reconnect") }
 
 // CloseKicked ends a socket that an operator wants gone.
-func CloseKicked(reason string) Closing {
-	reason = fitting(reason, maxReasonBytes)
-	return Closing{Code: ws.StatusGoingAway, Reason: reason, ErrorCode: codeKicked, Kind: audit.KindKicked, Wire: status.ErrKicked.Withf("%s", reason)}
+func CloseKicked(reason string) CloseReason {
+	reason = truncateUTF8(reason, maxReasonBytes)
+	return CloseReason{Code: ws.StatusGoingAway, Reason: reason, ErrorCode: codeKicked, Kind: audit.KindKicked, HTTPError: status.ErrKicked.Withf("%s", reason)}
 }
 
 // CloseLinkEnded ends a socket whose kept link the server has closed: by a kick, of
 // which nats-server 2.15.2 says nothing on the link, because the grant has expired, or
 // because the server has ended and another takes its place. Only a kick is an
 // operator's act.
-func CloseLinkEnded(last string, serverRuns bool) Closing {
+func CloseCalloutConnEnded(lastErr string, serverRunning bool) CloseReason {
 	switch {
-	case !serverRuns:
-		return ClosePassing(ReasonUnavailable)
-	case last == "":
+	case !serverRunning:
+		return CloseTransient(ReasonUnavailable)
+	case lastErr == "":
 		return CloseByOperator()
-	case strings.Contains(last, "Authentication Expired"):
+	case strings.Contains(lastErr, "Authentication Expired"):
 		return CloseExpired()
 	}
-	return ClosePassing(ReasonUnavailable)
+	return CloseTransient(ReasonUnavailable)
 }
 
 // ClosePassing ends a socket that could not be let in just now. It is a plain
 // close: an -ERR would make clients give up.
-func ClosePassing(reason string) Closing {
-	return Closing{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeUnavailable), Why: metrics.RefusalUnavailable,
-		Wire: status.ErrUnavailable.Withf("%s", reason), RetryAfter: RetryAfterOthers}
+func CloseTransient(reason string) CloseReason {
+	return CloseReason{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeUnavailable), Metric: metrics.RefusalUnavailable,
+		HTTPError: status.ErrUnavailable.Withf("%s", reason), RetryAfter: DefaultRetryAfter}
 }
 
 // CloseConnectTimeout ends a socket that did not log in in time.
-func CloseConnectTimeout() Closing {
-	return Closing{Code: TryAgainLater, Reason: "no CONNECT in time", ErrorCode: codeConnectTimeout, Why: metrics.RefusalConnectTimeout, Kind: audit.KindClosed}
+func CloseConnectTimeout() CloseReason {
+	return CloseReason{Code: TryAgainLater, Reason: "no CONNECT in time", ErrorCode: codeConnectTimeout, Metric: metrics.RefusalConnectTimeout, Kind: audit.KindClosed}
 }
 
 // TryAgainLater is 1013 of the IANA WebSocket close code registry.
@@ -125,33 +127,33 @@ const TryAgainLater ws.StatusCode = 1013
 const deniedPrefix = "Authorization Violation: "
 
 // CloseDenied is a final refusal: two in a row make clients give up for good.
-func CloseDenied(reason string) Closing {
-	return Closing{Err: deniedPrefix + reason, Code: ws.StatusPolicyViolation, Reason: "authorization violation",
-		ErrorCode: cmp.Or(CodeOf(reason), codeUnauthorized), Why: metrics.RefusalToken, Kind: audit.KindDenied, Wire: status.ErrUnauthorized.Withf("%s", reason)}
+func CloseDenied(reason string) CloseReason {
+	return CloseReason{Err: deniedPrefix + reason, Code: ws.StatusPolicyViolation, Reason: "authorization violation",
+		ErrorCode: cmp.Or(CodeOf(reason), codeUnauthorized), Metric: metrics.RefusalToken, Kind: audit.KindDenied, HTTPError: status.ErrUnauthorized.Withf("%s", reason)}
 }
 
 // CloseLongConnect ends a login whose CONNECT is too long. During a login clients
 // give up at once for this form only; for any other they wait 20 s for a PONG.
-func CloseLongConnect(limit int) Closing {
+func CloseConnectTooLong(limit int) CloseReason {
 	return CloseDenied(fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", limit))
 }
 
 // CloseProtocol ends a socket that broke the NATS protocol.
-func CloseProtocol(err error) Closing {
-	return Closing{Err: err.Error(), Code: ws.StatusPolicyViolation, Reason: "NATS protocol violation",
-		ErrorCode: codeProtocol, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
+func CloseProtocol(err error) CloseReason {
+	return CloseReason{Err: err.Error(), Code: ws.StatusPolicyViolation, Reason: "NATS protocol violation",
+		ErrorCode: codeProtocol, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
 // CloseTooLarge ends a socket that sent more at once than is allowed.
-func CloseTooLarge(what error, limit int) Closing {
-	why := metrics.RefusalPayload
-	if errors.Is(what, natsproto.ErrControlLineTooLong) {
-		why = metrics.RefusalControlLine
+func CloseTooLarge(cause error, limit int) CloseReason {
+	metric := metrics.RefusalPayload
+	if errors.Is(cause, natsproto.ErrControlLineTooLong) {
+		metric = metrics.RefusalControlLine
 	}
-	return Closing{
-		Why:       why,
+	return CloseReason{
+		Metric:    metric,
 		Kind:      audit.KindLimited,
-		Err:       fmt.Sprintf("%v: at most %d bytes", what, limit),
+		Err:       fmt.Sprintf("%v: at most %d bytes", cause, limit),
 		Code:      ws.StatusMessageTooBig,
 		Reason:    "too large",
 		ErrorCode: codeTooLarge,
@@ -159,18 +161,18 @@ func CloseTooLarge(what error, limit int) Closing {
 }
 
 // CloseFrame ends a socket that broke RFC 6455.
-func CloseFrame(reason string) Closing {
-	return Closing{Code: ws.StatusProtocolError, Reason: reason, ErrorCode: codeProtocol, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
+func CloseInvalidFrame(reason string) CloseReason {
+	return CloseReason{Code: ws.StatusProtocolError, Reason: reason, ErrorCode: codeProtocol, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
 // CloseNotUTF8 ends a socket whose text, or whose reason to close, is none.
-func CloseNotUTF8() Closing {
-	return Closing{Code: ws.StatusInvalidFramePayloadData, Reason: "a text that is not UTF-8",
-		ErrorCode: codeProtocol, Why: metrics.RefusalProtocol, Kind: audit.KindClosed}
+func CloseNotUTF8() CloseReason {
+	return CloseReason{Code: ws.StatusInvalidFramePayloadData, Reason: "a text that is not UTF-8",
+		ErrorCode: codeProtocol, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
 // CloseLongFrame ends a socket that announces a frame longer than can be meant.
-func CloseLongFrame(limit int64) Closing {
+func CloseFrameTooLong(limit int64) CloseReason {
 	c := CloseTooLarge(natsproto.ErrPayloadTooLarge, 0)
 	c.Err = fmt.Sprintf("%v: at most %d bytes in a frame", natsproto.ErrPayloadTooLarge, limit)
 	return c
@@ -178,45 +180,45 @@ func CloseLongFrame(limit int64) Closing {
 
 // CloseLimited ends a login that a limit refuses, plainly: who is told an
 // Authorization Violation twice does not come back. The hit is reported already.
-func CloseLimited(reason string, retryAfter int) Closing {
-	return Closing{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeLimited),
-		Wire: status.ErrLimited.Withf("%s", reason), RetryAfter: retryAfter}
+func CloseLimited(reason string, retryAfter int) CloseReason {
+	return CloseReason{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeLimited),
+		HTTPError: status.ErrLimited.Withf("%s", reason), RetryAfter: retryAfter}
 }
 
 // CloseInput ends a stream whose browser sends something after its request.
-func CloseInput() Closing {
-	return Closing{
-		Reason: "a stream takes no input", ErrorCode: codeBadRequest, Why: metrics.RefusalProtocol, Kind: audit.KindClosed,
-		Wire: status.ErrBadRequest.Withf("a stream takes no input: send one request on a connection"),
+func CloseUnexpectedInput() CloseReason {
+	return CloseReason{
+		Reason: "a stream takes no input", ErrorCode: codeBadRequest, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed,
+		HTTPError: status.ErrBadRequest.Withf("a stream takes no input: send one request on a connection"),
 	}
 }
 
 // CloseRefused ends a stream whose subscription is refused or has ended. That is
 // noted already.
-func CloseRefused(r Refusal) Closing {
-	wire, wait := refusedStream(r), r.RetryAfter
-	if wait == 0 && wire.Retryable() {
-		wait = RetryAfterOthers
+func CloseRefused(r Refusal) CloseReason {
+	httpErr, wait := httpErrorFor(r), r.RetryAfter
+	if wait == 0 && httpErr.Retryable() {
+		wait = DefaultRetryAfter
 	}
-	wire = wire.Withf("%s", r.Reason)
-	return Closing{Reason: r.Reason, ErrorCode: codeOfError(wire), Wire: wire, RetryAfter: wait}
+	httpErr = httpErr.Withf("%s", r.Reason)
+	return CloseReason{Reason: r.Reason, ErrorCode: codeOfError(httpErr), HTTPError: httpErr, RetryAfter: wait}
 }
 
 // CloseAnswered ends a stream whose answer is complete with the last bytes of it.
-func CloseAnswered(tail []byte) Closing { return Closing{Tail: tail} }
+func CloseResponseComplete(finalBytes []byte) CloseReason { return CloseReason{FinalBytes: finalBytes} }
 
 // CloseError ends a stream with an error that is noted already, if it has to be.
-func CloseError(e *status.Error) Closing {
-	c := Closing{Reason: e.Description, ErrorCode: codeOfError(e), Wire: e}
+func CloseError(e *status.Error) CloseReason {
+	c := CloseReason{Reason: e.Description, ErrorCode: codeOfError(e), HTTPError: e}
 	if e.Retryable() {
-		c.RetryAfter = RetryAfterOthers
+		c.RetryAfter = DefaultRetryAfter
 	}
 	return c
 }
 
 // refusedStream is the error for what is refused to a stream.
-func refusedStream(r Refusal) *status.Error {
-	switch r.Why {
+func httpErrorFor(r Refusal) *status.Error {
+	switch r.Metric {
 	case metrics.RefusalConversation:
 		return status.ErrNotTheirs
 	case metrics.RefusalToken:

@@ -53,10 +53,10 @@ type CodeInfo struct {
 	start   string // the pattern of message
 }
 
-func row(code Code, retry Retry, start string) CodeInfo {
-	info := CodeInfo{Code: code, Retry: retry, start: start}
-	if start != "" {
-		info.message = regexp.MustCompile("^(?:" + start + ")")
+func newCodeInfo(code Code, retry Retry, pattern string) CodeInfo {
+	info := CodeInfo{Code: code, Retry: retry, start: pattern}
+	if pattern != "" {
+		info.message = regexp.MustCompile("^(?:" + pattern + ")")
 	}
 	return info
 }
@@ -64,55 +64,55 @@ func row(code Code, retry Retry, start string) CodeInfo {
 // codes is the table of codes for every transport.
 var codes = withAPIErrors(withLimits([]CodeInfo{
 	// Logins and tokens.
-	row("no_token", RetryNewToken, `no token(:| given)`),
-	row("token_too_long", RetryNewToken, `token too long`),
-	row("token_malformed", RetryNewToken, `token malformed`),
-	row("token_algorithm", RetryNewToken, `token has the wrong signature algorithm`),
-	row("token_signature", RetryNewToken, `token has a wrong signature`),
-	row("token_type", RetryNewToken, `token has the wrong type`),
-	row("token_bad_claim", RetryNewToken, `token has a bad claim`),
-	row("token_expired", RetryNewToken, `token expired`),
-	row("token_revoked", RetryNewToken, `token revoked`),
-	row("token_not_yet_valid", RetryBackoff, `token not yet valid`),
-	row("token_no_expiry", RetryNewToken, `token has no expiry`),
-	row("token_no_user", RetryNewToken, `token names no user`),
-	row("token_bad_user", RetryNewToken, `token names an unusable user`),
-	row("token_issuer", RetryNewToken, `token has the wrong issuer`),
-	row("token_audience", RetryNewToken, `token has the wrong audience`),
-	row("token_other_user", RetryNewToken, `the fresh token is another user`),
-	row("user_blocked", RetryNever, `user blocked`),
-	row("bad_conversation", RetryNever, `bad conversation id`),
-	row(codeUnauthorized, RetryNewToken, ""),
+	newCodeInfo("no_token", RetryNewToken, `no token(:| given)`),
+	newCodeInfo("token_too_long", RetryNewToken, `token too long`),
+	newCodeInfo("token_malformed", RetryNewToken, `token malformed`),
+	newCodeInfo("token_algorithm", RetryNewToken, `token has the wrong signature algorithm`),
+	newCodeInfo("token_signature", RetryNewToken, `token has a wrong signature`),
+	newCodeInfo("token_type", RetryNewToken, `token has the wrong type`),
+	newCodeInfo("token_bad_claim", RetryNewToken, `token has a bad claim`),
+	newCodeInfo("token_expired", RetryNewToken, `token expired`),
+	newCodeInfo("token_revoked", RetryNewToken, `token revoked`),
+	newCodeInfo("token_not_yet_valid", RetryBackoff, `token not yet valid`),
+	newCodeInfo("token_no_expiry", RetryNewToken, `token has no expiry`),
+	newCodeInfo("token_no_user", RetryNewToken, `token names no user`),
+	newCodeInfo("token_bad_user", RetryNewToken, `token names an unusable user`),
+	newCodeInfo("token_issuer", RetryNewToken, `token has the wrong issuer`),
+	newCodeInfo("token_audience", RetryNewToken, `token has the wrong audience`),
+	newCodeInfo("token_other_user", RetryNewToken, `the fresh token is another user`),
+	newCodeInfo("user_blocked", RetryNever, `user blocked`),
+	newCodeInfo("bad_conversation", RetryNever, `bad conversation id`),
+	newCodeInfo(codeUnauthorized, RetryNewToken, ""),
 
 	// Subscriptions and requests.
-	row(codeNotTheirs, RetryNever, `conversation .* is not found or not yours$`),
-	row(codeAccessEnded, RetryNever, `your access to conversation .* has ended$`),
-	row("not_granted", RetryNever, `the login does not cover|only status, presence and inbox subjects that`),
-	row("not_served", RetryNever, `only status, presence and inbox subjects are`),
-	row("bad_category", RetryNever, `this is no category`),
-	row(codeCannotList, RetryNever, `the directory cannot list`),
-	row("bad_queue", RetryNever, `the name of the queue group`),
-	row("stream_reset", RetryBackoff, `statuses of .* are missing, as the server's data was reset`),
-	row("statuses_missing", RetryBackoff, `statuses of .* are missing|what was stored on`),
+	newCodeInfo(codeNotTheirs, RetryNever, `conversation .* is not found or not yours$`),
+	newCodeInfo(codeAccessEnded, RetryNever, `your access to conversation .* has ended$`),
+	newCodeInfo("not_granted", RetryNever, `the login does not cover|only status, presence and inbox subjects that`),
+	newCodeInfo("not_served", RetryNever, `only status, presence and inbox subjects are`),
+	newCodeInfo("bad_category", RetryNever, `this is no category`),
+	newCodeInfo(codeCannotList, RetryNever, `the directory cannot list`),
+	newCodeInfo("bad_queue", RetryNever, `the name of the queue group`),
+	newCodeInfo("stream_reset", RetryBackoff, `statuses of .* are missing, as the server's data was reset`),
+	newCodeInfo("statuses_missing", RetryBackoff, `statuses of .* are missing|what was stored on`),
 
 	// Limits, besides the codes and messages that withLimits adds.
-	row("too_many_categories", RetryRelease, `it covers \d+ more|a stream may have`),
-	row("too_many_subscriptions", RetryRelease, `this connection has \d+ subscriptions|your connections have|you have \d+ queue groups`),
-	row("too_many_conversations", RetryRelease, `this login has subscriptions`),
-	row("too_many_requests", RetryBackoff, `\d+ requests wait`),
+	newCodeInfo("too_many_categories", RetryRelease, `it covers \d+ more|a stream may have`),
+	newCodeInfo("too_many_subscriptions", RetryRelease, `this connection has \d+ subscriptions|your connections have|you have \d+ queue groups`),
+	newCodeInfo("too_many_conversations", RetryRelease, `this login has subscriptions`),
+	newCodeInfo("too_many_requests", RetryBackoff, `\d+ requests wait`),
 
 	// Closed connections and refused upgrades.
-	row("expired", RetryNewToken, `grant expired`),
-	row("server_stopping", RetryBackoff, `(the )?server is stopping`),
-	row("no_answer", RetryBackoff, `no answer to a ping`),
-	row("slow_consumer", RetryBackoff, `slow consumer`),
-	row("access_unreadable", RetryBackoff, `access changed`),
-	row(codeConnectTimeout, RetryBackoff, ""),
-	row(codeProtocol, RetryNever, `CONNECT (is not valid JSON|must come first)|a connection is authenticated once`),
-	row(codeBadHandshake, RetryNever, ""),
-	row("origin_not_allowed", RetryNever, `this origin is not allowed`),
-	row(codeOverloaded, RetryBackoff, `too many logins`),
-	row(codeUnavailable, RetryBackoff, `the service is not available|the server (is starting|follows)|statuses cannot be delivered`),
+	newCodeInfo("expired", RetryNewToken, `grant expired`),
+	newCodeInfo("server_stopping", RetryBackoff, `(the )?server is stopping`),
+	newCodeInfo("no_answer", RetryBackoff, `no answer to a ping`),
+	newCodeInfo("slow_consumer", RetryBackoff, `slow consumer`),
+	newCodeInfo("access_unreadable", RetryBackoff, `access changed`),
+	newCodeInfo(codeConnectTimeout, RetryBackoff, ""),
+	newCodeInfo(codeProtocol, RetryNever, `CONNECT (is not valid JSON|must come first)|a connection is authenticated once`),
+	newCodeInfo(codeBadHandshake, RetryNever, ""),
+	newCodeInfo("origin_not_allowed", RetryNever, `this origin is not allowed`),
+	newCodeInfo(codeOverloaded, RetryBackoff, `too many logins`),
+	newCodeInfo(codeUnavailable, RetryBackoff, `the service is not available|the server (is starting|follows)|statuses cannot be delivered`),
 }))
 
 // withAPIErrors appends the names of status.Errors that have no row yet.
@@ -125,7 +125,7 @@ func withAPIErrors(table []CodeInfo) []CodeInfo {
 		if e.Error.Retryable() {
 			retry = RetryBackoff
 		}
-		table = append(table, row(Code(e.Name), retry, ""))
+		table = append(table, newCodeInfo(Code(e.Name), retry, ""))
 	}
 	return table
 }

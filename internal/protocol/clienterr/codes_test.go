@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestCodesAreUniqueAndSayWhetherToRetry(t *testing.T) {
+func TestCodesAreUniqueAndHaveRetryPolicy(t *testing.T) {
 	seen := map[clienterr.Code]bool{}
 	for _, c := range clienterr.Codes() {
 		if seen[c.Code] || c.Retry == "" || !regexp.MustCompile(`^[a-z0-9_]+$`).MatchString(string(c.Code)) {
@@ -25,7 +25,7 @@ func TestCodesAreUniqueAndSayWhetherToRetry(t *testing.T) {
 }
 
 // A reason is a string of three or more words in one of the files that define them.
-func TestEveryReasonHasACode(t *testing.T) {
+func TestEveryReasonHasCode(t *testing.T) {
 	for _, file := range []string{"reasons.go", "../../auth/identity/errors.go"} {
 		tree, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
 		if err != nil {
@@ -52,8 +52,8 @@ func TestEveryReasonHasACode(t *testing.T) {
 	}
 }
 
-func TestWhereTheCodeIsPlaced(t *testing.T) {
-	changes := clienterr.By(limit.Result{Name: limit.GrantChanges, Limit: 9, RetryAfter: 12e9})
+func TestCodeTagPlacement(t *testing.T) {
+	changes := clienterr.ByLimit(limit.Result{Name: limit.GrantChanges, Limit: 9, RetryAfter: 12e9})
 	long := strings.Repeat("a", maxReasonBytes)
 	for _, c := range []struct{ got, want string }{
 		{changes.Tagged(), changes.Reason + " [too_many_grant_changes retry_after=12]"},
@@ -62,11 +62,11 @@ func TestWhereTheCodeIsPlaced(t *testing.T) {
 		{clienterr.CloseDenied("in the words of another service").TaggedReason(), "authorization violation [unauthorized]"},
 		{clienterr.CloseKicked("token expired").TaggedReason(), "token expired [kicked]"},
 		{clienterr.CloseKicked(long).TaggedReason(), long[:114] + " [kicked]"},
-		{clienterr.CloseDone().TaggedReason(), ""},
+		{clienterr.CloseNormal().TaggedReason(), ""},
 		{clienterr.UpgradeBody().Tagged(), clienterr.UpgradeBody().Text + " [bad_handshake]"},
 		{clienterr.UpgradeStopping().Tagged(), clienterr.UpgradeStopping().Text + " [server_stopping]"},
-		{string(clienterr.JSON(clienterr.CloseKicked("token expired").Wire, 5)), `{"error":{"code":503,"err_code":20207,"description":"token expired","reason":"kicked"}}`},
-		{string(clienterr.JSON(clienterr.CloseRefused(changes).Wire, 12)), `{"error":{"code":429,"err_code":20206,"description":"` + changes.Reason + `","reason":"too_many_grant_changes","retry_after":12}}`},
+		{string(clienterr.JSON(clienterr.CloseKicked("token expired").HTTPError, 5)), `{"error":{"code":503,"err_code":20207,"description":"token expired","reason":"kicked"}}`},
+		{string(clienterr.JSON(clienterr.CloseRefused(changes).HTTPError, 12)), `{"error":{"code":429,"err_code":20206,"description":"` + changes.Reason + `","reason":"too_many_grant_changes","retry_after":12}}`},
 	} {
 		if c.got != c.want {
 			t.Errorf("got %q, want %q", c.got, c.want)

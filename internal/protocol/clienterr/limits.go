@@ -24,9 +24,9 @@ func withLimits(table []CodeInfo) []CodeInfo {
 		start, _, _ := strings.Cut(strings.ReplaceAll(s.Message, ",", ":"), ":")
 		pattern := placeholder.ReplaceAllLiteralString(regexp.QuoteMeta(start), `\d+`)
 		if i := slices.IndexFunc(table, func(info CodeInfo) bool { return info.Code == Code(s.Code) }); i >= 0 {
-			table[i] = row(table[i].Code, table[i].Retry, table[i].start+"|"+pattern)
+			table[i] = newCodeInfo(table[i].Code, table[i].Retry, table[i].start+"|"+pattern)
 		} else {
-			table = append(table, row(Code(s.Code), retry[s.Kind], pattern))
+			table = append(table, newCodeInfo(Code(s.Code), retry[s.Kind], pattern))
 		}
 	}
 	return table
@@ -56,26 +56,26 @@ func ReasonLimited(v limit.Result) string {
 }
 
 // By is a refusal by a limit.
-func By(v limit.Result) Refusal {
-	return Refusal{Why: metrics.Refusal(v.Name), Limit: v.Name, Reason: ReasonLimited(v), RetryAfter: v.RetryAfterSeconds()}
+func ByLimit(v limit.Result) Refusal {
+	return Refusal{Metric: metrics.Refusal(v.Name), Limit: v.Name, Reason: ReasonLimited(v), RetryAfter: v.RetryAfterSeconds()}
 }
 
 // UpgradeLimited is the answer to one that a limit refuses.
-func UpgradeLimited(v limit.Result) *Upgrade {
-	u, s := &Upgrade{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()), ReasonLimited(v)}, limit.Lookup(v.Name)
+func UpgradeLimited(v limit.Result) *UpgradeError {
+	u, s := &UpgradeError{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()), ReasonLimited(v)}, limit.Lookup(v.Name)
 	if Code(s.Code) == codeOverloaded {
 		u.Code = http.StatusServiceUnavailable
 	}
 	if s.Kind == limit.Concurrent {
-		u.RetryAfter = RetryAfterOthers
+		u.RetryAfter = DefaultRetryAfter
 	}
 	return u
 }
 
 // CloseOverLimit ends a socket that has exceeded a limit, such as that on operations.
-func CloseOverLimit(v limit.Result) Closing {
+func CloseOverLimit(v limit.Result) CloseReason {
 	text := ReasonLimited(v)
 	reason, _, _ := strings.Cut(text, ":")
-	return Closing{Err: text, Code: ws.StatusPolicyViolation, Reason: reason,
-		ErrorCode: Code(limit.Lookup(v.Name).Code), Why: metrics.Refusal(v.Name), Kind: audit.KindLimited}
+	return CloseReason{Err: text, Code: ws.StatusPolicyViolation, Reason: reason,
+		ErrorCode: Code(limit.Lookup(v.Name).Code), Metric: metrics.Refusal(v.Name), Kind: audit.KindLimited}
 }

@@ -14,16 +14,16 @@ const ReasonRevoked = "token revoked: get a fresh one"
 const reasonBlocked = "user blocked: contact the operator of this service"
 
 // ReasonBlocked is reasonBlocked with what its operator has to say, if anything.
-func ReasonBlocked(said string) string {
-	if said == "" {
+func ReasonBlocked(note string) string {
+	if note == "" {
 		return reasonBlocked
 	}
-	return reasonBlocked + " (" + said + ")"
+	return reasonBlocked + " (" + note + ")"
 }
 
 // ReasonTokenTooLong is of a token of more than most bytes.
-func ReasonTokenTooLong(most int) string {
-	return fmt.Sprintf("token too long: at most %d bytes are allowed", most)
+func ReasonTokenTooLong(maximum int) string {
+	return fmt.Sprintf("token too long: at most %d bytes are allowed", maximum)
 }
 
 // Texts of -ERR that leave the connection open. The first words are nats-server's:
@@ -63,8 +63,8 @@ const (
 )
 
 // ReasonTooManyInStream is of a stream over HTTP that asks for more categories than it may have.
-func ReasonTooManyInStream(most int) string {
-	return fmt.Sprintf("a stream may have %d categories: name fewer in the parameter categories", most)
+func ReasonTooManyStreamCategories(maximum int) string {
+	return fmt.Sprintf("a stream may have %d categories: name fewer in the parameter categories", maximum)
 }
 
 func reasonTooManyConversations(limit int) string {
@@ -86,17 +86,17 @@ const reasonSubjectNotGranted = "only status, presence and inbox subjects that t
 
 // Reasons that need no figures.
 const (
-	ReasonConnectFirst  = "CONNECT must come first"
-	ReasonConnectTwice  = "a connection is authenticated once: open another one, or send a fresh token in a request to gateway.token"
-	ReasonNoToken       = "no token: put your application's token into the connection's token option"
-	ReasonTokenBytes    = "token malformed: it has control characters, or bytes that are not UTF-8"
-	ReasonNoCategory    = "this is no category: 1 to 32 of a-z, 0-9 and _, a letter first"
-	ReasonNoBearer      = "no token: send your application's token in the header Authorization: Bearer, or in the configured cookie"
-	reasonNotGranted    = "the login does not cover it"
-	ReasonLongQueue     = "the name of the queue group is too long: at most 128 bytes"
-	ReasonNotServed     = "only status, presence and inbox subjects are served here"
-	ReasonUnavailable   = "the service is not available just now: try again"
-	ReasonOtherUser     = "the fresh token is another user's: open another connection for that user"
-	ReasonUpstreamFull  = "the server follows its maximum number of subjects: try again later"
-	ReasonUpstreamFails = "statuses cannot be delivered just now: subscribe again"
+	ReasonConnectFirst      = "CONNECT must come first"
+	ReasonConnectTwice      = "a connection is authenticated once: open another one, or send a fresh token in a request to gateway.token"
+	ReasonNoToken           = "no token: put your application's token into the connection's token option"
+	ReasonTokenInvalidBytes = "token malformed: it has control characters, or bytes that are not UTF-8"
+	ReasonInvalidCategory   = "this is no category: 1 to 32 of a-z, 0-9 and _, a letter first"
+	ReasonNoBearer          = "no token: send your application's token in the header Authorization: Bearer, or in the configured cookie"
+	reasonNotGranted        = "the login does not cover it"
+	ReasonQueueTooLong      = "the name of the queue group is too long: at most 128 bytes"
+	ReasonNotServed         = "only status, presence and inbox subjects are served here"
+	ReasonUnavailable       = "the service is not available just now: try again"
+	ReasonOtherUser         = "the fresh token is another user's: open another connection for that user"
+	ReasonUpstreamFull      = "the server follows its maximum number of subjects: try again later"
+	ReasonUpstreamFailed    = "statuses cannot be delivered just now: subscribe again"
 )

@@ -10,7 +10,7 @@ import (
 
 // Refusal is why a SUB or a PUB was refused. The zero value refuses nothing.
 type Refusal struct {
-	Why    metrics.Refusal // as it is counted
+	Metric metrics.Refusal // as it is counted
 	Limit  limit.Name      // the limit that was hit, "" for none
 	Reason string          // what the browser is told behind the colon; "" for nothing
 
@@ -18,41 +18,41 @@ type Refusal struct {
 }
 
 // Is is true when something is refused.
-func (r Refusal) Is() bool { return r.Why != "" }
+func (r Refusal) IsRefused() bool { return r.Metric != "" }
 
 // Passing is true when no decision was to be had: the same may pass in a moment.
-func (r Refusal) Passing() bool { return r.Reason == ReasonUnavailable }
+func (r Refusal) IsTransient() bool { return r.Reason == ReasonUnavailable }
 
 // OrPermission is r, or that the grant does not cover the subject.
-func (r Refusal) OrPermission() Refusal {
-	if r.Is() {
+func (r Refusal) OrPermissionDenied() Refusal {
+	if r.IsRefused() {
 		return r
 	}
-	return Refusal{Why: metrics.RefusalPermission}
+	return Refusal{Metric: metrics.RefusalPermission}
 }
 
 // InWords is r with a reason for those who do not see what it was about.
-func (r Refusal) InWords() Refusal {
-	if r.Why == metrics.RefusalPermission && r.Reason == "" {
+func (r Refusal) WithDefaultReason() Refusal {
+	if r.Metric == metrics.RefusalPermission && r.Reason == "" {
 		r.Reason = reasonNotGranted
 	}
 	return r
 }
 
 // GrantFull is a refusal of one more conversation than a grant may cover.
-func GrantFull(most int) Refusal {
-	return Refusal{Why: metrics.RefusalConversations, Reason: reasonTooManyConversations(most)}
+func GrantFull(maximum int) Refusal {
+	return Refusal{Metric: metrics.RefusalConversations, Reason: reasonTooManyConversations(maximum)}
 }
 
 // ManyGroups is a refusal of one more queue group than a user may begin in a conversation.
-func ManyGroups(most int) Refusal {
-	return Refusal{Why: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reasonTooManyGroups(most)}
+func TooManyGroups(maximum int) Refusal {
+	return Refusal{Metric: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reasonTooManyGroups(maximum)}
 }
 
 // ManyFeeds refuses one more latest feed than a connection may have.
-func ManyFeeds(most int) Refusal {
-	reason := fmt.Sprintf("this connection has %d subscriptions to the latest feed, the most allowed: unsubscribe from one first", most)
-	return Refusal{Why: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reason}
+func TooManyFeeds(maximum int) Refusal {
+	reason := fmt.Sprintf("this connection has %d subscriptions to the latest feed, the most allowed: unsubscribe from one first", maximum)
+	return Refusal{Metric: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reason}
 }
 
 // LostAccess is why a subscription ends when its user may not see the
@@ -60,7 +60,7 @@ func ManyFeeds(most int) Refusal {
 // c is "" for a subscription outside conversations.
 func LostAccess(c status.ConversationID) Refusal {
 	if c == "" {
-		return Refusal{Why: metrics.RefusalPermission, Reason: ReasonLostAccess(c)}
+		return Refusal{Metric: metrics.RefusalPermission, Reason: ReasonLostAccess(c)}
 	}
-	return Refusal{Why: metrics.RefusalConversation, Reason: ReasonLostAccess(c)}
+	return Refusal{Metric: metrics.RefusalConversation, Reason: ReasonLostAccess(c)}
 }

@@ -17,34 +17,34 @@ import (
 const maxReasonBytes = 123
 
 // verdict is by a limit, with figures of many digits.
-func verdict(name limit.Name) limit.Result {
+func limitResult(name limit.Name) limit.Result {
 	return limit.Result{Name: name, Limit: 1_000_000, Used: 1_000_000, Wanted: 1_000_000}
 }
 
-func TestEachCloseFitsIntoItsFrame(t *testing.T) {
+func TestCloseReasonsFitInCloseFrame(t *testing.T) {
 	long := strings.Repeat("ü", 100)
-	for name, c := range map[string]clienterr.Closing{
+	for name, c := range map[string]clienterr.CloseReason{
 		"stopping":        clienterr.CloseStopping(),
 		"expired":         clienterr.CloseExpired(),
-		"dead":            clienterr.CloseDead(),
-		"slow":            clienterr.CloseSlow(),
+		"dead":            clienterr.ClosePingTimeout(),
+		"slow":            clienterr.CloseSlowConsumer(),
 		"access lost":     clienterr.CloseAccessLost(),
-		"done":            clienterr.CloseDone(),
+		"done":            clienterr.CloseNormal(),
 		"operator":        clienterr.CloseByOperator(),
 		"kicked":          clienterr.CloseKicked("a" + long),
 		"kicked by bytes": clienterr.CloseKicked("\xff\xfe" + long),
-		"link ended":      clienterr.CloseLinkEnded("-ERR 'User Authentication Expired'", true),
+		"link ended":      clienterr.CloseCalloutConnEnded("-ERR 'User Authentication Expired'", true),
 		"connect timeout": clienterr.CloseConnectTimeout(),
 		"denied":          clienterr.CloseDenied(long),
-		"long CONNECT":    clienterr.CloseLongConnect(1 << 20),
+		"long CONNECT":    clienterr.CloseConnectTooLong(1 << 20),
 		"protocol":        clienterr.CloseProtocol(errors.New(long)),
 		"too large":       clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 1<<20),
 		"not UTF-8":       clienterr.CloseNotUTF8(),
-		"long frame":      clienterr.CloseLongFrame(1 << 40),
+		"long frame":      clienterr.CloseFrameTooLong(1 << 40),
 		"too fast":        clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 1_000_000}),
 		"too many frames": clienterr.CloseOverLimit(limit.Result{Name: limit.Frames, Limit: 1_000_000}),
-		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(verdict(limit.FailedLogins)), 60),
-		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(verdict(limit.ConnectionsPerUser)), 60),
+		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(limitResult(limit.FailedLogins)), 60),
+		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(limitResult(limit.ConnectionsPerUser)), 60),
 	} {
 		sent := c.TaggedReason()
 		if len(sent) > maxReasonBytes || !utf8.ValidString(sent) {
@@ -60,24 +60,24 @@ func TestEachCloseFitsIntoItsFrame(t *testing.T) {
 }
 
 // Clients find the subscription by these words; nats.js 3 in its errors.ts.
-var subscriptionOf = regexp.MustCompile(`(?s)^Permissions Violation for Subscription to "(\S+)"(?: using queue "(\S+)")?`)
+var subscriptionPattern = regexp.MustCompile(`(?s)^Permissions Violation for Subscription to "(\S+)"(?: using queue "(\S+)")?`)
 
-func TestAClientFindsTheSubscriptionThatIsRefused(t *testing.T) {
+func TestSubTextIdentifiesSubscription(t *testing.T) {
 	for _, r := range []clienterr.Refusal{
 		{},
-		clienterr.By(verdict(limit.Categories)),
-		clienterr.By(verdict(limit.Subscriptions)),
-		clienterr.By(verdict(limit.SubscriptionChanges)),
-		clienterr.By(verdict(limit.GrantChanges)),
+		clienterr.ByLimit(limitResult(limit.Categories)),
+		clienterr.ByLimit(limitResult(limit.Subscriptions)),
+		clienterr.ByLimit(limitResult(limit.SubscriptionChanges)),
+		clienterr.ByLimit(limitResult(limit.GrantChanges)),
 		clienterr.GrantFull(100),
-		clienterr.ManyGroups(10),
+		clienterr.TooManyGroups(10),
 		clienterr.LostAccess("c1"),
 		{Reason: status.NotTheirs("c1")},
 		{Reason: clienterr.ReasonUpstreamFull},
 	} {
 		for _, queue := range []string{"", "workers"} {
 			text := clienterr.SubText("status.c1.engine", queue, r.Reason)
-			found := subscriptionOf.FindStringSubmatch(text)
+			found := subscriptionPattern.FindStringSubmatch(text)
 			if found == nil || found[1] != "status.c1.engine" || found[2] != queue {
 				t.Errorf("%q does not name the subscription", text)
 			}
@@ -93,9 +93,9 @@ func TestAClientFindsTheSubscriptionThatIsRefused(t *testing.T) {
 
 func TestEveryLimitHasAMessageThatYieldsItsCode(t *testing.T) {
 	for _, s := range limit.Settings() {
-		for _, v := range []limit.Result{verdict(s.Name), {Name: s.Name, Wanted: 1}, {Name: s.Name, Copies: true}} {
-			r := clienterr.By(v)
-			if clienterr.CodeOf(r.Reason) != clienterr.Code(s.Code) || strings.Contains(r.Reason, "$") || r.Limit != s.Name || !r.Is() {
+		for _, v := range []limit.Result{limitResult(s.Name), {Name: s.Name, Wanted: 1}, {Name: s.Name, Copies: true}} {
+			r := clienterr.ByLimit(v)
+			if clienterr.CodeOf(r.Reason) != clienterr.Code(s.Code) || strings.Contains(r.Reason, "$") || r.Limit != s.Name || !r.IsRefused() {
 				t.Errorf("%s: %+v has the code %q", s.Name, r, clienterr.CodeOf(r.Reason))
 			}
 			if c := clienterr.CloseOverLimit(v); !strings.HasPrefix(c.TaggedReason(), c.Reason+" ["+s.Code) {
@@ -106,19 +106,19 @@ func TestEveryLimitHasAMessageThatYieldsItsCode(t *testing.T) {
 }
 
 // What ends by a kept link is a kick only if the server that the link led to is there.
-func TestOnlyAKickIsAnOperatorsAct(t *testing.T) {
+func TestCalloutConnCloseIsKickOnlyWithoutError(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		last string
-		runs bool
-		want clienterr.Closing
+		name          string
+		lastErr       string
+		serverRunning bool
+		want          clienterr.CloseReason
 	}{
-		{"the server has ended", "", false, clienterr.ClosePassing(clienterr.ReasonUnavailable)},
+		{"the server has ended", "", false, clienterr.CloseTransient(clienterr.ReasonUnavailable)},
 		{"the server says nothing", "", true, clienterr.CloseByOperator()},
 		{"the server says that the grant is over", "-ERR 'User Authentication Expired'", true, clienterr.CloseExpired()},
-		{"the server says something else", "-ERR 'Stale Connection'", true, clienterr.ClosePassing(clienterr.ReasonUnavailable)},
+		{"the server says something else", "-ERR 'Stale Connection'", true, clienterr.CloseTransient(clienterr.ReasonUnavailable)},
 	} {
-		got := clienterr.CloseLinkEnded(c.last, c.runs)
+		got := clienterr.CloseCalloutConnEnded(c.lastErr, c.serverRunning)
 		if got.Code != c.want.Code || got.Reason != c.want.Reason || got.Kind != c.want.Kind {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}

@@ -49,7 +49,7 @@ func (r Refusal) Tagged() string {
 	code := CodeOf(reason)
 	switch {
 	case code != "":
-	case r.Why == metrics.RefusalToken: // in the words of an external auth callout
+	case r.Metric == metrics.RefusalToken: // in the words of an external auth callout
 		code = codeUnauthorized
 	default:
 		code = codeUnavailable
@@ -61,7 +61,7 @@ func (r Refusal) Tagged() string {
 func InvalidSubjectText() string { return tagged("Invalid Publish Subject", codeProtocol, 0) }
 
 // TaggedErr returns the text of the last -ERR with its code, or "" if there is none.
-func (c Closing) TaggedErr() string {
+func (c CloseReason) TaggedErr() string {
 	// nats.go compares this one as a whole, and reconnects only if it is equal. The
 	// close frame that follows has the code.
 	if c.Err == "" || c.Err == natsproto.ErrUnknownOperation.Error() {
@@ -72,15 +72,15 @@ func (c Closing) TaggedErr() string {
 
 // TaggedReason returns the reason of the close frame with its code. A reason that
 // leaves no space for the code is shortened.
-func (c Closing) TaggedReason() string {
+func (c CloseReason) TaggedReason() string {
 	if c.ErrorCode == "" {
 		return c.Reason
 	}
-	return tagged(fitting(c.Reason, maxReasonBytes-len(c.ErrorCode.tag(c.RetryAfter))), c.ErrorCode, c.RetryAfter)
+	return tagged(truncateUTF8(c.Reason, maxReasonBytes-len(c.ErrorCode.tag(c.RetryAfter))), c.ErrorCode, c.RetryAfter)
 }
 
 // Tagged returns the body of the response: the text with its code.
-func (u *Upgrade) Tagged() string {
+func (u *UpgradeError) Tagged() string {
 	return tagged(u.Text, cmp.Or(CodeOf(u.Text), codeBadHandshake), u.RetryAfter)
 }
 
@@ -119,7 +119,7 @@ func codeOfError(e *status.Error) Code {
 }
 
 // fitting returns text as valid UTF-8 of at most maxBytes.
-func fitting(text string, maxBytes int) string {
+func truncateUTF8(text string, maxBytes int) string {
 	text = strings.ToValidUTF8(text, "")
 	if len(text) > maxBytes {
 		text = strings.ToValidUTF8(text[:maxBytes], "")

@@ -26,12 +26,12 @@ type conn struct {
 	net.Conn
 	tap *Tap
 
-	buf    []byte // buf[start:] is read but not yet consumed
-	start  int
-	pass   int // how many of the next bytes are for nats.go
-	streak int // bytes read since the server's queue was last seen to end
-	msg    Msg
-	active *subscription // has had a message since its last Idle
+	buf         []byte // buf[start:] is read but not yet consumed
+	start       int
+	passthrough int // how many of the next bytes are for nats.go
+	backlogRun  int // bytes read since the server's queue was last seen to end
+	msg         Msg
+	active      *subscription // has had a message since its last Idle
 }
 
 // Read calls the handlers of tapped subscriptions until there is something for nats.go.
@@ -39,9 +39,9 @@ func (c *conn) Read(p []byte) (n int, err error) {
 	defer c.idle()
 	for n < len(p) {
 		rest := c.buf[c.start:]
-		if c.pass > 0 && len(rest) > 0 {
-			copied := copy(p[n:], rest[:min(c.pass, len(rest))])
-			n, c.start, c.pass = n+copied, c.start+copied, c.pass-copied
+		if c.passthrough > 0 && len(rest) > 0 {
+			copied := copy(p[n:], rest[:min(c.passthrough, len(rest))])
+			n, c.start, c.passthrough = n+copied, c.start+copied, c.passthrough-copied
 			continue
 		}
 		if op, ok := natsproto.ParseServerOp(rest); ok {
@@ -50,7 +50,7 @@ func (c *conn) Read(p []byte) (n int, err error) {
 				sub = c.tap.find(op.SID)
 			}
 			if sub == nil {
-				c.pass = op.Bytes
+				c.passthrough = op.Bytes
 				continue
 			}
 			if n == 0 && len(rest) >= op.Bytes {
@@ -81,7 +81,7 @@ func (c *conn) handle(sub *subscription, op *natsproto.ServerOp, data []byte) {
 	header, payload := op.Body(data)
 	atomic.AddUint64(&sub.nc.InMsgs, 1)
 	atomic.AddUint64(&sub.nc.InBytes, uint64(len(header)+len(payload)))
-	c.msg = Msg{Subject: op.Subject, Reply: op.Reply, Header: header, Data: payload, Backlog: c.streak > backlogBytes}
+	c.msg = Msg{Subject: op.Subject, Reply: op.Reply, Header: header, Data: payload, Backlog: c.backlogRun > backlogBytes}
 	sub.Message(&c.msg)
 }
 
@@ -105,10 +105,10 @@ func (c *conn) fill() error {
 	free = free[:len(free)-len(free)%chunkBytes]
 	n, err := c.Conn.Read(free)
 	c.buf = c.buf[:len(c.buf)+n]
-	if c.streak += n; n%chunkBytes != 0 {
-		c.streak = 0
+	if c.backlogRun += n; n%chunkBytes != 0 {
+		c.backlogRun = 0
 	}
-	c.streak = min(c.streak, 2*backlogBytes)
+	c.backlogRun = min(c.backlogRun, 2*backlogBytes)
 	if n > 0 {
 		return nil // the next read returns the error again
 	}

@@ -12,13 +12,13 @@ import (
 )
 
 // script is a pipe that delivers data in chunks of one size.
-type script struct {
+type chunkedConn struct {
 	net.Conn
 	data  []byte
 	chunk int
 }
 
-func (s *script) Read(p []byte) (int, error) {
+func (s *chunkedConn) Read(p []byte) (int, error) {
 	if len(s.data) == 0 {
 		return 0, io.EOF
 	}
@@ -31,7 +31,7 @@ func (s *script) Read(p []byte) (int, error) {
 func readAll(data []byte, chunk, buffer int, h Handler, rest io.Writer) {
 	tap := NewTap(nil)
 	tap.subs["1"] = &subscription{h, &nats.Conn{}}
-	c, p := &conn{Conn: &script{data: data, chunk: chunk}, tap: tap}, make([]byte, buffer)
+	c, p := &conn{Conn: &chunkedConn{data: data, chunk: chunk}, tap: tap}, make([]byte, buffer)
 	for {
 		n, err := c.Read(p)
 		if err != nil {
@@ -73,7 +73,7 @@ var streams = map[string]string{
 	"MSG a 1 5\r\ncut": "",
 }
 
-func TestReadSplitsTheStreamInOrder(t *testing.T) {
+func TestReadSplitsStreamInOrder(t *testing.T) {
 	for in, want := range streams {
 		for chunk := 1; chunk <= len(in); chunk++ {
 			if got := transcript(t, []byte(in), chunk, 1+chunk%7*3); got != want {
@@ -89,13 +89,13 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte, chunk, buffer uint8) {
 		whole := transcript(t, data, len(data), len(data)+1)
-		if cut := transcript(t, data, int(chunk)+1, int(buffer)+1); cut != whole {
-			t.Fatalf("in chunks %q, whole %q", cut, whole)
+		if chunked := transcript(t, data, int(chunk)+1, int(buffer)+1); chunked != whole {
+			t.Fatalf("in chunks %q, whole %q", chunked, whole)
 		}
 	})
 }
 
-func TestBacklogIsReportedOnlyForALongQueue(t *testing.T) {
+func TestBacklogIsReportedOnlyForLongQueue(t *testing.T) {
 	one := "MSG a 1 200\r\n" + strings.Repeat("x", 200) + "\r\n"
 	data := []byte(strings.Repeat(one, 2*backlogBytes/len(one)))
 	for chunk, want := range map[int]bool{len(one): false, chunkBytes: true, 64 << 10: true} {

@@ -30,15 +30,15 @@ func startServer(t *testing.T) *server.Server {
 	return s
 }
 
-func connect(t *testing.T, to nats.InProcessConnProvider, opts ...nats.Option) *nats.Conn {
-	nc, err := nats.Connect("", append(opts, nats.InProcessServer(to), nats.Timeout(testkit.WaitLimit), nats.ReconnectWait(time.Millisecond))...)
+func connect(t *testing.T, provider nats.InProcessConnProvider, opts ...nats.Option) *nats.Conn {
+	nc, err := nats.Connect("", append(opts, nats.InProcessServer(provider), nats.Timeout(testkit.WaitLimit), nats.ReconnectWait(time.Millisecond))...)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
 
 // withAndWithoutTap runs the test on both kinds of connection.
-func withAndWithoutTap(t *testing.T, test func(t *testing.T, s *server.Server, to nats.InProcessConnProvider)) {
+func withAndWithoutTap(t *testing.T, test func(t *testing.T, s *server.Server, provider nats.InProcessConnProvider)) {
 	t.Parallel()
 	t.Run("tap", func(t *testing.T) { s := startServer(t); test(t, s, inproc.NewTap(s)) })
 	t.Run("no tap", func(t *testing.T) { s := startServer(t); test(t, s, s) })
@@ -61,16 +61,16 @@ func receive[T any](t *testing.T, from <-chan T) (v T) {
 // Messages published alternately by a Writer and by nats.go reach a Handler and a subscription
 // of nats.go on the same connection unchanged and in order.
 func TestAgreesWithNATSGo(t *testing.T) {
-	withAndWithoutTap(t, func(t *testing.T, _ *server.Server, to nats.InProcessConnProvider) {
+	withAndWithoutTap(t, func(t *testing.T, _ *server.Server, provider nats.InProcessConnProvider) {
 		const n = 1000
-		nc := connect(t, to)
-		ours, theirs := make(chan string, n), make(chan *nats.Msg, n)
+		nc := connect(t, provider)
+		tapped, viaNATSGo := make(chan string, n), make(chan *nats.Msg, n)
 		_, err := inproc.Subscribe(nc, "a.*", "", inproc.Handler{Message: func(m *inproc.Msg) {
 			h, _ := natsproto.ParseHeader(m.Header)
-			ours <- describe(string(m.Subject), string(m.Reply), h.Map(), m.Data)
+			tapped <- describe(string(m.Subject), string(m.Reply), h.Map(), m.Data)
 		}})
 		testkit.Must(t, err)
-		_, err = nc.ChanSubscribe("a.*", theirs)
+		_, err = nc.ChanSubscribe("a.*", viaNATSGo)
 		testkit.Must(t, err)
 		random, w := rand.New(rand.NewPCG(1, 2)), inproc.NewWriter(nc)
 		var sent []string
@@ -98,12 +98,12 @@ func TestAgreesWithNATSGo(t *testing.T) {
 		}
 		testkit.Must(t, w.Flush())
 		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
-		if inproc.Tapped(nc) && len(ours) != n {
-			t.Fatalf("%d of %d messages were handled when Flush returned", len(ours), n)
+		if inproc.Tapped(nc) && len(tapped) != n {
+			t.Fatalf("%d of %d messages were handled when Flush returned", len(tapped), n)
 		}
 		for i, want := range sent {
-			m := receive(t, theirs)
-			if got, other := receive(t, ours), describe(m.Subject, m.Reply, m.Header, m.Data); got != want || other != want {
+			m := receive(t, viaNATSGo)
+			if got, other := receive(t, tapped), describe(m.Subject, m.Reply, m.Header, m.Data); got != want || other != want {
 				t.Fatalf("message %d: the handler got %.200q, nats.go %.200q, want %.200q", i, got, other, want)
 			}
 		}
@@ -114,10 +114,10 @@ func TestAgreesWithNATSGo(t *testing.T) {
 }
 
 // A handler replies from the read loop, through a reconnect, until it is drained.
-func TestHandlerRepliesAcrossAReconnect(t *testing.T) {
-	withAndWithoutTap(t, func(t *testing.T, s *server.Server, to nats.InProcessConnProvider) {
-		back, closed := make(chan bool, 1), make(chan bool, 1)
-		nc := connect(t, to, nats.ReconnectHandler(func(*nats.Conn) { back <- true }))
+func TestHandlerRepliesAcrossReconnect(t *testing.T) {
+	withAndWithoutTap(t, func(t *testing.T, s *server.Server, provider nats.InProcessConnProvider) {
+		reconnected, closed := make(chan bool, 1), make(chan bool, 1)
+		nc := connect(t, provider, nats.ReconnectHandler(func(*nats.Conn) { reconnected <- true }))
 		w := inproc.NewWriter(nc)
 		sub, err := inproc.Subscribe(nc, "echo", "group", inproc.Handler{
 			Message: func(m *inproc.Msg) { _ = w.Publish(string(m.Reply), "", nil, m.Data) },
@@ -147,13 +147,13 @@ func TestHandlerRepliesAcrossAReconnect(t *testing.T) {
 				id, err := nc.GetClientID()
 				testkit.Must(t, err)
 				testkit.Must(t, s.DisconnectClientByID(id))
-				receive(t, back)
+				receive(t, reconnected)
 			}
 		}
 	})
 }
 
-func TestNoMessageIsFasterThanSubscribe(t *testing.T) {
+func TestFirstMessageDoesNotRaceWithSubscribe(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	var dropped atomic.Int64 // nats.go reports a message that reaches it as a slow consumer

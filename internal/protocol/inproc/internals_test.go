@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestNATSSubscriptionHasItsSIDInAField(t *testing.T) {
+func TestNATSSubscriptionHasSIDField(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
 	nc := connect(t, s)
@@ -32,7 +32,7 @@ func TestNATSSubscriptionHasItsSIDInAField(t *testing.T) {
 	}
 }
 
-func TestNATSWritesABacklogInAlignedChunks(t *testing.T) {
+func TestNATSWritesBacklogInAlignedChunks(t *testing.T) {
 	t.Parallel()
 	const n = 2000
 	s := startServer(t)

@@ -85,7 +85,7 @@ func Subscribe(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscript
 	}
 	t.subscribing.RLock()
 	defer t.subscribing.RUnlock()
-	sub, err := nc.ChanQueueSubscribe(subject, queue, unused)
+	sub, err := nc.ChanQueueSubscribe(subject, queue, placeholderChan)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func Subscribe(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscript
 }
 
 // unused is the channel of tapped subscriptions, for which nats.go starts no goroutine.
-var unused = make(chan *nats.Msg)
+var placeholderChan = make(chan *nats.Msg)
 
 // onClosed calls closed once, even if the connection was closed just after sub was made.
 func onClosed(sub *nats.Subscription, closed func()) {

@@ -17,7 +17,7 @@ type Writer struct {
 	tap *Tap
 
 	buf        []byte
-	to         *conn // where buf goes
+	pipe       *conn // where buf goes
 	maxPayload int
 }
 
@@ -29,9 +29,9 @@ func NewWriter(nc *nats.Conn) *Writer { return &Writer{nc: nc, tap: tapOf(nc)} }
 // message that was accepted is lost if the connection then fails.
 func (w *Writer) Publish(subject, reply string, h natsproto.Header, data []byte) error {
 	if len(w.buf) == 0 {
-		w.begin()
+		w.selectPipe()
 	}
-	if w.to == nil || h.BlockBytes()+len(data) > w.maxPayload {
+	if w.pipe == nil || h.BlockBytes()+len(data) > w.maxPayload {
 		if err := w.Flush(); err != nil {
 			return err
 		}
@@ -46,18 +46,18 @@ func (w *Writer) Publish(subject, reply string, h natsproto.Header, data []byte)
 
 // begin chooses the pipe, unless messages have to queue in nats.go: behind what it has not
 // written yet, or until it has reconnected.
-func (w *Writer) begin() {
-	w.to = nil
+func (w *Writer) selectPipe() {
+	w.pipe = nil
 	if w.tap == nil {
 		return
 	}
 	// Loaded first: if nats.go is connected afterwards, this pipe is logged in or closed.
-	to := w.tap.current.Load()
+	pipe := w.tap.current.Load()
 	if !w.nc.IsConnected() {
 		return
 	}
 	if buffered, err := w.nc.Buffered(); err == nil && buffered == 0 {
-		w.to, w.maxPayload = to, int(w.nc.MaxPayload())
+		w.pipe, w.maxPayload = pipe, int(w.nc.MaxPayload())
 	}
 }
 
@@ -67,12 +67,12 @@ func (w *Writer) Flush() error {
 	if len(w.buf) == 0 {
 		return nil
 	}
-	_, err := w.to.Write(w.buf)
+	_, err := w.pipe.Write(w.buf)
 	if w.buf = w.buf[:0]; cap(w.buf) > maxKeptBytes {
 		w.buf = nil
 	}
 	if err != nil {
-		_ = w.to.Close() // it may end within an operation; nats.go reconnects
+		_ = w.pipe.Close() // it may end within an operation; nats.go reconnects
 	}
 	return err
 }

@@ -29,14 +29,14 @@ func TestAppendMsgWritesMsgAndHmsg(t *testing.T) {
 	}
 }
 
-func TestAppendErrCannotBeBrokenOutOf(t *testing.T) {
+func TestAppendErrReplacesQuotesAndNewlines(t *testing.T) {
 	got := string(natsproto.AppendErr(nil, "it's\r\nPING"))
 	if want := "-ERR 'it`s  PING'\r\n"; got != want {
 		t.Fatalf("got %q, want %q", got, want)
 	}
 }
 
-func TestMatchesFollowsWildcards(t *testing.T) {
+func TestMatchesHandlesWildcards(t *testing.T) {
 	tests := []struct {
 		pattern, subject string
 		want             bool

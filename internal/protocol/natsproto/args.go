@@ -27,7 +27,7 @@ func verbs() [7]verb {
 
 // verbOf finds the verb at the start of data. What cannot become a verb is
 // refused at once, so that garbage without a line end is not collected.
-func verbOf(data []byte) (verb, error) {
+func findVerb(data []byte) (verb, error) {
 	for _, v := range verbs() {
 		n := min(len(v.name), len(data))
 		if !bytes.EqualFold(data[:n], []byte(v.name[:n])) {
@@ -95,18 +95,18 @@ func parsePub(v verb, fields [][]byte, op *Operation) (size int, err error) {
 }
 
 // splitFields cuts at spaces and tabs, at most cap(into) fields.
-func splitFields(args []byte, into [][]byte) [][]byte {
-	for len(args) > 0 && len(into) < cap(into) {
+func splitFields(args []byte, dst [][]byte) [][]byte {
+	for len(args) > 0 && len(dst) < cap(dst) {
 		end := bytes.IndexAny(args, " \t")
 		if end < 0 {
-			return append(into, args)
+			return append(dst, args)
 		}
 		if end > 0 {
-			into = append(into, args[:end])
+			dst = append(dst, args[:end])
 		}
 		args = args[end+1:]
 	}
-	return into
+	return dst
 }
 
 // parseSize reads up to nine decimal digits; anything else is -1.

@@ -70,8 +70,8 @@ func AppendField[N, V string | []byte](h Header, name N, value V) Header {
 
 // AppendFields appends the headers that nats.go has decoded, sorted by name.
 func AppendFields(h Header, fields map[string][]string) Header {
-	var few [16]string
-	names := slices.AppendSeq(few[:0], maps.Keys(fields))
+	var buf [16]string
+	names := slices.AppendSeq(buf[:0], maps.Keys(fields))
 	slices.Sort(names)
 	for _, name := range names {
 		for _, value := range fields[name] {

@@ -37,7 +37,7 @@ func FuzzHeaderAgreesWithNATSGo(f *testing.F) {
 	})
 }
 
-func TestHeaderIsChangedInACopy(t *testing.T) {
+func TestHeaderWithAndWithoutReturnCopies(t *testing.T) {
 	const lines = "A: 1\r\nB: 2\r\nA: 3\r\n"
 	h := natsproto.Header(lines)
 	if got := h.With("A", "4").String(); got != "B: 2\r\nA: 4\r\n" {

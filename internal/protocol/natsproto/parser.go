@@ -17,7 +17,7 @@ var (
 )
 
 // PayloadError is ErrPayloadTooLarge with the most that is allowed.
-type PayloadError struct{ Most int }
+type PayloadError struct{ Limit int }
 
 // Error implements error.
 func (e *PayloadError) Error() string { return ErrPayloadTooLarge.Error() }
@@ -92,12 +92,12 @@ func (p *Parser) Feed(data []byte, handle func(*Operation) error) error {
 		}
 		data = data[n:]
 	}
-	p.keep(data)
+	p.savePending(data)
 	return nil
 }
 
 // keep stores the unfinished rest, which may be a part of pending itself.
-func (p *Parser) keep(rest []byte) {
+func (p *Parser) savePending(rest []byte) {
 	if len(rest) == 0 {
 		p.pending = nil // an idle connection keeps no buffer
 		return
@@ -110,11 +110,11 @@ func (p *Parser) keep(rest []byte) {
 func (p *Parser) next(data []byte, op *Operation) (int, error) {
 	if p.ConnectOnly {
 		// By the first byte alone, wherever the network has cut the stream.
-		if first, err := verbOf(data[:1]); err == nil && first.kind != Connect {
+		if first, err := findVerb(data[:1]); err == nil && first.kind != Connect {
 			return 0, ErrConnectFirst
 		}
 	}
-	verb, err := verbOf(data)
+	verb, err := findVerb(data)
 	if err != nil {
 		return 0, err
 	}
@@ -139,17 +139,17 @@ func (p *Parser) next(data []byte, op *Operation) (int, error) {
 	if op.Kind != Pub {
 		return end + 1, nil
 	}
-	return p.payload(data, end+1, size, op)
+	return p.parsePayload(data, end+1, size, op)
 }
 
 // payload takes the size bytes that follow the line, and their CR LF.
-func (p *Parser) payload(data []byte, start, size int, op *Operation) (int, error) {
-	most := p.MaxPayloadBytes
+func (p *Parser) parsePayload(data []byte, start, size int, op *Operation) (int, error) {
+	limit := p.MaxPayloadBytes
 	if string(op.Subject) == p.TokenSubject {
-		most = p.MaxTokenBytes
+		limit = p.MaxTokenBytes
 	}
-	if size > most {
-		return 0, &PayloadError{Most: most}
+	if size > limit {
+		return 0, &PayloadError{Limit: limit}
 	}
 	end := start + size
 	if len(data) < end+2 {

@@ -11,12 +11,12 @@ import (
 )
 
 // parse feeds the pieces and returns what the handler saw, one line each.
-func parse(pieces ...string) ([]string, error) {
+func parse(chunks ...string) ([]string, error) {
 	p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 32}
 	var got []string
-	for _, piece := range pieces {
-		err := p.Feed([]byte(piece), func(op *natsproto.Operation) error {
-			got = append(got, show(op))
+	for _, chunk := range chunks {
+		err := p.Feed([]byte(chunk), func(op *natsproto.Operation) error {
+			got = append(got, formatOperation(op))
 			return nil
 		})
 		if err != nil {
@@ -26,7 +26,7 @@ func parse(pieces ...string) ([]string, error) {
 	return got, nil
 }
 
-func show(op *natsproto.Operation) string {
+func formatOperation(op *natsproto.Operation) string {
 	switch op.Kind {
 	case natsproto.Connect:
 		return "CONNECT " + string(op.Connect)
@@ -44,7 +44,7 @@ func show(op *natsproto.Operation) string {
 	return "?"
 }
 
-func TestParserReadsWhatClientsSend(t *testing.T) {
+func TestParserParsesClientOperations(t *testing.T) {
 	tests := []struct {
 		name string
 		in   string
@@ -82,7 +82,7 @@ func TestParserReadsWhatClientsSend(t *testing.T) {
 	}
 }
 
-func TestParserRefusesWhatIsNoOperation(t *testing.T) {
+func TestParserRejectsInvalidOperations(t *testing.T) {
 	long := strings.Repeat("x", 70)
 	tests := []struct {
 		name string
@@ -119,7 +119,7 @@ func TestParserRefusesWhatIsNoOperation(t *testing.T) {
 	}
 }
 
-func TestBeforeConnectNothingElseIsCollected(t *testing.T) {
+func TestConnectOnlyRejectsOtherOperations(t *testing.T) {
 	for _, tt := range []struct {
 		name, in string
 		want     error
@@ -136,32 +136,32 @@ func TestBeforeConnectNothingElseIsCollected(t *testing.T) {
 		{"a CONNECT, and what its handler lets pass", "CONNECT {}\r\nPUB a 1\r\nx\r\n", nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			for _, pieces := range [][]string{{tt.in}, strings.Split(tt.in, "")} {
+			for _, chunks := range [][]string{{tt.in}, strings.Split(tt.in, "")} {
 				p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 32, ConnectOnly: true}
 				var err error
-				for i := 0; i < len(pieces) && err == nil; i++ {
-					err = p.Feed([]byte(pieces[i]), func(*natsproto.Operation) error { p.ConnectOnly = false; return nil })
+				for i := 0; i < len(chunks) && err == nil; i++ {
+					err = p.Feed([]byte(chunks[i]), func(*natsproto.Operation) error { p.ConnectOnly = false; return nil })
 				}
 				if !errors.Is(err, tt.want) {
-					t.Errorf("in %d pieces: got %v, want %v", len(pieces), err, tt.want)
+					t.Errorf("in %d pieces: got %v, want %v", len(chunks), err, tt.want)
 				}
 			}
 		})
 	}
 }
 
-func TestATokenMayBeLongerThanAnyOtherPayload(t *testing.T) {
-	for in, most := range map[string]int{"PUB token 8\r\n": 0, "PUB token 9\r\n": 8, "PUB a 4\r\n": 0, "PUB a 5\r\n": 4} {
+func TestTokenSubjectHasSeparatePayloadLimit(t *testing.T) {
+	for in, wantLimit := range map[string]int{"PUB token 8\r\n": 0, "PUB token 9\r\n": 8, "PUB a 4\r\n": 0, "PUB a 5\r\n": 4} {
 		p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 4, TokenSubject: "token", MaxTokenBytes: 8}
 		err := p.Feed([]byte(in), func(*natsproto.Operation) error { return nil })
 		var large *natsproto.PayloadError
-		if errors.As(err, &large) != (most > 0) || large != nil && large.Most != most {
-			t.Errorf("%q: %v, want that %d is the most", in, err, most)
+		if errors.As(err, &large) != (wantLimit > 0) || large != nil && large.Limit != wantLimit {
+			t.Errorf("%q: %v, want that %d is the most", in, err, wantLimit)
 		}
 	}
 }
 
-func TestParserStopsAtTheHandlersError(t *testing.T) {
+func TestParserStopsAtHandlerError(t *testing.T) {
 	p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 32}
 	stop := errors.New("stop")
 	n := 0
@@ -184,21 +184,21 @@ func FuzzParser(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in string, cut int) {
 		whole, wholeErr := parse(in)
 		cut = min(max(cut, 0), len(in))
-		pieces, piecesErr := parse(in[:cut], in[cut:])
-		if !slices.Equal(whole, pieces) {
-			t.Fatalf("cut at %d: %q, whole: %q", cut, pieces, whole)
+		chunks, chunksErr := parse(in[:cut], in[cut:])
+		if !slices.Equal(whole, chunks) {
+			t.Fatalf("cut at %d: %q, whole: %q", cut, chunks, whole)
 		}
-		if (wholeErr == nil) != (piecesErr == nil) {
-			t.Fatalf("cut at %d: %v, whole: %v", cut, piecesErr, wholeErr)
+		if (wholeErr == nil) != (chunksErr == nil) {
+			t.Fatalf("cut at %d: %v, whole: %v", cut, chunksErr, wholeErr)
 		}
 		// Before CONNECT nothing else is seen and nothing is collected, and the
 		// refusal does not hang on the cut either.
-		first := func(pieces ...string) (err error) {
+		parseBeforeConnect := func(chunks ...string) (err error) {
 			p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 32, ConnectOnly: true}
-			for _, piece := range pieces {
-				err = p.Feed([]byte(piece), func(op *natsproto.Operation) error {
+			for _, chunk := range chunks {
+				err = p.Feed([]byte(chunk), func(op *natsproto.Operation) error {
 					if op.Kind != natsproto.Connect {
-						t.Fatalf("%s came before CONNECT", show(op))
+						t.Fatalf("%s came before CONNECT", formatOperation(op))
 					}
 					return nil
 				})
@@ -208,11 +208,11 @@ func FuzzParser(f *testing.F) {
 			}
 			return nil
 		}
-		err := first(in)
+		err := parseBeforeConnect(in)
 		if err == nil && len(in) > 0 && in[0]|0x20 != 'c' {
 			t.Fatalf("%q is waited for", in)
 		}
-		if cutErr := first(in[:cut], in[cut:]); fmt.Sprint(cutErr) != fmt.Sprint(err) {
+		if cutErr := parseBeforeConnect(in[:cut], in[cut:]); fmt.Sprint(cutErr) != fmt.Sprint(err) {
 			t.Fatalf("before CONNECT, cut at %d: %v, whole: %v", cut, cutErr, err)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-func TestWhatIsASubject(t *testing.T) {
+func TestIsLiteralAndIsPattern(t *testing.T) {
 	for _, c := range []struct {
 		subject          string
 		literal, pattern bool

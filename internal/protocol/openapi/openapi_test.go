@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/openapi"
 )
 
-func TestServeRepliesWithAValidDocument(t *testing.T) {
+func TestServeReturnsValidDocument(t *testing.T) {
 	req, res := httptest.NewRequest(http.MethodGet, "/v1/openapi.json", nil), httptest.NewRecorder()
 	openapi.Serve(res, req)
 	doc, err := openapi3.NewLoader().LoadFromData(res.Body.Bytes())

@@ -7,9 +7,9 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-func at(p streampos.Position, subject string) uint64 { return max(p.After, p.Seen[subject]) }
+func sequenceAt(p streampos.Position, subject string) uint64 { return max(p.After, p.Seen[subject]) }
 
-func TestTheLowerPositionOfTwoEpochsIsOfNone(t *testing.T) {
+func TestLowerWithDifferentEpochsMatchesNoStream(t *testing.T) {
 	p, q := streampos.Position{Epoch: "one", After: 7}, streampos.Position{Epoch: "two", After: 7}
 	if low := streampos.Lower(p, streampos.Position{Epoch: "one", After: 5}); low.Epoch != "one" || low.After != 5 {
 		t.Errorf("of one epoch: %+v", low)
@@ -21,7 +21,7 @@ func TestTheLowerPositionOfTwoEpochsIsOfNone(t *testing.T) {
 	}
 }
 
-func TestTheLowerPositionIsTheLowerForEachSubjectAndTheHigherTheHigher(t *testing.T) {
+func TestLowerAndHigherApplyPerSubject(t *testing.T) {
 	subjects := []string{"status.c.a", "status.c.b", "status.c.c", "status.c.d"}
 	random := func() streampos.Position {
 		p := streampos.Position{After: rand.Uint64N(10)}
@@ -37,10 +37,10 @@ func TestTheLowerPositionIsTheLowerForEachSubjectAndTheHigherTheHigher(t *testin
 		p, q := random(), random()
 		low, high := streampos.Lower(p, q), streampos.Higher(p, q)
 		for _, subject := range subjects { // the last one is in no Seen
-			if got, want := at(low, subject), min(at(p, subject), at(q, subject)); got != want {
+			if got, want := sequenceAt(low, subject), min(sequenceAt(p, subject), sequenceAt(q, subject)); got != want {
 				t.Fatalf("Lower(%v, %v) = %v: %s is at %d, want %d", p, q, low, subject, got, want)
 			}
-			if got, want := at(high, subject), max(at(p, subject), at(q, subject)); got != want {
+			if got, want := sequenceAt(high, subject), max(sequenceAt(p, subject), sequenceAt(q, subject)); got != want {
 				t.Fatalf("Higher(%v, %v) = %v: %s is at %d, want %d", p, q, high, subject, got, want)
 			}
 		}

@@ -13,8 +13,8 @@ import (
 
 // How a JSON object cannot be read.
 var (
-	ErrNoObject = errors.New("not a single JSON object in UTF-8")
-	ErrTwice    = errors.New("duplicate field name")
+	ErrNotObject      = errors.New("not a single JSON object in UTF-8")
+	ErrDuplicateField = errors.New("duplicate field name")
 )
 
 // Read reads one JSON object into its fields, each as it is written: they are parts of
@@ -22,7 +22,7 @@ var (
 func Read(data []byte) (map[string]json.RawMessage, error) {
 	// encoding/json would read bytes that are no UTF-8 as U+FFFD.
 	if !utf8.Valid(data) {
-		return nil, ErrNoObject
+		return nil, ErrNotObject
 	}
 	return read(data, func(string) bool { return true })
 }
@@ -33,7 +33,7 @@ func Select(data []byte, names ...string) (map[string]json.RawMessage, error) {
 	fields, err := read(data, func(name string) bool { return slices.Contains(names, name) })
 	for name, value := range fields {
 		if !utf8.Valid(value) {
-			return nil, ErrNoObject
+			return nil, ErrNotObject
 		}
 		if string(value) == "null" {
 			delete(fields, name)
@@ -44,24 +44,24 @@ func Select(data []byte, names ...string) (map[string]json.RawMessage, error) {
 
 func read(data []byte, wanted func(name string) bool) (map[string]json.RawMessage, error) {
 	if !json.Valid(data) {
-		return nil, ErrNoObject
+		return nil, ErrNotObject
 	}
 	rest := skipSpace(data)
 	if rest[0] != '{' {
-		return nil, ErrNoObject
+		return nil, ErrNotObject
 	}
 	fields := map[string]json.RawMessage{}
 	for rest = skipSpace(rest[1:]); rest[0] != '}'; {
-		n := valueBytes(rest)
+		n := valueLen(rest)
 		name, ok := Text(json.RawMessage(rest[:n]))
 		if !ok {
-			return nil, ErrNoObject
+			return nil, ErrNotObject
 		}
 		rest = skipSpace(skipSpace(rest[n:])[1:]) // the colon
-		if _, twice := fields[name]; twice {
-			return nil, ErrTwice
+		if _, duplicate := fields[name]; duplicate {
+			return nil, ErrDuplicateField
 		}
-		n = valueBytes(rest)
+		n = valueLen(rest)
 		if wanted(name) {
 			fields[name] = json.RawMessage(rest[:n:n])
 		}
@@ -76,7 +76,7 @@ func read(data []byte, wanted func(name string) bool) (map[string]json.RawMessag
 func skipSpace(data []byte) []byte { return bytes.TrimLeft(data, " \t\r\n") }
 
 // valueBytes is how long the value is that data begins with, which is valid JSON.
-func valueBytes(data []byte) int {
+func valueLen(data []byte) int {
 	depth := 0
 	for i := 0; i < len(data); i++ {
 		switch data[i] {
@@ -112,14 +112,14 @@ func Text(raw json.RawMessage) (s string, ok bool) {
 	if len(raw) == 0 || raw[0] != '"' {
 		return "", false
 	}
-	if isPlain(raw) {
+	if isUnescapedASCII(raw) {
 		return string(raw[1 : len(raw)-1]), true
 	}
 	return s, json.Unmarshal(raw, &s) == nil
 }
 
 // isPlain is true for a string of printable ASCII, which means what it says.
-func isPlain(raw []byte) bool {
+func isUnescapedASCII(raw []byte) bool {
 	last := len(raw) - 1
 	for i, c := range raw {
 		if quote := i == 0 || i == last; quote != (c == '"') || c < ' ' || c > '~' || c == '\\' {
@@ -143,8 +143,8 @@ func Texts(raw json.RawMessage) (all []string, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	for _, one := range list {
-		s, ok := Text(one)
+	for _, item := range list {
+		s, ok := Text(item)
 		if !ok {
 			return nil, false
 		}

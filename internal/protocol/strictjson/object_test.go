@@ -16,14 +16,14 @@ func TestRead(t *testing.T) {
 	for text, want := range map[string]error{
 		`{}`:                         nil,
 		` {"a":1,"A":{"b":1,"b":2}}`: nil,
-		`{"a":1,"a":1}`:              strictjson.ErrTwice,
-		`{"a":1,"\u0061":1}`:         strictjson.ErrTwice,
-		`{"a":1}{}`:                  strictjson.ErrNoObject,
-		`{"a":1,}`:                   strictjson.ErrNoObject,
-		`[]`:                         strictjson.ErrNoObject,
-		`null`:                       strictjson.ErrNoObject,
-		``:                           strictjson.ErrNoObject,
-		"{\"a\":\"\xff\"}":           strictjson.ErrNoObject,
+		`{"a":1,"a":1}`:              strictjson.ErrDuplicateField,
+		`{"a":1,"\u0061":1}`:         strictjson.ErrDuplicateField,
+		`{"a":1}{}`:                  strictjson.ErrNotObject,
+		`{"a":1,}`:                   strictjson.ErrNotObject,
+		`[]`:                         strictjson.ErrNotObject,
+		`null`:                       strictjson.ErrNotObject,
+		``:                           strictjson.ErrNotObject,
+		"{\"a\":\"\xff\"}":           strictjson.ErrNotObject,
 	} {
 		if _, err := strictjson.Read([]byte(text)); !errors.Is(err, want) {
 			t.Errorf("%q: %v, want %v", text, err, want)
@@ -31,7 +31,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestValuesAreOfTheirTypeOrNone(t *testing.T) {
+func TestTextAndTextsRejectOtherTypes(t *testing.T) {
 	for text, want := range map[string][]string{`["a","b"]`: {"a", "b"}, `[]`: nil} {
 		if got, ok := strictjson.Texts(json.RawMessage(text)); !ok || !slices.Equal(got, want) {
 			t.Errorf("%s: %q, %v", text, got, ok)
@@ -48,13 +48,13 @@ func TestValuesAreOfTheirTypeOrNone(t *testing.T) {
 }
 
 // slowly is Read by the decoder of encoding/json.
-func slowly(data []byte) (map[string]json.RawMessage, error) {
+func referenceRead(data []byte) (map[string]json.RawMessage, error) {
 	if !utf8.Valid(data) || !json.Valid(data) {
-		return nil, strictjson.ErrNoObject
+		return nil, strictjson.ErrNotObject
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
 	if t, err := dec.Token(); err != nil || t != json.Delim('{') {
-		return nil, strictjson.ErrNoObject
+		return nil, strictjson.ErrNotObject
 	}
 	fields := map[string]json.RawMessage{}
 	for dec.More() {
@@ -66,15 +66,15 @@ func slowly(data []byte) (map[string]json.RawMessage, error) {
 		if err := dec.Decode(&value); err != nil {
 			return nil, err
 		}
-		if _, twice := fields[t.(string)]; twice {
-			return nil, strictjson.ErrTwice
+		if _, duplicate := fields[t.(string)]; duplicate {
+			return nil, strictjson.ErrDuplicateField
 		}
 		fields[t.(string)] = value
 	}
 	return fields, nil
 }
 
-func FuzzReadIsWhatTheDecoderReads(f *testing.F) {
+func FuzzReadMatchesEncodingJSON(f *testing.F) {
 	for _, text := range []string{
 		`{}`, ` { } `, `{"a":1}`, `{"a" : 1 , "b":-0.5e+7}`, `{"a":"}","b":"\"","c":"\\"}`, `{"a\"b":[1,"]",{"c":[]}],"d":{"e":"}"}}`,
 		`{"\u0061":true,"a":false}`, `{"a":null,"A":null}`, `{"\ud800":"\ud83d\ude00"}`, `{"é":"é"}`, `{"a":1}{}`, `[{}]`, "{\n\"a\"\t:\r[ ]\n}", `"a"`, `{"":""}`,
@@ -82,10 +82,10 @@ func FuzzReadIsWhatTheDecoderReads(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		want, wrong := slowly(data)
+		want, wantErr := referenceRead(data)
 		got, err := strictjson.Read(data)
-		if !errors.Is(err, wrong) || !maps.EqualFunc(got, want, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) }) {
-			t.Fatalf("%q: %q, %v; the decoder has %q, %v", data, got, err, want, wrong)
+		if !errors.Is(err, wantErr) || !maps.EqualFunc(got, want, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) }) {
+			t.Fatalf("%q: %q, %v; the decoder has %q, %v", data, got, err, want, wantErr)
 		}
 		for name, raw := range got {
 			var text string

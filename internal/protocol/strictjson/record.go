@@ -65,7 +65,7 @@ func WithFields(object []byte, fields map[string]json.RawMessage) ([]byte, error
 	}
 	open, ok := bytes.CutSuffix(object, []byte("}"))
 	if !ok {
-		return nil, ErrNoObject
+		return nil, ErrNotObject
 	}
 	out := bytes.Clone(open)
 	for _, name := range slices.Sorted(maps.Keys(fields)) {

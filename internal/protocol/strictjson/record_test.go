@@ -38,7 +38,7 @@ func FuzzRecordRewrite(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, err := strictjson.DecodeRecord[record](encoded); err != nil || again != r {
+		if decoded, err := strictjson.DecodeRecord[record](encoded); err != nil || decoded != r {
 			t.Fatalf("%s is rewritten as %s: %v", data, encoded, err)
 		}
 		before, _ := strictjson.Read(data)

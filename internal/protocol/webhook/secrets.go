@@ -27,7 +27,7 @@ const (
 )
 
 // encoded is how a secret begins that is written in base64.
-const encoded = "whsec_"
+const base64SecretPrefix = "whsec_"
 
 // Secrets are those that messages may be signed with. They must not be printed.
 type Secrets [][]byte
@@ -42,10 +42,10 @@ func ParseSecrets(text []byte) (Secrets, error) {
 		if len(secret) == 0 {
 			continue
 		}
-		if in64, ok := bytes.CutPrefix(secret, []byte(encoded)); ok {
-			decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(string(in64), "="))
+		if encoded, ok := bytes.CutPrefix(secret, []byte(base64SecretPrefix)); ok {
+			decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(string(encoded), "="))
 			if err != nil {
-				return nil, fmt.Errorf("secret is not valid base64 after the prefix %s", encoded)
+				return nil, fmt.Errorf("secret is not valid base64 after the prefix %s", base64SecretPrefix)
 			}
 			secret = decoded
 		}
@@ -66,22 +66,22 @@ func ParseSecrets(text []byte) (Secrets, error) {
 // Sign sets the headers of a message with the body. The id must be a new one, without a
 // full stop.
 func (s Secrets) Sign(h http.Header, id string, now time.Time, body []byte) {
-	stamp := strconv.FormatInt(now.Unix(), 10)
+	timestamp := strconv.FormatInt(now.Unix(), 10)
 	signatures := make([]string, len(s))
 	for i, secret := range s {
-		signatures[i] = signature(secret, id, stamp, body)
+		signatures[i] = signature(secret, id, timestamp, body)
 	}
 	h.Set(HeaderID, id)
-	h.Set(HeaderTime, stamp)
+	h.Set(HeaderTime, timestamp)
 	h.Set(HeaderSignature, strings.Join(signatures, " "))
 }
 
 // signed tells whether one of the signatures is made with one of the secrets. How long it
 // takes tells nothing of either.
-func (s Secrets) signed(signatures, id, stamp string, body []byte) bool {
+func (s Secrets) verify(signatures, id, timestamp string, body []byte) bool {
 	found := false
 	for _, secret := range s {
-		want := []byte(signature(secret, id, stamp, body))
+		want := []byte(signature(secret, id, timestamp, body))
 		for given := range strings.FieldsSeq(signatures) {
 			if hmac.Equal([]byte(given), want) {
 				found = true
@@ -91,9 +91,9 @@ func (s Secrets) signed(signatures, id, stamp string, body []byte) bool {
 	return found
 }
 
-func signature(secret []byte, id, stamp string, body []byte) string {
+func signature(secret []byte, id, timestamp string, body []byte) string {
 	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte(id + "." + stamp + "."))
+	mac.Write([]byte(id + "." + timestamp + "."))
 	mac.Write(body)
 	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }

@@ -14,7 +14,7 @@ import (
 
 var now = time.Unix(1_700_000_000, 0)
 
-func secrets(t testing.TB, text string) webhook.Secrets {
+func mustParseSecrets(t testing.TB, text string) webhook.Secrets {
 	t.Helper()
 	s, err := webhook.ParseSecrets([]byte(text))
 	if err != nil {
@@ -29,9 +29,9 @@ const (
 )
 
 // The message is one that the libraries of Standard Webhooks are tested with.
-func TestASignatureIsThatOfStandardWebhooks(t *testing.T) {
+func TestSignMatchesStandardWebhooksVector(t *testing.T) {
 	h := http.Header{}
-	secrets(t, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").Sign(h, "msg_p5jXN8AQM9LWM0D4loKWxJek", time.Unix(1614265330, 0), []byte(`{"test": 2432232314}`))
+	mustParseSecrets(t, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").Sign(h, "msg_p5jXN8AQM9LWM0D4loKWxJek", time.Unix(1614265330, 0), []byte(`{"test": 2432232314}`))
 	for name, want := range map[string]string{
 		"webhook-id": "msg_p5jXN8AQM9LWM0D4loKWxJek", "webhook-timestamp": "1614265330",
 		"webhook-signature": "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=",
@@ -43,7 +43,7 @@ func TestASignatureIsThatOfStandardWebhooks(t *testing.T) {
 }
 
 func TestParseSecrets(t *testing.T) {
-	got := secrets(t, "\n  "+newSecret+" \r\n\nwhsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz\n")
+	got := mustParseSecrets(t, "\n  "+newSecret+" \r\n\nwhsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz\n")
 	if len(got) != 2 || string(got[0]) != newSecret || string(got[1]) != "012345678901234567890123" {
 		t.Errorf("got %q", got)
 	}
@@ -63,9 +63,9 @@ func TestParseSecrets(t *testing.T) {
 	}
 }
 
-func TestAMessageIsBelievedWhenOneOfTheSecretsHasSignedIt(t *testing.T) {
+func TestVerifyChecksSignatureAndTimestamp(t *testing.T) {
 	body := []byte(`{"conversation":"c1"}`)
-	both := secrets(t, newSecret+"\n"+oldSecret)
+	both := mustParseSecrets(t, newSecret+"\n"+oldSecret)
 	for name, tt := range map[string]struct {
 		change func(h http.Header)
 		body   string
@@ -74,13 +74,13 @@ func TestAMessageIsBelievedWhenOneOfTheSecretsHasSignedIt(t *testing.T) {
 		want   error
 	}{
 		"as it is":                         {},
-		"when it was signed with more":     {known: secrets(t, oldSecret)},
+		"when it was signed with more":     {known: mustParseSecrets(t, oldSecret)},
 		"near the end of the window":       {at: 5 * time.Minute},
 		"from a clock that is ahead":       {at: -5 * time.Minute},
-		"after the window":                 {at: 5*time.Minute + time.Second, want: webhook.ErrTime},
-		"before the window":                {at: -5*time.Minute - time.Second, want: webhook.ErrTime},
+		"after the window":                 {at: 5*time.Minute + time.Second, want: webhook.ErrTimestamp},
+		"before the window":                {at: -5*time.Minute - time.Second, want: webhook.ErrTimestamp},
 		"another body":                     {body: `{"conversation":"c2"}`, want: webhook.ErrSignature},
-		"no secret in common":              {known: secrets(t, "a secret that nobody has, long enough"), want: webhook.ErrSignature},
+		"no secret in common":              {known: mustParseSecrets(t, "a secret that nobody has, long enough"), want: webhook.ErrSignature},
 		"another id":                       {change: func(h http.Header) { h.Set("webhook-id", "other") }, want: webhook.ErrSignature},
 		"another time":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000001") }, want: webhook.ErrSignature},
 		"the time written in another way":  {change: func(h http.Header) { h.Set("webhook-timestamp", "+1700000000") }, want: webhook.ErrSignature},
@@ -89,98 +89,98 @@ func TestAMessageIsBelievedWhenOneOfTheSecretsHasSignedIt(t *testing.T) {
 		"no id":                            {change: func(h http.Header) { h.Del("webhook-id") }, want: webhook.ErrNotSigned},
 		"an id that reaches into the time": {change: func(h http.Header) { h.Set("webhook-id", "m1.1700000000") }, want: webhook.ErrNotSigned},
 		"no time":                          {change: func(h http.Header) { h.Del("webhook-timestamp") }, want: webhook.ErrNotSigned},
-		"a time in ms":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000000000") }, want: webhook.ErrTime},
+		"a time in ms":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000000000") }, want: webhook.ErrTimestamp},
 		"no signature":                     {change: func(h http.Header) { h.Del("webhook-signature") }, want: webhook.ErrNotSigned},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, said, known := http.Header{}, body, both
+			h, received, known := http.Header{}, body, both
 			both.Sign(h, "m1", now, body)
 			if tt.change != nil {
 				tt.change(h)
 			}
 			if tt.body != "" {
-				said = []byte(tt.body)
+				received = []byte(tt.body)
 			}
 			if tt.known != nil {
 				known = tt.known
 			}
-			var in webhook.Inbox
-			if err := in.Take(now.Add(tt.at), known, h, said); !errors.Is(err, tt.want) || tt.want != nil && !errors.Is(err, webhook.ErrForged) {
+			var in webhook.Verifier
+			if err := in.Verify(now.Add(tt.at), known, h, received); !errors.Is(err, tt.want) || tt.want != nil && !errors.Is(err, webhook.ErrForged) {
 				t.Errorf("got %v, want %v", err, tt.want)
 			}
 		})
 	}
 }
 
-func TestAMessageIsTakenOnceWhicheverSecretSignsIt(t *testing.T) {
-	var in webhook.Inbox
-	known, body := secrets(t, newSecret+"\n"+oldSecret), []byte(`{}`)
-	take := func(at time.Time, by string, id string) error {
+func TestVerifyRejectsReplayWithAnySecret(t *testing.T) {
+	var in webhook.Verifier
+	known, body := mustParseSecrets(t, newSecret+"\n"+oldSecret), []byte(`{}`)
+	verify := func(at time.Time, secret string, id string) error {
 		h := http.Header{}
-		secrets(t, by).Sign(h, id, at, body)
-		return in.Take(now, known, h, body)
+		mustParseSecrets(t, secret).Sign(h, id, at, body)
+		return in.Verify(now, known, h, body)
 	}
-	if err := take(now, newSecret, "m1"); err != nil {
+	if err := verify(now, newSecret, "m1"); err != nil {
 		t.Fatal(err)
 	}
-	for _, by := range []string{newSecret, oldSecret} {
-		if err := take(now, by, "m1"); !errors.Is(err, webhook.ErrReplayed) {
+	for _, secret := range []string{newSecret, oldSecret} {
+		if err := verify(now, secret, "m1"); !errors.Is(err, webhook.ErrReplayed) {
 			t.Errorf("again: %v", err)
 		}
 	}
 	for at, id := range map[time.Time]string{now: "m2", now.Add(-time.Second): "m1"} {
-		if err := take(at, newSecret, id); err != nil {
+		if err := verify(at, newSecret, id); err != nil {
 			t.Errorf("another one: %v", err)
 		}
 	}
 	var sent sync.WaitGroup
-	taken := make(chan struct{}, 20)
-	for range cap(taken) {
+	accepted := make(chan struct{}, 20)
+	for range cap(accepted) {
 		sent.Go(func() {
-			if take(now, newSecret, "m3") == nil {
-				taken <- struct{}{}
+			if verify(now, newSecret, "m3") == nil {
+				accepted <- struct{}{}
 			}
 		})
 	}
-	if sent.Wait(); len(taken) != 1 {
-		t.Errorf("%d of the same at once were taken", len(taken))
+	if sent.Wait(); len(accepted) != 1 {
+		t.Errorf("%d of the same at once were taken", len(accepted))
 	}
 }
 
 // So many within the window that not all can be remembered: the oldest are forgotten, and
 // none of them is taken again for that.
-func TestWhatWasForgottenIsNotTakenAgain(t *testing.T) {
-	var in webhook.Inbox
-	known := secrets(t, newSecret)
+func TestVerifyRejectsReplayOfEvictedMessage(t *testing.T) {
+	var in webhook.Verifier
+	known := mustParseSecrets(t, newSecret)
 	first, h := http.Header{}, http.Header{}
 	known.Sign(first, "first", now, nil)
-	if err := in.Take(now, known, first, nil); err != nil {
+	if err := in.Verify(now, known, first, nil); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 70_000 {
 		at := now.Add(time.Duration(i) * time.Millisecond)
 		known.Sign(h, fmt.Sprint("m", i), at, nil)
-		if err := in.Take(at, known, h, nil); err != nil {
+		if err := in.Verify(at, known, h, nil); err != nil {
 			t.Fatalf("message %d: %v", i, err)
 		}
 	}
-	if err := in.Take(now.Add(time.Minute), known, first, nil); !errors.Is(err, webhook.ErrTime) {
+	if err := in.Verify(now.Add(time.Minute), known, first, nil); !errors.Is(err, webhook.ErrTimestamp) {
 		t.Errorf("got %v", err)
 	}
 }
 
 // Whatever a stranger sends: without a secret it is not believed.
-func FuzzInbox(f *testing.F) {
-	known := secrets(f, newSecret+"\n"+oldSecret)
+func FuzzVerifier(f *testing.F) {
+	known := mustParseSecrets(f, newSecret+"\n"+oldSecret)
 	h := http.Header{}
 	known.Sign(h, "m1", now, []byte(`{}`))
 	f.Add("m1", "1700000000", h.Get("webhook-signature")[:47], `{"user":"alice"}`)
 	f.Add("m1.1700000000", "1", h.Get("webhook-signature"), `{}`)
 	f.Add("", "-1", "v1, v1,", "")
-	f.Fuzz(func(t *testing.T, id, stamp, signature, body string) {
-		var in webhook.Inbox
-		sent := http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {stamp}, "Webhook-Signature": {signature}}
-		if err := in.Take(now, known, sent, []byte(body)); !errors.Is(err, webhook.ErrForged) && (id != "m1" || stamp != "1700000000" || body != `{}`) {
+	f.Fuzz(func(t *testing.T, id, timestamp, signature, body string) {
+		var in webhook.Verifier
+		sent := http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {timestamp}, "Webhook-Signature": {signature}}
+		if err := in.Verify(now, known, sent, []byte(body)); !errors.Is(err, webhook.ErrForged) && (id != "m1" || timestamp != "1700000000" || body != `{}`) {
 			t.Fatalf("taken: %v", err)
 		}
 	})

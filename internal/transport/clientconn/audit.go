@@ -14,7 +14,7 @@ import (
 
 // RecordRefusal records a refusal in the metrics and the audit log.
 func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
-	s.hub.deps.Metrics.Refused(r.Why, false)
+	s.hub.deps.Metrics.Refused(r.Metric, false)
 	e := s.auditEvent(audit.KindRefused)
 	if r.Limit != "" {
 		e.Kind, e.Limit = audit.KindLimited, string(r.Limit)
@@ -44,9 +44,9 @@ func (s *Session) RecordLimitHit(v limit.Result, subject, reason string) {
 }
 
 // recordClose records the reason for closing the connection, if it is a refusal.
-func (s *Session) recordClose(closing clienterr.Closing) {
-	if closing.Why != "" {
-		s.hub.deps.Metrics.Refused(closing.Why, false)
+func (s *Session) recordClose(closing clienterr.CloseReason) {
+	if closing.Metric != "" {
+		s.hub.deps.Metrics.Refused(closing.Metric, false)
 	}
 	if closing.Kind == "" {
 		return
@@ -57,7 +57,7 @@ func (s *Session) recordClose(closing clienterr.Closing) {
 		e.User = closing.User
 	}
 	if closing.Kind == audit.KindLimited {
-		e.Limit = string(closing.Why)
+		e.Limit = string(closing.Metric)
 	}
 	s.hub.deps.Audit.Record(e)
 }

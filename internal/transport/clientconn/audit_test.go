@@ -61,8 +61,8 @@ func TestRefusalsAndClosesAreAudited(t *testing.T) {
 	throttled.disconnect()
 
 	s := r.login("alice")
-	s.RecordRefusal("status.c9.engine", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: "not theirs"})
-	s.RecordRefusal("status.c1.tool", clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
+	s.RecordRefusal("status.c9.engine", clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: "not theirs"})
+	s.RecordRefusal("status.c1.tool", clienterr.ByLimit(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}))
 	s.RecordLimitHit(limit.Result{Name: limit.Operations, Also: limit.Categories}, "", "too fast")
 	s.mustSubscribe("status.c1.engine", "1")
 	s.mustSubscribe("status.c1.tool", "2")
@@ -76,14 +76,14 @@ func TestRefusalsAndClosesAreAudited(t *testing.T) {
 		t.Errorf("%d were closed", n)
 	}
 	plain := r.login("bob")
-	plain.Close(clienterr.CloseDone()) // not audited
+	plain.Close(clienterr.CloseNormal()) // not audited
 	closing := clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 100})
 	fast := r.login("carol")
 	fast.Close(closing)
 	for _, s := range []*testSession{denied, s, plain, fast} {
 		testkit.Eventually(t, "the slot is released", s.isReleased)
 	}
-	limited := clienterr.By(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
+	limited := clienterr.ByLimit(limit.Result{Name: limit.Categories, Limit: 1, Used: 1, Wanted: 1}).Reason
 	want := []string{
 		fmt.Sprintf("denied 1 mallory  []  %s %d ", clienterr.CloseDenied("expired").Reason, clienterr.CloseDenied("expired").Code),
 		"kicked 1 alice  []  go away 1001 operator",

@@ -15,7 +15,7 @@ func (sub *Subscription) Write(m *fanout.Message, sid string, variant uint8, enc
 
 // WriteBatch is like Write for several messages. It writes nothing and returns false if they
 // must be written one by one.
-func (sub *Subscription) WriteBatch(r *fanout.Run, sid string, variant uint8, encode fanout.Encoder) bool {
+func (sub *Subscription) WriteBatch(r *fanout.Batch, sid string, variant uint8, encode fanout.Encoder) bool {
 	if r.Private() {
 		return sub.Outbox().DeliverUnsharedBatch(sub.Tally(), len(r.Messages), func(dst []byte) []byte { return r.Append(dst, sid, variant, encode) })
 	}

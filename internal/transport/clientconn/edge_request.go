@@ -15,7 +15,7 @@ func (s *Session) SendRequest(subject string, body []byte, to relay.Receiver) er
 		return clienterr.End(clienterr.CloseError(status.ErrBadRequest.Withf("the request has %d bytes, at most %d are allowed", len(body), maxBytes)))
 	}
 	if err := s.Forward(subject, body, to); err != nil {
-		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+		return clienterr.End(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 	}
 	return nil
 }
@@ -29,7 +29,7 @@ func (s *Session) RequestJoin(c status.ConversationID) (*nats.Msg, error) {
 // Request sends the edge a request, if the grant allows it, and returns the successful reply,
 // which must be a single message. Errors are created by clienterr.End.
 func (s *Session) Request(subject string, body []byte) (*nats.Msg, error) {
-	if r := s.MayPublish(subject).InWords(); r.Is() {
+	if r := s.MayPublish(subject).WithDefaultReason(); r.IsRefused() {
 		s.RecordRefusal(subject, r)
 		return nil, clienterr.End(clienterr.CloseRefused(r))
 	}
@@ -43,11 +43,11 @@ func (s *Session) Request(subject string, body []byte) (*nats.Msg, error) {
 			return nil, clienterr.End(clienterr.CloseError(refused))
 		}
 		if len(m.Data) == 0 { // no responders
-			return nil, clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+			return nil, clienterr.End(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 		}
 		return m, nil
 	case <-s.ctx.Done():
-		return nil, clienterr.End(clienterr.CloseDone())
+		return nil, clienterr.End(clienterr.CloseNormal())
 	}
 }
 

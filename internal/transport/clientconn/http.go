@@ -17,11 +17,11 @@ type HTTPTransport struct{}
 func (HTTPTransport) TransportName() string { return "sse" }
 
 // Told implements Dialect.
-func (HTTPTransport) CloseReason(closing clienterr.Closing) (reason string, code int) {
-	if closing.Wire == nil {
+func (HTTPTransport) CloseReason(closing clienterr.CloseReason) (reason string, code int) {
+	if closing.HTTPError == nil {
 		return closing.Reason, 0
 	}
-	return closing.Wire.Description, closing.Wire.Code
+	return closing.HTTPError.Description, closing.HTTPError.Code
 }
 
 // LastWait implements Dialect. An HTTP client does not reply to the end of a response.
@@ -58,15 +58,15 @@ func (h *Hub) ServeAndWait(b *Session) bool {
 }
 
 // ClosingFor returns how a session ends whose request has finished with err, which may be nil.
-func ClosingFor(err error) clienterr.Closing {
+func ClosingFor(err error) clienterr.CloseReason {
 	if end, ok := errors.AsType[*clienterr.EndError](err); ok {
-		return end.Closing
+		return end.CloseReason
 	}
 	if e, ok := errors.AsType[*status.Error](err); ok {
 		return clienterr.CloseError(e)
 	}
 	if err != nil {
-		return clienterr.ClosePassing(clienterr.ReasonUnavailable)
+		return clienterr.CloseTransient(clienterr.ReasonUnavailable)
 	}
-	return clienterr.CloseDone()
+	return clienterr.CloseNormal()
 }

@@ -19,12 +19,12 @@ const maxFeeds = 16
 func (s *Session) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Feed, clienterr.Refusal) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
 	if s.hub.deps.Latest == nil {
-		return nil, clienterr.Refusal{Why: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
+		return nil, clienterr.Refusal{Metric: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
 	if s.countFeeds() >= maxFeeds {
-		return nil, clienterr.ManyFeeds(maxFeeds)
+		return nil, clienterr.TooManyFeeds(maxFeeds)
 	}
-	if r := s.Admit(sub); r.Is() {
+	if r := s.Admit(sub); r.IsRefused() {
 		return nil, r
 	}
 	categories, _ := session.LatestCategories(sub.subject) // already validated by Admit
@@ -34,12 +34,12 @@ func (s *Session) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Fe
 	if err != nil {
 		s.refundLimits(sub)
 		if errors.Is(err, latest.ErrCannotList) {
-			return nil, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: err.Error()}
+			return nil, clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: err.Error()}
 		}
 		if s.ctx.Err() == nil {
 			s.hub.opts.Logger.Warn("failed to open a latest feed", "remote", s.remote, "error", err)
 		}
-		return nil, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
+		return nil, clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 	}
 	sub.feed = feed
 	if !s.Register(sub) {

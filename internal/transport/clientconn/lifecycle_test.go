@@ -98,12 +98,12 @@ func TestSlowClientIsClosed(t *testing.T) {
 	}
 }
 
-func closingOf(err error) clienterr.Closing {
+func closingOf(err error) clienterr.CloseReason {
 	var end *clienterr.EndError
 	if errors.As(err, &end) {
-		return end.Closing
+		return end.CloseReason
 	}
-	return clienterr.Closing{}
+	return clienterr.CloseReason{}
 }
 
 func TestRejectedLoginReturnsReason(t *testing.T) {

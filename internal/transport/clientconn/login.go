@@ -22,10 +22,10 @@ func (s *Session) LogIn(login session.Login, join status.ConversationID) error {
 		return s.loginError(err)
 	}
 	if !s.attach(cred) {
-		return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+		return clienterr.End(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 	}
 	if v := s.slot.LoggedIn(s.Grant().User); v.Refused() {
-		return clienterr.End(clienterr.CloseLimited(clienterr.ReasonLimited(v), clienterr.RetryAfterOthers))
+		return clienterr.End(clienterr.CloseLimited(clienterr.ReasonLimited(v), clienterr.DefaultRetryAfter))
 	}
 	s.startMeters()
 	return nil
@@ -49,12 +49,12 @@ func (s *Session) loginError(err error) error {
 		closing.User = denial.User
 		return clienterr.End(closing)
 	}
-	if r := access.Refusal(err); r.Is() {
+	if r := access.Refusal(err); r.IsRefused() {
 		s.recordLoginLimit("", r)
-		return clienterr.End(clienterr.CloseLimited(r.Reason, cmp.Or(r.RetryAfter, clienterr.RetryAfterOthers)))
+		return clienterr.End(clienterr.CloseLimited(r.Reason, cmp.Or(r.RetryAfter, clienterr.DefaultRetryAfter)))
 	}
 	s.hub.opts.Logger.Warn("no authorization decision for login", "remote", s.remote, "error", err)
-	return clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+	return clienterr.End(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 }
 
 func (s *Session) setLogin(login session.Login) {
@@ -95,7 +95,7 @@ func (s *Session) RefreshToken(token string) (*session.Grant, error) {
 // recordLoginLimit records a refusal by a login limit. It skips the failed-logins limit, which
 // records its own hits.
 func (s *Session) recordLoginLimit(subject string, r clienterr.Refusal) {
-	if r.Is() && r.Limit != limit.FailedLogins {
+	if r.IsRefused() && r.Limit != limit.FailedLogins {
 		s.RecordRefusal(subject, r)
 	}
 }

@@ -61,7 +61,7 @@ type fixture struct {
 
 // slowRepair delays replays by the fixture's replayDelay.
 type slowRepair struct {
-	fanout.Repair
+	fanout.StreamReader
 	fixture *fixture
 }
 
@@ -70,7 +70,7 @@ func (r slowRepair) Replay(subject string, place streampos.Position) fanout.Repl
 	var delay time.Duration
 	r.fixture.set(func() { delay = r.fixture.replayDelay })
 	time.Sleep(delay)
-	return r.Repair.Replay(subject, place)
+	return r.StreamReader.Replay(subject, place)
 }
 
 func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.Deps)) *fixture {
@@ -89,7 +89,7 @@ func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.De
 	r.access.Start()
 	t.Cleanup(func() { r.access.Stop(context.Background()) })
 	reader := history.NewReader(connect(natsconf.ComponentFanout))
-	f := fanout.New(connect(natsconf.ComponentFanout), slowRepair{historyadapter.Repair{Reader: reader, Replays: reader}, r}, fanout.Options{CheckEvery: time.Hour})
+	f := fanout.New(connect(natsconf.ComponentFanout), slowRepair{historyadapter.StreamReader{Reader: reader, ReplayReader: reader}, r}, fanout.Options{CheckEvery: time.Hour})
 	testkit.Must(t, f.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, f.Stop(context.Background())) })
 	requests := relay.New(connect(natsconf.ComponentGateway), r.engine.Node(), testkit.WaitLimit, logger)

@@ -29,7 +29,7 @@ func (s *Session) CheckRequestLimit() clienterr.Refusal {
 	if s.requests < s.hub.opts.MaxRequests {
 		return clienterr.Refusal{}
 	}
-	return clienterr.Refusal{Why: metrics.RefusalRequests, Limit: "requests", Reason: clienterr.ReasonTooManyRequests(s.hub.opts.MaxRequests)}
+	return clienterr.Refusal{Metric: metrics.RefusalRequests, Limit: "requests", Reason: clienterr.ReasonTooManyRequests(s.hub.opts.MaxRequests)}
 }
 
 // Forward sends an authorized edge.<c>.<verb> request to the edge under the user's name. The

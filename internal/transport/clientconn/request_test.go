@@ -27,20 +27,20 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 	testkit.Must(t, err)
 	testkit.Must(t, edge.Flush())
 	s := r.login("alice")
-	if refused := s.MayPublish("edge.c1.join"); refused.Is() || !s.Grant().Covers("c1") {
+	if refused := s.MayPublish("edge.c1.join"); refused.IsRefused() || !s.Grant().Covers("c1") {
 		t.Fatalf("the request did not join the conversation: %+v", refused)
 	}
-	if refused := s.MayPublish("edge.c2.join"); refused.Why != metrics.RefusalConversation {
+	if refused := s.MayPublish("edge.c2.join"); refused.Metric != metrics.RefusalConversation {
 		t.Errorf("inaccessible conversation: %+v", refused)
 	}
 	got := make(replyRecorder, 2)
 	for range 2 {
-		if refused := s.CheckRequestLimit(); refused.Is() {
+		if refused := s.CheckRequestLimit(); refused.IsRefused() {
 			t.Fatalf("refused: %+v", refused)
 		}
 		testkit.Must(t, s.Forward("edge.c1.join", []byte("{}"), got))
 	}
-	if refused := s.CheckRequestLimit(); refused.Why != metrics.RefusalRequests {
+	if refused := s.CheckRequestLimit(); refused.Metric != metrics.RefusalRequests {
 		t.Errorf("third request: %+v", refused)
 	}
 	used := map[status.ConversationID]struct{}{}
@@ -55,7 +55,7 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 	if answer := got.next(t); answer != "last welcome" {
 		t.Errorf("got reply %q", answer)
 	}
-	if refused := s.CheckRequestLimit(); refused.Is() {
+	if refused := s.CheckRequestLimit(); refused.IsRefused() {
 		t.Errorf("after a reply: %+v", refused)
 	}
 	testkit.Must(t, (<-requests).Respond([]byte("again")))
@@ -108,7 +108,7 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 		{"a status", "status.c1.engine", session.Publish, &s.Session, metrics.RefusalPermission, false},
 	} {
 		o := simulate(c.subject, c.action, c.b)
-		if o.Refused.Why != c.refusal || o.Joined != c.joined {
+		if o.Refused.Metric != c.refusal || o.Joined != c.joined {
 			t.Errorf("%s: refused %+v, joined %v", c.name, o.Refused, o.Joined)
 		}
 	}
@@ -130,14 +130,14 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 	if o := simulate("presence.c1", session.Subscribe, &s.Session); o.Refused.Limit != limit.SubscriptionChanges {
 		t.Errorf("one more change: %+v", o.Refused)
 	}
-	if o := simulate("_INBOX.x", session.Subscribe, &s.Session); o.Refused.Is() {
+	if o := simulate("_INBOX.x", session.Subscribe, &s.Session); o.Refused.IsRefused() {
 		t.Errorf("an inbox must not count as a change: %+v", o.Refused)
 	}
 	replies := make(replyRecorder, 2)
 	for range 2 {
 		s.AddPendingRequests("c1", 1)
 	}
-	if o := simulate("edge.c1.join", session.Publish, &s.Session); o.Refused.Why != metrics.RefusalRequests || len(replies) != 0 {
+	if o := simulate("edge.c1.join", session.Publish, &s.Session); o.Refused.Metric != metrics.RefusalRequests || len(replies) != 0 {
 		t.Errorf("request over the limit: %+v", o.Refused)
 	}
 	s.AddPendingRequests("c1", -2)

@@ -125,16 +125,16 @@ func (s *Session) checkpointLocked(subjects ...string) {
 	if s.resumption == nil {
 		return
 	}
-	checkpoints := make(map[string]checkpoint.Mark, len(subjects))
+	checkpoints := make(map[string]checkpoint.Checkpoint, len(subjects))
 	for _, subject := range subjects {
-		checkpoints[subject] = checkpoint.Mark{}
+		checkpoints[subject] = checkpoint.Checkpoint{}
 	}
 	for _, sub := range s.subs {
 		m, wanted := checkpoints[sub.subject]
 		if !wanted || !sub.hasPosition || sub.lastGrant.Load() != nil {
 			continue
 		}
-		if own := (checkpoint.Mark{Place: sub.position, Filter: sub.Filter()}); m.Subscriptions == 0 {
+		if own := (checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter()}); m.Subscriptions == 0 {
 			m = own
 		} else {
 			m.Lower(own)

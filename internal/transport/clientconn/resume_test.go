@@ -85,11 +85,11 @@ func TestAckIsRequestedRightAfterReplay(t *testing.T) {
 func TestResumeFromOtherNodeIsNotCountedAsChange(t *testing.T) {
 	r := newFixture(t, withLimits(func(o *limit.Options) { o.SubscriptionChanges.Value = 1 }))
 	holder := r.checkpoints.Open(checkpoint.Key{User: "alice", Name: tabName})
-	saved := map[string]checkpoint.Mark{}
+	saved := map[string]checkpoint.Checkpoint{}
 	for i := range 4 {
 		c := fmt.Sprint("c", i)
 		r.addMember("alice", c)
-		saved["status."+c+".engine"] = checkpoint.Mark{Subscriptions: 1}
+		saved["status."+c+".engine"] = checkpoint.Checkpoint{Subscriptions: 1}
 	}
 	holder.Set(saved)
 	holder.Close()

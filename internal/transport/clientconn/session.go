@@ -66,15 +66,15 @@ type Transport interface {
 	// TransportName returns the name shown to operators.
 	TransportName() string
 	// Run handles the client's input until the connection should close, and returns the reason.
-	Run() *clienterr.Closing
+	Run() *clienterr.CloseReason
 	// DrainInput reads input that arrives after the close message, so that it can be discarded.
 	DrainInput(buf []byte) (int, error)
 	// EncodeClose returns the final bytes to write when the connection closes. The client then
 	// has CloseTimeout to respond.
-	EncodeClose(closing clienterr.Closing) []byte
+	EncodeClose(closing clienterr.CloseReason) []byte
 	CloseTimeout() time.Duration
 	// CloseReason returns the text and code that EncodeClose sends, for the audit log.
-	CloseReason(closing clienterr.Closing) (reason string, code int)
+	CloseReason(closing clienterr.CloseReason) (reason string, code int)
 	// SubscriptionEnded notifies the client that the server ended a subscription.
 	SubscriptionEnded(sub *Subscription, r clienterr.Refusal)
 }
@@ -106,7 +106,7 @@ func (s *Session) serve() {
 
 func (s *Session) begin() { s.connMetrics = s.hub.deps.Metrics.Connect(time.Now()) }
 
-func (s *Session) end(closing *clienterr.Closing) {
+func (s *Session) end(closing *clienterr.CloseReason) {
 	s.slot.LogOut() // first, so that the client can reconnect immediately
 	s.Close(*closing)
 	s.release()
@@ -144,7 +144,7 @@ func (s *Session) release() {
 
 // Close sends the reason to the client and ends the connection. Only the first call has an
 // effect. It is safe to call from any goroutine and does not block.
-func (s *Session) Close(closing clienterr.Closing) {
+func (s *Session) Close(closing clienterr.CloseReason) {
 	s.mu.Lock()
 	if s.closing {
 		s.mu.Unlock()
@@ -201,9 +201,9 @@ func (o *outboxOwner) OnDrop() { o.hub.dropped.Add(1) }
 func (s *Session) overflow() {
 	s.hub.slowCloses.Add(1)
 	e := s.auditEvent(audit.KindSlow)
-	e.Reason = clienterr.CloseSlow().Reason
+	e.Reason = clienterr.CloseSlowConsumer().Reason
 	s.hub.deps.Audit.Record(e)
-	s.hub.opts.Logger.Warn("closed slow client", "remote", s.remote, "reason", clienterr.CloseSlow().Reason)
+	s.hub.opts.Logger.Warn("closed slow client", "remote", s.remote, "reason", clienterr.CloseSlowConsumer().Reason)
 	s.abort()
 }
 

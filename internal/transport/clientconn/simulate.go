@@ -33,7 +33,7 @@ func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.G
 		if q.Action == session.Publish || !v.Refused() {
 			return clienterr.Refusal{}
 		}
-		return clienterr.By(v)
+		return clienterr.ByLimit(v)
 	}
 	extend := func(g *session.Grant) (*session.Grant, clienterr.Refusal) {
 		next, r, err := h.simulateJoin(ctx, q.Subject, g, s, v.Free, counted, preview)
@@ -44,12 +44,12 @@ func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.G
 		return next, r
 	}
 	if q.Action == session.Publish {
-		if o.Refused = access.Publish(grant, q.Subject, extend); !o.Refused.Is() && access.IsRequest(q.Subject) && s != nil {
+		if o.Refused = access.Publish(grant, q.Subject, extend); !o.Refused.IsRefused() && access.IsRequest(q.Subject) && s != nil {
 			o.Refused = s.CheckRequestLimit()
 		}
 		return o, previewErr
 	}
-	if o.Refused = access.Subscribe(grant, q.Subject, q.Queue, extend); !o.Refused.Is() {
+	if o.Refused = access.Subscribe(grant, q.Subject, q.Queue, extend); !o.Refused.IsRefused() {
 		o.Refused = counted()
 	}
 	return o, previewErr
@@ -66,10 +66,10 @@ func (h *Hub) simulateJoin(ctx context.Context, subject string, g *session.Grant
 	if s != nil {
 		cred = s.currentCredential()
 	}
-	if r := h.deps.Access.CheckJoin(ctx, c, g.User, cred, restored); r.Is() {
+	if r := h.deps.Access.CheckJoin(ctx, c, g.User, cred, restored); r.IsRefused() {
 		return g, r, nil
 	}
-	if r := beforeCallout(); r.Is() {
+	if r := beforeCallout(); r.IsRefused() {
 		return g, r, nil
 	}
 	want := []status.ConversationID{c}

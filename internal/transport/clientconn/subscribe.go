@@ -23,10 +23,10 @@ import (
 func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.Refusal, ok bool) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
 	switch r := s.admit(s.joinWithRetry, sub); {
-	case r.Passing():
-		s.Close(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+	case r.IsTransient():
+		s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 		return clienterr.Refusal{}, false
-	case r.Is():
+	case r.IsRefused():
 		return r, false
 	}
 	resumed := false
@@ -35,8 +35,8 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 		if resumed, err = s.subscribeUpstream(sub, to); err != nil {
 			s.refundLimits(sub)
 			r := s.UpstreamRefusal(sub.subject, err)
-			if !fanout.IsRefusal(err) {
-				s.Close(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+			if !fanout.IsPermanent(err) {
+				s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 				r = clienterr.Refusal{}
 			}
 			return r, false
@@ -60,13 +60,13 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 // is a capacity limit, which the fan-out reports itself.
 func (s *Session) UpstreamRefusal(subject string, err error) clienterr.Refusal {
 	switch {
-	case errors.Is(err, fanout.ErrFull):
-		return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFull}
-	case errors.Is(err, fanout.ErrGroups):
-		return clienterr.ManyGroups(fanout.MaxGroups)
+	case errors.Is(err, fanout.ErrUpstreamLimit):
+		return clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFull}
+	case errors.Is(err, fanout.ErrTooManyGroups):
+		return clienterr.TooManyGroups(fanout.MaxGroups)
 	}
 	s.hub.opts.Logger.Error("failed to subscribe upstream", "subject", subject, "error", err)
-	return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFails}
+	return clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUpstreamFailed}
 }
 
 // Admit authorizes subscriptions of one conversation and counts them toward the limits, either
@@ -89,26 +89,26 @@ func (s *Session) admit(join joinFunc, subs ...*Subscription) clienterr.Refusal 
 			sub.op = s.hub.subOp(s.ctx, sub.subject)
 		}
 		if v := s.chargeLimits(subs); v.Refused() {
-			return clienterr.By(v)
+			return clienterr.ByLimit(v)
 		}
 		counted = true
 		return clienterr.Refusal{}
 	}
 	r := clienterr.Refusal{}
-	for i := 0; i < len(subs) && !r.Is(); i++ {
+	for i := 0; i < len(subs) && !r.IsRefused(); i++ {
 		sub := subs[i]
 		g := s.Grant()
 		r = access.Subscribe(g, sub.subject, sub.queue, func(g *session.Grant) (*session.Grant, clienterr.Refusal) {
 			return join(sub.subject, g, count)
 		})
 	}
-	if !r.Is() {
+	if !r.IsRefused() {
 		r = count()
 	}
-	if r.Is() && counted {
+	if r.IsRefused() && counted {
 		s.refundLimits(subs...)
 	}
-	if !r.Is() {
+	if !r.IsRefused() {
 		s.refreshWildcards(subs, changes)
 	}
 	return r
@@ -130,10 +130,10 @@ func (s *Session) join(subject string, g *session.Grant, beforeCallout func() cl
 	ctx, cancel := s.hub.deps.Access.WithLoginTimeout(s.ctx)
 	defer cancel()
 	cred, restored := s.currentCredential(), s.isResubscribe(subject)
-	if r := s.hub.deps.Access.RequestJoin(ctx, s, c, g.User, cred, restored); r.Is() {
+	if r := s.hub.deps.Access.RequestJoin(ctx, s, c, g.User, cred, restored); r.IsRefused() {
 		return g, r
 	}
-	if r := beforeCallout(); r.Is() {
+	if r := beforeCallout(); r.IsRefused() {
 		return g, r
 	}
 	if err := cred.Join(ctx, s, c, restored); err != nil {
@@ -142,7 +142,7 @@ func (s *Session) join(subject string, g *session.Grant, beforeCallout func() cl
 	s.ApplyGrant() // another session may already have extended the grant
 	g = s.Grant()
 	if !g.Covers(c) {
-		return g, clienterr.Refusal{Why: metrics.RefusalConversation, Reason: status.NotTheirs(string(c))}
+		return g, clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: status.NotTheirs(string(c))}
 	}
 	return g, clienterr.Refusal{}
 }
@@ -156,13 +156,13 @@ func (s *Session) isResubscribe(subject string) bool {
 func (s *Session) joinRefusal(err error) clienterr.Refusal {
 	var denial *session.Denial
 	if errors.As(err, &denial) && denial.Final {
-		return clienterr.Refusal{Why: metrics.RefusalToken, Reason: denial.Reason}
+		return clienterr.Refusal{Metric: metrics.RefusalToken, Reason: denial.Reason}
 	}
-	if r := access.Refusal(err); r.Is() {
+	if r := access.Refusal(err); r.IsRefused() {
 		return r
 	}
 	s.hub.opts.Logger.Warn("no authorization decision for joining a conversation", "remote", s.remote, "error", err)
-	return clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
+	return clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable}
 }
 
 // Register adds an admitted subscription to the session. It returns false if access has since

@@ -62,7 +62,7 @@ func TestSubscribeJoinsConversation(t *testing.T) {
 	s := r.login("alice")
 	before := r.decisionCount()
 	forbidden, missing := s.subscribe("status.c2.*", "1"), s.subscribe("status.c3.*", "1")
-	if forbidden.Why != metrics.RefusalConversation || strings.Replace(forbidden.Reason, "c2", "c3", 1) != missing.Reason {
+	if forbidden.Metric != metrics.RefusalConversation || strings.Replace(forbidden.Reason, "c2", "c3", 1) != missing.Reason {
 		t.Errorf("forbidden and missing conversation differ: %+v, %+v", forbidden, missing)
 	}
 	if r.decisionCount() != before {
@@ -83,7 +83,7 @@ func TestDeniedSubjectsAreWithheld(t *testing.T) {
 	if !sub.Filtered() || sub.MayReceive("status.c1.secret") || !sub.MayReceive("status.c1.tool") {
 		t.Errorf("filtered %v", sub.Filtered())
 	}
-	if refused := s.subscribe("status.c1.secret", "2"); refused.Why != metrics.RefusalPermission {
+	if refused := s.subscribe("status.c1.secret", "2"); refused.Metric != metrics.RefusalPermission {
 		t.Errorf("by name: %+v", refused)
 	}
 	r.store("c1", "secret", "a")
@@ -335,7 +335,7 @@ func TestUpstreamFailureClosesSession(t *testing.T) {
 	s := r.login("alice")
 	testkit.Must(t, r.hub.Deps().Fanout.Stop(t.Context()))
 	refused := s.subscribe("status.c1.*", "1")
-	if refused.Is() || s.Sub("1") != nil {
+	if refused.IsRefused() || s.Sub("1") != nil {
 		t.Errorf("it is %+v", refused)
 	}
 	s.expectLines("END the service is not available just now: try again")
@@ -367,7 +367,7 @@ func TestSubscriptionEndedByFanoutReleasesLimits(t *testing.T) {
 
 	early := &subscription{}
 	early.Init(&s.Session, "status.c1.engine", "", "2")
-	if refused := s.Admit(&early.Subscription); refused.Is() {
+	if refused := s.Admit(&early.Subscription); refused.IsRefused() {
 		t.Fatalf("refused: %+v", refused)
 	}
 	early.Ended(nil, "before it was entered")

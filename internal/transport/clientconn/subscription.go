@@ -98,7 +98,7 @@ func (sub *Subscription) HasRoom() bool { return sub.session.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (sub *Subscription) Ready(ctx context.Context) error {
-	return sub.session.out.WaitForCapacityOrCancel(ctx, sub, fanout.PieceBytes)
+	return sub.session.out.WaitForCapacityOrCancel(ctx, sub, fanout.MaxPacedBytes)
 }
 
 // User implements fanout.Pacer.
@@ -119,8 +119,8 @@ func (sub *Subscription) Ended(up *fanout.Subscription, reason string) {
 	s.mu.Unlock()
 	s.out.End(&sub.tally)
 	if canResume {
-		s.Close(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+		s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 		return
 	}
-	s.transport.SubscriptionEnded(sub, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: reason})
+	s.transport.SubscriptionEnded(sub, clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: reason})
 }

@@ -185,7 +185,7 @@ func (s *testSession) subscribe(subject, sid string) clienterr.Refusal {
 // mustSubscribe subscribes and fails the test on a refusal.
 func (s *testSession) mustSubscribe(subject, sid string) *clientconn.Subscription {
 	s.fixture.t.Helper()
-	if r := s.subscribe(subject, sid); r.Is() {
+	if r := s.subscribe(subject, sid); r.IsRefused() {
 		s.fixture.t.Fatalf("%s is refused: %+v", subject, r)
 	}
 	return s.Sub(sid)
@@ -193,7 +193,7 @@ func (s *testSession) mustSubscribe(subject, sid string) *clientconn.Subscriptio
 
 // Run implements clientconn.Transport. It only waits, because the test calls the session
 // directly.
-func (s *testSession) Run() *clienterr.Closing {
+func (s *testSession) Run() *clienterr.CloseReason {
 	close(s.started)
 	select {
 	case <-s.disconnected:
@@ -203,18 +203,18 @@ func (s *testSession) Run() *clienterr.Closing {
 		<-s.holdOpen
 	}
 	s.EndResumption()
-	closing := clienterr.CloseDone()
+	closing := clienterr.CloseNormal()
 	return &closing
 }
 
 func (s *testSession) DrainInput(buf []byte) (int, error) { return s.Conn().Read(buf) }
-func (s *testSession) EncodeClose(closing clienterr.Closing) []byte {
+func (s *testSession) EncodeClose(closing clienterr.CloseReason) []byte {
 	return []byte("END " + closing.Reason + "\n")
 }
 func (s *testSession) CloseTimeout() time.Duration { return 0 }
 func (*testSession) TransportName() string         { return "test" }
 
-func (s *testSession) CloseReason(closing clienterr.Closing) (string, int) {
+func (s *testSession) CloseReason(closing clienterr.CloseReason) (string, int) {
 	return closing.Reason, int(closing.Code)
 }
 

@@ -53,7 +53,7 @@ func readSnapshot(b *clientconn.Session, c status.ConversationID) (snapshot, err
 		Snapshot *snapshot
 	}
 	if err := json.Unmarshal(m.Data, &reply); err != nil || reply.Snapshot == nil {
-		return snapshot{}, clienterr.End(clienterr.ClosePassing(clienterr.ReasonUnavailable))
+		return snapshot{}, clienterr.End(clienterr.CloseTransient(clienterr.ReasonUnavailable))
 	}
 	reply.Snapshot.Epoch = reply.Epoch
 	return *reply.Snapshot, nil

@@ -34,7 +34,7 @@ func deflated(content string) []byte {
 func masked(b0 byte, body []byte) []byte { return frame(b0, true, uint64(len(body)), body) }
 
 // readCompressed is like readFrames for a socket that has negotiated compression.
-func readCompressed(e *natsws.Endpoint, chunks ...[]byte) clienterr.Closing {
+func readCompressed(e *natsws.Endpoint, chunks ...[]byte) clienterr.CloseReason {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("Connection", "Upgrade")
 	r.Header.Set("Upgrade", "websocket")

@@ -16,7 +16,7 @@ import (
 )
 
 func TestDeliverRunHonorsMessageLimitAndDenyList(t *testing.T) {
-	run := &fanout.Run{}
+	run := &fanout.Batch{}
 	var frames [][]byte
 	for _, category := range []string{"engine", "secret", "tool"} {
 		m := &fanout.Message{Subject: "status.c1." + category, Data: []byte("x")}
@@ -44,12 +44,12 @@ func TestDeliverRunHonorsMessageLimitAndDenyList(t *testing.T) {
 			}
 			all := receivers(t, auth, []net.Conn{conn}, func(int) string { return "7" })
 			r := all[0].(interface {
-				fanout.RunReceiver
+				fanout.BatchReceiver
 				Tally() *sendqueue.Tally
 				Outbox() *sendqueue.Outbox
 			})
 			r.Outbox().SetMaxMessages(r.Tally(), c.maxMessages)
-			r.DeliverRun(run, nil)
+			r.DeliverBatch(run, nil)
 			testkit.Must(t, client.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 			want := bytes.Join(c.want, nil)
 			got := make([]byte, len(want))

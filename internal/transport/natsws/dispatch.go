@@ -9,7 +9,7 @@ import (
 // socket.
 func (s *Socket) dispatch(op *natsproto.Operation) error {
 	if s.IsClosing() {
-		return clienterr.End(clienterr.CloseDone())
+		return clienterr.End(clienterr.CloseNormal())
 	}
 	s.ws.RecordOperation()
 	if op.Kind == natsproto.Connect {

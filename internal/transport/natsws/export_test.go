@@ -24,4 +24,4 @@ func (s *Socket) Receiver(subject, sid string) fanout.Receiver {
 }
 
 // ReadAll reads until the socket ends, and returns the reason.
-func (s *Socket) ReadAll() clienterr.Closing { return *s.closingFor(s.ws.ReadAll()) }
+func (s *Socket) ReadAll() clienterr.CloseReason { return *s.closingFor(s.ws.ReadAll()) }

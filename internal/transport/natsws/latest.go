@@ -18,9 +18,9 @@ func (s *Socket) subscribeLatest(subject, queue, sid string) {
 	to := &latestSink{socket: s}
 	to.Init(&s.Session, subject, queue, sid)
 	switch feed, r := s.SubscribeLatest(&to.Subscription, to); {
-	case r.Passing(): // clients repeat a SUB only after a reconnect
-		s.Close(clienterr.ClosePassing(r.Reason))
-	case r.Is():
+	case r.IsTransient(): // clients repeat a SUB only after a reconnect
+		s.Close(clienterr.CloseTransient(r.Reason))
+	case r.IsRefused():
 		s.refuseSub(subject, queue, r)
 	default:
 		s.sendOK()

@@ -20,7 +20,7 @@ func (s *Socket) doPub(op *natsproto.Operation) error {
 	if s.pedantic && !natsproto.IsLiteral(subject) {
 		s.sendErr(clienterr.InvalidSubjectText())
 	}
-	if r := s.MayPublish(subject); r.Is() {
+	if r := s.MayPublish(subject); r.IsRefused() {
 		s.refusePub(subject, r)
 		return nil
 	}
@@ -45,7 +45,7 @@ func (s *Socket) doPub(op *natsproto.Operation) error {
 // forwardRequest forwards a request to the edge. The client's headers are dropped, because the
 // edge does not use them.
 func (s *Socket) forwardRequest(subject, reply string, body []byte) {
-	if r := s.CheckRequestLimit(); r.Is() {
+	if r := s.CheckRequestLimit(); r.IsRefused() {
 		s.refusePub(subject, r)
 		return
 	}
@@ -54,7 +54,7 @@ func (s *Socket) forwardRequest(subject, reply string, body []byte) {
 		to = &inboxReply{socket: s, subject: subject, reply: reply}
 	}
 	if err := s.Forward(subject, body, to); err != nil {
-		s.refusePub(subject, clienterr.Refusal{Why: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable})
+		s.refusePub(subject, clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable})
 	}
 }
 

@@ -15,16 +15,16 @@ func (s *Socket) MessagePart(part []byte) error { return s.parser.Feed(part, s.d
 func (*Socket) MessageEnd(bool) error { return nil }
 
 // closingFor converts a read error to the reason for closing the socket.
-func (s *Socket) closingFor(err error) *clienterr.Closing {
+func (s *Socket) closingFor(err error) *clienterr.CloseReason {
 	var tooLarge *natsproto.PayloadError
-	var c clienterr.Closing
+	var c clienterr.CloseReason
 	switch {
 	case errors.Is(err, natsproto.ErrControlLineTooLong) && !s.connected:
-		c = clienterr.CloseLongConnect(s.endpoint.opts.MaxControlLineBytes)
+		c = clienterr.CloseConnectTooLong(s.endpoint.opts.MaxControlLineBytes)
 	case errors.Is(err, natsproto.ErrControlLineTooLong):
 		c = clienterr.CloseTooLarge(natsproto.ErrControlLineTooLong, s.endpoint.opts.MaxControlLineBytes)
 	case errors.As(err, &tooLarge):
-		c = clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, tooLarge.Most)
+		c = clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, tooLarge.Limit)
 	case errors.Is(err, natsproto.ErrConnectFirst):
 		c = clienterr.CloseDenied(clienterr.ReasonConnectFirst)
 	case errors.Is(err, natsproto.ErrUnknownOperation):

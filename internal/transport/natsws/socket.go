@@ -141,7 +141,7 @@ func (s *Socket) Accept(hs websocket.Handshake) {
 }
 
 // Run implements clientconn.Transport.
-func (s *Socket) Run() *clienterr.Closing {
+func (s *Socket) Run() *clienterr.CloseReason {
 	err := s.ws.ReadAll()
 	s.EndResumption()
 	return s.closingFor(err)
@@ -152,7 +152,7 @@ func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) 
 
 // EncodeClose implements clientconn.Transport. It returns the final -ERR, if any, and the close
 // frame.
-func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
+func (s *Socket) EncodeClose(closing clienterr.CloseReason) []byte {
 	var b []byte
 	if closing.Err != "" {
 		b = linesFrame(natsproto.AppendErr(nil, closing.TaggedErr()))
@@ -167,7 +167,7 @@ func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
 func (*Socket) TransportName() string { return "websocket" }
 
 // CloseReason implements clientconn.Transport.
-func (*Socket) CloseReason(closing clienterr.Closing) (reason string, code int) {
+func (*Socket) CloseReason(closing clienterr.CloseReason) (reason string, code int) {
 	return cmp.Or(closing.Err, closing.Reason), int(closing.Code)
 }
 

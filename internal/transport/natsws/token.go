@@ -44,7 +44,7 @@ func (s *Socket) tokenError(err error) []byte {
 	if errors.As(err, &denial) && denial.Final {
 		return clienterr.JSON(status.ErrUnauthorized.Withf("%s", denial.Reason), 0)
 	}
-	if r := access.Refusal(err); r.Is() {
+	if r := access.Refusal(err); r.IsRefused() {
 		return clienterr.JSON(status.ErrLimited.Withf("%s", r.Reason), r.RetryAfter)
 	}
 	s.endpoint.opts.Logger.Warn("no authorization decision for token refresh", "remote", s.Remote(), "error", err)

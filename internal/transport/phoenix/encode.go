@@ -79,7 +79,7 @@ func (f format) appendStatus(dst []byte, st cursor.Stored) []byte {
 		return dst
 	}
 	fields, err := strictjson.Read(st.Data)
-	if errors.Is(err, strictjson.ErrTwice) { // for duplicate fields the last one wins, as in JSON.parse
+	if errors.Is(err, strictjson.ErrDuplicateField) { // for duplicate fields the last one wins, as in JSON.parse
 		err = json.Unmarshal(st.Data, &fields)
 	}
 	if err != nil {

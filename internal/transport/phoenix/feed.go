@@ -112,7 +112,7 @@ func (f *statusFeed) deliverLocked(m *fanout.Message) {
 }
 
 // DeliverRun uses a single write if the channel wants every status of the batch.
-func (f *statusFeed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
+func (f *statusFeed) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.buffering && f.writeRunLocked(r) {
@@ -123,7 +123,7 @@ func (f *statusFeed) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
 	}
 }
 
-func (f *statusFeed) writeRunLocked(r *fanout.Run) bool {
+func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
 	first, firstCount := f.subLocked(r.Messages[0].Subject), 0
 	for _, m := range r.Messages {
 		switch f.subLocked(m.Subject) {
@@ -176,7 +176,7 @@ func (f *statusFeed) HasRoom() bool { return f.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (f *statusFeed) Ready(ctx context.Context) error {
-	return f.out.WaitForCapacityOrCancel(ctx, f, fanout.PieceBytes)
+	return f.out.WaitForCapacityOrCancel(ctx, f, fanout.MaxPacedBytes)
 }
 
 // User implements fanout.Pacer.

@@ -29,7 +29,7 @@ type Handshake struct {
 }
 
 // Check validates an upgrade request. cookie is the token in its cookie, or "".
-func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.Upgrade) {
+func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.UpgradeError) {
 	ws, rejection := websocket.Check(r, e.opts.Compression)
 	if rejection != nil {
 		if !websocket.IsUpgrade(r) && rejection.Code == http.StatusUpgradeRequired {
@@ -59,7 +59,7 @@ func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.
 }
 
 // offeredToken returns the token among the subprotocols, or "" if they have none.
-func offeredToken(offered []string) (string, *clienterr.Upgrade) {
+func offeredToken(offered []string) (string, *clienterr.UpgradeError) {
 	if !slices.Contains(offered, subprotocol) {
 		return "", forbidden("the header Sec-WebSocket-Protocol must list phoenix")
 	}
@@ -76,6 +76,6 @@ func offeredToken(offered []string) (string, *clienterr.Upgrade) {
 	return "", nil
 }
 
-func forbidden(text string) *clienterr.Upgrade {
-	return &clienterr.Upgrade{Code: http.StatusForbidden, Text: text}
+func forbidden(text string) *clienterr.UpgradeError {
+	return &clienterr.UpgradeError{Code: http.StatusForbidden, Text: text}
 }

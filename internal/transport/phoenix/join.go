@@ -43,7 +43,7 @@ func (s *Socket) join(f frame, old *channel) {
 func (s *Socket) openChannel(f frame) *failure {
 	c, err := status.ParseConversationID(strings.TrimPrefix(f.topic, topicPrefix))
 	if err != nil {
-		return s.refuse("", clienterr.Refusal{Why: metrics.RefusalConversation, Reason: err.Error()})
+		return s.refuse("", clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: err.Error()})
 	}
 	params, failed := parseJoinParams(f.payload)
 	if failed != nil {
@@ -86,7 +86,7 @@ func (ch *channel) join(f frame) *failure {
 	if out := s.Outbox(); !out.HasCapacity() && out.WaitForCapacity(s.Context(), s, 0) != nil {
 		return unavailable()
 	}
-	if r := s.JoinConversation(ch.conversation); r.Is() {
+	if r := s.JoinConversation(ch.conversation); r.IsRefused() {
 		return s.refuse(subject, r)
 	}
 	available, failed := ch.checkCategories(ch.params.categories)
@@ -102,7 +102,7 @@ func (ch *channel) join(f frame) *failure {
 	case g.CanSubscribe(subject, ""):
 		presenceSub = ch.subscription(subject)
 	case len(available) == 0: // an external auth callout may grant categories without presence
-		return s.refuse(subject, clienterr.Refusal{Why: metrics.RefusalPermission})
+		return s.refuse(subject, clienterr.Refusal{Metric: metrics.RefusalPermission})
 	}
 	return ch.add(subscribeOp{request: f, categories: ch.params.categories, presenceSub: presenceSub, available: available})
 }

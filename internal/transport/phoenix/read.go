@@ -23,7 +23,7 @@ func (s *Socket) MessageEnd(isText bool) error {
 	f, err := s.format.serializer().parse(s.message, isText)
 	s.message = nil
 	if err != nil {
-		return clienterr.End(clienterr.CloseFrame(err.Error()))
+		return clienterr.End(clienterr.CloseInvalidFrame(err.Error()))
 	}
 	s.ws.RecordOperation()
 	if err := s.throttleOperation(); err != nil {
@@ -68,7 +68,7 @@ func (s *Socket) throttleOperation() error {
 		s.throttle.last = time.Now()
 	}
 	if s.IsClosing() {
-		return clienterr.End(clienterr.CloseDone())
+		return clienterr.End(clienterr.CloseNormal())
 	}
 	return nil
 }

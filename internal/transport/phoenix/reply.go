@@ -47,11 +47,11 @@ func tooManyRequests() *failure {
 	return &failure{Reason: "rate_limited", Code: "too_many_requests", Message: "too many requests wait for a reply", RetryAfter: 1}
 }
 
-func unavailable() *failure { return failureOf(clienterr.ClosePassing(clienterr.ReasonUnavailable)) }
+func unavailable() *failure { return failureOf(clienterr.CloseTransient(clienterr.ReasonUnavailable)) }
 
 // failureOf converts the reason for closing a session to an error reply.
-func failureOf(closing clienterr.Closing) *failure {
-	e := closing.Wire
+func failureOf(closing clienterr.CloseReason) *failure {
+	e := closing.HTTPError
 	if e == nil { // the socket is closing
 		return unavailable()
 	}
@@ -69,7 +69,7 @@ func failureOf(closing clienterr.Closing) *failure {
 
 // refuse records a refusal in the metrics and the audit log, and translates it.
 func (s *Socket) refuse(subject string, r clienterr.Refusal) *failure {
-	r = r.InWords()
+	r = r.WithDefaultReason()
 	s.RecordRefusal(subject, r)
 	return failureOf(clienterr.CloseRefused(r))
 }

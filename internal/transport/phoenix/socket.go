@@ -102,7 +102,7 @@ func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, re
 }
 
 // Run implements clientconn.Transport.
-func (s *Socket) Run() *clienterr.Closing {
+func (s *Socket) Run() *clienterr.CloseReason {
 	err := s.upgrade()
 	if err == nil {
 		err = s.ws.ReadAll()
@@ -120,7 +120,7 @@ func (s *Socket) upgrade() error {
 		return err
 	}
 	if !s.Outbox().Begin(s.handshake.ws.AppendResponse(nil)) {
-		return clienterr.End(clienterr.CloseDone())
+		return clienterr.End(clienterr.CloseNormal())
 	}
 	s.upgraded.Store(true)
 	s.ws.SetLoggedIn()
@@ -130,7 +130,7 @@ func (s *Socket) upgrade() error {
 // finish waits for running requests and stops all deliveries. It leaves the subscriptions to
 // the session, which records them so that restoring them after a reconnect is not counted as a
 // change.
-func (s *Socket) finish(err error) *clienterr.Closing {
+func (s *Socket) finish(err error) *clienterr.CloseReason {
 	closing := websocket.ClosingFor(err)
 	if s.requests.isBusy() {
 		s.Close(*closing) // cancels the running requests
@@ -151,14 +151,14 @@ func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) 
 
 // EncodeClose implements clientconn.Transport. It returns a close frame, or an HTTP error
 // before the upgrade.
-func (s *Socket) EncodeClose(closing clienterr.Closing) []byte {
+func (s *Socket) EncodeClose(closing clienterr.CloseReason) []byte {
 	if s.Outbox().Seal() {
 		return websocket.AppendClose(nil, closeCode(closing), closing.TaggedReason())
 	}
-	if closing.Wire == nil {
+	if closing.HTTPError == nil {
 		return nil
 	}
-	body := closing.Wire.Description + " [" + string(closing.ErrorCode) + "]\n"
+	body := closing.HTTPError.Description + " [" + string(closing.ErrorCode) + "]\n"
 	response := http.Response{
 		StatusCode: httpStatus(closing), ProtoMajor: 1, ProtoMinor: 1, Close: true,
 		Header: http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Content-Type-Options": {"nosniff"}},
@@ -177,18 +177,18 @@ const serviceRestart ws.StatusCode = 1012
 
 // closeCode returns the WebSocket close code. It is never 1000, after which clients up to
 // 1.8.12 do not reconnect.
-func closeCode(closing clienterr.Closing) ws.StatusCode {
+func closeCode(closing clienterr.CloseReason) ws.StatusCode {
 	if closing.ErrorCode == "server_stopping" {
 		return serviceRestart
 	}
 	return max(closing.Code, ws.StatusGoingAway)
 }
 
-func httpStatus(closing clienterr.Closing) int {
-	if closing.Wire.Code == http.StatusUnauthorized {
+func httpStatus(closing clienterr.CloseReason) int {
+	if closing.HTTPError.Code == http.StatusUnauthorized {
 		return http.StatusForbidden
 	}
-	return closing.Wire.Code
+	return closing.HTTPError.Code
 }
 
 // CloseTimeout implements clientconn.Transport. It allows time for the client's close frame.
@@ -198,9 +198,9 @@ func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
 func (*Socket) TransportName() string { return "phoenix" }
 
 // CloseReason implements clientconn.Transport.
-func (s *Socket) CloseReason(closing clienterr.Closing) (reason string, code int) {
-	if !s.upgraded.Load() && closing.Wire != nil {
-		return closing.Wire.Description, httpStatus(closing)
+func (s *Socket) CloseReason(closing clienterr.CloseReason) (reason string, code int) {
+	if !s.upgraded.Load() && closing.HTTPError != nil {
+		return closing.HTTPError.Description, httpStatus(closing)
 	}
 	return cmp.Or(closing.Err, closing.Reason), int(closeCode(closing))
 }

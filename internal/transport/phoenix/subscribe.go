@@ -35,7 +35,7 @@ func (ch *channel) add(a subscribeOp) *failure {
 		a.added = append(a.added, category{name, sub})
 	}
 	subs := subsOf(a.presenceSub, a.added)
-	if r := s.Admit(subs...); r.Is() {
+	if r := s.Admit(subs...); r.IsRefused() {
 		return s.refuse(subs[len(subs)-1].Subject(), r)
 	}
 	failed := ch.connect(&a)

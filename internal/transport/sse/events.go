@@ -41,7 +41,7 @@ func Events(r *httpapi.Request) (Source, error) {
 // open implements Source: it returns when everything new arrives.
 func (e *events) open(s *Stream) error {
 	e.stream = s
-	if r := e.admit(); r.Is() {
+	if r := e.admit(); r.IsRefused() {
 		s.RecordRefusal(e.auditSubject(), r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
@@ -50,7 +50,7 @@ func (e *events) open(s *Stream) error {
 		return err
 	}
 	if e.up, err = start.Subscribe(s.Context(), s.endpoint.fanout, e.subject(), e); err != nil {
-		return clienterr.End(clienterr.ClosePassing(s.UpstreamRefusal(e.subject(), err).Reason))
+		return clienterr.End(clienterr.CloseTransient(s.UpstreamRefusal(e.subject(), err).Reason))
 	}
 	for _, sub := range e.subs {
 		sub.ShareUpstream(e.up) // they all end together
@@ -99,7 +99,7 @@ func (e *events) admit() clienterr.Refusal {
 	e.all = s.subscription(status.ConversationSubjects(e.conversation), "")
 	e.subs = []*clientconn.Subscription{e.all}
 	r := s.Admit(e.subs...)
-	if r != (clienterr.Refusal{Why: metrics.RefusalPermission}) {
+	if r != (clienterr.Refusal{Metric: metrics.RefusalPermission}) {
 		return e.describeRefusal(r)
 	}
 	// An external callout may grant individual categories.
@@ -125,30 +125,30 @@ func (e *events) admitCategories(categories []status.Category) clienterr.Refusal
 func (e *events) describeRefusal(r clienterr.Refusal) clienterr.Refusal {
 	switch {
 	case r.Limit == limit.Categories:
-		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Categories.Limit)
+		r.Reason = clienterr.ReasonTooManyStreamCategories(e.stream.MeterUsage(time.Now()).Categories.Limit)
 	case r.Limit == limit.CategoriesPerConversation:
-		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).CategoriesPerConversation.Limit)
+		r.Reason = clienterr.ReasonTooManyStreamCategories(e.stream.MeterUsage(time.Now()).CategoriesPerConversation.Limit)
 	case r.Limit == limit.Subscriptions:
-		r.Reason = clienterr.ReasonTooManyInStream(e.stream.MeterUsage(time.Now()).Subscriptions.Limit)
+		r.Reason = clienterr.ReasonTooManyStreamCategories(e.stream.MeterUsage(time.Now()).Subscriptions.Limit)
 	}
-	return r.InWords()
+	return r.WithDefaultReason()
 }
 
 // serve implements Source.
-func (*events) serve(s *Stream) clienterr.Closing { return s.sendHeartbeats() }
+func (*events) serve(s *Stream) clienterr.CloseReason { return s.sendHeartbeats() }
 
 // sendHeartbeats sends a comment at intervals until the stream ends, and returns why it ended.
-func (s *Stream) sendHeartbeats() clienterr.Closing {
+func (s *Stream) sendHeartbeats() clienterr.CloseReason {
 	for {
 		// Heartbeats keep proxies from timing the stream out, and let the kernel detect a dead
 		// client through missing TCP acknowledgements; see setUserTimeout.
 		beat := s.endpoint.opts.PingInterval
 		beat -= rand.N(beat * 2 / 5)
 		if err := s.Conn().SetReadDeadline(time.Now().Add(beat)); err != nil {
-			return clienterr.CloseDone()
+			return clienterr.CloseNormal()
 		}
 		if s.IsClosing() {
-			return clienterr.CloseDone() // the deadline above may have replaced the one set by Close
+			return clienterr.CloseNormal() // the deadline above may have replaced the one set by Close
 		}
 		if closing, ended := s.awaitInput(); ended {
 			return closing
@@ -202,7 +202,7 @@ func (e *events) Skip(m *fanout.Message) {
 }
 
 // DeliverRun implements fanout.RunReceiver.
-func (e *events) DeliverRun(r *fanout.Run, _ *fanout.Subscription) {
+func (e *events) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	if e.all != nil && !e.all.Filtered() && e.all.WriteBatch(r, "", variantEvent, encodeEvent) {
 		return
 	}
@@ -216,7 +216,7 @@ func (e *events) HasRoom() bool { return e.stream.Outbox().HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (e *events) Ready(ctx context.Context) error {
-	return e.stream.Outbox().WaitForCapacityOrCancel(ctx, e, fanout.PieceBytes)
+	return e.stream.Outbox().WaitForCapacityOrCancel(ctx, e, fanout.MaxPacedBytes)
 }
 
 // User implements fanout.Pacer.
@@ -224,5 +224,5 @@ func (e *events) User() status.UserID { return e.stream.Grant().User }
 
 // Ended implements fanout.Receiver.
 func (e *events) Ended(_ *fanout.Subscription, reason string) {
-	e.stream.Close(clienterr.ClosePassing(reason))
+	e.stream.Close(clienterr.CloseTransient(reason))
 }

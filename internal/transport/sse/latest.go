@@ -45,7 +45,7 @@ func (l *latestEvents) open(s *Stream) error {
 	subject := status.LatestSubject(s.Grant().User) + l.categories
 	l.Subscription = s.subscription(subject, "")
 	feed, r := s.SubscribeLatest(l.Subscription, l)
-	if r = r.InWords(); r.Is() {
+	if r = r.WithDefaultReason(); r.IsRefused() {
 		s.RecordRefusal(subject, r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
@@ -57,7 +57,7 @@ func (l *latestEvents) open(s *Stream) error {
 }
 
 // serve implements Source.
-func (l *latestEvents) serve(s *Stream) clienterr.Closing {
+func (l *latestEvents) serve(s *Stream) clienterr.CloseReason {
 	if l.complete == nil {
 		return s.sendHeartbeats()
 	}
@@ -66,9 +66,9 @@ func (l *latestEvents) serve(s *Stream) clienterr.Closing {
 	select {
 	case <-l.complete:
 		s.Outbox().WaitDrained(ctx)
-		return clienterr.CloseDone()
+		return clienterr.CloseNormal()
 	case <-ctx.Done():
-		return clienterr.ClosePassing(clienterr.ReasonUnavailable)
+		return clienterr.CloseTransient(clienterr.ReasonUnavailable)
 	}
 }
 

@@ -55,7 +55,7 @@ type Source interface {
 	// clienterr.End.
 	open(s *Stream) error
 	// serve runs after a successful open until the stream ends, and returns why it ended.
-	serve(s *Stream) clienterr.Closing
+	serve(s *Stream) clienterr.CloseReason
 	// release frees what open acquired. It is also called if open failed or never ran.
 	release(s *Stream)
 }
@@ -85,7 +85,7 @@ func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientc
 }
 
 // Run implements clientconn.Transport.
-func (s *Stream) Run() *clienterr.Closing {
+func (s *Stream) Run() *clienterr.CloseReason {
 	defer s.source.release(s)
 	err := s.LogInWithBearer(s.token, "sse")
 	if err == nil {
@@ -103,7 +103,7 @@ func (s *Stream) begin(first []byte) error {
 	h := s.header.Clone()
 	httpapi.SetStreamHeaders(h, "text/event-stream")
 	if !s.Outbox().Begin(rawResponse(http.StatusOK, h, first)) {
-		return clienterr.End(clienterr.CloseDone())
+		return clienterr.End(clienterr.CloseNormal())
 	}
 	return nil
 }
@@ -111,19 +111,19 @@ func (s *Stream) begin(first []byte) error {
 // Last implements clientconn.Dialect. It returns a whole error response if none has begun, and
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
 // permanent error as an HTTP status.
-func (s *Stream) EncodeClose(closing clienterr.Closing) []byte {
+func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {
 	begun := s.Outbox().Seal()
-	if closing.Wire == nil {
+	if closing.HTTPError == nil {
 		return nil
 	}
 	if begun {
 		delay := reconnectAfter() + time.Duration(closing.RetryAfter)*time.Second
-		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(closing.Wire, closing.RetryAfter))
+		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(closing.HTTPError, closing.RetryAfter))
 	}
 	h := s.header.Clone()
-	body := append((&httpapi.Error{Err: closing.Wire, RetryAfter: closing.RetryAfter}).Encode(h), '\n')
+	body := append((&httpapi.Error{Err: closing.HTTPError, RetryAfter: closing.RetryAfter}).Encode(h), '\n')
 	h.Set("Content-Length", strconv.Itoa(len(body)))
-	return rawResponse(closing.Wire.Code, h, body)
+	return rawResponse(closing.HTTPError.Code, h, body)
 }
 
 // rawResponse encodes an HTTP/1.1 response that ends with its connection. body may be only the
@@ -146,16 +146,16 @@ func (s *Stream) SubscriptionEnded(_ *clientconn.Subscription, r clienterr.Refus
 
 // awaitInput reads until the read deadline. ended is true if the client has closed the connection
 // or sent something, or if the stream was closed.
-func (s *Stream) awaitInput() (closing clienterr.Closing, ended bool) {
+func (s *Stream) awaitInput() (closing clienterr.CloseReason, ended bool) {
 	var buf [512]byte
 	n, err := s.Conn().Read(buf[:])
 	switch {
 	case n > 0:
-		return clienterr.CloseInput(), true
+		return clienterr.CloseUnexpectedInput(), true
 	case !errors.Is(err, os.ErrDeadlineExceeded) || s.IsClosing():
-		return clienterr.CloseDone(), true
+		return clienterr.CloseNormal(), true
 	}
-	return clienterr.Closing{}, false
+	return clienterr.CloseReason{}, false
 }
 
 // DrainInput implements clientconn.Transport.

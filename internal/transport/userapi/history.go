@@ -28,7 +28,7 @@ func History(s *Session) error {
 		return err
 	}
 	subject := status.EdgeSubject(c, status.EdgeHistory)
-	if r := query.authorize(s, c, subject); r.Is() {
+	if r := query.authorize(s, c, subject); r.IsRefused() {
 		s.RecordRefusal(subject, r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
@@ -37,7 +37,7 @@ func History(s *Session) error {
 		return err
 	}
 	s.response.describe("application/x-ndjson", unknownLength)
-	h := &historyWriter{session: s, ended: make(chan clienterr.Closing, 1)}
+	h := &historyWriter{session: s, ended: make(chan clienterr.CloseReason, 1)}
 	if err := s.SendRequest(subject, body, h); err != nil {
 		return err
 	}
@@ -89,11 +89,11 @@ func parseHistoryQuery(raw string) (historyQuery, error) {
 // authorize checks the request as a PUB, and each category as a SUB. A query for all categories
 // is narrowed to those granted, because an external auth callout may grant single categories.
 func (q *historyQuery) authorize(s *Session, c status.ConversationID, subject string) clienterr.Refusal {
-	if r := s.MayPublish(subject).InWords(); r.Is() {
+	if r := s.MayPublish(subject).WithDefaultReason(); r.IsRefused() {
 		return r
 	}
 	grant := s.Grant()
-	notGranted := clienterr.Refusal{Why: metrics.RefusalPermission}.InWords()
+	notGranted := clienterr.Refusal{Metric: metrics.RefusalPermission}.WithDefaultReason()
 	if len(q.Categories) == 0 && !grant.CanSubscribe(status.ConversationSubjects(c), "") {
 		if q.Categories = s.GrantedCategories(c); len(q.Categories) == 0 {
 			return notGranted
@@ -110,7 +110,7 @@ func (q *historyQuery) authorize(s *Session, c status.ConversationID, subject st
 // historyWriter writes the edge's reply as lines. It implements relay.Receiver.
 type historyWriter struct {
 	session *Session
-	ended   chan clienterr.Closing // receives one value
+	ended   chan clienterr.CloseReason // receives one value
 	lines   int
 }
 
@@ -138,12 +138,12 @@ func (h *historyWriter) OnLast(header nats.Header, data []byte) {
 		h.ended <- clienterr.CloseError(failure)
 	default:
 		h.session.begin()
-		h.ended <- clienterr.CloseAnswered(historyEnd(h.lines, header))
+		h.ended <- clienterr.CloseResponseComplete(historyEnd(h.lines, header))
 	}
 }
 
 // OnTimeout implements relay.Receiver.
-func (h *historyWriter) OnTimeout() { h.ended <- clienterr.ClosePassing(clienterr.ReasonUnavailable) }
+func (h *historyWriter) OnTimeout() { h.ended <- clienterr.CloseTransient(clienterr.ReasonUnavailable) }
 
 // historyLine encodes one status:
 //

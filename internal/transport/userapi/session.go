@@ -54,7 +54,7 @@ func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientco
 	s.Outbox().Hold()
 	if !e.Hub.ServeAndWait(&s.Session) {
 		slot.Release()
-		return &httpapi.Error{Err: clienterr.CloseStopping().Wire, RetryAfter: clienterr.UpgradeStopping().RetryAfter}
+		return &httpapi.Error{Err: clienterr.CloseStopping().HTTPError, RetryAfter: clienterr.UpgradeStopping().RetryAfter}
 	}
 	if s.response.hasStarted() {
 		return nil
@@ -63,7 +63,7 @@ func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientco
 }
 
 // Run implements clientconn.Dialect.
-func (s *Session) Run() *clienterr.Closing {
+func (s *Session) Run() *clienterr.CloseReason {
 	err := s.LogInWithBearer(s.token, "http")
 	if err == nil {
 		s.request.Authenticated = true
@@ -95,15 +95,15 @@ func (s *Session) reply(content []byte) error {
 }
 
 // Last implements clientconn.Dialect. It returns the last line of a history that has begun.
-func (s *Session) EncodeClose(why clienterr.Closing) []byte {
-	s.failure = &httpapi.Error{Err: cmp.Or(why.Wire, errInterrupted), RetryAfter: why.RetryAfter}
+func (s *Session) EncodeClose(why clienterr.CloseReason) []byte {
+	s.failure = &httpapi.Error{Err: cmp.Or(why.HTTPError, errInterrupted), RetryAfter: why.RetryAfter}
 	switch {
 	case !s.Outbox().Seal() || s.response.hasLength():
 		return nil
-	case why.Wire != nil:
-		return append(clienterr.JSON(why.Wire, why.RetryAfter), '\n')
+	case why.HTTPError != nil:
+		return append(clienterr.JSON(why.HTTPError, why.RetryAfter), '\n')
 	}
-	return why.Tail
+	return why.FinalBytes
 }
 
 var errInterrupted = status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)

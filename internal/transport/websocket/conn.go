@@ -67,10 +67,10 @@ func (c *Conn) RecordOperation() { c.hasOperation = true }
 func (c *Conn) ReadRaw(buf []byte) (int, error) { return c.in.Read(buf) }
 
 // ClosingFor converts an error from ReadAll to the reason for closing the connection.
-func ClosingFor(err error) *clienterr.Closing {
+func ClosingFor(err error) *clienterr.CloseReason {
 	if end, ok := errors.AsType[*clienterr.EndError](err); ok {
-		return &end.Closing
+		return &end.CloseReason
 	}
-	done := clienterr.CloseDone() // the connection is gone
+	done := clienterr.CloseNormal() // the connection is gone
 	return &done
 }

@@ -10,20 +10,20 @@ import (
 
 // checkClose validates the body of a close frame (RFC 6455, section 5.5.1) and returns how to
 // close in response.
-func checkClose(body []byte) clienterr.Closing {
+func checkClose(body []byte) clienterr.CloseReason {
 	switch {
 	case len(body) == 0:
-		return clienterr.CloseDone()
+		return clienterr.CloseNormal()
 	case len(body) == 1:
-		return clienterr.CloseFrame("close frame has a truncated close code")
+		return clienterr.CloseInvalidFrame("close frame has a truncated close code")
 	}
 	if code := binary.BigEndian.Uint16(body); !isValidCloseCode(code) {
-		return clienterr.CloseFrame(fmt.Sprintf("close code %d is not allowed", code))
+		return clienterr.CloseInvalidFrame(fmt.Sprintf("close code %d is not allowed", code))
 	}
 	if !utf8.Valid(body[2:]) {
 		return clienterr.CloseNotUTF8()
 	}
-	return clienterr.CloseDone()
+	return clienterr.CloseNormal()
 }
 
 // isValidCloseCode reports whether code may appear in a close frame (RFC 6455, section 7.4, and

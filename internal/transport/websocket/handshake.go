@@ -37,14 +37,14 @@ type Handshake struct {
 
 // Check validates the client's half of the handshake (RFC 6455, section 4.2.1). With
 // compression it accepts permessage-deflate, if the client offers it.
-func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
+func Check(r *http.Request, compression bool) (Handshake, *clienterr.UpgradeError) {
 	switch {
 	case r.Method != http.MethodGet:
 		return Handshake{}, clienterr.UpgradeMethod()
 	case !r.ProtoAtLeast(1, 1) || r.ProtoMajor > 1:
 		return Handshake{}, clienterr.UpgradeProto()
 	case !headerHasToken(r.Header, "Upgrade", "websocket"):
-		return Handshake{}, clienterr.UpgradeWanted()
+		return Handshake{}, clienterr.UpgradeRequired()
 	case !headerHasToken(r.Header, "Connection", "upgrade"):
 		return Handshake{}, clienterr.UpgradeConnection()
 	case len(r.Header["Sec-Websocket-Version"]) == 0:
@@ -70,7 +70,7 @@ func Check(r *http.Request, compression bool) (Handshake, *clienterr.Upgrade) {
 
 // Hijack takes over the connection of a valid upgrade request from the HTTP server. On failure,
 // the HTTP server still owns the connection and can send the error.
-func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrade) {
+func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.UpgradeError) {
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
 		return nil, nil, clienterr.UpgradeProto()

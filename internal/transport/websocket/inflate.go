@@ -46,7 +46,7 @@ func inflate(message []byte, maxBytes int) ([]byte, error) {
 			_, err = out.ReadFrom(io.LimitReader(f.r, int64(maxBytes+1-out.Len())))
 		}
 		if out.Len() > maxBytes {
-			return nil, clienterr.End(clienterr.CloseLongFrame(int64(maxBytes)))
+			return nil, clienterr.End(clienterr.CloseFrameTooLong(int64(maxBytes)))
 		}
 		if err != nil {
 			break
@@ -55,7 +55,7 @@ func inflate(message []byte, maxBytes int) ([]byte, error) {
 			return out.Bytes(), nil
 		}
 	}
-	return nil, clienterr.End(clienterr.CloseFrame("compressed message cannot be inflated"))
+	return nil, clienterr.End(clienterr.CloseInvalidFrame("compressed message cannot be inflated"))
 }
 
 // compressedMessage collects the frames of a compressed message. It is inflated when it is

@@ -49,7 +49,7 @@ func (c *Conn) readFrame() error {
 		return c.handleControlFrame(h)
 	}
 	if (h.OpCode == ws.OpContinuation) != c.fragmented {
-		return clienterr.End(clienterr.CloseFrame("new message inside a fragmented message"))
+		return clienterr.End(clienterr.CloseInvalidFrame("new message inside a fragmented message"))
 	}
 	if !c.fragmented {
 		c.isText = h.OpCode == ws.OpText
@@ -58,7 +58,7 @@ func (c *Conn) readFrame() error {
 		}
 	}
 	if maxBytes := c.maxCompressedBytes(); c.compressed != nil && h.Length > int64(maxBytes-len(c.compressed.data)) {
-		return clienterr.End(clienterr.CloseLongFrame(int64(maxBytes)))
+		return clienterr.End(clienterr.CloseFrameTooLong(int64(maxBytes)))
 	}
 	c.fragmented = !h.Fin
 	c.hasOperation = false
@@ -151,15 +151,15 @@ func (c *Conn) readFrameHeader() (ws.Header, error) {
 	}
 	switch {
 	case h.Rsv2(), h.Rsv3(), h.Rsv1() && !c.deflates:
-		return h, clienterr.End(clienterr.CloseFrame("frame uses an extension that was not negotiated"))
+		return h, clienterr.End(clienterr.CloseInvalidFrame("frame uses an extension that was not negotiated"))
 	case h.Rsv1() && (h.OpCode.IsControl() || h.OpCode == ws.OpContinuation):
-		return h, clienterr.End(clienterr.CloseFrame("only the first frame of a data message may set RSV1"))
+		return h, clienterr.End(clienterr.CloseInvalidFrame("only the first frame of a data message may set RSV1"))
 	case !h.Masked:
-		return h, clienterr.End(clienterr.CloseFrame("frame is not masked"))
+		return h, clienterr.End(clienterr.CloseInvalidFrame("frame is not masked"))
 	case h.OpCode.IsReserved():
-		return h, clienterr.End(clienterr.CloseFrame(fmt.Sprintf("unknown opcode %d", h.OpCode)))
+		return h, clienterr.End(clienterr.CloseInvalidFrame(fmt.Sprintf("unknown opcode %d", h.OpCode)))
 	case h.OpCode.IsControl() && (size > 2 || !h.Fin):
-		return h, clienterr.End(clienterr.CloseFrame("control frame is too long or fragmented"))
+		return h, clienterr.End(clienterr.CloseInvalidFrame("control frame is too long or fragmented"))
 	}
 	if b, err = c.peek(size + 4); err != nil {
 		return h, err
@@ -170,12 +170,12 @@ func (c *Conn) readFrameHeader() (ws.Header, error) {
 	case 10:
 		n := binary.BigEndian.Uint64(b[2:])
 		if n>>63 != 0 {
-			return h, clienterr.End(clienterr.CloseFrame("frame length has the highest bit set"))
+			return h, clienterr.End(clienterr.CloseInvalidFrame("frame length has the highest bit set"))
 		}
 		h.Length = int64(n)
 	}
 	if maxBytes := c.opts.MaxFrameBytes; h.Length > maxBytes {
-		return h, clienterr.End(clienterr.CloseLongFrame(maxBytes))
+		return h, clienterr.End(clienterr.CloseFrameTooLong(maxBytes))
 	}
 	copy(h.Mask[:], b[size:])
 	_, err = c.in.Discard(size + 4)
@@ -244,7 +244,7 @@ func (c *Conn) handleReadTimeout() error {
 	case !c.loggedIn:
 		return clienterr.End(clienterr.CloseConnectTimeout())
 	case c.awaitingPong:
-		return clienterr.End(clienterr.CloseDead())
+		return clienterr.End(clienterr.ClosePingTimeout())
 	}
 	c.awaitingPong = true
 	if c.pingedAt.IsZero() {

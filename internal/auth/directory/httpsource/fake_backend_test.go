@@ -50,7 +50,7 @@ type fakeBackend struct {
 	rows        map[status.ConversationID]*row
 	source      *httpsource.Source // receives notifications; may be nil
 	secrets     webhook.Secrets
-	inbox       *webhook.Inbox
+	inbox       *webhook.Verifier
 	handler     http.HandlerFunc // overrides the default handler
 	requests    []string         // request bodies
 	connections int
@@ -65,7 +65,7 @@ type row struct {
 
 func newFakeBackend(t *testing.T) *fakeBackend {
 	t.Helper()
-	b := &fakeBackend{t: t, dir: t.TempDir(), log: &logtest.Log{}, inbox: &webhook.Inbox{}}
+	b := &fakeBackend{t: t, dir: t.TempDir(), log: &logtest.Log{}, inbox: &webhook.Verifier{}}
 	b.rows = map[status.ConversationID]*row{"c1": {[]string{"render"}, []status.UserID{"alice"}}}
 	b.setSecrets(secret)
 	b.write("secret", secret)
@@ -142,7 +142,7 @@ func (b *fakeBackend) serve(w http.ResponseWriter, r *http.Request) {
 		handler(w, r)
 		return
 	}
-	if err := b.inbox.Take(time.Now(), secrets, r.Header, body); err != nil || r.Method != http.MethodPost {
+	if err := b.inbox.Verify(time.Now(), secrets, r.Header, body); err != nil || r.Method != http.MethodPost {
 		http.Error(w, "who are you", http.StatusUnauthorized)
 		return
 	}

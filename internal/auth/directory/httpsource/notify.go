@@ -18,7 +18,7 @@ func (s *Source) HandleWebhook(h http.Header, body []byte) error {
 	if strings.HasPrefix(h.Get(webhook.HeaderID), requestIDPrefix) {
 		return webhook.ErrReplayed
 	}
-	if err := s.inbox.Take(time.Now(), s.creds.Load().secrets, h, body); err != nil {
+	if err := s.inbox.Verify(time.Now(), s.creds.Load().secrets, h, body); err != nil {
 		return err
 	}
 	c, err := wire.ParseChange(body)

@@ -24,7 +24,7 @@ type Source struct {
 	slots  chan struct{}      // semaphore for requests in flight
 	files  *filewatch.Watcher // used only by reloadLoop
 	health backendHealth
-	inbox  webhook.Inbox
+	inbox  webhook.Verifier
 
 	tasks lifecycle.Group
 

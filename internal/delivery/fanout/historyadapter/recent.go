@@ -8,8 +8,8 @@ import (
 
 // Recent has histories read from what the fan-out remembers, as far as it goes.
 func Recent(f *fanout.Fanout) history.RecentFunc {
-	return func(subject string, place streampos.Position, newest map[string]uint64) ([]history.Message, bool) {
-		stored, ok := f.Recall(subject, place, newest)
+	return func(subject string, pos streampos.Position, newest map[string]uint64) ([]history.Message, bool) {
+		stored, ok := f.Recall(subject, pos, newest)
 		all := make([]history.Message, len(stored))
 		for i, st := range stored {
 			all[i] = history.Message(st)

@@ -24,34 +24,34 @@ import (
 //
 // Locks: topic.order before mu.
 type catchUp struct {
-	topic  *Topic
-	sub    *Subscription
-	to     Receiver
-	runs   RunReceiver // to, nil when it is none
-	pacer  Pacer       // to, nil when it is none
-	ctx    context.Context
-	cancel context.CancelFunc
-	ended  atomic.Bool // nothing is handed over any more
+	topic         *Topic
+	sub           *Subscription
+	receiver      Receiver
+	batchReceiver BatchReceiver // to, nil when it is none
+	pacer         Pacer         // to, nil when it is none
+	ctx           context.Context
+	cancel        context.CancelFunc
+	ended         atomic.Bool // nothing is handed over any more
 
-	place atomic.Pointer[streampos.Position] // how far the receiver is
+	position atomic.Pointer[streampos.Position] // how far the receiver is
 
-	mu        sync.Mutex // guards what follows; held while something is handed over
-	phase     phase
-	epoch     string            // what the receiver has is of it
-	asked     uint64            // everything up to it the receiver has from before
-	seen      map[string]uint64 // the same for single subjects, with what was handed over since
-	upTo      uint64            // everything up to it the receiver has by now
-	joined    uint64            // holding: what came before is up to it
-	held      []*Message
-	heldBytes int
-	truncated uint64 // not 0: the first sequence that could be had, to be told
+	mu            sync.Mutex // guards what follows; held while something is handed over
+	phase         phase
+	epoch         string            // what the receiver has is of it
+	startAfter    uint64            // everything up to it the receiver has from before
+	seen          map[string]uint64 // the same for single subjects, with what was handed over since
+	upTo          uint64            // everything up to it the receiver has by now
+	bufferedAfter uint64            // holding: what came before is up to it
+	buffered      []*Message
+	bufferedBytes int
+	truncated     uint64 // not 0: the first sequence that could be had, to be told
 }
 
 type phase uint8
 
 const (
 	reading phase = iota
-	holding
+	buffering
 	following
 )
 
@@ -59,19 +59,19 @@ const (
 // behind it. When the topic does not remember all of that, catchUp is to be run beside:
 // it reads the rest, and ends with the subscription at the latest. added is false when
 // the topic is retired.
-func (t *Topic) AddAfter(s *Subscription, place streampos.Position) (added bool, catchUp func(), err error) {
+func (t *Topic) AddAfter(s *Subscription, pos streampos.Position) (added bool, catchUp func(), err error) {
 	s.topic = t
 	switch {
 	case !t.IsStored(): // nothing is stored there
 		t.add(s)
 		return true, nil, nil
-	case !t.IsWhole():
-		return false, nil, ErrNoPlace
+	case !t.IsResumable():
+		return false, nil, ErrNotResumable
 	}
-	s.began, s.placed = place, true
-	c := newCatchUp(s, place)
+	s.start, s.hasStart = pos, true
+	c := newCatchUp(s, pos)
 	s.catchUp.Store(c)
-	added, served := c.enter()
+	added, served := c.join()
 	switch {
 	case served:
 		return true, nil, nil
@@ -82,13 +82,13 @@ func (t *Topic) AddAfter(s *Subscription, place streampos.Position) (added bool,
 	return true, c.run, nil
 }
 
-func newCatchUp(s *Subscription, place streampos.Position) *catchUp {
-	c := &catchUp{topic: s.topic, sub: s, to: s.receiver, epoch: place.Epoch, asked: place.After, upTo: place.After, seen: map[string]uint64{}}
-	maps.Copy(c.seen, place.Seen)
-	c.runs, _ = s.receiver.(RunReceiver)
+func newCatchUp(s *Subscription, pos streampos.Position) *catchUp {
+	c := &catchUp{topic: s.topic, sub: s, receiver: s.receiver, epoch: pos.Epoch, startAfter: pos.After, upTo: pos.After, seen: map[string]uint64{}}
+	maps.Copy(c.seen, pos.Seen)
+	c.batchReceiver, _ = s.receiver.(BatchReceiver)
 	c.pacer, _ = s.receiver.(Pacer)
 	c.ctx, c.cancel = context.WithCancel(s.topic.shared.Context)
-	c.place.Store(&place)
+	c.position.Store(&pos)
 	return c
 }
 
@@ -104,9 +104,9 @@ func (c *catchUp) Deliver(m *Message, _ *Subscription) {
 	defer c.mu.Unlock()
 	switch {
 	case m.Sequence == 0:
-		c.handLiveLocked(m)
-	case c.phase == holding:
-		c.holdLocked(m)
+		c.deliverLiveLocked(m)
+	case c.phase == buffering:
+		c.bufferLocked(m)
 	case c.phase == following:
 		c.followLocked(m)
 	}
@@ -117,60 +117,60 @@ func (c *catchUp) Ended(s *Subscription, reason string) {
 	c.end()
 	c.mu.Lock() // nothing is being handed over any more
 	defer c.mu.Unlock()
-	c.to.Ended(s, reason)
+	c.receiver.Ended(s, reason)
 }
 
 // holdLocked keeps m, or lets go of all that is held when it does not fit.
-func (c *catchUp) holdLocked(m *Message) {
+func (c *catchUp) bufferLocked(m *Message) {
 	shared := c.topic.shared
-	c.heldBytes += len(m.Data)
-	if len(c.held) == shared.MaxHeld || c.heldBytes > shared.MaxHeldBytes {
-		c.phase, c.held, c.heldBytes = reading, nil, 0
+	c.bufferedBytes += len(m.Data)
+	if len(c.buffered) == shared.MaxHeld || c.bufferedBytes > shared.MaxHeldBytes {
+		c.phase, c.buffered, c.bufferedBytes = reading, nil, 0
 		return
 	}
-	c.held = append(c.held, m.own())
+	c.buffered = append(c.buffered, m.privateCopy())
 }
 
 // followLocked hands over m if it is new, and leaves when it is the last one that
 // had to be looked at.
 func (c *catchUp) followLocked(m *Message) {
-	if c.newLocked(m.Subject, m.Sequence) {
-		c.handLiveLocked(m)
-		c.noteLocked()
+	if c.isNewLocked(m.Subject, m.Sequence) {
+		c.deliverLiveLocked(m)
+		c.publishPositionLocked()
 	}
-	c.leaveLocked()
+	c.tryGoLiveLocked()
 }
 
-func (c *catchUp) newLocked(subject string, seq uint64) bool {
-	return seq > c.asked && seq > c.seen[subject]
+func (c *catchUp) isNewLocked(subject string, seq uint64) bool {
+	return seq > c.startAfter && seq > c.seen[subject]
 }
 
 // handLiveLocked is handLocked for a message that the topic hands to others too, who
 // are counted by themselves.
-func (c *catchUp) handLiveLocked(m *Message) {
+func (c *catchUp) deliverLiveLocked(m *Message) {
 	declined := m.declined
 	m.declined = 0
-	c.handLocked(m)
+	c.deliverLocked(m)
 	m.declined = declined
 }
 
 // handLocked hands messages over and notes how far the receiver is.
-func (c *catchUp) handLocked(ms ...*Message) {
+func (c *catchUp) deliverLocked(ms ...*Message) {
 	if len(ms) == 0 || c.ended.Load() {
 		return
 	}
 	if c.truncated != 0 && ms[0].Sequence > 0 {
-		ms[0] = ms[0].own()
-		ms[0].tell(c.truncated)
+		ms[0] = ms[0].privateCopy()
+		ms[0].markTruncated(c.truncated)
 		c.truncated = 0
 	}
 	if f := c.sub.filter.Load(); f != nil {
-		f.take(ms...)
-	} else if len(ms) > 1 && c.runs != nil {
-		c.runs.DeliverRun(&Run{Messages: ms}, c.sub)
+		f.process(ms...)
+	} else if len(ms) > 1 && c.batchReceiver != nil {
+		c.batchReceiver.DeliverBatch(&Batch{Messages: ms}, c.sub)
 	} else {
 		for _, m := range ms {
-			c.to.Deliver(m, c.sub)
+			c.receiver.Deliver(m, c.sub)
 		}
 	}
 	for _, m := range ms {
@@ -183,15 +183,15 @@ func (c *catchUp) handLocked(ms ...*Message) {
 
 // noteLocked makes known how far the receiver is. A gap that it was not told of
 // yet is not to be forgotten, so until then it is where it was.
-func (c *catchUp) noteLocked() {
+func (c *catchUp) publishPositionLocked() {
 	if c.truncated != 0 || c.ended.Load() {
 		return
 	}
-	p := c.placeLocked()
-	c.place.Store(&p)
+	p := c.positionLocked()
+	c.position.Store(&p)
 }
 
-func (c *catchUp) placeLocked() streampos.Position {
+func (c *catchUp) positionLocked() streampos.Position {
 	p := streampos.Position{Epoch: c.epoch, After: c.upTo}
 	for subject, seq := range c.seen {
 		if seq > p.After {
@@ -207,8 +207,8 @@ func (c *catchUp) placeLocked() streampos.Position {
 // leaveLocked takes the catchUp out of the way if nothing can come live any more
 // that the receiver has already, and it was told of every gap. What has passed and is
 // unsent is still to come. topic.order is held.
-func (c *catchUp) leaveLocked() (left bool) {
-	if c.truncated != 0 || c.topic.unsent || !c.topic.at.Covers(c.asked, c.seen) {
+func (c *catchUp) tryGoLiveLocked() (live bool) {
+	if c.truncated != 0 || c.topic.hasUnsent || !c.topic.tracker.Covers(c.startAfter, c.seen) {
 		return false
 	}
 	c.topic.goLive(c.sub)
@@ -218,23 +218,23 @@ func (c *catchUp) leaveLocked() (left bool) {
 // knownFurtherLocked lets those go live who had more than the topic knew of, as it is further
 // now; order is held. Else they would wait for the next message, with a place that stays
 // behind until retention has passed it.
-func (t *Topic) knownFurtherLocked() {
-	now := t.current()
-	if now.live == len(now.recipients) {
+func (t *Topic) promoteFollowersLocked() {
+	members := t.currentMembers()
+	if members.live == len(members.recipients) {
 		return
 	}
-	for _, r := range now.recipients {
+	for _, r := range members.recipients {
 		if c, ok := r.receiver.(*catchUp); ok {
-			c.leaveIfFollowing()
+			c.goLiveIfFollowing()
 		}
 	}
 }
 
 // leaveIfFollowing is leaveLocked for one who has caught up; topic.order is held.
-func (c *catchUp) leaveIfFollowing() {
+func (c *catchUp) goLiveIfFollowing() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.phase == following {
-		c.leaveLocked()
+		c.tryGoLiveLocked()
 	}
 }

@@ -44,7 +44,7 @@ func (s *Subscription) installFilter(f filter.Filter) bool {
 	if !ok || f == (filter.Filter{}) || s.Queue != "" || !status.CarriesStatuses(s.Subject) {
 		return false
 	}
-	s.filter.Store(&filterStage{sub: s, to: to, filter: f})
+	s.filter.Store(&filterStage{sub: s, receiver: to, filter: f})
 	return true
 }
 
@@ -57,8 +57,8 @@ func (s *Subscription) installFilter(f filter.Filter) bool {
 //
 // Locks: topic.order, catchUp.mu, mu, filteredCopy.mu.
 type filterStage struct {
-	sub *Subscription
-	to  FilteredReceiver
+	sub      *Subscription
+	receiver FilteredReceiver
 
 	stopped atomic.Bool
 	// heldFrom is a position before every held status, or nil if none is held.
@@ -83,7 +83,7 @@ type filteredCopy struct {
 // filteredCopy omits Nats-Last-Sequence, which would make a skipped status look like a gap.
 func (m *Message) filteredCopy() *filteredCopy {
 	if m.filtered == nil {
-		c := m.withPlace(m.Place())
+		c := m.withPosition(m.Place())
 		c.Header = m.Header.Without(headerLastSequence)
 		m.filtered = &filteredCopy{m: c}
 	}
@@ -91,50 +91,50 @@ func (m *Message) filteredCopy() *filteredCopy {
 }
 
 // withPlace returns a copy of m whose Place is p.
-func (m *Message) withPlace(p streampos.Position) *Message {
+func (m *Message) withPosition(p streampos.Position) *Message {
 	return &Message{
 		Subject: m.Subject, Header: m.Header, Data: m.Data, Epoch: m.Epoch,
-		Sequence: m.Sequence, Low: m.Low, Replayed: m.Replayed, place: &p,
+		Sequence: m.Sequence, Low: m.Low, Replayed: m.Replayed, fixedPosition: &p,
 	}
 }
 
 // Deliver implements Receiver.
-func (f *filterStage) Deliver(m *Message, _ *Subscription) { f.take(m) }
+func (f *filterStage) Deliver(m *Message, _ *Subscription) { f.process(m) }
 
 // DeliverRun implements RunReceiver. It takes live statuses one at a time, so that the result
 // does not depend on which of them happened to arrive together.
-func (f *filterStage) DeliverRun(r *Run, _ *Subscription) {
+func (f *filterStage) DeliverBatch(r *Batch, _ *Subscription) {
 	for _, m := range r.Messages {
-		f.take(m)
+		f.process(m)
 	}
 }
 
 // Ended implements Receiver.
-func (f *filterStage) Ended(s *Subscription, reason string) { f.to.Ended(s, reason) }
+func (f *filterStage) Ended(s *Subscription, reason string) { f.receiver.Ended(s, reason) }
 
 // take conflates all of ms before it starts an interval, so a batch of a replay yields the
 // newest status of each subject at once.
-func (f *filterStage) take(ms ...*Message) {
+func (f *filterStage) process(ms ...*Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, m := range ms {
-		f.takeLocked(m)
+		f.processLocked(m)
 	}
 	if f.interval == nil {
 		f.startIntervalLocked()
 	}
 }
 
-func (f *filterStage) takeLocked(m *Message) {
+func (f *filterStage) processLocked(m *Message) {
 	if f.filter == (filter.Filter{}) {
-		f.to.Deliver(m, f.sub)
+		f.receiver.Deliver(m, f.sub)
 		return
 	}
 	m.Decline() // sendLocked counts it, if it is ever sent
 	priority := status.Priority(m.Header.Get(status.HeaderPriority))
 	switch {
 	case !f.filter.Passes(priority) && !mustDeliver(m.Header):
-		f.to.Skip(m)
+		f.receiver.Skip(m)
 	case f.filter.Conflate == 0:
 		f.sendLocked(m.filteredCopy())
 	default:
@@ -144,25 +144,25 @@ func (f *filterStage) takeLocked(m *Message) {
 
 func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) {
 	m := c.m // only its immutable fields are read here
-	ofRun := mustDeliver(m.Header)
-	if ofRun && m.Header.Get(status.HeaderRun) == status.RunHeaderEvent {
+	isRunUpdate := mustDeliver(m.Header)
+	if isRunUpdate && m.Header.Get(status.HeaderRun) == status.RunHeaderEvent {
 		f.flushLocked() // a run's last progress must not arrive after its end
 	}
 	if i := slices.IndexFunc(f.held, func(h *filteredCopy) bool { return h.m.Subject == m.Subject }); i >= 0 {
 		previous := f.held[i]
 		f.held = slices.Delete(f.held, i, i+1)
-		if ofRun { // a delta does not supersede it
+		if isRunUpdate { // a delta does not supersede it
 			f.overtaken = f.overtaken || len(f.held) > 0
 			f.sendLocked(previous)
 		}
 	}
 	if f.arrived == nil {
 		f.arrived = map[string]uint64{}
-		maps.Copy(f.arrived, f.sub.began.Seen)
+		maps.Copy(f.arrived, f.sub.start.Seen)
 	}
-	f.newest, f.arrived[m.Subject] = *m.place, m.Sequence
+	f.newest, f.arrived[m.Subject] = *m.fixedPosition, m.Sequence
 
-	if ofRun || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header.Value(status.HeaderTruncated) != nil {
+	if isRunUpdate || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header.Value(status.HeaderTruncated) != nil {
 		f.overtaken = f.overtaken || len(f.held) > 0
 		f.sendLocked(c)
 		if len(f.held) == 0 {
@@ -201,10 +201,10 @@ func (f *filterStage) sendLocked(c *filteredCopy) {
 	defer c.mu.Unlock()
 	m := c.m
 	if f.overtaken { // the message's own position assumes delivery in order
-		m = m.withPlace(f.positionLocked(m.Sequence))
+		m = m.withPosition(f.positionLocked(m.Sequence))
 	}
 	m.declined = 0
-	f.to.Deliver(m, f.sub)
+	f.receiver.Deliver(m, f.sub)
 	f.sub.topic.shared.CountDelivered(m, 1)
 }
 
@@ -219,7 +219,7 @@ func (f *filterStage) flushLocked() {
 }
 
 // roomRetry is how soon held statuses are offered again to a receiver that is behind.
-const roomRetry = 50 * time.Millisecond
+const backpressureRetry = 50 * time.Millisecond
 
 // startIntervalLocked delivers what is held, if anything, and starts an interval after it.
 // While the receiver is behind, it conflates for longer: a replay is paced by the receiver's
@@ -229,8 +229,8 @@ func (f *filterStage) startIntervalLocked() {
 		return
 	}
 	wait := f.filter.Conflate
-	if p, ok := f.to.(Pacer); ok && !p.HasRoom() {
-		wait = roomRetry
+	if p, ok := f.receiver.(Pacer); ok && !p.HasRoom() {
+		wait = backpressureRetry
 	} else {
 		f.flushLocked()
 	}
@@ -255,15 +255,15 @@ func (f *filterStage) flush() {
 	f.flushLocked()
 }
 
-func (f *filterStage) set(to filter.Filter) {
+func (f *filterStage) set(next filter.Filter) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if to == f.filter {
+	if next == f.filter {
 		return
 	}
 	f.flushLocked()
 	if f.interval != nil {
 		f.interval.Stop()
 	}
-	f.filter, f.interval, f.arrived = to, nil, nil
+	f.filter, f.interval, f.arrived = next, nil, nil
 }

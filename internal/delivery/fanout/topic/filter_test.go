@@ -20,52 +20,52 @@ import (
 )
 
 // filtered is a topic with one subscriber that has a filter.
-type filtered struct {
+type filterFixture struct {
 	filter filter.Filter
 	topic  *topic.Topic
 	sub    *topic.Subscription
 	seq    uint64
 	behind atomic.Bool
 
-	mu     sync.Mutex // guards what follows
-	got    []uint64
-	places []streampos.Position // of each status in got
+	mu        sync.Mutex // guards what follows
+	got       []uint64
+	positions []streampos.Position // of each status in got
 }
 
-func newFiltered(t *testing.T, f filter.Filter) *filtered {
-	r := &filtered{filter: f, topic: (&topic.Shared{Context: t.Context()}).New("status.c1.*", false, source{})}
-	r.topic.Begin(topic.Beginning{})
+func newFilterFixture(t *testing.T, f filter.Filter) *filterFixture {
+	r := &filterFixture{filter: f, topic: (&topic.Shared{Context: t.Context()}).NewTopic("status.c1.*", false, stubUpstream{})}
+	r.topic.Start(topic.InitialState{})
 	r.sub = topic.NewSubscription("status.c1.*", "", "1", r)
 	r.topic.Add(r.sub)
 	return r
 }
 
-func (r *filtered) Filter() filter.Filter             { return r.filter }
-func (r *filtered) HasRoom() bool                     { return !r.behind.Load() }
-func (r *filtered) Ready(context.Context) error       { return nil }
-func (r *filtered) User() status.UserID               { return "alice" }
-func (r *filtered) Skip(*topic.Message)               {}
-func (r *filtered) Ended(*topic.Subscription, string) {}
+func (r *filterFixture) Filter() filter.Filter             { return r.filter }
+func (r *filterFixture) HasRoom() bool                     { return !r.behind.Load() }
+func (r *filterFixture) Ready(context.Context) error       { return nil }
+func (r *filterFixture) User() status.UserID               { return "alice" }
+func (r *filterFixture) Skip(*topic.Message)               {}
+func (r *filterFixture) Ended(*topic.Subscription, string) {}
 
-func (r *filtered) Deliver(m *topic.Message, _ *topic.Subscription) {
+func (r *filterFixture) Deliver(m *topic.Message, _ *topic.Subscription) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.got, r.places = append(r.got, m.Sequence), append(r.places, m.Place())
+	r.got, r.positions = append(r.got, m.Sequence), append(r.positions, m.Place())
 }
 
 // next makes the next status. It takes the value of status.HeaderRun as an optional last argument.
-func (r *filtered) next(category, priority string, run ...string) *topic.Message {
+func (r *filterFixture) next(category, priority string, run ...string) *topic.Message {
 	r.seq++
 	return newMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
 		"Nats-Sequence": {fmt.Sprint(r.seq)}, status.HeaderPriority: {priority}, status.HeaderRun: run,
 	}})
 }
 
-func (r *filtered) publish(category, priority string, run ...string) {
-	r.topic.Take(r.next(category, priority, run...))
+func (r *filterFixture) publish(category, priority string, run ...string) {
+	r.topic.Receive(r.next(category, priority, run...))
 }
 
-func (r *filtered) expect(t *testing.T, want ...uint64) {
+func (r *filterFixture) expect(t *testing.T, want ...uint64) {
 	t.Helper()
 	synctest.Wait()
 	r.mu.Lock()
@@ -75,9 +75,9 @@ func (r *filtered) expect(t *testing.T, want ...uint64) {
 	}
 }
 
-func TestConflationKeepsTheNewestAndLetsErrorsOvertake(t *testing.T) {
+func TestConflationKeepsNewestAndSendsErrorsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFiltered(t, filter.Filter{MinPriority: status.PriorityNormal, Conflate: time.Second})
+		r := newFilterFixture(t, filter.Filter{MinPriority: status.PriorityNormal, Conflate: time.Second})
 		r.publish("engine", "")     // 1: starts an interval
 		r.publish("engine", "")     // 2: replaced
 		r.publish("tool", "")       // 3: replaced by the urgent one
@@ -101,10 +101,10 @@ func TestConflationKeepsTheNewestAndLetsErrorsOvertake(t *testing.T) {
 	})
 }
 
-func TestConflationSendsTheFirstStatusOfABatchAtOnce(t *testing.T) {
+func TestConflationSendsFirstStatusOfBatchImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFiltered(t, filter.Filter{Conflate: time.Second})
-		r.topic.Take(r.next("engine", ""), r.next("engine", ""), r.next("error", ""))
+		r := newFilterFixture(t, filter.Filter{Conflate: time.Second})
+		r.topic.Receive(r.next("engine", ""), r.next("engine", ""), r.next("error", ""))
 		r.expect(t, 1, 3)
 		time.Sleep(time.Second)
 		r.expect(t, 1, 3, 2)
@@ -117,7 +117,7 @@ func TestConflationDoesNotDependOnBatching(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			f := filter.Filter{MinPriority: status.PriorityNormal, Conflate: time.Second}
-			single, batched := newFiltered(t, f), newFiltered(t, f)
+			single, batched := newFilterFixture(t, f), newFilterFixture(t, f)
 			for range 20 {
 				var batch []*topic.Message
 				for range 1 + random.IntN(5) {
@@ -127,16 +127,16 @@ func TestConflationDoesNotDependOnBatching(t *testing.T) {
 					single.publish(category, priority, run...)
 					batch = append(batch, batched.next(category, priority, run...))
 				}
-				batched.topic.Take(batch...)
+				batched.topic.Receive(batch...)
 				time.Sleep(time.Duration(random.IntN(2500)) * time.Millisecond)
 				synctest.Wait()
 			}
 			time.Sleep(2 * time.Second)
 			synctest.Wait()
 			batched.expect(t, single.got...)
-			for i, p := range batched.places {
+			for i, p := range batched.positions {
 				for _, subject := range []string{"status.c1.engine", "status.c1.tool", "status.c1.error"} {
-					if got, want := p.At(subject), single.places[i].At(subject); got != want {
+					if got, want := p.At(subject), single.positions[i].At(subject); got != want {
 						t.Fatalf("seed %d: status %d resumes %s after %d, want %d", seed, batched.got[i], subject, got, want)
 					}
 				}
@@ -145,9 +145,9 @@ func TestConflationDoesNotDependOnBatching(t *testing.T) {
 	}
 }
 
-func TestConflationDoesNotOverflowAClientThatIsBehind(t *testing.T) {
+func TestConflationWaitsForSlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFiltered(t, filter.Filter{Conflate: time.Minute})
+		r := newFilterFixture(t, filter.Filter{Conflate: time.Minute})
 		r.publish("engine", "") // 1: starts an interval
 		r.publish("engine", "") // 2: replaced after the interval
 		r.publish("tool", "")   // 3
@@ -165,9 +165,9 @@ func TestConflationDoesNotOverflowAClientThatIsBehind(t *testing.T) {
 	})
 }
 
-func TestFiltersKeepTheDeltasAndEventsOfRuns(t *testing.T) {
+func TestFiltersKeepRunDeltasAndEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newFiltered(t, filter.Filter{MinPriority: status.PriorityHigh, Conflate: time.Second})
+		r := newFilterFixture(t, filter.Filter{MinPriority: status.PriorityHigh, Conflate: time.Second})
 		r.publish("engine", "high")                           // 1: starts an interval
 		r.publish("progress", "high", status.RunHeaderStatus) // 2: replaced
 		r.publish("progress", "high", status.RunHeaderStatus) // 3
@@ -191,7 +191,7 @@ func TestPositionsUnderConflationAreExact(t *testing.T) {
 	for seed := range uint64(100) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
-			r := newFiltered(t, filter.Filter{Conflate: time.Second})
+			r := newFilterFixture(t, filter.Filter{Conflate: time.Second})
 			subjects, last := map[uint64]string{}, map[string]uint64{}
 			for range 60 {
 				category := []string{"engine", "engine", "tool", "info", "error"}[random.IntN(5)]
@@ -208,7 +208,7 @@ func TestPositionsUnderConflationAreExact(t *testing.T) {
 					t.Fatalf("seed %d: the last status %d is missing from %v", seed, seq, r.got)
 				}
 			}
-			for i, p := range r.places {
+			for i, p := range r.positions {
 				for j, seq := range r.got {
 					if covered := p.At(subjects[seq]) >= seq; covered != (j <= i) {
 						t.Fatalf("seed %d: position %+v of status %d is wrong about %d, in %v", seed, p, r.got[i], seq, r.got)

@@ -3,16 +3,16 @@ package topic
 // Add makes s a member, from now on. It is false when the topic is retired.
 func (t *Topic) Add(s *Subscription) bool {
 	s.topic = t
-	s.began, s.placed = t.Place() // before the first message can come
+	s.start, s.hasStart = t.Position() // before the first message can come
 	return t.add(s)
 }
 
 // Recipient is a member and its receiver, side by side: who delivers to a thousand
 // finds them in a row, and none of the subscriptions in the cache.
 type Recipient struct {
-	receiver     Receiver
-	runs         RunReceiver // the receiver, nil when it is none
-	subscription *Subscription
+	receiver      Receiver
+	batchReceiver BatchReceiver // the receiver, nil when it is none
+	subscription  *Subscription
 }
 
 // Offer hands m to one member of a queue group, and is false when it does not take it.
@@ -28,10 +28,10 @@ func (r Recipient) Offer(m *Message) bool {
 func (r Recipient) Deliver(m *Message) { r.receiver.Deliver(m, r.subscription) }
 
 // Recipients are the members as of now; the slice is not changed afterwards.
-func (t *Topic) Recipients() []Recipient { return t.current().recipients }
+func (t *Topic) Recipients() []Recipient { return t.currentMembers().recipients }
 
 // audience is the members of a topic at one time. It does not change.
-type audience struct {
+type memberSnapshot struct {
 	recipients []Recipient
 	live       int // those among them who are not catching up
 }
@@ -43,7 +43,7 @@ func (t *Topic) add(s *Subscription) bool {
 	if t.retired {
 		return false
 	}
-	s.index, s.member = len(t.members), true
+	s.index, s.isMember = len(t.members), true
 	t.members = append(t.members, s)
 	t.snapshot = nil
 	return true
@@ -53,10 +53,10 @@ func (t *Topic) add(s *Subscription) bool {
 func (t *Topic) remove(s *Subscription) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !s.member {
+	if !s.isMember {
 		return false
 	}
-	s.member = false
+	s.isMember = false
 	s.stop()
 	last := len(t.members) - 1
 	t.members[s.index] = t.members[last]
@@ -73,7 +73,7 @@ func (t *Topic) clear() []*Subscription {
 	defer t.mu.Unlock()
 	all := t.members
 	for _, s := range all {
-		s.member = false
+		s.isMember = false
 		s.stop()
 	}
 	t.members, t.snapshot = nil, nil
@@ -81,11 +81,11 @@ func (t *Topic) clear() []*Subscription {
 }
 
 // current returns the members as of now; it is not changed afterwards.
-func (t *Topic) current() *audience {
+func (t *Topic) currentMembers() *memberSnapshot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.snapshot == nil {
-		t.snapshot = &audience{recipients: make([]Recipient, len(t.members))}
+		t.snapshot = &memberSnapshot{recipients: make([]Recipient, len(t.members))}
 		for i, s := range t.members {
 			if c := s.catchUp.Load(); c != nil {
 				t.snapshot.recipients[i] = Recipient{receiver: c, subscription: s}
@@ -95,8 +95,8 @@ func (t *Topic) current() *audience {
 			if f := s.filter.Load(); f != nil {
 				to = f
 			}
-			runs, _ := to.(RunReceiver)
-			t.snapshot.recipients[i] = Recipient{to, runs, s}
+			batchReceiver, _ := to.(BatchReceiver)
+			t.snapshot.recipients[i] = Recipient{to, batchReceiver, s}
 			t.snapshot.live++
 		}
 	}

@@ -36,21 +36,21 @@ type Message struct {
 	// Private is true if the topic has one receiver, so that Encoded would save nothing.
 	Private bool
 
-	packed   bool   // Header and Data are one allocation that holds nothing else
-	prev     uint64 // Nats-Last-Sequence
-	position *recovery.Position
-	at       *recovery.Positions // of the topic, while all its receivers are handed it
-	before   *streampos.Position // else: what its one receiver has beside
-	ahead    []*Message          // in the same run, while that is handed over
-	encoded  []encoded
-	first    [1]encoded          // backs encoded, which seldom has more
-	filtered *filteredCopy       // made for the first receiver with a filter
-	place    *streampos.Position // if set, the result of Place
-	declined int                 // receivers that did not want it, of those who are to be counted
+	packed         bool   // Header and Data are one allocation that holds nothing else
+	prev           uint64 // Nats-Last-Sequence
+	subjectState   *recovery.SubjectState
+	tracker        *recovery.Tracker   // of the topic, while all its receivers are handed it
+	basePosition   *streampos.Position // else: what its one receiver has beside
+	earlierInBatch []*Message          // in the same run, while that is handed over
+	encoded        []encodedFrame
+	encodedBuf     [1]encodedFrame     // backs encoded, which seldom has more
+	filtered       *filteredCopy       // made for the first receiver with a filter
+	fixedPosition  *streampos.Position // if set, the result of Place
+	declined       int                 // receivers that did not want it, of those who are to be counted
 }
 
 // encoded is a message in the form that one kind of subscription gets.
-type encoded struct {
+type encodedFrame struct {
 	sid     string
 	variant uint8
 	frame   []byte
@@ -69,7 +69,7 @@ type Encoder func(dst []byte, m *Message, sid string, variant uint8) []byte
 // within Receiver.Deliver.
 func (m *Message) Encoded(sid string, variant uint8, encode Encoder) []byte {
 	if m.encoded == nil {
-		m.encoded = m.first[:0]
+		m.encoded = m.encodedBuf[:0]
 	}
 	return encodeOnce(&m.encoded, sid, variant, func() []byte { return encode(nil, m, sid, variant) })
 }
@@ -79,15 +79,15 @@ func (m *Message) Encoded(sid string, variant uint8, encode Encoder) []byte {
 // RunReceiver.DeliverRun.
 func (m *Message) Decline() { m.declined++ }
 
-func encodeOnce(known *[]encoded, sid string, variant uint8, encode func() []byte) []byte {
-	for i := range *known {
-		if e := &(*known)[i]; e.variant == variant && e.sid == sid {
+func encodeOnce(cache *[]encodedFrame, sid string, variant uint8, encode func() []byte) []byte {
+	for i := range *cache {
+		if e := &(*cache)[i]; e.variant == variant && e.sid == sid {
 			return e.frame
 		}
 	}
 	frame := encode()
-	if len(*known) < maxEncoded || sid == "" { // no client chooses the forms without a sid
-		*known = append(*known, encoded{sid: sid, variant: variant, frame: frame})
+	if len(*cache) < maxEncoded || sid == "" { // no client chooses the forms without a sid
+		*cache = append(*cache, encodedFrame{sid: sid, variant: variant, frame: frame})
 	}
 	return frame
 }
@@ -95,28 +95,28 @@ func encodeOnce(known *[]encoded, sid string, variant uint8, encode func() []byt
 // Maker makes the messages that come from upstream. It allocates their structs several at a
 // time, so whoever keeps a message for long keeps a copy. The zero value is ready to use. It
 // is not safe for concurrent use.
-type Maker struct{ spare []Message }
+type MessageFactory struct{ spare []Message }
 
-const messagesAtOnce = 16
+const messageAllocBatch = 16
 
 // New copies a message, without the headers that repeat the stream's name and the subject.
-func (k *Maker) New(subject string, header natsproto.Header, data []byte) *Message {
+func (k *MessageFactory) New(subject string, header natsproto.Header, data []byte) *Message {
 	if len(k.spare) == 0 {
-		k.spare = make([]Message, messagesAtOnce)
+		k.spare = make([]Message, messageAllocBatch)
 	}
 	m := &k.spare[0]
 	k.spare = k.spare[1:]
-	var few [384]byte
-	kept := natsproto.Header(few[:0])
+	var buf [384]byte
+	kept := natsproto.Header(buf[:0])
 	prioritized := false
 	for name, value := range header.All() {
 		switch string(name) {
 		case headerStream, headerSubject:
 			continue
 		case headerSequence:
-			m.Sequence = cmp.Or(m.Sequence, parseNumber(value))
+			m.Sequence = cmp.Or(m.Sequence, parseSequence(value))
 		case headerLastSequence:
-			m.prev = cmp.Or(m.prev, parseNumber(value))
+			m.prev = cmp.Or(m.prev, parseSequence(value))
 		case status.HeaderPriority:
 			prioritized = true
 		}
@@ -136,17 +136,17 @@ func pack(header, data []byte) (packedHeader, packedData []byte) {
 
 // storedMessage gives a status that was fetched the headers that it would have
 // had live.
-func storedMessage(st recovery.Stored, prev uint64) *Message {
+func storedMessage(st recovery.StoredStatus, prev uint64) *Message {
 	m := replayedMessage(st)
-	m.Header = m.Header.With(headerLastSequence, number(prev))
+	m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
 	return m
 }
 
 // replayedMessage is storedMessage where it is not known what stood before.
-func replayedMessage(st recovery.Stored) *Message {
-	var few [384]byte
-	h := natsproto.Header(few[:0])
-	for name, value := range natsproto.AppendFields(make([]byte, 0, len(few)), st.Header).All() {
+func replayedMessage(st recovery.StoredStatus) *Message {
+	var buf [384]byte
+	h := natsproto.Header(buf[:0])
+	for name, value := range natsproto.AppendFields(make([]byte, 0, len(buf)), st.Header).All() {
 		switch string(name) {
 		case headerStream, headerSubject, headerSequence:
 		case headerTime:
@@ -169,12 +169,12 @@ func replayedMessage(st recovery.Stored) *Message {
 
 // own returns the message for one receiver alone: it shares header and data, and
 // none of the forms that others ask for meanwhile.
-func (m *Message) own() *Message {
+func (m *Message) privateCopy() *Message {
 	c := *m
-	c.encoded, c.first, c.position, c.filtered, c.declined = nil, [1]encoded{}, nil, nil, 0
-	if m.at != nil {
-		before := m.placeBefore()
-		c.at, c.ahead, c.before = nil, nil, &before
+	c.encoded, c.encodedBuf, c.subjectState, c.filtered, c.declined = nil, [1]encodedFrame{}, nil, nil, 0
+	if m.tracker != nil {
+		before := m.positionBefore()
+		c.tracker, c.earlierInBatch, c.basePosition = nil, nil, &before
 	}
 	return &c
 }
@@ -185,14 +185,14 @@ func (m *Message) own() *Message {
 func (m *Message) Place() streampos.Position {
 	var before streampos.Position
 	switch {
-	case m.place != nil:
-		return *m.place
-	case m.at != nil && m.at.LiteralSubject() != "":
+	case m.fixedPosition != nil:
+		return *m.fixedPosition
+	case m.tracker != nil && m.tracker.LiteralSubject() != "":
 		return streampos.Position{Epoch: m.Epoch, After: m.Sequence}
-	case m.at != nil:
-		before = m.placeBefore()
-	case m.before != nil:
-		before = *m.before
+	case m.tracker != nil:
+		before = m.positionBefore()
+	case m.basePosition != nil:
+		before = *m.basePosition
 	}
 	p := streampos.Position{Epoch: m.Epoch, After: before.After, Seen: map[string]uint64{}}
 	maps.Copy(p.Seen, before.Seen)
@@ -206,16 +206,16 @@ func (m *Message) Place() streampos.Position {
 
 // placeBefore is how far a receiver of m is that has not got m itself: the topic notes what
 // it has handed over only behind the whole run.
-func (m *Message) placeBefore() streampos.Position {
-	p := m.at.Place()
-	if len(m.ahead) == 0 {
+func (m *Message) positionBefore() streampos.Position {
+	p := m.tracker.Position()
+	if len(m.earlierInBatch) == 0 {
 		return p
 	}
 	seen := maps.Clone(p.Seen)
 	if seen == nil {
 		seen = map[string]uint64{}
 	}
-	for _, earlier := range m.ahead {
+	for _, earlier := range m.earlierInBatch {
 		seen[earlier.Subject] = max(seen[earlier.Subject], earlier.Sequence)
 	}
 	p.Seen = seen
@@ -224,8 +224,8 @@ func (m *Message) placeBefore() streampos.Position {
 
 // tell adds to a message that nobody has yet that retention has taken something
 // before it: the first sequence that could be had.
-func (m *Message) tell(first uint64) {
-	m.Header, m.packed = m.Header.With(status.HeaderTruncated, number(first)), false
+func (m *Message) markTruncated(first uint64) {
+	m.Header, m.packed = m.Header.With(status.HeaderTruncated, formatSequence(first)), false
 }
 
 func isLow(h natsproto.Header) bool {
@@ -239,10 +239,10 @@ func mustDeliver(h natsproto.Header) bool {
 }
 
 // number is a header's value.
-func number(n uint64) string { return strconv.FormatUint(n, 10) }
+func formatSequence(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // parseNumber returns 0 for a value that is not a number.
-func parseNumber(value []byte) uint64 {
+func parseSequence(value []byte) uint64 {
 	n, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {
 		return 0

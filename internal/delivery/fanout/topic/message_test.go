@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-func TestAMessageIsEncodedOnceForAllWhoAskAlike(t *testing.T) {
-	made := 0
+func TestMessageIsEncodedOncePerSIDAndVariant(t *testing.T) {
+	encodeCalls := 0
 	encode := func(dst []byte, m *topic.Message, sid string, variant uint8) []byte {
-		made++
+		encodeCalls++
 		return fmt.Appendf(dst, "%s %d %s", sid, variant, m.Data)
 	}
 	m := &topic.Message{Data: []byte("status")}
@@ -27,16 +27,19 @@ func TestAMessageIsEncodedOnceForAllWhoAskAlike(t *testing.T) {
 			}
 		}
 	}
-	if made != 4 {
-		t.Errorf("encoded %d times", made)
+	if encodeCalls != 4 {
+		t.Errorf("encoded %d times", encodeCalls)
 	}
 }
 
 // A stranger chooses its sids: what a message keeps of them is bounded, and what is not
 // kept is encoded again.
-func TestAMessageKeepsAFewFormsOnly(t *testing.T) {
-	made := 0
-	encode := func(dst []byte, _ *topic.Message, sid string, _ uint8) []byte { made++; return append(dst, sid...) }
+func TestMessageLimitsCachedEncodings(t *testing.T) {
+	encodeCalls := 0
+	encode := func(dst []byte, _ *topic.Message, sid string, _ uint8) []byte {
+		encodeCalls++
+		return append(dst, sid...)
+	}
 	m := &topic.Message{}
 	const sids, kept = 40, 16
 	for range 2 {
@@ -46,19 +49,19 @@ func TestAMessageKeepsAFewFormsOnly(t *testing.T) {
 			}
 		}
 	}
-	if want := sids + sids - kept; made != want {
-		t.Errorf("encoded %d times, want %d", made, want)
+	if want := sids + sids - kept; encodeCalls != want {
+		t.Errorf("encoded %d times, want %d", encodeCalls, want)
 	}
 }
 
 func newMessage(m *nats.Msg) *topic.Message {
-	return new(topic.Maker).New(m.Subject, natsproto.AppendFields(nil, m.Header), m.Data)
+	return new(topic.MessageFactory).New(m.Subject, natsproto.AppendFields(nil, m.Header), m.Data)
 }
 
-func TestAMessageOwnsItsBytes(t *testing.T) {
+func TestMessageFactoryCopiesBytes(t *testing.T) {
 	header := natsproto.Header("Status-Priority: low\r\nNats-Stream: STATUS\r\nNats-Subject: status.c1.tool\r\nNats-Sequence: 7\r\n")
 	data := []byte("payload")
-	m := new(topic.Maker).New("status.c1.tool", header, data)
+	m := new(topic.MessageFactory).New("status.c1.tool", header, data)
 	clear(header)
 	clear(data)
 	if m.Header.String() != "Status-Priority: low\r\nNats-Sequence: 7\r\n" || string(m.Data) != "payload" || m.Sequence != 7 || !m.Low {

@@ -16,75 +16,75 @@ import (
 )
 
 // shelf has what is fetched to mend a topic. Each fetch waits until the test lets it go.
-type shelf struct {
-	recovery.Repair
-	stored []recovery.Stored
-	goOn   chan struct{}
+type blockingReader struct {
+	recovery.StreamReader
+	stored  []recovery.StoredStatus
+	release chan struct{}
 
-	mu   sync.Mutex // guards what follows
-	asks int
+	mu         sync.Mutex // guards what follows
+	recoveries int
 }
 
-func (s *shelf) Mend(string, streampos.Position) recovery.Replay {
+func (s *blockingReader) RecoverGap(string, streampos.Position) recovery.Replay {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asks++
+	s.recoveries++
 	return s
 }
 
-func (s *shelf) Next(context.Context) (recovery.Piece, error) {
-	<-s.goOn
-	return recovery.Piece{Statuses: s.stored, UpTo: s.stored[len(s.stored)-1].Sequence, Done: true}, nil
+func (s *blockingReader) Next(context.Context) (recovery.Page, error) {
+	<-s.release
+	return recovery.Page{Statuses: s.stored, UpTo: s.stored[len(s.stored)-1].Sequence, Done: true}, nil
 }
 
-func (s *shelf) asked() int {
+func (s *blockingReader) recoveryCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.asks
+	return s.recoveries
 }
 
 // source is an upstream of which nothing is wanted.
-type source struct{ topic.Upstream }
+type stubUpstream struct{ topic.Upstream }
 
-func (source) MayRemember() bool { return true }
-func (source) CheckSoon()        {}
+func (stubUpstream) MayCache() bool { return true }
+func (stubUpstream) CheckSoon()     {}
 
 // heard is a receiver that tells what it gets.
-type heard chan uint64
+type chanReceiver chan uint64
 
-func (h heard) Deliver(m *topic.Message, _ *topic.Subscription) { h <- m.Sequence }
-func (h heard) Ended(*topic.Subscription, string)               { close(h) }
+func (h chanReceiver) Deliver(m *topic.Message, _ *topic.Subscription) { h <- m.Sequence }
+func (h chanReceiver) Ended(*topic.Subscription, string)               { close(h) }
 
 // What comes live meanwhile must not be taken for the gap: nobody would deliver it.
-func TestWhatChecksFindWhileATopicIsMendedIsFetchedTogetherBehindWhatCame(t *testing.T) {
-	fetch := &shelf{goOn: make(chan struct{})}
+func TestGapsFoundDuringRecoveryAreMergedAfterLiveMessages(t *testing.T) {
+	fetch := &blockingReader{release: make(chan struct{})}
 	subjects := map[uint64]string{1: "engine", 2: "tool", 3: "engine", 4: "info"}
 	for _, seq := range slices.Sorted(maps.Keys(subjects)) {
-		fetch.stored = append(fetch.stored, recovery.Stored{Subject: "status.c1." + subjects[seq], Sequence: seq})
+		fetch.stored = append(fetch.stored, recovery.StoredStatus{Subject: "status.c1." + subjects[seq], Sequence: seq})
 	}
 	shared := &topic.Shared{
 		Options: topic.Options{MaxWaiting: 10, RepairTimeout: time.Minute, RepairAttempts: 1},
-		Context: t.Context(), Repair: fetch,
-		Begin: func(do func()) bool { go do(); return true }, // ends with the last gap
+		Context: t.Context(), Reader: fetch,
+		Go: func(do func()) bool { go do(); return true }, // ends with the last gap
 	}
-	c1 := shared.New("status.c1.*", false, source{})
-	c1.Begin(topic.Beginning{})
-	got := make(heard, 10)
+	c1 := shared.NewTopic("status.c1.*", false, stubUpstream{})
+	c1.Start(topic.InitialState{})
+	got := make(chanReceiver, 10)
 	c1.Add(topic.NewSubscription("status.c1.*", "", "1", got))
 
 	missing := func(last map[string]uint64) {
-		c1.MendMissing(&recovery.Gap{Subject: "status.c1.*", Last: last})
+		c1.RecoverMissing(&recovery.Gap{Subject: "status.c1.*", Last: last})
 	}
 	missing(map[string]uint64{"status.c1.engine": 1})
-	for fetch.asked() == 0 {
+	for fetch.recoveryCount() == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	c1.Take(newMessage(&nats.Msg{
+	c1.Receive(newMessage(&nats.Msg{
 		Subject: "status.c1.engine", Header: nats.Header{"Nats-Sequence": {"3"}, "Nats-Last-Sequence": {"1"}},
 	}))
 	missing(map[string]uint64{"status.c1.tool": 2})
 	missing(map[string]uint64{"status.c1.tool": 2, "status.c1.info": 4})
-	close(fetch.goOn)
+	close(fetch.release)
 
 	var all []uint64
 	for len(all) < len(subjects) {
@@ -98,7 +98,7 @@ func TestWhatChecksFindWhileATopicIsMendedIsFetchedTogetherBehindWhatCame(t *tes
 	if !slices.Equal(all, []uint64{1, 3, 2, 4}) {
 		t.Errorf("got %v", all)
 	}
-	if n := fetch.asked(); n != 2 {
+	if n := fetch.recoveryCount(); n != 2 {
 		t.Errorf("asked %d times for what is missing", n)
 	}
 }

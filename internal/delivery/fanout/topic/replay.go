@@ -11,24 +11,24 @@ import (
 )
 
 // fewHeld is how many held messages may be handed over while the topic waits.
-const fewHeld = 16
+const maxBufferedUnderLock = 16
 
 // run replays the stream until the topic can take over. It ends with the
 // subscription at the latest.
 func (c *catchUp) run() {
 	defer c.cancel()
 	shared := c.topic.shared
-	shared.Counts.CatchingUp.Add(1)
-	defer shared.Counts.CatchingUp.Add(-1)
-	if c.recall() {
+	shared.Counters.CatchingUp.Add(1)
+	defer shared.Counters.CatchingUp.Add(-1)
+	if c.replayFromCache() {
 		return
 	}
-	c.hold()
+	c.startBuffering()
 	var replay recovery.Replay
-	var since time.Time // the first failure in a row
+	var failingSince time.Time // the first failure in a row
 	for failures := 0; !c.ended.Load(); {
 		if replay == nil {
-			replay = shared.Repair.Replay(c.topic.subject, c.reached())
+			replay = shared.Reader.Replay(c.topic.subject, c.currentPosition())
 		}
 		done, err := c.step(replay)
 		if done {
@@ -40,19 +40,19 @@ func (c *catchUp) run() {
 		}
 		replay = nil
 		if failures++; failures == 1 {
-			since = time.Now()
+			failingSince = time.Now()
 		}
 		switch {
-		case c.stopped(err):
+		case c.stopOnError(err):
 			return
 		case errors.Is(err, recovery.ErrAheadOfStream) && failures >= shared.RepairAttempts:
 			c.restart()
 			failures = 0
-		case shared.GivesUp(since, failures):
+		case shared.ShouldGiveUp(failingSince, failures):
 			c.fail(err)
 			return
 		default:
-			shared.Rest(c.ctx.Done(), failures)
+			shared.Backoff(c.ctx.Done(), failures)
 		}
 	}
 }
@@ -60,40 +60,40 @@ func (c *catchUp) run() {
 // step reads a piece, hands it over, and is done when the receiver is where the
 // topic is.
 func (c *catchUp) step(replay recovery.Replay) (done bool, err error) {
-	if err := c.ready(); err != nil {
+	if err := c.waitReady(); err != nil {
 		return false, err
 	}
-	piece, err := c.read(replay)
+	page, err := c.read(replay)
 	if err != nil {
 		return false, err
 	}
-	if err := c.hand(piece); err != nil {
+	if err := c.deliverPage(page); err != nil {
 		return false, err
 	}
-	return c.next(piece.Done)
+	return c.advance(page.Done)
 }
 
 // hold keeps what comes live from now on.
-func (c *catchUp) hold() {
+func (c *catchUp) startBuffering() {
 	c.topic.order.Lock()
 	defer c.topic.order.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.phase, c.joined = holding, c.topic.at.Newest()
+	c.phase, c.bufferedAfter = buffering, c.topic.tracker.Newest()
 }
 
 // reached is where to read on.
-func (c *catchUp) reached() streampos.Position {
+func (c *catchUp) currentPosition() streampos.Position {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.placeLocked()
+	return c.positionLocked()
 }
 
-func (c *catchUp) read(replay recovery.Replay) (recovery.Piece, error) {
+func (c *catchUp) read(replay recovery.Replay) (recovery.Page, error) {
 	if c.pacer != nil {
-		done, err := c.turn()
+		done, err := c.acquireReadSlot()
 		if err != nil {
-			return recovery.Piece{}, err
+			return recovery.Page{}, err
 		}
 		defer done()
 	}
@@ -103,75 +103,75 @@ func (c *catchUp) read(replay recovery.Replay) (recovery.Piece, error) {
 }
 
 // hand hands a piece over, part by part.
-func (c *catchUp) hand(piece recovery.Piece) error {
+func (c *catchUp) deliverPage(page recovery.Page) error {
 	c.mu.Lock()
-	c.epoch = piece.Epoch
-	if piece.Truncated != 0 {
-		c.truncated = piece.Truncated
+	c.epoch = page.Epoch
+	if page.Truncated != 0 {
+		c.truncated = page.Truncated
 	}
 	c.mu.Unlock()
-	for rest := piece.Statuses; len(rest) > 0; {
-		n := fitting(len(rest), func(i int) int { return len(rest[i].Data) })
-		if err := c.ready(); err != nil {
+	for rest := page.Statuses; len(rest) > 0; {
+		n := batchLen(len(rest), func(i int) int { return len(rest[i].Data) })
+		if err := c.waitReady(); err != nil {
 			return err
 		}
-		c.handStored(rest[:n])
+		c.deliverStored(rest[:n])
 		rest = rest[n:]
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.upTo = max(c.upTo, piece.UpTo)
-	c.noteLocked()
+	c.upTo = max(c.upTo, page.UpTo)
+	c.publishPositionLocked()
 	return nil
 }
 
-func (c *catchUp) handStored(statuses []recovery.Stored) {
+func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ms := make([]*Message, 0, len(statuses))
 	for _, st := range statuses {
-		if !c.newLocked(st.Subject, st.Sequence) {
+		if !c.isNewLocked(st.Subject, st.Sequence) {
 			continue
 		}
 		m := replayedMessage(st)
-		m.Replayed, m.Epoch, m.before = true, c.epoch, &c.sub.began
-		c.numberLocked(m)
+		m.Replayed, m.Epoch, m.basePosition = true, c.epoch, &c.sub.start
+		c.setLastSequenceLocked(m)
 		c.seen[st.Subject] = st.Sequence
 		ms = append(ms, m)
 	}
-	c.handLocked(ms...)
-	c.noteLocked()
-	c.topic.shared.Counts.Replayed.Add(uint64(len(ms)))
+	c.deliverLocked(ms...)
+	c.publishPositionLocked()
+	c.topic.shared.Counters.Replayed.Add(uint64(len(ms)))
 }
 
 // numberLocked adds what stood before m, if that is not known otherwise.
-func (c *catchUp) numberLocked(m *Message) {
+func (c *catchUp) setLastSequenceLocked(m *Message) {
 	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
-		m.Header, m.packed = m.Header.With(headerLastSequence, number(prev)), false
+		m.Header, m.packed = m.Header.With(headerLastSequence, formatSequence(prev)), false
 	}
 }
 
 // next decides what is to be done after a piece, which may be the last one.
-func (c *catchUp) next(last bool) (done bool, err error) {
-	holding, reached := c.state()
-	if !holding && last {
-		c.hold() // what came meanwhile is still to be read, what comes now is held
+func (c *catchUp) advance(last bool) (done bool, err error) {
+	isBuffering, reached := c.state()
+	if !isBuffering && last {
+		c.startBuffering() // what came meanwhile is still to be read, what comes now is held
 		last = false
-		holding, reached = c.state()
+		isBuffering, reached = c.state()
 	}
 	switch {
-	case holding && reached:
+	case isBuffering && reached:
 		return c.finish()
-	case holding && last: // a replica that lags behind has answered
-		return false, recovery.ErrBehind
+	case isBuffering && last: // a replica that lags behind has answered
+		return false, recovery.ErrReplicaBehind
 	}
 	return false, nil
 }
 
-func (c *catchUp) state() (held, reached bool) {
+func (c *catchUp) state() (isBuffering, reached bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.phase == holding, c.upTo >= c.joined
+	return c.phase == buffering, c.upTo >= c.bufferedAfter
 }
 
 // finish hands over what is held and follows the topic from then on. It is false
@@ -179,14 +179,14 @@ func (c *catchUp) state() (held, reached bool) {
 func (c *catchUp) finish() (bool, error) {
 	for {
 		c.mu.Lock()
-		if len(c.held) <= fewHeld {
+		if len(c.buffered) <= maxBufferedUnderLock {
 			c.mu.Unlock()
 			break
 		}
-		n := fitting(len(c.held), func(i int) int { return len(c.held[i].Data) })
-		c.handHeldLocked(n)
+		n := batchLen(len(c.buffered), func(i int) int { return len(c.buffered[i].Data) })
+		c.deliverBufferedLocked(n)
 		c.mu.Unlock()
-		if err := c.ready(); err != nil {
+		if err := c.waitReady(); err != nil {
 			return false, err
 		}
 	}
@@ -194,65 +194,65 @@ func (c *catchUp) finish() (bool, error) {
 	defer c.topic.order.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.phase != holding {
+	if c.phase != buffering {
 		return false, nil
 	}
-	c.handHeldLocked(len(c.held))
+	c.deliverBufferedLocked(len(c.buffered))
 	c.reportGapLocked()
-	c.phase, c.held = following, nil
-	if c.leaveLocked() {
+	c.phase, c.buffered = following, nil
+	if c.tryGoLiveLocked() {
 		// The topic has what the receiver has, so all its receivers do.
-		c.topic.knownLocked(c.upTo)
+		c.topic.markCompleteLocked(c.upTo)
 	}
 	return true, nil
 }
 
 // reportGapLocked reports a gap that no status has followed, if the receiver can take that.
 func (c *catchUp) reportGapLocked() {
-	if to, ok := c.to.(GapReceiver); ok && c.truncated != 0 && !c.ended.Load() {
+	if to, ok := c.receiver.(GapReceiver); ok && c.truncated != 0 && !c.ended.Load() {
 		to.Gap(c.truncated)
 		c.truncated = 0
-		c.noteLocked()
+		c.publishPositionLocked()
 	}
 }
 
 // handHeldLocked hands over the first n of what is held.
-func (c *catchUp) handHeldLocked(n int) {
+func (c *catchUp) deliverBufferedLocked(n int) {
 	ms := make([]*Message, 0, n)
-	for _, m := range c.held[:n] {
-		c.heldBytes -= len(m.Data)
-		if c.newLocked(m.Subject, m.Sequence) {
+	for _, m := range c.buffered[:n] {
+		c.bufferedBytes -= len(m.Data)
+		if c.isNewLocked(m.Subject, m.Sequence) {
 			c.seen[m.Subject] = m.Sequence
 			ms = append(ms, m)
 		}
 	}
-	c.held = c.held[n:]
-	c.handLocked(ms...)
-	c.noteLocked()
+	c.buffered = c.buffered[n:]
+	c.deliverLocked(ms...)
+	c.publishPositionLocked()
 }
 
 // unreadyError is what a Pacer said.
-type unreadyError struct{ error }
+type pacerError struct{ error }
 
 // stopped is true when the error is the receiver's, or the subscription has ended.
-func (c *catchUp) stopped(err error) bool {
+func (c *catchUp) stopOnError(err error) bool {
 	if c.ctx.Err() != nil {
 		return true
 	}
-	var gone *unreadyError
-	if !errors.As(err, &gone) {
+	var pacerErr *pacerError
+	if !errors.As(err, &pacerErr) {
 		return false
 	}
-	c.give(gone.Error())
+	c.endSubscription(pacerErr.Error())
 	return true
 }
 
-func (c *catchUp) ready() error {
+func (c *catchUp) waitReady() error {
 	if c.pacer == nil {
 		return c.ctx.Err()
 	}
 	if err := c.pacer.Ready(c.ctx); err != nil {
-		return &unreadyError{err}
+		return &pacerError{err}
 	}
 	return nil
 }
@@ -261,21 +261,21 @@ func (c *catchUp) ready() error {
 func (c *catchUp) restart() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.epoch, c.asked, c.upTo = "", 0, 0
+	c.epoch, c.startAfter, c.upTo = "", 0, 0
 	clear(c.seen)
 	c.truncated = 1
 }
 
 func (c *catchUp) fail(err error) {
 	shared := c.topic.shared
-	shared.Counts.Failed.Add(1)
+	shared.Counters.Failed.Add(1)
 	shared.Logger.Error("failed to replay missed statuses", "subject", c.topic.subject, "error", err)
-	c.sub.unread = true
-	c.give(fmt.Sprintf("what was stored on %q meanwhile could not be read: subscribe again and read the history", c.topic.subject))
+	c.sub.readFailed = true
+	c.endSubscription(fmt.Sprintf("what was stored on %q meanwhile could not be read: subscribe again and read the history", c.topic.subject))
 }
 
 // give gives up: the subscription ends.
-func (c *catchUp) give(reason string) {
+func (c *catchUp) endSubscription(reason string) {
 	if !c.topic.remove(c.sub) {
 		return
 	}

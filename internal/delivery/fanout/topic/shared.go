@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNoPlace is returned by AddAfter for a subject of more than one conversation.
-var ErrNoPlace = errors.New("only a subject within one conversation can resume from a position")
+var ErrNotResumable = errors.New("only a subject within one conversation can resume from a position")
 
 // Upstream is where the messages of one topic come from.
 type Upstream interface {
@@ -24,7 +24,7 @@ type Upstream interface {
 	// did not come.
 	CheckSoon()
 	// MayRemember is false while something of the topic is being deleted.
-	MayRemember() bool
+	MayCache() bool
 	// Barrier returns when all that had come from the stream before the call was handed
 	// over. An error means that it is not known.
 	Barrier(ctx context.Context) error
@@ -34,19 +34,19 @@ type Upstream interface {
 // first one is made, and does not change.
 type Shared struct {
 	Options
-	Context context.Context // ends with the fan-out
-	Repair  recovery.Repair
-	Tails   *replaycache.Store // nil: nothing is remembered
-	Counts  Counts
+	Context    context.Context // ends with the fan-out
+	Reader     recovery.StreamReader
+	CacheStore *replaycache.Store // nil: nothing is remembered
+	Counters   Counters
 	// Replays are the users for whom the stream is read.
-	Replays *fairqueue.Queue[status.UserID]
+	ReplayQueue *fairqueue.Queue[status.UserID]
 	// Begin runs do beside, unless the fan-out has stopped: then it is false.
-	Begin func(do func()) bool
+	Go func(do func()) bool
 	// State is the stream's of a second ago at most; false: what is remembered is not to
 	// be relied on.
 	State func() (recovery.StreamState, bool)
 	// MakeRoom has Tails fit into their memory again.
-	MakeRoom func()
+	TrimCache func()
 }
 
 // Options are settings of the fan-out; it says what they mean.
@@ -57,23 +57,23 @@ type Options struct {
 	RepairTimeout  time.Duration
 	ReplayTimeout  time.Duration
 	RepairAttempts int
-	Patience       time.Duration
+	RetryWindow    time.Duration
 	RetryWait      time.Duration
 	OnDelivered    func(m *Message, receivers int) // nil: nobody hears
 	Logger         *slog.Logger
 }
 
 // Counts is what topics did so far.
-type Counts struct {
-	Delivered atomic.Uint64 // messages that a receiver has taken
-	Doubles   atomic.Uint64 // statuses dropped because they came before
-	Mended    atomic.Uint64 // statuses fetched to mend a hole
-	Replayed  atomic.Uint64 // statuses read from the stream for one subscription
-	Failed    atomic.Uint64 // holes and replays that were given up
+type Counters struct {
+	Delivered  atomic.Uint64 // messages that a receiver has taken
+	Duplicates atomic.Uint64 // statuses dropped because they came before
+	Recovered  atomic.Uint64 // statuses fetched to mend a hole
+	Replayed   atomic.Uint64 // statuses read from the stream for one subscription
+	Failed     atomic.Uint64 // holes and replays that were given up
 
-	Hits     atomic.Uint64 // subscriptions that were served from memory
-	Misses   atomic.Uint64 // and those for which the stream had to be read
-	Recalled atomic.Uint64 // statuses handed over from memory
+	Hits      atomic.Uint64 // subscriptions that were served from memory
+	Misses    atomic.Uint64 // and those for which the stream had to be read
+	FromCache atomic.Uint64 // statuses handed over from memory
 
 	CatchingUp atomic.Int64 // subscriptions now whose receivers are still handed what they missed
 }
@@ -81,7 +81,7 @@ type Counts struct {
 // CountDelivered notes that m went to the receivers, but for those who declined.
 func (s *Shared) CountDelivered(m *Message, receivers int) {
 	receivers -= m.declined
-	s.Counts.Delivered.Add(uint64(receivers))
+	s.Counters.Delivered.Add(uint64(receivers))
 	if s.OnDelivered != nil {
 		s.OnDelivered(m, receivers)
 	}

@@ -13,15 +13,15 @@ type Subscription struct {
 	Queue   string
 	SID     string // the receiver's own name for it
 
-	receiver Receiver
-	topic    *Topic
-	began    streampos.Position // where it began, if that is known
-	placed   bool
-	catchUp  atomic.Pointer[catchUp]     // stands in for the receiver until it is live; else nil
-	filter   atomic.Pointer[filterStage] // stands before the receiver once a filter was set; else nil
-	unread   bool                        // it ends as the stream cannot be read
-	index    int                         // place in topic.members while it is one; guarded by topic.mu
-	member   bool
+	receiver   Receiver
+	topic      *Topic
+	start      streampos.Position // where it began, if that is known
+	hasStart   bool
+	catchUp    atomic.Pointer[catchUp]     // stands in for the receiver until it is live; else nil
+	filter     atomic.Pointer[filterStage] // stands before the receiver once a filter was set; else nil
+	readFailed bool                        // it ends as the stream cannot be read
+	index      int                         // place in topic.members while it is one; guarded by topic.mu
+	isMember   bool
 }
 
 // NewSubscription is one that is no member of a topic yet.
@@ -44,9 +44,9 @@ func (s *Subscription) Unsubscribe() {
 // Place is how far s has been handed everything; not ok: that is not known.
 func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	if c := s.catchUp.Load(); c != nil {
-		p, ok = *c.place.Load(), true
+		p, ok = *c.position.Load(), true
 	} else {
-		p, ok = s.topic.Place()
+		p, ok = s.topic.Position()
 	}
 	// Read second: a status is held before the topic counts it as handed over.
 	if f := s.filter.Load(); f != nil && ok {
@@ -58,7 +58,7 @@ func (s *Subscription) Place() (p streampos.Position, ok bool) {
 }
 
 // Began is the place of s before it was handed anything.
-func (s *Subscription) Began() (p streampos.Position, ok bool) { return s.began, s.placed }
+func (s *Subscription) Began() (p streampos.Position, ok bool) { return s.start, s.hasStart }
 
 // Live is true when the topic delivers to the receiver itself: nothing is caught up.
 func (s *Subscription) Live() bool { return s.catchUp.Load() == nil }
@@ -97,7 +97,7 @@ func (s *Subscription) Settle(ctx context.Context) error {
 
 // Unread is true, in Receiver.Ended, when the subscription ends because the stream could not
 // be read: who comes back with its place misses nothing.
-func (s *Subscription) Unread() bool { return s.unread }
+func (s *Subscription) Unread() bool { return s.readFailed }
 
 // stop ends what is read for the subscription.
 func (s *Subscription) stop() {

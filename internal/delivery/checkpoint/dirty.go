@@ -1,0 +1,172 @@
+package checkpoint
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// due returns the keys that the stream does not have as they are, or had so long
+// ago that it is time again.
+func (s *Store) dueKeys() []Key {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expireLocked(now)
+	var keys []Key
+	for key, e := range s.entries {
+		if e.dirty || e.stored && now.Sub(e.writtenAt) >= s.opts.RewriteEvery {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// beginLocked notes that a subscription of the key has begun. Until the stream knows
+// of it, it would begin from now after a kill, and what came meanwhile be missing.
+func (s *Store) markUrgentLocked(e *entry) {
+	s.urgent[e.key] = struct{}{}
+	pause.Wake(s.urgentSignal)
+}
+
+// begunKeys returns the keys that have a subscription of which nothing was written.
+func (s *Store) urgentKeys() []Key {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.urgent))
+}
+
+// records returns what is to be written of the keys, and takes it for written.
+func (s *Store) takeRecords(keys []Key) []record {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all []record
+	for _, key := range keys {
+		e := s.entries[key]
+		if e == nil {
+			continue
+		}
+		r := s.recordLocked(e, now)
+		e.dirty = false
+		delete(s.urgent, key)
+		if len(r.checkpoints) == 0 && !e.stored {
+			continue
+		}
+		e.writtenAt = now
+		all = append(all, r)
+	}
+	return all
+}
+
+// recordLocked is what is known of the key on all its connections.
+func (e *entry) recordLocked(now time.Time) record {
+	r := record{key: e.key, connections: e.closedCount, ids: slices.Clone(e.closedIDs), predecessors: slices.Clone(e.predecessors), checkpoints: map[string]timedCheckpoint{}}
+	add := func(subject string, cp timedCheckpoint) {
+		if existing, ok := r.checkpoints[subject]; ok {
+			cp.Lower(existing.Checkpoint)
+			cp.Subscriptions = max(cp.Subscriptions, existing.Subscriptions)
+			if cp.expiresAt.IsZero() || existing.expiresAt.IsZero() {
+				cp.expiresAt = time.Time{}
+			} else if existing.expiresAt.After(cp.expiresAt) {
+				cp.expiresAt = existing.expiresAt
+			}
+		}
+		r.checkpoints[subject] = cp
+	}
+	for subject, cp := range e.closedCheckpoints {
+		if cp.expiresAt.After(now) {
+			add(subject, cp)
+		}
+	}
+	for _, h := range e.holders {
+		if h.superseded.Load() {
+			continue
+		}
+		r.connections++
+		r.ids, r.predecessors = append(r.ids, h.id), append(r.predecessors, h.predecessors...)
+		for subject, cp := range h.checkpointsLocked(now) {
+			if _, open := h.active[subject]; open {
+				cp.expiresAt = time.Time{}
+			}
+			add(subject, cp)
+		}
+	}
+	return r
+}
+
+// wrote notes that the stream has the records. An empty one may go now.
+func (s *Store) confirmWritten(records []record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range records {
+		e := s.entries[r.key]
+		if e == nil {
+			continue
+		}
+		e.stored = len(r.checkpoints) > 0
+		if !e.dirty && !e.stored && len(e.holders) == 0 && len(e.closedCheckpoints) == 0 && len(e.remote) == 0 {
+			s.dropLocked(e)
+		}
+	}
+}
+
+// failed notes that the stream may not have the records.
+func (s *Store) markWriteFailed(records []record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range records {
+		if e := s.entries[r.key]; e != nil {
+			e.dirty = true
+		}
+	}
+}
+
+// restore enters what the stream had of an earlier process, before any connection is
+// opened here. One that was open then has ended with it.
+func (s *Store) restore(records []record) {
+	now := time.Now()
+	type expiringRecord struct {
+		record
+		expiresAt time.Time
+	}
+	var all []expiringRecord
+	for _, r := range records {
+		expiring := expiringRecord{record: r}
+		for subject, cp := range r.checkpoints {
+			if latest := now.Add(s.opts.Keep); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {
+				cp.expiresAt = latest
+			}
+			if !cp.expiresAt.After(now) {
+				delete(r.checkpoints, subject)
+				continue
+			}
+			r.checkpoints[subject] = cp
+			if cp.expiresAt.After(expiring.expiresAt) {
+				expiring.expiresAt = cp.expiresAt
+			}
+		}
+		if len(r.checkpoints) > 0 {
+			all = append(all, expiring)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b expiringRecord) int { return a.expiresAt.Compare(b.expiresAt) })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range all {
+		e := s.entries[r.key]
+		if e == nil {
+			e = s.addLocked(r.key)
+		}
+		if slices.ContainsFunc(r.ids, e.hasSuccessor) {
+			continue // its browser is on another node already
+		}
+		e.stored, e.writtenAt = true, now
+		e.closedCount, e.closedIDs, e.predecessors = r.connections, r.ids, r.predecessors
+		s.mergeLocked(e.closedCheckpoints, r.checkpoints)
+		s.addDisconnectedLocked(e, r.expiresAt)
+	}
+	s.evictToFitLocked(nil)
+}

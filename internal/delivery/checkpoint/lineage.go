@@ -1,0 +1,63 @@
+package checkpoint
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+)
+
+// trace is what is known of one tab on some node: the connections that it had, and how far
+// it was.
+type lineage struct {
+	ids         []string
+	checkpoints map[string]timedCheckpoint
+}
+
+// joined makes one of those that have a connection in common: the browser has confirmed the
+// places of all, so the higher one counts.
+func mergeLineages(all []lineage) []lineage {
+	for i := 0; i < len(all); i++ {
+		for j := i + 1; j < len(all); j++ {
+			if !slices.ContainsFunc(all[j].ids, func(id string) bool { return slices.Contains(all[i].ids, id) }) {
+				continue
+			}
+			all[i] = all[i].merge(all[j])
+			all = slices.Delete(all, j, j+1)
+			j = i // those that had nothing in common with it may have now
+		}
+	}
+	return all
+}
+
+func (t lineage) merge(other lineage) lineage {
+	merged := lineage{slices.Clone(t.ids), maps.Clone(t.checkpoints)}
+	for _, id := range other.ids {
+		if !slices.Contains(merged.ids, id) {
+			merged.ids = append(merged.ids, id)
+		}
+	}
+	for subject, cp := range other.checkpoints {
+		if existing, ok := merged.checkpoints[subject]; ok {
+			cp.Place = streampos.Higher(cp.Place, existing.Place)
+			cp.Subscriptions = max(cp.Subscriptions, existing.Subscriptions)
+			if existing.expiresAt.After(cp.expiresAt) {
+				cp.expiresAt = existing.expiresAt
+			}
+		}
+		merged.checkpoints[subject] = cp
+	}
+	return merged
+}
+
+// fresh are those that count still.
+func unexpired(checkpoints map[string]timedCheckpoint, now time.Time) map[string]timedCheckpoint {
+	result := make(map[string]timedCheckpoint, len(checkpoints))
+	for subject, cp := range checkpoints {
+		if cp.expiresAt.After(now) {
+			result[subject] = cp
+		}
+	}
+	return result
+}

@@ -1,0 +1,70 @@
+package checkpoint_test
+
+import (
+	"context"
+	"testing"
+
+	natsserver "github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// clusterServer is a server of a cluster that stores nothing.
+func clusterServer(t *testing.T) *natsserver.Server {
+	t.Helper()
+	s, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true, Cluster: natsserver.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: -1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(testkit.WaitLimit) {
+		t.Fatal("the server does not start")
+	}
+	return s
+}
+
+func connect(t *testing.T, s *natsserver.Server) *nats.Conn {
+	t.Helper()
+	nc, err := nats.Connect(s.ClientURL(), nats.Timeout(testkit.WaitLimit))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nc.Close)
+	return nc
+}
+
+// sharing is the store of a node that hears the others.
+func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpoint.Store {
+	t.Helper()
+	canceledCtx, cancel := context.WithCancel(t.Context())
+	cancel() // is to be read back, so nobody waits for that
+	store := newStore(t, checkpoint.Options{})
+	nc := connect(t, s)
+	k, err := checkpoint.NewKeeper(nc, "MARKS", name, store)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := k.Start(canceledCtx); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = k.Stop(context.Background()) })
+	if err := nc.Flush(); err != nil { // from here on it hears what the others tell
+		t.Fatal(err)
+	}
+	return store
+}
+
+// While no stream has a leader the nodes know from each other alone where a tab was.
+func TestResumeOnOtherNodeWithoutStream(t *testing.T) {
+	t.Parallel()
+	s := clusterServer(t)
+	n1, n2 := startClusterStore(t, s, "n1"), startClusterStore(t, s, "n2")
+	h := mustOpen(t, n1, tabKey)
+	setSequence(h, engineSubject(1), 100)
+	h.Close()
+	testkit.Eventually(t, "the other node knows where it was", func() bool { return len(n2.Subjects(tabKey)) > 0 })
+	wantResumesFrom(t, mustOpen(t, n2, tabKey), engineSubject(1), 100)
+}

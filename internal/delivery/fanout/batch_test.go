@@ -1,0 +1,148 @@
+package fanout_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// runner takes runs. Its first message waits until it is let go.
+type batchCollector struct {
+	*collector
+	once       sync.Once
+	blocked    chan struct{}
+	release    chan struct{}
+	batchSizes []int // lengths; written by the one shard
+}
+
+func newBatchCollector() *batchCollector {
+	return &batchCollector{collector: newCollector(), blocked: make(chan struct{}), release: make(chan struct{})}
+}
+
+func (r *batchCollector) Deliver(m *fanout.Message, s *fanout.Subscription) {
+	r.once.Do(func() { close(r.blocked); <-r.release })
+	r.collector.Deliver(m, s)
+}
+
+func (r *batchCollector) DeliverBatch(batch *fanout.Batch, s *fanout.Subscription) {
+	r.batchSizes = append(r.batchSizes, len(batch.Messages))
+	text := batch.Encoded("1", 0, func(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
+		return append(append(dst, m.Data...), '\n')
+	})
+	if got := strings.Count(string(text), "\n"); got != len(batch.Messages) {
+		panic(fmt.Sprintf("%d of %d messages encoded", got, len(batch.Messages)))
+	}
+	for _, m := range batch.Messages {
+		r.collector.Deliver(m, s)
+	}
+}
+
+func TestQueuedMessagesAreDeliveredInBatches(t *testing.T) {
+	t.Parallel()
+	const waiting = 20
+	for _, c := range []struct {
+		name     string
+		text     string
+		maxBatch int // messages in a run
+	}{
+		{"small messages in one run", "x", waiting},
+		{"large messages in runs of a few", strings.Repeat("x", 6<<10), 2},
+		{"messages too large for a run one by one", strings.Repeat("x", 20<<10), 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newFixture(t, fanout.Options{Shards: 1})
+			batches, plain := newBatchCollector(), newCollector()
+			if _, err := r.fanout.Subscribe(t.Context(), "status.c1.engine", "", "1", batches); err != nil {
+				t.Fatal(err)
+			}
+			r.subscribe("status.c1.engine", "", plain)
+			r.store("c1", "engine", "first")
+			<-batches.blocked
+			before := r.live.Stats().InMsgs
+			for range waiting {
+				r.store("c1", "engine", c.text)
+			}
+			deadline := time.Now().Add(10 * time.Second)
+			for r.live.Stats().InMsgs < before+waiting {
+				if time.Now().After(deadline) {
+					t.Fatal("the messages do not arrive")
+				}
+				time.Sleep(time.Millisecond)
+			}
+			if err := r.live.Flush(); err != nil { // behind the last of them
+				t.Fatal(err)
+			}
+			close(batches.release)
+			for _, got := range [][]uint64{batches.waitFor(t, waiting+1), plain.waitFor(t, waiting+1)} {
+				if len(got) != waiting+1 || !slices.IsSorted(got) {
+					t.Fatalf("got %v", got)
+				}
+			}
+			total := 0
+			for _, n := range batches.batchSizes {
+				if n > c.maxBatch {
+					t.Errorf("a run of %d", n)
+				}
+				total += n
+			}
+			if c.maxBatch > 1 && total != waiting {
+				t.Errorf("%d in runs of %v", total, batches.batchSizes)
+			}
+			testkit.Eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == 2*(waiting+1) })
+		})
+	}
+}
+
+// placing notes of each message where its receiver is with it.
+type positionRecorder struct {
+	*batchCollector
+	positions map[uint64]streampos.Position // written by the one shard
+}
+
+func (p *positionRecorder) DeliverBatch(batch *fanout.Batch, s *fanout.Subscription) {
+	for _, m := range batch.Messages {
+		p.positions[m.Sequence] = m.Place()
+	}
+	p.batchCollector.DeliverBatch(batch, s)
+}
+
+// Who was cut off within a run, and came back with the id of its last event, got some once
+// more that had come before, behind newer ones.
+func TestPositionInBatchCoversEarlierMessages(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fanout.Options{Shards: 1})
+	to := &positionRecorder{newBatchCollector(), map[uint64]streampos.Position{}}
+	if _, err := r.fanout.Subscribe(t.Context(), "status.c1.*", "", "1", to); err != nil {
+		t.Fatal(err)
+	}
+	r.store("c1", "engine", "first")
+	<-to.blocked
+	before := r.live.Stats().InMsgs
+	categories := []string{"engine", "tool", "info"}
+	for _, category := range categories {
+		r.store("c1", category, "x")
+	}
+	testkit.Eventually(t, "they wait together", func() bool { return r.live.Stats().InMsgs >= before+3 })
+	if err := r.live.Flush(); err != nil { // behind the last of them
+		t.Fatal(err)
+	}
+	close(to.release)
+	got := to.waitFor(t, 4)
+	if len(to.positions) != 3 {
+		t.Fatalf("%d in a run", len(to.positions))
+	}
+	for i, seq := range got[1:] {
+		for j, category := range categories[:i+1] {
+			if at := to.positions[seq]; max(at.After, at.Seen["status.c1."+category]) < got[1+j] {
+				t.Errorf("with %d it is at %+v, which lacks %d", seq, at, got[1+j])
+			}
+		}
+	}
+}

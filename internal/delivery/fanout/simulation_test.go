@@ -1,0 +1,645 @@
+package fanout_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// What a receiver may rely on, whatever happens: of each subject it gets everything
+// after its place, in order and once; but for what retention has taken, which it is
+// told of. And what its place claims it has had.
+//
+// Here the stream is a list, and what is republished comes when the test says so, or
+// never; the fan-out and all its goroutines are real.
+
+var (
+	simSubjects = []string{"status.c1.engine", "status.c1.tool", "status.c1.info"}
+	simPatterns = []string{"status.c1.engine", "status.c1.*"}
+)
+
+// livesMemory is what is remembered: nothing, one status, a few, or all; with topics
+// that are kept and without. 300 bytes are one status.
+var simCacheConfigs = []struct {
+	keep            time.Duration
+	bytes, statuses int
+}{
+	{0, -1, 0}, {never, -1, 0},
+	{0, 1 << 20, 0}, {never, 1 << 20, 0},
+	{never, 1 << 20, 1}, {never, 1 << 20, 5}, {never, 300, 0}, {never, 1000, 0}, {0, 1000, 3},
+}
+
+// memory is a stream, and one that it is hard to read from.
+type fakeStream struct {
+	mu                 sync.Mutex
+	all                []fanout.StoredStatus // the sequence is the index and one
+	first              uint64                // the first one that is left
+	failing            int                   // reads that fail, from now on
+	lagging            int                   // reads that a replica answers that lacks some
+	lag                int                   // how many it lacks
+	storeAfterNextRead string                // stored behind the next reading of positions, and lost
+}
+
+var errStreamDown = errors.New("the stream is away")
+
+// store returns the status as it is republished.
+func (s *fakeStream) store(subject string) *nats.Msg {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.storeLocked(subject)
+}
+
+func (s *fakeStream) storeLocked(subject string) *nats.Msg {
+	seq := uint64(len(s.all) + 1)
+	var prev uint64
+	for _, st := range s.all {
+		if st.Subject == subject && st.Sequence >= s.first {
+			prev = st.Sequence
+		}
+	}
+	s.all = append(s.all, fanout.StoredStatus{Subject: subject, Sequence: seq, Data: []byte(strconv.FormatUint(seq, 10))})
+	m := nats.NewMsg(subject)
+	m.Data = s.all[seq-1].Data
+	m.Header["Nats-Sequence"] = []string{strconv.FormatUint(seq, 10)}
+	m.Header["Nats-Last-Sequence"] = []string{strconv.FormatUint(prev, 10)}
+	return m
+}
+
+func (s *fakeStream) last() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return uint64(len(s.all))
+}
+
+// visible is what a read finds; mu is held.
+func (s *fakeStream) visible() ([]fanout.StoredStatus, error) {
+	switch {
+	case s.failing > 0:
+		s.failing--
+		return nil, errStreamDown
+	case s.lagging > 0:
+		s.lagging--
+		return s.all[:max(0, len(s.all)-s.lag)], nil
+	}
+	return s.all, nil
+}
+
+func (s *fakeStream) State(context.Context) (fanout.StreamState, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return fanout.StreamState{First: s.first, Last: uint64(len(s.all))}, nil
+}
+
+func (s *fakeStream) Range(_ context.Context, from uint64) ([]fanout.StoredStatus, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all, err := s.visible()
+	from = max(from, s.first)
+	return slices.Clone(all[min(from-1, uint64(len(all))):]), err
+}
+
+func (s *fakeStream) LastSequences(_ context.Context, subjects ...string) (map[string]uint64, uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all, err := s.visible()
+	last := map[string]uint64{}
+	for _, st := range all {
+		if st.Sequence >= s.first && slices.ContainsFunc(subjects, func(p string) bool { return natsproto.Matches(p, st.Subject) }) {
+			last[st.Subject] = st.Sequence
+		}
+	}
+	if s.storeAfterNextRead != "" {
+		s.storeLocked(s.storeAfterNextRead)
+		s.storeAfterNextRead = ""
+	}
+	return last, uint64(len(all)), err
+}
+
+func (s *fakeStream) Replay(subject string, pos streampos.Position) fanout.Replay {
+	seen := map[string]uint64{}
+	for k, v := range pos.Seen {
+		seen[k] = v
+	}
+	return &fakeReplay{s, subject, pos.After, seen, pos.After, 0}
+}
+
+func (s *fakeStream) RecoverGap(subject string, pos streampos.Position) fanout.Replay {
+	return s.Replay(subject, pos)
+}
+
+type fakeReplay struct {
+	*fakeStream
+	subject string
+	after   uint64
+	seen    map[string]uint64
+	reached uint64
+	end     uint64 // 0: to be found
+}
+
+func (r *fakeReplay) Next(context.Context) (fanout.Page, error) {
+	const pageSize = 4
+	s := r.fakeStream
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all, err := s.visible()
+	if err != nil {
+		return fanout.Page{}, err
+	}
+	highest := max(r.after, r.reached)
+	lowest := highest
+	for _, subject := range simSubjects {
+		if natsproto.Matches(r.subject, subject) {
+			highest = max(highest, r.seen[subject])
+			lowest = min(lowest, max(r.reached, r.seen[subject]))
+		}
+	}
+	if highest > uint64(len(all)) {
+		return fanout.Page{}, fanout.ErrAheadOfStream
+	}
+	var p fanout.Page
+	if lowest+1 < s.first {
+		p.Truncated = s.first
+		r.reached = max(r.reached, s.first-1)
+	}
+	if r.end == 0 {
+		r.end = uint64(len(all))
+	}
+	for r.reached < min(r.end, uint64(len(all))) && len(p.Statuses) < pageSize {
+		st := all[r.reached]
+		r.reached++
+		if natsproto.Matches(r.subject, st.Subject) && st.Sequence > max(r.after, r.seen[st.Subject]) {
+			p.Statuses = append(p.Statuses, st)
+		}
+	}
+	p.UpTo = r.reached
+	if p.Done = r.reached >= r.end; p.Done {
+		r.end = 0
+	}
+	return p, nil
+}
+
+// witness is a receiver and what it must have had.
+type simReceiver struct {
+	pattern     string
+	sub         *fanout.Subscription
+	start       streampos.Position // everything after it must come
+	strictStart bool               // and nothing else
+
+	mu     sync.Mutex
+	got    []delivery
+	ended  []string
+	gate   chan struct{} // closed when it is ready
+	paused bool          // the gate
+}
+
+type delivery struct {
+	subject   string
+	seq       uint64
+	truncated uint64
+}
+
+func newSimReceiver(pattern string, start streampos.Position) *simReceiver {
+	return &simReceiver{pattern: pattern, start: start, gate: make(chan struct{}), paused: true}
+}
+
+func (w *simReceiver) Deliver(m *fanout.Message, _ *fanout.Subscription) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if got := m.Header.Get("Nats-Sequence"); got != strconv.FormatUint(m.Sequence, 10) || string(m.Data) != got {
+		panic(fmt.Sprintf("message %d says %q and has %q", m.Sequence, got, m.Data))
+	}
+	truncated, _ := strconv.ParseUint(m.Header.Get(status.HeaderTruncated), 10, 64)
+	w.got = append(w.got, delivery{m.Subject, m.Sequence, truncated})
+}
+
+func (w *simReceiver) Ended(_ *fanout.Subscription, reason string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ended = append(w.ended, reason)
+}
+
+func (w *simReceiver) Ready(ctx context.Context) error {
+	w.mu.Lock()
+	gate := w.gate
+	w.mu.Unlock()
+	select {
+	case <-gate:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (w *simReceiver) User() status.UserID { return "alice" }
+
+func (w *simReceiver) HasRoom() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !w.paused
+}
+
+// turn opens or closes the gate.
+func (w *simReceiver) togglePause() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.paused {
+		close(w.gate)
+	} else {
+		w.gate = make(chan struct{})
+	}
+	w.paused = !w.paused
+}
+
+func (w *simReceiver) received() []delivery {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.got)
+}
+
+// has is true when the witness has had the sequence.
+func (w *simReceiver) has(seq uint64) bool {
+	return slices.ContainsFunc(w.received(), func(r delivery) bool { return r.seq == seq })
+}
+
+func sequenceAt(p streampos.Position, subject string) uint64 { return max(p.After, p.Seen[subject]) }
+
+// lives is one run of a program.
+type simulation struct {
+	t            *testing.T
+	stream       *fakeStream
+	fanout       *fanout.Fanout
+	connected    []*simReceiver
+	disconnected []*simReceiver
+	inFlight     map[string][]inFlightMsg // by pattern
+	log          []string
+}
+
+// onWire is what was republished for a topic and has not come yet.
+type inFlightMsg struct {
+	topic *fanout.Upstream
+	msg   *nats.Msg
+}
+
+// runLives runs the program, and then what a program cannot say.
+func runSimulation(t *testing.T, nc *nats.Conn, program []byte, extraSteps ...func(*simulation)) {
+	l := &simulation{t: t, stream: &fakeStream{first: 1}, inFlight: map[string][]inFlightMsg{}}
+	opts := fanout.Options{
+		Shards: 1, MaxHeld: 6, MaxWaiting: 6, RepairAttempts: 200, RetryWait: 20 * time.Microsecond, CheckEvery: never,
+	}
+	if len(program) > 0 {
+		config := simCacheConfigs[int(program[0])%len(simCacheConfigs)]
+		opts.Keep, opts.TailBytes, opts.MaxTail = config.keep, config.bytes, config.statuses
+		l.logf("%+v", config)
+		program = program[1:]
+	}
+	l.fanout = fanout.New(nc, l.stream, opts)
+	if err := l.fanout.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := l.fanout.Stop(context.Background()); err != nil {
+			t.Error(err)
+		}
+		if t.Failed() {
+			for _, line := range l.log {
+				t.Log(line)
+			}
+		}
+	}()
+	for len(program) >= 2 && !t.Failed() {
+		l.step(program[0], program[1])
+		program = program[2:]
+	}
+	for _, do := range extraSteps {
+		do(l)
+	}
+	l.finish()
+}
+
+func (l *simulation) logf(format string, args ...any) {
+	l.log = append(l.log, fmt.Sprintf(format, args...))
+}
+
+// step does what op says, with an argument.
+func (l *simulation) step(op, arg byte) {
+	pattern := simPatterns[int(arg)%len(simPatterns)]
+	switch op % 16 {
+	case 0, 1, 2, 3:
+		l.publish(simSubjects[int(arg)%len(simSubjects)])
+	case 4, 5, 6:
+		l.deliverInFlight(pattern, 1+int(arg)/64)
+	case 7:
+		l.dropInFlight(pattern)
+	case 8:
+		l.subscribe(pattern)
+	case 9:
+		l.subscribeFromPast(pattern, arg)
+	case 10:
+		l.reconnect(arg)
+	case 11:
+		l.pick(arg, func(w *simReceiver) { w.togglePause(); l.logf("gate of %s closed: %v", w.pattern, w.paused) })
+	case 12:
+		l.applyRetention(arg)
+	case 13:
+		l.injectReadFaults(arg)
+	case 14:
+		l.fanout.CheckAll()
+		l.logf("check")
+	case 15:
+		l.pick(arg, l.verifyPosition)
+		time.Sleep(time.Duration(arg) * time.Microsecond) // let others have a turn
+	}
+}
+
+func (l *simulation) publish(subject string) {
+	m := l.stream.store(subject)
+	l.logf("store %s %s", m.Header.Get("Nats-Sequence"), subject)
+	for _, pattern := range simPatterns {
+		if t := l.fanout.Topic(pattern); t != nil && natsproto.Matches(pattern, subject) {
+			l.inFlight[pattern] = append(l.inFlight[pattern], inFlightMsg{t, m})
+		}
+	}
+}
+
+// arrive lets the next messages on the wire come.
+func (l *simulation) deliverInFlight(pattern string, n int) {
+	var ms []*nats.Msg
+	current := l.fanout.Topic(pattern)
+	for range n {
+		if len(l.inFlight[pattern]) == 0 {
+			break
+		}
+		next := l.inFlight[pattern][0]
+		l.inFlight[pattern] = l.inFlight[pattern][1:]
+		if next.topic == current {
+			ms = append(ms, next.msg)
+		}
+	}
+	if len(ms) > 0 {
+		l.logf("arrive %s: %d from %s", pattern, len(ms), ms[0].Header.Get("Nats-Sequence"))
+		fanout.Inject(current, ms...)
+	}
+}
+
+func (l *simulation) dropInFlight(pattern string) {
+	if q := l.inFlight[pattern]; len(q) > 0 {
+		l.logf("lose %s: %s", pattern, q[0].msg.Header.Get("Nats-Sequence"))
+		l.inFlight[pattern] = q[1:]
+	}
+}
+
+func (l *simulation) addReceiver(w *simReceiver, s *fanout.Subscription, err error) {
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	w.sub = s
+	l.connected = append(l.connected, w)
+}
+
+// subscribe adds one who wants what comes from now on.
+func (l *simulation) subscribe(pattern string) {
+	w := newSimReceiver(pattern, streampos.Position{})
+	s, err := l.fanout.Subscribe(l.t.Context(), pattern, "", "1", w)
+	w.start.After = l.stream.last()
+	l.logf("subscribe %s after %d", pattern, w.start.After)
+	l.addReceiver(w, s, err)
+}
+
+// comeBack adds one who was there before.
+func (l *simulation) subscribeFromPast(pattern string, arg byte) {
+	last := l.stream.last()
+	p := streampos.Position{After: last * uint64(arg) / 255}
+	for _, subject := range simSubjects {
+		if natsproto.Matches(pattern, subject) && arg%3 == 0 {
+			if seq := l.newest(subject, p.After+uint64(arg)%8); seq > p.After {
+				if p.Seen == nil {
+					p.Seen = map[string]uint64{}
+				}
+				p.Seen[subject] = seq
+			}
+		}
+	}
+	if arg%5 == 0 { // something is stored while the topic opens
+		l.stream.mu.Lock()
+		l.stream.storeAfterNextRead = simSubjects[int(arg)%len(simSubjects)]
+		l.stream.mu.Unlock()
+	}
+	l.subscribeAfter(pattern, p)
+}
+
+func (l *simulation) subscribeAfter(pattern string, p streampos.Position) {
+	w := newSimReceiver(pattern, p)
+	w.strictStart = true
+	s, err := l.fanout.SubscribeAfter(l.t.Context(), pattern, "1", w, p)
+	l.logf("come back to %s after %v", pattern, p)
+	l.addReceiver(w, s, err)
+}
+
+// newest is the newest sequence of the subject up to upTo.
+func (l *simulation) newest(subject string, upTo uint64) (newest uint64) {
+	l.stream.mu.Lock()
+	defer l.stream.mu.Unlock()
+	for _, st := range l.stream.all {
+		if st.Subject == subject && st.Sequence <= upTo {
+			newest = st.Sequence
+		}
+	}
+	return newest
+}
+
+// resume cuts one off, who comes back to where it was.
+func (l *simulation) reconnect(arg byte) {
+	l.pick(arg, func(w *simReceiver) {
+		p, ok := l.fanout.Place(w.sub)
+		l.verifyPosition(w)
+		l.fanout.Unsubscribe(w.sub)
+		l.connected = slices.DeleteFunc(l.connected, func(other *simReceiver) bool { return other == w })
+		l.disconnected = append(l.disconnected, w)
+		l.logf("cut %s at %v", w.pattern, p)
+		if ok && arg%2 == 0 {
+			l.subscribeAfter(w.pattern, p)
+		}
+	})
+}
+
+func (l *simulation) pick(arg byte, do func(*simReceiver)) {
+	if len(l.connected) > 0 {
+		do(l.connected[int(arg)%len(l.connected)])
+	}
+}
+
+// retain drops the oldest statuses, but none that those who are connected may not have
+// had yet: what is kept is kept for longer than it takes to find what was lost.
+func (l *simulation) applyRetention(arg byte) {
+	first := l.stream.last() - min(l.stream.last(), uint64(arg)%16)
+	for _, pattern := range simPatterns {
+		if t := l.fanout.Topic(pattern); t != nil {
+			at, _ := t.Position()
+			first = min(first, at.After+1)
+		}
+	}
+	l.stream.mu.Lock()
+	defer l.stream.mu.Unlock()
+	l.stream.first = max(l.stream.first, first)
+	l.logf("retained from %d", l.stream.first)
+}
+
+func (l *simulation) injectReadFaults(arg byte) {
+	l.stream.mu.Lock()
+	defer l.stream.mu.Unlock()
+	if arg%2 == 0 {
+		l.stream.failing = int(arg) / 32
+	} else {
+		l.stream.lagging, l.stream.lag = int(arg)/32, int(arg)%8
+	}
+	l.logf("%d reads fail, %d lag by %d", l.stream.failing, l.stream.lagging, l.stream.lag)
+}
+
+// examine sees that the witness has had what its place claims.
+func (l *simulation) verifyPosition(w *simReceiver) {
+	p, ok := l.fanout.Place(w.sub)
+	if !ok {
+		return
+	}
+	for _, m := range l.missing(w, func(st fanout.StoredStatus) bool { return st.Sequence <= sequenceAt(p, st.Subject) }) {
+		l.t.Errorf("the place %v of one who began at %v claims %d, which it has not had; it got %v", p, w.start, m.Sequence, w.received())
+	}
+}
+
+// missing is what the witness should have had, of what is claimed, and was neither
+// told that it is gone.
+func (l *simulation) missing(w *simReceiver, claimed func(fanout.StoredStatus) bool) []fanout.StoredStatus {
+	got := w.received()
+	received := map[uint64]bool{}
+	var truncated uint64
+	for _, r := range got {
+		received[r.seq] = true
+		truncated = max(truncated, r.truncated)
+	}
+	l.stream.mu.Lock()
+	defer l.stream.mu.Unlock()
+	var missing []fanout.StoredStatus
+	for _, st := range l.stream.all {
+		purged := st.Sequence < l.stream.first && st.Sequence < truncated
+		if natsproto.Matches(w.pattern, st.Subject) && st.Sequence > sequenceAt(w.start, st.Subject) && claimed(st) && !received[st.Sequence] && !purged {
+			missing = append(missing, st)
+		}
+	}
+	return missing
+}
+
+// end lets everything come right, and looks at everybody.
+func (l *simulation) finish() {
+	for _, w := range l.connected {
+		if w.paused {
+			w.togglePause()
+		}
+	}
+	l.stream.mu.Lock()
+	l.stream.failing, l.stream.lagging, l.stream.storeAfterNextRead = 0, 0, ""
+	l.stream.mu.Unlock()
+	var last []uint64
+	for i, subject := range simSubjects {
+		l.publish(subject)
+		last = append(last, l.stream.last())
+		if i == 0 {
+			l.dropInFlight(simPatterns[0]) // only asking the stream can find it
+		}
+	}
+	for _, pattern := range simPatterns {
+		l.deliverInFlight(pattern, len(l.inFlight[pattern]))
+	}
+	for _, w := range l.connected {
+		for i, subject := range simSubjects {
+			if natsproto.Matches(w.pattern, subject) {
+				testkit.Eventually(l.t, fmt.Sprintf("the last of %s for one on %s; it has %v", subject, w.pattern, w.received()), func() bool {
+					l.fanout.CheckAll()
+					return w.has(last[i])
+				})
+			}
+		}
+	}
+	for _, w := range l.connected {
+		l.verifyPosition(w)
+		for _, m := range l.missing(w, func(fanout.StoredStatus) bool { return true }) {
+			l.t.Errorf("one on %s who began at %v never got %d of %s; it got %v", w.pattern, w.start, m.Sequence, m.Subject, w.received())
+		}
+	}
+	for _, w := range append(l.connected, l.disconnected...) {
+		if len(w.ended) > 0 {
+			l.t.Errorf("%s was ended: %v", w.pattern, w.ended)
+		}
+		at := map[string]uint64{}
+		for _, r := range w.received() {
+			if w.strictStart && r.seq <= sequenceAt(w.start, r.subject) {
+				l.t.Errorf("one on %s who began at %v got %d of %s", w.pattern, w.start, r.seq, r.subject)
+			}
+			if r.seq <= at[r.subject] || !natsproto.Matches(w.pattern, r.subject) {
+				l.t.Errorf("one on %s got %d of %s behind %d: %v", w.pattern, r.seq, r.subject, at[r.subject], w.received())
+			}
+			at[r.subject] = r.seq
+		}
+	}
+}
+
+func TestSimulationDeliversExactlyOnceInOrder(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fanout.Options{})
+	iterations := 400
+	if testing.Short() {
+		iterations = 50
+	}
+	for seed := range uint64(iterations) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		program := make([]byte, 2*(20+random.IntN(200)))
+		for i := range program {
+			program[i] = byte(random.Uint32())
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { runSimulation(t, r.live, program) })
+	}
+}
+
+// One who comes back may be ahead of the topic, by its place or its reading. When several runs
+// of what it has then come at once, the topic is past all of them before the first is sent.
+func TestSubscriberAheadOfTopicGetsNoDuplicatesAcrossBatches(t *testing.T) {
+	t.Parallel()
+	const pattern, statuses = "status.c1.*", 3 * topic.MaxBatch
+	runSimulation(t, newFixture(t, fanout.Options{}).live, []byte{0}, func(l *simulation) {
+		l.subscribe(pattern)
+		for range statuses {
+			l.publish("status.c1.tool")
+		}
+		l.subscribeAfter(pattern, streampos.Position{Seen: map[string]uint64{"status.c1.tool": statuses - 1}})
+		resumed := l.connected[1]
+		resumed.togglePause()
+		caughtUp := make(chan struct{})
+		resumed.sub.WhenCaughtUp(func() { close(caughtUp) })
+		<-caughtUp
+		l.deliverInFlight(pattern, statuses)
+		if !resumed.sub.Live() {
+			t.Error("the topic has come as far, and does not deliver to it by itself")
+		}
+	})
+}
+
+func FuzzDeliveryIsExactlyOnceInOrder(f *testing.F) {
+	r := newFixture(f, fanout.Options{})
+	f.Add([]byte{3, 8, 0, 0, 0, 4, 0, 9, 0, 0, 1, 7, 1, 0, 2, 4, 1, 14, 0})
+	f.Add([]byte{7, 0, 0, 0, 1, 0, 2, 9, 0, 11, 0, 12, 200, 0, 0, 4, 255, 10, 0})
+	f.Fuzz(func(t *testing.T, program []byte) { runSimulation(t, r.live, program[:min(len(program), 600)]) })
+}
