@@ -67,7 +67,7 @@ func TestDeliveredStatusKeepsPayloadAndHeaders(t *testing.T) {
 		t.Errorf("X-Build: got %v", got)
 	}
 	if !strings.HasSuffix(string(m.Data), `"text":"h\u0069", "unknown":[1], "id":"job-7","priority":"high"}`) {
-		t.Errorf("what was published did not stay byte for byte: %s", m.Data)
+		t.Errorf("published payload was not preserved byte for byte: %s", m.Data)
 	}
 	var got status.Message
 	testkit.Must(t, json.Unmarshal(m.Data, &got))
@@ -128,7 +128,7 @@ func TestDeduplicationIsPerSubject(t *testing.T) {
 	}
 	for _, other := range []string{"status.c1.tool", "status.c2.engine"} {
 		if ack := publish(other, `{"text":"hi"}`, jetstream.WithMsgID("7")); ack.Duplicate {
-			t.Errorf("%s was swallowed by the equal id of another subject: %+v", other, ack)
+			t.Errorf("%s was treated as a duplicate of a status on another subject: %+v", other, ack)
 		}
 	}
 }
@@ -162,8 +162,8 @@ func TestPreservesOrderPerSubject(t *testing.T) {
 	}
 }
 
-// A service import gives the message a reply subject (_R_.…) that no client may
-// publish with: the broadcaster passes the answer on by itself.
+// A service import gives the message a reply subject (_R_.…) that clients may not use as their
+// own, so the broadcaster has to relay the reply.
 func TestRelaysAckToPublisherInOtherAccount(t *testing.T) {
 	t.Parallel()
 	config := string(statuswire.DefaultNATSConfig())

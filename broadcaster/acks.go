@@ -14,8 +14,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// At most maxBursts calls of Store with more than smallBurst statuses wait for the stream at a
-// time. JetStream drops what exceeds its input queue, which would leave a gap in a burst.
+// At most maxBursts calls of Store with more than smallBurst statuses may wait for the stream
+// at a time. JetStream drops messages when its input queue is full, which would leave a gap in
+// a burst.
 const (
 	maxBursts  = 16
 	smallBurst = 4
@@ -23,16 +24,16 @@ const (
 
 var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
 
-// acks collects JetStream's replies for publishers in this process. The reply to status i of
-// waiter n comes to <prefix><n>.<i>. Safe for concurrent use.
+// ackRouter passes JetStream's replies to publishers in this process. The reply to status i of
+// waiter n arrives on <prefix><n>.<i>. It is safe for concurrent use.
 type ackRouter struct {
 	prefix string
 	sub    *nats.Subscription
-	bursts chan struct{} // holds a value for each waiter with more than smallBurst statuses
-	// traced takes the replies to sampled statuses.
+	bursts chan struct{} // semaphore for waiters with more than smallBurst statuses
+	// onTracedAck handles the replies to sampled statuses.
 	onTracedAck func(suffix string, reply []byte)
 
-	mu      sync.Mutex // guards what follows and the waiters' fields
+	mu      sync.Mutex // guards the fields below and the waiters' fields
 	lastID  uint64
 	waiters map[uint64]*waiter
 }
@@ -41,7 +42,7 @@ type waiter struct {
 	id        uint64
 	outcomes  []outcome
 	remaining int
-	done      chan struct{} // closed when missing is 0
+	done      chan struct{} // closed when remaining is 0
 }
 
 // outcome is the reply for one status; the zero value means none yet.
@@ -65,8 +66,8 @@ func (a *ackRouter) stop() {
 	}
 }
 
-// expect registers a waiter for n statuses, which must be passed to finish. It returns nil if
-// there is no room before the timeout.
+// register adds a waiter for n statuses, which the caller must pass to finish. It returns nil
+// if no burst slot becomes free before the timeout.
 func (a *ackRouter) register(n int, timeout <-chan time.Time) *waiter {
 	if n > smallBurst {
 		select {
@@ -88,7 +89,7 @@ func (a *ackRouter) subject(w *waiter, i int) string {
 	return a.prefix + strconv.FormatUint(w.id, 10) + "." + strconv.Itoa(i)
 }
 
-// deliver records a reply. It reports whether the subject is one of ours.
+// deliver records a reply. It reports whether the subject has this router's prefix.
 func (a *ackRouter) deliver(subject string, reply []byte) bool {
 	rest, ok := strings.CutPrefix(subject, a.prefix)
 	if !ok {
@@ -110,7 +111,7 @@ func (a *ackRouter) deliver(subject string, reply []byte) bool {
 	return true
 }
 
-// failFrom settles the statuses from i on, which were not sent.
+// failFrom fails the statuses from index i onward that have no outcome yet.
 func (a *ackRouter) failFrom(w *waiter, i int, err *status.Error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -131,7 +132,7 @@ func (a *ackRouter) finish(w *waiter) []outcome {
 	return w.outcomes
 }
 
-// settle keeps the first outcome of a status.
+// setOutcome records the outcome of status i, unless it already has one.
 func (w *waiter) setOutcome(i int, o outcome) {
 	if w.outcomes[i] != (outcome{}) {
 		return
@@ -142,9 +143,10 @@ func (w *waiter) setOutcome(i int, o outcome) {
 	}
 }
 
-// parseOutcome reads JetStream's reply. An empty one means that nobody serves the stream.
+// parseOutcome parses JetStream's reply. An empty reply means that the stream has no
+// responders.
 func parseOutcome(reply []byte) outcome {
-	// The usual reply is not worth a JSON decoder.
+	// Parse the common reply without the cost of a JSON decoder.
 	if rest, ok := bytes.CutPrefix(reply, []byte(`{"stream":"STATUS","seq":`)); ok {
 		if seq, err := strconv.ParseUint(string(bytes.TrimSuffix(rest, []byte("}"))), 10, 64); err == nil && seq > 0 {
 			return outcome{ack: ingest.Ack{Sequence: seq}}
@@ -160,7 +162,7 @@ func parseOutcome(reply []byte) outcome {
 	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate}}
 }
 
-// pubAck is JetStream's reply to a publish, or the broadcaster's refusal.
+// pubAck is JetStream's reply to a publish, or a rejection by the broadcaster.
 type pubAck struct {
 	Error     *status.Error `json:"error"`
 	Stream    string        `json:"stream"`

@@ -53,14 +53,14 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 	return run.results, run.err()
 }
 
-// batchRun is one batch on its way.
+// batchRun is the state of one PublishBatch call.
 type batchRun struct {
 	p        *Publisher
-	messages []*preparedMessage // nil where the message was refused at once
+	messages []*preparedMessage // nil for messages that failed local validation
 	results  []Result
-	pending  []int // of out, what has no result yet
+	pending  []int // indexes of messages without a result
 
-	inbox   string // an answer to out[i] comes to inbox.i
+	inbox   string // the reply to messages[i] arrives on <inbox>.<i>
 	sub     *nats.Subscription
 	replies chan *nats.Msg
 }
@@ -99,12 +99,12 @@ func (run *batchRun) close() {
 	}
 }
 
-// round sends everything that has no result yet and waits for the answers. It
-// returns what has to be sent again.
+// sendPending sends every message that has no result yet and waits for the replies. It returns
+// the indexes of the messages to retry.
 func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
 	inFlight := map[int]bool{}
 	sentAt := make([]time.Time, len(run.pending))
-	oldest, next := 0, 0 // of todo: all before oldest are answered, all from next on unsent
+	oldest, next := 0, 0 // pending[:oldest] is finished, pending[next:] is unsent
 	timer := time.NewTimer(run.p.opts.AttemptTimeout)
 	defer timer.Stop()
 	for {
@@ -121,7 +121,7 @@ func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
 		for oldest < next && !inFlight[run.pending[oldest]] {
 			oldest++
 		}
-		if oldest == next { // all is answered that could be sent
+		if oldest == next { // nothing is in flight
 			return append(retries, run.pending[next:]...)
 		}
 		timer.Reset(time.Until(sentAt[oldest].Add(run.p.opts.AttemptTimeout)))
@@ -155,7 +155,8 @@ func (run *batchRun) send(i int) error {
 	return nil
 }
 
-// settle writes the result of one status, or puts it down for another attempt.
+// recordResult stores the result of status i, or appends i to retries if the error is
+// retryable.
 func (run *batchRun) recordResult(i int, ack Ack, err error, retries []int) []int {
 	if err != nil && retryable(err) {
 		run.messages[i].lastErr = err
@@ -183,7 +184,7 @@ func (run *batchRun) failPending(ctx context.Context) {
 	}
 }
 
-// err sums up the results.
+// err returns an error that summarizes the failures, or nil if there are none.
 func (run *batchRun) err() error {
 	failed := 0
 	var first error

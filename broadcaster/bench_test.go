@@ -16,9 +16,9 @@ import (
 
 const benchPayload = `{"text":"Processing query… step 3 of 12","metadata":{"step":3,"total_steps":12,"tool":"search"}}`
 
-// BenchmarkBroadcaster is the whole way of a status over TCP into the stream and
-// of its acknowledgement back, 1000 on their way at a time; server, broadcaster
-// and publisher share the process. "floor" is the same straight to the stream.
+// BenchmarkBroadcaster measures the round trip of a status over TCP into the stream and of its
+// acknowledgement, with 1000 in flight. The server, the broadcaster and the publisher share the
+// process. "floor" is the baseline: it publishes directly to the stream.
 func BenchmarkBroadcaster(b *testing.B) {
 	b.Run("floor", func(b *testing.B) {
 		h := newFixture(b)
@@ -52,8 +52,7 @@ func benchmarkAsyncPublish(b *testing.B, nc *nats.Conn, root string) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "statuses/s")
 }
 
-// BenchmarkPublisher is a service that waits for each acknowledgement, and one
-// that publishes batches of 1000.
+// BenchmarkPublisher compares waiting for each acknowledgement with publishing batches of 1000.
 func BenchmarkPublisher(b *testing.B) {
 	h := newFixture(b)
 	p, err := broadcaster.NewPublisher(h.service(b), broadcaster.PublisherOptions{})

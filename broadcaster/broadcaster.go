@@ -18,10 +18,10 @@ import (
 
 // Directory looks up conversations.
 //
-// Statuses cost less if it also has this method, which reports without blocking whether
-// Categories would return the category from memory:
+// An implementation can enable a faster path for statuses by adding the following method, which
+// reports without blocking whether Categories would return the category from memory:
 //
-//	KnowsCategory(id status.ConversationID, cat status.Category) bool
+// KnowsCategory(id status.ConversationID, cat status.Category) bool
 type Directory interface {
 	// Categories returns the default and custom categories of a conversation. An unknown id yields
 	// directory.ErrNotFound; any other error is treated as temporary. The context is canceled when
@@ -46,15 +46,15 @@ type Broadcaster struct {
 
 	storeSpans storeSpans
 
-	lookupSlots chan struct{} // holds a value for each question to the directory that is waited for
+	lookupSlots chan struct{} // semaphore for directory lookups
 
 	intake       intake
 	workers      []*worker
 	pendingBytes atomic.Int64    // bytes in the workers' queues
 	tasks        lifecycle.Group // the workers; its context bounds directory lookups
 
-	subClosed chan struct{} // closed when sub has handed over its last message
-	done      chan struct{} // closed when Stop has ended everything
+	subClosed chan struct{} // closed after sub has delivered its last message
+	done      chan struct{} // closed when Stop has finished
 
 	mu  sync.Mutex // guards sub
 	sub *nats.Subscription
@@ -166,7 +166,7 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		w.queue.close()
 	}
 	_ = b.tasks.Wait(context.Background())
-	if !stopDirectory() { // lookups were broken off, and a flush can succeed all the same
+	if !stopDirectory() { // lookups were canceled, which a successful flush would hide
 		err = ctx.Err()
 	}
 	if b.nc.IsClosed() {
@@ -184,14 +184,14 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 // flushTimeout bounds a flush when the caller's context has no deadline.
 const flushTimeout = 10 * time.Second
 
-// flush returns when the server has everything that was published.
+// flush waits until the server has received all published messages.
 func (b *Broadcaster) flush(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	return b.nc.FlushWithContext(ctx)
 }
 
-// categories returns those of a conversation, as Directory.Categories does.
+// lookupFunc returns the categories of a conversation, like Directory.Categories.
 type lookupFunc func(context.Context, status.ConversationID) ([]status.Category, error)
 
 func (b *Broadcaster) process(s submission, lookup lookupFunc) {

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Three broadcasters that share what one service publishes would overtake each other.
+// If the three broadcasters shared one service's statuses, they would reorder them.
 func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
@@ -45,7 +45,7 @@ func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 	}
 	for i, b := range broadcasters {
 		if n := b.Stats().Received; n != perNode {
-			t.Errorf("%s took %d statuses, want the %d that were published there", engines[i].Node(), n, perNode)
+			t.Errorf("%s received %d statuses, want the %d published on that node", engines[i].Node(), n, perNode)
 		}
 	}
 	operator, err := jetstream.New(enginetest.Dial(t, engines[0], options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator)))

@@ -46,8 +46,8 @@ func ExamplePublisher_Publish() {
 	// publish status.c1.enginee: unknown category "enginee": conversation "c1" has engine, tool, workflow, progress, error, info (err_code 20003)
 }
 
-// With an id of its own a status can be published again without fear, also after
-// a crash: within two minutes the stream stores it once.
+// A status with an explicit id is safe to publish again, even after a crash: the stream
+// deduplicates ids for two minutes.
 func ExamplePublisher_Publish_again() {
 	nc, stop := serve()
 	defer stop()
@@ -120,7 +120,7 @@ func ExamplePublisher_StartRun() {
 	// <nil>
 }
 
-// Any NATS client is a publisher: what comes back is JetStream's acknowledgement.
+// Any NATS client can publish statuses. The reply is JetStream's acknowledgement.
 func Example_withoutPublisher() {
 	nc, stop := serve()
 	defer stop()
@@ -153,7 +153,8 @@ func ExampleBroadcaster_Stats() {
 	// {"error":{"code":400,"err_code":20007,"description":"payload is not valid JSON: 'h' at byte 0, want a value"}}
 }
 
-// serve is a server with the conversation c1, and a service's connection to it.
+// serve starts a server with the conversation c1. It returns a service connection and a
+// function that stops the server.
 func serve() (*nats.Conn, func()) {
 	exitOnError := func(err error) {
 		if err != nil {

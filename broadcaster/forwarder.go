@@ -11,18 +11,18 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// categoryCache is an optional method of a Directory.
+// categoryCache is an optional interface that a Directory may implement.
 type categoryCache interface {
 	KnowsCategory(status.ConversationID, status.Category) bool
 }
 
-// forwarder validates and forwards ordinary statuses without allocating or waiting for anything
-// but the connection. It leaves everything else to submit, which uses the same validator:
-// invalid and sampled statuses, those of runs, and those that need a directory lookup. It is
-// not safe for concurrent use.
+// forwarder is the fast path: it validates and forwards ordinary statuses without allocating,
+// and blocks only on the connection. Invalid statuses, sampled statuses, statuses of runs and
+// statuses that need a directory lookup take the slow path through submit, which uses the same
+// validator. A forwarder is not safe for concurrent use.
 type forwarder struct {
 	b     *Broadcaster
-	cache categoryCache // nil if the directory has none
+	cache categoryCache // nil if the directory does not implement it
 	out   *inproc.Writer
 
 	normalizer status.Normalizer
@@ -35,8 +35,8 @@ func newForwarder(b *Broadcaster) *forwarder {
 	return &forwarder{b: b, cache: cache, out: inproc.NewWriter(b.nc)}
 }
 
-// try returns false if r has to be passed to submit, after a flush. Otherwise r is refused, or
-// reaches the stream with the next flush.
+// tryForward reports whether it handled r, by rejecting it or by buffering it for the next
+// flush. If not, the caller must flush and then pass r to submit.
 func (f *forwarder) tryForward(r *rawSubmission) bool {
 	b := f.b
 	if r.needsSlowPath || r.ingest == "" || f.cache == nil || !f.cache.KnowsCategory(r.conversation, r.category) {
@@ -54,8 +54,8 @@ func (f *forwarder) tryForward(r *rawSubmission) bool {
 	return true
 }
 
-// normalize returns the payload to store. It leaves the publisher's headers in f.fields and
-// those to store in f.header.
+// normalize returns the payload to store. It leaves the publisher's headers in f.fields and the
+// headers to store in f.header.
 func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	published, ok := natsproto.ParseHeader(r.header)
 	if !ok || len(r.reply) > 0 && !isAllowedReplySubject(unsafeString(r.reply)) {
@@ -105,10 +105,10 @@ func (f *forwarder) sample(r *rawSubmission) bool {
 }
 
 func (f *forwarder) flush() {
-	if err := f.out.Flush(); err != nil { // they are not acknowledged, so their publishers retry
+	if err := f.out.Flush(); err != nil { // the publishers get no acknowledgement and retry
 		f.b.opts.Logger.Warn("failed to forward statuses to the stream", "error", err)
 	}
 }
 
-// borrow returns b as a string for a call that does not keep it.
+// unsafeString converts b to a string without copying. The result must not be retained.
 func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// spoiler is a client that writes a line of its headers without the colon.
+// corruptingDialer creates connections that remove the colon from one header line.
 type corruptingDialer struct{ net.Dialer }
 
 func (s *corruptingDialer) Dial(network, address string) (net.Conn, error) {
@@ -27,7 +27,7 @@ func (c corruptingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(bytes.ReplaceAll(p, []byte("Spoilt: "), []byte("Spoilt; ")))
 }
 
-// Else the id would be lost with the rest, and a repetition stored twice.
+// Storing the status without its headers would lose the id, so a retry would be stored twice.
 func TestRejectsStatusWithMalformedHeaders(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)

@@ -11,34 +11,34 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxTargets bounds the cache of parsed subjects. A full cache starts over.
+// maxTargets limits the cache of parsed subjects. The cache is cleared when it is full.
 const maxTargets = 16 << 10
 
-// target is a parsed submit subject. It does not change.
+// target is a parsed submit subject. It is immutable.
 type target struct {
 	subject      string
 	conversation status.ConversationID
 	category     status.Category
-	ingest       string // "" unless the subject is that of a status
+	ingest       string // ingest subject; empty for invalid subjects and run requests
 	worker       *worker
 }
 
-// received is a submission whose bytes are borrowed from a buffer.
+// rawSubmission is a submission whose byte slices point into a reused buffer.
 type rawSubmission struct {
 	*target
 	reply, header, data []byte
 
-	needsSlowPath bool      // a forwarder has found that it needs submit
-	span          span.Span // of its validation, if it was sampled
+	needsSlowPath bool      // set by a forwarder if the status must go through submit
+	span          span.Span // validation span, if sampled
 }
 
-// size is what counts against Options.MaxPendingBytes.
+// size returns the number of bytes that count against Options.MaxPendingBytes.
 func (r *rawSubmission) size() int {
 	const minSize = 128 // about the size of the struct
 	return max(len(r.header)+len(r.data), len(r.subject)+len(r.reply), minSize)
 }
 
-// submission is a copy of received that may be kept.
+// submission is a copy of a rawSubmission that is safe to retain.
 type submission struct {
 	*nats.Msg
 	size      int
@@ -52,19 +52,19 @@ func (r *rawSubmission) copy() submission {
 	return submission{m, r.size(), !ok, r.span}
 }
 
-// intake takes submissions in the connection's read loop.
+// intake receives submissions in the connection's read loop.
 type intake struct {
 	b *Broadcaster
 
-	mu        sync.Mutex // guards what follows; only Stop competes with the read loop
+	mu        sync.Mutex // guards the fields below; contended only by Stop
 	closed    bool
 	targets   map[string]*target
 	forwarder *forwarder
 }
 
-// receive forwards an ordinary status at once if nothing of its conversation is waiting. It
-// queues the rest for their workers, and everything during a backlog: only a queue can refuse
-// statuses before the server closes the connection as a slow consumer.
+// receive forwards an ordinary status immediately if its worker has no unfinished submissions.
+// Other statuses are queued for their worker. During a backlog all statuses are queued, because
+// only the queue can reject them before the server closes the connection as a slow consumer.
 func (in *intake) receive(m *inproc.Msg) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -79,7 +79,7 @@ func (in *intake) receive(m *inproc.Msg) {
 	b.counts.received.Add(1)
 	w := r.worker
 	if !m.Backlog && w.unfinished.Load() == 0 {
-		if w.needsFlush { // a new batch waits for what the worker has published through nats.go
+		if w.needsFlush { // a new batch is ordered after the worker's nats.go publishes
 			w.needsFlush = false
 			in.forwarder.flush()
 		}
@@ -94,14 +94,14 @@ func (in *intake) receive(m *inproc.Msg) {
 	w.queue.push(r)
 }
 
-// flush writes what receive has forwarded.
+// flush writes the statuses that receive has buffered.
 func (in *intake) flush() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.forwarder.flush()
 }
 
-// close returns when receive has no effect any more.
+// close flushes and makes later calls to receive no-ops.
 func (in *intake) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -127,7 +127,8 @@ func (in *intake) resolveTarget(subject []byte) *target {
 	return t
 }
 
-// shard is FNV-1a up to the conversation of submit.<node>.<conversation>.<category>.
+// shard picks one of n workers by the FNV-1a hash of submit.<node>.<conversation>., ignoring
+// the category.
 func shard(subject string, n int) int {
 	hash := uint32(2166136261)
 	dots := 0

@@ -37,7 +37,7 @@ func TestStopProcessesReceivedStatuses(t *testing.T) {
 	if stats.Received != stats.Forwarded || stats.Dropped != 0 {
 		t.Errorf("received %d, forwarded %d, dropped %d", stats.Received, stats.Forwarded, stats.Dropped)
 	}
-	// What it has forwarded is acknowledged, the rest was never taken.
+	// Every forwarded status is acknowledged. The others were never received.
 	stored := map[string]bool{}
 	testkit.Eventually(t, "what was forwarded is stored", func() bool { return h.storedCount(t) == stats.Forwarded })
 	listener, err := h.operator(t).JetStream(nats.MaxWait(testkit.WaitLimit))
@@ -60,7 +60,7 @@ func TestStopProcessesReceivedStatuses(t *testing.T) {
 			}
 		case <-f.Err():
 		case <-time.After(10 * time.Second):
-			t.Fatal("neither acknowledged nor refused")
+			t.Fatal("status was neither acknowledged nor rejected")
 		}
 	}
 	if acked != stats.Forwarded {
@@ -68,7 +68,7 @@ func TestStopProcessesReceivedStatuses(t *testing.T) {
 	}
 }
 
-// count is how many statuses the stream holds.
+// storedCount returns the number of statuses in the stream.
 func (h *fixture) storedCount(t testing.TB) uint64 {
 	t.Helper()
 	js, err := jetstream.New(h.operator(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
@@ -111,7 +111,7 @@ func TestStopAndStartInAnyOrder(t *testing.T) {
 		testkit.Must(t, b.Start(waitContext(t)))
 		nc.Close()
 		if err := b.Stop(waitContext(t)); err == nil {
-			t.Error("it says that all was finished")
+			t.Error("Stop succeeded, want an error")
 		}
 	})
 	t.Run("start with a closed connection", func(t *testing.T) {
@@ -146,7 +146,7 @@ func TestStopReturnsAtContextDeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := h.broadcaster.Stop(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v, want that the deadline is exceeded", err)
+		t.Errorf("got %v, want context.DeadlineExceeded", err)
 	}
 }
 
@@ -155,25 +155,25 @@ func TestValidateRejectsInvalidOptions(t *testing.T) {
 	_, err := broadcaster.New(nil, "n1", nil, broadcaster.Options{Workers: -1, QueueLength: -2, MaxPendingBytes: -3})
 	for _, want := range []string{"workers is -1", "queue length is -2", "max pending bytes is -3"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want it to say %q", err, want)
+			t.Errorf("got %v, want it to contain %q", err, want)
 		}
 	}
 	testkit.Must(t, broadcaster.DefaultOptions().Validate())
 	_, err = broadcaster.NewPublisher(nil, broadcaster.PublisherOptions{})
 	if err == nil {
-		t.Error("a publisher without a connection")
+		t.Error("NewPublisher accepted a nil connection")
 	}
 	err = broadcaster.PublisherOptions{Timeout: 2 * time.Minute, RetryWait: -1, MaxInFlight: -1}.Validate()
 	for _, want := range []string{"at most 1m30s", "retry wait is -1ns", "max in flight is -1"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want it to say %q", err, want)
+			t.Errorf("got %v, want it to contain %q", err, want)
 		}
 	}
 	testkit.Must(t, broadcaster.DefaultPublisherOptions().Validate())
 }
 
-// The broadcaster is replaced again and again while services publish: every
-// status is stored, and stored once.
+// The broadcaster is restarted repeatedly while services publish. Every status must be stored
+// exactly once.
 func TestPublishersSurviveBroadcasterRestarts(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
@@ -219,7 +219,7 @@ func TestPublishersSurviveBroadcasterRestarts(t *testing.T) {
 	}
 	current := h.broadcaster
 	for ; ; restarts.Add(1) {
-		testkit.Eventually(t, "it has some work to do", func() bool { return finished() || current.Stats().Received > 50 })
+		testkit.Eventually(t, "the broadcaster has received some statuses", func() bool { return finished() || current.Stats().Received > 50 })
 		if finished() {
 			testkit.Must(t, current.Stop(waitContext(t)))
 			if n, want := h.storedCount(t), published.Load()+uint64(len(batch)); n != want {

@@ -14,8 +14,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// openLimited adds a service that may publish the submissions in the account LIMITED,
-// beside the callout's, which there is none of here.
+// newLimitedFixture creates a fixture and connects a service in the LIMITED account that may
+// publish to the given submit subjects. The service is a static user, because the fixture has
+// no auth callout.
 func newLimitedFixture(t testing.TB, submissions string) (*fixture, *nats.Conn) {
 	t.Helper()
 	config := string(statuswire.DefaultNATSConfig())
@@ -25,7 +26,7 @@ func newLimitedFixture(t testing.TB, submissions string) (*fixture, *nats.Conn) 
 		"auth_users: [\n": "auth_users: [\n      some\n",
 	} {
 		if strings.Count(config, old) != 1 {
-			t.Fatalf("nats.conf does not have %q once", old)
+			t.Fatalf("nats.conf does not contain %q exactly once", old)
 		}
 		config = strings.Replace(config, old, replacement, 1)
 	}
@@ -37,7 +38,8 @@ func newLimitedFixture(t testing.TB, submissions string) (*fixture, *nats.Conn) 
 	return h, nc
 }
 
-// The server spells each id: none may get lost on the way, or become another.
+// The subject mapping splits each id into one token per character. No id may be lost or changed
+// by that.
 func TestLimitedAccountPreservesConversationIDs(t *testing.T) {
 	t.Parallel()
 	h, nc := newLimitedFixture(t, "submit.*.*.*.>")
@@ -52,17 +54,18 @@ func TestLimitedAccountPreservesConversationIDs(t *testing.T) {
 		ack, err := js.Publish(waitContext(t), "status."+id+".engine", []byte(`{"text":"hi"}`))
 		testkit.Must(t, err)
 		if ack.Stream != "STATUS" || ack.Sequence != uint64(i+1) {
-			t.Errorf("the status of %q is acknowledged with %+v", id, ack)
+			t.Errorf("conversation %q: got ack %+v", id, ack)
 		}
 		m, err := listener.NextMsg(10 * time.Second)
 		testkit.Must(t, err)
 		if m.Subject != "status."+id+".engine" {
-			t.Errorf("the status of %q arrives on %s", id, m.Subject)
+			t.Errorf("conversation %q: status delivered on %s", id, m.Subject)
 		}
 	}
 }
 
-// The server adds who asks to what comes from another account, reply or none.
+// nats-server adds the sender's identity to every message from another account, even without a
+// reply subject.
 func TestLimitedAccountStripsRequestInfoHeader(t *testing.T) {
 	t.Parallel()
 	h, nc := newLimitedFixture(t, "submit.*.*.*.>")
@@ -71,12 +74,12 @@ func TestLimitedAccountStripsRequestInfoHeader(t *testing.T) {
 	m, err := listener.NextMsg(10 * time.Second)
 	testkit.Must(t, err)
 	if len(m.Header.Values("Nats-Request-Info")) > 0 {
-		t.Errorf("it is delivered with who published it: %v", m.Header)
+		t.Errorf("delivered status identifies its publisher: %v", m.Header)
 	}
 }
 
-// Who may publish to conversations that begin with c1 could name another one, and spell
-// c1: the server looks at the letters alone.
+// The server checks only the per-character tokens. A service limited to the prefix c1 could
+// therefore name another conversation and append the tokens for c1.
 func TestLimitedAccountRejectsSpoofedConversation(t *testing.T) {
 	t.Parallel()
 	h, nc := newLimitedFixture(t, "submit.*.*.*.c.1.>")
@@ -91,6 +94,6 @@ func TestLimitedAccountRejectsSpoofedConversation(t *testing.T) {
 	answer, err := nc.RequestWithContext(waitContext(t), "status.c1x.engine", []byte(`{"text":"hi"}`))
 	testkit.Must(t, err)
 	if !strings.Contains(string(answer.Data), `"seq":1`) {
-		t.Errorf("the truth: %s; want it to be the first that is stored", answer.Data)
+		t.Errorf("valid subject: got %s, want sequence 1", answer.Data)
 	}
 }

@@ -33,14 +33,15 @@ func (l localSink) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *
 	return m, refusal
 }
 
-// categoryFinder is an optional method of a Directory that is replicated between nodes.
+// categoryFinder is an optional interface that a replicated Directory may implement.
 type categoryFinder interface {
 	MayFindCategory(status.ConversationID, status.Category) bool
 	FindCategory(context.Context, status.ConversationID, status.Category) bool
 }
 
-// justAdded reports whether another node has added a category that this one had not heard of.
-// Behind a load balancer, the publish that follows such a change may reach any node.
+// categoryExistsOnLeader reports whether another node has added a category that has not been
+// replicated to this node yet. Behind a load balancer, the publish that follows such a change
+// may reach any node.
 func (l localSink) categoryExistsOnLeader(ctx context.Context, c status.ConversationID, cat status.Category) bool {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -52,7 +53,8 @@ func (l localSink) Admit(ctx context.Context, c status.ConversationID) *status.E
 	return l.b.checkCategory(l.newLookupFunc(ctx), c, "info") // every conversation has this category
 }
 
-// categories looks up a conversation, and waits for an external directory if it must.
+// newLookupFunc returns a function that looks up a conversation, waiting for an external
+// directory if necessary.
 func (l localSink) newLookupFunc(ctx context.Context) lookupFunc {
 	return func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
 		if l.b.dir.Remembers(id) {
@@ -76,7 +78,8 @@ func (l localSink) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]
 	deadline := time.Now().Add(ackTimeout)
 	outcomes := l.send(msgs, deadline, authorize)
 	for {
-		// A retry that overlaps the original request: wait until that one's statuses are stored.
+		// If a retry overlaps the original request, wait until the original's statuses are
+		// stored.
 		var retries []*nats.Msg
 		for i, o := range outcomes {
 			if o.inProcess() {
@@ -138,7 +141,7 @@ func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *
 	return l.b.acks.finish(w)
 }
 
-// ingested splits a subject that status.IngestSubject made.
+// splitIngestSubject is the inverse of status.IngestSubject.
 func splitIngestSubject(subject string) (status.ConversationID, status.Category) {
 	_, rest, _ := strings.Cut(subject, ".")
 	c, cat, _ := strings.Cut(rest, ".")

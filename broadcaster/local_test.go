@@ -52,7 +52,7 @@ func (d *fakeDirectory) MayFindCategory(_ status.ConversationID, cat status.Cate
 	return cat == "late" || cat == "never"
 }
 
-// FindCategory learns of the category "late", as if another node had just added it.
+// FindCategory adds the category "late", as if another node had just created it.
 func (d *fakeDirectory) FindCategory(_ context.Context, id status.ConversationID, cat status.Category) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,7 +97,7 @@ func TestAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 func TestStreamFailedNotifiesLocalPublishers(t *testing.T) {
 	t.Parallel()
 	var h *fixture
-	// The failure is reported after the status is noted and before it is sent.
+	// Report the failure after the status is recorded and before it is sent.
 	h = newFixtureWithOptions(t, broadcaster.Options{Storable: func() error {
 		h.broadcaster.StreamFailed(time.Time{})
 		return nil

@@ -22,13 +22,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// memory is a directory in a map.
+// fakeDirectory is an in-memory directory.
 type fakeDirectory struct {
 	mu            sync.Mutex
 	conversations map[status.ConversationID]directory.Conversation
-	uncached      map[status.ConversationID]bool               // which have to be asked about first
-	err           error                                        // answered instead, when not nil
-	beforeLookup  func(context.Context, status.ConversationID) // called before each answer, when not nil
+	uncached      map[status.ConversationID]bool               // conversations that need a lookup
+	err           error                                        // if set, returned by every lookup
+	beforeLookup  func(context.Context, status.ConversationID) // if set, called before each lookup
 }
 
 func (d *fakeDirectory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {
@@ -76,13 +76,13 @@ func (d *fakeDirectory) setError(err error) {
 	d.err = err
 }
 
-// house is a server with a broadcaster, and the conversations c1 (with the
-// category of its own "deploy") and c2.
+// fixture is a server with a broadcaster and two conversations: c1, which has the custom
+// category "deploy", and c2.
 type fixture struct {
 	engine      *engine.Engine
 	keys        *keys.Set
 	dir         *fakeDirectory
-	nc          *nats.Conn // the broadcaster's
+	nc          *nats.Conn // the broadcaster's connection
 	broadcaster *broadcaster.Broadcaster
 	log         *logBuffer
 }
@@ -97,7 +97,7 @@ func newFixtureWithOptions(t testing.TB, opts broadcaster.Options) *fixture {
 	return newFixtureWithConfig(t, opts, nil)
 }
 
-// openConfigured takes the text of nats.conf, nil for the shipped one.
+// newFixtureWithConfig uses config as nats.conf, or the default configuration if config is nil.
 func newFixtureWithConfig(t testing.TB, opts broadcaster.Options, config []byte) *fixture {
 	t.Helper()
 	dir := t.TempDir()
@@ -115,7 +115,7 @@ func newFixtureWithConfig(t testing.TB, opts broadcaster.Options, config []byte)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	h.nc = nc
-	// As in the process: what a publisher that has run wild writes is bounded there.
+	// Rate-limit the log as production does, so that a misbehaving publisher cannot flood it.
 	opts.Logger = slog.New(loglimit.New(slog.NewTextHandler(h.log, nil), loglimit.Options{}))
 	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, opts)
 	testkit.Must(t, err)
@@ -124,7 +124,7 @@ func newFixtureWithConfig(t testing.TB, opts broadcaster.Options, config []byte)
 	return h
 }
 
-// service connects over TCP as services do, operator as the nats CLI does.
+// service connects over TCP with the service key.
 func (h *fixture) service(t testing.TB, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	return h.dial(t, h.keys.Service, opts...)
@@ -135,7 +135,8 @@ func (h *fixture) operator(t testing.TB) *nats.Conn {
 	return h.dial(t, h.keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
 }
 
-// listen subscribes as an operator; it returns when the server knows.
+// subscribe subscribes as an operator and waits until the server has registered the
+// subscription.
 func (h *fixture) subscribe(t testing.TB, subject string) *nats.Subscription {
 	t.Helper()
 	nc := h.operator(t)
@@ -155,7 +156,7 @@ func (h *fixture) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nat
 	return nc
 }
 
-// lines collects what is logged.
+// logBuffer collects log output.
 type logBuffer struct {
 	mu   sync.Mutex
 	text []byte

@@ -27,7 +27,7 @@ type Options struct {
 	// returns is called after the wait, and rejects the message if its publisher may have lost
 	// access meanwhile. Neither may block. Default: no check.
 	Hold func(status.ConversationID, status.Category) func() *status.Error
-	// Runs handles runs. Default: there are none.
+	// Runs handles run requests and statuses. Default: runs are disabled.
 	Runs Runs
 	// Tracer records the validation and storage of sampled statuses. Default: no tracing.
 	Tracer span.Tracer

@@ -11,30 +11,30 @@ import (
 )
 
 const (
-	// lookupsAtOnce bounds the conversations that the directory is asked about at a time,
-	// so that services with ids of which nobody has heard leave it to browsers as well.
+	// maxConcurrentLookups limits concurrent directory lookups, so that services publishing to
+	// unknown conversations cannot starve the lookups for clients.
 	maxConcurrentLookups = 4
-	// longestLookup is how long a status waits for the answer, with the wait for its turn.
+	// lookupTimeout limits a directory lookup, including the wait for a free slot.
 	lookupTimeout = 5 * time.Second
 )
 
-// parked are the statuses whose conversation the directory has to look up first. They
-// wait in lines, one for each conversation, and hold up no other:
+// parkedStatuses holds the statuses that wait for a directory lookup. Each conversation has its
+// own queue, so a slow lookup does not delay other conversations:
 //
-//	status ─▶ known, and no line ─▶ forwarded
-//	   └────▶ line ─▶ the answer ─▶ all of the line is forwarded, or refused, in order
+//	status ─▶ cached, no queue ─▶ forwarded
+//	   └────▶ queue ─▶ lookup result ─▶ each forwarded or rejected, in order
 //
-// Each worker has its own, which nobody else touches.
+// Each worker has its own parkedStatuses, which only that worker accesses.
 type parkedStatuses struct {
 	queues       map[status.ConversationID][]parkedSubmission
-	count, bytes int // of the statuses in all lines
+	count, bytes int // totals over all queues
 	results      chan lookupResult
 }
 
-// held is a submission in a line.
+// parkedSubmission is a submission that waits for a directory lookup.
 type parkedSubmission struct {
 	submission
-	release func() *status.Error // from Options.Hold
+	release func() *status.Error // returned by Options.Hold
 }
 
 func (b *Broadcaster) park(m submission, id status.ConversationID, cat status.Category) parkedSubmission {
@@ -44,19 +44,20 @@ func (b *Broadcaster) park(m submission, id status.ConversationID, cat status.Ca
 	return parkedSubmission{m, b.opts.Hold(id, cat)}
 }
 
-// answer is what the directory says of a conversation.
+// lookupResult is the result of a directory lookup for one conversation.
 type lookupResult struct {
 	id         status.ConversationID
 	categories []status.Category
 	err        error
-	numCovered int // how many statuses were in the line when the lookup began
+	numCovered int // length of the queue when the lookup began
 }
 
 func newParkedStatuses() *parkedStatuses {
 	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult)}
 }
 
-// take processes a submission, or has it wait in its conversation's line.
+// processOrPark processes a submission, or adds it to its conversation's queue if it has to
+// wait for a directory lookup.
 func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 	id, cat, err := b.parse(m.Subject)
 	waiting, isWaiting := p.queues[id]
@@ -76,13 +77,14 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 	}
 }
 
-// mayFind reports whether another node may have added a category that this one does not know.
+// mayFindCategory reports whether another node may have added a category that this node has not
+// seen yet.
 func (b *Broadcaster) mayFindCategory(id status.ConversationID, cat status.Category) bool {
 	finder, ok := b.dir.(categoryFinder)
 	return ok && cat != status.RunRequests && finder.MayFindCategory(id, cat)
 }
 
-// ask starts one lookup for all the statuses that are in the conversation's line now.
+// startLookup starts one lookup for all statuses currently in the conversation's queue.
 func (b *Broadcaster) startLookup(p *parkedStatuses, id status.ConversationID) {
 	waiting := p.queues[id]
 	var wanted []status.Category
@@ -92,15 +94,16 @@ func (b *Broadcaster) startLookup(p *parkedStatuses, id status.ConversationID) {
 		}
 	}
 	numCovered := len(waiting)
-	go func() { // ends when the worker takes the answer, which it waits for
+	go func() { // the worker always receives the result, so this does not leak
 		a := b.lookUp(id, wanted...)
 		a.numCovered = numCovered
 		p.results <- a
 	}()
 }
 
-// answered processes a line. A status that joined it during the lookup may have a category that is
-// newer than the answer. It waits for another lookup, and so do those behind it.
+// finishLookup processes a conversation's queue. A status that was queued during the lookup may
+// use a category that is newer than the result. In that case it and the statuses behind it wait
+// for another lookup.
 func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 	waiting := p.queues[a.id]
 	for i, m := range waiting {
@@ -120,8 +123,8 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 	delete(p.queues, a.id)
 }
 
-// lookUp asks the directory when it is the conversation's turn. The wanted categories are
-// those for which mayFind is true.
+// lookUp queries the directory once a lookup slot is free. wanted lists the categories for
+// which mayFindCategory is true.
 func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) lookupResult {
 	ctx, cancel := context.WithTimeout(b.tasks.Context(), lookupTimeout)
 	defer cancel()
@@ -135,7 +138,7 @@ func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category
 	if err == nil && len(wanted) > 0 {
 		for _, cat := range wanted {
 			if !b.dir.(categoryFinder).FindCategory(ctx, id, cat) {
-				break // it has asked the leader, which settles the others too
+				break // this queried the leader, which covers the other categories too
 			}
 		}
 		categories, err = b.dir.Categories(ctx, id)

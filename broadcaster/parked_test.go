@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// reply is what a publisher is answered.
+// publishReply is the reply that a publisher receives.
 type publishReply struct {
 	Sequence uint64        `json:"seq"`
 	Error    *status.Error `json:"error"`
@@ -22,7 +22,7 @@ type publishReply struct {
 
 func TestLookupDoesNotBlockOtherConversations(t *testing.T) {
 	t.Parallel()
-	for name, lookupErr := range map[string]error{"and is there": nil, "and nobody answers": directory.ErrUnavailable} {
+	for name, lookupErr := range map[string]error{"lookup succeeds": nil, "lookup fails": directory.ErrUnavailable} {
 		t.Run(name, func(t *testing.T) {
 			h := newFixtureWithOptions(t, broadcaster.Options{Workers: 1, QueueLength: 3})
 			release := make(chan struct{})
@@ -52,7 +52,7 @@ func TestLookupDoesNotBlockOtherConversations(t *testing.T) {
 				return r
 			}
 			if r := next("3"); r.Error == nil || r.Error.ErrCode != status.ErrOverloaded.ErrCode {
-				t.Errorf("one more than may wait: %+v", r)
+				t.Errorf("status beyond the queue limit: got %+v", r)
 			}
 			testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c2.engine", Reply: inbox + ".other", Data: []byte(`{"text":"hi"}`)}))
 			if r := next("other"); r.Sequence != 1 {

@@ -16,7 +16,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// detour sends the statuses that contain "detour" along the path of runs, and takes none.
+// slowPathRuns is a Runs that forces statuses containing "detour" onto the slow path, without
+// taking any of them.
 type slowPathRuns struct{ broadcaster.Runs }
 
 func (slowPathRuns) Wants(_ status.ConversationID, _ status.Category, payload []byte) bool {
@@ -27,8 +28,8 @@ func (slowPathRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (b
 	return false, nil
 }
 
-// A status is forwarded from the read loop, by a worker, through nats.go or after a lookup.
-// Whatever the mix, the stream gets the same statuses in the same order.
+// A status can be forwarded from the read loop, by a worker, through nats.go or after a lookup.
+// For any mix of these paths, the stream must get the same statuses in the same order.
 func TestFastAndSlowPathsPreserveContentAndOrder(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)

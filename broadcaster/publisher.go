@@ -33,8 +33,8 @@ type PublisherOptions struct {
 	MaxInFlight int
 }
 
-// maxPublishTimeout leaves the last attempt half a minute to arrive before the
-// stream forgets the id.
+// maxPublishTimeout leaves the last attempt 30 s to arrive before the stream's deduplication
+// window ends.
 const maxPublishTimeout = 90 * time.Second
 
 const maxRetryWait = 2 * time.Second
@@ -143,16 +143,17 @@ func (p *Publisher) attempt(ctx context.Context, out *preparedMessage) (Ack, err
 	return out.parseAck(reply.Data)
 }
 
-// outgoing is a message that is ready to be sent, as often as need be.
+// preparedMessage is a validated, encoded message that can be sent repeatedly.
 type preparedMessage struct {
 	subject string
 	id      string
 	header  nats.Header
 	data    []byte
-	lastErr error // of the last attempt
+	lastErr error // error of the last attempt
 }
 
-// prepare checks the message as the broadcaster will and gives it an id.
+// prepare validates the message with the broadcaster's rules and generates an id if it has
+// none.
 func prepare(c status.ConversationID, m status.Message) (*preparedMessage, error) {
 	if _, err := status.ParseConversationID(string(c)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
@@ -176,7 +177,7 @@ func prepare(c status.ConversationID, m status.Message) (*preparedMessage, error
 }
 
 func encode(m status.Message) ([]byte, error) {
-	// encoding/json would replace what is not UTF-8 and say nothing.
+	// encoding/json would silently replace invalid UTF-8.
 	if !utf8.ValidString(m.Text) {
 		return nil, status.ErrNotUTF8.Withf("text %s is not valid UTF-8: encode it as UTF-8", status.Quote(m.Text))
 	}
@@ -188,7 +189,7 @@ func encode(m status.Message) ([]byte, error) {
 	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false) // < stays one byte
+	e.SetEscapeHTML(false) // escaping would increase the size
 	if err := e.Encode(m); err != nil {
 		return nil, status.ErrBadTimestamp.Withf("cannot encode the message as JSON: %v", err)
 	}
@@ -199,7 +200,8 @@ func (o *preparedMessage) natsMsg(reply string) *nats.Msg {
 	return &nats.Msg{Subject: o.subject, Reply: reply, Header: o.header, Data: o.data}
 }
 
-// ack reads JetStream's answer, or the broadcaster's, which has the same shape.
+// parseAck parses JetStream's reply, or a rejection by the broadcaster, which has the same
+// format.
 func (o *preparedMessage) parseAck(reply []byte) (Ack, error) {
 	var a pubAck
 	if err := json.Unmarshal(reply, &a); err != nil {
@@ -214,7 +216,7 @@ func (o *preparedMessage) parseAck(reply []byte) (Ack, error) {
 	return Ack{Stream: a.Stream, Sequence: a.Sequence, ID: o.id, Duplicate: a.Duplicate}, nil
 }
 
-// gaveUp is the error when the context ended before an attempt succeeded.
+// noAckError returns the error for a context that ended before any attempt succeeded.
 func (o *preparedMessage) noAckError(ctx context.Context) error {
 	if o.lastErr == nil || errors.Is(o.lastErr, ctx.Err()) {
 		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", o.subject, o.id, ctx.Err())
@@ -222,7 +224,7 @@ func (o *preparedMessage) noAckError(ctx context.Context) error {
 	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", o.subject, o.id, ctx.Err(), o.lastErr)
 }
 
-// retryable reports whether the next attempt may succeed where this one failed.
+// retryable reports whether err is transient.
 func retryable(err error) bool {
 	var statusErr *status.Error
 	if errors.As(err, &statusErr) {

@@ -13,13 +13,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// deltaBytes fits in a status even if every byte needs a six-byte escape.
+// maxDeltaBytes is small enough to fit in a status even if every byte needs a six-byte escape.
 const maxDeltaBytes = 10 << 10
 
-// Part returns the writer of a part. Write returns once the text is stored, and retries as
-// Publish does. It holds back an incomplete rune, and replaces invalid UTF-8 with U+FFFD. After
-// an error every later Write fails too, so that the text has no gap. Writing still works after a
-// cancel request.
+// Part returns the writer for the named part of the run's output. Write returns once the text
+// is stored, and retries as Publish does. It buffers an incomplete rune, and replaces invalid
+// UTF-8 with U+FFFD. After an error every later Write fails too, so that the text has no gap.
+// Writing still works after a cancel request.
 func (r *Run) Part(name string) io.Writer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -29,7 +29,8 @@ func (r *Run) Part(name string) io.Writer {
 	return r.parts[name]
 }
 
-// flush sends the incomplete runes that the parts hold back. It returns a part's error, if any.
+// flush sends the incomplete runes that the part writers have buffered. It returns a writer's
+// error, if any.
 func (r *Run) flush(ctx context.Context) (err error) {
 	r.mu.Lock()
 	writers := slices.Collect(maps.Values(r.parts))
@@ -51,8 +52,8 @@ type partWriter struct {
 	run  *Run
 	name string
 
-	mu          sync.Mutex // guards what follows, and orders writes
-	partialRune []byte     // the beginning of a rune
+	mu          sync.Mutex // guards the fields below and orders writes
+	partialRune []byte     // leading bytes of an incomplete rune
 	err         error
 }
 

@@ -21,7 +21,6 @@ import (
 // ErrRunCancelled is the cause of a Run's context after a user has requested cancellation.
 var ErrRunCancelled = errors.New("a user cancelled the run")
 
-// runPoll is the duration of a long poll.
 const longPollDuration = 55 * time.Second
 
 // RunOptions configures a run. A zero field selects its default.
@@ -31,11 +30,12 @@ type RunOptions struct {
 	Timeout time.Duration
 	// NotCancelable rejects users' cancel requests.
 	NotCancelable bool
-	// Controllers may cancel and answer. nil means anyone who may see the conversation.
+	// Controllers are the users who may cancel the run and answer its questions. nil means
+	// anyone who may see the conversation.
 	Controllers []status.UserID
 	// Metadata is a JSON object of at most 1 kB.
 	Metadata json.RawMessage
-	// Category is that of the statuses that Part publishes. Default "engine".
+	// Category is the category of the statuses that Part publishes. Default "engine".
 	Category status.Category
 }
 
@@ -59,7 +59,7 @@ type Run struct {
 	c           status.ConversationID
 	id          string
 	category    status.Category
-	lifetimeCtx context.Context // outlasts a cancel request, so that the worker can finish
+	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
 	stop        context.CancelCauseFunc
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
@@ -137,12 +137,13 @@ func (r *Run) applyState(state status.Run, err error) {
 	}
 }
 
-// Context ends when a user cancels, the run ends, or the context of StartRun does.
-// context.Cause is ErrRunCancelled in the first case and status.ErrRunEnded in the second.
+// Context returns a context that is canceled when a user cancels the run, the run ends, or the
+// context of StartRun ends. context.Cause is ErrRunCancelled in the first case and
+// status.ErrRunEnded in the second.
 func (r *Run) Context() context.Context { return r.ctx }
 
-// poll waits for an event after rev. A reconnect loses the request, so it ends the wait with
-// nats.ErrTimeout.
+// poll waits for an event after rev. It returns nats.ErrTimeout if the connection reconnects,
+// because the request is then lost.
 func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -200,7 +201,7 @@ func (r *Run) Ask(ctx context.Context, text string, options ...string) (status.A
 	return r.AskQuestion(ctx, Question{Text: text, Options: options})
 }
 
-// AskQuestion is Ask with all of a question's settings.
+// AskQuestion is like Ask, but accepts all of a question's settings.
 func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error) {
 	if r.ctx.Err() != nil {
 		return status.Answer{}, context.Cause(r.ctx)
@@ -279,7 +280,7 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 }
 
 func (r *Run) fail(ctx context.Context, cause error) error {
-	text, _ := strictjson.Encode(fmt.Sprintf("%.600s", cause.Error())) // within 4 kB, even if all is escaped
+	text, _ := strictjson.Encode(fmt.Sprintf("%.600s", cause.Error())) // at most 4 kB, even if every character is escaped
 	return r.end(ctx, status.RunRequest{State: status.RunFailed, Error: text})
 }
 

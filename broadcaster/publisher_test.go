@@ -63,19 +63,19 @@ func TestPublisherReturnsTypedErrors(t *testing.T) {
 		c     status.ConversationID
 		m     status.Message
 		want  *status.Error
-		local bool // seen without asking
+		local bool // detected by local validation
 	}{
 		{"unknown conversation", "nobody", status.Message{Category: "engine", Text: "hi"}, status.ErrUnknownConversation, false},
 		{"unknown category", "c1", status.Message{Category: "enginee", Text: "hi"}, status.ErrUnknownCategory, false},
-		{"a conversation id that cannot be", "c 1", status.Message{Category: "engine", Text: "hi"}, status.ErrBadSubject, true},
+		{"invalid conversation id", "c 1", status.Message{Category: "engine", Text: "hi"}, status.ErrBadSubject, true},
 		{"a wildcard", "*", status.Message{Category: "engine", Text: "hi"}, status.ErrBadSubject, true},
 		{"no category", "c1", status.Message{Text: "hi"}, status.ErrBadSubject, true},
 		{"no text", "c1", status.Message{Category: "engine"}, status.ErrNoText, true},
 		{"text that is not UTF-8", "c1", status.Message{Category: "engine", Text: "\xff"}, status.ErrNotUTF8, true},
 		{"metadata that is an array", "c1", status.Message{Category: "engine", Text: "hi", Metadata: json.RawMessage(`[1]`)}, status.ErrBadMetadata, true},
-		{"metadata that is no JSON", "c1", status.Message{Category: "engine", Text: "hi", Metadata: json.RawMessage(`{`)}, status.ErrNotJSON, true},
-		{"a priority that is none", "c1", status.Message{Category: "engine", Text: "hi", Priority: "top"}, status.ErrBadPriority, true},
-		{"an id with a line end", "c1", status.Message{Category: "engine", Text: "hi", ID: "a\nb"}, status.ErrBadID, true},
+		{"metadata that is not JSON", "c1", status.Message{Category: "engine", Text: "hi", Metadata: json.RawMessage(`{`)}, status.ErrNotJSON, true},
+		{"unknown priority", "c1", status.Message{Category: "engine", Text: "hi", Priority: "top"}, status.ErrBadPriority, true},
+		{"id with a newline", "c1", status.Message{Category: "engine", Text: "hi", ID: "a\nb"}, status.ErrBadID, true},
 		{"too much text", "c1", status.Message{Category: "engine", Text: strings.Repeat("x", 65<<10)}, status.ErrTooLarge, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestPublisherReturnsTypedErrors(t *testing.T) {
 			}
 			var refused *status.Error
 			if !errors.As(err, &refused) || refused.Description == c.want.Description && !c.local {
-				t.Errorf("got %#v, want a description of this case", err)
+				t.Errorf("got %#v, want a specific description", err)
 			}
 			if !c.local {
 				sent++
@@ -115,14 +115,13 @@ func TestPublisherRetriesWhileUnavailable(t *testing.T) {
 	testkit.Must(t, <-failed)
 }
 
-// An acknowledgement that is lost leads to a second attempt, which must not
-// store the status twice.
+// A lost acknowledgement causes a retry, which must not store the status twice.
 func TestPublisherRetryAfterLostAckStoresOnce(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
 	h.dir.mu.Lock()
 	h.dir.beforeLookup = func(ctx context.Context, _ status.ConversationID) {
-		for h.broadcaster.Stats().Received < 2 && ctx.Err() == nil { // the first waits for the second
+		for h.broadcaster.Stats().Received < 2 && ctx.Err() == nil { // block the first attempt until the second arrives
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -131,10 +130,10 @@ func TestPublisherRetryAfterLostAckStoresOnce(t *testing.T) {
 	ack, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: "hi"})
 	testkit.Must(t, err)
 	if !ack.Duplicate || ack.Sequence != 1 {
-		t.Errorf("got %+v, want the duplicate of sequence 1", ack)
+		t.Errorf("got %+v, want a duplicate of sequence 1", ack)
 	}
 	if n := h.storedCount(t); n != 1 {
-		t.Errorf("%d are stored", n)
+		t.Errorf("%d statuses stored, want 1", n)
 	}
 }
 
@@ -143,12 +142,12 @@ func TestPublisherStopsAtContextDeadline(t *testing.T) {
 	h := newFixture(t)
 	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
 	p := newTestPublisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
-	testkit.Eventually(t, "it tells what happened before", func() bool { // on a busy machine nothing may have
+	testkit.Eventually(t, "the error includes the last attempt's error", func() bool { // on a busy machine no attempt may finish in time
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := p.Publish(ctx, "c1", status.Message{Category: "engine", Text: "hi"})
 		if !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("got %v, want the deadline", err)
+			t.Fatalf("got %v, want context.DeadlineExceeded", err)
 		}
 		return errors.Is(err, nats.ErrNoResponders)
 	})
@@ -197,7 +196,7 @@ func TestPublishBatchReturnsResultPerStatus(t *testing.T) {
 			}
 		default:
 			if r.Err != nil || r.Ack.Sequence != last+1 || r.Ack.ID == "" {
-				t.Errorf("%d: got %+v behind sequence %d", i, r, last)
+				t.Errorf("%d: got %+v after sequence %d", i, r, last)
 			}
 			last = r.Ack.Sequence
 		}
@@ -228,7 +227,7 @@ func TestPackageDoesNotImportNATSServer(t *testing.T) {
 	testkit.Must(t, err)
 	for dependency := range strings.Lines(string(out)) {
 		if strings.HasPrefix(dependency, "github.com/nats-io/nats-server") {
-			t.Errorf("it depends on %s", dependency)
+			t.Errorf("package depends on %s", dependency)
 		}
 	}
 }

@@ -18,14 +18,14 @@ type chunk struct {
 
 var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
 
-// keep copies b into the chunk.
+// appendBytes copies b into the chunk and returns the copy.
 func (c *chunk) appendBytes(b []byte) []byte {
 	start := len(c.bytes)
 	c.bytes = append(c.bytes, b...)
 	return c.bytes[start:len(c.bytes):len(c.bytes)]
 }
 
-// recycle ends the use of the chunk and of its submissions' bytes.
+// recycle returns the chunk to the pool. Its submissions must not be used afterwards.
 func (c *chunk) recycle() {
 	if cap(c.bytes) == chunkBytes {
 		clear(c.items)
@@ -37,9 +37,9 @@ func (c *chunk) recycle() {
 // queue passes submissions from the read loop to one worker. It never blocks and has no limit
 // of its own.
 type queue struct {
-	ready chan struct{} // has a value when pop has something to report
+	ready chan struct{} // signaled when there is a chunk or the queue is closed
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	first, last *chunk
 	closed      bool
 }
@@ -61,7 +61,7 @@ func (q *queue) push(r rawSubmission) {
 
 func (q *queue) growLocked(need int) {
 	var c *chunk
-	if need > chunkBytes/4 { // keeps the unused part of a queued chunk small
+	if need > chunkBytes/4 { // an exact-size chunk avoids wasting much of a pooled one
 		c = &chunk{bytes: make([]byte, 0, need)}
 	} else {
 		c = chunks.Get().(*chunk)
@@ -75,8 +75,8 @@ func (q *queue) growLocked(need int) {
 	q.last = c
 }
 
-// pop removes the oldest chunk, which may be nil. more is false after the last one of a closed
-// queue.
+// pop removes and returns the oldest chunk, or nil if there is none. more is false once the
+// queue is closed and empty.
 func (q *queue) pop() (c *chunk, more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

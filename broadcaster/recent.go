@@ -5,27 +5,28 @@ import (
 	"time"
 )
 
-// recentLength is how many statuses are remembered that went to the stream last:
-// at a service's highest rate more than it takes to see that the stream has failed.
+// maxRecentSends is the number of forwarded statuses that are remembered. It exceeds what a
+// service can publish in the time that it takes to detect a stream failure.
 const maxRecentSends = 4096
 
-// recent remembers who waits for an acknowledgement of the stream. One that fails to
-// write tells nobody (nats-server 2.15.2: "We don't want to respond back to the
-// user"), and the broadcaster does not hear acknowledgements. Safe for concurrent use.
+// recentSends records the reply subjects of recently forwarded statuses, so that their
+// publishers can be notified of a stream failure. A stream that fails to write sends no reply
+// (nats-server 2.15.2: "We don't want to respond back to the user"), and the broadcaster does
+// not see acknowledgements. It is safe for concurrent use.
 type recentSends struct {
-	mu    sync.Mutex   // guards what follows
-	slots []recentSlot // a ring
+	mu    sync.Mutex   // guards the fields below
+	slots []recentSlot // ring buffer
 	next  int
 }
 
-// sent is one status that was handed to the stream.
+// sendRecord describes one status that was forwarded to the stream.
 type sendRecord struct {
 	reply   string
 	relayed bool
 	sentAt  time.Time
 }
 
-// slot is a sent whose reply subject is in a buffer that is reused.
+// recentSlot is a sendRecord that keeps its reply subject in a reusable buffer.
 type recentSlot struct {
 	reply   []byte
 	relayed bool
@@ -34,7 +35,7 @@ type recentSlot struct {
 
 func newRecentSends() *recentSends { return &recentSends{slots: make([]recentSlot, maxRecentSends)} }
 
-// note copies the reply subject.
+// record adds s to the ring, copying its reply subject.
 func (r *recentSends) record(s sendRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -42,7 +43,7 @@ func (r *recentSends) record(s sendRecord) {
 	r.next = (r.next + 1) % len(r.slots)
 }
 
-// takeSince removes and returns what was sent since then, the oldest first.
+// takeSince empties the ring and returns the records sent at or after since, oldest first.
 func (r *recentSends) takeSince(since time.Time) (all []sendRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,7 +23,7 @@ type refusalCase struct {
 	payload string
 	header  nats.Header
 	want    *status.Error
-	text    string // part of the description
+	text    string // substring of the description
 }
 
 func refusalCases() []refusalCase {
@@ -41,8 +41,8 @@ func refusalCases() []refusalCase {
 		{"an empty payload", "status.c1.engine", "", nil, status.ErrNotJSON, "payload is empty"},
 		{"nesting 10,000 deep", "status.c1.engine", `{"text":"hi","metadata":` + strings.Repeat(`{"a":`, 10_000) + "1" + strings.Repeat("}", 10_001), nil, status.ErrTooDeep, "deeper than 64 levels"},
 		{"unknown conversation", "status.nobody.engine", good, nil, status.ErrUnknownConversation, `unknown conversation "nobody"`},
-		{"a conversation id that cannot be", "status.c$1.engine", good, nil, status.ErrBadSubject, `subject "status.c$1.engine"`},
-		{"a category that cannot be", "status.c1.Engine", good, nil, status.ErrBadSubject, `bad category "Engine"`},
+		{"invalid conversation id", "status.c$1.engine", good, nil, status.ErrBadSubject, `subject "status.c$1.engine"`},
+		{"invalid category", "status.c1.Engine", good, nil, status.ErrBadSubject, `bad category "Engine"`},
 		{"forged Nats-Sequence", "status.c1.engine", good, nats.Header{"Nats-Sequence": {"999"}}, status.ErrHeaderNotAllowed, `header "Nats-Sequence" is not allowed`},
 		{"forged nats-sequence", "status.c1.engine", good, nats.Header{"nats-sequence": {"999"}}, status.ErrHeaderNotAllowed, `header "nats-sequence" is not allowed`},
 		{"a rollup of the whole stream", "status.c1.engine", good, nats.Header{"Nats-Rollup": {"all"}}, status.ErrHeaderNotAllowed, `"Nats-Rollup"`},
@@ -95,11 +95,11 @@ func TestRejectionsAreAPIErrorsAndNotDelivered(t *testing.T) {
 			}
 		})
 	}
-	// A good one behind them: the first that arrives, and the first stored.
+	// A valid status published afterwards must be the first one delivered and stored.
 	ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"good"}`))
 	testkit.Must(t, err)
 	if ack.Sequence != 1 {
-		t.Errorf("the first good status has the sequence %d: a refused one was stored", ack.Sequence)
+		t.Errorf("first valid status has sequence %d: a rejected one was stored", ack.Sequence)
 	}
 	m, err := listener.NextMsg(10 * time.Second)
 	testkit.Must(t, err)
@@ -121,13 +121,13 @@ func checkAPIError(t *testing.T, c refusalCase, code, errCode int, description s
 		t.Errorf("got %d/%d, want %d/%d", code, errCode, c.want.Code, c.want.ErrCode)
 	}
 	if !strings.Contains(description, c.text) {
-		t.Errorf("got %q, want it to say %q", description, c.text)
+		t.Errorf("got %q, want it to contain %q", description, c.text)
 	}
 }
 
-// JetStream acknowledges to whatever reply subject it is given, with nobody's
-// permissions: an acknowledgement must not become a status, a mark, a conversation
-// or an order, nor a refusal; and it comes into no inbox but a publisher's.
+// JetStream sends its acknowledgement to any reply subject, without a permission check. Neither
+// an acknowledgement nor a rejection may be usable as a status, a checkpoint, a directory entry
+// or a command, or reach any inbox other than a publisher's.
 func TestRejectsNonInboxReplySubjects(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
@@ -154,7 +154,7 @@ func TestRejectsNonInboxReplySubjects(t *testing.T) {
 	ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"good"}`))
 	testkit.Must(t, err)
 	if ack.Sequence != 1 {
-		t.Errorf("the first good status has the sequence %d", ack.Sequence)
+		t.Errorf("first valid status has sequence %d, want 1", ack.Sequence)
 	}
 	m, err := listener.NextMsg(10 * time.Second)
 	testkit.Must(t, err)
@@ -177,7 +177,7 @@ func TestRejectionWithoutReplyIsLoggedWithoutPayload(t *testing.T) {
 	text := h.log.String()
 	for _, want := range []string{" subject=status.nobody.engine ", "unknown conversation", "err_code=20002"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("the log does not say %q: %s", want, text)
+			t.Errorf("log does not contain %q: %s", want, text)
 		}
 	}
 	if strings.Contains(text, "hunter2") {
@@ -200,7 +200,7 @@ func TestDirectoryFailureIsRetryable(t *testing.T) {
 		t.Fatalf("got %v, want 503/%d", err, status.ErrUnavailable.ErrCode)
 	}
 	if strings.Contains(api.Description, "secret") {
-		t.Errorf("internals crossed the wire: %q", api.Description)
+		t.Errorf("internal error leaked to the publisher: %q", api.Description)
 	}
 }
 
@@ -221,7 +221,7 @@ func TestOverloadRejectsInsteadOfDropping(t *testing.T) {
 	inbox := nc.NewInbox()
 	_, err := nc.ChanSubscribe(inbox+".*", replies)
 	testkit.Must(t, err)
-	const n = 60 // of 130 bytes: more than 4 KiB, less than twice that
+	const n = 60 // at 130 bytes each, between 4 and 8 KiB in total
 	payload := []byte(`{"text":"` + strings.Repeat("x", 119) + `"}`)
 	for i := range n {
 		testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox + "." + strconv.Itoa(i), Data: payload}))
@@ -243,7 +243,7 @@ func TestOverloadRejectsInsteadOfDropping(t *testing.T) {
 				t.Errorf("got %v", answer.Error)
 			}
 		case <-time.After(10 * time.Second):
-			t.Fatalf("%d stored, %d overloaded, the rest has no answer", stored, overloaded)
+			t.Fatalf("%d stored, %d overloaded, no reply for the rest", stored, overloaded)
 		}
 	}
 	if stored == 0 || overloaded == 0 {

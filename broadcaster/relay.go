@@ -11,30 +11,30 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// otherAccount begins the reply subjects of messages that came through a service
-// import from another account. No client may publish with such a reply subject
-// (nats-server 2.15.2), but it may answer to it.
+// importReplyPrefix is the prefix of the reply subjects of messages that arrive through a
+// service import from another account. A client may publish to such a subject, but may not use
+// it as its own reply subject (nats-server 2.15.2).
 const importReplyPrefix = status.ReplyImport + "."
 
-// headerRequestInfo is what the server itself adds to what comes from another account,
-// with a reply subject or without: who asks. That is nothing for the browsers.
+// headerRequestInfo is the header in which nats-server identifies the sender of any message
+// from another account. It must not reach clients.
 const headerRequestInfo = "Nats-Request-Info"
 
 func fromOtherAccount(reply string) bool { return strings.HasPrefix(reply, importReplyPrefix) }
 
-// maxRelayWait is how long Stop waits for acknowledgements that are to be passed on.
+// maxRelayWait is how long Stop waits for acknowledgements that still have to be relayed.
 const maxRelayWait = 5 * time.Second
 
-// relay passes JetStream's answers on to publishers in other accounts. It keeps
-// no table: the answer comes to prefix + the publisher's reply subject.
+// relay forwards JetStream's replies to publishers in other accounts. It needs no lookup table,
+// because each reply arrives on prefix + the publisher's reply subject.
 type relay struct {
 	nc     *nats.Conn
 	prefix string
 	sub    *nats.Subscription
 
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	outstanding int
-	idle        chan struct{} // not nil when Stop waits for outstanding to be 0
+	idle        chan struct{} // non-nil while Stop waits for outstanding to reach 0
 }
 
 func newRelay(nc *nats.Conn) *relay {
@@ -52,7 +52,8 @@ func (r *relay) stop() {
 	}
 }
 
-// expect announces one answer and says where JetStream is to send it.
+// expect counts one outstanding reply and returns the subject to which JetStream should send
+// it.
 func (r *relay) expect(reply string) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,7 +82,7 @@ func (r *relay) forwardReply(m *nats.Msg) {
 	_ = r.nc.Publish(strings.TrimPrefix(m.Subject, r.prefix), data)
 }
 
-// finish waits for the answers that are outstanding.
+// waitIdle waits until no replies are outstanding.
 func (r *relay) waitIdle(ctx context.Context) error {
 	r.mu.Lock()
 	if r.outstanding == 0 {

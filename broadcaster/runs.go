@@ -15,19 +15,20 @@ type Runs interface {
 	// Wants reports whether Submit could take, reject or delay a status with this normalized
 	// payload. It does not block, and keeps no reference to the payload.
 	Wants(c status.ConversationID, cat status.Category, payload []byte) bool
-	// Submit is offered every valid status. Unless it takes or rejects it, the status is stored
-	// as usual.
+	// Submit is called for every valid status. If it neither takes nor rejects the status, the
+	// status is stored as usual.
 	Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (taken bool, refusal *status.Error)
 	// Request executes a service's status.RunRequest in the background.
 	Request(c status.ConversationID, body []byte, reply func([]byte))
 }
 
-// msgRequester is an optional method of Runs, for replies that depend on who receives them.
+// msgRequester is an optional interface that Runs may implement, for replies that depend on the
+// requester.
 type msgRequester interface {
 	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
 }
 
-// parse is status.ParseSubmitSubject that also accepts status.RunRequests as the category.
+// parse is like status.ParseSubmitSubject, but also accepts status.RunRequests as the category.
 func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Category, error) {
 	c, cat, err := status.ParseSubmitSubject(subject)
 	if err == nil || b.opts.Runs == nil {
@@ -41,14 +42,14 @@ func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Categ
 	return c, cat, err
 }
 
-// request passes on a run request for a conversation that exists.
+// handleRunRequest checks that the conversation exists and passes the request to Options.Runs.
 func (b *Broadcaster) handleRunRequest(m *nats.Msg, lookup lookupFunc, c status.ConversationID) *status.Error {
 	if refusal := b.checkCategory(lookup, c, status.RunRequests); refusal != nil {
 		return refusal
 	}
 	respond := func(reply []byte) {
 		if m.Reply != "" {
-			_ = b.nc.Publish(m.Reply, reply) // without it, the service retries
+			_ = b.nc.Publish(m.Reply, reply) // if this fails, the service retries
 		}
 	}
 	if runs, ok := b.opts.Runs.(msgRequester); ok {
@@ -67,7 +68,7 @@ func (b *Broadcaster) store(c status.ConversationID, cat status.Category, m *nat
 	return b.route(c, cat, m)
 }
 
-// route is store without tracing.
+// route is like store, without tracing.
 func (b *Broadcaster) route(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	if b.opts.Runs == nil {
 		return b.forward(m)

@@ -17,7 +17,7 @@ type Stats struct {
 
 type counters struct {
 	received, forwarded, unanswered, dropped atomic.Uint64
-	rejected                                 map[int]*rejectionCounter // by ErrCode; never changes
+	rejected                                 map[int]*rejectionCounter // by ErrCode; the map is read-only
 }
 
 type rejectionCounter struct {

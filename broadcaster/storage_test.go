@@ -39,7 +39,7 @@ func TestRejectsWithReasonWhileStreamCannotStore(t *testing.T) {
 	if api := publish(`{"text":"hi"}`); api == nil || int(api.ErrorCode) != status.ErrUnavailable.ErrCode || !strings.Contains(api.Description, "no space left on device") {
 		t.Errorf("got %+v", api)
 	}
-	// What is wrong for good is told as ever: publishing it again would not help.
+	// A permanent error takes precedence, because a retry would not help.
 	if api := publish(`{}`); api == nil || int(api.ErrorCode) != status.ErrNoText.ErrCode {
 		t.Errorf("a status without a text: %+v", api)
 	}
@@ -67,11 +67,11 @@ func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
 	if got := nextReply(); !strings.Contains(got, `"seq":1`) {
 		t.Fatalf("got %s", got)
 	}
-	h.broadcaster.StreamFailed(time.Now().Add(time.Hour)) // all was well until after it
+	h.broadcaster.StreamFailed(time.Now().Add(time.Hour)) // the failure began after the publish
 	h.broadcaster.StreamFailed(before)
 	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
 	if got := nextReply(); !strings.Contains(got, `"seq":2`) {
-		t.Errorf("told twice, or too early: %s", got)
+		t.Errorf("unexpected failure notice: %s", got)
 	}
 	h.broadcaster.StreamFailed(before)
 	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) {
@@ -82,7 +82,7 @@ func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
 	if got := nextReply(); !strings.Contains(got, `"seq":3`) {
 		t.Errorf("got %s", got)
 	}
-	h.broadcaster.LeaderElected() // it does not know what was acknowledged
+	h.broadcaster.LeaderElected() // also notifies for acknowledged statuses
 	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "leader changed") {
 		t.Errorf("got %s", got)
 	}

@@ -14,8 +14,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// canAnswer reports whether a publisher may have an answer there: JetStream's
-// acknowledgement, which no permission of ours bounds, or our refusal.
+// isAllowedReplySubject reports whether a publisher may use reply for JetStream's
+// acknowledgement or for a rejection. The check is needed because the broadcaster's permissions
+// do not restrict where JetStream replies.
 func isAllowedReplySubject(reply string) bool {
 	return status.CanReply(reply, status.ReplyDefault, status.ReplyKey, status.ReplyImport)
 }
@@ -32,7 +33,7 @@ func (b *Broadcaster) submit(m submission, lookup lookupFunc) *status.Error {
 	if cat == status.RunRequests {
 		return b.handleRunRequest(m.Msg, lookup, c)
 	}
-	if m.malformed { // its id would be lost, and a retry stored twice
+	if m.malformed { // the id would be lost, so a retry would be stored twice
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
 	}
 	delete(m.Header, headerRequestInfo)
@@ -59,7 +60,7 @@ func (b *Broadcaster) check(s ingest.Submission, lookup lookupFunc) (*nats.Msg, 
 	return b.validate(s, lookup)
 }
 
-// validate is check without tracing.
+// validate is like check, without tracing.
 func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
 	c, cat := s.Conversation, s.Category
 	stored, err := status.Normalize(s.Payload, cat, time.Now())
@@ -81,7 +82,7 @@ func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Ms
 	return &nats.Msg{Subject: status.IngestSubject(c, cat), Header: header, Data: stored.Data}, nil
 }
 
-// admit says whether the conversation has the category.
+// checkCategory returns an error unless the conversation exists and has the category.
 func (b *Broadcaster) checkCategory(lookup lookupFunc, c status.ConversationID, cat status.Category) *status.Error {
 	all, err := lookup(b.tasks.Context(), c)
 	switch {
@@ -113,21 +114,23 @@ func (b *Broadcaster) forward(m *nats.Msg) *status.Error {
 	})
 }
 
-// send calls publish with the subject for JetStream's reply. That is the publisher's, unless it
-// belongs to another account and has to be answered from here. send does not keep reply.
+// send calls publish with the subject for JetStream's reply. That is the publisher's reply
+// subject, or a relay subject if the publisher is in another account. send does not retain
+// reply.
 func (b *Broadcaster) send(subject, reply string, publish func(reply string) error) *status.Error {
 	relayed := fromOtherAccount(reply)
 	if reply != "" {
 		b.recent.record(sendRecord{reply, relayed, time.Now()})
 	}
-	// Looked at behind the note: whoever passes here is told by StreamFailed.
+	// Check after recording the send, so that StreamFailed notifies every publisher that passes
+	// this check.
 	if err := b.opts.Storable(); err != nil {
 		return status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
 	if relayed {
 		reply = b.relay.expect(reply)
 	}
-	b.counts.forwarded.Add(1) // before it can be acknowledged
+	b.counts.forwarded.Add(1) // count before the acknowledgement can arrive
 	err := publish(reply)
 	if err == nil {
 		return nil
@@ -140,8 +143,8 @@ func (b *Broadcaster) send(subject, reply string, publish func(reply string) err
 	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")
 }
 
-// published is the subject as the publisher has it; the account's mapping has made it
-// submit.<node>.<conversation>.<category>.<letters>.
+// originalSubject returns the subject that the publisher used, before the account's mapping
+// rewrote it to submit.<node>.<conversation>.<category>.<letters>.
 func originalSubject(subject string) string {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(subject, "submit."), ".")
 	id, rest, _ := strings.Cut(rest, ".")
@@ -149,7 +152,7 @@ func originalSubject(subject string) string {
 	return "status." + id + "." + category
 }
 
-// refuse answers the publisher, or the log when there is nobody to answer.
+// reject sends the error to the publisher, or logs it if there is no usable reply subject.
 func (b *Broadcaster) reject(subject, reply string, refusal *status.Error) {
 	b.counts.countRejection(refusal)
 	if !isAllowedReplySubject(reply) {

@@ -14,18 +14,19 @@ import (
 )
 
 const (
-	// tracedToken follows the prefix of acks in the reply subject of a sampled status:
-	// <prefix>traced.<number>, and then the publisher's reply subject if it gave one.
+	// tracedToken marks the reply subject of a sampled status:
+	// <ackRouter.prefix>traced.<number>, followed by the publisher's reply subject if there is
+	// one.
 	tracedToken = "traced"
-	// A store span does not wait for the acknowledgement if maxStoreSpans already do, or if the
-	// reply subject is longer than maxTracedReply bytes.
+	// A store span does not wait for the acknowledgement if maxStoreSpans spans are already
+	// waiting, or if the reply subject is longer than maxTracedReply bytes.
 	maxStoreSpans  = 16 << 10
 	maxTracedReply = 512
 )
 
-// storeSpans are the spans that wait for JetStream's reply. The zero value is ready for use.
+// storeSpans holds the spans that wait for JetStream's reply. The zero value is ready for use.
 type storeSpans struct {
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	lastID uint64
 	open   map[uint64]*storeSpan
 }
@@ -36,7 +37,7 @@ type storeSpan struct {
 	timeout *time.Timer
 }
 
-// checkTraced is validate, in a span if the status is sampled.
+// checkTraced calls validate, inside a span if the status is sampled.
 func (b *Broadcaster) checkTraced(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
 	if sp := b.opts.Tracer.Validate(span.ParentOf(s.Header)); sp != nil {
 		return b.validateInSpan(sp, s, lookup)
@@ -44,7 +45,7 @@ func (b *Broadcaster) checkTraced(s ingest.Submission, lookup lookupFunc) (*nats
 	return b.validate(s, lookup)
 }
 
-// validateIn validates a status, marks it as sampled and ends the span.
+// validateInSpan validates a status, marks it as sampled and ends the span.
 func (b *Broadcaster) validateInSpan(sp span.Span, s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
 	m, refusal := b.validate(s, lookup)
 	if refusal == nil {
@@ -57,8 +58,8 @@ func (b *Broadcaster) validateInSpan(sp span.Span, s ingest.Submission, lookup l
 	return m, refusal
 }
 
-// storeTraced is route for a sampled status. JetStream replies to the broadcaster instead of
-// the publisher, so that the span has the duration and the result of storing.
+// storeTraced is like route, for a sampled status. JetStream replies to the broadcaster instead
+// of the publisher, so that the span can record the duration and the result of the write.
 func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	parent := span.ParentOf(m.Header)
 	parent.Traceparent = m.Header.Get(span.Header)
@@ -80,7 +81,8 @@ func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, 
 	return refusal
 }
 
-// awaitAck registers the span and redirects the reply to m, unless a limit is reached.
+// awaitAck registers the span and redirects m's reply subject to the broadcaster, unless a
+// limit is reached.
 func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, registered bool) {
 	spans := &b.storeSpans
 	spans.mu.Lock()
@@ -94,28 +96,28 @@ func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, regist
 	spans.lastID++
 	number = spans.lastID
 	spans.open[number] = s
-	b.relay.expect("") // Stop waits until the reply is passed on
+	b.relay.expect("") // makes Stop wait until the reply is relayed
 	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
 	m.Reply = strings.TrimSuffix(b.acks.prefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true
 }
 
-// tracedAck passes JetStream's reply on to the publisher, even if the span has timed out.
-// suffix is the reply subject after tracedToken.
+// handleTracedAck relays JetStream's reply to the publisher, even if the span has timed out.
+// suffix is the part of the reply subject after tracedToken.
 func (b *Broadcaster) handleTracedAck(suffix string, reply []byte) {
 	first, publisher, _ := strings.Cut(suffix, ".")
 	if len(reply) == 0 { // no responders
 		reply = errUnacknowledged.Response()
 	}
 	if publisher != "" && !b.acks.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
-		_ = b.nc.Publish(publisher, reply) // without it, the service retries
+		_ = b.nc.Publish(publisher, reply) // if this fails, the service retries
 	}
 	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
 		b.endStoreSpan(number, parseOutcome(reply))
 	}
 }
 
-// endStoreSpan ends a span with its first outcome.
+// endStoreSpan ends a span with the given outcome, unless it has already ended.
 func (b *Broadcaster) endStoreSpan(number uint64, o outcome) {
 	spans := &b.storeSpans
 	spans.mu.Lock()

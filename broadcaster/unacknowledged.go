@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// longestWait is how long JetStream's clients wait for an acknowledgement by default.
+	// ackTimeout matches the default acknowledgement timeout of JetStream clients.
 	ackTimeout = 5 * time.Second
-	// ackTime is within what acknowledgements arrive that come at all.
+	// ackGracePeriod is the time allowed for acknowledgements in flight to arrive.
 	ackGracePeriod = 500 * time.Millisecond
 )
 
@@ -22,7 +22,7 @@ func (b *Broadcaster) StreamFailed(since time.Time) {
 	records := b.recent.takeSince(since)
 	for _, s := range records {
 		if s.relayed {
-			b.relay.release() // the stream's answer does not come
+			b.relay.release() // the stream will not reply
 		}
 	}
 	b.notifyUnacknowledged(records, "the status may not be stored, because the stream failed: publish again with the same id")

@@ -14,14 +14,14 @@ type worker struct {
 	parked    *parkedStatuses
 
 	unfinished atomic.Int64 // submissions that are queued, parked or not yet published
-	needsFlush bool         // something was queued since the intake last saw none; guarded by intake.mu
+	needsFlush bool         // work was queued since the intake last found the worker idle; guarded by intake.mu
 }
 
 func newWorker(b *Broadcaster) *worker {
 	return &worker{b: b, queue: newQueue(), forwarder: newForwarder(b), parked: newParkedStatuses()}
 }
 
-// run returns when the queue is closed and nothing waits any more.
+// run processes submissions until the queue is closed and no statuses are parked.
 func (w *worker) run() {
 	for open := true; open || len(w.parked.queues) > 0; {
 		outstanding := w.parked.count
@@ -44,7 +44,7 @@ func (w *worker) process(c *chunk) {
 	for i := range c.items {
 		r := &c.items[i]
 		switch {
-		case b.tasks.Context().Err() != nil: // Stop has run out of time
+		case b.tasks.Context().Err() != nil: // Stop timed out
 		case b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
 			b.reject(r.subject, string(r.reply), status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):

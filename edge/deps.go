@@ -8,36 +8,39 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Directory says who may see a conversation and which categories it has.
+// Directory reports who may see a conversation and which categories it has.
 type Directory interface {
-	// Admits is false when there is no such conversation; an error counts as passing.
+	// Admits reports whether the user may see the conversation. It returns false if the
+	// conversation does not exist. Errors are treated as transient.
 	Admits(ctx context.Context, c status.ConversationID, u status.UserID) (bool, error)
-	// Categories are the default ones and the conversation's own.
-	// directory.ErrNotFound is an answer; any other error counts as passing.
+	// Categories returns the default and custom categories of the conversation. An unknown id
+	// yields directory.ErrNotFound; any other error is treated as transient.
 	Categories(ctx context.Context, c status.ConversationID) ([]status.Category, error)
 }
 
-// History reads what is stored; *history.Reader does.
+// History reads stored statuses. *history.Reader implements it.
 type History interface {
 	Snapshot(ctx context.Context, c status.ConversationID) (history.Snapshot, error)
 	Replay(q history.Query) *history.Replay
 }
 
-// Presence knows who is present; *presence.Tracker does.
+// Presence lists the users present in a conversation. *presence.Tracker implements it.
 type Presence interface {
-	// List is in the order of arrival.
+	// List returns the members in order of arrival.
 	List(c status.ConversationID) []presence.Member
 }
 
-// Deps is what the service works with. Directory and History are required.
+// Deps holds the service's dependencies. Directory and History are required.
 type Deps struct {
 	Directory Directory
 	History   History
-	// Presence may be nil: then nobody is ever shown as present.
+	// Presence is optional. If it is nil, all member lists are empty.
 	Presence Presence
-	// Runs executes a status.RunRequest; the user is empty for operators. nil: there are no runs.
+	// Runs executes a status.RunRequest. The user is empty for operators. If Runs is nil, runs
+	// are disabled.
 	Runs func(ctx context.Context, c status.ConversationID, u status.UserID, body []byte) ([]byte, error)
-	// Known returns when this node knows who has lost access, with how often it may have missed
-	// that, as doubt.Guard does. nil: it always knows.
+	// Known blocks until this node's access data is up to date. It returns the number of times
+	// the node has been fenced, that is, may have missed a loss of access. If Known is nil, the
+	// data is always considered up to date.
 	Known func(context.Context) (fenceCount uint64, err error)
 }

@@ -6,13 +6,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ErrStarted is what Start returns when the service is not in the right part of
-// its life.
+// ErrStarted is returned by Start if the service has already been started or stopped.
 var ErrStarted = errors.New("edge was already started or stopped: create a new one")
 
-// refusalOf maps each error of a request to what the asker is told. Errors of
-// the table of wire errors go as they are; everything else, a directory or a
-// stream that does not answer, a timeout, is hidden behind one that is passing.
+// toStatusError converts a request's error to the error sent to the requester. A *status.Error
+// is returned unchanged. Any other error, such as a timeout or an unresponsive directory or
+// stream, is replaced by a generic retryable error.
 func toStatusError(err error) *status.Error {
 	var refusal *status.Error
 	if errors.As(err, &refusal) {

@@ -19,8 +19,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Twenty sockets of one user that joined a conversation with large statuses took what
-// one processor could do, most of it behind the edge.
+// Without a byte rate limit, twenty sockets of one user joining a conversation with large
+// statuses can saturate a CPU core, mostly downstream of the edge.
 func TestCooldownEnforcesPerUserByteRate(t *testing.T) {
 	t.Parallel()
 	service := newFixture(t, fixtureOptions{opts: edge.Options{UserBytesPerSecond: 64 << 20, UserSteadyBytesPerSecond: 1 << 10, UserBurstBytes: 64 << 10}}).service
@@ -30,20 +30,20 @@ func TestCooldownEnforcesPerUserByteRate(t *testing.T) {
 		bytes   int
 		want    time.Duration
 	}{
-		{"a small one rests as long as it took", 3 * time.Millisecond, 100, 3 * time.Millisecond},
-		{"one that waited for others does not rest as long", time.Second, 100, 20 * time.Millisecond},
-		{"a large one that is all the user may have at once", 3 * time.Millisecond, 64<<10 - 200, 3 * time.Millisecond},
+		{"small reply: cooldown equals its duration", 3 * time.Millisecond, 100, 3 * time.Millisecond},
+		{"slow reply: cooldown is capped", time.Second, 100, 20 * time.Millisecond},
+		{"large reply within the burst", 3 * time.Millisecond, 64<<10 - 200, 3 * time.Millisecond},
 	} {
 		if got := service.CooldownAfter("u", tt.elapsed, tt.bytes); got != tt.want {
 			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
 		}
 	}
-	// The time that the test has taken has given some back.
+	// Part of the allowance has refilled while the test ran.
 	if got := service.CooldownAfter("u", time.Millisecond, 100<<10); got > 100*time.Second || got < 40*time.Second {
-		t.Errorf("100 KiB more at 1 KiB a second rest for %v", got)
+		t.Errorf("100 KiB more at 1 KiB/s: cooldown is %v", got)
 	}
 	if got := service.CooldownAfter("other", time.Millisecond, 100); got != time.Millisecond {
-		t.Errorf("another user rests for %v", got)
+		t.Errorf("another user's cooldown is %v", got)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestHistoryBatchesRespectPerUserByteRate(t *testing.T) {
 		var order []string
 		for _, u := range []status.UserID{"a", "a", "a", "a", "b"} {
 			if !replays.Admit(u) {
-				t.Fatal("one too many")
+				t.Fatal("request was rejected")
 			}
 			go func() {
 				err := replays.RunBatch(t.Context(), u, func() (int, bool, error) {
@@ -69,7 +69,7 @@ func TestHistoryBatchesRespectPerUserByteRate(t *testing.T) {
 				}
 				replays.Finish(u)
 			}()
-			synctest.Wait() // so that they wait in this order
+			synctest.Wait() // queue the batches in this order
 		}
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
@@ -79,7 +79,7 @@ func TestHistoryBatchesRespectPerUserByteRate(t *testing.T) {
 	})
 }
 
-// held is a history in which the snapshots of one conversation wait.
+// selectiveBlockingHistory is a blockingHistory that blocks only for one conversation.
 type selectiveBlockingHistory struct {
 	blockingHistory
 	conversation status.ConversationID
@@ -92,7 +92,7 @@ func (h selectiveBlockingHistory) Snapshot(ctx context.Context, c status.Convers
 	return history.Snapshot{UpToSequence: 7}, nil
 }
 
-// 20 sockets of one user had everybody's joins wait for seconds.
+// Without a per-user limit, 20 sockets of one user can delay all other joins for seconds.
 func TestJoinFloodDoesNotBlockOtherUsers(t *testing.T) {
 	t.Parallel()
 	g := newBlockingHistory()
@@ -110,42 +110,42 @@ func TestJoinFloodDoesNotBlockOtherUsers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range flood - 2 - 10 { // what is one too many is told at once, and that it is passing
+	for range flood - 2 - 10 { // excess requests get a retryable error immediately
 		select {
 		case m := <-replies:
 			if e := errorOf(t, m); !errors.Is(e, status.ErrTooManyRequests) || !e.Retryable() {
 				t.Fatalf("got %s", m.Data)
 			}
 		case <-time.After(testkit.WaitLimit):
-			t.Fatal("the flood is not bounded")
+			t.Fatal("excess requests were not rejected")
 		}
 	}
 	for range 2 {
 		<-g.entered
 	}
-	// Alice has what one user may have, and there is room for others.
+	// Alice is at her limit, and other users are still served.
 	for range 20 {
 		if w, refusal, _ := mustRequest(t, r.gateway, status.AskedBy("edge.c2.join", "carol@example.com", r.engine.Node())); refusal != nil || w.Snapshot.UpToSequence != 7 {
 			t.Fatalf("another user's join: %+v", refusal)
 		}
 	}
 	if len(g.entered) > 0 {
-		t.Fatal("more of one user's are answered at once than may be")
+		t.Fatal("more than UserAtOnce requests of one user were served concurrently")
 	}
 	close(g.release)
 	for range 2 + 10 {
 		select {
 		case m := <-replies:
 			if e := errorOf(t, m); e != nil {
-				t.Errorf("one that waited: %v", e)
+				t.Errorf("queued request: %v", e)
 			}
 		case <-time.After(testkit.WaitLimit):
-			t.Fatal("one that waited has no answer")
+			t.Fatal("queued request got no reply")
 		}
 	}
 }
 
-// errorOf is the refusal that the answer is; nil for none.
+// errorOf returns the error in a reply, or nil if there is none.
 func errorOf(t *testing.T, m *nats.Msg) *status.Error {
 	t.Helper()
 	var body struct{ Error *status.Error }
@@ -155,12 +155,13 @@ func errorOf(t *testing.T, m *nats.Msg) *status.Error {
 	return body.Error
 }
 
-// One user's loop of joins was two thirds of all that a besieged server allocated.
+// Without this limit, one user's join loop causes two thirds of the allocations in the
+// hostile-load benchmark.
 func TestDefaultRateAllowsTwoMaxSizeRepliesPerSecond(t *testing.T) {
 	t.Parallel()
 	service, largest := newFixture(t, fixtureOptions{}).service, edge.DefaultOptions().MaxAnswerBytes
 	const burst, extra = 32, 1200
 	if got := service.CooldownAfter("u", 0, (burst+extra)*largest); got.Round(time.Minute) != extra/2*time.Second {
-		t.Errorf("%d of them beyond the first %d take %v", extra, burst, got)
+		t.Errorf("cooldown for %d replies beyond a burst of %d is %v", extra, burst, got)
 	}
 }

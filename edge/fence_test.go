@@ -11,15 +11,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A node that was cut off reads what was published meanwhile a moment before it hears who has
-// lost access.
+// A node that was partitioned can read newly published statuses shortly before it learns which
+// users have lost access.
 func TestAccessIsRecheckedAfterFencing(t *testing.T) {
 	t.Parallel()
 	var r *fixture
 	var calls atomic.Uint64
 	r = newFixture(t, fixtureOptions{known: func(context.Context) (uint64, error) {
 		n := calls.Add(1)
-		if n == 2 { // the asker was let in, and what is stored is read
+		if n == 2 { // after the access check and the read, before the recheck
 			if _, err := r.directory.RemoveMember(t.Context(), "c1", "bob"); err != nil {
 				t.Error(err)
 			}
@@ -64,10 +64,10 @@ func TestFencedNodeServesOnlyOperators(t *testing.T) {
 	r.ingest(t, "c1", "engine", `{"text":"x"}`)
 	for _, verb := range []string{"join", "presence", "history"} {
 		if _, refusal, _ := mustRequest(t, r.gateway, "edge.c1."+verb+".alice.statuswire"); refusal == nil || !refusal.Retryable() {
-			t.Errorf("%s: %v, want to be told to ask again", verb, refusal)
+			t.Errorf("%s: got %v, want a retryable error", verb, refusal)
 		}
 	}
 	if history := fetchHistory(t, r.operator, "edge.c1.history", ""); len(history.statuses) != 1 {
-		t.Errorf("an operator has %d statuses: %v", len(history.statuses), history.err)
+		t.Errorf("operator got %d statuses, want 1: %v", len(history.statuses), history.err)
 	}
 }

@@ -13,26 +13,28 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// flows are the answers that a gateway paces.
+// flowRegistry tracks the history replies that are under a gateway's flow control.
 type flowRegistry struct {
 	node string
 
-	mu     sync.Mutex // guards waiting
+	mu     sync.Mutex // guards active
 	active map[string]*flow
 }
 
-// flow paces one answer. Only a gateway may publish on its subject, by nats.conf.
+// flow is the flow control state of one reply. nats.conf allows only gateways to publish on its
+// subject.
 type flow struct {
 	subject string
-	ready   chan struct{} // holds a value when the gateway has told that there is room
-	gone    chan struct{} // closed by flows when nobody waits for the answer any more
+	ready   chan struct{} // signaled when the client can take more
+	gone    chan struct{} // closed by flowRegistry when the client has left
 }
 
 func newFlowRegistry(node string) *flowRegistry {
 	return &flowRegistry{node: node, active: map[string]*flow{}}
 }
 
-// open begins to listen for the answer about c; close it afterwards.
+// open registers a flow for a reply in conversation c. The caller must call close when the
+// reply is finished.
 func (f *flowRegistry) open(c status.ConversationID) (fl *flow, close func()) {
 	token := nuid.Next()
 	fl = &flow{subject: status.EdgeFlowSubject(c, token, f.node), ready: make(chan struct{}, 1), gone: make(chan struct{})}
@@ -46,7 +48,7 @@ func (f *flowRegistry) open(c status.ConversationID) (fl *flow, close func()) {
 	}
 }
 
-// heard takes the gateway's word that there is room, or nobody any more.
+// handleFlowMessage handles a gateway's signal that the client can take more or has left.
 func (f *flowRegistry) handleFlowMessage(m *nats.Msg) {
 	subject := strings.TrimSuffix(m.Subject, "."+f.node)
 	token := subject[strings.LastIndexByte(subject, '.')+1:]
@@ -64,8 +66,8 @@ func (f *flowRegistry) handleFlowMessage(m *nats.Msg) {
 	pause.Wake(fl.ready)
 }
 
-// wait returns true when there is room for the next batch; false when there is
-// none in time, nobody waits for it, the context ends, or the service stops.
+// wait returns true when the client is ready for the next batch. It returns false if the
+// timeout expires, the client leaves, ctx ends or the service stops.
 func (fl *flow) wait(ctx context.Context, timeout time.Duration, stopping <-chan struct{}) bool {
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()

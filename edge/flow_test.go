@@ -18,17 +18,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// moment is how long a test looks whether something comes that must not.
+// quietPeriod is how long a test waits to confirm that no message arrives.
 const quietPeriod = 100 * time.Millisecond
 
-// batch reads up to the part that asks whether there is room, and returns the
-// subject to tell it on.
+// readBatch reads statuses up to the one that carries a flow request, and returns them with the
+// flow subject.
 func (a historyClient) readBatch(t testing.TB) (statuses []*nats.Msg, flow string) {
 	t.Helper()
 	for {
 		m := a.next(t, testkit.WaitLimit)
 		if m == nil || m.Header.Get(status.HeaderSubject) == "" {
-			t.Fatalf("the answer ends after %d parts of a batch: %v", len(statuses), m)
+			t.Fatalf("reply ended after %d statuses of a batch: %v", len(statuses), m)
 		}
 		statuses = append(statuses, m)
 		if m.Reply != "" {
@@ -37,7 +37,7 @@ func (a historyClient) readBatch(t testing.TB) (statuses []*nats.Msg, flow strin
 	}
 }
 
-// stalls is true when nothing comes.
+// isPaused reports whether no message arrives within quietPeriod.
 func (a historyClient) isPaused(t testing.TB) bool {
 	t.Helper()
 	return a.next(t, quietPeriod) == nil
@@ -59,17 +59,17 @@ func TestClientHistoryIsFlowControlled(t *testing.T) {
 	for range 2 {
 		statuses, flow := a.readBatch(t)
 		if len(statuses) > history.MaxBatch || !strings.HasPrefix(flow, "edge.c1.flow.") {
-			t.Fatalf("%d parts, then %s", len(statuses), flow)
+			t.Fatalf("got %d statuses and flow subject %s", len(statuses), flow)
 		}
 		got += len(statuses)
 		if !a.isPaused(t) {
-			t.Fatalf("it goes on after %d without room", got)
+			t.Fatalf("reply continued after %d statuses without a flow signal", got)
 		}
-		// Others' words, and forged ones, do not count.
+		// Signals on other or forged flow subjects are ignored.
 		a.signalReady(t, "edge.c1.flow.x.statuswire")
 		a.signalReady(t, flow+"x")
 		if !a.isPaused(t) {
-			t.Fatal("it goes on although another's answer has room")
+			t.Fatal("reply continued after a flow signal for another reply")
 		}
 		a.signalReady(t, flow)
 	}
@@ -78,7 +78,7 @@ func TestClientHistoryIsFlowControlled(t *testing.T) {
 		t.Errorf("%d statuses, last %v", got, rest.last.Header)
 	}
 	if n := len(rest.statuses); rest.statuses[n-1].Reply != "" {
-		t.Error("the last batch asks for room")
+		t.Error("last batch has a flow request")
 	}
 }
 
@@ -88,14 +88,14 @@ func TestOnlyGatewayMaySendFlowSignal(t *testing.T) {
 	r.fill(t, 300, `{"text":"x"}`)
 	a := startHistory(t, r.gateway, aliceHistorySubject, "")
 	_, flow := a.readBatch(t)
-	if err := r.operator.Publish(flow, nil); err != nil { // refused by nats.conf
+	if err := r.operator.Publish(flow, nil); err != nil { // denied by nats.conf
 		t.Fatal(err)
 	}
 	if err := r.operator.Flush(); err != nil {
 		t.Fatal(err)
 	}
 	if !a.isPaused(t) {
-		t.Error("an operator's word counts")
+		t.Error("an operator's flow signal was accepted")
 	}
 }
 
@@ -114,11 +114,11 @@ func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		opts         edge.HistoryOptions
-		signalsReady bool // the browser reads, but slowly
+		signalsReady bool // the client reads, but slowly
 	}{
-		{"no room in time", edge.HistoryOptions{FlowTimeout: 50 * time.Millisecond}, false},
+		{"flow timeout", edge.HistoryOptions{FlowTimeout: 50 * time.Millisecond}, false},
 		{"too old", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, false},
-		{"too old, although there is room", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, true},
+		{"too old with a slow client", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newFixture(t, fixtureOptions{opts: edge.Options{History: c.opts}})
@@ -128,7 +128,7 @@ func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 			for {
 				m := a.next(t, testkit.WaitLimit)
 				if m == nil {
-					t.Fatal("it does not end")
+					t.Fatal("reply did not end")
 				}
 				if m.Header.Get(status.HeaderSubject) == "" {
 					if m.Header.Get(status.HeaderMore) != "true" || headerUint(m, status.HeaderNextAfter) != uint64(got) || headerUint(m, status.HeaderCount) != uint64(got) {
@@ -142,7 +142,7 @@ func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 				}
 			}
 			if got == 0 || got >= 10_000 {
-				t.Errorf("%d statuses came", got)
+				t.Errorf("got %d statuses, want a partial reply", got)
 			}
 			if more := fetchHistory(t, r.gateway, aliceHistorySubject, fmt.Sprintf(`{"after":%d,"limit":1}`, got)); more.err != nil {
 				t.Errorf("asked again: %v", more.err)
@@ -195,11 +195,11 @@ func TestHistoryConcurrencyLimits(t *testing.T) {
 		t.Errorf("alice's third: %+v", got.err)
 	}
 	startPaused("edge.c1.history.bob.statuswire")
-	startPaused("edge.c1.history.bob.statuswire") // once one of the others has given its place back
+	startPaused("edge.c1.history.bob.statuswire") // starts once another request releases its slot
 	if got := fetchHistory(t, r.operator, "edge.c1.history", ""); !errors.Is(got.err, status.ErrOverloaded) {
-		t.Errorf("the fifth of all: %+v", got.err)
+		t.Errorf("fifth request overall: %+v", got.err)
 	}
-	// Meanwhile nothing else waits.
+	// Other requests are not delayed.
 	for range 50 {
 		if _, refusal, _ := mustRequest(t, r.operator, "edge.c1.join"); refusal != nil {
 			t.Fatal(refusal)
@@ -208,12 +208,12 @@ func TestHistoryConcurrencyLimits(t *testing.T) {
 	for i, a := range waiting {
 		a.signalReady(t, flows[i])
 		if rest := a.readRest(t); rest.err != nil || first[i]+len(rest.statuses) != 300 {
-			t.Errorf("one that waited: %d statuses, %v", len(rest.statuses), rest.err)
+			t.Errorf("paused request: %d statuses, %v", len(rest.statuses), rest.err)
 		}
 	}
 }
 
-// Browsers that do not read leave their places to those that do.
+// Clients that stop reading release their slots to other clients.
 func TestSlowHistoryClientsDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{AtOnce: 2, WaitTimeout: testkit.WaitLimit, FlowTimeout: time.Hour}}})
@@ -227,17 +227,17 @@ func TestSlowHistoryClientsDoNotBlockOthers(t *testing.T) {
 		paused, flows, first = append(paused, a), append(flows, flow), append(first, len(statuses))
 	}
 	if got := fetchHistory(t, r.operator, "edge.c1.history", ""); got.err != nil || len(got.statuses) != 300 {
-		t.Errorf("one that reads: %d statuses, %v", len(got.statuses), got.err)
+		t.Errorf("active client: %d statuses, %v", len(got.statuses), got.err)
 	}
 	for i, a := range paused {
 		a.signalReady(t, flows[i])
 		if rest := a.readRest(t); rest.err != nil || first[i]+len(rest.statuses) != 300 {
-			t.Errorf("one that wakes up: %d statuses, %v", len(rest.statuses), rest.err)
+			t.Errorf("resumed client: %d statuses, %v", len(rest.statuses), rest.err)
 		}
 	}
 }
 
-// Who has the last message of an answer has its place back.
+// The slot is released before the client receives the last message.
 func TestHistorySlotIsFreeAfterLastMessage(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
@@ -250,7 +250,7 @@ func TestHistorySlotIsFreeAfterLastMessage(t *testing.T) {
 	}
 }
 
-// Who has left holds no place: its user may be back already.
+// A client that has left must not hold a slot, because its user may already have reconnected.
 func TestHistoryEndsWhenClientLeaves(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{PerUser: 1}}})
@@ -271,8 +271,8 @@ func TestHistoryEndsWhenClientLeaves(t *testing.T) {
 	}
 }
 
-// A gateway waits only so long for the next part: who looks for what is rare is told
-// in time how far the reading has come.
+// The gateway times out waiting for the next message, so a scan for rare statuses must end in
+// time and report how far it got.
 func TestLongHistoryScanWithoutMatchesReportsProgress(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{opts: edge.Options{History: edge.HistoryOptions{FlowTimeout: time.Millisecond}}})
@@ -288,11 +288,11 @@ func TestLongHistoryScanWithoutMatchesReportsProgress(t *testing.T) {
 		after = next
 	}
 	if replies < 2 {
-		t.Error("it was one answer")
+		t.Error("got one reply, want several")
 	}
 }
 
-// stuck is a directory that answers when it is opened.
+// blockingDirectory is a directory whose lookups block until release is closed.
 type blockingDirectory struct{ entered, release chan struct{} }
 
 func (s blockingDirectory) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
@@ -306,8 +306,7 @@ func (s blockingDirectory) Admits(ctx context.Context, c status.ConversationID, 
 	return false, err
 }
 
-// A request that waits for a place is told when there is none in time, and when the
-// service stops.
+// A request that waits for a slot is rejected when the wait times out or the service stops.
 func TestHistorySlotWaitEndsOnTimeoutOrStop(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -316,7 +315,7 @@ func TestHistorySlotWaitEndsOnTimeoutOrStop(t *testing.T) {
 		stop bool
 		want *status.Error
 	}{
-		{"none in time", 50 * time.Millisecond, false, status.ErrOverloaded},
+		{"wait timeout", 50 * time.Millisecond, false, status.ErrOverloaded},
 		{"the edge stops", testkit.WaitLimit, true, status.ErrUnavailable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -324,10 +323,10 @@ func TestHistorySlotWaitEndsOnTimeoutOrStop(t *testing.T) {
 			r := newFixture(t, fixtureOptions{directory: d, opts: edge.Options{History: edge.HistoryOptions{AtOnce: 1, WaitTimeout: c.wait}}})
 			t.Cleanup(func() { close(d.release) })
 			startHistory(t, r.gateway, aliceHistorySubject, "")
-			<-d.entered // it has the place
+			<-d.entered // the first request holds the slot
 			second := startHistory(t, r.gateway, "edge.c1.history.bob.statuswire", "")
 			if c.stop {
-				if err := r.gateway.Flush(); err != nil { // it has reached the edge's subscription
+				if err := r.gateway.Flush(); err != nil { // the request has reached the edge's subscription
 					t.Fatal(err)
 				}
 				go func() { _ = r.service.Stop(t.Context()) }()
@@ -339,13 +338,13 @@ func TestHistorySlotWaitEndsOnTimeoutOrStop(t *testing.T) {
 	}
 }
 
-// One user with as many histories as are allowed delays another's by as many
-// batches as that are, and not by their whole length.
+// A user with the maximum number of history requests delays each batch of another user by one
+// batch per request, not by the requests' full length.
 func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{})
 	r.fill(t, 10_000, `{"text":"x"}`)
-	// One subscription for all: its order is the order in which the edge has sent.
+	// A single subscription preserves the order in which the edge sent the messages.
 	inbox := r.gateway.NewInbox()
 	all := make(chan *nats.Msg, 100_000)
 	sub, err := r.gateway.ChanSubscribe(inbox+".*", all)
@@ -367,13 +366,13 @@ func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
 		select {
 		case m = <-all:
 		case <-time.After(testkit.WaitLimit):
-			t.Fatalf("nothing more; %d have ended", ended)
+			t.Fatalf("timed out; %d replies have ended", ended)
 		}
 		requester := m.Subject[len(inbox)+1:]
 		switch {
 		case m.Header.Get(status.HeaderSubject) == "":
 			if ended++; requester == "bob" && ended > 1 {
-				t.Error("one of alice's, five times as long, ended before bob's")
+				t.Error("one of alice's replies, five times as long, ended before bob's")
 			}
 			continue
 		case requester == "bob":
@@ -398,10 +397,10 @@ func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
 			}
 		}
 	}
-	// In one round each of alice's has one batch; what is sent and not yet received
-	// makes it up to two rounds more.
+	// Each of alice's requests gets one batch per round. Messages in flight can add up to two
+	// more rounds.
 	if bobStatuses != 2000 || maxBetween > 3*aliceRequests {
-		t.Errorf("bob has %d statuses, and up to %d batches of alice's before one of his", bobStatuses, maxBetween)
+		t.Errorf("bob got %d statuses, with up to %d of alice's batches between two of his", bobStatuses, maxBetween)
 	}
 }
 
@@ -432,6 +431,6 @@ func TestHistoryEndsWhenAccessIsRevoked(t *testing.T) {
 	}
 	a.signalReady(t, flow)
 	if rest := a.readRest(t); !errors.Is(rest.err, status.ErrNotTheirs) || len(rest.statuses) > 0 {
-		t.Errorf("%d statuses more, refusal %v", len(rest.statuses), rest.err)
+		t.Errorf("got %d more statuses, error %v", len(rest.statuses), rest.err)
 	}
 }

@@ -55,12 +55,12 @@ func FuzzHistoryRequest(f *testing.F) {
 		}
 		reparsed, reparsedLimit, err := edge.ParseHistoryRequest(encodeHistoryRequest(t, q, limit))
 		if err != nil || reparsedLimit != limit || !equalQueries(q, reparsed) {
-			t.Fatalf("written again it is %+v, %d, %v; it was %+v, %d", reparsed, reparsedLimit, err, q, limit)
+			t.Fatalf("after a round trip: got %+v, %d, %v; want %+v, %d", reparsed, reparsedLimit, err, q, limit)
 		}
 	})
 }
 
-// write is the request for the query.
+// encodeHistoryRequest returns the request payload for the query.
 func encodeHistoryRequest(t *testing.T, q history.Query, limit int) []byte {
 	t.Helper()
 	seen := map[status.Category]uint64{}

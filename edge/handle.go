@@ -16,22 +16,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// handler answers one verb: with JSON, or an error for refusalOf.
+// handler serves one verb. It returns the JSON reply, or an error that is passed to
+// toStatusError.
 type handler func(ctx context.Context, r request) ([]byte, error)
 
-// job is a request with the time of its arrival.
+// job is a received request with everything needed to reply to it.
 type job struct {
 	subject, reply string
 	request        request
 	handle         handler
 	stats          *endpointStats
 	receivedAt     time.Time
-	deliverLocal   func([]*nats.Msg) // takes the reply to a history request, if it does not go over NATS
+	deliverLocal   func([]*nats.Msg) // if set, receives a history reply in process instead of over NATS
 }
 
-// receive makes the micro handler of an endpoint. It runs in the endpoint's only
-// goroutine and does not wait: the answer comes when it is the user's turn, and must
-// not touch micro's request any more.
+// receive returns the micro handler of an endpoint. That handler runs in the endpoint's only
+// goroutine, so it only queues the request. The reply is built later and must not use the
+// micro.Request.
 func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 	return func(stats *endpointStats) micro.HandlerFunc {
 		return func(m micro.Request) {
@@ -46,9 +47,10 @@ func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 	}
 }
 
-// canAnswer reports whether the answer may go where it is asked to: to the gateway
-// when it forwards for a user, otherwise to another account, as operators', or to a
-// browser's inbox on the server's own WebSocket listener.
+// hasAllowedReplySubject reports whether the job's reply subject is acceptable. A request
+// forwarded for a user must be answered to the gateway. Any other request must be answered to
+// another account, as for operators, or to a client's inbox on nats-server's own WebSocket
+// listener.
 func hasAllowedReplySubject(j job) bool {
 	if strings.Count(j.subject, ".") == 4 {
 		return status.CanReply(j.reply, status.ReplyGateway)
@@ -77,8 +79,9 @@ func (s *Service) enqueue(j job, m micro.Request) error {
 	return nil
 }
 
-// answerInTurn answers a request whose turn it is, and its user then rests. Who has the
-// answer may ask again at once.
+// serveQueued serves a request that the fair queue has selected, and starts the user's
+// cooldown. The request leaves the queue before the reply is sent, so that the client can send
+// another one immediately.
 func (s *Service) serveQueued(j job) {
 	defer s.tasks.Leave()
 	start := time.Now()
@@ -88,16 +91,17 @@ func (s *Service) serveQueued(j job) {
 	s.send(j, m)
 }
 
-// restAfter is how long a user's place rests after an answer: as long as that took, so
-// that one user's requests, however many, leave half of the time to others, or until
-// the user's allowance of bytes is there again: making them costs little beside handing
-// them on, to the gateway and to the browser, which nobody counts there.
+// cooldownAfter returns how long a user's slot stays unavailable after a reply. That is the
+// time the reply took, so that one user's requests leave half of the time to others, or the
+// time until the user's byte allowance has refilled, if that is longer. The allowance covers
+// the cost of passing the bytes to the gateway and the client, which is much higher than
+// producing them and is not metered there.
 func (s *Service) cooldownAfter(u status.UserID, elapsed time.Duration, bytes int) time.Duration {
 	return max(min(elapsed, maxCooldown), s.byteAllowance.Spend(time.Now(), u, bytes))
 }
 
-// answerOf makes the answer to one request. A panic in what it calls ends that request
-// only.
+// buildReply runs the handler and returns the reply message. A panic in the handler fails only
+// this request.
 func (s *Service) buildReply(j job) (m *nats.Msg) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -115,18 +119,18 @@ func (s *Service) buildReply(j job) (m *nats.Msg) {
 		}
 		return errorReply(j, refusal)
 	}
-	j.stats.record(time.Since(j.receivedAt), nil) // who has the answer finds it counted
+	j.stats.record(time.Since(j.receivedAt), nil) // count before replying, so that the requester sees current stats
 	return &nats.Msg{Subject: j.reply, Data: data}
 }
 
 func runHandler(ctx context.Context, j job) ([]byte, error) {
-	if err := ctx.Err(); err != nil { // it may have waited too long in the queue
+	if err := ctx.Err(); err != nil { // the request may have timed out in the queue
 		return nil, err
 	}
 	return j.handle(ctx, j.request)
 }
 
-// refuse answers with a micro service's error headers and the wire error.
+// reject replies with the micro error headers and e as the payload.
 func (s *Service) reject(j job, e *status.Error) { s.send(j, errorReply(j, e)) }
 
 func errorReply(j job, e *status.Error) *nats.Msg {

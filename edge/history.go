@@ -16,11 +16,11 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// batchTimeout bounds one batch.
+// batchTimeout limits the time to read one batch.
 const batchTimeout = 10 * time.Second
 
-// receiveHistory returns the micro handler of edge.<c>.history. Each request gets
-// a goroutine of its own, so that neither another history nor a join waits for it.
+// receiveHistory returns the micro handler of edge.<c>.history. Each request gets its own
+// goroutine, so that it does not delay other history or join requests.
 func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 	return func(m micro.Request) {
 		j := job{subject: m.Subject(), reply: m.Reply(), stats: stats, receivedAt: time.Now()}
@@ -37,9 +37,10 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 	}
 }
 
-// ServeLocal takes a history request from this node's gateway without the two trips through
-// nats-server, and reports whether it did. It does not block. deliver receives the reply's
-// messages, batch by batch, and must not block either. An error is still published to reply.
+// ServeLocal serves a history request from this node's gateway in process, which saves two
+// trips through nats-server. It reports whether it accepted the request, and does not block.
+// deliver receives the reply's messages in batches, and must not block either. An error is
+// still published to reply.
 func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool {
 	r, err := parseRequest(subject)
 	j := job{subject: subject, reply: reply, request: r, stats: s.stats[status.EdgeHistory+"-as"], receivedAt: time.Now(), deliverLocal: deliver}
@@ -61,15 +62,15 @@ func (s *Service) startReplay(j job, body []byte) error {
 		s.tasks.Leave()
 		return err
 	}
-	go func() { // ends with the answer, at the latest after MaxAge
+	go func() { // runs for at most MaxAge
 		defer s.tasks.Leave()
 		s.replay(j, r, body)
 	}()
 	return nil
 }
 
-// replay answers one request and gives its place back before the last message:
-// who has that may ask again at once.
+// replay serves one history request. It releases the request's slot before sending the last
+// message, so that the client can send another request immediately.
 func (s *Service) replay(j job, r request, body []byte) {
 	a := historyReply{service: s, job: j, request: r, lastReadyAt: j.receivedAt}
 	err := a.sendStatuses(body)
@@ -87,29 +88,29 @@ func (s *Service) replay(j job, r request, body []byte) {
 	a.sendEnd()
 }
 
-// answering is the answer to one request for the history.
+// historyReply is the state of the reply to one history request.
 type historyReply struct {
 	service *Service
 	job     job
 	request request
 
 	unsent           []*nats.Msg // see emit
-	flow             *flow       // nil for operators, who are not paced
+	flow             *flow       // nil for operators, who have no flow control
 	remaining        int         // statuses that may still be sent
-	sentBytes        int         // sent so far
+	sentBytes        int
 	count            int
 	nextAfter        uint64
-	epoch            string // of nextAfter
+	epoch            string // epoch of nextAfter
 	truncated        uint64
-	pendingTruncated uint64 // as truncated, until a status has told it
+	pendingTruncated uint64 // copy of truncated, cleared once sent in a status header
 	more             bool
-	hasReadBatch     bool      // at least one batch
-	hasSlot          bool      // it has a place to read
-	lastReadyAt      time.Time // when the gateway asked, or last told that there is room
+	hasReadBatch     bool
+	hasSlot          bool      // holds a read slot
+	lastReadyAt      time.Time // time of the request or of the gateway's last ready signal
 }
 
-// parts sends everything but the last message. A panic in what it calls ends this
-// request only.
+// sendStatuses sends every message of the reply except the last. A panic fails only this
+// request.
 func (a *historyReply) sendStatuses(body []byte) (err error) {
 	s, j := a.service, a.job
 	defer func() {
@@ -131,14 +132,14 @@ func (a *historyReply) sendStatuses(body []byte) (err error) {
 	return a.sendBatches(ctx, req)
 }
 
-// take waits for a place to read; give it back with give.
+// acquireSlot waits for a read slot, which must be returned with releaseSlot.
 func (a *historyReply) acquireSlot(ctx context.Context) error {
 	err := a.service.replays.acquireSlot(ctx, a.request.user, a.service.tasks.Closing())
 	a.hasSlot = err == nil
 	return err
 }
 
-// give gives the place back, if there is one.
+// releaseSlot releases the read slot if one is held.
 func (a *historyReply) releaseSlot() {
 	if a.hasSlot {
 		a.hasSlot = false
@@ -146,7 +147,8 @@ func (a *historyReply) releaseSlot() {
 	}
 }
 
-// stream is parts once there is a place to read, and until ctx ends.
+// sendBatches reads and sends batches until the reply is complete, a limit is reached or ctx
+// ends. The caller must hold a read slot.
 func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) error {
 	if a.request.user != "" {
 		fl, closeFlow := a.service.flows.open(a.request.conversation)
@@ -161,13 +163,14 @@ func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 		}
 	}
 	for {
-		// Access may end while the answer is under way.
+		// The user may lose access while the reply is being sent.
 		fenceCount, err := a.service.checkAccess(ctx, a.request)
 		if err != nil {
 			return err
 		}
-		// A client that catches up reads its first batch before its turn, so that many of them
-		// can share requests to the stream. The reader's connections bound the load.
+		// A client that is catching up reads its first batch before it enters the fair queue,
+		// so that many such clients can share requests to the stream. The number of reader
+		// connections limits the load.
 		var b history.Batch
 		prefetch := !a.hasReadBatch && req.after > 0 && req.last == 0
 		if prefetch {
@@ -193,16 +196,16 @@ func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 			return a.sentBytes - before, a.more, nil
 		})
 		if a.hasReadBatch && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			a.more = true // it has become too old
+			a.more = true // the reply has reached MaxAge
 			return nil
 		}
 		if err != nil || !a.more || !a.canContinue(ctx) {
 			return err
 		}
 		switch {
-		case sent == 0: // there is nothing to pace, and nobody to ask
+		case sent == 0: // no message was sent that could carry a flow request
 			if a.flow != nil && time.Since(a.lastReadyAt) > a.service.opts.History.FlowTimeout {
-				return nil // soon nobody would wait for it any more
+				return nil // the gateway is about to stop waiting
 			}
 		case a.flow != nil && !a.waitForClient(ctx):
 			return nil
@@ -210,12 +213,13 @@ func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 	}
 }
 
-// seek finds where the last statuses begin, one batch in each turn.
+// seek finds the start of the last N statuses, scanning one batch each time the fair queue
+// selects the user.
 func (a *historyReply) seek(ctx context.Context, replay *history.Replay) error {
 	if _, err := a.service.checkAccess(ctx, a.request); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.service.opts.History.FlowTimeout) // nothing is sent meanwhile
+	ctx, cancel := context.WithTimeout(ctx, a.service.opts.History.FlowTimeout) // the client receives nothing during the scan
 	defer cancel()
 	for done := false; !done; {
 		err := a.service.replays.runBatch(ctx, a.request.user, func() (bytes int, more bool, err error) {
@@ -229,11 +233,12 @@ func (a *historyReply) seek(ctx context.Context, replay *history.Replay) error {
 	return nil
 }
 
-// keepPlace is how long an answer keeps its place while the browser has no room.
+// slotHoldTime is how long a reply keeps its read slot while the client is not ready for more.
 const slotHoldTime = 250 * time.Millisecond
 
-// mayGoOn returns true when there is room for the next batch, and a place to read it.
-// Who reads slowly gives its place back meanwhile, and holds up nobody.
+// waitForClient returns true once the client is ready for the next batch and a read slot is
+// held. The slot is released while waiting for a slow client, so that it does not block other
+// requests.
 func (a *historyReply) waitForClient(ctx context.Context) bool {
 	s, timeout := a.service, a.service.opts.History.FlowTimeout
 	if a.flow.wait(ctx, min(slotHoldTime, timeout), s.tasks.Closing()) {
@@ -255,7 +260,7 @@ func (a *historyReply) next(ctx context.Context, replay *history.Replay) (histor
 	return b, readError(err)
 }
 
-// readError translates an error of a replay for the client. It is nil for nil.
+// readError converts a replay error to an error for the client. It returns nil if err is nil.
 func readError(err error) error {
 	if errors.Is(err, history.ErrEpochMismatch) {
 		return status.ErrAheadOfStream.Withf("the position is from another epoch, so the server's data was reset: discard all positions and start over")
@@ -269,7 +274,7 @@ func readError(err error) error {
 	return nil
 }
 
-// goesOn is true while no bound has been reached.
+// canContinue reports whether the reply is within its limits and has not been canceled.
 func (a *historyReply) canContinue(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
@@ -281,12 +286,12 @@ func (a *historyReply) canContinue(ctx context.Context) bool {
 	}
 }
 
-// hasRoom is true while neither the limit nor the bound in bytes is reached.
+// withinLimits reports whether the reply is below both its status limit and its byte limit.
 func (a *historyReply) withinLimits() bool {
 	return a.remaining > 0 && a.sentBytes < a.service.opts.History.MaxBytes
 }
 
-// send sends the batch. It is true when not all of it fitted.
+// sendBatch sends the batch. It reports whether the byte limit cut it short.
 func (a *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	a.epoch = b.Epoch
 	if b.Truncated > 0 {
@@ -316,7 +321,7 @@ func (a *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	return false
 }
 
-// part is the message for one status. It takes m's header.
+// statusMessage builds the reply message for one status. It reuses and modifies m's header.
 func (a *historyReply) statusMessage(m history.Message) *nats.Msg {
 	if m.Header == nil {
 		m.Header = nats.Header{}
@@ -327,8 +332,8 @@ func (a *historyReply) statusMessage(m history.Message) *nats.Msg {
 	return &nats.Msg{Subject: a.job.reply, Header: m.Header, Data: m.Data}
 }
 
-// end sends the last message. Its payload is empty: by that nats-core's
-// requestMany knows it.
+// sendEnd sends the last message. Its payload is empty, which is how requestMany in nats-core
+// detects the end.
 func (a *historyReply) sendEnd() {
 	last := &nats.Msg{Subject: a.job.reply, Header: nats.Header{
 		"Status":               {"204"},
@@ -347,7 +352,8 @@ func (a *historyReply) sendEnd() {
 	a.flush()
 }
 
-// emit publishes a message of the reply, or for a local request keeps it until flush.
+// emit publishes a message of the reply. For a local request it buffers the message until
+// flush.
 func (a *historyReply) emit(m *nats.Msg) {
 	if a.job.deliverLocal == nil {
 		a.service.send(a.job, m)

@@ -41,10 +41,10 @@ func TestHistoryReturnsLastNStatuses(t *testing.T) {
 			t.Errorf("%s: refused with %v, want %v", body, got, want)
 		}
 	}
-	// A tight loop, as the statuses become older than a millisecond at once.
+	// No sleep is needed: the statuses soon become older than a millisecond.
 	for tries := 0; len(fetchHistory(t, r.gateway, aliceHistorySubject, `{"max_age_ms":1,"limit":1}`).statuses) > 0; tries++ {
 		if tries == 1000 {
-			t.Fatal("max_age_ms leaves nothing out")
+			t.Fatal("max_age_ms did not exclude any status")
 		}
 	}
 }

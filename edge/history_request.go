@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	// maxHistoryRequestBytes bounds the payload of a request for the history:
-	// several times what its fields can fill.
+	// maxHistoryRequestBytes limits the payload of a history request. It is several times the
+	// size of the largest valid request.
 	maxHistoryRequestBytes = 16 << 10
-	// maxHistoryCategories bounds the lists of a request. A conversation has at
-	// most 38 categories at a time.
+	// maxHistoryCategories limits the lists in a request. A conversation has at most 38
+	// categories at a time.
 	maxHistoryCategories = 64
 
-	// maxEpochBytes is more than twice what an epoch has.
+	// maxEpochBytes is more than twice the length of an epoch.
 	maxEpochBytes = 32
 
 	defaultHistoryLimit = 1000
 
-	// longestMaxAge is longer than any retention, and fits into a time.Duration.
+	// maxAgeLimit caps max_age_ms. It exceeds any retention period and fits in a time.Duration.
 	maxAgeLimit = 100 * 365 * 24 * time.Hour
 )
 
@@ -35,21 +35,21 @@ const (
 //
 //	{"categories":["engine"],"epoch":"d9fdx0sj3k3z","after":120,"seen":{"engine":130},"since":"2026-01-19T12:00:00Z","limit":1000,"min_priority":"normal"}
 //
-// Every field may be missing, and so may all of it.
+// Every field is optional, and the payload may be empty.
 type historyRequest struct {
 	categories  []status.Category
 	epoch       string
 	after       uint64
 	seen        map[status.Category]uint64
 	since       time.Time
-	maxAge      time.Duration // 0: any age
-	last        int           // 0: all
+	maxAge      time.Duration // 0 means any age
+	last        int           // 0 means all
 	limit       int
 	minPriority status.Priority
 }
 
-// parseHistoryRequest reads the payload. The error is a *status.Error that says
-// which field is wrong.
+// parseHistoryRequest parses the payload. The error is a *status.Error that names the invalid
+// field.
 func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	r := historyRequest{limit: min(defaultHistoryLimit, maxLimit)}
 	if len(body) > maxHistoryRequestBytes {
@@ -90,12 +90,12 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 		return r, status.ErrBadRequest.Withf("unexpected data after the request's JSON object")
 	}
 	if r.last > 0 && !hasLimit {
-		r.limit = maxLimit // last bounds the answer
+		r.limit = maxLimit // last already limits the reply
 	}
 	return r, nil
 }
 
-// set takes one field.
+// set parses and stores one field.
 func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) error {
 	switch name {
 	case "categories":
@@ -196,14 +196,14 @@ func setSequence(dst *uint64, name string, value json.RawMessage) error {
 	return nil
 }
 
-// quoteText shows a value that must be a string: such a one is not quoted twice.
+// quoteText quotes a JSON value for an error message, without quoting a string twice.
 func quoteText(value json.RawMessage) string {
 	text := string(value)
-	_ = json.Unmarshal(value, &text) // any other value is shown as it is
+	_ = json.Unmarshal(value, &text) // a non-string value is shown unchanged
 	return status.Quote(text)
 }
 
-// query is what the request wants of the conversation.
+// query converts the request to a history.Query for conversation c.
 func (r historyRequest) query(c status.ConversationID) history.Query {
 	q := history.Query{
 		Conversation: c,

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// told is a whole answer to a request for the history.
+// historyResult is a complete reply to a history request.
 type historyResult struct {
 	statuses []*nats.Msg
 	last     *nats.Msg
@@ -33,19 +33,19 @@ func (a historyResult) sequences() []uint64 {
 	return s
 }
 
-// number reads a header; 0 when it is not there.
+// headerUint returns a header's numeric value, or 0 if it is missing.
 func headerUint(m *nats.Msg, header string) uint64 {
 	n, _ := strconv.ParseUint(m.Header.Get(header), 10, 64)
 	return n
 }
 
-// teller is one request for the history, seen from the side that asked.
+// historyClient is the requester's side of one history request.
 type historyClient struct {
 	nc  *nats.Conn
 	sub *nats.Subscription
 }
 
-// tell asks. The inbox must be known to the server first.
+// startHistory subscribes to a new inbox and then sends the request.
 func startHistory(t testing.TB, nc *nats.Conn, subject, body string) historyClient {
 	t.Helper()
 	inbox := nc.NewInbox()
@@ -60,7 +60,7 @@ func startHistory(t testing.TB, nc *nats.Conn, subject, body string) historyClie
 	return historyClient{nc, sub}
 }
 
-// next returns the next message; nil when there is none for a moment.
+// next returns the next message, or nil if none arrives within wait.
 func (a historyClient) next(t testing.TB, wait time.Duration) *nats.Msg {
 	t.Helper()
 	m, err := a.sub.NextMsg(wait)
@@ -73,14 +73,14 @@ func (a historyClient) next(t testing.TB, wait time.Duration) *nats.Msg {
 	return m
 }
 
-// rest reads up to the last message, telling that there is room when asked to.
+// readRest reads up to the last message and replies to flow requests.
 func (a historyClient) readRest(t testing.TB) historyResult {
 	t.Helper()
 	var all historyResult
 	for {
 		m := a.next(t, testkit.WaitLimit)
 		if m == nil {
-			t.Fatalf("no last message after %d parts", len(all.statuses))
+			t.Fatalf("no last message after %d statuses", len(all.statuses))
 		}
 		if m.Header.Get(status.HeaderSubject) == "" {
 			all.last = m
@@ -109,7 +109,7 @@ func fetchHistory(t testing.TB, nc *nats.Conn, subject, body string) historyResu
 
 const aliceHistorySubject = "edge.c1.history.alice.statuswire"
 
-// epoch is what a join says.
+// epoch returns the epoch from a join reply.
 func (r *fixture) epoch(t testing.TB) string {
 	t.Helper()
 	w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join")
@@ -119,7 +119,7 @@ func (r *fixture) epoch(t testing.TB) string {
 	return w.Epoch
 }
 
-// fill stores n statuses of c1.engine without waiting for each.
+// fill stores n statuses on c1.engine, waiting only for the last acknowledgement.
 func (r *fixture) fill(t testing.TB, n int, data string) (last uint64) {
 	t.Helper()
 	for range n - 1 {
@@ -188,7 +188,7 @@ func TestHistoryFilters(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{})
 	priorities := []string{"", "low", "high", "", "urgent", ""}
-	for i, category := range []string{"engine", "tool", "engine", "info", "tool", "engine"} { // 1 to 6
+	for i, category := range []string{"engine", "tool", "engine", "info", "tool", "engine"} { // sequences 1 to 6
 		m := nats.NewMsg(status.IngestSubject("c1", status.Category(category)))
 		if priorities[i] != "" {
 			m.Header.Set(status.HeaderPriority, priorities[i])
@@ -274,7 +274,7 @@ func TestHistoryPaginationReturnsEachStatusOnce(t *testing.T) {
 			after = headerUint(a.last, status.HeaderNextAfter)
 			if a.last.Header.Get(status.HeaderMore) == "" {
 				if after != last {
-					t.Errorf("next after %d, the stream's last is %d", after, last)
+					t.Errorf("next after is %d, want the stream's last sequence %d", after, last)
 				}
 				break
 			}
@@ -284,9 +284,9 @@ func TestHistoryPaginationReturnsEachStatusOnce(t *testing.T) {
 			slices.Sort(want)
 			want = slices.Compact(want)
 		}
-		// On a busy machine an answer may end before its limit: then there is one page more.
+		// On a busy machine a reply may end before its limit, which adds a page.
 		if len(got) != stored || !slices.Equal(got, want) || pages < (stored-1)/limit {
-			t.Errorf("limit %d: %d statuses in %d more pages, %d different ones", limit, len(got), pages, len(want))
+			t.Errorf("limit %d: %d statuses in %d further pages, %d distinct", limit, len(got), pages, len(want))
 		}
 	}
 }
@@ -303,7 +303,7 @@ func TestHistoryRejectsInvalidRequests(t *testing.T) {
 	for _, c := range []struct {
 		body string
 		want *status.Error
-		text string // part of it
+		text string // substring of the description
 	}{
 		{`[]`, status.ErrBadRequest, "not a JSON object"},
 		{`"after"`, status.ErrBadRequest, "not a JSON object"},
@@ -458,7 +458,7 @@ func TestFirstStatusAfterTruncationHasHeaderInLaterBatch(t *testing.T) {
 	}
 	for i, first := range []string{"6", ""} {
 		if header := got.statuses[i].Header.Get(status.HeaderTruncated); header != first {
-			t.Errorf("status %d says truncated before %q, want %q", i, header, first)
+			t.Errorf("status %d: truncation header is %q, want %q", i, header, first)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// join answers edge.<c>.join.
+// join serves edge.<c>.join.
 func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {
@@ -39,20 +39,21 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	}.encode()
 }
 
-// maxWelcomed is how many members a Welcome names.
+// maxWelcomeMembers is the maximum number of members listed in a Welcome.
 const maxWelcomeMembers = 100
 
-// answerReserve is what an answer needs beside its statuses and members: the names of
-// 38 categories, twice if they are left out, the limits and the headers take less.
+// replyOverhead is the space reserved in a reply for everything except statuses and members:
+// the limits, the headers and up to 38 category names, which appear twice if their statuses are
+// omitted.
 const replyOverhead = 8 << 10
 
-// room is how many bytes of statuses and members fit into one answer.
+// replyCapacity returns how many bytes of statuses and members fit in one reply.
 func (s *Service) replyCapacity() int64 {
 	return min(s.nc.MaxPayload()-replyOverhead, int64(s.opts.MaxAnswerBytes))
 }
 
-// snapshot makes the answer's form of a snapshot, as much of it as fits into room,
-// the newest first choice.
+// snapshot converts a snapshot to its wire form. If it exceeds capacity bytes, the oldest
+// statuses are omitted.
 func (s *Service) snapshot(src history.Snapshot, capacity int64) Snapshot {
 	first := len(src.Messages)
 	for ; first > 0; first-- {
@@ -68,7 +69,7 @@ func (s *Service) snapshot(src history.Snapshot, capacity int64) Snapshot {
 		}
 	}
 	for _, m := range src.Messages[first:] {
-		if !status.WellFormed(m.Data) { // the broadcaster stores none; somebody wrote past it
+		if !status.WellFormed(m.Data) { // only possible if a writer bypassed the broadcaster
 			s.opts.Logger.Error("edge: stored status is not valid JSON", "subject", m.Subject, "sequence", m.Sequence)
 			continue
 		}

@@ -73,15 +73,15 @@ func TestJoinEmptyConversation(t *testing.T) {
 	}
 }
 
-// A browser that joins before the first status asks the history from there on, and
-// must not be told then that others' statuses, long gone, were its own.
+// A client that joins before the first status requests history from the snapshot's sequence. It
+// must not get a truncation notice for expired statuses of other conversations.
 func TestJoinEmptyConversationReturnsLastStreamSequence(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{})
 	last := r.fill(t, 3, `{"text":"another's"}`)
 	w, refusal, _ := mustRequest(t, r.operator, "edge.c2.join")
 	if refusal != nil || w.Snapshot.UpToSequence != last || len(w.Snapshot.Statuses) != 0 {
-		t.Errorf("snapshot %+v up to the stream's last, %d; %v", w.Snapshot, last, refusal)
+		t.Errorf("got snapshot %+v, want it empty and up to sequence %d; error %v", w.Snapshot, last, refusal)
 	}
 }
 
@@ -94,12 +94,12 @@ func TestJoinErrors(t *testing.T) {
 		want          *status.Error
 		text          string
 	}{
-		{"a stranger's conversation", "edge.c2.join.alice.statuswire", false, status.ErrNotTheirs, `conversation "c2" is not found or not yours`},
+		{"another user's conversation", "edge.c2.join.alice.statuswire", false, status.ErrNotTheirs, `conversation "c2" is not found or not yours`},
 		{"an unknown conversation", "edge.c9.join.alice.statuswire", false, status.ErrNotTheirs, `conversation "c9" is not found or not yours`},
-		{"an unknown one, asked by an operator", "edge.c9.join", true, status.ErrNotTheirs, `conversation "c9" is not found or not yours`},
-		{"no conversation id", "edge.c+9.join.alice.statuswire", false, status.ErrBadRequest, ""},
-		{"no user token", "edge.c1.join.al=20ice=.statuswire", false, status.ErrBadRequest, ""},
-		{"another spelling of the user", "edge.c1.join.=61lice.statuswire", false, status.ErrBadRequest, ""},
+		{"unknown conversation as operator", "edge.c9.join", true, status.ErrNotTheirs, `conversation "c9" is not found or not yours`},
+		{"invalid conversation id", "edge.c+9.join.alice.statuswire", false, status.ErrBadRequest, ""},
+		{"invalid user token", "edge.c1.join.al=20ice=.statuswire", false, status.ErrBadRequest, ""},
+		{"non-canonical user token", "edge.c1.join.=61lice.statuswire", false, status.ErrBadRequest, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			nc := r.gateway
@@ -138,8 +138,8 @@ func TestJoinRejectsRemovedMemberImmediately(t *testing.T) {
 	}
 }
 
-// A join of many large statuses was as large as one message may be, which is what a
-// browser's socket lets wait in all.
+// Without a limit, a join reply with many large statuses could fill a client's entire send
+// queue.
 func TestOversizedSnapshotListsOmittedCategories(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{})
@@ -162,9 +162,10 @@ func TestOversizedSnapshotListsOmittedCategories(t *testing.T) {
 		t.Fatalf("truncated %v, %d statuses, up to %d, left out %v", snapshot.Truncated, n, snapshot.UpToSequence, snapshot.LeftOut)
 	}
 	if snapshot.Statuses[n-1].Sequence != last {
-		t.Errorf("the newest is %d, want %d: the oldest are to be left out", snapshot.Statuses[n-1].Sequence, last)
+		t.Errorf("newest sequence is %d, want %d: the oldest should be omitted", snapshot.Statuses[n-1].Sequence, last)
 	}
-	// What docs/reference/protocol.md says brings the rest, and nothing else.
+	// The query described in docs/reference/protocol.md must return exactly the omitted
+	// statuses.
 	query := map[string]any{"epoch": w.Epoch, "after": snapshot.LeftOut[0].Sequence - 1, "limit": len(snapshot.LeftOut)}
 	seen := map[status.Category]uint64{}
 	var categories []status.Category
@@ -177,7 +178,7 @@ func TestOversizedSnapshotListsOmittedCategories(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.ingest(t, "c1", categories[0], `{"text":"meanwhile"}`) // comes by the subscription
+	r.ingest(t, "c1", categories[0], `{"text":"meanwhile"}`) // a client would receive this through its subscription
 	got := fetchHistory(t, r.operator, "edge.c1.history", string(body))
 	if got.err != nil || len(got.statuses) != len(snapshot.LeftOut) {
 		t.Fatalf("refusal %v, %d statuses, want %d", got.err, len(got.statuses), len(snapshot.LeftOut))
@@ -222,10 +223,10 @@ func TestOnlyGatewayMayRequestForUser(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{})
 	if m, err := r.operator.Request("edge.c1.join.alice.statuswire", nil, 300*time.Millisecond); err == nil {
-		t.Errorf("an operator spoke for alice: %s", m.Data)
+		t.Errorf("an operator sent a request as alice: %s", m.Data)
 	}
 	if m, err := r.gateway.Request("edge.c2.join", nil, 300*time.Millisecond); err == nil {
-		t.Errorf("the gateway asked as an operator: %s", m.Data)
+		t.Errorf("the gateway sent a request as an operator: %s", m.Data)
 	}
 }
 

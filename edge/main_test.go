@@ -23,18 +23,19 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a real server with the edge, a directory and the stream, as app wires them.
+// fixture is a real server with the edge, a directory and the stream, wired as in package app.
 type fixture struct {
 	engine    *engine.Engine
 	keys      *keys.Set
 	directory *kv.Directory
 	service   *edge.Service
-	store     *nats.Conn // as the broadcaster
+	store     *nats.Conn // has the broadcaster's permissions
 	gateway   *nats.Conn
 	operator  *nats.Conn
 }
 
-// setup is what a test changes of the rig. Zero: the real thing.
+// fixtureOptions overrides the fixture's dependencies. A zero field selects the real
+// implementation.
 type fixtureOptions struct {
 	directory edge.Directory
 	history   edge.History
@@ -66,7 +67,8 @@ func newFixture(tb testing.TB, s fixtureOptions) *fixture {
 	return r
 }
 
-// startDirectory makes c1 of alice with member bob, and the empty c2 of carol.
+// startDirectory creates c1, owned by alice with member bob, and c2, owned by carol without
+// members.
 func (r *fixture) startDirectory(tb testing.TB) {
 	tb.Helper()
 	r.directory = kv.New(connect(tb, r.engine, natsconf.ComponentDirectory), kv.Options{})
@@ -95,10 +97,10 @@ func (r *fixture) startEdge(tb testing.TB, s fixtureOptions) {
 		deps.History = history.NewReader(nc)
 	}
 	if s.opts.Timeout == 0 {
-		s.opts.Timeout = testkit.WaitLimit // two seconds are little on a busy machine
+		s.opts.Timeout = testkit.WaitLimit // the default is too short on a busy machine
 	}
 	if s.opts.History.MaxAge == 0 {
-		s.opts.History.MaxAge = 10 * time.Minute // and a long answer is cut there
+		s.opts.History.MaxAge = 10 * time.Minute // the default would cut long replies on a busy machine
 	}
 	var err error
 	if r.service, err = edge.New(nc, r.engine.Node(), deps, s.opts); err != nil {
@@ -160,7 +162,7 @@ func (r *fixture) ingest(tb testing.TB, c status.ConversationID, cat status.Cate
 	return ack.Seq
 }
 
-// ask sends a request and returns the answer, taken apart.
+// mustRequest sends a request and returns the parsed reply.
 func mustRequest(tb testing.TB, nc *nats.Conn, subject string) (edge.Welcome, *status.Error, nats.Header) {
 	tb.Helper()
 	w, refusal, header, err := request(nc, subject, testkit.WaitLimit)

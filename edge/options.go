@@ -10,90 +10,94 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options of a Service. Zero means the default everywhere.
+// Options configures a Service. A zero field selects its default.
 type Options struct {
-	// AtOnce is how many requests are answered at the same time, but for histories, and
-	// UserAtOnce how many of one user; operators count as one. Default 16, and 2.
+	// AtOnce is the maximum number of requests served concurrently, not counting history
+	// requests. UserAtOnce is the same limit per user; all operators count as one user.
+	// Defaults 16 and 2.
 	AtOnce     int
 	UserAtOnce int
-	// Waiting is how many more requests wait for their turn, and UserWaiting how many of
-	// one user; one more is refused. Default 4096, and 128: a browser may have 64.
+	// Waiting is the maximum number of queued requests, and UserWaiting the same limit per
+	// user. Further requests are rejected. Defaults 4096 and 128; one client may have 64
+	// requests pending.
 	Waiting     int
 	UserWaiting int
-	// Workers applies while AtOnce is zero or its default.
+	// Workers replaces AtOnce if that is zero or has its default value.
 	//
 	// Deprecated: Use AtOnce.
 	Workers int
-	// QueueLength applies while Waiting is zero or its default.
+	// QueueLength replaces Waiting if that is zero or has its default value.
 	//
 	// Deprecated: Use Waiting.
 	QueueLength int
-	// MaxAnswerBytes bounds the statuses and members of one answer; what is left out is
-	// told. It is a quarter of the queue of a browser's socket. Default 256 KiB.
+	// MaxAnswerBytes limits the size of the statuses and members in one reply. A reply
+	// indicates what it omits. Default 256 KiB, a quarter of a client's send queue.
 	MaxAnswerBytes int
-	// UserBytesPerSecond is how much the answers to one user may have in a second, and
-	// again how much the batches of histories: who asks for more waits for it. Default
-	// 8 MiB: 32 of the largest answers, or one of the largest histories.
+	// UserBytesPerSecond is the peak byte rate per user. It applies separately to history
+	// batches and to other replies. Requests above the rate are delayed. Default 8 MiB, which
+	// is 32 replies or one history of maximum size.
 	UserBytesPerSecond int
-	// UserSteadyBytesPerSecond is the same for answers in the long run, beyond
-	// UserBurstBytes after a quiet time. A page joins when it opens a conversation: only a
-	// loop asks for two of the largest in every second. Default 512 KiB, and 8 MiB.
+	// UserSteadyBytesPerSecond is the sustained byte rate per user for replies other than
+	// history, and UserBurstBytes is the burst allowed after an idle period. A page joins once
+	// when it opens a conversation, so only a request loop reaches the default of two
+	// maximum-size replies per second. Defaults 512 KiB and 8 MiB.
 	UserSteadyBytesPerSecond int
 	UserBurstBytes           int
-	// Timeout bounds each request from its arrival. Default 2 s.
+	// Timeout limits each request, measured from its arrival. Default 2 s.
 	Timeout time.Duration
-	// History bounds the reading of stored statuses.
+	// History holds the limits for history requests.
 	History HistoryOptions
-	// Limits are shown to browsers; the gateway enforces them.
+	// Limits are reported to clients; the gateway enforces them.
 	Limits Limits
-	// Version is what `nats micro` shows, as semver.org has it. Default "0.0.0".
+	// Version is the semantic version that `nats micro` shows. Default "0.0.0".
 	Version string
-	// Logger gets what the asker is not told. Default: discard.
+	// Logger receives error details that are not sent to the requester. Default: discard.
 	Logger *slog.Logger
 }
 
-// Limits are a connection's limits as a join shows them. Zero means the default.
+// Limits are the connection limits reported in a join reply. A zero field selects its default.
 type Limits struct {
 	Categories       int `json:"categories"`         // per connection, default 600
-	ChangesPerMinute int `json:"changes_per_minute"` // of subscriptions, default 30
+	ChangesPerMinute int `json:"changes_per_minute"` // subscription changes, default 30
 	Subscriptions    int `json:"subscriptions"`      // of any kind, default 256
 	PayloadBytes     int `json:"payload_bytes"`      // default 65536
 
 	CategoriesPerConversation int `json:"categories_per_conversation"` // default 10
 }
 
-// HistoryOptions bound each request for stored statuses, and how many there are.
-// Zero means the default.
+// HistoryOptions limits the size, duration and concurrency of history requests. A zero field
+// selects its default.
 type HistoryOptions struct {
-	// MaxStatuses is the highest limit that a request may name. Default 10,000.
+	// MaxStatuses is the highest limit that a request may specify. Default 10,000.
 	MaxStatuses int
-	// MaxBytes bounds the statuses of one answer, headers included; what is left
-	// has to be asked for again. Default 8 MiB.
+	// MaxBytes limits the size of the statuses in one reply, including headers. The client must
+	// request the rest separately. Default 8 MiB.
 	MaxBytes int
-	// MaxAge bounds an answer from the arrival of its request; what is left has to be
-	// asked for again. Default 45 s.
+	// MaxAge limits the duration of a reply, measured from the arrival of its request. The
+	// client must request the rest separately. Default 45 s.
 	MaxAge time.Duration
-	// FlowTimeout is how long a browser may leave no room before its answer is
-	// cut, and how long an answer may find nothing to send. It is below the gateway's
-	// RequestTimeout. Default 20 s.
+	// FlowTimeout ends a reply if the client does not accept more data, or the scan finds
+	// nothing to send, for this long. It is below the gateway's RequestTimeout. Default 20 s.
 	FlowTimeout time.Duration
-	// PerUser is how many answers one user may have under way; operators count
-	// as one. One more is refused. Default 4.
+	// PerUser is the maximum number of history requests in progress per user; all operators
+	// count as one user. Further requests are rejected. Default 4.
 	PerUser int
-	// UserSteadyBytesPerSecond is that of Options for the batches of histories. Default 2 MiB.
+	// UserSteadyBytesPerSecond is the sustained byte rate per user for history batches. Default
+	// 2 MiB.
 	UserSteadyBytesPerSecond int
-	// AtOnce is how many answers of all users together are being read. One that waits
-	// for a slow browser is not. Default 64.
+	// AtOnce is the maximum number of requests that read concurrently, over all users. A
+	// request that is waiting for a slow client does not count. Default 64.
 	AtOnce int
-	// Waiting is how many more requests wait, their users in turn, until they are: when
-	// many browsers come back together. One more is refused as overloaded. Default 4096.
+	// Waiting is the maximum number of queued requests, which are served round-robin by user.
+	// The queue absorbs many clients reconnecting together. Further requests are rejected as
+	// overloaded. Default 4096.
 	Waiting int
-	// WaitTimeout is how long; then it is refused as well. It is below the
-	// gateway's RequestTimeout. Default 15 s.
+	// WaitTimeout is how long a request may stay queued before it is rejected as overloaded. It
+	// is below the gateway's RequestTimeout. Default 15 s.
 	WaitTimeout time.Duration
 }
 
-// DefaultOptions are the options with every default filled in.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		AtOnce:         16,
@@ -127,7 +131,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid value.
 func (o Options) Validate() error {
 	return errors.Join(
 		notNegative("workers", o.Workers),
@@ -177,8 +181,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// pace is how many bytes of answers, and again of histories, a user may have: steady a
-// second in the long run.
+// byteRate returns the per-user byte rate limit with the given sustained bytes per second.
 func (o Options) byteRate(sustained int) limit.ByteRate {
 	return limit.ByteRate{Peak: o.UserBytesPerSecond, Steady: sustained, Burst: o.UserBurstBytes}
 }

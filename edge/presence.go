@@ -8,23 +8,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Present is the answer to a presence request.
+// Present is the reply to a presence request.
 type Present struct {
 	Conversation status.ConversationID `json:"conversation"`
-	// Users are present; Members are they, in the order of arrival.
+	// Users is the number of users present. Members lists them in order of arrival.
 	Users   int               `json:"users"`
 	Members []presence.Member `json:"members"`
-	// Truncated is true when those who came last were left out because the answer
-	// would not fit into one message.
+	// Truncated is true if the latest arrivals were omitted from Members because the reply
+	// would not fit in one message.
 	Truncated bool `json:"truncated,omitempty"`
 }
 
-// nobody is the presence of a service that was given none.
+// emptyPresence is used when Deps.Presence is nil.
 type emptyPresence struct{}
 
 func (emptyPresence) List(status.ConversationID) []presence.Member { return nil }
 
-// presence answers edge.<c>.presence, to those who may see the conversation.
+// handlePresence serves edge.<c>.presence.
 func (s *Service) handlePresence(ctx context.Context, r request) ([]byte, error) {
 	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {
@@ -38,12 +38,13 @@ func (s *Service) handlePresence(ctx context.Context, r request) ([]byte, error)
 	return strictjson.Encode(Present{Conversation: r.conversation, Users: len(list), Members: members, Truncated: len(members) < len(list)})
 }
 
-// list is never nil: in JSON nobody is [].
+// listMembers never returns nil, so that an empty list is encoded as [].
 func (s *Service) listMembers(c status.ConversationID) []presence.Member {
 	return append([]presence.Member{}, s.deps.Presence.List(c)...)
 }
 
-// firstMembers returns as many members as fit into room, and about what they take.
+// firstMembers returns the longest prefix of list that fits in capacity bytes, and its
+// estimated size.
 func firstMembers(list []presence.Member, capacity int64) (members []presence.Member, size int64) {
 	for i, m := range list {
 		// A user id has no control characters, so an escape at most doubles it.

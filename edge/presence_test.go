@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// crowd is a presence of n users in c1 and nobody elsewhere.
+// fakePresence reports n users in c1 and none in other conversations.
 type fakePresence int
 
 func (n fakePresence) List(c status.ConversationID) (list []presence.Member) {
@@ -35,7 +35,7 @@ func (n fakePresence) List(c status.ConversationID) (list []presence.Member) {
 	return list
 }
 
-// who asks for a conversation's presence.
+// requestPresence sends a presence request and returns the parsed and raw reply.
 func requestPresence(t *testing.T, nc *nats.Conn, subject string) (edge.Present, *status.Error, string) {
 	t.Helper()
 	m, err := nc.Request(subject, nil, testkit.WaitLimit)
@@ -66,7 +66,7 @@ func TestPresenceRequiresAccess(t *testing.T) {
 		{"the owner", r.gateway, "edge.c1.presence.alice.statuswire", 2, false},
 		{"a member", r.gateway, "edge.c1.presence.bob.statuswire", 2, false},
 		{"a stranger", r.gateway, "edge.c1.presence.mallory.statuswire", 0, true},
-		{"a conversation without anybody", r.operator, "edge.c2.presence", 0, false},
+		{"empty conversation", r.operator, "edge.c2.presence", 0, false},
 		{"an unknown conversation", r.operator, "edge.c9.presence", 0, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestJoinIncludesPresence(t *testing.T) {
 func TestLargeMemberListIsTruncated(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{presence: fakePresence(5000)})
-	for i := range 25 { // and statuses enough to fill the rest
+	for i := range 25 { // enough statuses to fill the rest of the reply
 		r.ingest(t, "c1", status.Category(fmt.Sprintf("cat%d", i)), `{"text":"`+strings.Repeat("x", 60<<10)+`"}`)
 	}
 	p, refusal, _ := requestPresence(t, r.operator, "edge.c1.presence")

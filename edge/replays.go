@@ -12,16 +12,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// lanes is how many batches are read and sent at the same time.
+// maxConcurrentBatches is the number of batches that may be read and sent concurrently.
 const maxConcurrentBatches = 2
 
-// longestRest bounds the rest after a batch, or an answer.
+// maxCooldown caps the pause after a batch or a reply that is based on the time it took.
 const maxCooldown = 20 * time.Millisecond
 
-// replays are the histories that are being read, or wait for that. Each reads batch by
-// batch, for which its user takes turns again.
+// replayScheduler schedules history requests fairly among users. A request first waits for a
+// read slot, and then queues again for each batch.
 type replayScheduler struct {
-	waitTimeout   time.Duration // of those that wait
+	waitTimeout   time.Duration // for a read slot
 	readSlots     *fairqueue.Queue[status.UserID]
 	batchSlots    *fairqueue.Queue[status.UserID]
 	byteAllowance *limit.Allowance[status.UserID]
@@ -36,7 +36,7 @@ func newReplayScheduler(o HistoryOptions, bytes *limit.Allowance[status.UserID])
 	}
 }
 
-// enter counts a request in, or says why it is one too many.
+// admit registers a request, or returns an error if a limit has been reached.
 func (r *replayScheduler) admit(u status.UserID) *status.Error {
 	switch r.readSlots.Enter(u) {
 	case fairqueue.UserLimitReached:
@@ -52,7 +52,7 @@ func errHistoryOverloaded() *status.Error {
 	return status.ErrOverloaded.Withf("too many history requests are in progress: try again")
 }
 
-// begin waits for a place to read. Give it back with end.
+// acquireSlot waits for a read slot, which must be returned with releaseSlot.
 func (r *replayScheduler) acquireSlot(ctx context.Context, u status.UserID, stopping <-chan struct{}) error {
 	waitCtx, cancel := context.WithTimeout(ctx, r.waitTimeout)
 	defer cancel()
@@ -70,16 +70,16 @@ func (r *replayScheduler) acquireSlot(ctx context.Context, u status.UserID, stop
 
 func (r *replayScheduler) releaseSlot(u status.UserID) { r.readSlots.Release(u, 0) }
 
-// leave counts out what entered.
+// finish unregisters an admitted request.
 func (r *replayScheduler) finish(u status.UserID) {
 	r.batchSlots.Leave(u)
 	r.readSlots.Leave(u)
 }
 
-// turn does one batch when it is the user's turn. When there is more to come, the lane
-// then rests for as long as the batch took, so that however many histories are read,
-// half of the lanes' time is left to what is live. A user who has had more bytes than
-// its allowance rests, and others have the lane meanwhile.
+// runBatch waits for a batch slot and calls batch. If more batches follow, it holds the slot
+// idle for as long as the batch took, so that history requests leave half of the time to live
+// delivery. A user who exceeds the byte allowance gets a cooldown, during which the slot serves
+// other users.
 func (r *replayScheduler) runBatch(ctx context.Context, u status.UserID, batch func() (bytes int, more bool, err error)) error {
 	if err := r.batchSlots.Acquire(ctx, u, nil); err != nil {
 		return err

@@ -11,17 +11,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// request is who asks what about which conversation.
+// request is a parsed edge request.
 type request struct {
 	conversation status.ConversationID
 	verb         string
-	// user is empty for operators, who may ask about every conversation.
+	// user is empty for operators, who may access every conversation.
 	user  status.UserID
-	token *credential.Token // of the user, in a run request; may be nil
+	token *credential.Token // the user's token in a run request; may be nil
 	body  []byte
 }
 
-// parseRequest takes edge.<c>.<verb> and edge.<c>.<verb>.<user>.<node> apart.
+// parseRequest parses edge.<c>.<verb> or edge.<c>.<verb>.<user>.<node>.
 func parseRequest(subject string) (request, error) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 3 && len(tokens) != 5 {
@@ -40,8 +40,8 @@ func parseRequest(subject string) (request, error) {
 	return r, nil
 }
 
-// check returns an error unless whoever asks may see the conversation. Operators may
-// see each that there is. doubts are for recheck, when something has been read.
+// checkAccess returns an error unless the requester may see the conversation. Operators may see
+// every existing conversation. Pass fenceCount to recheckAccess after reading data.
 func (s *Service) checkAccess(ctx context.Context, r request) (fenceCount uint64, err error) {
 	if r.user == "" {
 		_, err := s.categories(ctx, r)
@@ -60,8 +60,8 @@ func (s *Service) checkAccess(ctx context.Context, r request) (fenceCount uint64
 	return fenceCount, nil
 }
 
-// recheck is check once more if there were more doubts meanwhile: what was read since may
-// have been published when access had ended.
+// recheckAccess repeats checkAccess if the node has been fenced since that check, because the
+// data read since then may have been published after the user lost access.
 func (s *Service) recheckAccess(ctx context.Context, r request, fenceCount uint64) error {
 	if r.user == "" {
 		return nil
@@ -73,7 +73,8 @@ func (s *Service) recheckAccess(ctx context.Context, r request, fenceCount uint6
 	return err
 }
 
-// known waits for Deps.Known no longer than a join may take: a history has minutes.
+// awaitAccessData calls Deps.Known with Options.Timeout, because the context of a history
+// request has a much longer deadline.
 func (s *Service) awaitAccessData(ctx context.Context) (fenceCount uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
@@ -83,7 +84,7 @@ func (s *Service) awaitAccessData(ctx context.Context) (fenceCount uint64, err e
 	return fenceCount, nil
 }
 
-// categories are those of the request's conversation.
+// categories returns the categories of the request's conversation.
 func (s *Service) categories(ctx context.Context, r request) ([]status.Category, error) {
 	all, err := s.deps.Directory.Categories(ctx, r.conversation)
 	switch {

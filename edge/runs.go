@@ -6,7 +6,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 )
 
-// run passes a request about runs on, for a user or an operator who may see the conversation.
+// handleRun checks that the user or operator may see the conversation and passes the request to
+// Deps.Runs.
 func (s *Service) handleRun(ctx context.Context, r request) ([]byte, error) {
 	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {

@@ -16,35 +16,35 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Service is the micro service "edge". New makes it, Start and Stop are its one
-// life. Safe for concurrent use.
+// Service is the NATS micro service "edge". It cannot be restarted after Stop. It is safe for
+// concurrent use.
 type Service struct {
 	nc    *nats.Conn
 	node  string
 	deps  Deps
 	opts  Options
-	stats map[string]*endpointStats // by the endpoint's name; not changed after New
+	stats map[string]*endpointStats // by endpoint name; read-only after New
 
-	queue         *fairqueue.Queue[status.UserID] // operators count as one
+	queue         *fairqueue.Queue[status.UserID] // all operators count as one user
 	replays       *replayScheduler
 	flows         *flowRegistry
-	byteAllowance *limit.Allowance[status.UserID] // of the answers; histories have one of their own
+	byteAllowance *limit.Allowance[status.UserID] // history requests have a separate allowance
 
 	tasks lifecycle.Group // unanswered requests and histories, including those that wait
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	service micro.Service
 	flowSub *nats.Subscription
 }
 
-// endpoint is one subject that the service answers.
+// endpoint is one subject that the service serves.
 type endpoint struct {
 	name, subject string
 	receive       func(*endpointStats) micro.HandlerFunc
 }
 
-// endpoints lists each verb twice: as operators ask any node, and as this node's gateway
-// asks.
+// endpoints returns two endpoints per verb: one for operators, which any node serves, and one
+// for this node's gateway.
 func (s *Service) endpoints() []endpoint {
 	var list []endpoint
 	verbs := map[string]func(*endpointStats) micro.HandlerFunc{
@@ -63,9 +63,8 @@ func (s *Service) endpoints() []endpoint {
 	return list
 }
 
-// New checks the dependencies and starts nothing. It answers the browsers of the node,
-// which the engine names. nc must be allowed to subscribe to edge.*.*, edge.*.*.*.* and
-// $SRV.> and to respond.
+// New creates a Service for the clients of the named node, without starting it. nc needs
+// permission to subscribe to edge.*.*, edge.*.*.*.* and $SRV.>, and to reply.
 func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -97,11 +96,10 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	return s, nil
 }
 
-// flushTimeout bounds the wait for the server to know our subscriptions, or that
-// they have ended.
+// flushTimeout limits the wait for the server to confirm subscription changes.
 const flushTimeout = 5 * time.Second
 
-// Start returns when requests are answered. The context is for starting only.
+// Start returns once the service is serving requests. ctx applies only to startup.
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +110,7 @@ func (s *Service) Start(ctx context.Context) error {
 		Name:         "edge",
 		Version:      s.opts.Version,
 		Description:  "serves join, presence and history requests for conversations",
-		Metadata:     map[string]string{"node": s.node}, // each has an edge of its own
+		Metadata:     map[string]string{"node": s.node}, // each node runs its own edge
 		StatsHandler: func(e *micro.Endpoint) any { return s.stats[e.Name].snapshot() },
 		ErrorHandler: func(_ micro.Service, err *micro.NATSError) {
 			s.opts.Logger.Warn("edge: subscription error", "subject", err.Subject, "error", err.Description)
@@ -129,7 +127,7 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// listen subscribes to everything that the service answers or hears.
+// subscribe subscribes to the flow subjects and adds the endpoints.
 func (s *Service) subscribe(ctx context.Context, service micro.Service) error {
 	var err error
 	flows := status.EdgeFlowSubjects(s.node)
@@ -147,10 +145,9 @@ func (s *Service) subscribe(ctx context.Context, service micro.Service) error {
 	return nil
 }
 
-// Stop takes no more requests, answers those that it has, and returns when all are
-// answered. A history ends with the batch that is being read, and says
-// that there is more. When the context ends first, what is left is refused as
-// passing, and Stop returns the context's error.
+// Stop stops accepting requests and waits until the accepted ones have been served. A history
+// reply ends after its current batch and indicates that there is more. If ctx ends first, the
+// remaining requests fail with a retryable error and Stop returns the context's error.
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,7 +157,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	}
 	err := s.service.Stop()
 	s.service = nil
-	if !s.nc.IsClosed() { // what the server has sent before it heard of the end is then here
+	if !s.nc.IsClosed() { // receive requests sent before the server saw the unsubscribe
 		err = errors.Join(err, s.flush(ctx))
 	}
 	if err = errors.Join(err, s.tasks.Drain(ctx), s.unsubscribeFlows()); err != nil {
@@ -169,7 +166,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	return nil
 }
 
-// unlisten ends what the end of the micro service leaves.
+// unsubscribeFlows ends the flow subscription, which the micro service does not manage.
 func (s *Service) unsubscribeFlows() error {
 	if s.flowSub == nil || s.nc.IsClosed() {
 		return nil
@@ -183,8 +180,8 @@ func (s *Service) flush(ctx context.Context) error {
 	return s.nc.FlushWithContext(ctx)
 }
 
-// Stats returns each endpoint's counts, by its name: "join", "presence" and
-// "history" for operators, "join-as" and so on for the gateway.
+// Stats returns the counters by endpoint name: "join", "presence" and "history" for operators,
+// and "join-as" and so on for the gateway.
 func (s *Service) Stats() map[string]EndpointStats {
 	out := make(map[string]EndpointStats, len(s.stats))
 	for name, e := range s.stats {

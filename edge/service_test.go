@@ -19,9 +19,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// gate is a history that answers when it is opened, or what it is told to.
+// blockingHistory is a History whose Snapshot blocks until release is closed. It panics for
+// conversation c2.
 type blockingHistory struct {
-	entered chan struct{} // one for each request that waits
+	entered chan struct{} // receives a value for each blocked request
 	release chan struct{}
 }
 
@@ -42,7 +43,7 @@ func (g blockingHistory) Snapshot(ctx context.Context, c status.ConversationID) 
 	}
 }
 
-// Replay implements edge.History; nobody here reads one.
+// Replay implements edge.History. These tests never call it.
 func (g blockingHistory) Replay(history.Query) *history.Replay { panic("no such stream") }
 
 func TestJoinTimeoutIsRetryable(t *testing.T) {
@@ -54,7 +55,7 @@ func TestJoinTimeoutIsRetryable(t *testing.T) {
 	}
 }
 
-// down is a directory that does not work.
+// failingDirectory is a directory whose lookups always fail.
 type failingDirectory struct{}
 
 func (failingDirectory) Categories(context.Context, status.ConversationID) ([]status.Category, error) {
@@ -81,7 +82,7 @@ func TestPanicFailsOnlyItsRequest(t *testing.T) {
 	close(g.release)
 	r := newFixture(t, fixtureOptions{history: g, opts: edge.Options{AtOnce: 1}})
 	if _, refusal, _ := mustRequest(t, r.operator, "edge.c2.join"); !errors.Is(refusal, status.ErrUnavailable) {
-		t.Errorf("the one that panics: %+v", refusal)
+		t.Errorf("panicking request: %+v", refusal)
 	}
 	if w, refusal, _ := mustRequest(t, r.operator, "edge.c1.join"); refusal != nil || w.Snapshot.UpToSequence != 7 {
 		t.Errorf("the next: %+v, %+v", w, refusal)
@@ -105,12 +106,12 @@ func TestRequestConcurrencyAndQueueLimits(t *testing.T) {
 	}
 	startJoin()
 	startJoin()
-	<-g.entered // both workers wait at the same time
+	<-g.entered // two requests are served concurrently
 	<-g.entered
-	startJoin() // the queue's
+	startJoin() // fills the queue
 
-	// One more is refused; that it is not the queued one shows the order: first
-	// come, first served.
+	// The next request is rejected instead of the queued one, which shows first-come,
+	// first-served order.
 	var refusal *status.Error
 	testkit.Eventually(t, "a request is rejected", func() bool {
 		_, refusal, _, _ = request(r.operator, "edge.c1.join", 100*time.Millisecond)
@@ -128,7 +129,7 @@ func TestRequestConcurrencyAndQueueLimits(t *testing.T) {
 		}
 	}
 	if refused > 1 {
-		t.Errorf("%d of three who came first were refused", refused)
+		t.Errorf("%d of the first three requests were rejected", refused)
 	}
 	if s := r.service.Stats()["join"]; s.Answered < 2 || s.Refused == 0 || s.LastRefusal != status.ErrOverloaded.ErrCode {
 		t.Errorf("stats %+v", s)
@@ -140,7 +141,7 @@ func TestStopFinishesPendingRequests(t *testing.T) {
 	g := newBlockingHistory()
 	r := newFixture(t, fixtureOptions{history: g})
 	result := make(chan error, 1)
-	go func() { // ends when the gate opens
+	go func() { // ends when g is released
 		_, refusal, _, err := request(r.operator, "edge.c1.join", testkit.WaitLimit)
 		if refusal != nil {
 			err = refusal
@@ -149,7 +150,7 @@ func TestStopFinishesPendingRequests(t *testing.T) {
 	}()
 	<-g.entered
 	stopped := make(chan error, 1)
-	go func() { stopped <- r.service.Stop(context.Background()) }() // ends when the gate opens
+	go func() { stopped <- r.service.Stop(context.Background()) }() // ends when g is released
 	select {
 	case err := <-stopped:
 		t.Fatalf("Stop returned %v while a request waited", err)
@@ -175,10 +176,10 @@ func TestStopFinishesPendingRequests(t *testing.T) {
 
 func TestStopTimeoutRejectsPendingRequests(t *testing.T) {
 	t.Parallel()
-	g := newBlockingHistory() // stays shut
+	g := newBlockingHistory() // never released
 	r := newFixture(t, fixtureOptions{history: g})
 	result := make(chan *status.Error, 1)
-	go func() { // ends with the refusal
+	go func() { // ends when the request is rejected
 		_, refusal, _, err := request(r.operator, "edge.c1.join", testkit.WaitLimit)
 		if err != nil {
 			t.Error(err)

@@ -7,16 +7,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// EndpointStats are an endpoint's counts since Start. `nats micro stats` shows
-// them as its data: micro itself only sees requests arrive, since the workers
-// answer them.
+// EndpointStats holds an endpoint's counters since Start. `nats micro stats` shows them as the
+// endpoint's custom data. micro's own counters only cover the arrival of requests, because
+// replies are sent asynchronously.
 type EndpointStats struct {
 	Answered uint64 `json:"answered"`
 	Refused  uint64 `json:"refused"`
-	// DurationTotal is over both, from arrival to answer, in nanoseconds.
+	// DurationTotal is the total time from arrival to reply over successful and rejected
+	// requests, in nanoseconds.
 	DurationTotal time.Duration `json:"duration_total"`
 	DurationMax   time.Duration `json:"duration_max"`
-	// LastRefusal is the err_code of the last one, 0 for none.
+	// LastRefusal is the err_code of the last rejected request, or 0 if there was none.
 	LastRefusal int `json:"last_refusal,omitempty"`
 }
 

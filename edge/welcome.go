@@ -10,38 +10,36 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Welcome is the answer to a join.
+// Welcome is the reply to a join request.
 type Welcome struct {
 	Conversation status.ConversationID `json:"conversation"`
-	// Categories are those that the conversation has: the default ones, then
-	// its own.
+	// Categories lists the conversation's default categories, followed by its custom ones.
 	Categories []status.Category `json:"categories"`
 	Limits     Limits            `json:"limits"`
-	// Presence is who is present, in the order of arrival, as edge.<c>.presence
-	// answers it; at most the first hundred, then PresenceTruncated is true.
+	// Presence lists the members in order of arrival, like edge.<c>.presence. It has at most
+	// 100 entries; PresenceTruncated is true if there are more.
 	Presence          []presence.Member `json:"presence"`
 	PresenceTruncated bool              `json:"presence_truncated,omitempty"`
-	// Epoch names the life of the stream that the snapshot's sequences are of. It
-	// belongs to every place that is kept.
+	// Epoch identifies the instance of the stream to which the snapshot's sequences refer.
+	// Clients must store it with every position.
 	Epoch    string   `json:"epoch"`
 	Snapshot Snapshot `json:"snapshot"`
 }
 
-// Snapshot is the last status of each category, all true at one sequence.
+// Snapshot holds the last status of each category, as of one stream sequence.
 type Snapshot struct {
-	// UpToSequence: every status that is newer than the snapshot has a greater
-	// Nats-Sequence. It is the stream's last one, also when the conversation has
-	// no status yet.
+	// UpToSequence is the stream's last sequence at the time of the snapshot, even if the
+	// conversation has no status yet. Every newer status has a greater Nats-Sequence.
 	UpToSequence uint64 `json:"up_to_seq"`
-	// Statuses are in the order of their sequences.
+	// Statuses is sorted by sequence.
 	Statuses []StoredStatus `json:"statuses"`
-	// Truncated is true when the oldest were left out because the answer would have
-	// become too large. LeftOut says which: a history brings them.
+	// Truncated is true if the oldest statuses were omitted to limit the size of the reply.
+	// LeftOut lists them, so that a history request can fetch them.
 	Truncated bool      `json:"truncated,omitempty"`
 	LeftOut   []LeftOut `json:"left_out,omitempty"`
 }
 
-// LeftOut is a category whose last status is not in a snapshot.
+// LeftOut identifies a category whose last status was omitted from a snapshot.
 type LeftOut struct {
 	Category status.Category `json:"category"`
 	Sequence uint64          `json:"seq"`
@@ -55,12 +53,13 @@ type StoredStatus struct {
 	Status json.RawMessage `json:"status"`
 }
 
-// storedBytes is what a StoredStatus takes in a list at most, beside its subject and status.
+// storedStatusOverhead is the maximum encoded size of a StoredStatus in a list, excluding its
+// subject and status.
 const storedStatusOverhead = len(`{"seq":18446744073709551615,"subject":"","status":},`)
 
-// encode is the welcome in JSON. Its statuses are well-formed, and are copied in as they
-// are: encoding/json would read each of their bytes once more, which for a large snapshot
-// keeps a processor from deliveries for a millisecond.
+// encode returns w as JSON. The statuses are known to be well-formed and are copied verbatim.
+// encoding/json would scan them again, which for a large snapshot takes a millisecond of CPU
+// time away from deliveries.
 func (w Welcome) encode() ([]byte, error) {
 	statuses := w.Snapshot.Statuses
 	w.Snapshot.Statuses = []StoredStatus{}
@@ -72,7 +71,7 @@ func (w Welcome) encode() ([]byte, error) {
 	for _, st := range statuses {
 		size += storedStatusOverhead + len(st.Subject) + len(st.Status)
 	}
-	const marker = `"statuses":[` // in no string, where quotes are escaped
+	const marker = `"statuses":[` // cannot match inside a string, where quotes are escaped
 	offset := bytes.Index(envelope, []byte(marker)) + len(marker)
 	out := append(make([]byte, 0, size), envelope[:offset]...)
 	for i, st := range statuses {

@@ -30,9 +30,9 @@ const (
 	EdgeHistory = "history"
 )
 
-// edgeFlow is no verb to ask with: the edge gives its messages to a gateway the
-// reply subject edge.<c>.flow.<token>.<node> when it wants to know that there is room
-// for more.
+// edgeFlow is the verb in flow control subjects, and cannot be requested. The edge sets
+// edge.<c>.flow.<token>.<node> as the reply subject of a message when it needs the gateway to
+// signal that the client can take more.
 const edgeFlow = "flow"
 
 // EdgeFlowSubjects returns the wildcard for the flow control messages that a node's gateway

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// field is one of the top-level fields that have a meaning to us.
+// field identifies a top-level field that Statuswire interprets.
 type field int
 
 const (
@@ -22,13 +22,13 @@ const (
 
 var fieldNames = [numFields]string{"category", "text", "metadata", "timestamp", "priority", "id"}
 
-// envelope is where a payload's known fields are.
+// envelope holds the locations of the known fields in a payload.
 type envelope struct {
-	body   int // just behind the opening brace
+	body   int // offset just after the opening brace
 	fields [numFields]span
 }
 
-// value is the raw JSON of a field, nil when it is not there.
+// value returns the raw JSON of a field, or nil if it is absent.
 func (e *envelope) value(data []byte, f field) []byte {
 	if v := e.fields[f]; v.end > 0 {
 		return data[v.start:v.end]
@@ -44,8 +44,8 @@ func WellFormed(data []byte) bool {
 	return statusErr == nil
 }
 
-// parseEnvelope checks all of the payload's syntax and finds the known fields.
-// What the fields hold is not looked at.
+// parseEnvelope validates the syntax of the whole payload and locates the known fields. It does
+// not validate their values.
 func parseEnvelope(data []byte) (envelope, *Error) {
 	var env envelope
 	if !utf8.Valid(data) {
@@ -85,7 +85,7 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 	return env, nil
 }
 
-// knownField looks up a key as it stands in the payload, quotes and escapes and all.
+// knownField looks up a raw key, which includes its quotes and may contain escapes.
 func knownField(key []byte) (field, bool) {
 	name := key[1 : len(key)-1]
 	var buf [len("timestamp")]byte
@@ -103,8 +103,8 @@ func knownField(key []byte) (field, bool) {
 	return 0, false
 }
 
-// unescapeASCII decodes the inside of a valid JSON string into dst. It gives up
-// when that is full and on what no field name of ours has in it.
+// unescapeASCII decodes the content of a valid JSON string into dst. It returns false if dst is
+// full, or on an escape that no known field name can contain.
 func unescapeASCII(dst, raw []byte) ([]byte, bool) {
 	for i := 0; i < len(raw); i++ {
 		c := raw[i]

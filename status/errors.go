@@ -18,8 +18,8 @@ var (
 // Error is an error sent over the wire, in the format of the JetStream API. Statuswire's codes
 // start at 20000 and nats-server's are lower, so ErrCode alone tells them apart.
 //
-// Errors and docs/reference/errors.md list the sentinels. errors.Is compares only ErrCode, so
-// a received Error matches its sentinel whatever its description:
+// The Errors function and docs/reference/errors.md list the sentinels. errors.Is compares only
+// ErrCode, so a received Error matches its sentinel whatever its description:
 //
 //	if errors.Is(err, status.ErrUnknownCategory) { … }
 type Error struct {
@@ -60,8 +60,8 @@ func (e *Error) Response() []byte {
 	return b
 }
 
-// inProcess is the code with which JetStream refuses an id while a cluster agrees on the
-// status that came with it before (nats-server 2.15.2).
+// errCodeDuplicateInProcess is JetStream's error for a message id whose first publish is still
+// being replicated (nats-server 2.15.2).
 const errCodeDuplicateInProcess = 10158
 
 // Retryable reports whether the same request may succeed after a short wait.
@@ -166,7 +166,7 @@ func Errors() []ErrorInfo {
 	}
 }
 
-// maxQuotedBytes bounds what an error repeats of its input.
+// maxQuotedBytes limits how much input an error message quotes.
 const maxQuotedBytes = 64
 
 // Quote formats s for an error message: quoted, escaped and truncated to 64 bytes.

@@ -19,7 +19,7 @@ func TestDocsListEveryWireError(t *testing.T) {
 	}
 	var documented []string
 	for line := range strings.Lines(string(page)) {
-		// Without the column "retry", which docs/errors_test.go checks.
+		// Drop the column "retry", which docs/errors_test.go checks.
 		if cells := strings.Split(strings.TrimSpace(line), " | "); len(cells) == 5 && strings.HasPrefix(cells[2], "2") {
 			documented = append(documented, strings.Join(slices.Delete(cells, 1, 2), " | "))
 		}
@@ -42,11 +42,11 @@ func TestWireErrorsHaveUniqueCodes(t *testing.T) {
 		}
 		last = e.Error.ErrCode
 		if names[e.Name] {
-			t.Errorf("%s is there twice", e.Name)
+			t.Errorf("%s is listed twice", e.Name)
 		}
 		names[e.Name] = true
 		if e.Error.Description == "" || e.Do == "" {
-			t.Errorf("%s: no description or nothing to do", e.Name)
+			t.Errorf("%s: Description or Do is empty", e.Name)
 		}
 	}
 }
@@ -76,8 +76,8 @@ func TestQuoteTruncatesAtRuneBoundary(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
 		{"short stays", "abc", `"abc"`},
 		{"control characters are escaped", "a\n\x00", `"a\n\x00"`},
-		{"long is cut", strings.Repeat("x", 70), `"` + strings.Repeat("x", 64) + `"…`},
-		{"no rune is cut in two", strings.Repeat("x", 63) + "éé", `"` + strings.Repeat("x", 63) + `"…`},
+		{"long input is truncated", strings.Repeat("x", 70), `"` + strings.Repeat("x", 64) + `"…`},
+		{"no rune is split", strings.Repeat("x", 63) + "éé", `"` + strings.Repeat("x", 63) + `"…`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := status.Quote(c.in); got != c.want {
@@ -94,8 +94,8 @@ func TestErrorRetryable(t *testing.T) {
 	}{
 		{*status.ErrUnavailable, true},
 		{*status.ErrNoText, false},
-		{status.Error{Code: 409, ErrCode: 10158}, true},  // JetStream's, as a cluster still agrees on the id
-		{status.Error{Code: 400, ErrCode: 10071}, false}, // another one of JetStream's
+		{status.Error{Code: 409, ErrCode: 10158}, true},  // JetStream: the same id is still being replicated
+		{status.Error{Code: 400, ErrCode: 10071}, false}, // another JetStream error
 	} {
 		if c.err.Retryable() != c.want {
 			t.Errorf("%v: retryable %v, want %v", &c.err, c.err.Retryable(), c.want)

@@ -38,7 +38,7 @@ func ExampleMessage() {
 }
 
 func ExampleError() {
-	// What a JetStream publish is answered when it is refused.
+	// The reply to a rejected JetStream publish.
 	reply := []byte(`{"error":{"code":400,"err_code":20003,"description":"unknown category \"enginee\""}}`)
 	var decoded struct{ Error *status.Error }
 	if err := json.Unmarshal(reply, &decoded); err != nil {

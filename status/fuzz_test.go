@@ -15,9 +15,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// FuzzNormalize holds Normalize against encoding/json: both accept the same
-// payloads, and what comes out means the same with the missing fields filled
-// in. cut then cuts the payload: the rest is never a status.
+// FuzzNormalize compares Normalize with a reference based on encoding/json: both must accept
+// the same payloads and produce equivalent results. It also checks that the payload is rejected
+// when truncated to cut bytes.
 func FuzzNormalize(f *testing.F) {
 	for _, seed := range []string{
 		`{"text":"hi"}`,
@@ -59,7 +59,7 @@ func checkError(t *testing.T, err error) {
 	t.Helper()
 	var e *status.Error
 	if !errors.As(err, &e) || e.ErrCode < 20000 || len(e.Description) > 400 || !utf8.ValidString(e.Description) {
-		t.Fatalf("not an error for the wire: %#v", err)
+		t.Fatalf("not a valid wire error: %#v", err)
 	}
 }
 
@@ -75,7 +75,7 @@ func checkNormalizedValue(t *testing.T, n status.Normalized, want map[string]any
 	if len(n.Data) <= status.MaxMessageBytes {
 		renormalized, err := status.Normalize(n.Data, "engine", arrivalTime)
 		if err != nil || !bytes.Equal(renormalized.Data, n.Data) {
-			t.Fatalf("a second time: %q, %v", renormalized.Data, err)
+			t.Fatalf("second Normalize returned %q, %v", renormalized.Data, err)
 		}
 	}
 	var m status.Message
@@ -95,12 +95,12 @@ func checkTruncatedIsRejected(t *testing.T, payload []byte, cut int) {
 	whole := bytes.TrimRight(payload, " \t\r\n")
 	if cut < len(whole) {
 		if _, err := status.Normalize(payload[:cut], "engine", arrivalTime); err == nil {
-			t.Fatalf("accepted %q, a part of %q", payload[:cut], payload)
+			t.Fatalf("accepted %q, a prefix of %q", payload[:cut], payload)
 		}
 	}
 }
 
-// oracle is Normalize done slowly: what it would mean, by encoding/json.
+// oracle is a slow reference implementation of Normalize based on encoding/json.
 func oracle(payload []byte) (map[string]any, error) {
 	if len(payload) > status.MaxMessageBytes || !utf8.Valid(payload) {
 		return nil, errors.New("size or encoding")
@@ -189,7 +189,7 @@ func oracleTimestamp(message map[string]any) error {
 	return err
 }
 
-// oracleTokens refuses what is too deep or has a known field twice.
+// oracleTokens rejects a payload that nests too deeply or repeats a known field.
 func oracleTokens(payload []byte) error {
 	d := json.NewDecoder(bytes.NewReader(payload))
 	depth, isKey := 0, false

@@ -9,7 +9,7 @@ import (
 // Limits on the headers that a publisher may send with a status.
 const (
 	MaxHeaders     = 32      // name and value pairs
-	MaxHeaderBytes = 4 << 10 // as on the wire: "name: value" and the line end of each
+	MaxHeaderBytes = 4 << 10 // counted as on the wire: "name: value" plus CR LF for each
 )
 
 // Headers that a stored status may carry in addition to the publisher's.
@@ -58,8 +58,8 @@ func NormalizeHeader(published map[string][]string, n Normalized, c Conversation
 // HeaderField is one value of a header.
 type HeaderField struct{ Name, Value []byte }
 
-// Header is NormalizeHeader for the status that was last passed to Payload. The publisher's
-// headers keep their order.
+// Header is like NormalizeHeader, for the status that was last passed to Payload. The
+// publisher's headers keep their order.
 func (n *Normalizer) Header(published []HeaderField, c ConversationID, cat Category) ([]HeaderField, error) {
 	if err := checkHeader(published); err != nil {
 		return nil, err
@@ -128,8 +128,8 @@ func checkHeader(published []HeaderField) *Error {
 	return nil
 }
 
-// separators are not allowed in a header name, as in HTTP. nats.go cannot publish such a name,
-// so a status that had one could not be sent in a history reply.
+// headerNameSeparators are not allowed in a header name, as in HTTP. nats.go cannot publish
+// such a name, so a status that had one could not be sent in a history reply.
 const headerNameSeparators = `"(),/;<=>?@[\]{}`
 
 func checkHeaderName(name []byte) *Error {
@@ -158,7 +158,7 @@ func checkHeaderName(name []byte) *Error {
 	return nil
 }
 
-// hasPrefixFold is for short ASCII prefixes only.
+// hasPrefixFold reports whether s starts with the short ASCII prefix, ignoring case.
 func hasPrefixFold(s []byte, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(string(s[:len(prefix)]), prefix)
 }

@@ -21,27 +21,27 @@ func TestNormalizeHeaderReturnsStoredHeaders(t *testing.T) {
 		n    status.Normalized
 		want header
 	}{
-		{"nothing for nothing", nil, status.Normalized{}, nil},
+		{"no headers", nil, status.Normalized{}, nil},
 		{
-			"the publisher's own names and the trace",
+			"custom and trace headers",
 			header{"X-Build": {"7", "8"}, "traceparent": {"00-a-b-01"}, "tracestate": {"x=y"}, "Natsy": {"1"}, "Statuses": {"2"}},
 			status.Normalized{},
 			header{"X-Build": {"7", "8"}, "traceparent": {"00-a-b-01"}, "tracestate": {"x=y"}, "Natsy": {"1"}, "Statuses": {"2"}},
 		},
 		{
-			"the id of the header, told apart by subject",
+			"header id is scoped by subject",
 			header{"Nats-Msg-Id": {"7"}},
 			status.Normalized{},
 			header{"Nats-Msg-Id": {"c1.engine.7"}},
 		},
 		{
-			"the id and priority of the body",
+			"id and priority from the body",
 			nil,
 			status.Normalized{ID: "7", Priority: status.PriorityLow},
 			header{"Nats-Msg-Id": {"c1.engine.7"}, "Status-Id": {"7"}, "Status-Priority": {"low"}},
 		},
 		{
-			"both ids, and the header's decides what is a duplicate",
+			"header id takes precedence for deduplication",
 			header{"Nats-Msg-Id": {"try-2"}},
 			status.Normalized{ID: "7"},
 			header{"Nats-Msg-Id": {"c1.engine.try-2"}, "Status-Id": {"7"}},
@@ -78,12 +78,12 @@ func TestNormalizeHeaderRejectsInvalidHeaders(t *testing.T) {
 		{"a forged sequence in lower case", header{"nats-sequence": {"999"}}, status.ErrHeaderNotAllowed, `"nats-sequence"`},
 		{"a forged sequence in mixed case", header{"nAtS-Sequence": {"999"}}, status.ErrHeaderNotAllowed, `"nAtS-Sequence"`},
 		{"a forged sequence with a space", header{"Nats-Sequence ": {"999"}}, status.ErrBadHeader, `"Nats-Sequence "`},
-		{"a forged sequence behind a tab", header{"\tNats-Sequence": {"999"}}, status.ErrBadHeader, `"\tNats-Sequence"`},
+		{"a forged sequence after a tab", header{"\tNats-Sequence": {"999"}}, status.ErrBadHeader, `"\tNats-Sequence"`},
 		{"a rollup", header{"Nats-Rollup": {"all"}}, status.ErrHeaderNotAllowed, `"Nats-Rollup"`},
 		{"an expectation", header{"Nats-Expected-Stream": {"X"}}, status.ErrHeaderNotAllowed, `"Nats-Expected-Stream"`},
 		{"a trace destination", header{"Nats-Trace-Dest": {"x"}}, status.ErrHeaderNotAllowed, `"Nats-Trace-Dest"`},
-		{"a name of ours", header{"Status-Priority": {"urgent"}}, status.ErrHeaderNotAllowed, `"Status-Priority"`},
-		{"a name of ours in lower case", header{"status-id": {"1"}}, status.ErrHeaderNotAllowed, `"status-id"`},
+		{"a reserved name", header{"Status-Priority": {"urgent"}}, status.ErrHeaderNotAllowed, `"Status-Priority"`},
+		{"a reserved name in lower case", header{"status-id": {"1"}}, status.ErrHeaderNotAllowed, `"status-id"`},
 		{"a control message's status", header{"Status": {"503"}}, status.ErrHeaderNotAllowed, `"Status"`},
 		{"the id misspelled", header{"Nats-Msg-ID": {"7"}}, status.ErrHeaderNotAllowed, "spelled Nats-Msg-Id"},
 		{"the id twice", header{"Nats-Msg-Id": {"7", "8"}}, status.ErrBadHeader, "2 times"},
@@ -95,8 +95,8 @@ func TestNormalizeHeaderRejectsInvalidHeaders(t *testing.T) {
 		{"an empty name", header{"": {"1"}}, status.ErrBadHeader, "name is empty"},
 		{"a name with a colon", header{"a:b": {"1"}}, status.ErrBadHeader, `"a:b"`},
 		{"a name that nats.go cannot publish", header{"a/b": {"1"}}, status.ErrBadHeader, `the character '/'`},
-		{"a name beyond ASCII", header{"ſtatus-Id": {"1"}}, status.ErrBadHeader, "ſtatus-Id"},
-		{"a value with a line end", header{"X": {"1\r\nNats-Sequence: 9"}}, status.ErrBadHeader, "one line"},
+		{"a non-ASCII name", header{"ſtatus-Id": {"1"}}, status.ErrBadHeader, "ſtatus-Id"},
+		{"a value with a line break", header{"X": {"1\r\nNats-Sequence: 9"}}, status.ErrBadHeader, "one line"},
 		{"a value that is not UTF-8", header{"X": {"\xff"}}, status.ErrBadHeader, "UTF-8"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -105,7 +105,7 @@ func TestNormalizeHeaderRejectsInvalidHeaders(t *testing.T) {
 				t.Fatalf("got %v and %v, want %v", got, err, c.want)
 			}
 			if !strings.Contains(err.Error(), c.text) {
-				t.Errorf("got %q, want it to say %q", err, c.text)
+				t.Errorf("got %q, want it to contain %q", err, c.text)
 			}
 		})
 	}

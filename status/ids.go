@@ -75,7 +75,7 @@ func ParseUserID(s string) (UserID, error) {
 	case !utf8.ValidString(s):
 		return "", fmt.Errorf("%w: it is not valid UTF-8", ErrBadUserID)
 	case strings.ContainsRune(s, utf8.RuneError):
-		// What decoders put for bytes that they cannot read: two users would be one.
+		// Decoders replace invalid bytes with U+FFFD, so two different ids could become equal.
 		return "", fmt.Errorf("%w %q: it contains the replacement character U+FFFD: encode the id as UTF-8", ErrBadUserID, s)
 	case strings.IndexFunc(s, unicode.IsControl) >= 0:
 		return "", fmt.Errorf("%w %q: control characters are not allowed", ErrBadUserID, s)

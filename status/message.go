@@ -61,7 +61,7 @@ func (p Priority) Known() bool {
 	return false
 }
 
-// AtLeast reports whether p is at least as urgent as least. An unknown priority counts as
+// AtLeast reports whether p is at least as urgent as minimum. An unknown priority counts as
 // normal.
 func (p Priority) AtLeast(minimum Priority) bool { return p.rank() >= minimum.rank() }
 

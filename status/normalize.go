@@ -45,14 +45,14 @@ func Normalize(payload []byte, cat Category, now time.Time) (Normalized, error) 
 // bytes, and are valid until the next call of Payload. The zero value is ready to use. It is
 // not safe for concurrent use.
 type Normalizer struct {
-	id       []byte // of the last payload
+	id       []byte // id of the last payload
 	priority Priority
 
 	data, text []byte
 	fields     []HeaderField
 }
 
-// Payload is Normalize. It returns the payload to store.
+// Payload is like Normalize, and returns the payload to store.
 func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byte, error) {
 	n.id, n.priority = nil, ""
 	if len(payload) > MaxMessageBytes {
@@ -142,7 +142,7 @@ func (e *envelope) priority(payload []byte) (Priority, *Error) {
 	return "", ErrBadPriority.Withf("priority is %s: use low, normal, high or urgent, or leave it out", Quote(string(text)))
 }
 
-// unquoted is unquote that copies only a string with escapes.
+// unquoteBytes is like unquote, but copies only if the string has escapes.
 func unquoteBytes(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return raw[1 : len(raw)-1]
@@ -165,7 +165,7 @@ func (e *envelope) id(payload []byte) ([]byte, *Error) {
 	return id, nil
 }
 
-// checkID checks a message's id, wherever it came from.
+// checkID validates a message id. source names its origin in the error.
 func checkID(source string, id []byte) *Error {
 	switch {
 	case len(id) == 0:
@@ -184,15 +184,15 @@ func checkID(source string, id []byte) *Error {
 	return nil
 }
 
-// fill appends the payload with the missing fields in front, and the timestamp
-// replaced by inUTC unless that is nil.
+// fill appends the payload to out, with the missing fields inserted at the start of the object.
+// If inUTC is not nil, it replaces the timestamp.
 func (e *envelope) fill(out, payload []byte, cat Category, now time.Time, inUTC []byte) []byte {
 	noCategory := e.value(payload, fieldCategory) == nil
 	noTimestamp := e.value(payload, fieldTimestamp) == nil
 	const maxAdded = len(`"category":"","timestamp":"",`) + MaxCategoryBytes + len(timestampLayout)
 	out = slices.Grow(out, len(payload)+maxAdded)
 	out = append(out, payload[:e.body]...)
-	// The object has "text" at least, so a comma always belongs behind.
+	// The object has at least the field "text", so each inserted field needs a trailing comma.
 	if noCategory {
 		out = append(out, `"category":"`...)
 		out = append(out, cat...)

@@ -35,17 +35,17 @@ func TestNormalizeFillsMissingFields(t *testing.T) {
 			" { \"category\" : \"engine\",\n\"text\":\"h\\u0069\", \"timestamp\":\"2024-01-19T12:00:00.5Z\" } \n",
 		},
 		{
-			"a timestamp is brought to UTC",
+			"a timestamp is converted to UTC",
 			`{"category":"engine","timestamp":"2024-01-19T01:30:00.25+02:00","text":"hi"}`,
 			`{"category":"engine","timestamp":"2024-01-18T23:30:00.25Z","text":"hi"}`,
 		},
 		{
-			"a timestamp in small letters is written in capitals",
+			"a lower-case timestamp is converted to upper case",
 			`{"category":"engine","timestamp":"2024-01-19t12:00:00.5z","text":"hi"}`,
 			`{"category":"engine","timestamp":"2024-01-19T12:00:00.5Z","text":"hi"}`,
 		},
 		{
-			"a small t with another zone",
+			"a lower-case t with a zone offset",
 			`{"category":"engine","timestamp":"2024-01-19t14:00:00+02:00","text":"hi"}`,
 			`{"category":"engine","timestamp":"2024-01-19T12:00:00Z","text":"hi"}`,
 		},
@@ -60,17 +60,17 @@ func TestNormalizeFillsMissingFields(t *testing.T) {
 			`{"category":"engine","timestamp":"1991-01-01T00:00:00.25Z","text":"hi"}`,
 		},
 		{
-			"a leap second of June",
+			"a leap second in June",
 			`{"category":"engine","timestamp":"2015-06-30t23:59:60z","text":"hi"}`,
 			`{"category":"engine","timestamp":"2015-07-01T00:00:00Z","text":"hi"}`,
 		},
 		{
-			"a timestamp is brought to UTC and the category filled in",
+			"a timestamp is converted to UTC and the category filled in",
 			`{"text":"hi","timestamp":"2024-01-19T12:00:00+00:00","x":1}`,
 			`{"category":"engine","text":"hi","timestamp":"2024-01-19T12:00:00Z","x":1}`,
 		},
 		{
-			"unknown fields pass, and their doubles, and those that differ only in case",
+			"unknown fields pass, even if repeated or differing only in case",
 			`{"category":"engine","timestamp":"2024-01-19T12:00:00Z","text":"hi","a":1,"a":2,"Text":3,"nested":{"text":4,"text":5}}`,
 			`{"category":"engine","timestamp":"2024-01-19T12:00:00Z","text":"hi","a":1,"a":2,"Text":3,"nested":{"text":4,"text":5}}`,
 		},
@@ -85,7 +85,7 @@ func TestNormalizeFillsMissingFields(t *testing.T) {
 			"\t{\"category\":\"engine\",\"timestamp\":\"2024-01-19T12:00:00.123Z\",\r\n \"text\" : \"hi\" }\n",
 		},
 		{
-			"all of Unicode passes, half a surrogate pair too",
+			"any Unicode passes, including a lone surrogate",
 			`{"category":"engine","timestamp":"2024-01-19T12:00:00Z","text":"…\u0000 𝄞 \ud834"}`,
 			`{"category":"engine","timestamp":"2024-01-19T12:00:00Z","text":"…\u0000 𝄞 \ud834"}`,
 		},
@@ -119,14 +119,14 @@ func TestNormalizeRejectsInvalidPayloads(t *testing.T) {
 	for _, c := range []struct {
 		name, in string
 		want     *status.Error
-		text     string // part of the description
+		text     string // substring of the description
 	}{
 		{"nothing", "", status.ErrNotJSON, "payload is empty"},
 		{"white space", " \n", status.ErrNotJSON, "payload is empty"},
 		{"65 KiB", `{"text":"` + strings.Repeat("x", 65<<10) + `"}`, status.ErrTooLarge, "66571 bytes, at most 65536"},
 		{"one byte too many", `{"text":"` + strings.Repeat("x", status.MaxMessageBytes-10) + `"}`, status.ErrTooLarge, "65537 bytes"},
 		{"invalid UTF-8", "{\"text\":\"h\xffi\"}", status.ErrNotUTF8, "at byte 10"},
-		{"UTF-8 cut in a rune", "{\"text\":\"\xe2\x80\"}", status.ErrNotUTF8, "at byte 9"},
+		{"a truncated UTF-8 sequence", "{\"text\":\"\xe2\x80\"}", status.ErrNotUTF8, "at byte 9"},
 		{"a bare word", "hello", status.ErrNotJSON, `'h' at byte 0, want a value`},
 		{"a missing brace", `{"text":"hi"`, status.ErrNotJSON, "unexpected end after 12 bytes"},
 		{"an unfinished string", `{"text":"hi`, status.ErrNotJSON, "unexpected end after 11 bytes"},
@@ -147,10 +147,10 @@ func TestNormalizeRejectsInvalidPayloads(t *testing.T) {
 		{"10,000 levels", deep(10_000), status.ErrTooDeep, "deeper than 64 levels"},
 		{"10,000 arrays", strings.Repeat("[", 10_000), status.ErrTooDeep, "deeper than 64 levels"},
 		{"text twice", `{"text":"a","text":"b"}`, status.ErrDuplicateField, `field "text" appears more than once`},
-		{"text twice, once in disguise", `{"text":"a","te\u0078t":"b"}`, status.ErrDuplicateField, `field "text" appears more than once`},
+		{"text twice, once escaped", `{"text":"a","te\u0078t":"b"}`, status.ErrDuplicateField, `field "text" appears more than once`},
 		{"id twice", `{"text":"a","id":"1","id":"1"}`, status.ErrDuplicateField, `field "id"`},
 		{"no text", `{}`, status.ErrNoText, "text is missing"},
-		{"no text but Text", `{"Text":"hi"}`, status.ErrNoText, "text is missing"},
+		{"Text instead of text", `{"Text":"hi"}`, status.ErrNoText, "text is missing"},
 		{"an empty text", `{"text":""}`, status.ErrNoText, "text is empty"},
 		{"a number as text", `{"text":5}`, status.ErrBadText, "text is a number"},
 		{"null as text", `{"text":null}`, status.ErrBadText, "text is null"},
@@ -163,16 +163,16 @@ func TestNormalizeRejectsInvalidPayloads(t *testing.T) {
 		{"a string as metadata", `{"text":"hi","metadata":"{}"}`, status.ErrBadMetadata, "metadata is a string"},
 		{"a list of null as metadata", `{"text":"hi","metadata":[null]}`, status.ErrBadMetadata, "leave it out"},
 		{"a timestamp without a zone", `{"text":"hi","timestamp":"2024-01-19T12:00:00"}`, status.ErrBadTimestamp, "2024-01-19T12:00:00"},
-		{"a timestamp with a blank", `{"text":"hi","timestamp":"2024-01-19 12:00:00Z"}`, status.ErrBadTimestamp, "RFC 3339"},
+		{"a timestamp with a space", `{"text":"hi","timestamp":"2024-01-19 12:00:00Z"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a timestamp with a comma", `{"text":"hi","timestamp":"2024-01-19T12:00:00,5Z"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a one-digit hour", `{"text":"hi","timestamp":"2024-01-19T1:00:00Z"}`, status.ErrBadTimestamp, "RFC 3339"},
-		{"a zone beyond a day", `{"text":"hi","timestamp":"2024-01-19T12:00:00+24:00"}`, status.ErrBadTimestamp, "RFC 3339"},
+		{"a zone offset of 24 hours", `{"text":"hi","timestamp":"2024-01-19T12:00:00+24:00"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a point without digits", `{"text":"hi","timestamp":"2024-01-19T12:00:00.Z"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a sixtieth second at noon", `{"text":"hi","timestamp":"2016-12-31T12:00:60Z"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a leap second in the middle of a month", `{"text":"hi","timestamp":"2016-12-30T23:59:60Z"}`, status.ErrBadTimestamp, "RFC 3339"},
-		{"a leap second that is none in UTC", `{"text":"hi","timestamp":"2016-12-31T23:59:60-08:00"}`, status.ErrBadTimestamp, "RFC 3339"},
+		{"a leap second that is not at midnight UTC", `{"text":"hi","timestamp":"2016-12-31T23:59:60-08:00"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a sixty-first second", `{"text":"hi","timestamp":"2016-12-31T23:59:61Z"}`, status.ErrBadTimestamp, "RFC 3339"},
-		{"a leap second of the last year", `{"text":"hi","timestamp":"9999-12-31T23:59:60Z"}`, status.ErrBadTimestamp, "outside the years"},
+		{"a leap second at the end of year 9999", `{"text":"hi","timestamp":"9999-12-31T23:59:60Z"}`, status.ErrBadTimestamp, "outside the years"},
 		{"a thirteenth month", `{"text":"hi","timestamp":"2024-13-19T12:00:00Z"}`, status.ErrBadTimestamp, "RFC 3339"},
 		{"a year that has five digits in UTC", `{"text":"hi","timestamp":"9999-12-31T23:59:59-01:00"}`, status.ErrBadTimestamp, "outside the years"},
 		{"an empty timestamp", `{"text":"hi","timestamp":""}`, status.ErrBadTimestamp, "RFC 3339"},
@@ -182,8 +182,8 @@ func TestNormalizeRejectsInvalidPayloads(t *testing.T) {
 		{"a number as id", `{"text":"hi","id":1}`, status.ErrBadID, "id is a number"},
 		{"an empty id", `{"text":"hi","id":""}`, status.ErrBadID, "id is empty"},
 		{"an id of 129 bytes", `{"text":"hi","id":"` + strings.Repeat("x", 129) + `"}`, status.ErrBadID, "129 bytes"},
-		{"an id with a line end", `{"text":"hi","id":"a\r\nNats-Sequence: 9"}`, status.ErrBadID, `'\r'`},
-		{"an id beyond ASCII", `{"text":"hi","id":"é"}`, status.ErrBadID, "printable ASCII"},
+		{"an id with a line break", `{"text":"hi","id":"a\r\nNats-Sequence: 9"}`, status.ErrBadID, `'\r'`},
+		{"a non-ASCII id", `{"text":"hi","id":"é"}`, status.ErrBadID, "printable ASCII"},
 		{"an id with a space at its end", `{"text":"hi","id":"a "}`, status.ErrBadID, "ends with a space"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -196,7 +196,7 @@ func TestNormalizeRejectsInvalidPayloads(t *testing.T) {
 				t.Errorf("got %d/%d, want %d/%d", got.Code, got.ErrCode, c.want.Code, c.want.ErrCode)
 			}
 			if !strings.Contains(got.Description, c.text) {
-				t.Errorf("got %q, want it to say %q", got.Description, c.text)
+				t.Errorf("got %q, want it to contain %q", got.Description, c.text)
 			}
 			if len(got.Description) > 300 {
 				t.Errorf("description has %d bytes", len(got.Description))
@@ -278,7 +278,7 @@ func BenchmarkNormalize(b *testing.B) {
 	}
 }
 
-// The floor: what only checking the syntax costs with encoding/json.
+// The baseline: the cost of only checking the syntax with encoding/json.
 func BenchmarkNormalizeBaselineJSONValid(b *testing.B) {
 	in := []byte(`{"category":"engine","text":"Processing query… step 3 of 12","metadata":{"step":3,"total_steps":12,"tool":"search"},"timestamp":"2024-01-19T12:00:00.000Z"}`)
 	b.SetBytes(int64(len(in)))

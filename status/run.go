@@ -27,8 +27,8 @@ func MustDeliver(header map[string][]string) bool {
 	return len(v) > 0 && v[0] != RunHeaderStatus
 }
 
-// RunRequests takes the place of the category in the subject of a service's RunRequest:
-// status.<c>._run. No real category begins with an underscore.
+// RunRequests replaces the category in the subject of a service's RunRequest: status.<c>._run.
+// No real category begins with an underscore.
 const RunRequests Category = "_run"
 
 // EdgeRun is the verb of a user's RunRequest: edge.<c>.run. It needs a grant that covers all
@@ -110,8 +110,8 @@ type Run struct {
 	Cancelable      bool                `json:"cancelable"`
 	CancelRequested bool                `json:"cancel_requested"`
 	CancelledBy     UserID              `json:"cancelled_by,omitempty"`
-	Controllers     []UserID            `json:"controllers,omitzero"`  // shown to services
-	CanControl      *bool               `json:"can_control,omitempty"` // shown to users
+	Controllers     []UserID            `json:"controllers,omitzero"`  // sent only to services
+	CanControl      *bool               `json:"can_control,omitempty"` // sent only to users
 	Metadata        json.RawMessage     `json:"metadata,omitempty"`
 	StartedAt       time.Time           `json:"started_at"`
 	EndedAt         time.Time           `json:"ended_at,omitzero"`
@@ -119,7 +119,8 @@ type Run struct {
 	Result          json.RawMessage     `json:"result,omitempty"`
 	Questions       map[string]Question `json:"questions,omitzero"`
 
-	// Only in the reply to get. More is the cursor of the remaining text, if there is any.
+	// The fields below are set only in the reply to get. More is the cursor of the remaining
+	// text, if there is any.
 	Parts    map[string]string `json:"parts,omitzero"`
 	Progress json.RawMessage   `json:"progress,omitempty"`
 	UpToSeq  uint64            `json:"up_to_seq,omitempty"`
@@ -145,24 +146,26 @@ type Answer struct {
 	At    time.Time       `json:"at"`
 }
 
-// ValidRunID reports whether s can name a run, a part or a question.
+// ValidRunID reports whether s is a valid id for a run, a part or a question.
 func ValidRunID(s string) bool {
 	_, err := ParseConversationID(s)
 	return err == nil
 }
 
-// RunFields are the fields of a status that matter if it names a started run. They share the
-// payload's bytes.
+// RunFields holds the fields of a status that are relevant if it names a started run. They
+// share the payload's bytes.
 type RunFields struct {
 	// Run is empty unless the field "run" is a valid id.
 	Run string
 
 	data, part, text []byte
-	// ambiguous means that "run" is repeated, or that it or "category" is in other letter case.
+	// ambiguous is true if "run" is repeated, or if "run" or "category" appears in a different
+	// letter case.
 	ambiguous bool
 }
 
-// RunFieldsOf reads them from the result of Normalize. Of a repeated field, the last counts.
+// RunFieldsOf extracts the run fields from the result of Normalize. If a field is repeated, the
+// last value wins.
 func RunFieldsOf(data []byte) (f RunFields) {
 	if !mentionsRun(data) {
 		return f
@@ -185,8 +188,8 @@ func RunFieldsOf(data []byte) (f RunFields) {
 	return f
 }
 
-// mentionsRun reports whether the JSON may have the string "run", in any letter case or escaped.
-// It spares other statuses a second parse.
+// mentionsRun reports whether the JSON may contain the string "run", in any letter case or
+// escaped. It avoids a second parse for other statuses.
 func mentionsRun(data []byte) bool {
 	for rest := data; ; {
 		i := bytes.IndexByte(rest, '"')
@@ -202,7 +205,7 @@ func mentionsRun(data []byte) bool {
 	}
 }
 
-// isName compares as encoding/json matches the names of fields.
+// isName compares field names case-insensitively, as encoding/json does.
 func isName(name []byte, want string) bool { return bytes.EqualFold(name, []byte(want)) }
 
 func runID(value []byte) string {
@@ -214,7 +217,8 @@ func runID(value []byte) string {
 	return ""
 }
 
-// members calls f with the decoded name and the raw value of each member of a valid object.
+// forEachMember calls f with the decoded name and the raw value of each member of a valid
+// object.
 func forEachMember(object []byte, f func(name, value []byte)) {
 	s := scanner{data: object}
 	s.skipSpace()
@@ -228,8 +232,9 @@ func forEachMember(object []byte, f func(name, value []byte)) {
 	})
 }
 
-// Impersonates returns the runs for whose event a subscriber could take this status. Decoders
-// differ on repeated fields and on letter case, so every reading counts.
+// Impersonates returns the ids of the runs for which a subscriber could mistake this status for
+// a run event. Decoders differ in how they treat repeated fields and letter case, so it
+// considers every interpretation.
 func (f RunFields) Impersonates(cat Category) (runs []string) {
 	workflow, hasEventField := cat == "workflow", false
 	if !f.ambiguous && (!workflow || f.Run == "") {
@@ -271,7 +276,8 @@ func (f RunFields) Delta() (part, text string, statusErr *Error) {
 	return part, text, nil
 }
 
-// hasLoneSurrogate examines the escapes of a valid JSON string.
+// hasLoneSurrogate reports whether a valid JSON string has an escaped surrogate that is not
+// part of a pair.
 func hasLoneSurrogate(raw []byte) bool {
 	unit := func(i int) rune {
 		if raw[i] != '\\' || raw[i+1] != 'u' {

@@ -2,16 +2,14 @@ package status
 
 import "unicode/utf8"
 
-// scanner walks over JSON (RFC 8259) without building anything from it. It
-// accepts exactly what encoding/json accepts, down to MaxDepth levels; UTF-8 is
-// checked beforehand.
+// scanner validates JSON (RFC 8259) without decoding it. It accepts exactly what encoding/json
+// accepts, up to MaxDepth levels. The caller must validate UTF-8 beforehand.
 type scanner struct {
 	data []byte
 	pos  int
 }
 
-// value steps over one value. depth is the level that an object or array
-// starting here would have.
+// value skips one value. depth is the level that an object or array starting here would have.
 func (s *scanner) value(depth int) *Error {
 	if s.pos >= len(s.data) {
 		return s.unexpectedEnd()
@@ -35,11 +33,11 @@ func (s *scanner) value(depth int) *Error {
 	return s.unexpected("a value")
 }
 
-// span is a part of the data, from start up to end.
+// span is the byte range [start, end) of the data.
 type span struct{ start, end int }
 
-// object steps over an object. member, when not nil, is told of each key (with
-// its quotes) and value.
+// object skips an object. If member is not nil, it is called for each key, including its
+// quotes, and value.
 func (s *scanner) object(depth int, member func(key, value span) *Error) *Error {
 	if depth > MaxDepth {
 		return s.tooDeep()
@@ -108,7 +106,7 @@ func (s *scanner) array(depth int) *Error {
 	}
 }
 
-// plain marks the bytes that stand for themselves within a string.
+// isLiteralStringByte marks the bytes that need no escape in a JSON string.
 var isLiteralStringByte = func() (t [256]bool) {
 	for c := range t {
 		t[c] = c >= ' ' && c != '"' && c != '\\'
@@ -225,7 +223,7 @@ func (s *scanner) skipSpace() {
 	}
 }
 
-// is steps over c if it comes next.
+// consume skips c and returns true if it is the next byte.
 func (s *scanner) consume(c byte) bool {
 	if s.pos < len(s.data) && s.data[s.pos] == c {
 		s.pos++
@@ -256,7 +254,7 @@ func isHex(c byte) bool {
 	return isDigit(c) || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F'
 }
 
-// kind names the kind of a valid value for an error text.
+// describeType names the JSON type of a valid value, for an error message.
 func describeType(value []byte) string {
 	switch value[0] {
 	case '"':

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// First tokens of the subjects; each names the package that answers it.
+// First tokens of the subjects.
 const (
 	subjectRoot  = "status"
 	submitRoot   = "submit"

@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A publisher is let through for the letters: they must be those of the conversation
-// under which the status is stored.
+// Permissions are checked on the suffix, so it must match the conversation under which the
+// status is stored.
 func TestParseSubmitSubjectRejectsMismatchedSuffix(t *testing.T) {
 	longest := strings.Repeat("x", status.MaxConversationIDBytes)
 	for _, id := range []string{"a", "-", "--", "ab", "acme-1", "a--b", "-a", "a-", "_", longest} {

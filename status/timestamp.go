@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// timestampLayout is how we write the time of arrival: UTC, in milliseconds.
+// timestampLayout is the format of the arrival time: UTC, with milliseconds.
 const timestampLayout = "2006-01-02T15:04:05.000Z07:00"
 
-// timestamp is what is to stand in place of the publisher's, nil to leave all
-// as it is.
+// timestamp validates the publisher's timestamp. It returns the replacement in UTC, or nil if
+// none is needed.
 func (e *envelope) timestamp(payload []byte) ([]byte, *Error) {
 	raw := e.value(payload, fieldTimestamp)
 	if raw == nil {
@@ -53,7 +53,8 @@ func ParseTime(text string) (time.Time, error) {
 	return t, nil
 }
 
-// parseRFC3339 reads a moment. It is plain when everybody reads it as it is written.
+// parseRFC3339 parses a timestamp. canonical is true if it uses neither lower-case letters nor
+// a leap second, which many parsers reject.
 func parseRFC3339(text []byte) (t time.Time, canonical, ok bool) {
 	if !looksLikeRFC3339(text) {
 		return t, false, false
@@ -77,16 +78,16 @@ func parseRFC3339(text []byte) (t time.Time, canonical, ok bool) {
 	return next, false, startsMonth(next.UTC())
 }
 
-// startsMonth is true within the first second of a month: RFC 3339, section 5.7, has
-// leap seconds at the end of months alone. Which months have one is known half a year
-// ahead only, so none is refused.
+// startsMonth reports whether t is within the first second of a month. RFC 3339, section 5.7,
+// allows leap seconds only at the end of a month. They are announced just six months ahead, so
+// every month is accepted.
 func startsMonth(t time.Time) bool {
 	return t.Day() == 1 && t.Hour() == 0 && t.Minute() == 0 && t.Second() == 0
 }
 
-// looksLikeRFC3339 checks the shape, which package time is lenient about: as of
-// Go 1.26 it takes one-digit hours, a comma and zones of any size. It leaves
-// the ranges of the date and time to package time.
+// looksLikeRFC3339 checks the syntax more strictly than package time, which as of Go 1.26
+// accepts one-digit hours, a decimal comma and zone offsets of any size. It leaves the range
+// checks of the date and time to package time.
 func looksLikeRFC3339(text []byte) bool {
 	rest, ok := matchShape(text, "0000-00-00T00:00:00")
 	if !ok {
@@ -112,7 +113,8 @@ func looksLikeRFC3339(text []byte) bool {
 	return ok && len(zone) == 0 && string(rest[1:3]) <= "23" && string(rest[4:6]) <= "59"
 }
 
-// matchShape steps over shape, in which 0 stands for any digit.
+// matchShape matches the start of text against shape, in which 0 stands for any digit, and
+// returns the rest.
 func matchShape(text []byte, shape string) (rest []byte, ok bool) {
 	if len(text) < len(shape) {
 		return nil, false

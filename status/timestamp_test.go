@@ -9,8 +9,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// FuzzParseTime holds ParseTime against package time, and that what it reads can be
-// written again.
+// FuzzParseTime compares ParseTime with package time, and checks that its results survive a
+// round trip.
 func FuzzParseTime(f *testing.F) {
 	for _, seed := range []string{
 		"2024-01-19T12:00:00Z", "2024-01-19t12:00:00.123456789123z", "2024-01-19T12:00:00-00:00", "2016-12-31T23:59:60Z",
@@ -23,14 +23,14 @@ func FuzzParseTime(f *testing.F) {
 		at, err := status.ParseTime(text)
 		_, normalizeErr := status.Normalize(fmt.Appendf(nil, `{"text":"hi","timestamp":%q}`, text), "engine", arrivalTime)
 		if !strings.ContainsAny(text, "\"\\") && isPrintable(text) && (err == nil) != (normalizeErr == nil) {
-			t.Fatalf("%q as a time: %v, as a timestamp: %v", text, err, normalizeErr)
+			t.Fatalf("%q: ParseTime returned %v, Normalize returned %v", text, err, normalizeErr)
 		}
 		if err != nil {
 			return
 		}
 		written := at.Format(time.RFC3339Nano)
 		if reparsed, err := status.ParseTime(written); err != nil || !reparsed.Equal(at) || at.Location() != time.UTC {
-			t.Fatalf("%q is %s, which is %v, %v", text, written, reparsed, err)
+			t.Fatalf("%q formats as %s, which parses as %v, %v", text, written, reparsed, err)
 		}
 		if want, err := time.Parse(time.RFC3339, strings.ToUpper(text)); err == nil && !want.Equal(at) {
 			t.Fatalf("%q is %s, package time says %v", text, written, want)

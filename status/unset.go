@@ -2,11 +2,11 @@ package status
 
 import "bytes"
 
-// byteOrderMark is what some tools, such as PowerShell, put in front of UTF-8.
+// byteOrderMark is prepended to UTF-8 by some tools, such as PowerShell.
 const byteOrderMark = "\ufeff"
 
-// isUnset reports whether raw is how a serializer writes that the optional field f has
-// no value: null, or for metadata [], which is PHP's empty map.
+// isUnset reports whether raw is a serializer's empty value for the optional field f: null, or
+// for metadata [], which is PHP's empty map.
 func isUnset(f field, raw []byte) bool {
 	switch {
 	case raw == nil || f == fieldText:
@@ -17,9 +17,9 @@ func isUnset(f field, raw []byte) bool {
 	return raw[0] == 'n'
 }
 
-// parsePublished parses a publisher's payload and returns it without a byte order mark
-// and unset fields, so that no subscriber has to expect them. It copies the payload only
-// to remove a field.
+// parsePublished parses a publisher's payload and returns it without a byte order mark and
+// unset fields, so that subscribers need not handle them. It copies the payload only to remove
+// a field.
 func parsePublished(payload []byte) ([]byte, envelope, *Error) {
 	payload = bytes.TrimPrefix(payload, []byte(byteOrderMark))
 	env, statusErr := parseEnvelope(payload)

@@ -7,12 +7,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// The marks of a connection that has ended say until when they count, by the clock of the
-// node that writes them. Another node's clock may be minutes off: so each message has the
-// time at which it was made by the same clock, and what counts is how much was left then.
-const clockHeader = "Marks-Clock" // milliseconds of Unix time
+// clockHeader holds the sender's clock at the time it created a message. Expiry times in
+// checkpoints use that clock, which may differ from the reader's by minutes, so the reader uses
+// the header to compute the remaining lifetime.
+const clockHeader = "Marks-Clock" // Unix time in milliseconds
 
-// message is one of the subject that says what its node's clock shows.
+// newMessageWithClock returns a message with the records as its payload and the current time in
+// clockHeader.
 func newMessageWithClock(subject string, records []byte) *nats.Msg {
 	m := nats.NewMsg(subject)
 	m.Data = records
@@ -20,8 +21,9 @@ func newMessageWithClock(subject string, records []byte) *nats.Msg {
 	return m
 }
 
-// byThisClock has the marks end when they do, by the clock of this node, which showed made
-// when the message was made. One of an earlier version does not tell its node's clock.
+// adjustForClockSkew converts the records' expiry times to this node's clock. createdAt is the
+// creation time of the message by this node's clock. Messages from earlier versions have no
+// clockHeader and are not adjusted.
 func adjustForClockSkew(records []record, header nats.Header, createdAt time.Time) {
 	senderMillis, err := strconv.ParseInt(header.Get(clockHeader), 10, 64)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// leftBehind is what a node writes when the tab has left it at place 100, and its clock is
-// so much ahead of this one's.
+// skewedRecordMessage returns the message that a node writes after the tab has disconnected at
+// sequence 100, if that node's clock is ahead by skew.
 func skewedRecordMessage(subject string, skew time.Duration) *nats.Msg {
 	clock := time.Now().Add(skew)
 	m := nats.NewMsg(subject)
@@ -35,7 +35,7 @@ func TestResumeFromNodeWithClockSkew(t *testing.T) {
 			if err := n1.PublishMsg(skewedRecordMessage("marks.n1.now", skew)); err != nil {
 				t.Fatal(err)
 			}
-			testkit.Eventually(t, "the other node is heard", func() bool { return store.Stats().Keys > 0 })
+			testkit.Eventually(t, "the other node's record has arrived", func() bool { return store.Stats().Keys > 0 })
 			wantResumesFrom(t, mustOpen(t, store, tabKey), engineSubject(1), 100)
 		})
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// due returns the keys that the stream does not have as they are, or had so long
-// ago that it is time again.
+// dueKeys returns the keys that have changed since they were last written, or were last written
+// at least RewriteEvery ago.
 func (s *Store) dueKeys() []Key {
 	now := time.Now()
 	s.mu.Lock()
@@ -24,21 +24,22 @@ func (s *Store) dueKeys() []Key {
 	return keys
 }
 
-// beginLocked notes that a subscription of the key has begun. Until the stream knows
-// of it, it would begin from now after a kill, and what came meanwhile be missing.
+// markUrgentLocked schedules a prompt write for a key that has a new subscription. If the
+// process were killed before that write, the subscription would resume from the current
+// position and miss the statuses in between.
 func (s *Store) markUrgentLocked(e *entry) {
 	s.urgent[e.key] = struct{}{}
 	pause.Wake(s.urgentSignal)
 }
 
-// begunKeys returns the keys that have a subscription of which nothing was written.
+// urgentKeys returns the keys with a subscription whose checkpoint has never been written.
 func (s *Store) urgentKeys() []Key {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.urgent))
 }
 
-// records returns what is to be written of the keys, and takes it for written.
+// takeRecords returns the records to write for the keys and marks the keys as clean.
 func (s *Store) takeRecords(keys []Key) []record {
 	now := time.Now()
 	s.mu.Lock()
@@ -61,7 +62,7 @@ func (s *Store) takeRecords(keys []Key) []record {
 	return all
 }
 
-// recordLocked is what is known of the key on all its connections.
+// recordLocked merges the checkpoints of all the key's connections into one record.
 func (e *entry) recordLocked(now time.Time) record {
 	r := record{key: e.key, connections: e.closedCount, ids: slices.Clone(e.closedIDs), predecessors: slices.Clone(e.predecessors), checkpoints: map[string]timedCheckpoint{}}
 	add := func(subject string, cp timedCheckpoint) {
@@ -97,7 +98,8 @@ func (e *entry) recordLocked(now time.Time) record {
 	return r
 }
 
-// wrote notes that the stream has the records. An empty one may go now.
+// confirmWritten notes that the stream has stored the records, and drops entries that are now
+// empty.
 func (s *Store) confirmWritten(records []record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +115,8 @@ func (s *Store) confirmWritten(records []record) {
 	}
 }
 
-// failed notes that the stream may not have the records.
+// markWriteFailed marks the records' keys as dirty again, because the stream may not have
+// stored them.
 func (s *Store) markWriteFailed(records []record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,8 +127,8 @@ func (s *Store) markWriteFailed(records []record) {
 	}
 }
 
-// restore enters what the stream had of an earlier process, before any connection is
-// opened here. One that was open then has ended with it.
+// restore loads the records of this node's previous process. It must be called before any
+// connection is opened. Connections that were open in that process are treated as closed.
 func (s *Store) restore(records []record) {
 	now := time.Now()
 	type expiringRecord struct {
@@ -161,7 +164,7 @@ func (s *Store) restore(records []record) {
 			e = s.addLocked(r.key)
 		}
 		if slices.ContainsFunc(r.ids, e.hasSuccessor) {
-			continue // its browser is on another node already
+			continue // the client has already reconnected to another node
 		}
 		e.stored, e.writtenAt = true, now
 		e.closedCount, e.closedIDs, e.predecessors = r.connections, r.ids, r.predecessors

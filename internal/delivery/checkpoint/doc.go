@@ -1,18 +1,17 @@
-// Package checkpoint records the position up to which each resumable connection has
-// received its statuses, so that the client's next connection continues from there. In
-// identifiers and stream names a checkpoint is called a mark.
+// Package checkpoint records the position up to which each resumable connection has received
+// its statuses, so that the client's next connection continues from there.
 //
 //	clientconn ──▶ Holder, one per connection ──▶ Store ◀── Keeper ◀──▶ stream MARKS
 //
-// A connection's Key is its user and a name chosen by the client. While the connection is
-// open, its Holder owns the checkpoints. After it closes they are "away": the next
-// connection with the same key takes them over, or they expire after Options.Keep.
+// A connection's Key is its user and a name chosen by the client. While the connection is open,
+// its Holder owns the checkpoints. After it closes, the next connection with the same key takes
+// them over, or they expire after Options.Keep.
 //
-//	          Open                Close                  Keep has elapsed
-//	(nothing) ────▶ held by one ───────▶ away ──────────────────────▶ (deleted)
-//	                 or several  ◀─────── │
-//	                               Open   │ evicted to free memory ──▶ (deleted)
+//	           Open               Close                 Keep has elapsed
+//	(nothing) ─────▶ held by one ───────▶ disconnected ────────────────────▶ (deleted)
+//	                 or several  ◀───────     │
+//	                               Open       └─ evicted to free memory ───▶ (deleted)
 //
-// When in doubt the lower position wins: a client can detect a duplicate by its sequence,
+// When positions conflict, the lower one wins: a client can detect a duplicate by its sequence,
 // but cannot detect a missing status.
 package checkpoint

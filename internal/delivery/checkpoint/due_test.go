@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Each record that is written again without need is one more of the stream's bytes.
+// Every unnecessary write uses space in the stream.
 func TestOnlyChangedOrOldKeysAreDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, checkpoint.Options{RewriteEvery: time.Minute})
@@ -58,13 +58,13 @@ func TestOnlyChangedOrOldKeysAreDue(t *testing.T) {
 	})
 }
 
-// The record of a key that has nothing any more has to be written over.
+// When a key has no checkpoints left, its record in the stream must be overwritten.
 func TestEmptyRecordIsWrittenOnce(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	h := mustOpen(t, s, key("alice", "1"))
 	if n := s.Write(); n != 0 {
-		t.Fatalf("%d records of a connection without a mark", n)
+		t.Fatalf("got %d records for a connection without checkpoints, want 0", n)
 	}
 	setSequence(h, engineSubject(1), 5)
 	if n := s.Write(); n != 1 {
@@ -72,22 +72,22 @@ func TestEmptyRecordIsWrittenOnce(t *testing.T) {
 	}
 	h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
 	if n := s.Write(); n != 1 {
-		t.Fatalf("%d records of what the stream has to forget", n)
+		t.Fatalf("got %d records after the deletion, want 1", n)
 	}
 	if n := s.Write(); n != 0 {
-		t.Fatalf("%d records of what it has forgotten", n)
+		t.Fatalf("got %d records after the deletion was written, want 0", n)
 	}
 }
 
-// Of two tabs of one name one had never subscribed: when both had come back, the marks
-// stayed for a third that there was not.
+// Of two tabs with the same name, one never subscribes. It must not count as a connection that
+// will resume, or the checkpoints would be kept for a tab that does not exist.
 func TestConnectionWithoutCheckpointsIsNotExpectedToResume(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
 	empty := mustOpen(t, s, key("alice", "1"))
 	h := mustOpen(t, s, key("alice", "1"))
 	setSequence(h, engineSubject(1), 5)
-	empty.Heard() // it is no older life of the other
+	empty.Heard() // shows that this is a separate tab
 	empty.Close()
 	h.Close()
 	next := mustOpen(t, s, key("alice", "1"))
@@ -102,7 +102,7 @@ func TestStoreLimitsAreInclusive(t *testing.T) {
 		h := mustOpen(t, s, key("alice", "1"))
 		setSequence(h, engineSubject(1), 5)
 		if n := s.Stats().Refused; n != 0 {
-			t.Errorf("%d are refused", n)
+			t.Errorf("%d checkpoints were refused, want 0", n)
 		}
 		return s.Stats().Bytes
 	}
@@ -113,12 +113,12 @@ func TestStoreLimitsAreInclusive(t *testing.T) {
 	small := newStore(t, checkpoint.Options{MaxBytes: bytes - 1})
 	setSequence(mustOpen(t, small, key("alice", "1")), engineSubject(1), 5)
 	if n := small.Stats().Refused; n != 1 {
-		t.Errorf("a byte too few: %d are refused", n)
+		t.Errorf("one byte below the needed size: %d refused, want 1", n)
 	}
 	one := newStore(t, checkpoint.Options{MaxKeys: 1})
 	mustOpen(t, one, key("alice", "1"))
 	if one.Open(key("alice", "2")) != nil {
-		t.Error("a key too many was taken")
+		t.Error("Open succeeded above MaxKeys")
 	}
 }
 
@@ -141,7 +141,7 @@ func TestValidateMinimumValues(t *testing.T) {
 	}
 	for _, name := range []string{"Keep", "MaxKeys", "MaxBytes", "MaxAwayPerUser", "WriteEvery", "RewriteEvery", "MaxWriteRate", "Timeout"} {
 		if !strings.Contains(err.Error(), "checkpoint: "+name+" is ") {
-			t.Errorf("%s is not named: %v", name, err)
+			t.Errorf("error does not mention %s: %v", name, err)
 		}
 	}
 }
@@ -158,17 +158,17 @@ func TestWriteFailureIsLoggedOncePerOutage(t *testing.T) {
 		rejectWrites(t, s, true)
 		setSequence(h, engineSubject(1), uint64(5+i))
 		testkit.Eventually(t, "some failures", func() bool { return k.Stats().Failures >= before+4 })
-		unsubscribed := mustOpen(t, store, key("alice", "2")) // nothing of it is left to be written
+		unsubscribed := mustOpen(t, store, key("alice", "2")) // leaves nothing to write
 		setSequence(unsubscribed, engineSubject(1), 5)
 		unsubscribed.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
 		unsubscribed.Close()
 		testkit.Eventually(t, "more failures", func() bool { return k.Stats().Failures >= before+12 })
 		if n := log.Count(text); n != i+1 {
-			t.Errorf("outage %d: it was logged %d times", i+1, n)
+			t.Errorf("outage %d: failure logged %d times in total", i+1, n)
 		}
 		written := k.Stats().Written
 		rejectWrites(t, s, false)
-		testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written > written })
+		testkit.Eventually(t, "the checkpoint is written", func() bool { return k.Stats().Written > written })
 	}
 }
 
@@ -179,7 +179,7 @@ func TestLoadFailuresAreLogged(t *testing.T) {
 	_, k := s.startNode(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&cleanLog, nil))})
 	stop(t, k)
 	if n := cleanLog.Count("level=WARN"); n != 0 {
-		t.Errorf("nothing is wrong, and it was logged %d times", n)
+		t.Errorf("got %d warnings, want 0", n)
 	}
 	js, err := jetstream.New(s.connect(), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	if err != nil {
@@ -192,7 +192,7 @@ func TestLoadFailuresAreLogged(t *testing.T) {
 	_, k = s.startNode(checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&invalidLog, nil))})
 	stop(t, k)
 	if n := invalidLog.Count("ignoring invalid stored checkpoints"); n != 1 {
-		t.Errorf("nonsense in the stream was logged %d times", n)
+		t.Errorf("invalid record logged %d times, want 1", n)
 	}
 	var missingLog logtest.Log
 	store := newStore(t, checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&missingLog, nil)), Timeout: 100 * time.Millisecond})
@@ -204,17 +204,17 @@ func TestLoadFailuresAreLogged(t *testing.T) {
 	}
 	stop(t, k)
 	if n := missingLog.Count("failed to load checkpoints"); n != 1 {
-		t.Errorf("a stream that there is not was logged %d times", n)
+		t.Errorf("missing stream logged %d times, want 1", n)
 	}
 }
 
-// Of two tabs of one name one had ended, and the record said until when that one counts: a
-// process that was killed later had forgotten the other one, which was there all the time.
+// Of two tabs with the same name, one closes. The record must not carry that tab's expiry, or a
+// later crash would lose the checkpoints of the tab that is still open.
 func TestRecordOfOpenConnectionDoesNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := checkpoint.Nodes{"a": newStore(t, checkpoint.Options{RewriteEvery: time.Hour})}
 		first, second := mustOpen(t, nodes["a"], key("alice", "1")), mustOpen(t, nodes["a"], key("alice", "1"))
-		first.Heard() // it is no older life of the second one
+		first.Heard() // shows that this is a separate tab
 		setSequence(first, engineSubject(1), 5)
 		setSequence(second, engineSubject(1), 6)
 		first.Close()

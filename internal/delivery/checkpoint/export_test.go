@@ -1,25 +1,25 @@
 package checkpoint
 
-// ReadRecords is how many records there are in a message of the stream.
+// ReadRecords returns the number of valid records in a stream message.
 func ReadRecords(data []byte) (int, error) {
 	all, err := readRecords(data)
 	return len(all), err
 }
 
-// Due is how many keys the stream does not have as they are, or has had for too long.
+// Due returns the number of keys that need to be written.
 func (s *Store) Due() int { return len(s.dueKeys()) }
 
-// Write is what a keeper does whose stream takes everything.
+// Write simulates a successful write of all due keys.
 func (s *Store) Write() (records int) {
 	all := s.takeRecords(s.dueKeys())
 	s.confirmWritten(all)
 	return len(all)
 }
 
-// Nodes are stores that hear each other, by their names.
+// Nodes is a simulated cluster of stores, by node name.
 type Nodes map[string]*Store
 
-// Share has each remember what it is to tell the others.
+// EnableBroadcasts puts every store in cluster mode.
 func (n Nodes) EnableBroadcasts() Nodes {
 	for _, s := range n {
 		s.enableBroadcasts()
@@ -27,16 +27,16 @@ func (n Nodes) EnableBroadcasts() Nodes {
 	return n
 }
 
-// Tell has the others hear what the node has to tell at once.
+// Broadcast delivers the node's pending broadcasts to the other nodes.
 func (n Nodes) Broadcast(node string) { n.DelayBroadcast(node)() }
 
-// Late is Tell for what is heard when arrive is called.
+// DelayBroadcast is like Broadcast, but delivers only when the returned function is called.
 func (n Nodes) DelayBroadcast(node string) (deliver func()) {
 	all := n[node].takeBroadcasts()
 	return func() { n.deliver(node, all) }
 }
 
-// Write has them hear what it writes to the stream.
+// Write simulates the node's write to the stream and delivers the records to the other nodes.
 func (n Nodes) Write(node string) WrittenRecords {
 	all := n[node].takeRecords(n[node].dueKeys())
 	n[node].confirmWritten(all)
@@ -44,11 +44,11 @@ func (n Nodes) Write(node string) WrittenRecords {
 	return all
 }
 
-// Written is what a node has written to the stream in one go.
+// WrittenRecords holds the records of one write to the stream.
 type WrittenRecords []record
 
-// Restart puts a new store in the place of the node's, which was killed. It reads what each
-// node has written last.
+// Restart simulates a crash by replacing the node's store with s, which loads the last write of
+// each node.
 func (n Nodes) Restart(node string, s *Store, stream map[string]WrittenRecords) {
 	n[node] = s
 	s.enableBroadcasts()

@@ -11,34 +11,34 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// Holder is one open connection's hold on its marks. Safe for concurrent use.
+// Holder owns the checkpoints of one open connection. It is safe for concurrent use.
 type Holder struct {
 	store *Store
 	entry *entry
 	id    string
 
-	// superseded: another connection of the same key has copied the marks, and
-	// nothing has come from this one since.
+	// superseded is true if another connection with the same key has copied the checkpoints and
+	// this one has received no input since.
 	superseded atomic.Bool
 
-	// Guarded by Store.mu; see takeover.go.
-	predecessors []string // the connections that it has followed, the last ones
-	takenOver    bool     // by a connection of another node: it is superseded
+	// The fields below are guarded by Store.mu. See takeover.go.
+	predecessors []string // ids of the latest connections that this one took over
+	takenOver    bool     // superseded by a connection on another node
 
 	takenOverAt      time.Time
-	lastSubscribedAt time.Time // when the last of its subscriptions was made
+	lastSubscribedAt time.Time
 
 	closed    bool
-	active    map[string]timedCheckpoint // of its subscriptions
-	inherited map[string]timedCheckpoint // taken over, and not subscribed to yet
-	resuming  map[string]timedCheckpoint // of the subscription that is being made
+	active    map[string]timedCheckpoint // checkpoints of current subscriptions
+	inherited map[string]timedCheckpoint // taken over, but not yet subscribed to
+	resuming  map[string]timedCheckpoint // returned by Take; the subscription is being set up
 }
 
-// Take is for a new subscription of the subject: it returns from where it goes on.
-// ok is false when nothing is known, and once as many subscriptions have gone on as
-// there were before. Until Set or Leave says what became of the subscription, the
-// mark stays for a next connection: making one takes time, and its browser may be
-// back before it is made.
+// Take returns the position from which a new subscription to the subject resumes. ok is false
+// if there is no checkpoint, or if as many subscriptions have resumed as the previous
+// connection had. The checkpoint remains available to a later connection until Set or Leave
+// reports the outcome, because the client may reconnect while the subscription is still being
+// set up.
 func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
@@ -60,22 +60,22 @@ func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
 	return cp.Place, true
 }
 
-// Filter returns the filter of the mark that Take has just returned for the subject.
+// Filter returns the filter of the checkpoint that Take has just returned for the subject.
 func (h *Holder) Filter(subject string) filter.Filter {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
 	return h.resuming[subject].Filter
 }
 
-// Subjects are those that the connection may go on with.
+// Subjects returns the subjects that the connection can resume.
 func (h *Holder) Subjects() []string {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
 	return slices.Collect(maps.Keys(h.inherited))
 }
 
-// Set enters how far the subscriptions of each subject have arrived. No
-// subscriptions: the subject is forgotten.
+// Set updates the checkpoints of the given subjects. A checkpoint with no subscriptions deletes
+// the subject.
 func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 	s := h.store
 	s.mu.Lock()
@@ -90,7 +90,7 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 			h.lastSubscribedAt = time.Now()
 		}
 		if m.Subscriptions == 0 || m.Subscriptions > prev.Subscriptions {
-			s.deleteLocked(h.resuming, subject) // it is made, or will not be
+			s.deleteLocked(h.resuming, subject) // the subscription has started or failed
 		}
 		switch {
 		case m.Subscriptions == 0:
@@ -108,7 +108,7 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 				s.stats.Refused++
 				s.deleteLocked(h.active, subject)
 				if known {
-					s.putLocked(h.active, subject, prev) // the lower place is as good
+					s.putLocked(h.active, subject, prev) // the previous, lower position is still safe
 				}
 				continue
 			}
@@ -120,8 +120,8 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 	}
 }
 
-// Leave keeps the place of a subscription that has ended though its browser did
-// not end it: a new one of the subject goes on from there.
+// Leave saves the position of a subscription that ended without the client unsubscribing. A new
+// subscription to the subject resumes from there.
 func (h *Holder) Leave(subject string, p streampos.Position) {
 	s := h.store
 	s.mu.Lock()
@@ -143,7 +143,7 @@ func (h *Holder) Leave(subject string, p streampos.Position) {
 	h.entry.dirty = true
 }
 
-// Heard says that something has come from the connection's browser. It is cheap.
+// Heard records that the client has sent input on this connection. It is cheap.
 func (h *Holder) Heard() {
 	if !h.superseded.Load() {
 		return
@@ -156,8 +156,9 @@ func (h *Holder) Heard() {
 	}
 }
 
-// Close ends the connection: its marks are away from now on. Those of one that was
-// superseded are not needed, the newer one has them. Closing twice is fine.
+// Close keeps the connection's checkpoints for the next connection with the same key. If the
+// holder was superseded, they are discarded, because the newer connection has them. Close is
+// idempotent.
 func (h *Holder) Close() {
 	now := time.Now()
 	s, e := h.store, h.entry
@@ -187,7 +188,7 @@ func (h *Holder) Close() {
 	s.evictToFitLocked(nil)
 }
 
-// allLocked is what a next connection would need of this one.
+// checkpointsLocked returns the checkpoints that a successor of this connection would inherit.
 func (h *Holder) checkpointsLocked(now time.Time) map[string]timedCheckpoint {
 	expiresAt := now.Add(h.store.opts.Keep)
 	all := make(map[string]timedCheckpoint, len(h.active)+len(h.inherited)+len(h.resuming))

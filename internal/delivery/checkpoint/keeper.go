@@ -14,40 +14,39 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Keeper has a Store outlive its process: it writes what changes to a stream, and
-// reads it back at the start. A process that is killed loses what it has not
-// written yet; then more comes twice. The first mark of a subject is written soon:
-// without it nothing would come of what was missed.
+// Keeper persists a Store: it writes changes to a stream and loads them at startup. If the
+// process is killed, unwritten progress is lost and clients receive more duplicates. The first
+// checkpoint of a subject is written promptly, because without it a client could not resume at
+// all.
 type Keeper struct {
 	store    *Store
 	opts     Options
 	nc       *nats.Conn
 	js       jetstream.JetStream
 	stream   string
-	node     string               // this one
-	peerSubs []*nats.Subscription // to other nodes
+	node     string               // name of this node
+	peerSubs []*nats.Subscription // subscriptions to other nodes' records
 
 	mu      sync.Mutex // guards started
 	started bool
 
 	tasks         lifecycle.Group // run
-	broadcastLoop sync.WaitGroup  // who tells other nodes
+	broadcastLoop sync.WaitGroup
 
 	written, failures, bytes atomic.Uint64
 	restored                 atomic.Uint64
 }
 
-// KeeperStats counts what a Keeper did since it was made.
+// KeeperStats holds a Keeper's counters since it was created.
 type KeeperStats struct {
-	Restored uint64 // keys read back at the start
+	Restored uint64 // keys loaded at startup
 	Written  uint64 // records that the stream has acknowledged
-	Bytes    uint64 // of the messages that they were in
+	Bytes    uint64 // size of the acknowledged messages
 	Failures uint64 // messages that the stream has not acknowledged
 }
 
-// NewKeeper makes a keeper of the store on nc, a connection of the engine's
-// PartMarks; stream is the name of the stream, node the engine's Node. It starts
-// nothing.
+// NewKeeper creates a Keeper for the store without starting it. nc needs the permissions of the
+// checkpoint component. stream is the name of the stream and node the name of this node.
 func NewKeeper(nc *nats.Conn, stream, node string, store *Store) (*Keeper, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
@@ -56,8 +55,8 @@ func NewKeeper(nc *nats.Conn, stream, node string, store *Store) (*Keeper, error
 	return &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node}, nil
 }
 
-// Start reads back what an earlier process has left, and begins to write. What
-// cannot be read is lost, which ends nothing: those browsers begin from now.
+// Start loads the checkpoints of the previous process and starts writing. A failure to load is
+// only logged; the affected clients resume from the current position.
 func (k *Keeper) Start(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -77,8 +76,8 @@ func (k *Keeper) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop writes what the stream does not have yet, for as long as the context
-// allows. Connections should have ended by then.
+// Stop writes the remaining changes, until ctx ends. Connections should be closed before it is
+// called.
 func (k *Keeper) Stop(ctx context.Context) error {
 	k.mu.Lock()
 	started, first := k.started, k.tasks.Cancel()
@@ -106,7 +105,7 @@ func (k *Keeper) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Stats returns the counts of now.
+// Stats returns the current counters.
 func (k *Keeper) Stats() KeeperStats {
 	return KeeperStats{
 		Restored: k.restored.Load(), Written: k.written.Load(),
@@ -114,22 +113,21 @@ func (k *Keeper) Stats() KeeperStats {
 	}
 }
 
-// run writes from time to time until Stop, and a mark that is the first of its
-// subject soon.
+// run writes changes periodically, and urgent keys promptly, until Stop is called.
 func (k *Keeper) run() {
 	timer := time.NewTimer(k.opts.WriteEvery)
 	defer timer.Stop()
 	failing := false
 	write := func(keys []Key) (minDelay time.Duration) {
 		if len(keys) == 0 {
-			return 0 // which tells nothing of the stream
+			return 0 // leave failing unchanged
 		}
 		size, err := k.write(context.Background(), keys)
 		if err != nil && !failing {
 			k.opts.Logger.Warn("failed to write checkpoints; retrying", "error", err)
 		}
 		failing = err != nil
-		// What all connections write in one go is bounded by how long it may take.
+		// Delay the next write long enough to stay within MaxWriteRate.
 		return time.Duration(size) * time.Second / time.Duration(k.opts.MaxWriteRate)
 	}
 	for {
@@ -146,17 +144,17 @@ func (k *Keeper) run() {
 	}
 }
 
-// beginWait is how long the first mark of a subject waits for others.
+// urgentWriteDelay is how long an urgent write waits so that it can be batched with others.
 const urgentWriteDelay = 100 * time.Millisecond
 
 const (
-	// maxMessageBytes is how large a message of the stream gets, and a record.
+	// maxMessageBytes limits the size of a stream message, and therefore of a record.
 	maxMessageBytes = 256 << 10
-	// recordsAtOnce are read under the store's lock together.
+	// recordBatchSize is the number of records built per acquisition of the store's lock.
 	recordBatchSize = 64
 )
 
-// write sends what is known of the keys and returns how many bytes that was.
+// write publishes the records of the keys and returns the number of bytes written.
 func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 	var message []byte
 	var pending []record

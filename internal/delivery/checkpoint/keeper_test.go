@@ -61,14 +61,14 @@ func (s *server) connect() *nats.Conn {
 	return nc
 }
 
-// process is a store and its keeper: what a process of ours has.
+// startNode starts a store and its keeper, as one Statuswire process would.
 func (s *server) startNode(opts checkpoint.Options) (*checkpoint.Store, *checkpoint.Keeper) {
 	s.t.Helper()
 	if opts.RewriteEvery == 0 {
 		opts.RewriteEvery = time.Hour // a periodic rewrite would hide a missed write
 	}
 	if opts.WriteEvery == 0 {
-		opts.WriteEvery = time.Hour // only when it ends
+		opts.WriteEvery = time.Hour // write only on Stop
 	}
 	store := newStore(s.t, opts)
 	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, "n1", store)
@@ -100,7 +100,7 @@ func TestCheckpointsSurviveRestart(t *testing.T) {
 		"status.c2.>":    {Place: streampos.Position{After: 4}, Subscriptions: 1},
 	})
 	h.Close()
-	for range 2 { // two tabs of one name
+	for range 2 { // two tabs with the same name
 		duplicate := mustOpen(t, store, key("the user = \"ä\"", "2"))
 		setSequence(duplicate, engineSubject(1), 5)
 		duplicate.Heard()
@@ -120,7 +120,7 @@ func TestCheckpointsSurviveRestart(t *testing.T) {
 	wantResumesFrom(t, next, "status.c2.>", 4)
 	p, ok := next.Take("status.c1.*")
 	if !ok || p.Epoch != "d9fdx0sj3k3z" || p.After != 3 || len(p.Seen) != 2 || p.Seen["status.c1.tool"] != 8 || p.Seen["status.c1.engine"] != 9 {
-		t.Fatalf("the wildcard goes on from %v (%v)", p, ok)
+		t.Fatalf("wildcard subscription resumes from %v (%v)", p, ok)
 	}
 	for range 2 {
 		duplicate := mustOpen(t, store, key("the user = \"ä\"", "2"))
@@ -154,9 +154,9 @@ func TestCrashLosesOnlyUnwrittenCheckpoints(t *testing.T) {
 	c.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
 	c.Close()
 	waitWritten("that nothing of it is left")
-	testkit.Eventually(t, "it is forgotten", func() bool { return store.Stats().Keys == 2 })
+	testkit.Eventually(t, "the key is dropped", func() bool { return store.Stats().Keys == 2 })
 
-	// The next process starts while this one has said nothing of its end.
+	// Start the next process without stopping this one, as after a crash.
 	next, _ := s.startNode(checkpoint.Options{})
 	if st := next.Stats(); st.Keys != 2 || st.Away != 2 {
 		t.Fatalf("%+v", st)
@@ -190,7 +190,7 @@ func TestFailedWriteIsRetried(t *testing.T) {
 		t.Fatalf("%d written", got)
 	}
 	rejectWrites(t, s, false)
-	testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written == 1 })
+	testkit.Eventually(t, "the checkpoint is written", func() bool { return k.Stats().Written == 1 })
 	info, err := stream.Info(t.Context())
 	if err != nil || info.State.Msgs != 1 {
 		t.Fatalf("%+v %v", info, err)
@@ -220,11 +220,11 @@ func TestWriteSplitsRecordsIntoBoundedMessages(t *testing.T) {
 		t.Fatalf("%d messages for %d bytes, %d records", info.State.Msgs, st.Bytes, st.Written)
 	}
 	if st.Bytes/sockets > 512 {
-		t.Errorf("%d bytes a connection", st.Bytes/sockets)
+		t.Errorf("%d bytes per connection, want at most 512", st.Bytes/sockets)
 	}
 	start = time.Now()
 	_, k = s.startNode(checkpoint.Options{})
-	t.Logf("read back in %v; in memory %+v", time.Since(start), store.Stats())
+	t.Logf("loaded in %v; in memory %+v", time.Since(start), store.Stats())
 	if got := k.Stats().Restored; got != sockets {
 		t.Fatalf("%d restored", got)
 	}
@@ -232,7 +232,7 @@ func TestWriteSplitsRecordsIntoBoundedMessages(t *testing.T) {
 
 var categories = []string{"engine", "tool", "workflow", "progress", "error", "info", "custom_a", "custom_b", "custom_c", "custom_d"}
 
-// operator reaches the stream as an operator does.
+// adminJetStream returns a JetStream client that may manage the stream.
 func adminJetStream(t testing.TB, s *server) jetstream.JetStream {
 	t.Helper()
 	nc, err := s.engine.Connect(natsconf.ComponentStateStreams)
@@ -256,7 +256,7 @@ func streamOf(t testing.TB, s *server) jetstream.Stream {
 	return stream
 }
 
-// refuse has the stream take nothing, or something again.
+// rejectWrites makes the stream reject all writes, or accept them again.
 func rejectWrites(t testing.TB, s *server, reject bool) {
 	t.Helper()
 	c := streamOf(t, s).CachedInfo().Config
@@ -269,19 +269,19 @@ func rejectWrites(t testing.TB, s *server, reject bool) {
 	}
 }
 
-// A kill must not leave a gap behind a subscription that has just begun.
+// A crash right after a subscription has started must not cause a gap.
 func TestFirstCheckpointOfSubjectIsWrittenPromptly(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	store, k := s.startNode(checkpoint.Options{}) // writes nothing else
+	store, k := s.startNode(checkpoint.Options{}) // no periodic writes
 	waitWritten := func(keys uint64) {
 		t.Helper()
-		testkit.Eventually(t, "it is written", func() bool { return k.Stats().Written == keys })
+		testkit.Eventually(t, "the checkpoint is written", func() bool { return k.Stats().Written == keys })
 	}
 	h := mustOpen(t, store, key("alice", "1"))
 	setSequence(h, engineSubject(1), 5)
 	waitWritten(1)
-	setSequence(h, engineSubject(1), 6) // can wait
+	setSequence(h, engineSubject(1), 6) // not urgent
 	setSequence(h, engineSubject(2), 7)
 	waitWritten(2)
 	setSequence(h, engineSubject(2), 8)
@@ -290,10 +290,10 @@ func TestFirstCheckpointOfSubjectIsWrittenPromptly(t *testing.T) {
 	h = mustOpen(t, next, key("alice", "1"))
 	for i, seq := range []uint64{6, 7} {
 		wantResumesFrom(t, h, engineSubject(i+1), seq)
-		setSequence(h, engineSubject(i+1), 9) // was known before
+		setSequence(h, engineSubject(i+1), 9) // not urgent, because the subject was restored
 	}
 	setSequence(mustOpen(t, next, key("alice", "2")), engineSubject(1), 1)
-	testkit.Eventually(t, "it is written", func() bool { return nextKeeper.Stats().Written > 0 })
+	testkit.Eventually(t, "the checkpoint is written", func() bool { return nextKeeper.Stats().Written > 0 })
 	if n := nextKeeper.Stats().Written; n != 1 {
 		t.Errorf("%d keys were written", n)
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// plainServer is a nats-server without users, with JetStream in the folder or without it.
+// plainServer starts a nats-server without authentication, optionally with JetStream storing in
+// dir.
 func plainServer(t *testing.T, dir string, enableJetStream bool) (*natsserver.Server, *nats.Conn) {
 	t.Helper()
 	srv, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, StoreDir: dir, JetStream: enableJetStream, NoLog: true, NoSigs: true})
@@ -24,7 +25,7 @@ func plainServer(t *testing.T, dir string, enableJetStream bool) (*natsserver.Se
 	srv.Start()
 	t.Cleanup(srv.Shutdown)
 	if !srv.ReadyForConnections(testkit.WaitLimit) {
-		t.Fatal("the server does not start")
+		t.Fatal("server did not start")
 	}
 	nc, err := nats.Connect(srv.ClientURL(), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
@@ -42,13 +43,13 @@ func startKeeper(t *testing.T, nc *nats.Conn) (*checkpoint.Store, <-chan error) 
 		t.Fatal(err)
 	}
 	started := make(chan error, 1)
-	go func() { started <- k.Start(t.Context()) }() // ends when it has read back
+	go func() { started <- k.Start(t.Context()) }() // ends when loading has finished
 	t.Cleanup(func() { _ = k.Stop(context.Background()) })
 	return store, started
 }
 
-// A stream that has lost its leader does not answer for some seconds. Browsers that came to
-// a node which had started just then began from now.
+// A stream that has lost its leader does not respond for some seconds. Clients of a node that
+// starts during that time must still be able to resume.
 func TestLoadRetriesUntilStreamResponds(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -70,7 +71,7 @@ func TestLoadRetriesUntilStreamResponds(t *testing.T) {
 		stream, err := js.Stream(t.Context(), engine.StreamCheckpoints)
 		return err == nil && stream.CachedInfo().State.Msgs > 0
 	}
-	testkit.Eventually(t, "the mark is written", written)
+	testkit.Eventually(t, "the checkpoint is written", written)
 	nc.Close()
 	first.Shutdown()
 

@@ -8,15 +8,14 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// trace is what is known of one tab on some node: the connections that it had, and how far
-// it was.
+// lineage holds the connection ids and checkpoints that one node knows for one tab.
 type lineage struct {
 	ids         []string
 	checkpoints map[string]timedCheckpoint
 }
 
-// joined makes one of those that have a connection in common: the browser has confirmed the
-// places of all, so the higher one counts.
+// mergeLineages merges lineages that share a connection id. They belong to one client, which
+// has acknowledged the positions in all of them, so the higher position wins.
 func mergeLineages(all []lineage) []lineage {
 	for i := 0; i < len(all); i++ {
 		for j := i + 1; j < len(all); j++ {
@@ -25,7 +24,7 @@ func mergeLineages(all []lineage) []lineage {
 			}
 			all[i] = all[i].merge(all[j])
 			all = slices.Delete(all, j, j+1)
-			j = i // those that had nothing in common with it may have now
+			j = i // rescan: skipped lineages may overlap the merged one
 		}
 	}
 	return all
@@ -51,7 +50,7 @@ func (t lineage) merge(other lineage) lineage {
 	return merged
 }
 
-// fresh are those that count still.
+// unexpired returns the checkpoints that have not expired at now.
 func unexpired(checkpoints map[string]timedCheckpoint, now time.Time) map[string]timedCheckpoint {
 	result := make(map[string]timedCheckpoint, len(checkpoints))
 	for subject, cp := range checkpoints {

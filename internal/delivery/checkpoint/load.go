@@ -14,32 +14,33 @@ import (
 )
 
 const (
-	// readTries is how many Timeouts reading back may take: a stream that has lost its
-	// leader has another one by then.
+	// maxReadAttempts limits loading to this multiple of Options.Timeout, which is long enough
+	// for the stream to elect a new leader.
 	maxReadAttempts = 3
 	readRetryDelay  = 100 * time.Millisecond
 
-	// What is asked for at once.
+	// Limits of one batch request.
 	readBatchMessages = 500
 	readBatchBytes    = 4 << 20
 )
 
 var errReplicaBehind = errors.New("checkpoint: the replica that replied has not caught up with the stream")
 
-// past is what the stream has, as far as it was read.
+// loadState holds the records read from the stream so far.
 type loadState struct {
-	nextSeq uint64                    // sequence
+	nextSeq uint64
 	newest  map[string]map[Key]record // by node
 }
 
-// readBack reads the stream, whose last record of a key counts, and goes on where it was
-// while that does not answer. None is too old: what a killed process has left may not have
-// been written again by the next one, if that was killed soon too.
+// load reads the stream and restores the last record of each key. While the stream does not
+// respond, it retries from the position reached. No record is skipped for its age: if the
+// previous process was also killed early, it may not have rewritten the records of the process
+// before it.
 func (k *Keeper) load(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, maxReadAttempts*k.opts.Timeout)
 	defer cancel()
 	p := &loadState{newest: map[string]map[Key]record{}}
-	defer func() { k.restore(p.newest) }() // what was read before an error, too
+	defer func() { k.restore(p.newest) }() // also restores a partial result after an error
 	for {
 		err := k.readToEnd(ctx, p)
 		if err == nil || errors.Is(err, jetstream.ErrStreamNotFound) || !pause.For(ctx.Done(), readRetryDelay) {
@@ -48,7 +49,7 @@ func (k *Keeper) load(ctx context.Context) error {
 	}
 }
 
-// readOn reads up to the end that the stream has now.
+// readToEnd reads up to the current end of the stream.
 func (k *Keeper) readToEnd(ctx context.Context, p *loadState) error {
 	ctx, cancel := context.WithTimeout(ctx, k.opts.Timeout)
 	defer cancel()
@@ -78,7 +79,7 @@ func (k *Keeper) readToEnd(ctx context.Context, p *loadState) error {
 	return nil
 }
 
-// take takes in a message that was made when this node's clock showed made.
+// loadMessage adds the records in m to p. createdAt is m's creation time by this node's clock.
 func (k *Keeper) loadMessage(p *loadState, m *jetstream.RawStreamMsg, createdAt time.Time) {
 	records, err := readRecords(m.Data)
 	if err != nil {

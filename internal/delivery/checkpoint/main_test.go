@@ -35,7 +35,7 @@ func mustOpen(t testing.TB, s *checkpoint.Store, k checkpoint.Key) *checkpoint.H
 	return h
 }
 
-// set marks a subject with one subscription.
+// setSequence sets a checkpoint with one subscription.
 func setSequence(h *checkpoint.Holder, subject string, after uint64) {
 	setWithSubscriptions(h, subject, after, 1)
 }
@@ -44,14 +44,14 @@ func setWithSubscriptions(h *checkpoint.Holder, subject string, after uint64, su
 	h.Set(map[string]checkpoint.Checkpoint{subject: {Place: streampos.Position{After: after}, Subscriptions: subscriptions}})
 }
 
-// wantTaken holds what the next subscriptions of the subject go on from; 0 stands
-// for none.
+// wantResumesFrom checks the sequences that successive calls of Take return for the subject. 0
+// means no checkpoint.
 func wantResumesFrom(t testing.TB, h *checkpoint.Holder, subject string, want ...uint64) {
 	t.Helper()
 	for i, after := range want {
 		p, ok := h.Take(subject)
 		if ok != (after != 0) || p.After != after {
-			t.Fatalf("subscription %d of %s goes on from %d (%v), want %d", i+1, subject, p.After, ok, after)
+			t.Fatalf("subscription %d to %s resumes from %d (%v), want %d", i+1, subject, p.After, ok, after)
 		}
 	}
 }

@@ -8,36 +8,37 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options of a Store and its Keeper. Zero means the default everywhere.
+// Options configures a Store and its Keeper. A zero field selects its default.
 type Options struct {
-	// Keep is how long marks are kept after their connection has ended. Default 2 min.
+	// Keep is how long checkpoints are retained after their connection has closed. Default 2
+	// min.
 	Keep time.Duration
-	// MaxKeys is how many keys may have marks, of connections that are open and of
-	// such that have ended. Above it the one that ended first is forgotten; if all
-	// are open, a new connection gets no marks. Default 10,000.
+	// MaxKeys limits the number of keys, over open and closed connections. Above the limit, the
+	// key that was disconnected first is evicted. If all keys are connected, a new connection
+	// gets no checkpoints. Default 10,000.
 	MaxKeys int
-	// MaxBytes bounds the memory that all marks take, in the same way. It is an
-	// estimate. Default 32 MiB.
+	// MaxBytes limits the estimated memory of all checkpoints, with the same eviction rule as
+	// MaxKeys. Default 32 MiB.
 	MaxBytes int
-	// MaxAwayPerUser is how many keys of one user may have marks without an open
-	// connection, so that nobody drives out the others. Default 64.
+	// MaxAwayPerUser limits the number of keys without an open connection per user, so that one
+	// user cannot evict the keys of others. Default 64.
 	MaxAwayPerUser int
-	// WriteEvery is how often what changed goes to the stream, which is what comes
-	// twice after a kill. Default 2 s.
+	// WriteEvery is the interval at which changes are written to the stream. After a crash,
+	// statuses from the last interval are delivered again. Default 2 s.
 	WriteEvery time.Duration
-	// RewriteEvery is how often what did not change goes there again, before the
-	// stream's own age limit takes it. Default 1 min.
+	// RewriteEvery is the interval at which unchanged keys are written again, so that they
+	// outlive the stream's age limit. Default 1 min.
 	RewriteEvery time.Duration
-	// MaxWriteRate is how many bytes a second go to the stream on average, which
-	// is bounded: above it the writing is less often. Default 1 MiB.
+	// MaxWriteRate limits the average number of bytes written to the stream per second. Above
+	// it, writes become less frequent. Default 1 MiB.
 	MaxWriteRate int
-	// Timeout bounds one request to the stream, and one try to read it back. Default 5 s.
+	// Timeout limits one write to the stream, and one attempt to load it. Default 5 s.
 	Timeout time.Duration
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives warnings and errors. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions returns the defaults that the fields name.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Keep:           2 * time.Minute,
@@ -52,7 +53,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid value.
 func (o Options) Validate() error {
 	o = options.Fill(o, DefaultOptions())
 	return errors.Join(

@@ -8,16 +8,16 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// In a cluster each keeper hears what the others write to the stream, whether that has a
-// leader or not. That is a few seconds old, so what a connection has left when it ends goes
-// to the others at once besides, on a subject that is not stored: its browser may be there
-// the next moment.
+// In a cluster each Keeper subscribes to the records that the other nodes publish to the
+// stream, which works even while the stream has no leader. Those records are a few seconds old,
+// and a client may reconnect to another node immediately. The checkpoints of a closed
+// connection are therefore also broadcast right away, on a subject that is not stored.
 const (
 	subjectRoot     = "marks."
-	broadcastSuffix = ".now" // behind the node, of what is not stored
+	broadcastSuffix = ".now" // follows the node name in broadcast subjects
 )
 
-// share begins to hear the other nodes, and to tell them. It ends with Stop.
+// startPeerSync starts exchanging records with the other nodes, until Stop is called.
 func (k *Keeper) startPeerSync() error {
 	for _, subject := range []string{subjectRoot + "*", subjectRoot + "*" + broadcastSuffix} {
 		sub, err := k.nc.Subscribe(subject, k.handlePeerMessage)
@@ -27,7 +27,7 @@ func (k *Keeper) startPeerSync() error {
 		k.peerSubs = append(k.peerSubs, sub)
 	}
 	k.store.enableBroadcasts()
-	k.broadcastLoop.Go(func() { // ends with Stop
+	k.broadcastLoop.Go(func() { // canceled by Stop
 		for {
 			select {
 			case <-k.store.broadcastSignal:
@@ -40,7 +40,7 @@ func (k *Keeper) startPeerSync() error {
 	return nil
 }
 
-// endSharing tells the last, and hears nobody any more.
+// stopPeerSync sends the pending broadcasts and unsubscribes from the other nodes.
 func (k *Keeper) stopPeerSync() {
 	k.broadcastPending()
 	for _, sub := range k.peerSubs {
@@ -48,7 +48,7 @@ func (k *Keeper) stopPeerSync() {
 	}
 }
 
-// nodeOf is whose marks come on the subject.
+// nodeOf returns the node that publishes on the subject.
 func nodeOf(subject string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(subject, subjectRoot), broadcastSuffix)
 }
@@ -68,8 +68,8 @@ func (k *Keeper) handlePeerMessage(m *nats.Msg) {
 	}
 }
 
-// tell has the other nodes hear at once what has changed since the last time. What is lost
-// on the way comes with what is stored.
+// broadcastPending sends the queued records to the other nodes. A lost broadcast is made up for
+// by the next write to the stream.
 func (k *Keeper) broadcastPending() {
 	var lines []byte
 	send := func() {
@@ -81,7 +81,7 @@ func (k *Keeper) broadcastPending() {
 	for _, r := range k.store.takeBroadcasts() {
 		line, err := appendRecord(nil, r)
 		if err != nil {
-			continue // it is said when it is to be stored
+			continue // write logs this error
 		}
 		if len(lines) > 0 && len(lines)+len(line) > maxMessageBytes {
 			send()

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// clusterServer is a server of a cluster that stores nothing.
+// clusterServer starts a clustered server without JetStream.
 func clusterServer(t *testing.T) *natsserver.Server {
 	t.Helper()
 	s, err := natsserver.NewServer(&natsserver.Options{Host: "127.0.0.1", Port: -1, NoLog: true, NoSigs: true, Cluster: natsserver.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: -1}})
@@ -21,7 +21,7 @@ func clusterServer(t *testing.T) *natsserver.Server {
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	if !s.ReadyForConnections(testkit.WaitLimit) {
-		t.Fatal("the server does not start")
+		t.Fatal("server did not start")
 	}
 	return s
 }
@@ -36,11 +36,11 @@ func connect(t *testing.T, s *natsserver.Server) *nats.Conn {
 	return nc
 }
 
-// sharing is the store of a node that hears the others.
+// startClusterStore returns a store whose Keeper exchanges records with the other nodes.
 func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpoint.Store {
 	t.Helper()
 	canceledCtx, cancel := context.WithCancel(t.Context())
-	cancel() // is to be read back, so nobody waits for that
+	cancel() // skips loading, as there is no stream
 	store := newStore(t, checkpoint.Options{})
 	nc := connect(t, s)
 	k, err := checkpoint.NewKeeper(nc, "MARKS", name, store)
@@ -51,13 +51,13 @@ func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpo
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = k.Stop(context.Background()) })
-	if err := nc.Flush(); err != nil { // from here on it hears what the others tell
+	if err := nc.Flush(); err != nil { // wait until the subscriptions are active
 		t.Fatal(err)
 	}
 	return store
 }
 
-// While no stream has a leader the nodes know from each other alone where a tab was.
+// While the stream has no leader, broadcasts are the only source of other nodes' checkpoints.
 func TestResumeOnOtherNodeWithoutStream(t *testing.T) {
 	t.Parallel()
 	s := clusterServer(t)
@@ -65,6 +65,6 @@ func TestResumeOnOtherNodeWithoutStream(t *testing.T) {
 	h := mustOpen(t, n1, tabKey)
 	setSequence(h, engineSubject(1), 100)
 	h.Close()
-	testkit.Eventually(t, "the other node knows where it was", func() bool { return len(n2.Subjects(tabKey)) > 0 })
+	testkit.Eventually(t, "the other node has the checkpoint", func() bool { return len(n2.Subjects(tabKey)) > 0 })
 	wantResumesFrom(t, mustOpen(t, n2, tabKey), engineSubject(1), 100)
 }

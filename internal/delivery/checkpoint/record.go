@@ -14,27 +14,32 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// record is what the stream keeps of one key. Without marks it says that there are
-// none any more.
+// record is the stored state of one key. A record without checkpoints deletes the key.
 type record struct {
 	key          Key
-	version      int64    // of the node's records of the key the highest counts
-	connections  int      // how many may come back
-	ids          []string // theirs, as far as known
-	predecessors []string // those that they have followed
+	version      int64    // per node and key, the highest version wins
+	connections  int      // number of connections that may resume
+	ids          []string // ids of those connections, if known
+	predecessors []string // ids of the connections that they took over
 	checkpoints  map[string]timedCheckpoint
 }
 
-// A message of the stream has one record a line. The last record of a key counts.
+// wireRecord is the stored form of a record. A stream message has one record per line, and the
+// last record of a key wins.
 //
 //	{"u":"alice","n":"6f9619ff-…","k":2,"m":{"c1":{"engine":{"e":"d9fdx0sj3k3z","a":120,"t":1768824191500},"*":{"e":"d9fdx0sj3k3z","a":100,"s":{"tool":130},"n":2}}}}
 //
-// u user, n name, k connections (1 when left out), m marks by conversation and the last token
-// of the subject; of a mark, e is Place.Epoch, a is Place.After, s is Place.Seen by category,
-// n subscriptions (1 when left out), t the end in milliseconds of Unix time, left out while
-// the connection is open, p and c the filter's min_priority and conflate_ms, if set.
-// In a cluster also v version, i the connections' ids and o those
-// that they have followed: "v":1768824191500000,"i":["mkkqe8lf2k7"],"o":["mkkqc01a9x0"].
+// u is the user, n the name, k the number of connections (1 if omitted), and m the checkpoints
+// by conversation and last subject token.
+//
+// In a checkpoint, e is Place.Epoch, a is Place.After, s is Place.Seen by category, and n is
+// the number of subscriptions (1 if omitted). t is the expiry in Unix milliseconds, omitted
+// while the connection is open. p and c are the filter's min_priority and conflate_ms, if set.
+//
+// In a cluster a record also has v, the version, i, the connection ids, and o, the ids of their
+// predecessors:
+//
+//	"v":1768824191500000,"i":["mkkqe8lf2k7"],"o":["mkkqc01a9x0"]
 type wireRecord struct {
 	User         status.UserID                                       `json:"u"`
 	Name         string                                              `json:"n"`
@@ -55,7 +60,7 @@ type wireCheckpoint struct {
 	Conflate      int64             `json:"c,omitempty"`
 }
 
-// split takes a subject apart at its last dot: status.<c>. and the rest.
+// splitSubject splits status.<c>.<last> into the conversation and the last token.
 func splitSubject(subject string) (c status.ConversationID, last string, err error) {
 	rest, ok := strings.CutPrefix(subject, subjectPrefix)
 	id, last, _ := strings.Cut(rest, ".")
@@ -72,7 +77,7 @@ func joinSubject(c status.ConversationID, last string) string {
 	return subjectPrefix + string(c) + "." + last
 }
 
-// appendRecord appends the record's line.
+// appendRecord appends r to dst as one line of JSON.
 func appendRecord(dst []byte, r record) ([]byte, error) {
 	w := wireRecord{User: r.key.User, Name: r.key.Name, Version: r.version, IDs: r.ids, Predecessors: r.predecessors, Checkpoints: map[status.ConversationID]map[string]wireCheckpoint{}}
 	if r.connections > 1 {
@@ -108,8 +113,8 @@ func appendRecord(dst []byte, r record) ([]byte, error) {
 	return append(append(dst, line...), '\n'), nil
 }
 
-// readRecords reads what appendRecord has written. What cannot be read is left out,
-// and told in the error.
+// readRecords parses the output of appendRecord. It skips invalid records and reports them in
+// the error.
 func readRecords(data []byte) ([]record, error) {
 	var all []record
 	var errs []error
@@ -129,7 +134,7 @@ func readRecord(line []byte) (record, error) {
 	if err != nil {
 		return record{}, fmt.Errorf("checkpoint is not valid JSON: %w", err)
 	}
-	// The rules for user ids apply at login, not to what another version has stored.
+	// Do not validate the user id: another version may have stored it under different rules.
 	if w.User == "" || !Resumable(w.Name) || w.Connections < 0 {
 		return record{}, errors.New("checkpoint has an invalid user, name or connection count")
 	}

@@ -13,20 +13,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Key names a resumable connection over its reconnects.
+// Key identifies a resumable connection across reconnects.
 type Key struct {
 	User status.UserID
 	Name string
 }
 
-// Bounds of a name, in bytes.
+// Length limits of a resumable name, in bytes.
 const (
 	MinNameBytes = 20
 	MaxNameBytes = 128
 )
 
-// Resumable is true for a name that is taken for a unique id: 20 to 128 printable
-// ASCII characters without a space. A program's name has fewer, or spaces in it.
+// Resumable reports whether a connection name looks like a unique id: 20 to 128 printable ASCII
+// characters without spaces. Ordinary program names are shorter or contain spaces.
 func Resumable(name string) bool {
 	if len(name) < MinNameBytes || len(name) > MaxNameBytes {
 		return false
@@ -39,12 +39,13 @@ func Resumable(name string) bool {
 	return true
 }
 
-// Mark is how far the subscriptions of one subject are.
+// Checkpoint is the delivery position of a connection's subscriptions to one subject.
 type Checkpoint struct {
 	Place streampos.Position
-	// Subscriptions is how many of the connection had the subject: as many resume.
+	// Subscriptions is the number of subscriptions that the connection had to the subject. That
+	// many can resume.
 	Subscriptions int
-	// Filter is what the subscriptions asked to skip.
+	// Filter is the filter that the subscriptions requested.
 	Filter filter.Filter
 }
 
@@ -53,64 +54,64 @@ func (m *Checkpoint) Lower(other Checkpoint) {
 	m.Place, m.Filter = streampos.Lower(m.Place, other.Place), filter.Common(m.Filter, other.Filter)
 }
 
-// spot is a mark and until when it may be taken over; the zero time while the
-// connection that it belongs to is open.
+// timedCheckpoint is a Checkpoint with an expiry time, which is zero while its connection is
+// open.
 type timedCheckpoint struct {
 	Checkpoint
 	expiresAt time.Time
 }
 
-// Stats counts what a Store holds now, and what it did since it was made.
+// Stats holds a Store's current size and its counters since it was created.
 type Stats struct {
-	Keys      int    // keys known now, of open and of ended connections
-	Away      int    // of these, without an open connection
-	Bytes     int    // estimate of the memory that all marks take now
-	Forgotten uint64 // keys given up before their time, because there was no room
-	Refused   uint64 // connections and subscriptions that got no mark, because there was no room
+	Keys      int    // current keys, of open and closed connections
+	Away      int    // keys without an open connection
+	Bytes     int    // estimated memory of all checkpoints
+	Forgotten uint64 // keys evicted early because of a limit
+	Refused   uint64 // connections and subscriptions denied a checkpoint because of a limit
 }
 
-// Store holds the marks of one process. Safe for concurrent use. It calls nobody
-// while it holds its lock.
+// Store holds the checkpoints of one process. It is safe for concurrent use, and makes no
+// external calls while it holds its lock.
 type Store struct {
 	opts Options
 
-	mu                 sync.Mutex // guards what follows, and the fields of each entry and Holder
+	mu                 sync.Mutex // guards the fields below and those of each entry and Holder
 	entries            map[Key]*entry
-	disconnected       *list.List                            // of the *entry without an open connection, which ended first in front
-	disconnectedByUser map[status.UserID]map[*entry]struct{} // those away, by user
-	urgent             map[Key]struct{}                      // have a subject of which the stream knows nothing
-	pendingBroadcasts  map[Key][]string                      // other nodes are to hear of them at once, and of connections that have left nothing
-	clustered          bool                                  // there are other nodes
-	version            int64                                 // of the last record; goes on over restarts
+	disconnected       *list.List // *entry values without an open connection, oldest first
+	disconnectedByUser map[status.UserID]map[*entry]struct{}
+	urgent             map[Key]struct{} // keys with a subject that has never been written
+	pendingBroadcasts  map[Key][]string // keys to broadcast, with the ids of connections that closed without checkpoints
+	clustered          bool
+	version            int64 // version of the last record; increases across restarts
 	stats              Stats
 
-	urgentSignal    chan struct{} // holds a value when begun may have keys
-	broadcastSignal chan struct{} // likewise telling
+	urgentSignal    chan struct{} // signaled when a key is added to urgent
+	broadcastSignal chan struct{} // signaled when a key is added to pendingBroadcasts
 }
 
-// entry is what belongs to one key.
+// entry is the state of one key.
 type entry struct {
 	key     Key
 	holders []*Holder
 
-	// Of connections that have ended: the lower marks of all, and how many
-	// connections there were. Each may be back once.
+	// closedCheckpoints holds the lowest checkpoints of the key's closed connections, and
+	// closedCount their number. Each of them may resume once.
 	closedCheckpoints map[string]timedCheckpoint
 	closedCount       int
-	closedIDs         []string // their ids, as far as known
-	predecessors      []string // those that they have followed, the last ones
+	closedIDs         []string // ids of the closed connections, if known
+	predecessors      []string // ids of the latest connections that they took over
 
-	remote map[string]*remoteState // by node; nil for none
+	remote map[string]*remoteState // by node; may be nil
 
-	listElem  *list.Element // in Store.away, while there is no holder
-	expiresAt time.Time     // when it is forgotten, while parked
+	listElem  *list.Element // element in Store.disconnected, while there is no holder
+	expiresAt time.Time     // applies while there is no holder
 
-	dirty     bool      // the stream does not have it as it is
-	stored    bool      // the stream has marks of it
-	writtenAt time.Time // when it was last written
+	dirty     bool // changed since the last write
+	stored    bool // the stream has checkpoints for this key
+	writtenAt time.Time
 }
 
-// New returns a Store that knows nobody.
+// New returns an empty Store.
 func New(opts Options) (*Store, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
@@ -128,7 +129,7 @@ func New(opts Options) (*Store, error) {
 	}, nil
 }
 
-// Stats returns the counts of now.
+// Stats returns the current statistics.
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,10 +139,11 @@ func (s *Store) Stats() Stats {
 	return st
 }
 
-// Open enters a connection. It gets the marks that are away under its key, and a
-// copy of those that open connections of the key hold: the browser may have come
-// back before the end of its old connection was seen, or there are two of the same
-// name; so it does with what other nodes know. It is nil when there is no room: then the connection is not resumable.
+// Open registers a connection and returns its Holder. The connection inherits the checkpoints
+// of the key's closed connections and those reported by other nodes. It also gets a copy of the
+// checkpoints of the key's open connections, because the client may have reconnected before its
+// old connection was seen to close, or two tabs may share a name. Open returns nil if the store
+// is full; the connection is then not resumable.
 func (s *Store) Open(key Key) *Holder {
 	now := time.Now()
 	s.mu.Lock()
@@ -155,7 +157,7 @@ func (s *Store) Open(key Key) *Holder {
 	older, localIDs, tabs := e.holders, slices.Concat(e.predecessors, e.closedIDs), e.closedCount
 	for _, other := range older {
 		if other.superseded.Load() {
-			continue // a newer one has its marks, here or on another node
+			continue // a newer connection, here or on another node, has its checkpoints
 		}
 		s.mergeLocked(h.inherited, other.checkpointsLocked(now))
 		localIDs = append(append(localIDs, other.predecessors...), other.id)
@@ -186,8 +188,8 @@ func (s *Store) Open(key Key) *Holder {
 	return h
 }
 
-// Subjects are those that a connection of the key would go on with if it were opened
-// now, in no order. It changes nothing.
+// Subjects returns, in no particular order, the subjects that a new connection with this key
+// could resume. It does not modify the store.
 func (s *Store) Subjects(key Key) []string {
 	now := time.Now()
 	s.mu.Lock()
@@ -216,8 +218,8 @@ func (s *Store) Subjects(key Key) []string {
 	return slices.Collect(maps.Keys(known))
 }
 
-// Places returns the marks of connections that have ended: of each subject the lowest
-// place.
+// Places returns the lowest position of each subject over the checkpoints of closed
+// connections.
 func (s *Store) Places() map[string]streampos.Position {
 	now := time.Now()
 	s.mu.Lock()
@@ -245,9 +247,9 @@ func (s *Store) addLocked(key Key) *entry {
 	return e
 }
 
-// settleLocked parks an entry that no connection holds any more, or forgets it
-// when there is nothing to remember. One that the stream has marks of stays until
-// the stream has been told.
+// retainOrDropLocked moves an entry without holders to the disconnected list, or drops it if it
+// is empty. An entry with checkpoints in the stream is retained until their deletion has been
+// written.
 func (s *Store) retainOrDropLocked(e *entry, now time.Time) {
 	if len(e.holders) > 0 {
 		return
@@ -263,8 +265,8 @@ func (s *Store) retainOrDropLocked(e *entry, now time.Time) {
 	s.addDisconnectedLocked(e, now.Add(ttl))
 }
 
-// takeOneLocked notes that one of those that have ended is back. With the last one nothing
-// of them is kept.
+// claimClosedLocked records that one of the closed connections has resumed. After the last one,
+// their checkpoints are cleared.
 func (s *Store) claimClosedLocked(e *entry) {
 	if e.closedCount--; e.closedCount <= 0 {
 		s.clearLocked(e.closedCheckpoints)
@@ -307,7 +309,7 @@ func (s *Store) removeDisconnectedLocked(e *entry) {
 	}
 }
 
-// dropLocked takes out an entry that no connection holds.
+// dropLocked removes an entry that has no holders.
 func (s *Store) dropLocked(e *entry) {
 	s.removeDisconnectedLocked(e)
 	s.clearLocked(e.closedCheckpoints)
@@ -319,7 +321,7 @@ func (s *Store) dropLocked(e *entry) {
 	delete(s.urgent, e.key)
 }
 
-// forgetLocked drops an entry before its time.
+// evictLocked drops an entry before it expires.
 func (s *Store) evictLocked(e *entry) {
 	s.stats.Forgotten++
 	s.dropLocked(e)
@@ -335,8 +337,8 @@ func (s *Store) expireLocked(now time.Time) {
 	}
 }
 
-// fitLocked forgets those that are away, the oldest first, until the bounds hold.
-// It is false when that is not enough. The entry kept is not forgotten.
+// evictToFitLocked evicts disconnected entries other than keep, oldest first, until the store
+// is within its limits. It reports whether that succeeded.
 func (s *Store) evictToFitLocked(keep *entry) bool {
 	for s.stats.Bytes > s.opts.MaxBytes || len(s.entries) > s.opts.MaxKeys {
 		front := s.disconnected.Front()
@@ -351,8 +353,8 @@ func (s *Store) evictToFitLocked(keep *entry) bool {
 	return true
 }
 
-// mergeLocked puts the spots into a map that has others: of two for one subject the
-// lower place counts, the later end, and the larger number of subscriptions.
+// mergeLocked merges src into dst. If both have a subject, the result has the lower position,
+// the later expiry and the larger number of subscriptions.
 func (s *Store) mergeLocked(dst, src map[string]timedCheckpoint) {
 	for subject, cp := range src {
 		if existing, ok := dst[subject]; ok {
@@ -385,7 +387,7 @@ func (s *Store) clearLocked(checkpoints map[string]timedCheckpoint) {
 	}
 }
 
-// What the memory of a key, a mark and a position beside its strings is taken for.
+// Estimated memory of a key, a checkpoint and a position, excluding their strings.
 const (
 	entryBytes      = 512
 	checkpointBytes = 128

@@ -57,16 +57,16 @@ func TestNextConnectionResumesFromCheckpoint(t *testing.T) {
 	wantResumesFrom(t, next, engineSubject(1), 9, 0)
 	wantResumesFrom(t, next, "status.gone.*", 0)
 	if p, ok := next.Take("status.c2.*"); !ok || p.After != 3 || p.Seen["status.c2.tool"] != 8 {
-		t.Fatalf("the wildcard goes on from %v (%v)", p, ok)
+		t.Fatalf("wildcard subscription resumes from %v (%v)", p, ok)
 	}
 	next.Set(map[string]checkpoint.Checkpoint{"status.c2.*": {}})
-	// What this one took and what it did not subscribe to yet: nothing is lost.
+	// Both resumed and not yet resumed checkpoints carry over.
 	setSequence(next, engineSubject(1), 9)
 	next.Close()
 	third := mustOpen(t, s, key("alice", "1"))
 	wantResumesFrom(t, third, engineSubject(1), 9)
 	wantResumesFrom(t, third, "status.c3.>", 1)
-	wantResumesFrom(t, third, "status.c2.*", 0) // it had ended
+	wantResumesFrom(t, third, "status.c2.*", 0) // unsubscribed above
 }
 
 func TestResumeCountMatchesSubscriptionCount(t *testing.T) {
@@ -78,13 +78,13 @@ func TestResumeCountMatchesSubscriptionCount(t *testing.T) {
 	next := mustOpen(t, s, key("alice", "1"))
 	wantResumesFrom(t, next, engineSubject(1), 5)
 	setSequence(next, engineSubject(1), 5)
-	next.Close() // cut before the second one was back
+	next.Close() // closed before the second subscription resumed
 	third := mustOpen(t, s, key("alice", "1"))
 	wantResumesFrom(t, third, engineSubject(1), 5, 5, 0)
 }
 
-// Seen under load: the browser was cut while its SUB waited, came back, and the
-// statuses of that one subscription began from now.
+// A client that disconnects while its SUB is pending must still resume that subscription after
+// it reconnects.
 func TestCheckpointSurvivesPendingSubscription(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, checkpoint.Options{})
@@ -96,11 +96,11 @@ func TestCheckpointSurvivesPendingSubscription(t *testing.T) {
 		action func(*checkpoint.Holder)
 		want   []uint64
 	}{
-		{"and the next connection comes meanwhile", func(*checkpoint.Holder) {}, []uint64{5, 5, 0}},
-		{"and its connection ends meanwhile", func(h *checkpoint.Holder) { h.Close() }, []uint64{5, 5, 0}},
-		{"and is made", func(h *checkpoint.Holder) { setSequence(h, engineSubject(1), 5) }, []uint64{5, 5, 0}},
-		{"and ends at once", func(h *checkpoint.Holder) { h.Leave(engineSubject(1), streampos.Position{After: 5}) }, []uint64{5, 5, 0}},
-		{"and is refused", func(h *checkpoint.Holder) { h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}}) }, []uint64{0}},
+		{"next connection opens first", func(*checkpoint.Holder) {}, []uint64{5, 5, 0}},
+		{"connection closes first", func(h *checkpoint.Holder) { h.Close() }, []uint64{5, 5, 0}},
+		{"subscription succeeds", func(h *checkpoint.Holder) { setSequence(h, engineSubject(1), 5) }, []uint64{5, 5, 0}},
+		{"subscription ends immediately", func(h *checkpoint.Holder) { h.Leave(engineSubject(1), streampos.Position{After: 5}) }, []uint64{5, 5, 0}},
+		{"subscription is rejected", func(h *checkpoint.Holder) { h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}}) }, []uint64{0}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			subscribing := mustOpen(t, s, key("alice", "1"))
@@ -120,11 +120,11 @@ func TestCheckpointExpiresAfterTwoMinutes(t *testing.T) {
 		s := newStore(t, checkpoint.Options{})
 		h := mustOpen(t, s, key("alice", "1"))
 		setSequence(h, engineSubject(1), 5)
-		time.Sleep(time.Hour) // while the connection is open it does not age
+		time.Sleep(time.Hour) // checkpoints of an open connection do not expire
 		h.Close()
 		time.Sleep(2*time.Minute - time.Millisecond)
 		next := mustOpen(t, s, key("alice", "1"))
-		time.Sleep(time.Millisecond) // taken over in time, and not subscribed to
+		time.Sleep(time.Millisecond) // inherited in time, but expires before it is used
 		wantResumesFrom(t, next, engineSubject(1), 0)
 		setSequence(next, engineSubject(2), 6)
 		next.Close()
@@ -142,7 +142,7 @@ func TestReconnectDoesNotExtendUnusedCheckpoint(t *testing.T) {
 		h := mustOpen(t, s, key("alice", "1"))
 		setSequence(h, engineSubject(1), 5)
 		h.Close()
-		for range 10 { // the page came back and left that subject out
+		for range 10 { // the page reconnects without subscribing to that subject
 			time.Sleep(15 * time.Second)
 			h := mustOpen(t, s, key("alice", "1"))
 			setSequence(h, engineSubject(2), 6)
@@ -163,7 +163,7 @@ func TestNewConnectionCopiesFromOpenPredecessor(t *testing.T) {
 	wantResumesFrom(t, h, engineSubject(1), 5)
 	setSequence(h, engineSubject(1), 5)
 	setSequence(h, engineSubject(1), 8)
-	old.Close() // nothing had come from it since
+	old.Close() // it has had no input since it was superseded
 	h.Close()
 	next := mustOpen(t, s, key("alice", "1"))
 	wantResumesFrom(t, next, engineSubject(1), 8)
@@ -191,7 +191,7 @@ func TestConnectionsSharingKeyResumeFromLowerPosition(t *testing.T) {
 	second := mustOpen(t, s, key("alice", "1"))
 	wantResumesFrom(t, second, engineSubject(1), 7)
 	setSequence(second, engineSubject(1), 100)
-	// Both are back.
+	// Both tabs have reconnected.
 	first.Heard()
 	first.Close()
 	second.Close()
@@ -225,16 +225,16 @@ func TestMaxKeysEvictsOldestDisconnectedKey(t *testing.T) {
 	}
 	h := mustOpen(t, s, key("user-2", "2"))
 	wantResumesFrom(t, h, engineSubject(1), 5)
-	h = mustOpen(t, s, key("user-1", "1")) // makes room once more: 3 goes
+	h = mustOpen(t, s, key("user-1", "1")) // evicts user-3
 	wantResumesFrom(t, h, engineSubject(1), 0)
 	h = mustOpen(t, s, key("user-4", "4"))
 	wantResumesFrom(t, h, engineSubject(1), 5)
 	if st := s.Stats(); st.Keys != 3 || st.Away != 0 || st.Forgotten != 2 {
 		t.Fatalf("%+v", st)
 	}
-	// All are open: nobody is driven out.
+	// Keys with an open connection are never evicted.
 	if h := s.Open(key("user-5", "5")); h != nil {
-		t.Fatal("there is no room for a fourth")
+		t.Fatal("Open succeeded for a fourth key")
 	}
 	if st := s.Stats(); st.Keys != 3 || st.Refused != 1 {
 		t.Fatalf("%+v", st)
@@ -259,7 +259,7 @@ func TestStoreRespectsMaxBytes(t *testing.T) {
 	if st.Forgotten == 0 || st.Keys < 10 {
 		t.Fatalf("%+v", st)
 	}
-	// One connection alone cannot exceed it either; what it has stays as it was.
+	// A single connection cannot exceed the limit either, and keeps its existing checkpoints.
 	h := mustOpen(t, s, key("bob", "1"))
 	setSequence(h, engineSubject(0), 1)
 	for c := range 1000 {
@@ -350,7 +350,7 @@ func TestSubjectsListsResumableSubjects(t *testing.T) {
 		h := mustOpen(t, s, key("alice", "1"))
 		setSequence(h, engineSubject(1), 7)
 		setSequence(h, engineSubject(2), 8)
-		want(key("alice", "1"), engineSubject(1), engineSubject(2)) // it may be back before its end is seen
+		want(key("alice", "1"), engineSubject(1), engineSubject(2)) // a client may reconnect before the close is noticed
 		h.Set(map[string]checkpoint.Checkpoint{engineSubject(2): {}})
 		h.Close()
 		want(key("alice", "1"), engineSubject(1))
@@ -359,7 +359,7 @@ func TestSubjectsListsResumableSubjects(t *testing.T) {
 		next := mustOpen(t, s, key("alice", "1"))
 		want(key("alice", "1"), engineSubject(1))
 		wantResumesFrom(t, next, engineSubject(1), 7)
-		want(key("alice", "1"), engineSubject(1)) // its subscription is not made yet
+		want(key("alice", "1"), engineSubject(1)) // the subscription is still pending
 		next.Close()
 		time.Sleep(checkpoint.DefaultOptions().Keep)
 		want(key("alice", "1"))

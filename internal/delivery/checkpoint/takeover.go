@@ -11,52 +11,55 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// A browser may be back on any node of a cluster, so each node hears what the others know.
+// A client may reconnect to any node of a cluster, so the nodes exchange their checkpoints.
 //
-//	node 1  a ───────╳ closed, and told          a is followed: forgotten
-//	node 2              b ─ follows a ──────╳    b is followed: forgotten
-//	node 3                                     c ─ follows b, a ──
+//	node 1  a ──────╳                                   a has a successor: deleted
+//	node 2           b (takes over a) ──────╳           b has a successor: deleted
+//	node 3                                   c (takes over b, a) ──
 //
-// Each connection has an id. One that takes over the marks of another follows it, and says
-// so: what is known of that one counts no more, on whichever node, and also when it is told
-// late. Without that the lower place would count, of long ago. A node that has not heard of
-// it leaves two that follow the same one: they are of one tab (trace.go). When there are
-// several that may be back, nobody knows which one it is, and the lower place does count.
+// Each connection has an id. A connection that takes over the checkpoints of another reports
+// that one as its predecessor. The predecessor's checkpoints are then ignored on every node,
+// even if they arrive late; otherwise their outdated, lower position would win. If a node
+// misses such a report, two connections may share a predecessor, which shows that they belong
+// to the same tab (lineage.go). If several tabs with the same key could be reconnecting, they
+// cannot be told apart, and the lower position does win.
 //
-// What another node tells never changes the marks of a connection that is here.
+// A report from another node never changes the checkpoints of a local connection's
+// subscriptions.
 
-// elsewhere is what another node has told last of a key.
+// remoteState is another node's latest report for a key.
 type remoteState struct {
-	version      int64    // of what it has told
-	ids          []string // its connections, open or ended
-	predecessors []string // those that these have followed
+	version      int64    // version of the report
+	ids          []string // the node's open and closed connections
+	predecessors []string // ids of the connections that they took over
 	checkpoints  map[string]timedCheckpoint
 }
 
-// newID names a connection on all nodes, among those of its key. Of two the later one is the
-// higher string: it begins with the milliseconds of Unix time, which have as many digits
-// until 2059.
+// newID returns a connection id that is unique among the connections of a key on all nodes.
+// Later ids sort higher, because they begin with the Unix time in milliseconds, which has a
+// fixed number of base-36 digits until 2059.
 func newID() string {
 	return strconv.FormatInt(time.Now().UnixMilli(), 36) + strconv.FormatUint(36*36+rand.Uint64N(35*36*36), 36)
 }
 
 const (
-	// mostFollowed is how many ids are told of connections that were followed. A node that
-	// stood still tells of one that was left long ago.
+	// maxPredecessors limits the predecessor ids in a record. More than one is needed, because
+	// a stalled node may report a connection that was taken over long ago.
 	maxPredecessors = 16
-	// lateInput is how long input may still come of a browser that is on another node by
-	// now: it was on its way, or its node stood still, or it waited behind a subscription,
-	// which takes long while the stream has no leader.
+	// lateInputWindow is how long input may still arrive on a connection whose client has moved
+	// to another node. The input may have been in flight, the node may have stalled, or the
+	// input may have been queued behind a subscribe, which is slow while the stream has no
+	// leader.
 	lateInputWindow = 5 * time.Second
 )
 
-// lastFollowed are the latest of the ids.
+// latestIDs returns the newest maxPredecessors distinct ids, sorted.
 func latestIDs(ids []string) []string {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	return ids[max(0, len(ids)-maxPredecessors):]
 }
 
-// hear takes what another node knows of a key, in place of what it has told before.
+// applyRemote replaces a node's previous report for a key.
 func (s *Store) applyRemote(node string, r record) {
 	now := time.Now()
 	s.mu.Lock()
@@ -70,7 +73,7 @@ func (s *Store) applyRemote(node string, r record) {
 		e = s.addLocked(r.key)
 	}
 	if prev := e.remote[node]; prev != nil && prev.version > r.version {
-		return // read back from the stream, or overtaken
+		return // an old record, loaded from the stream or reordered
 	}
 	for _, id := range r.predecessors {
 		s.applyTakeoverLocked(e, node, id)
@@ -83,7 +86,7 @@ func (s *Store) applyRemote(node string, r record) {
 	for _, h := range e.holders {
 		if len(r.checkpoints) > 0 && len(r.ids) == 1 && slices.Contains(h.predecessors, r.ids[0]) {
 			h.inheritLateLocked(r.checkpoints, now)
-			s.queueBroadcastLocked(e) // it has ended behind what its node was told
+			s.queueBroadcastLocked(e) // the predecessor's node has not seen the takeover yet
 		}
 	}
 	ids := slices.DeleteFunc(slices.Clone(r.ids), e.hasSuccessor)
@@ -104,13 +107,14 @@ func (s *Store) applyRemote(node string, r record) {
 	s.evictToFitLocked(nil)
 }
 
-// openLife is how long marks of a connection count that another node has open: it tells of
-// them again before that.
+// remoteOpenTTL returns how long the checkpoints of a connection that is open on another node
+// stay valid. That node reports them again before they expire.
 func (s *Store) remoteOpenTTL() time.Duration {
 	return s.opts.Keep + s.opts.RewriteEvery + s.opts.WriteEvery
 }
 
-// followedLocked forgets a connection that one of the node has followed.
+// applyTakeoverLocked discards the state of connection id, which a connection on the given node
+// has taken over.
 func (s *Store) applyTakeoverLocked(e *entry, node, id string) {
 	for _, h := range e.holders {
 		if h.id == id && !h.takenOver {
@@ -133,7 +137,7 @@ func (s *Store) applyTakeoverLocked(e *entry, node, id string) {
 	}
 }
 
-// isFollowed is true for a connection that a known one has followed.
+// hasSuccessor reports whether a known connection has taken over connection id.
 func (e *entry) hasSuccessor(id string) bool {
 	if slices.Contains(e.predecessors, id) {
 		return true
@@ -151,9 +155,9 @@ func (e *entry) hasSuccessor(id string) bool {
 	return false
 }
 
-// isElsewhere is true when a node has nothing any more of a connection that it had told of,
-// but does not say what became of it, and none is known that follows it: there may be one on
-// a node that is not heard just now. What was told counts until it is too old.
+// hasUnaccountedID reports whether one of the connections that a node reported earlier is
+// neither accounted for in its new report nor has a known successor. The successor may be on a
+// node that is currently unreachable, so the earlier report stays valid until it expires.
 func (e *entry) hasUnaccountedID(reported, accounted []string) bool {
 	return slices.ContainsFunc(reported, func(id string) bool { return !slices.Contains(accounted, id) && !e.hasSuccessor(id) })
 }
@@ -165,9 +169,9 @@ func (s *Store) deleteRemoteLocked(e *entry, node string) {
 	}
 }
 
-// takeElsewhereLocked has a new connection go on from what other nodes know as well. here are
-// the ids of those from which it has its marks already; several is true when they may not be
-// of one tab.
+// inheritRemoteLocked merges the checkpoints reported by other nodes into those of a new
+// connection. localIDs identifies the connections from which it has already inherited.
+// multipleTabs is true if those may belong to different tabs.
 func (h *Holder) inheritRemoteLocked(localIDs []string, multipleTabs bool, now time.Time) {
 	s, e := h.store, h.entry
 	if len(e.remote) == 0 {
@@ -195,8 +199,8 @@ func (h *Holder) inheritRemoteLocked(localIDs []string, multipleTabs bool, now t
 	s.queueBroadcastLocked(e)
 }
 
-// learnLocked takes marks of a connection that h follows for what is not subscribed to yet:
-// they come when h is there already.
+// inheritLateLocked applies checkpoints of h's predecessor that arrive after h was opened. It
+// only affects subjects that h has not subscribed to yet.
 func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now time.Time) {
 	for subject, cp := range checkpoints {
 		_, isActive := h.active[subject]
@@ -206,7 +210,7 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 			continue
 		}
 		if known {
-			cp.Subscriptions = inherited.Subscriptions // others have gone on already
+			cp.Subscriptions = inherited.Subscriptions // some subscriptions may have resumed already
 			cp.Place = streampos.Higher(cp.Place, inherited.Place)
 		}
 		if cp.expiresAt.IsZero() {
@@ -216,8 +220,9 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 	}
 }
 
-// livesLocked is true when the browser of a connection is there that another one was thought
-// to follow: they are two of one name. From now on it is one that nobody follows.
+// reviveLocked handles input on a superseded connection. Unless the input may just be late, it
+// shows that two tabs share a name; the connection then gets a new id without predecessors or
+// successors, and reviveLocked returns true.
 func (h *Holder) reviveLocked() bool {
 	if h.takenOver && min(time.Since(h.takenOverAt), time.Since(h.lastSubscribedAt)) < lateInputWindow {
 		return false
@@ -226,8 +231,8 @@ func (h *Holder) reviveLocked() bool {
 	return true
 }
 
-// tellLocked has the other nodes hear at once what is known of the key.
-// over are connections that have ended and left nothing.
+// queueBroadcastLocked queues the key's record for immediate broadcast to the other nodes.
+// closedIDs identifies connections that closed without checkpoints.
 func (s *Store) queueBroadcastLocked(e *entry, closedIDs ...string) {
 	if !s.clustered {
 		return
@@ -236,8 +241,8 @@ func (s *Store) queueBroadcastLocked(e *entry, closedIDs ...string) {
 	pause.Wake(s.broadcastSignal)
 }
 
-// recordLocked is what the stream and other nodes are told of the key. A node alone need not
-// say which connections that is of.
+// recordLocked returns the key's record for the stream and the other nodes. A single node omits
+// the connection ids and the version.
 func (s *Store) recordLocked(e *entry, now time.Time) record {
 	r := e.recordLocked(now)
 	if !s.clustered {
@@ -249,15 +254,15 @@ func (s *Store) recordLocked(e *entry, now time.Time) record {
 	return r
 }
 
-// share has the store remember what other nodes are to hear at once.
+// enableBroadcasts makes the store queue records for the other nodes.
 func (s *Store) enableBroadcasts() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clustered = true
 }
 
-// told returns what other nodes are to hear now. A key without marks is one of which there
-// is nothing here any more.
+// takeBroadcasts returns and clears the queued broadcasts. A record without checkpoints means
+// that this node has none left for the key.
 func (s *Store) takeBroadcasts() (all []record) {
 	now := time.Now()
 	s.mu.Lock()
@@ -265,7 +270,7 @@ func (s *Store) takeBroadcasts() (all []record) {
 	for key, closedIDs := range s.pendingBroadcasts {
 		e := s.entries[key]
 		if e == nil {
-			e = &entry{key: key} // forgotten meanwhile
+			e = &entry{key: key} // dropped since it was queued
 		}
 		r := s.recordLocked(e, now)
 		r.predecessors = append(r.predecessors, closedIDs...)

@@ -29,7 +29,7 @@ func TestResumeAcrossNodes(t *testing.T) {
 	seq := uint64(0)
 	for _, node := range []string{"n1", "n2", "n3", "n1", "n2", "n3", "n3", "n1"} {
 		h := mustOpen(t, nodes[node], tabKey)
-		wantResumesFrom(t, h, engineSubject(1), seq) // from the last one, and no other
+		wantResumesFrom(t, h, engineSubject(1), seq) // the position of the previous connection
 		nodes.Broadcast(node)
 		seq += 100
 		setSequence(h, engineSubject(1), seq-50)
@@ -40,20 +40,20 @@ func TestResumeAcrossNodes(t *testing.T) {
 	}
 }
 
-// A tab that lives for days has followed very many connections: their ends were seen at
-// once, or late, or never.
+// A tab that lives for days has many predecessors, whose closes are noticed immediately, late
+// or never.
 func TestRoamingWithNodeCrashesLimitsDuplicates(t *testing.T) {
 	for seed := range uint64(30) {
 		synctest.Test(t, func(t *testing.T) { simulateRoaming(t, rand.New(rand.NewPCG(seed, 0))) })
 		if t.Failed() {
-			t.Fatalf("with the seed %d", seed)
+			t.Fatalf("failed with seed %d", seed)
 		}
 	}
 }
 
 func simulateRoaming(t *testing.T, random *rand.Rand) {
 	nodes, stream := threeNodes(t), map[string]checkpoint.WrittenRecords{}
-	closePrevious := func() {} // of the last connection, when that is seen late
+	closePrevious := func() {} // closes the previous connection, if that is delayed
 	downNode, restartAtMove := "", 0
 	seq, written := uint64(0), uint64(0)
 	for move := range 200 {
@@ -64,7 +64,7 @@ func simulateRoaming(t *testing.T, random *rand.Rand) {
 		node := slices.Sorted(maps.Keys(nodes))[random.IntN(len(nodes))]
 		h := mustOpen(t, nodes[node], tabKey)
 		if p, ok := h.Take(engineSubject(1)); move > 0 && (!ok || p.After < written || p.After > seq) {
-			t.Fatalf("move %d: it goes on from %d, %v; it was at %d, and %d was known", move, p.After, ok, seq, written)
+			t.Fatalf("move %d: resumes from %d, %v; last position was %d, last written %d", move, p.After, ok, seq, written)
 		}
 		nodes.Broadcast(node)
 		closePrevious()
@@ -75,7 +75,7 @@ func simulateRoaming(t *testing.T, random *rand.Rand) {
 			time.Sleep(5 * time.Second)
 			for name := range nodes {
 				if all := nodes.Write(name); len(all) > 0 {
-					stream[name] = all // there is one key
+					stream[name] = all // there is only one key
 				}
 			}
 		}
@@ -104,7 +104,7 @@ func TestResumeFromLastWriteOfCrashedNode(t *testing.T) {
 	h := mustOpen(t, nodes["n1"], tabKey)
 	setSequence(h, engineSubject(1), 100)
 	nodes.Write("n1")
-	setSequence(h, engineSubject(1), 150) // nobody hears of it any more
+	setSequence(h, engineSubject(1), 150) // lost in the crash
 	h = mustOpen(t, nodes["n2"], tabKey)
 	wantResumesFrom(t, h, engineSubject(1), 100)
 	nodes.Broadcast("n2")
@@ -114,16 +114,16 @@ func TestResumeFromLastWriteOfCrashedNode(t *testing.T) {
 	wantResumesFrom(t, mustOpen(t, nodes["n3"], tabKey), engineSubject(1), 300)
 }
 
-// Node 3 hears node 1 and not node 2, to which the tab has gone: what node 1 forgets then was
-// all that node 3 knew, and the tab began from now there.
+// The tab moves from n1 to n2, and n3 is partitioned from n2. When n1 drops its checkpoints, n3
+// must keep its copy, or the tab could not resume there.
 func TestResumeOnNodePartitionedFromPreviousNode(t *testing.T) {
 	t.Parallel()
 	for name, leave := range map[string]func(nodes checkpoint.Nodes, h *checkpoint.Holder){
-		"its end was seen": func(nodes checkpoint.Nodes, h *checkpoint.Holder) {
+		"close is noticed immediately": func(nodes checkpoint.Nodes, h *checkpoint.Holder) {
 			h.Close()
 			nodes.Broadcast("n1")
 		},
-		"its end is seen late": func(checkpoint.Nodes, *checkpoint.Holder) {},
+		"close is noticed late": func(checkpoint.Nodes, *checkpoint.Holder) {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodes := threeNodes(t)
@@ -153,7 +153,7 @@ func TestResumeOnNodePartitionedFromPreviousNode(t *testing.T) {
 	}
 }
 
-// The browser is quicker than the news that its last connection has ended.
+// The client reconnects before the broadcast about its closed connection arrives.
 func TestLateBroadcastUpdatesSuccessor(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
@@ -174,7 +174,7 @@ func TestLateBroadcastUpdatesSuccessor(t *testing.T) {
 	nodes.Broadcast("n2")
 	second.Close()
 	nodes.Broadcast("n2")
-	for i, node := range []string{"n1", "n3"} { // the first node has forgotten what it had
+	for i, node := range []string{"n1", "n3"} { // n1 has dropped its old checkpoints
 		h := mustOpen(t, nodes[node], tabKey)
 		wantResumesFrom(t, h, engineSubject(1), uint64(200+i))
 		nodes.Broadcast(node)
@@ -184,7 +184,7 @@ func TestLateBroadcastUpdatesSuccessor(t *testing.T) {
 	}
 }
 
-// Its first node was killed and tells nobody that the tab has gone.
+// The tab's first node has crashed, so it never reports that the tab has left.
 func TestUnsubscribedSubjectIsNotRestoredFromOldNode(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
@@ -212,7 +212,7 @@ func TestTabsSharingKeyOnTwoNodesMissNothing(t *testing.T) {
 		setSequence(fast, engineSubject(1), 500)
 		nodes.Write("n2")
 		time.Sleep(time.Minute)
-		slow.Heard() // it was not the one that is on the second node
+		slow.Heard() // shows that it is a different tab from the one on n2
 		setSequence(slow, engineSubject(1), 101)
 		nodes.Write("n1")
 		setSequence(fast, engineSubject(1), 600)
@@ -220,12 +220,13 @@ func TestTabsSharingKeyOnTwoNodesMissNothing(t *testing.T) {
 		nodes.Broadcast("n1")
 		h := mustOpen(t, nodes["n3"], tabKey)
 		if p, ok := h.Take(engineSubject(1)); !ok || p.After > 101 {
-			t.Errorf("it goes on from %d, %v, and was at 101", p.After, ok)
+			t.Errorf("resumes from %d, %v; want at most 101", p.After, ok)
 		}
 	})
 }
 
-// Both are back on a third node, and the slower one must not go on from where the other is.
+// Both tabs reconnect to a third node. The slower one must not resume from the position of the
+// faster one.
 func TestTabsSharingKeyResumeOnSameNode(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
@@ -241,7 +242,8 @@ func TestTabsSharingKeyResumeOnSameNode(t *testing.T) {
 	wantResumesFrom(t, mustOpen(t, nodes["n3"], tabKey), engineSubject(1), 100)
 }
 
-// A node that stands still and goes on finds what its browser had sent before it left.
+// A node that recovers from a stall reads input that the client sent before it moved to another
+// node.
 func TestLateInputDoesNotReviveSupersededConnection(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
@@ -268,7 +270,8 @@ func TestLateInputDoesNotReviveSupersededConnection(t *testing.T) {
 	}
 }
 
-// While the stream has no leader a SUB takes long, and what the browser had sent waits.
+// While the stream has no leader, a SUB is slow and later input from the client waits behind
+// it.
 func TestInputQueuedBehindSubscribeDoesNotReviveConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := threeNodes(t)
@@ -311,14 +314,15 @@ func TestStalledNodeDoesNotEraseNewerCheckpoints(t *testing.T) {
 	old.Heard()
 	old.Close()
 	nodes.Broadcast("n1")
-	moveTo(nodes, "n1", 100, 150) // it knows no better
+	moveTo(nodes, "n1", 100, 150) // n1 has missed the newer positions
 	moveTo(nodes, "n2", 900, 950)
 	nodes.Write("n3")
 	moveTo(nodes, "n1", 950, 960)
 	moveTo(nodes, "n3", 960, 970)
 }
 
-// So it is with what a node reads back from the stream when it has heard the others already.
+// This happens when a node loads records from the stream after it has received newer
+// broadcasts.
 func TestOlderReportDoesNotReplaceNewer(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
@@ -349,7 +353,7 @@ func TestRemoteReportDoesNotChangeLocalConnection(t *testing.T) {
 	nodes.Broadcast("n1")
 	for _, node := range []string{"n1", "n3"} {
 		if p, ok := mustOpen(t, nodes[node], tabKey).Take(engineSubject(1)); !ok || p.After != 100 {
-			t.Errorf("on %s it goes on from %d, %v", node, p.After, ok)
+			t.Errorf("on %s: resumes from %d, %v; want 100", node, p.After, ok)
 		}
 	}
 }
@@ -365,7 +369,7 @@ func TestPerUserLimitAppliesToRemoteKeys(t *testing.T) {
 		nodes.Write("n1")
 	}
 	if n := nodes["n2"].Stats().Keys; n != 4 {
-		t.Errorf("%d keys, want bob's and three of alice", n)
+		t.Errorf("got %d keys, want one for bob and three for alice", n)
 	}
 	wantResumesFrom(t, mustOpen(t, nodes["n2"], key("bob", "1")), engineSubject(1), 7)
 }
@@ -374,7 +378,7 @@ func TestRemoteCheckpointsExpireWithoutRewrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := threeNodes(t)
 		setSequence(mustOpen(t, nodes["n1"], tabKey), engineSubject(1), 5)
-		for range 10 { // nothing changes
+		for range 10 { // rewrites without changes
 			time.Sleep(checkpoint.DefaultOptions().RewriteEvery)
 			nodes.Write("n1")
 		}
@@ -383,7 +387,7 @@ func TestRemoteCheckpointsExpireWithoutRewrites(t *testing.T) {
 		}
 		time.Sleep(5 * time.Minute)
 		if s := nodes["n2"].Stats(); s.Keys != 0 || s.Bytes != 0 {
-			t.Errorf("%+v is left", s)
+			t.Errorf("got %+v, want an empty store", s)
 		}
 	})
 }

@@ -31,26 +31,26 @@ type (
 	StreamState  = recovery.StreamState
 )
 
-// PieceBytes is what is sent between two calls of Pacer.Ready: 16 KiB and headers, seldom
-// one large status.
+// MaxPacedBytes is the usual maximum sent between two calls of Pacer.Ready: 16 KiB of payload
+// plus headers. A single large status can exceed it.
 const MaxPacedBytes = 32 << 10
 
-// What callers test for.
+// Errors that callers may check for.
 var (
-	// ErrNoPlace is returned by SubscribeAfter for a subject of more than one
-	// conversation.
+	// ErrNotResumable is returned by SubscribeAfter for a subject that spans conversations.
 	ErrNotResumable = topic.ErrNotResumable
-	// ErrAheadOfStream is returned by a Replay whose place is of other data.
+	// ErrAheadOfStream is returned by a Replay whose position does not belong to the current
+	// stream.
 	ErrAheadOfStream = recovery.ErrAheadOfStream
 )
 
-// IsRefusal is true for an error of Subscribe and SubscribeAfter that says that the server
-// allows no such subscription: trying again does not help, as it does with all others.
+// IsPermanent reports whether an error from Subscribe or SubscribeAfter means that the
+// subscription is not allowed, so that retrying does not help. All other errors are transient.
 func IsPermanent(err error) bool {
 	return errors.Is(err, ErrUpstreamLimit) || errors.Is(err, ErrTooManyGroups) || isSubscriptionRejection(err)
 }
 
-// ParseFilter is filter.Parse.
+// ParseFilter calls filter.Parse.
 func ParseFilter(minPriority string, conflateMillis int64) (Filter, error) {
 	return filter.Parse(minPriority, conflateMillis)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// await returns when statuses among the messages may be handed over; false when the fan-out
-// has stopped. What else comes need not wait.
+// awaitAccessData blocks until statuses may be delivered, unless the batch contains none. It
+// returns false if the wait fails, as it does when the fan-out stops.
 func (s *upstreamSet) awaitAccessData(all []shardItem) bool {
 	if s.opts.Await == nil || !slices.ContainsFunc(all, func(a shardItem) bool { return status.CarriesStatuses(a.message.Subject) }) {
 		return true
@@ -18,7 +18,7 @@ func (s *upstreamSet) awaitAccessData(all []shardItem) bool {
 	return s.opts.Await(s.shared.Context) == nil
 }
 
-// awaited is the repair whose replays hand over nothing before that may be.
+// withAccessGate wraps reader so that its replays return no statuses until await allows it.
 func withAccessGate(ctx context.Context, reader recovery.StreamReader, await func(context.Context) error) recovery.StreamReader {
 	if await == nil {
 		return reader
@@ -28,23 +28,24 @@ func withAccessGate(ctx context.Context, reader recovery.StreamReader, await fun
 
 type gatedReader struct {
 	recovery.StreamReader
-	ctx   context.Context // of the fan-out
+	ctx   context.Context // the fan-out's context
 	await func(context.Context) error
 }
 
-// Replay implements recovery.Repair.
+// Replay implements recovery.StreamReader.
 func (a gatedReader) Replay(subject string, pos streampos.Position) recovery.Replay {
 	return a.startReplay(a.StreamReader.Replay, subject, pos)
 }
 
-// Mend implements recovery.Repair.
+// RecoverGap implements recovery.StreamReader.
 func (a gatedReader) RecoverGap(subject string, pos streampos.Position) recovery.Replay {
 	return a.startReplay(a.StreamReader.RecoverGap, subject, pos)
 }
 
-// begin waits outside of the time that reading may take, after which it is given up.
+// startReplay waits before it creates the replay, so that the wait does not count against the
+// read timeout.
 func (a gatedReader) startReplay(read func(string, streampos.Position) recovery.Replay, subject string, pos streampos.Position) recovery.Replay {
-	_ = a.await(a.ctx) // with an error nothing is read any more
+	_ = a.await(a.ctx) // fails only when the fan-out stops, which ends reading too
 	return gatedReplay{read(subject, pos), a.await}
 }
 
@@ -57,7 +58,7 @@ type gatedReplay struct {
 func (r gatedReplay) Next(ctx context.Context) (recovery.Page, error) {
 	page, err := r.Replay.Next(ctx)
 	if err == nil {
-		err = r.await(ctx) // the process may have stood still meanwhile, or be back after a cut
+		err = r.await(ctx) // the node may have been stalled or partitioned during the read
 	}
 	return page, err
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// What is missing is read from the stream, where it may have been stored when somebody had
-// lost access already: so that waits as well.
+// Replayed statuses must wait like live ones, because they may have been stored after a user
+// lost access.
 func TestDeliveryWaitsForAccessData(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int32
@@ -30,9 +30,9 @@ func TestDeliveryWaitsForAccessData(t *testing.T) {
 	r.subscribe("status.c1.engine", "", live)
 	r.subscribeAfter("status.c1.*", resumed, streampos.Position{})
 	r.store("c1", "engine", "after")
-	testkit.Eventually(t, "both ways wait", func() bool { return calls.Load() >= 2 })
+	testkit.Eventually(t, "live delivery and replay are both waiting", func() bool { return calls.Load() >= 2 })
 	if len(live.sequences())+len(resumed.sequences()) != 0 {
-		t.Errorf("live came %v, and of what was missed %v", live.sequences(), resumed.sequences())
+		t.Errorf("delivered too early: live %v, replayed %v", live.sequences(), resumed.sequences())
 	}
 	close(accessReady)
 	live.waitFor(t, 1)

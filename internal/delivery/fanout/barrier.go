@@ -6,18 +6,18 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 )
 
-// barrier returns when all that had come from the stream for the topic before the
-// call was handed over.
+// barrier waits until every message that the stream had republished for the topic before the
+// call has been delivered.
 func (s *upstreamSet) barrier(ctx context.Context, f *upstream) error {
-	// The server has one queue for what it sends to us: behind the answer to the
-	// PING nothing is under way any more.
-	ctx, cancel := context.WithTimeout(ctx, s.opts.ReplayTimeout) // a flush wants a deadline
+	// The server sends in order on one connection, so all earlier messages have arrived once
+	// the PONG has.
+	ctx, cancel := context.WithTimeout(ctx, s.opts.ReplayTimeout) // FlushWithContext requires a deadline
 	defer cancel()
 	if err := s.nc.FlushWithContext(ctx); err != nil {
 		return err
 	}
 	done := make(chan struct{})
-	marker := &topic.Message{} // from the server, every message has a subject
+	marker := &topic.Message{} // real messages always have a subject
 	s.barriers.Store(marker, barrierWaiter{f, done})
 	defer s.barriers.Delete(marker)
 	select {
@@ -37,18 +37,18 @@ func (s *upstreamSet) barrier(ctx context.Context, f *upstream) error {
 	}
 }
 
-// waiterOf is who waits for a mark.
+// barrierWaiter is a caller that waits for a barrier marker.
 type barrierWaiter struct {
 	upstream *upstream
 	done     chan struct{}
 }
 
-// passMark tells who waits for the mark that it has come through the shard: now, or
-// when the topic is mended.
+// releaseBarrier handles a marker that has passed through the shard. It wakes the waiter
+// immediately, or after the topic's gap recovery has finished.
 func (s *upstreamSet) releaseBarrier(marker *topic.Message) {
 	v, ok := s.barriers.LoadAndDelete(marker)
 	if !ok {
-		return // nobody waits for it any more
+		return // the waiter has given up
 	}
 	w := v.(barrierWaiter)
 	w.upstream.NotifyWhenDrained(w.done)

@@ -21,7 +21,7 @@ func (r *fixture) waitDelivered(s *fanout.Subscription) {
 	}
 }
 
-// has is what the collector has got by now.
+// sequences returns the sequences received so far.
 func (c *collector) sequences() []uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,7 +35,7 @@ func TestSettleDeliversAcknowledgedStatuses(t *testing.T) {
 			r := newFixture(t, fanout.Options{})
 			c := newCollector()
 			s := r.subscribe(subject, "", c)
-			var others sync.WaitGroup // that the shards have something to do
+			var others sync.WaitGroup // background load for the shards
 			ctx, cancel := context.WithCancel(t.Context())
 			for i := range 4 {
 				others.Go(func() {
@@ -69,10 +69,10 @@ func TestSettleWaitsForGapRecovery(t *testing.T) {
 	r.store("c1", "engine", "3")
 	settled := make(chan error, 1)
 	go func() { settled <- r.fanout.Settle(t.Context(), s) }()
-	testkit.Eventually(t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	testkit.Eventually(t, "a recovery attempt", func() bool { return r.stream.readCount() > 0 })
 	select {
 	case err := <-settled:
-		t.Fatalf("settled with %v while a status is missing", err)
+		t.Fatalf("Settle returned %v while a status was missing", err)
 	default:
 	}
 	r.stream.setReadErr(nil)
@@ -110,7 +110,7 @@ func TestSettleWaitsForReplay(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := r.fanout.Settle(ctx, s); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("settled with %v before the replay", err)
+		t.Fatalf("Settle returned %v before the replay finished", err)
 	}
 	close(g.proceed)
 	r.waitDelivered(s)

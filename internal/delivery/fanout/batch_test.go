@@ -13,13 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// runner takes runs. Its first message waits until it is let go.
+// batchCollector is a collector that accepts batches. Its first Deliver blocks until release is
+// closed.
 type batchCollector struct {
 	*collector
 	once       sync.Once
 	blocked    chan struct{}
 	release    chan struct{}
-	batchSizes []int // lengths; written by the one shard
+	batchSizes []int // written only by the single shard
 }
 
 func newBatchCollector() *batchCollector {
@@ -50,11 +51,11 @@ func TestQueuedMessagesAreDeliveredInBatches(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		text     string
-		maxBatch int // messages in a run
+		maxBatch int // messages per batch
 	}{
-		{"small messages in one run", "x", waiting},
-		{"large messages in runs of a few", strings.Repeat("x", 6<<10), 2},
-		{"messages too large for a run one by one", strings.Repeat("x", 20<<10), 1},
+		{"small messages in one batch", "x", waiting},
+		{"large messages in small batches", strings.Repeat("x", 6<<10), 2},
+		{"oversized messages one at a time", strings.Repeat("x", 20<<10), 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newFixture(t, fanout.Options{Shards: 1})
@@ -72,11 +73,11 @@ func TestQueuedMessagesAreDeliveredInBatches(t *testing.T) {
 			deadline := time.Now().Add(10 * time.Second)
 			for r.live.Stats().InMsgs < before+waiting {
 				if time.Now().After(deadline) {
-					t.Fatal("the messages do not arrive")
+					t.Fatal("timed out waiting for the messages")
 				}
 				time.Sleep(time.Millisecond)
 			}
-			if err := r.live.Flush(); err != nil { // behind the last of them
+			if err := r.live.Flush(); err != nil { // all messages have been queued
 				t.Fatal(err)
 			}
 			close(batches.release)
@@ -88,22 +89,22 @@ func TestQueuedMessagesAreDeliveredInBatches(t *testing.T) {
 			total := 0
 			for _, n := range batches.batchSizes {
 				if n > c.maxBatch {
-					t.Errorf("a run of %d", n)
+					t.Errorf("got a batch of %d", n)
 				}
 				total += n
 			}
 			if c.maxBatch > 1 && total != waiting {
-				t.Errorf("%d in runs of %v", total, batches.batchSizes)
+				t.Errorf("got %d messages in batches of %v", total, batches.batchSizes)
 			}
 			testkit.Eventually(t, "the count", func() bool { return r.fanout.Stats().Delivered == 2*(waiting+1) })
 		})
 	}
 }
 
-// placing notes of each message where its receiver is with it.
+// positionRecorder records the position of each message in a batch.
 type positionRecorder struct {
 	*batchCollector
-	positions map[uint64]streampos.Position // written by the one shard
+	positions map[uint64]streampos.Position // written only by the single shard
 }
 
 func (p *positionRecorder) DeliverBatch(batch *fanout.Batch, s *fanout.Subscription) {
@@ -113,8 +114,8 @@ func (p *positionRecorder) DeliverBatch(batch *fanout.Batch, s *fanout.Subscript
 	p.batchCollector.DeliverBatch(batch, s)
 }
 
-// Who was cut off within a run, and came back with the id of its last event, got some once
-// more that had come before, behind newer ones.
+// A client that disconnects in the middle of a batch resumes from the id of its last event. It
+// must not get earlier messages of that batch again.
 func TestPositionInBatchCoversEarlierMessages(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{Shards: 1})
@@ -129,19 +130,19 @@ func TestPositionInBatchCoversEarlierMessages(t *testing.T) {
 	for _, category := range categories {
 		r.store("c1", category, "x")
 	}
-	testkit.Eventually(t, "they wait together", func() bool { return r.live.Stats().InMsgs >= before+3 })
-	if err := r.live.Flush(); err != nil { // behind the last of them
+	testkit.Eventually(t, "the messages are queued", func() bool { return r.live.Stats().InMsgs >= before+3 })
+	if err := r.live.Flush(); err != nil { // all messages have been queued
 		t.Fatal(err)
 	}
 	close(to.release)
 	got := to.waitFor(t, 4)
 	if len(to.positions) != 3 {
-		t.Fatalf("%d in a run", len(to.positions))
+		t.Fatalf("got %d messages in a batch, want 3", len(to.positions))
 	}
 	for i, seq := range got[1:] {
 		for j, category := range categories[:i+1] {
 			if at := to.positions[seq]; max(at.After, at.Seen["status.c1."+category]) < got[1+j] {
-				t.Errorf("with %d it is at %+v, which lacks %d", seq, at, got[1+j])
+				t.Errorf("message %d has position %+v, which does not cover %d", seq, at, got[1+j])
 			}
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 )
 
-// counter is a receiver that does next to nothing.
+// counter is a receiver that only counts bytes.
 type counter struct{ n int }
 
 func (c *counter) Deliver(m *fanout.Message, s *fanout.Subscription) {
@@ -19,9 +19,9 @@ func (c *counter) Deliver(m *fanout.Message, s *fanout.Subscription) {
 
 func (c *counter) Ended(*fanout.Subscription, string) {}
 
-// BenchmarkDeliver is the way of one status from nats.go to a thousand receivers
-// with some different sids: the recovery rule, the members, the frame that they
-// share. "floor" is the calls alone.
+// BenchmarkDeliver measures the delivery of one status to 1000 receivers with a few distinct
+// sids, including the sequence check, the member list and the shared frame. "floor" is the
+// baseline of the Deliver calls alone.
 func BenchmarkDeliver(b *testing.B) {
 	const receivers, sids = 1000, 4
 	payload := []byte(`{"category":"engine","text":"Processing the query","timestamp":"2024-01-19T12:00:00Z"}`)
@@ -73,14 +73,15 @@ func BenchmarkDeliver(b *testing.B) {
 	})
 }
 
-// runCounter is a counter that takes runs.
+// batchCounter is a counter that accepts batches.
 type batchCounter struct{ counter }
 
 func (c *batchCounter) DeliverBatch(r *fanout.Batch, s *fanout.Subscription) {
 	c.n += len(r.Encoded(s.SID, 0, func(dst []byte, m *fanout.Message, _ string, _ uint8) []byte { return append(dst, m.Data...) }))
 }
 
-// BenchmarkComeBack is somebody who comes back and is handed ten statuses from memory.
+// BenchmarkResumeFromCache measures a subscription that resumes with ten statuses from the
+// replay cache.
 func BenchmarkResumeFromCache(b *testing.B) {
 	r := newFixture(b, keepIdleOptions())
 	pos := r.openIdleTopic("status.c1.engine")
@@ -99,7 +100,7 @@ func BenchmarkResumeFromCache(b *testing.B) {
 		r.fanout.Unsubscribe(s)
 	}
 	if got := r.fanout.Stats(); got.Hits == 0 || got.Misses > 0 {
-		b.Fatalf("not from memory: %+v", got)
+		b.Fatalf("not served from the cache: %+v", got)
 	}
 }
 

@@ -16,22 +16,23 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// keep has topics kept for as long as a test may take.
+// keepIdleOptions returns options under which idle topics never expire.
 func keepIdleOptions() fanout.Options { return fanout.Options{Keep: never} }
 
-// leave has one be on the subject and go, and returns where it was.
+// openIdleTopic subscribes to the subject, unsubscribes again and returns the subscription's
+// position.
 func (r *fixture) openIdleTopic(subject string) streampos.Position {
 	r.t.Helper()
 	s := r.subscribe(subject, "", newCollector())
 	defer r.fanout.Unsubscribe(s)
 	p, ok := r.fanout.Place(s)
 	if !ok {
-		r.t.Fatalf("%s has no place", subject)
+		r.t.Fatalf("%s has no position", subject)
 	}
 	return p
 }
 
-// settled waits until the topic has passed all that is stored.
+// waitTopicCurrent waits until the topic has delivered every stored status.
 func (r *fixture) waitTopicCurrent(subject string) {
 	r.t.Helper()
 	s := r.subscribe(subject, "", newCollector())
@@ -39,14 +40,15 @@ func (r *fixture) waitTopicCurrent(subject string) {
 	r.fanout.Unsubscribe(s)
 }
 
-// fromMemory says whether the next ones who come back are served without the stream.
+// servedFromCache reports whether the subscriptions that do resumes are served from the replay
+// cache.
 func (r *fixture) servedFromCache(do func()) bool {
 	r.t.Helper()
 	before := r.fanout.Stats()
 	replays := r.stream.replayCount()
 	do()
 	var after fanout.Stats
-	testkit.Eventually(r.t, "somebody was served", func() bool {
+	testkit.Eventually(r.t, "a cache hit or miss", func() bool {
 		after = r.fanout.Stats()
 		return after.Hits > before.Hits || after.Misses > before.Misses && r.stream.replayCount() > replays
 	})
@@ -76,13 +78,13 @@ func TestResumeIsServedFromCache(t *testing.T) {
 			if !r.servedFromCache(func() {
 				s := r.subscribeAfter(subject, c, pos)
 				if !s.Live() {
-					t.Error("it still catches up")
+					t.Error("subscription is still catching up")
 				}
 				if got, _ := r.fanout.Place(s); got.After < 11 && got.Seen["status.c1.engine"] != 11 {
-					t.Errorf("it is at %+v", got)
+					t.Errorf("position is %+v", got)
 				}
 			}) {
-				t.Fatal("from the stream")
+				t.Fatal("not served from the cache")
 			}
 			r.store("c1", "engine", "live")
 			if got := c.waitFor(t, 6); !slices.Equal(got, []uint64{3, 5, 7, 9, 11, 13}) {
@@ -93,7 +95,7 @@ func TestResumeIsServedFromCache(t *testing.T) {
 					t.Errorf("%d: replayed %v, epoch %q, %v", m.Sequence, m.Replayed, m.Epoch, m.Header)
 				}
 				if i > 0 && m.Header.Get("Nats-Last-Sequence") != fmt.Sprint(m.Sequence-2) {
-					t.Errorf("%d stands behind %q", m.Sequence, m.Header.Get("Nats-Last-Sequence"))
+					t.Errorf("status %d has Nats-Last-Sequence %q", m.Sequence, m.Header.Get("Nats-Last-Sequence"))
 				}
 			}
 			if got := r.fanout.Stats(); got.Recalled != 5 || got.Kept != 0 || got.Tail.Statuses != 6 || got.Tail.Bytes < 6*100 {
@@ -109,11 +111,11 @@ func TestResumeAtEndDoesNotReadStream(t *testing.T) {
 	r.store("c1", "engine", "1")
 	pos := r.openIdleTopic("status.c1.*")
 	if !r.servedFromCache(func() { r.subscribeAfter("status.c1.*", newCollector(), pos) }) {
-		t.Error("from the stream")
+		t.Error("not served from the cache")
 	}
 }
 
-// A place has what is behind its After on single subjects.
+// Position.Seen covers statuses beyond After on individual subjects.
 func TestCacheSkipsSeenStatuses(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, keepIdleOptions())
@@ -125,7 +127,7 @@ func TestCacheSkipsSeenStatuses(t *testing.T) {
 	pos.Seen = map[string]uint64{"status.c1.engine": 3}
 	c := newCollector()
 	if !r.servedFromCache(func() { r.subscribeAfter("status.c1.*", c, pos) }) {
-		t.Fatal("from the stream")
+		t.Fatal("not served from the cache")
 	}
 	if got := c.waitFor(t, 4); !slices.Equal(got, []uint64{2, 4, 5, 6}) {
 		t.Fatalf("got %v", got)
@@ -139,16 +141,16 @@ func TestCacheMissReadsStream(t *testing.T) {
 		opts fanout.Options
 		do   func(r *fixture, p streampos.Position) streampos.Position
 	}{
-		{"nothing is remembered", fanout.Options{Keep: never, TailBytes: -1}, nil},
-		{"it is more than is remembered", fanout.Options{Keep: never, MaxTail: 4}, nil},
-		{"it is older than the topic", keepIdleOptions(), func(_ *fixture, p streampos.Position) streampos.Position { p.After = 0; return p }},
-		{"it is of an unknown epoch", keepIdleOptions(), func(_ *fixture, p streampos.Position) streampos.Position { p.Epoch = ""; return p }},
+		{"cache disabled", fanout.Options{Keep: never, TailBytes: -1}, nil},
+		{"more statuses than the cache holds", fanout.Options{Keep: never, MaxTail: 4}, nil},
+		{"position older than the topic", keepIdleOptions(), func(_ *fixture, p streampos.Position) streampos.Position { p.After = 0; return p }},
+		{"unknown epoch", keepIdleOptions(), func(_ *fixture, p streampos.Position) streampos.Position { p.Epoch = ""; return p }},
 		{"retention has dropped some of it", keepIdleOptions(), func(r *fixture, p streampos.Position) streampos.Position {
 			r.purgeBelow(8)
 			r.fanout.CheckEpoch()
 			return p
 		}},
-		{"the stream cannot be asked what it has", keepIdleOptions(), func(r *fixture, p streampos.Position) streampos.Position {
+		{"stream state unavailable", keepIdleOptions(), func(r *fixture, p streampos.Position) streampos.Position {
 			r.stream.setStateErr(errors.New("the stream is away"))
 			r.fanout.CheckEpoch()
 			return p
@@ -202,18 +204,18 @@ func TestLargeCacheReplayIsPaced(t *testing.T) {
 		s = r.subscribeAfter("status.c1.*", g, pos)
 		<-g.waiting
 		if got := len(g.sequences()); got != 0 {
-			t.Errorf("%d came before it was ready", got)
+			t.Errorf("%d statuses arrived before the receiver was ready", got)
 		}
 		g.proceed <- nil
 		g.collector.wait(t, "the first part", func(c *collector) bool { return len(c.seqs) > 0 })
 		if got := len(g.sequences()); got > 16 {
-			t.Errorf("%d came at once", got)
+			t.Errorf("%d statuses arrived in one batch", got)
 		}
 		r.store("c1", "engine", "meanwhile")
 		close(g.proceed)
 		r.waitLive(s)
 	}) {
-		t.Fatal("from the stream")
+		t.Fatal("not served from the cache")
 	}
 	r.store("c1", "engine", "live")
 	if got := g.waitFor(t, stored+2); !slices.Equal(got, sequenceRange(1, stored+2)) {
@@ -234,7 +236,7 @@ func TestReplayFallsBackToStreamAfterCacheEviction(t *testing.T) {
 	g.proceed <- nil
 	g.collector.wait(t, "the first part", func(c *collector) bool { return len(c.seqs) == 64 })
 	<-g.waiting
-	for i := range 100 { // all of memory is newer now
+	for i := range 100 { // evicts all statuses that the receiver still needs
 		r.store("c1", "engine", fmt.Sprint(i))
 	}
 	r.waitTopicCurrent("status.c1.engine")
@@ -262,7 +264,7 @@ func TestResumeReportsTruncationFoundByGapRecovery(t *testing.T) {
 		r.store("c1", "tool", "4")
 	})
 	r.purgeBelow(3)
-	r.store("c1", "tool", "5") // shows a hole; the other one is found by asking
+	r.store("c1", "tool", "5") // reveals one gap; a check finds the other
 	existing.waitFor(t, 4)
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.*", c, p)
@@ -275,7 +277,7 @@ func TestResumeReportsTruncationFoundByGapRecovery(t *testing.T) {
 	}
 }
 
-// The stream would have had it, and memory does not.
+// A replay from the stream would include the lost status, but the cache does not have it.
 func TestCacheHitTriggersCheck(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{Keep: never, CheckEvery: never})
@@ -287,7 +289,7 @@ func TestCacheHitTriggersCheck(t *testing.T) {
 	existing.waitFor(t, 1)
 	c := newCollector()
 	if !r.servedFromCache(func() { r.subscribeAfter("status.c1.*", c, pos) }) {
-		t.Fatal("from the stream")
+		t.Fatal("not served from the cache")
 	}
 	if got := c.waitFor(t, 2); !slices.Equal(got, []uint64{2, 1}) {
 		t.Errorf("got %v", got)
@@ -302,11 +304,11 @@ func TestDeletedStatusesAreNotServedFromCache(t *testing.T) {
 		request func(r *fixture) (subject, body string)
 		left    []uint64
 	}{
-		{"all of it", func(*fixture) (string, string) { return "PURGE", `` }, nil},
-		{"all up to a sequence", func(*fixture) (string, string) { return "PURGE", `{"seq":4}` }, []uint64{4, 5, 6}},
+		{"whole stream", func(*fixture) (string, string) { return "PURGE", `` }, nil},
+		{"up to a sequence", func(*fixture) (string, string) { return "PURGE", `{"seq":4}` }, []uint64{4, 5, 6}},
 		{"a conversation", func(*fixture) (string, string) { return "PURGE", `{"filter":"status.c1.>"}` }, nil},
-		{"a category everywhere", func(*fixture) (string, string) { return "PURGE", `{"filter":"status.*.engine"}` }, []uint64{2, 4, 6}},
-		{"a single one", func(*fixture) (string, string) { return "MSG.DELETE", `{"seq":3}` }, []uint64{1, 2, 4, 5, 6}},
+		{"one category in all conversations", func(*fixture) (string, string) { return "PURGE", `{"filter":"status.*.engine"}` }, []uint64{2, 4, 6}},
+		{"single status", func(*fixture) (string, string) { return "MSG.DELETE", `{"seq":3}` }, []uint64{1, 2, 4, 5, 6}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			const permission = `publish: { allow: ["$JS.API.STREAM.PURGE.STATUS"`
@@ -321,19 +323,19 @@ func TestDeletedStatusesAreNotServedFromCache(t *testing.T) {
 			if err != nil || !strings.Contains(string(reply.Data), `"success":true`) {
 				t.Fatalf("%s %v", reply.Data, err)
 			}
-			r.flush() // behind the order
-			testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+			r.flush() // the deletion request has arrived
+			testkit.Eventually(t, "the cache is cleared", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 			got := newCollector()
 			s := r.subscribeAfter("status.c1.*", got, pos)
-			r.waitDelivered(s) // it has what is left
+			r.waitDelivered(s) // the remaining statuses have been delivered
 			r.store("c1", "engine", "7")
 			got.waitFor(t, len(c.left)+1)
 			if want := append(c.left, 7); !slices.Equal(got.seqs, want) {
 				t.Fatalf("got %v, want %v", got.seqs, want)
 			}
-			// It remembers again what comes behind it.
+			// Caching resumes for statuses stored after the deletion.
 			r.fanout.Unsubscribe(s)
-			testkit.Eventually(t, "it is served from memory again", func() bool {
+			testkit.Eventually(t, "the cache is used again", func() bool {
 				p := r.openIdleTopic("status.c1.*")
 				r.store("c1", "engine", "later")
 				r.waitTopicCurrent("status.c1.*")
@@ -348,7 +350,7 @@ func TestDeletedStatusesAreNotServedFromCache(t *testing.T) {
 	}
 }
 
-// An operator may be allowed to purge, and is in another account.
+// Operators may be allowed to purge, and their requests come from another account.
 func TestOperatorPurgeInvalidatesCache(t *testing.T) {
 	t.Parallel()
 	const (
@@ -367,7 +369,7 @@ func TestOperatorPurgeInvalidatesCache(t *testing.T) {
 	if reply, err := r.operator().Request(purge, nil, testkit.WaitLimit); err != nil || !strings.Contains(string(reply.Data), `"success":true`) {
 		t.Fatalf("%v %v", reply, err)
 	}
-	testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+	testkit.Eventually(t, "the cache is cleared", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 	r.store("c1", "engine", "2")
 	c := newCollector()
 	r.subscribeAfter("status.c1.engine", c, pos)
@@ -382,7 +384,7 @@ func TestCacheIsDisabledIfDeletionsAreNotObservable(t *testing.T) {
 	opts := keepIdleOptions()
 	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
 	r := newFixtureWithConfig(t, opts, `"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS"] } } }`, `"$JS.API.STREAM.PURGE.STATUS"] } } }`)
-	testkit.Eventually(t, "it is told", func() bool { return log.Count("the fan-out cannot observe deletions") == 1 })
+	testkit.Eventually(t, "the error is logged", func() bool { return log.Count("the fan-out cannot observe deletions") == 1 })
 	pos := r.openIdleTopic("status.c1.engine")
 	r.store("c1", "engine", "1")
 	r.waitTopicCurrent("status.c1.engine")
@@ -404,10 +406,10 @@ func TestPurgeKeepsOtherConversationsCached(t *testing.T) {
 	if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"filter":"status.c2.*"}`), testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the order is heard", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
+	testkit.Eventually(t, "the purged conversation is evicted", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
 	c := newCollector()
 	if !r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos) }) {
-		t.Error("from the stream")
+		t.Error("not served from the cache")
 	}
 	c.waitFor(t, 1)
 }
@@ -418,8 +420,8 @@ func TestSilentlyDroppedPurgeClearsCache(t *testing.T) {
 	r.openIdleTopic("status.c1.engine")
 	r.openIdleTopic("status.c2.engine")
 	r.store("c1", "engine", "1")
-	testkit.Eventually(t, "it is remembered", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
-	r.live.SetErrorHandler(nil) // as for each one that is dropped behind the first
+	testkit.Eventually(t, "the status is cached", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
+	r.live.SetErrorHandler(nil) // nats.go reports only the first dropped message
 	fanout.WithTopicLocked(r.fanout.Topic("status.c2.engine"), func() {
 		for _, c := range append(slices.Repeat([]string{"c2"}, 100), "c1") {
 			if _, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"filter":"status.%s.*"}`, c), testkit.WaitLimit); err != nil {
@@ -428,7 +430,7 @@ func TestSilentlyDroppedPurgeClearsCache(t *testing.T) {
 		}
 		r.flush()
 	})
-	testkit.Eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+	testkit.Eventually(t, "the cache is cleared", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 }
 
 func TestReconnectClearsCache(t *testing.T) {
@@ -440,8 +442,8 @@ func TestReconnectClearsCache(t *testing.T) {
 	if err := r.live.ForceReconnect(); err != nil {
 		t.Fatal(err)
 	}
-	// An order that was given meanwhile would not have been heard.
-	testkit.Eventually(t, "it is forgotten", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
+	// A purge during the disconnect would have gone unnoticed.
+	testkit.Eventually(t, "the cache is cleared", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 	c := newCollector()
 	if r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos); c.waitFor(t, 1) }) {
 		t.Error("from memory")

@@ -7,40 +7,41 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// The server allows a connection so many subscriptions (max_subscriptions of the
-// account), and says of one too many neither which it is nor anything before the PONG:
-// nats-server 2.15.2 sends "maximum subscriptions exceeded", and goes on. So the fan-out
-// counts, and refuses before the server does. What it refuses all the same, for this
-// reason or for want of permission, is found out by asking it what it has.
+// The server limits the subscriptions of a connection (the account's max_subscriptions). When
+// the limit is exceeded, nats-server 2.15.2 sends "maximum subscriptions exceeded" and
+// continues, without naming the subscription or reporting anything before the PONG. The fan-out
+// therefore counts its subscriptions and rejects new ones before the server would. If the
+// server still rejects one, because of this limit or a missing permission, the fan-out
+// identifies it by listing the server's subscriptions.
 
-// Interest is one upstream subscription as the server has it.
+// Interest identifies an upstream subscription on the server.
 type Interest struct{ Subject, Queue string }
 
-// ErrFull is returned when the server allows no further subscription.
+// ErrUpstreamLimit is returned when the server allows no more subscriptions.
 var ErrUpstreamLimit = errors.New("upstream connection has reached its subscription limit")
 
 const (
-	// reserved is how many subscriptions are left for what is no topic: answers,
-	// elections.
+	// reservedSubscriptions is the number of subscriptions set aside for other uses than
+	// topics, such as replies and election advisories.
 	reservedSubscriptions = 8
 
-	// The alarm goes off at alarmPercent of the limit, and may again below calmPercent.
+	// An alarm is logged at alarmPercent of the limit, and is re-armed below alarmResetPercent.
 	alarmPercent      = 80
 	alarmResetPercent = 70
 )
 
-// room counts what may yet be subscribed to upstream.
+// capacity tracks the connection's subscriptions against the server's limit.
 type capacity struct {
 	nc  *nats.Conn
-	max int // 0: no bound
+	max int // 0 means unlimited
 
-	mu         sync.Mutex // guards what follows
-	reserved   int        // taken, and not subscribed to yet
+	mu         sync.Mutex // guards the fields below
+	reserved   int        // reserved but not yet subscribed
 	alarmed    bool
-	loggedFull bool // told since the alarm
+	loggedFull bool // alarmFull was returned since the last reset
 }
 
-// alarm is what is to be told of one more that was taken, or was not.
+// capacityAlarm is the alarm to log after a reservation attempt.
 type capacityAlarm int
 
 const (
@@ -49,8 +50,8 @@ const (
 	alarmFull
 )
 
-// take takes room for one more. It is false when there is none. So many of those that
-// are there give way when they have to.
+// reserve reserves one subscription and reports whether it succeeded. evictable is the number
+// of existing subscriptions that can be closed to free capacity.
 func (r *capacity) reserve(evictable int) (ok bool, alarm capacityAlarm) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -76,7 +77,7 @@ func (r *capacity) reserve(evictable int) (ok bool, alarm capacityAlarm) {
 	return true, alarm
 }
 
-// opened says that what was taken counts by itself now, or is given up.
+// releaseReservation ends a reservation after its subscription has been created or has failed.
 func (r *capacity) releaseReservation() {
 	if r.max == 0 {
 		return
@@ -86,8 +87,8 @@ func (r *capacity) releaseReservation() {
 	r.reserved--
 }
 
-// takeRoomLocked is ErrFull when there is none for one more topic, also not in place of
-// one that is only kept; feedSet.mu is held.
+// reserveCapacityLocked reserves a subscription for a new topic, evicting idle topics if
+// necessary. It returns ErrUpstreamLimit if that is not enough. upstreamSet.mu must be held.
 func (s *upstreamSet) reserveCapacityLocked() error {
 	ok, alarm := s.capacity.reserve(s.idle.Len())
 	switch alarm {
@@ -106,7 +107,7 @@ func (s *upstreamSet) reserveCapacityLocked() error {
 	return nil
 }
 
-// exceeded is true when there is more than the server allows, with what was taken.
+// exceeded reports whether the subscriptions and reservations together exceed the usable limit.
 func (r *capacity) exceeded() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -20,11 +20,11 @@ import (
 
 const (
 	shippedLimit = "max_subscriptions: 250000"
-	lowLimit     = "max_subscriptions: 64" // the least that there may be
+	lowLimit     = "max_subscriptions: 64" // the lowest allowed value
 )
 
-// follow subscribes until the fan-out refuses, and returns who follows; each hears its
-// own category of c1.
+// subscribeUntilRejected subscribes to distinct categories of c1 until the fan-out returns an
+// error or limit is reached.
 func (r *fixture) subscribeUntilRejected(limit int) (all []*collector, subs []*fanout.Subscription, rejection error) {
 	r.t.Helper()
 	for i := range limit {
@@ -38,18 +38,18 @@ func (r *fixture) subscribeUntilRejected(limit int) (all []*collector, subs []*f
 	return all, subs, nil
 }
 
-// The SUB of one too many succeeded, and its statuses came half a minute late, when the
-// stream was asked what was missing.
+// A subscription above the server's limit must fail. Otherwise it would only get its statuses
+// from periodic checks, up to 30 s late.
 func TestSubscriptionLimitRejectsOnlyExcess(t *testing.T) {
 	t.Parallel()
 	log := &logtest.Log{}
 	r := newFixtureWithConfig(t, fanout.Options{MaxSubscriptions: 40, CheckEvery: never, Logger: slog.New(slog.NewTextHandler(log, nil))}, shippedLimit, lowLimit)
 	all, subs, err := r.subscribeUntilRejected(100)
 	if !errors.Is(err, fanout.ErrUpstreamLimit) {
-		t.Fatalf("%d followed, then %v", len(all), err)
+		t.Fatalf("%d subscriptions succeeded, then got %v", len(all), err)
 	}
 	if len(all) < 25 || len(all) > 39 {
-		t.Fatalf("%d may be followed of 40", len(all))
+		t.Fatalf("%d subscriptions succeeded with a limit of 40", len(all))
 	}
 	for range 5 {
 		for _, queue := range []string{"", "q"} {
@@ -62,25 +62,26 @@ func TestSubscriptionLimitRejectsOnlyExcess(t *testing.T) {
 		r.store("c1", fmt.Sprintf("cat%d", i), "live")
 		c.waitFor(t, 1)
 	}
-	if st := r.fanout.Stats(); st.Topics != len(all) || st.Limit != 40 || st.Upstream != 40-8 || // some are left for what is no topic
+	if st := r.fanout.Stats(); st.Topics != len(all) || st.Limit != 40 || st.Upstream != 40-8 || // reservedSubscriptions
 		st.Mended != 0 {
 		t.Errorf("%+v", st)
 	}
-	// Who follows what is followed already takes no room.
+	// Subscribing to an existing topic needs no capacity.
 	if _, err := r.fanout.Subscribe(t.Context(), "status.c1.cat0", "", "2", newCollector()); err != nil {
 		t.Error(err)
 	}
-	// The alarm is given once, not by each who is refused.
+	// Each alarm is logged once, not for every rejection.
 	if n, full := log.Count("close to the limit"), log.Count("subscription limit reached"); n != 1 || full != 1 {
-		t.Errorf("%d alarms before, %d when it was full", n, full)
+		t.Errorf("got %d warnings near the limit and %d at the limit, want 1 each", n, full)
 	}
-	// There is room again as soon as somebody leaves, and the next alarm after many have.
+	// Capacity is available as soon as one topic closes. The alarm is re-armed only after many
+	// have closed.
 	r.fanout.Unsubscribe(subs[5])
 	if _, err := r.fanout.Subscribe(t.Context(), "presence.c1", "", "1", newCollector()); err != nil {
-		t.Errorf("when one has left: %v", err)
+		t.Errorf("after one unsubscribe: %v", err)
 	}
 	if n := log.Count("close to the limit"); n != 1 {
-		t.Errorf("%d alarms of one episode", n)
+		t.Errorf("got %d alarms, want 1", n)
 	}
 	for _, s := range subs[6:] {
 		r.fanout.Unsubscribe(s)
@@ -89,11 +90,12 @@ func TestSubscriptionLimitRejectsOnlyExcess(t *testing.T) {
 		t.Error(err)
 	}
 	if n := log.Count("close to the limit"); n != 2 {
-		t.Errorf("%d alarms of two episodes", n)
+		t.Errorf("got %d alarms, want 2", n)
 	}
 }
 
-// When the limit is lower than the fan-out knows, nobody stays who gets nothing.
+// If the server's limit is lower than the configured one, subscriptions that it rejects must
+// end instead of staying silent.
 func TestServerRejectionEndsSubscriptionWithReason(t *testing.T) {
 	t.Parallel()
 	r := newFixtureWithConfig(t, fanout.Options{CheckEvery: never}, shippedLimit, lowLimit)
@@ -127,7 +129,7 @@ func TestServerRejectionEndsSubscriptionWithReason(t *testing.T) {
 		t.Errorf("%d were refused, %d have ended, %d are live", refused, ended, n)
 	}
 	if n := r.fanout.Stats().Topics; n != wanted-refused-ended {
-		t.Errorf("%d topics are kept", n)
+		t.Errorf("%d topics are open", n)
 	}
 }
 
@@ -139,8 +141,8 @@ func TestRejectionLookupIsRetried(t *testing.T) {
 		found   bool
 		asked   int32
 	}{
-		{"it answers in the end", 2, true, 3},
-		{"it does not", 100, false, 3},
+		{"lookup eventually succeeds", 2, true, 3},
+		{"lookup keeps failing", 100, false, 3},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var calls atomic.Int32
@@ -150,16 +152,16 @@ func TestRejectionLookupIsRetried(t *testing.T) {
 					if calls.Add(1) <= c.failing {
 						return nil, errors.New("not just now")
 					}
-					return nil, nil // it has nothing of it
+					return nil, nil // the server has no subscriptions
 				},
 			})
 			existing := newCollector()
 			r.subscribe("status.c1.engine", "", existing)
-			if _, err := r.live.SubscribeSync("ingest.c1.engine"); err != nil { // which the fan-out may not have
+			if _, err := r.live.SubscribeSync("ingest.c1.engine"); err != nil { // not permitted, so the server rejects it
 				t.Fatal(err)
 			}
 			r.flush()
-			testkit.Eventually(t, "it was asked as often as it may be", func() bool { return calls.Load() == c.asked })
+			testkit.Eventually(t, "the expected number of lookups", func() bool { return calls.Load() == c.asked })
 			if c.found {
 				existing.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 				return
@@ -178,7 +180,7 @@ func TestSubscribeFailsWithoutUpstreamPermission(t *testing.T) {
 	const permission = `subscribe: { allow: ["status.*.*", "presence.*", "_INBOX_fanout.>"`
 	r := newFixtureWithConfig(t, fanout.Options{CheckEvery: never}, permission, strings.Replace(permission, `"presence.*", `, "", 1))
 	for _, queue := range []string{"", "q"} {
-		for range 2 { // the second time too
+		for range 2 { // a repeated attempt fails too
 			if _, err := r.fanout.Subscribe(t.Context(), "presence.c1", queue, "1", newCollector()); !errors.Is(err, nats.ErrPermissionViolation) {
 				t.Errorf("in group %q: %v", queue, err)
 			}
@@ -189,12 +191,12 @@ func TestSubscribeFailsWithoutUpstreamPermission(t *testing.T) {
 	r.store("c1", "engine", "live")
 	c.waitFor(t, 1)
 	if n := r.fanout.Stats().Topics; n != 1 {
-		t.Errorf("%d topics are kept", n)
+		t.Errorf("%d topics are open, want 1", n)
 	}
 }
 
-// Whoever is told that the subscription has succeeded hears what comes next, though the
-// connection is lost meanwhile.
+// A successful Subscribe must receive the following statuses, even if the connection drops
+// during the call.
 func TestReconnectDuringSubscribeLosesNoStatuses(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{CheckEvery: never})
@@ -224,7 +226,7 @@ func TestReconnectDuringSubscribeLosesNoStatuses(t *testing.T) {
 	close(stop)
 	reconnects.Wait()
 	if len(all) == 0 {
-		t.Fatal("nobody could subscribe")
+		t.Fatal("no subscription succeeded")
 	}
 	r.flush()
 	for i, c := range all {

@@ -26,12 +26,12 @@ func (r *fixture) subscribeAfter(subject string, to fanout.Receiver, pos streamp
 	return s
 }
 
-// live waits until the topic delivers to the receiver itself.
+// waitLive waits until the subscription has caught up.
 func (r *fixture) waitLive(s *fanout.Subscription) {
 	r.t.Helper()
 	defer func() {
 		if r.t.Failed() {
-			r.t.Logf("not live; the fan-out is at %+v", r.fanout.Stats())
+			r.t.Logf("not live; stats: %+v", r.fanout.Stats())
 		}
 	}()
 	testkit.Eventually(r.t, "live", func() bool { return s.Live() })
@@ -63,16 +63,16 @@ func TestSubscribeAfterReplaysThenGoesLive(t *testing.T) {
 			t.Errorf("%d: replayed %v", m.Sequence, m.Replayed)
 		}
 		if got, want := m.Header.Get("Nats-Sequence"), fmt.Sprint(m.Sequence); got != want {
-			t.Errorf("%d says it is %s", m.Sequence, got)
+			t.Errorf("status %d has Nats-Sequence %s", m.Sequence, got)
 		}
 		if got, want := m.Header.Get("Nats-Last-Sequence"), fmt.Sprint(m.Sequence-1); i > 0 && got != want {
-			t.Errorf("%d stands behind %q", m.Sequence, got)
+			t.Errorf("status %d has Nats-Last-Sequence %q", m.Sequence, got)
 		}
 		if m.Header.Get(status.HeaderTruncated) != "" {
-			t.Errorf("%d says that something is missing", m.Sequence)
+			t.Errorf("status %d reports truncation", m.Sequence)
 		}
 	}
-	testkit.Eventually(t, "the last one is counted", func() bool { return r.fanout.Stats().Delivered >= 21 })
+	testkit.Eventually(t, "the last delivery is counted", func() bool { return r.fanout.Stats().Delivered >= 21 })
 	if got := r.fanout.Stats(); got.Replayed != 20 || got.Delivered != 21 {
 		t.Errorf("%+v", got)
 	}
@@ -82,7 +82,7 @@ func TestSubscribeAfterSkipsSeenStatuses(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{})
 	for i := range 20 {
-		r.store("c1", []string{"engine", "tool"}[i%2], fmt.Sprint(i+1)) // engine has the odd ones
+		r.store("c1", []string{"engine", "tool"}[i%2], fmt.Sprint(i+1)) // engine gets the odd sequences
 	}
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.*", c, streampos.Position{After: 4, Seen: map[string]uint64{"status.c1.engine": 15}})
@@ -111,18 +111,18 @@ func TestPresenceIsNotReplayed(t *testing.T) {
 	r := newFixture(t, fanout.Options{})
 	s := r.subscribeAfter("presence.c1", newCollector(), streampos.Position{After: 1})
 	if r.stream.replays != 0 || !s.Live() {
-		t.Fatal("presence is read back")
+		t.Fatal("presence was replayed")
 	}
 	if _, ok := r.fanout.Place(s); ok {
-		t.Fatal("presence has a place")
+		t.Fatal("presence has a position")
 	}
 }
 
-// gate is a receiver that lets a replay read on only when it is told to.
+// pacedCollector is a collector whose Ready blocks until the test sends on proceed.
 type pacedCollector struct {
 	*collector
 	proceed chan error
-	waiting chan struct{} // says that the replay waits
+	waiting chan struct{} // signaled when Ready is waiting
 }
 
 func newPacedCollector() *pacedCollector {
@@ -152,7 +152,7 @@ func TestLiveStatusesAreBufferedDuringReplay(t *testing.T) {
 		name string
 		opts fanout.Options
 		live int
-		fit  bool // and are not read once more
+		fit  bool // the live statuses fit in the buffer and are not reread
 	}{
 		{"they fit", fanout.Options{}, 50, true},
 		{"too many", fanout.Options{MaxHeld: 10}, 50, false},
@@ -171,9 +171,9 @@ func TestLiveStatusesAreBufferedDuringReplay(t *testing.T) {
 			for i := range c.live {
 				r.store("c1", "engine", fmt.Sprint(21+i))
 			}
-			plain.waitFor(t, c.live) // all others have them
+			plain.waitFor(t, c.live) // other subscribers are not delayed
 			if len(g.seqs) != 0 {
-				t.Fatalf("got %v before it was ready", g.seqs)
+				t.Fatalf("got %v before the receiver was ready", g.seqs)
 			}
 			close(g.proceed)
 			r.waitLive(s)
@@ -182,7 +182,7 @@ func TestLiveStatusesAreBufferedDuringReplay(t *testing.T) {
 				t.Fatalf("got %v", got)
 			}
 			if n := int(r.fanout.Stats().Replayed); (n < 15+c.live) != c.fit {
-				t.Errorf("%d were read from the stream", n)
+				t.Errorf("%d statuses were read from the stream", n)
 			}
 		})
 	}
@@ -201,7 +201,7 @@ func TestPacerErrorEndsSubscription(t *testing.T) {
 	}
 }
 
-// What it could not take any more was handed to it all the same.
+// Buffered live statuses must also stop being delivered when the Pacer fails.
 func TestPacerErrorWhileDrainingBufferEndsSubscription(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{})
@@ -209,14 +209,14 @@ func TestPacerErrorWhileDrainingBufferEndsSubscription(t *testing.T) {
 	existing, g := newCollector(), newPacedCollector()
 	r.subscribe("status.c1.engine", "", existing)
 	r.subscribeAfter("status.c1.engine", g, streampos.Position{})
-	<-g.waiting // it holds what comes from now on
+	<-g.waiting // live statuses are buffered from now on
 	const held = 100
 	for range held {
 		r.store("c1", "engine", "held")
 	}
 	existing.waitFor(t, held)
-	g.proceed <- nil // to read
-	g.proceed <- nil // to be handed what was read
+	g.proceed <- nil // allow the read
+	g.proceed <- nil // allow its delivery
 	g.proceed <- errors.New("the browser stopped reading")
 	g.collector.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
 	if g.ended[0] != "the browser stopped reading" || len(g.sequences()) > held {
@@ -232,15 +232,15 @@ func TestUnsubscribeStopsReplay(t *testing.T) {
 	}
 	g := newPacedCollector()
 	s := r.subscribeAfter("status.c1.engine", g, streampos.Position{After: 1})
-	g.proceed <- nil // to read
-	g.proceed <- nil // to hand the first piece over
+	g.proceed <- nil // allow the read
+	g.proceed <- nil // allow delivery of the first page
 	first := g.waitFor(t, replayPageSize)
-	testkit.Eventually(t, "the place is noted", func() bool { p, _ := r.fanout.Place(s); return p.After == first[len(first)-1] })
+	testkit.Eventually(t, "the position is updated", func() bool { p, _ := r.fanout.Place(s); return p.After == first[len(first)-1] })
 	r.fanout.Unsubscribe(s)
 	if got := r.fanout.Stats().Topics; got != 0 {
 		t.Fatalf("%d topics are left", got)
 	}
-	if err := r.fanout.Stop(t.Context()); err != nil { // it waits for the replay
+	if err := r.fanout.Stop(t.Context()); err != nil { // Stop waits for the replay goroutine
 		t.Fatal(err)
 	}
 	if p, _ := r.fanout.Place(s); p.After != first[len(first)-1] {
@@ -293,7 +293,7 @@ func TestPermanentReplayFailureEndsSubscription(t *testing.T) {
 
 func TestNextMessageReportsTruncation(t *testing.T) {
 	t.Parallel()
-	t.Run("a replayed one", func(t *testing.T) {
+	t.Run("replayed message", func(t *testing.T) {
 		r := newFixture(t, fanout.Options{})
 		for i := range 20 {
 			r.store("c1", "engine", fmt.Sprint(i+1))
@@ -306,7 +306,7 @@ func TestNextMessageReportsTruncation(t *testing.T) {
 			t.Fatalf("told %v", got)
 		}
 	})
-	t.Run("a live one when nothing else is left", func(t *testing.T) {
+	t.Run("live message when nothing is stored", func(t *testing.T) {
 		r := newFixture(t, fanout.Options{})
 		for i := range 3 {
 			r.store("c1", "engine", fmt.Sprint(i+1))
@@ -315,9 +315,9 @@ func TestNextMessageReportsTruncation(t *testing.T) {
 		c, other := newCollector(), newCollector()
 		r.subscribe("status.c1.engine", "", other)
 		s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
-		r.waitDelivered(s) // the replay is over
+		r.waitDelivered(s) // the replay has finished
 		if got, _ := r.fanout.Place(s); got.After != 1 {
-			t.Fatalf("place %v before the truncation was told", got)
+			t.Fatalf("position %v advanced before the truncation was reported", got)
 		}
 		r.store("c1", "engine", "4")
 		r.store("c1", "engine", "5")
@@ -327,7 +327,7 @@ func TestNextMessageReportsTruncation(t *testing.T) {
 			t.Fatalf("told %v", got)
 		}
 		if got := other.truncations(); len(got) != 0 {
-			t.Fatalf("another was told %v", got)
+			t.Fatalf("another subscriber got truncation notices %v", got)
 		}
 		r.waitLive(s)
 	})
@@ -338,7 +338,7 @@ func TestPositionAheadOfStreamReplaysAllWithTruncation(t *testing.T) {
 	r := newFixture(t, fanout.Options{RepairAttempts: 2})
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 400, Seen: map[string]uint64{"status.c1.engine": 500}})
-	r.waitDelivered(s) // the replay is over
+	r.waitDelivered(s) // the replay has finished
 	r.store("c1", "engine", "1")
 	r.store("c1", "engine", "2")
 	if got := c.waitFor(t, 2); !slices.Equal(got, []uint64{1, 2}) {
@@ -361,16 +361,16 @@ func TestGapRecoveryDuringReplayCausesNoDuplicates(t *testing.T) {
 		r.store("c1", "engine", "2")
 		r.store("c1", "engine", "3")
 	})
-	// The newcomer reads from the stream what the topic does not know of.
+	// The new subscriber reads statuses from the stream that the topic has not seen.
 	c := newCollector()
 	s := r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 1})
 	c.waitFor(t, 2)
-	r.store("c1", "engine", "4") // the topic finds the hole
+	r.store("c1", "engine", "4") // the topic detects the gap
 	if got := c.waitFor(t, 3); !slices.Equal(got, sequenceRange(2, 4)) {
 		t.Fatalf("got %v", got)
 	}
 	if got := plain.waitFor(t, 4); !slices.Equal(got, sequenceRange(1, 4)) {
-		t.Fatalf("the other got %v", got)
+		t.Fatalf("the other subscriber got %v", got)
 	}
 	r.waitLive(s)
 	r.store("c1", "engine", "5")
@@ -410,10 +410,10 @@ func TestConcurrentResumesDeliverExactlyOnce(t *testing.T) {
 	for i, c := range all {
 		got := c.waitFor(t, before+during+after-i)
 		if want := sequenceRange(uint64(i+1), before+during+after); !slices.Equal(got, want) {
-			t.Fatalf("the one after %d got %v", i, got)
+			t.Fatalf("subscriber resuming after %d got %v", i, got)
 		}
 	}
-	testkit.Eventually(t, "the place is that of the last one", func() bool {
+	testkit.Eventually(t, "the position reaches the last status", func() bool {
 		p, _ := r.fanout.Place(subs[0])
 		return len(p.Seen) > 0 && slices.Max(slices.Collect(maps.Values(p.Seen))) == before+during+after
 	})
@@ -442,14 +442,14 @@ func TestPositionAdvancesWithDelivery(t *testing.T) {
 	want(2, nil)
 	r.store("c1", "tool", "3")
 	c.waitFor(t, 1)
-	testkit.Eventually(t, "the place of it", func() bool { p, _ := r.fanout.Place(s); return p.Seen != nil })
+	testkit.Eventually(t, "the position is updated", func() bool { p, _ := r.fanout.Place(s); return p.Seen != nil })
 	want(2, map[string]uint64{"status.c1.tool": 3})
 	if _, ok := r.fanout.Place(r.subscribe("status.c1.*", "q", newCollector())); ok {
-		t.Fatal("a queue group has a place")
+		t.Fatal("a queue group has a position")
 	}
 }
 
-// truncations returns which sequences carried the header, and its value.
+// truncations returns the values of status.HeaderTruncated by sequence.
 func (c *collector) truncations() map[uint64]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

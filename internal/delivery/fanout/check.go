@@ -11,30 +11,30 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// RePublish is at-most-once, and a publish that is answered as a duplicate is
-// never republished (nats-server 2.15.2): a status can be stored and never come.
-// The next one on its subject would show the hole; until there is one, only the
-// stream can tell. So each topic asks it: from time to time, and at once when it is
-// likely that something was lost.
+// Republishing is at-most-once, and a publish that is acknowledged as a duplicate is never
+// republished (nats-server 2.15.2), so a status can be stored without ever arriving here. The
+// next status on its subject would reveal the gap, but until then only the stream can. Each
+// topic is therefore checked against the stream periodically, and immediately when a loss is
+// likely.
 
 const (
-	// checksAtOnce bounds what is asked at a time.
+	// maxConcurrentChecks limits concurrent queries to the stream.
 	maxConcurrentChecks = 4
 
-	// leaderElected is published when the stream gets another leader: what the old
-	// one has stored last it may not have republished. Only in a cluster, and only
-	// for a stream with replicas (nats-server 2.15.2, sendStreamLeaderElectAdvisory).
+	// leaderElectedSubject announces a new stream leader. The old leader may not have
+	// republished the last statuses that it stored. The advisory is only sent in a cluster, for
+	// a replicated stream (nats-server 2.15.2, sendStreamLeaderElectAdvisory).
 	leaderElectedSubject = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS"
 )
 
-// watch says when topics are due: by turns, and all of them
-// after a leader change or when the connection was away.
+// startChecks starts the background goroutines that schedule and run checks. Topics are checked
+// one bucket at a time, and all at once after a leader change or a reconnect.
 func (f *Fanout) startChecks() error {
 	prevHandler := f.nc.ErrorHandler()
-	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) { // first: a refusal comes once
+	f.nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) { // set before subscribing: a rejection is reported only once
 		switch {
 		case errors.Is(err, nats.ErrSlowConsumer) && (sub.Subject == purgeSubject || sub.Subject == msgDeleteSubject):
-			f.set.suspendCaches("") // which order it was nobody knows
+			f.set.suspendCaches("") // the dropped request could affect any subject
 		case isSubscriptionRejection(err):
 			f.disableCacheIfDeletionsDenied(err)
 			pause.Wake(f.rejected)
@@ -55,7 +55,7 @@ func (f *Fanout) startChecks() error {
 	}
 	connected := f.nc.StatusChanged(nats.CONNECTED)
 	f.set.tasks.Go(func() {
-		defer func() { // fails when the connection is closed
+		defer func() { // errors only if the connection is closed
 			for _, sub := range subs {
 				_ = sub.Unsubscribe()
 			}
@@ -77,7 +77,7 @@ func (f *Fanout) startChecks() error {
 			case m := <-deletions:
 				f.handleDeleteRequest(m, len(deletions)+1 >= cap(deletions))
 			case <-connected:
-				f.set.suspendCaches("") // what was ordered meanwhile was not heard
+				f.set.suspendCaches("") // deletions during the disconnect were missed
 				f.checkAfterReconnect()
 			case <-f.set.ctx().Done():
 				f.set.checks.Stop()
@@ -94,17 +94,17 @@ func (f *Fanout) startChecks() error {
 	return nil
 }
 
-// checkAgain checks every topic after the connection was away: when the server
-// knows the interest again, so that nothing is lost behind the check.
+// checkAfterReconnect schedules a check of every topic. It first waits until the server has the
+// subscriptions again, so that no status is lost after the check.
 func (f *Fanout) checkAfterReconnect() {
 	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
-	if f.Flush(ctx) == nil { // otherwise it is away again
+	if f.Flush(ctx) == nil { // on error, the next reconnect triggers the check
 		f.set.checks.ScheduleAll()
 	}
 }
 
-// check asks for due topics, some at a time, until Stop.
+// checkLoop checks due topics in batches until Stop.
 func (f *Fanout) checkLoop() {
 	for {
 		due := f.set.checks.Next()
@@ -117,7 +117,7 @@ func (f *Fanout) checkLoop() {
 				f.set.checks.Schedule(t)
 			}
 		} else if err != nil && len(due) > 1 {
-			// One by one: what is wrong need not be wrong with all of them.
+			// Retry individually, because the error may affect only some topics.
 			for _, t := range due {
 				f.checkOne(t)
 			}
@@ -129,7 +129,7 @@ func (f *Fanout) checkLoop() {
 
 func (f *Fanout) checkOne(t *upstream) { f.retryFailedCheck(t, f.checkTopics(t)) }
 
-// checked has a check that failed made again.
+// retryFailedCheck logs err, if any, reschedules the check and backs off.
 func (f *Fanout) retryFailedCheck(t *upstream, err error) {
 	if err == nil || f.set.ctx().Err() != nil {
 		return
@@ -139,8 +139,8 @@ func (f *Fanout) retryFailedCheck(t *upstream, err error) {
 	pause.For(f.set.ctx().Done(), 10*f.opts.RetryWait)
 }
 
-// checkTopics asks the stream whether it has newer statuses than were delivered, and
-// mends what is missing.
+// checkTopics queries the stream for statuses newer than the last delivered ones, and recovers
+// any that are missing.
 func (f *Fanout) checkTopics(topics ...*upstream) error {
 	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
@@ -151,8 +151,9 @@ func (f *Fanout) checkTopics(topics ...*upstream) error {
 		case <-f.set.ctx().Done():
 			return f.set.ctx().Err()
 		}
-		// More may be dropped until there is room, and only the first one is noted.
-		// If that takes too long, ask now and once more.
+		// Messages keep being dropped until the shard queue has space, and only the first drop
+		// is recorded. Wait for the queue to drain; if that times out, check now and schedule
+		// another check.
 		if t.WasDropping() && t.Barrier(ctx) != nil && ctx.Err() != nil {
 			t.NoteDropping()
 		}
@@ -167,7 +168,7 @@ func (f *Fanout) checkTopics(topics ...*upstream) error {
 		if t.Err() != nil || t.IsComplete(g) {
 			continue
 		}
-		_ = t.Barrier(ctx) // what is on its way need not be fetched
+		_ = t.Barrier(ctx) // avoid fetching statuses that are still in flight
 		t.RecoverMissing(g)
 	}
 	return nil

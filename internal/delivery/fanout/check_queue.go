@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// askTogether is how many topics are returned together: what is found in the stream must
-// fit into one answer, of 1024 subjects.
+// maxTopicsPerQuery limits the topics in one query to the stream, whose reply can list at most
+// 1024 subjects.
 const maxTopicsPerQuery = 64
 
 const (
-	// maxTurns is in how many parts the topics are checked, one after the other,
-	// within CheckEvery: very many do not ask all at once.
+	// maxCheckBuckets limits the number of buckets over which periodic checks are spread within
+	// CheckEvery, so that the topics do not all query the stream at once.
 	maxCheckBuckets   = 30
 	minBucketInterval = 100 * time.Millisecond
 )
@@ -20,18 +20,18 @@ func bucketCount(interval time.Duration) int {
 	return int(max(1, min(interval/minBucketInterval, maxCheckBuckets)))
 }
 
-// dueQueue says which feeds are to be checked: when the stream is asked whether it has
-// something that did not come. Safe for concurrent use.
+// checkQueue schedules the upstreams whose topics should be compared with the stream to find
+// lost statuses. It is safe for concurrent use.
 type checkQueue struct {
-	mu      sync.Mutex // guards what follows and every feed's dueState
-	cond    *sync.Cond // something is due, or stopped
+	mu      sync.Mutex // guards the fields below and every upstream's checkState
+	cond    *sync.Cond // signaled when a check is due, and on Stop
 	buckets []map[*upstream]struct{}
-	added   int         // topics so far
-	due     []*upstream // first in, first out; those that are due no more stand in it as well
+	added   int         // total number of upstreams ever added
+	due     []*upstream // FIFO; may contain entries that are no longer due
 	stopped bool
 }
 
-// dueState is what dueQueue keeps with a feed.
+// checkState is the per-upstream state of a checkQueue.
 type checkState struct {
 	bucket int
 	due    bool
@@ -46,7 +46,7 @@ func newCheckQueue(buckets int) *checkQueue {
 	return q
 }
 
-// enter gives the feed a turn, one after the other.
+// add assigns the upstream to a bucket, round-robin.
 func (q *checkQueue) add(f *upstream) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -55,7 +55,7 @@ func (q *checkQueue) add(f *upstream) {
 	q.buckets[f.check.bucket][f] = struct{}{}
 }
 
-// forget takes the feed out.
+// remove unregisters the upstream and cancels its pending check.
 func (q *checkQueue) remove(f *upstream) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -63,24 +63,24 @@ func (q *checkQueue) remove(f *upstream) {
 	f.check.due = false
 }
 
-// Turns is in how many parts the feeds are checked, one after the other.
+// NumBuckets returns the number of buckets over which periodic checks are spread.
 func (q *checkQueue) NumBuckets() int { return len(q.buckets) }
 
-// Soon has the feed checked as soon as possible.
+// Schedule queues a check of the upstream.
 func (q *checkQueue) Schedule(f *upstream) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.scheduleLocked(f)
 }
 
-// AllSoon has every feed checked as soon as possible.
+// ScheduleAll queues a check of every upstream.
 func (q *checkQueue) ScheduleAll() {
 	for bucket := range q.buckets {
 		q.ScheduleBucket(bucket)
 	}
 }
 
-// TurnSoon has those checked that have their turn.
+// ScheduleBucket queues a check of every upstream in the bucket.
 func (q *checkQueue) ScheduleBucket(bucket int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -98,8 +98,8 @@ func (q *checkQueue) scheduleLocked(f *upstream) {
 	q.cond.Signal()
 }
 
-// Next waits for feeds that are due, and returns some of them. There are none after
-// Stop.
+// Next blocks until checks are due and returns up to maxTopicsPerQuery upstreams. It returns
+// nil after Stop.
 func (q *checkQueue) Next() (due []*upstream) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -124,7 +124,7 @@ func (q *checkQueue) Next() (due []*upstream) {
 	}
 }
 
-// Stop has Next return nothing any more.
+// Stop makes pending and future calls of Next return nil.
 func (q *checkQueue) Stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

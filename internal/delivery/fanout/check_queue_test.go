@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Who waited returned with nothing, and asked for nothing any more.
+// Next must keep waiting, because an empty result would end the check loop.
 func TestCheckQueueSkipsRemovedUpstream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := newCheckQueue(1)
@@ -49,12 +49,12 @@ func TestCheckQueueSpreadsTopicsOverBuckets(t *testing.T) {
 		for i := range q.buckets {
 			q.ScheduleBucket(i)
 			if n := len(q.due); n < 1000/c.buckets || n > 1000/c.buckets+1 {
-				t.Errorf("%v: %d topics in turn %d", c.interval, n, i)
+				t.Errorf("%v: %d topics in bucket %d", c.interval, n, i)
 			}
 			for n := len(q.due); n > 0; {
 				batch := len(q.Next())
 				if batch != min(n, maxTopicsPerQuery) {
-					t.Fatalf("%v: %d of %d are asked for together", c.interval, batch, n)
+					t.Fatalf("%v: Next returned %d of %d", c.interval, batch, n)
 				}
 				n -= batch
 			}
@@ -68,7 +68,7 @@ func TestCheckQueueSpreadsTopicsOverBuckets(t *testing.T) {
 		}
 		q.Stop()
 		if q.Next() != nil {
-			t.Errorf("%v: due after stop", c.interval)
+			t.Errorf("%v: Next returned topics after Stop", c.interval)
 		}
 	}
 }

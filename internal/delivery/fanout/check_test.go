@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// never is longer than any test: no check comes by its turn.
+// never is an interval longer than any test.
 const never = 24 * time.Hour
 
 func TestPeriodicCheckRecoversLostStatus(t *testing.T) {
@@ -32,17 +32,17 @@ func TestPeriodicCheckRecoversLostStatus(t *testing.T) {
 		r.dropLive("status.c1.engine", func() {
 			r.dropLive("status.c1.*", func() {
 				r.store("c1", "engine", "2")
-				r.store("c1", "info", "3") // on a subject that had nothing
+				r.store("c1", "info", "3") // first status on this subject
 				r.store("c1", "engine", "4")
 				before = r.stream.checkCount("status.c1.engine")
 			})
 		})
 	})
-	// Nothing more is published.
+	// No later status reveals the gap.
 	if got := literal.waitFor(t, 3); !slices.Equal(got, []uint64{1, 2, 4}) {
 		t.Fatalf("literal: %v", got)
 	}
-	// The first check finds it. Others come while the machine is busy.
+	// The first check finds the gap, but more may run on a busy machine.
 	if n := r.stream.checkCount("status.c1.engine") - before; n < 1 || n > 4 {
 		t.Errorf("it took %d checks", n)
 	}
@@ -85,17 +85,17 @@ func TestLikelyLossTriggersImmediateCheck(t *testing.T) {
 		name    string
 		trigger func(*fixture)
 	}{
-		{"the stream has a new leader", func(r *fixture) {
+		{"leader change", func(r *fixture) {
 			if err := r.admin.Publish("$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS", []byte("{}")); err != nil {
 				r.t.Fatal(err)
 			}
 		}},
-		{"the connection was away", func(r *fixture) {
+		{"reconnect", func(r *fixture) {
 			if err := r.live.ForceReconnect(); err != nil {
 				r.t.Fatal(err)
 			}
 		}},
-		{"another one was lost", func(r *fixture) { r.store("c1", "tool", "4") }},
+		{"gap on another subject", func(r *fixture) { r.store("c1", "tool", "4") }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newFixture(t, fanout.Options{CheckEvery: never})
@@ -121,7 +121,7 @@ func TestLikelyLossTriggersImmediateCheck(t *testing.T) {
 	}
 }
 
-// They came with the topic's next turn, up to half a minute late.
+// The dropped messages must not wait for the next periodic check, which can be 30 s away.
 func TestRecoversMessagesDroppedAfterCheckTimeout(t *testing.T) {
 	t.Parallel()
 	const subject, stored = "status.c1.engine", 60
@@ -134,10 +134,10 @@ func TestRecoversMessagesDroppedAfterCheckTimeout(t *testing.T) {
 	for n := 2; n <= stored; n++ {
 		r.store("c1", "engine", fmt.Sprint(n))
 		if n == 10 {
-			testkit.Eventually(t, "the check asks", func() bool { return r.stream.checkCount(subject) > before })
+			testkit.Eventually(t, "a check queries the stream", func() bool { return r.stream.checkCount(subject) > before })
 		}
 	}
-	if err := r.live.Flush(); err != nil { // the last one is dropped too
+	if err := r.live.Flush(); err != nil { // ensures that the last status has been dropped too
 		t.Error(err)
 	}
 	close(slow.release)
@@ -158,7 +158,7 @@ func TestRecoversMessagesDroppedByFullShardQueue(t *testing.T) {
 		r.store("c1", "engine", fmt.Sprint(i+2))
 	}
 	close(slow.release)
-	// Nothing more is published.
+	// No later status reveals the gap.
 	if got := slow.waitFor(t, stored); !slices.Equal(got, sequenceRange(1, uint64(stored))) {
 		t.Fatalf("got %v", got)
 	}
@@ -179,7 +179,7 @@ func TestRecoversMessagesDroppedDuringGapRecovery(t *testing.T) {
 	for i := range 10 {
 		r.store("c1", "engine", fmt.Sprint(i+3))
 	}
-	testkit.Eventually(t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	testkit.Eventually(t, "a recovery attempt", func() bool { return r.stream.readCount() > 0 })
 	r.stream.setReadErr(nil)
 	if got := c.waitFor(t, 12); !slices.Equal(got, sequenceRange(1, 12)) {
 		t.Fatalf("got %v", got)
@@ -238,7 +238,8 @@ func TestFailedCheckIsRetried(t *testing.T) {
 	r.fanout.Unsubscribe(s)
 }
 
-// Its place would stay where it was, and retention pass it: told of a loss that was none.
+// If the subscriber's position stayed fixed, retention would eventually pass it and cause a
+// false truncation notice.
 func TestSubscriberAheadOfTopicGoesLiveAfterCheck(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{CheckEvery: never, TailBytes: -1})
@@ -246,8 +247,8 @@ func TestSubscriberAheadOfTopicGoesLiveAfterCheck(t *testing.T) {
 	r.store("c1", "engine", "1")
 	r.store("c2", "engine", "2")
 	s := r.subscribeAfter("status.c1.*", newCollector(), streampos.Position{Epoch: r.epoch(), After: 2})
-	testkit.Eventually(t, "it catches up", func() bool { return r.fanout.Stats().Misses == 1 })
-	testkit.Eventually(t, "it has caught up", func() bool { return r.fanout.Stats().CatchingUp == 0 })
+	testkit.Eventually(t, "the replay starts", func() bool { return r.fanout.Stats().Misses == 1 })
+	testkit.Eventually(t, "the replay has finished", func() bool { return r.fanout.Stats().CatchingUp == 0 })
 	r.store("c2", "engine", "3")
 	r.fanout.CheckAll()
 	r.waitLive(s)
@@ -267,11 +268,11 @@ func TestSubscribeFailsWhileStreamIsUnavailable(t *testing.T) {
 	if n := r.stream.checkCount("status.c1.engine"); n != 2 {
 		t.Errorf("%d attempts", n)
 	}
-	// What is not of one conversation needs no positions, and has none.
+	// A subject that spans conversations has no position, so it does not need the stream.
 	all := newCollector()
 	s := r.subscribe("status.*.*", "", all)
 	if _, ok := r.fanout.Place(s); ok {
-		t.Error("all conversations have a place")
+		t.Error("a subject that spans conversations has a position")
 	}
 	if _, err := r.fanout.SubscribeAfter(t.Context(), "status.*.*", "1", newCollector(), streampos.Position{}); !errors.Is(err, fanout.ErrNotResumable) {
 		t.Errorf("err = %v", err)
@@ -280,7 +281,7 @@ func TestSubscribeFailsWhileStreamIsUnavailable(t *testing.T) {
 	r.store("c2", "engine", "2")
 	all.waitFor(t, 2)
 	r.dropLive("status.*.*", func() { r.store("c1", "engine", "3") })
-	r.store("c1", "engine", "4") // shows the hole
+	r.store("c1", "engine", "4") // reveals the gap
 	if got := all.waitFor(t, 4); !slices.Equal(got, sequenceRange(1, 4)) {
 		t.Errorf("got %v", got)
 	}
@@ -317,6 +318,6 @@ func TestCheckConcurrencyIsLimited(t *testing.T) {
 		testkit.Eventually(t, "a check", func() bool { return r.stream.checkCount(fmt.Sprintf("status.c%d.engine", i)) >= 2 })
 	}
 	if r.stream.maxConcurrent > fanout.MaxConcurrentChecks {
-		t.Fatalf("%d asked at once", r.stream.maxConcurrent)
+		t.Fatalf("%d concurrent checks", r.stream.maxConcurrent)
 	}
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// fussy is a collector that declines what it is handed of one category.
+// decliningCollector is a collector that declines the messages of one subject.
 type decliningCollector struct {
 	*collector
-	declinedSubject string // the subject
+	declinedSubject string
 }
 
 func (f decliningCollector) Deliver(m *fanout.Message, s *fanout.Subscription) {
@@ -50,7 +50,7 @@ func TestDeclinedMessageIsNotCounted(t *testing.T) {
 	r.subscribe("status.c1.*", "", two)
 	r.subscribe("status.c1.*", "", all)
 	r.store("c1", "engine", "first")
-	<-batches.blocked // what follows comes as a run
+	<-batches.blocked // the following statuses arrive as a batch
 	for i := range count {
 		r.store("c1", "engine", fmt.Sprint(i))
 		r.store("c1", "tool", fmt.Sprint(i))
@@ -75,7 +75,7 @@ func TestMessageDeclinedDuringCatchUpIsNotCounted(t *testing.T) {
 	resumed := newToolDecliner()
 	s := r.subscribeAfter("status.c1.*", resumed, streampos.Position{})
 	resumed.waitFor(t, 1)
-	r.waitDelivered(s) // it follows: the topic does not have the first one yet
+	r.waitDelivered(s) // not live yet, because the topic lacks the first status
 	before := r.fanout.Stats().Delivered
 	r.store("c1", "tool", "declined by three of four")
 	for _, c := range []*collector{one.collector, two.collector, all, resumed.collector} {

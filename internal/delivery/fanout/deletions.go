@@ -9,30 +9,31 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What is remembered must not outlive what is stored. What age or size takes goes from
-// the stream's beginning, and its state tells; that is looked at once a second. What is
-// deleted on purpose tells nobody, so the fan-out hears the orders: they are requests
-// like any other.
+// The replay cache must not serve statuses that the stream no longer has. Retention by age or
+// size removes statuses from the start of the stream, which shows in the stream state that is
+// read once per second. Explicit deletions cause no notification, so the fan-out subscribes to
+// the API requests themselves.
 const (
 	purgeSubject     = "$JS.API.STREAM.PURGE.STATUS"
 	msgDeleteSubject = "$JS.API.STREAM.MSG.DELETE.STATUS"
 )
 
-// ordered is called when something of the stream is ordered to be deleted. If the order
-// comes from a full queue, any other may have been dropped: nats.go tells of the first one only.
+// handleDeleteRequest invalidates the caches affected by a purge or delete request. If the
+// request queue was full, other requests may have been dropped and all caches are invalidated,
+// because nats.go reports only the first drop.
 func (f *Fanout) handleDeleteRequest(m *nats.Msg, queueFull bool) {
 	var request struct {
 		Filter string `json:"filter"`
 	}
 	if m.Subject == purgeSubject && !queueFull {
-		_ = json.Unmarshal(m.Data, &request) // what cannot be read may be about everything
+		_ = json.Unmarshal(m.Data, &request) // an unparsable request invalidates everything
 	}
 	f.set.suspendCaches(request.Filter)
 }
 
-// Forget has nobody served from memory of what the conversation has now; "" for all. Servers
-// that are cut off from each other do not hear what is ordered, and hear later of a
-// conversation that was deleted, or is another one by now.
+// Forget invalidates the replay cache of a conversation, or of all conversations if c is empty.
+// A partitioned node misses purge requests, and only learns later that a conversation was
+// deleted or re-created.
 func (f *Fanout) Forget(c status.ConversationID) {
 	if c == "" {
 		f.set.suspendCaches("")
@@ -41,8 +42,8 @@ func (f *Fanout) Forget(c status.ConversationID) {
 	f.set.suspendCaches(status.ConversationSubjects(c))
 }
 
-// noteUnheard has nothing served from memory any more if it is the orders that the fan-out
-// may not hear.
+// disableCacheIfDeletionsDenied disables the replay cache if the server has rejected the
+// subscription to purge or delete requests.
 func (f *Fanout) disableCacheIfDeletionsDenied(refusal error) {
 	for _, subject := range []string{purgeSubject, msgDeleteSubject} {
 		if strings.Contains(refusal.Error(), subject) && f.set.disableCache() {

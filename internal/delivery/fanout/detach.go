@@ -4,8 +4,7 @@ import (
 	"context"
 )
 
-// stored is the topics whose messages are in the stream, but for those that are
-// about to open.
+// storedUpstreams returns the open upstreams whose messages are stored in the stream.
 func (s *upstreamSet) storedUpstreams() (all []*upstream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -17,7 +16,7 @@ func (s *upstreamSet) storedUpstreams() (all []*upstream) {
 	return all
 }
 
-// allOpen returns the topics of now that are subscribed to upstream.
+// allOpen waits for the current upstreams to finish opening, and returns those that succeeded.
 func (s *upstreamSet) allOpen(ctx context.Context) (all []*upstream, err error) {
 	s.mu.Lock()
 	topics := make([]*upstream, 0, len(s.upstreams))
@@ -38,8 +37,8 @@ func (s *upstreamSet) allOpen(ctx context.Context) (all []*upstream, err error) 
 	return all, nil
 }
 
-// detach has nobody find the topic any more. It is false when it has ended meanwhile,
-// or just now, because it was only kept.
+// detach removes the upstream from the set, so that no new subscriber finds it. It returns
+// false if the upstream was already removed, or was idle and has now been closed.
 func (s *upstreamSet) detach(f *upstream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,25 +7,25 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// The stream can be made anew while the fan-out runs: deleted, and made by another
-// node or by hand. Its sequences begin anew then, and would be taken for doubles
-// of the old ones. So every topic of the old stream ends: who comes back has a
-// place of the old epoch, and is told.
+// The stream can be deleted and re-created while the fan-out runs, by another node or by an
+// operator. Its sequences then restart, and new statuses would be dropped as duplicates. All
+// topics of the old stream are therefore ended. A client that reconnects has a position from
+// the old epoch and is notified of the gap.
 
-// watchEpoch looks at the stream's epoch until Stop, as often as checks have a turn.
+// watchEpoch checks the stream's epoch once per bucket interval until Stop.
 func (f *Fanout) watchEpoch() {
 	for range pause.Ticks(f.set.ctx().Done(), f.opts.CheckEvery/time.Duration(f.set.checks.NumBuckets())) {
 		f.CheckEpoch()
 	}
 }
 
-// CheckEpoch ends the topics whose stream is no more. That is done once a second;
-// who knows that the stream was made anew need not wait.
+// CheckEpoch ends the topics that belong to an earlier instance of the stream. It runs once per
+// second by default; a caller that knows that the stream was re-created can call it directly.
 func (f *Fanout) CheckEpoch() {
 	purged := f.set.agePurges()
 	state, err := f.set.readState()
 	if err != nil || state.Epoch == "" {
-		return // the checks ask the stream too, and say so
+		return // the periodic checks log a stream that is unavailable
 	}
 	epoch := state.Epoch
 	f.set.resumeCaches(purged, state.Last)

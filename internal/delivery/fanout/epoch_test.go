@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// becomes has the stream be another one from now on; "" for what it is.
+// setEpoch overrides the stream's epoch. An empty string restores the real one.
 func (s *faultyStream) setEpoch(epoch string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -29,7 +29,7 @@ func (r *fixture) epoch() string {
 	return epoch
 }
 
-// The sequence would do: the stream has more.
+// The sequences are valid in the current stream; only the epoch differs.
 func TestPositionFromOtherEpochReplaysFromStart(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{RetryWait: time.Millisecond})
@@ -50,11 +50,11 @@ func TestPositionFromOtherEpochReplaysFromStart(t *testing.T) {
 			t.Fatalf("after %+v came %v", pos, got)
 		}
 		if truncated := c.all[0].Header.Get(status.HeaderTruncated); truncated != "1" || c.all[1].Header.Get(status.HeaderTruncated) != "" {
-			t.Errorf("after %+v the first one tells %q, the second %q", pos, truncated, c.all[1].Header.Get(status.HeaderTruncated))
+			t.Errorf("after %+v: truncation headers are %q and %q", pos, truncated, c.all[1].Header.Get(status.HeaderTruncated))
 		}
-		testkit.Eventually(t, "it is live", s.Live)
+		testkit.Eventually(t, "the subscription is live", s.Live)
 		if at, ok := r.fanout.Place(s); !ok || at.Epoch != r.epoch() {
-			t.Errorf("it is at %+v, the epoch is %s", at, r.epoch())
+			t.Errorf("position is %+v, want epoch %s", at, r.epoch())
 		}
 		r.fanout.Unsubscribe(s)
 	}
@@ -71,14 +71,14 @@ func TestEveryStatusCarriesEpoch(t *testing.T) {
 	}
 	r.flush()
 	c.waitFor(t, 1)
-	testkit.Eventually(t, "it is live", s.Live)
+	testkit.Eventually(t, "the subscription is live", s.Live)
 	r.store("c1", "engine", "live")
 	r.dropLive("status.c1.*", func() { r.store("c1", "engine", "missing") })
 	r.store("c1", "engine", "live again")
 	c.waitFor(t, 4)
 	for i, m := range c.all {
 		if m.Epoch != r.epoch() {
-			t.Errorf("%d, %s, is of %q, want %q", i, m.Data, m.Epoch, r.epoch())
+			t.Errorf("message %d, %s: epoch is %q, want %q", i, m.Data, m.Epoch, r.epoch())
 		}
 	}
 }
@@ -106,25 +106,25 @@ func TestRecreatedStreamEndsOldSubscriptions(t *testing.T) {
 		c.wait(t, subjects[i]+" ends", func(c *collector) bool { return len(c.ended) == 1 && strings.Contains(c.ended[0], "reset") })
 	}
 	resumed.wait(t, "what was still reading ends", func(c *collector) bool { return len(c.ended) == 1 })
-	testkit.Eventually(t, "nothing of it is left upstream", func() bool { return r.live.NumSubscriptions() <= live-2 })
+	testkit.Eventually(t, "the upstream subscriptions are closed", func() bool { return r.live.NumSubscriptions() <= live-2 })
 	if n := len(presence.ended); n != 0 {
-		t.Error("presence is in no stream, and ended")
+		t.Error("the presence subscription ended")
 	}
 
-	// Who comes back has a topic of the new one, and it stays.
+	// A new subscriber gets a topic for the new stream.
 	c := newCollector()
 	s := r.subscribe("status.c1.*", "", c)
 	if at, _ := r.fanout.Place(s); at.Epoch != "another" {
-		t.Errorf("it begins at %+v", at)
+		t.Errorf("start position is %+v", at)
 	}
 	r.store("c1", "engine", "2")
 	c.waitFor(t, 1)
-	r.stream.setEpoch("yet another") // the wildcard has learned of the one before, or of this
+	r.stream.setEpoch("yet another") // the wildcard has adopted one of the two epochs
 	c.wait(t, "it ends", func(c *collector) bool { return len(c.ended) == 1 })
 	all[2].wait(t, "the wildcard ends", func(c *collector) bool { return len(c.ended) == 1 })
 }
 
-// The topic had the positions of one stream, and the epoch of the next.
+// A topic must not combine the positions of one stream with the epoch of the next.
 func TestOpenRetriesIfStreamIsRecreated(t *testing.T) {
 	t.Parallel()
 	const subject = "status.c1.engine"
@@ -136,7 +136,7 @@ func TestOpenRetriesIfStreamIsRecreated(t *testing.T) {
 	c := newCollector()
 	s := r.subscribe(subject, "", c)
 	if at, _ := r.fanout.Place(s); at.Epoch != "another" || r.stream.checkCount(subject) != 2 {
-		t.Errorf("it begins at %+v, read %d times", at, r.stream.checkCount(subject))
+		t.Errorf("start position is %+v after %d reads", at, r.stream.checkCount(subject))
 	}
 	r.store("c1", "engine", "2")
 	c.waitFor(t, 1)

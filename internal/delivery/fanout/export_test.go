@@ -9,19 +9,19 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// ChecksAtOnce is how many topics may be checked at a time.
+// MaxConcurrentChecks exposes maxConcurrentChecks to tests.
 const MaxConcurrentChecks = maxConcurrentChecks
 
-// Take lets m pass as if it had come from upstream for the topic of the subject.
+// Take injects m into the subject's topic, as if it had arrived from the server.
 func (f *Fanout) Take(subject string, m *nats.Msg) { Inject(f.Topic(subject), m) }
 
-// Topic is who takes the messages of the subject now, nil for nobody.
+// Topic returns the current upstream for the subject, or nil.
 func (f *Fanout) Topic(subject string) *Upstream { return f.set.find(subject) }
 
-// Feed is a topic with its upstream subscription.
+// Upstream exposes upstream to tests.
 type Upstream = upstream
 
-// Pass lets messages pass as if they had come from upstream for the topic.
+// Inject passes messages to the topic, as if they had arrived from the server.
 func Inject(t *Upstream, ms ...*nats.Msg) {
 	var msgs []*Message
 	for _, m := range ms {
@@ -30,16 +30,16 @@ func Inject(t *Upstream, ms ...*nats.Msg) {
 	t.Receive(msgs...)
 }
 
-// Hold has whoever needs the topic wait while do runs.
+// WithTopicLocked calls do while holding the topic's delivery lock.
 func WithTopicLocked(t *Upstream, do func()) { t.ResumeCache(0, func() bool { do(); return false }) }
 
-// CheckAll asks for every topic.
+// CheckAll schedules a check of every topic.
 func (f *Fanout) CheckAll() { f.set.checks.ScheduleAll() }
 
-// StateChanged has the stream asked anew how it is.
+// StateChanged invalidates the cached stream state.
 func (f *Fanout) StateChanged() { f.set.stateChanged() }
 
-// Deaf loses what is republished for the topic while do runs.
+// DropLive discards the messages republished for the subject's topic while do runs.
 func (f *Fanout) DropLive(subject string, do func()) error {
 	t := f.Topic(subject)
 	t.Unroute()

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// reader is a user's receiver that always has room.
+// userCollector is a Pacer for one user that is always ready.
 type userCollector struct {
 	*collector
 	user status.UserID
@@ -20,8 +20,8 @@ func (r userCollector) User() status.UserID       { return r.user }
 func (userCollector) HasRoom() bool               { return true }
 func (userCollector) Ready(context.Context) error { return nil }
 
-// One user who came back with 3,000 subscriptions, each of which had missed 4 MB, had all
-// others who came back wait for 17 seconds.
+// Without fair queuing, one user who resumes 3,000 subscriptions with 4 MB each delays all
+// other resuming users by 17 seconds.
 func TestReplaysOfOneUserDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{TailBytes: -1})
@@ -35,7 +35,7 @@ func TestReplaysOfOneUserDoNotBlockOthers(t *testing.T) {
 	for range many {
 		r.subscribeAfter("status.many.engine", userCollector{newCollector(), "mallory"}, streampos.Position{})
 	}
-	for r.fanout.Stats().CatchingUp < many { // none goes on before it is let read
+	for r.fanout.Stats().CatchingUp < many { // the replays block until reads is received from
 		time.Sleep(time.Millisecond)
 	}
 	bob := userCollector{newCollector(), "bob"}
@@ -45,7 +45,7 @@ func TestReplaysOfOneUserDoNotBlockOthers(t *testing.T) {
 		before++
 	}
 	if before > 5 {
-		t.Errorf("another user waits for %d reads of one who has %d under way", before, many)
+		t.Errorf("another user waited for %d reads of a user with %d replays", before, many)
 	}
 	done := make(chan struct{})
 	defer close(done)

@@ -18,81 +18,81 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// Options are the fan-out's settings. The zero value of a field means its default.
+// Options configures a Fanout. A zero field selects its default.
 type Options struct {
-	// Shards is the number of goroutines that deliver; a topic always belongs
-	// to the same one. Default: one for each processor.
+	// Shards is the number of delivery goroutines. A topic always uses the same one. Default:
+	// GOMAXPROCS.
 	Shards int
-	// ShardQueue is how many messages may wait for a shard. What exceeds it is
-	// dropped and then found as a hole. Default 8192.
+	// ShardQueue is the number of messages that may be queued per shard. Further messages are
+	// dropped and later recovered as a gap. Default 8192.
 	ShardQueue int
-	// MaxWaiting is how many messages of one topic may wait while a hole is
-	// mended; further ones are found as a hole in their turn. Default 1024.
+	// MaxWaiting is the number of messages that a topic may buffer during gap recovery. Further
+	// messages are dropped and later recovered as another gap. Default 1024.
 	MaxWaiting int
-	// MaxHeld and MaxHeldBytes (of payload) bound what one subscription that
-	// catches up holds back. What exceeds them is thrown away and read from the
-	// stream in its turn. Default 256 messages and 256 KiB.
+	// MaxHeld and MaxHeldBytes limit the live messages, and their payload bytes, buffered for a
+	// subscription that is catching up. If a limit is exceeded, the buffer is discarded and the
+	// messages are read from the stream instead. Defaults 256 and 256 KiB.
 	MaxHeld      int
 	MaxHeldBytes int
-	// RepairTimeout bounds one attempt at mending. Default 2 s.
+	// RepairTimeout limits one attempt to recover a gap. Default 2 s.
 	RepairTimeout time.Duration
-	// ReplayTimeout bounds one attempt at reading on for a subscription that
-	// catches up, from when it is its turn. Default 30 s.
+	// ReplayTimeout limits one read for a subscription that is catching up, excluding the wait
+	// in the fair queue. Default 30 s.
 	ReplayTimeout time.Duration
-	// RepairAttempts is how often at least a hole or a replay is tried before the
-	// subscriptions that it is for are ended with an error, and the beginning of a topic
-	// before nobody can subscribe to it. Default 5.
+	// RepairAttempts is the minimum number of attempts to recover a gap, replay missed statuses
+	// or open a topic, before the affected subscriptions fail. Default 5.
 	RepairAttempts int
-	// Patience is for how long at least: a stream that has lost its leader has another
-	// one by then. Default 15 s.
+	// Patience is the minimum time for which those attempts continue. It is long enough for the
+	// stream to elect a new leader. Default 15 s.
 	Patience time.Duration
-	// RetryWait is the pause after the first attempt that failed; it grows with each.
-	// A check that failed is made again after ten times that. Default 100 ms.
+	// RetryWait is the delay after the first failed attempt, and grows with each further one. A
+	// failed check is retried after ten times this delay. Default 100 ms.
 	RetryWait time.Duration
-	// CheckEvery is how often each topic asks the stream whether something was
-	// stored that did not come. It does so at once after a leader change, when the
-	// connection was away, and when messages were dropped. Default 30 s.
+	// CheckEvery is the interval at which each topic is compared with the stream to find lost
+	// statuses. Topics are also checked after a leader change, a reconnect or dropped messages.
+	// Default 30 s.
 	CheckEvery time.Duration
-	// Keep is how long a topic of one conversation is kept when its last receiver has
-	// left, for those who come back. Default: not at all.
+	// Keep is how long the topic of a single conversation stays open after its last receiver
+	// has left, for clients that reconnect. Default 0, which closes it immediately.
 	Keep time.Duration
-	// MaxKept is how many topics are kept so; who left first goes first, when a topic
-	// is wanted for which the server has no room as well. Default 10,000.
+	// MaxKept limits the number of idle topics. The longest idle topic is evicted first, also
+	// when a new topic needs its subscription slot. Default 10,000.
 	MaxKept int
-	// TailBytes is the memory for the newest statuses of all topics together, from
-	// which those are served who come back; MaxTail and MaxTailBytes bound those of
-	// one topic. When it is full, topics that are kept go first, then the oldest
-	// statuses. Default 32 MiB, a negative one for nothing at all; 1024 statuses and
-	// 256 KiB of a topic.
+	// TailBytes is the total size of the replay cache, which serves recent statuses to
+	// reconnecting clients. When it is full, idle topics are evicted first, then the oldest
+	// statuses. Default 32 MiB; a negative value disables the cache.
+	//
+	// MaxTail and MaxTailBytes limit the cache of one topic. Defaults 1024 statuses and 256
+	// KiB.
 	TailBytes    int
 	MaxTail      int
 	MaxTailBytes int
-	// MaxSubscriptions is how many subscriptions the server allows the connection. What
-	// would come near to it is refused with ErrFull. Default: no bound.
+	// MaxSubscriptions is the server's subscription limit for the connection. Subscribing to a
+	// new subject close to the limit fails with ErrUpstreamLimit. Default: unlimited.
 	MaxSubscriptions int
-	// Interest returns what the server has for the connection that has the client id
-	// there. It is asked when the server has refused a subscription, to find out which.
-	// Default: nobody can say, and such a topic is found to get nothing by its checks.
+	// Interest lists the server's subscriptions for the connection with the given client id. It
+	// is called to find out which subscription the server has rejected. If it is nil, a
+	// rejected topic receives statuses only through its periodic checks.
 	Interest func(clientID uint64) ([]Interest, error)
-	// OnSequence is called with the highest sequence of each batch before it is delivered. It
-	// must not block. Default: nothing.
+	// OnSequence, if set, is called with the highest sequence of each batch before it is
+	// delivered. It must not block.
 	OnSequence func(uint64)
-	// Routes are the ids of the server's connections to others of its cluster. Who has just
-	// begun to follow a subject, and everybody after a new one, may have missed what came by
-	// these, and asks the stream. Default: the server is alone.
+	// Routes returns the ids of the server's routes to other cluster nodes. If there are any,
+	// new topics are checked for missed statuses, and so are all topics when a route is added.
+	// Default: no routes.
 	Routes func() []uint64
-	// Await returns when it is known who may have what is to be handed over; with an error
-	// it is left out, to be found as a hole. Default: that is always known.
+	// Await, if set, blocks until the node's access data is up to date. If it returns an error,
+	// the statuses are not delivered and are later recovered as a gap.
 	Await func(context.Context) error
-	// OnDelivered hears how many receivers have taken a message: all who follow
-	// its topic at once, those who catch up one by one. It must be quick, and not
-	// call back. Default: nobody hears.
+	// OnDelivered, if set, is called with the number of receivers that accepted a message: once
+	// for all live receivers of its topic, and separately for each receiver that is catching
+	// up. It must return quickly and must not call the Fanout.
 	OnDelivered func(m *Message, receivers int)
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives warnings and errors. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions returns the defaults that the fields name.
+// DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
 		Shards:         runtime.GOMAXPROCS(0),
@@ -115,7 +115,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// withDefaults fills the fields that are not positive.
+// withDefaults replaces non-positive fields with their defaults.
 func (o Options) withDefaults() Options {
 	filled := options.FillNonPositive(o, DefaultOptions())
 	filled.TailBytes = cmp.Or(o.TailBytes, filled.TailBytes) // negative disables the replay cache
@@ -132,41 +132,41 @@ func (o Options) topicOptions() topic.Options {
 	}
 }
 
-// Stats counts what the fan-out did since it was made.
+// Stats holds a Fanout's current state and its counters since it was created.
 type Stats struct {
-	Topics     int // subjects with an upstream subscription now
-	Kept       int // of these, without a receiver
-	Upstream   int // subscriptions that the connection has now, those of no topic included
-	Limit      int // how many it may have; 0: no bound
-	CatchingUp int // subscriptions now whose receivers are still handed what they missed
+	Topics     int // current upstream subscriptions of topics
+	Kept       int // idle topics, which have no receiver
+	Upstream   int // all subscriptions of the connection, including non-topic ones
+	Limit      int // maximum for Upstream; 0 means unlimited
+	CatchingUp int // subscriptions that are currently replaying missed statuses
 
-	Delivered uint64 // messages that a receiver has taken
-	Doubles   uint64 // statuses dropped because they came before
-	Mended    uint64 // statuses fetched to mend a hole
+	Delivered uint64 // messages accepted by a receiver
+	Doubles   uint64 // duplicate statuses dropped
+	Mended    uint64 // statuses fetched to fill a gap
 	Replayed  uint64 // statuses read from the stream for one subscription
-	Failed    uint64 // holes and replays that were given up
+	Failed    uint64 // gap recoveries and replays that failed permanently
 
-	Tail     replaycache.Stats // what is remembered of all topics
-	Hits     uint64            // subscriptions that were served from memory
-	Misses   uint64            // and those for which the stream had to be read
-	Recalled uint64            // statuses handed over from memory
+	Tail     replaycache.Stats // size of the replay cache
+	Hits     uint64            // resumed subscriptions served from the replay cache
+	Misses   uint64            // resumed subscriptions that had to read the stream
+	Recalled uint64            // statuses served from the replay cache
 }
 
-// Fanout is the fan-out of one process. Safe for concurrent use.
+// Fanout delivers messages to the receivers of one process. It is safe for concurrent use.
 type Fanout struct {
 	opts     Options
 	nc       *nats.Conn
 	set      *upstreamSet
-	rejected chan struct{} // signalled when the server has refused a subscription
+	rejected chan struct{} // signaled when the server has rejected a subscription
 }
 
-// New makes a fan-out on the connection nc, which must have an inproc.Tap. It starts nothing.
+// New creates a Fanout without starting it. nc must have an inproc.Tap.
 func New(nc *nats.Conn, reader StreamReader, opts Options) *Fanout {
 	opts = opts.withDefaults()
 	return &Fanout{opts: opts, nc: nc, set: newUpstreamSet(nc, reader, opts), rejected: make(chan struct{}, 1)}
 }
 
-// Start begins to deliver.
+// Start starts delivery and the background checks.
 func (f *Fanout) Start(ctx context.Context) error {
 	if !inproc.Tapped(f.nc) {
 		return errors.New("start the fan-out: the connection has no inproc.Tap")
@@ -178,15 +178,17 @@ func (f *Fanout) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop ends every topic and returns when all goroutines have ended. Stopping
-// twice, or without Start, is fine.
+// Stop ends every topic and waits for all goroutines to exit. It may be called twice, or
+// without Start.
 func (f *Fanout) Stop(ctx context.Context) error { return f.set.stop(ctx) }
 
-// Subscribe delivers the messages on subject to r, from now on, until the
-// subscription is ended. It returns when the server has the interest. It is an error
-// when the stream cannot be read, for then nobody would know what is missing, and
-// ErrFull when the server would refuse. In a queue group each message goes to one member;
-// ErrGroups when a user has begun too many.
+// Subscribe delivers new messages on subject to r until the subscription ends. It returns once
+// the server has registered the subscription. In a queue group, each message goes to one
+// member.
+//
+// It fails if the stream cannot be read, because gaps could then not be detected. It returns
+// ErrUpstreamLimit if the server would reject the subscription, and ErrTooManyGroups if the
+// user has created too many queue groups.
 func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Receiver) (*Subscription, error) {
 	s := topic.NewSubscription(subject, queue, sid, r)
 	for {
@@ -201,13 +203,14 @@ func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Re
 	}
 }
 
-// SubscribeAfter is Subscribe, in no queue group, for one who was here before:
-// first it gets what the stream has on subject after place, in order, then what is
-// live, without a gap and nothing that place names. It returns when the server has
-// the interest; the replay runs on by itself, and waits for r before
-// each part of it if r is a Pacer. If retention has dropped something after place,
-// the next message that r gets says so, status.HeaderTruncated. A replay that
-// fails for good ends the subscription.
+// SubscribeAfter is like Subscribe without a queue group, but resumes from pos: r first
+// receives the stored statuses after pos, in order, and then live ones, without gaps or
+// duplicates.
+//
+// It returns once the server has registered the subscription. The replay continues in the
+// background, and waits for r before each batch if r is a Pacer. If retention has removed
+// statuses after pos, the next message carries status.HeaderTruncated. A replay that fails
+// permanently ends the subscription.
 func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, pos streampos.Position) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
@@ -231,51 +234,52 @@ func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Rece
 	}
 }
 
-// Unsubscribe ends the subscription: no message is handed to its receiver
-// after the one that may be on its way. Unsubscribing twice is fine.
+// Unsubscribe ends the subscription. Only a delivery that is already in progress may still
+// reach its receiver. It may be called twice.
 func (f *Fanout) Unsubscribe(s *Subscription) { s.Unsubscribe() }
 
-// Place says how far s has been handed everything: of what was stored since it
-// began, or after the place that it began with, it has had what the place names,
-// and it may have had a little more. ok is false in a queue group, for a subject of
-// more than one conversation, and for presence, which is not stored. It waits for
-// nothing and may be called with any lock held; places of one topic are shared by
-// its subscriptions.
+// Place returns the position up to which s has received every status since its start position.
+// s may have received slightly more. ok is false for a queue group, a subject that spans
+// conversations, and presence, which is not stored.
+//
+// It does not block and may be called with any lock held. The subscriptions of a topic share
+// the returned value.
 func (f *Fanout) Place(s *Subscription) (p streampos.Position, ok bool) { return s.Place() }
 
-// Began is the place of s before it was handed anything.
+// Began returns the position at which s started.
 func (f *Fanout) Began(s *Subscription) (p streampos.Position, ok bool) { return s.Began() }
 
-// Flush returns when the server has the interest of every earlier Subscribe.
+// Flush waits until the server has registered all earlier subscriptions.
 func (f *Fanout) Flush(ctx context.Context) error {
 	return f.nc.FlushWithContext(ctx)
 }
 
-// Settle returns when s has been handed all that the stream had republished on
-// its subject before the call: also what a hole makes wait, and what is held for a
-// subscription that catches up. What a publisher has been acknowledged was
-// republished before: nats-server 2.15.2 queues the message in front of the
-// acknowledgement, in one queue (stream.go:7486 and 7517). That holds on the server
-// which leads the stream; between servers the acknowledgement may come by a shorter
-// way. An error means that it is not known: ctx ended, or ReplayTimeout has passed,
-// or the connection is away.
+// Settle waits until s has received everything that the stream had republished on its subject
+// before the call, including messages buffered during gap recovery or catch-up.
+//
+// On the stream leader, this includes every acknowledged status, because nats-server 2.15.2
+// queues the republished message before the acknowledgement, in the same queue (stream.go:7486
+// and 7517). Between servers, the acknowledgement may take a shorter route.
+//
+// An error means that the outcome is unknown: ctx ended, ReplayTimeout passed, or the
+// connection is down.
 func (f *Fanout) Settle(ctx context.Context, s *Subscription) error {
 	return s.Settle(ctx)
 }
 
-// Restore opens the topics of the subjects as if their last receivers had just left, who
-// were at the places: after a restart those come back all at once. What they have missed
-// is read once for all of them, in the order of the stream, as far as it is not more than
-// is remembered. Who comes meanwhile waits for it. With an error some are not restored.
+// Restore prepares for the clients that reconnect after a restart. It opens idle topics for the
+// subjects, and fills their replay caches with the statuses after the given positions, in one
+// pass over the stream and up to the cache limits. Subscriptions that arrive in the meantime
+// wait for it. After an error, some topics are not restored.
 func (f *Fanout) Restore(ctx context.Context, positions map[string]streampos.Position) error {
 	return f.set.restore(ctx, positions)
 }
 
-// Newest is the highest sequence of the stream of which this node has heard. Whoever reads
-// less from the stream has asked a replica that lags behind.
+// Newest returns the highest stream sequence that this node has seen. A read that reports a
+// lower last sequence was served by a lagging replica.
 func (f *Fanout) Newest() uint64 { return f.set.newest.Load() }
 
-// Stats returns the counts of now.
+// Stats returns the current statistics.
 func (f *Fanout) Stats() Stats {
 	f.set.mu.Lock()
 	upstreams, idle := len(f.set.upstreams), f.set.idle.Len()

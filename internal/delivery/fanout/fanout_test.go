@@ -36,7 +36,7 @@ func TestReceiversShareOneUpstreamSubscription(t *testing.T) {
 	}
 	for _, s := range subs {
 		r.fanout.Unsubscribe(s)
-		r.fanout.Unsubscribe(s) // twice is fine
+		r.fanout.Unsubscribe(s) // idempotent
 	}
 	if got := r.live.NumSubscriptions() - before; got != 0 {
 		t.Fatalf("%d upstream subscriptions are left", got)
@@ -86,7 +86,7 @@ func TestGapIsRecoveredBeforeNextStatus(t *testing.T) {
 	r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
 	c.waitFor(t, 1)
-	for _, n := range []int{1, 3, 450} { // a single one, some, more than a batch
+	for _, n := range []int{1, 3, 450} { // one, a few, and more than a batch
 		have := len(c.waitFor(t, 1))
 		r.dropLive("status.c1.engine", func() {
 			for i := range n {
@@ -97,7 +97,7 @@ func TestGapIsRecoveredBeforeNextStatus(t *testing.T) {
 		got := c.waitFor(t, have+n+1)
 		for i, seq := range got {
 			if seq != uint64(i+1) {
-				t.Fatalf("place %d has sequence %d: %v", i, seq, got)
+				t.Fatalf("index %d has sequence %d: %v", i, seq, got)
 			}
 		}
 	}
@@ -172,8 +172,8 @@ func TestUnrecoverableGapEndsSubscription(t *testing.T) {
 	}
 }
 
-// losesWhileAway subscribes, has status 1 arrive and those up to last get lost, while
-// the stream cannot be read.
+// loseStatusesDuringOutage subscribes and receives status 1. It then makes stream reads fail
+// and drops statuses 2 to last.
 func (r *fixture) loseStatusesDuringOutage(subject string, last int) (*collector, *fanout.Subscription) {
 	r.t.Helper()
 	c := newCollector()
@@ -181,7 +181,7 @@ func (r *fixture) loseStatusesDuringOutage(subject string, last int) (*collector
 	r.store("c1", "engine", "1")
 	r.waitDelivered(s)
 	r.stream.setReadErr(errors.New("the stream is away"))
-	r.stream.withChecksBlocked(func() { // without would wait until what a check has found is mended
+	r.stream.withChecksBlocked(func() { // otherwise dropLive would wait for the recovery that a check starts
 		r.dropLive(subject, func() {
 			for i := 2; i <= last; i++ {
 				r.store("c1", "engine", fmt.Sprint(i))
@@ -191,18 +191,18 @@ func (r *fixture) loseStatusesDuringOutage(subject string, last int) (*collector
 	return c, s
 }
 
-// dropWhatIsMissing lets the stream be read again once mending has been tried, without
-// what is below first.
+// purgeAndEndOutage waits for a recovery attempt, purges the sequences below first, and lets
+// stream reads succeed again.
 func (r *fixture) purgeAndEndOutage(first uint64) {
 	r.t.Helper()
-	testkit.Eventually(r.t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	testkit.Eventually(r.t, "a recovery attempt", func() bool { return r.stream.readCount() > 0 })
 	r.purgeBelow(first)
 	r.stream.setReadErr(nil)
 }
 
 func TestGapRecoveryReportsTruncation(t *testing.T) {
 	t.Parallel()
-	t.Run("by the message that shows the hole", func(t *testing.T) {
+	t.Run("on the message that reveals the gap", func(t *testing.T) {
 		r := newFixture(t, fanout.Options{CheckEvery: never})
 		c, _ := r.loseStatusesDuringOutage("status.c1.*", 3)
 		r.store("c1", "engine", "4")
@@ -215,7 +215,7 @@ func TestGapRecoveryReportsTruncation(t *testing.T) {
 			t.Fatalf("told %v", got)
 		}
 	})
-	t.Run("by the first one that is left", func(t *testing.T) {
+	t.Run("on the first retained status", func(t *testing.T) {
 		r := newFixture(t, fanout.Options{CheckEvery: never})
 		c, _ := r.loseStatusesDuringOutage("status.c1.engine", 5)
 		r.store("c1", "engine", "6")
@@ -229,7 +229,8 @@ func TestGapRecoveryReportsTruncation(t *testing.T) {
 	})
 }
 
-// Nobody's place goes past a gap that is still to be told, whoever else catches up.
+// A position must not advance past a gap that has not been reported yet, even if another
+// subscriber catches up.
 func TestPositionStaysBeforeUnreportedGap(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{CheckEvery: 20 * time.Millisecond, RepairAttempts: 1000})
@@ -238,7 +239,7 @@ func TestPositionStaysBeforeUnreportedGap(t *testing.T) {
 	r.waitDelivered(s)
 	r.waitLive(r.subscribeAfter("status.c1.engine", newCollector(), streampos.Position{After: 3}))
 	if p, _ := r.fanout.Place(s); p.After != 1 || p.Seen["status.c1.engine"] > 1 {
-		t.Errorf("the place is %+v", p)
+		t.Errorf("position is %+v", p)
 	}
 	r.store("c1", "engine", "4")
 	c.waitFor(t, 2)
@@ -254,7 +255,7 @@ func TestGapRecoveryRetriesLaggingReplica(t *testing.T) {
 	r.subscribe("status.c1.engine", "", c)
 	r.store("c1", "engine", "1")
 	c.waitFor(t, 1)
-	// Live is ahead of what can be read.
+	// The live message is ahead of what the stream returns.
 	ahead := func(seq, prev string) *nats.Msg {
 		m := nats.NewMsg("status.c1.engine")
 		m.Header.Set("Nats-Sequence", seq)
@@ -262,7 +263,7 @@ func TestGapRecoveryRetriesLaggingReplica(t *testing.T) {
 		return m
 	}
 	r.inject(ahead("3", "2"))
-	testkit.Eventually(t, "an attempt at mending", func() bool { return r.stream.readCount() > 0 })
+	testkit.Eventually(t, "a recovery attempt", func() bool { return r.stream.readCount() > 0 })
 	r.dropLive("status.c1.engine", func() {
 		r.store("c1", "engine", "2")
 		r.store("c1", "engine", "3")

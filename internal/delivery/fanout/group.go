@@ -10,10 +10,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// upstreamQueue is the name that a queue group of browsers has at the server, "" for
-// none: one that nobody else may use, by nats.conf. Under its own name it would be one
-// with a group of services of that name, and a browser would take a part of what these
-// are to get. The groups of all nodes are one.
+// upstreamQueue returns the server-side name of a client's queue group, or "" for none.
+// nats.conf reserves the prefix for the fan-out. Without it, a client could join a service's
+// group of the same name and take a share of its messages. All nodes use the same name, so a
+// group spans the cluster.
 func upstreamQueue(queue string) string {
 	if queue == "" {
 		return ""
@@ -21,36 +21,37 @@ func upstreamQueue(queue string) string {
 	return "browsers." + status.SafeToken(queue)
 }
 
-// group is the topics of one queue group. Each message goes to one member of all
-// of them whose pattern matches. So does nats-server: it chooses among the matching
-// subscriptions of a group, whatever their patterns, and goes on to the next one when
-// that has had its last message (2.15.2, server/client.go:5655 and 3952). It knows
-// one subscription of each pattern here, and which one it chose means nothing.
+// group holds the upstreams of one queue group. Each message goes to one member among all
+// upstreams whose pattern matches. This mirrors nats-server, which chooses among a group's
+// matching subscriptions regardless of their patterns, and tries the next one if the chosen one
+// has reached its message limit (2.15.2, server/client.go:5655 and 3952). The server sees only
+// one subscription per pattern from this node, so its choice among them is ignored.
 //
-// All topics of a group belong to one shard, so that each member gets what it gets
-// in the order of the stream.
+// All upstreams of a group use the same shard, so that each member receives its messages in
+// stream order.
 type group struct {
-	upstreams  []*upstream  // guarded by feedSet.mu; replaced as a whole
-	nextMember int          // of the shard's goroutine
-	creator    groupCreator // for whom it was begun; guarded by feedSet.mu
+	upstreams  []*upstream  // guarded by upstreamSet.mu; copied on write
+	nextMember int          // round-robin counter, owned by the shard goroutine
+	creator    groupCreator // guarded by upstreamSet.mu
 }
 
-// MaxGroups is how many queue groups there may be that one user has begun in a
-// conversation. The server sends each of them a copy of its own, on the connection by which
-// everybody's statuses come: of 3,000 it was closed, with all who follow anything.
+// MaxGroups limits the queue groups that one user may create in a conversation. The server
+// sends a separate copy of each message per group, over the connection that all topics share.
+// Around 3,000 groups are enough for the server to close that connection, which affects every
+// subscriber.
 const MaxGroups = 10
 
-// ErrGroups is returned for one more.
+// ErrTooManyGroups is returned when a subscription would exceed MaxGroups.
 var ErrTooManyGroups = errors.New("user has reached the limit of queue groups in this conversation")
 
-// member is a user in the conversation that the root of a groupKey names.
+// groupCreator identifies a user within the conversation given by a groupKey's root.
 type groupCreator struct {
 	user status.UserID
 	root string
 }
 
-// groupKey names a queue group among the subjects that begin with the same two
-// tokens: others do not meet, unless a pattern has a wildcard there.
+// groupKey identifies a queue group by its name and the first two subject tokens. Subjects with
+// different roots cannot overlap, unless a pattern has a wildcard there.
 type groupKey struct{ queue, root string }
 
 func groupOf(queue, subject string) groupKey {
@@ -61,8 +62,8 @@ func groupOf(queue, subject string) groupKey {
 	return groupKey{queue, subject}
 }
 
-// mayGroupLocked is ErrGroups when the subscription would be in one queue group too many
-// that the user has begun; feedSet.mu is held.
+// checkGroupLimitLocked returns ErrTooManyGroups if the subscription would create more than
+// MaxGroups groups for the user. upstreamSet.mu must be held.
 func (s *upstreamSet) checkGroupLimitLocked(k upstreamKey, u status.UserID) error {
 	if k.queue == "" || u == "" {
 		return nil
@@ -74,7 +75,8 @@ func (s *upstreamSet) checkGroupLimitLocked(k upstreamKey, u status.UserID) erro
 	return nil
 }
 
-// joinGroupLocked enters the topic, which is opened for the user; feedSet.mu is held.
+// joinGroupLocked adds the upstream to its group. A new group counts against the limit of user
+// u. upstreamSet.mu must be held.
 func (s *upstreamSet) joinGroupLocked(f *upstream, u status.UserID) {
 	key := groupOf(f.key.queue, f.key.subject)
 	g := s.groups[key]
@@ -87,7 +89,7 @@ func (s *upstreamSet) joinGroupLocked(f *upstream, u status.UserID) {
 	f.group = g
 }
 
-// leaveGroupLocked takes the topic out; feedSet.mu is held.
+// leaveGroupLocked removes the upstream from its group. upstreamSet.mu must be held.
 func (s *upstreamSet) leaveGroupLocked(f *upstream) {
 	g := f.group
 	g.upstreams = slices.DeleteFunc(slices.Clone(g.upstreams), func(other *upstream) bool { return other == f })
@@ -100,8 +102,8 @@ func (s *upstreamSet) leaveGroupLocked(f *upstream) {
 	}
 }
 
-// passQueued hands a message to one member of the group. The topic that it came for
-// may have ended meanwhile.
+// deliverToGroup delivers a message to one member of the group. The upstream that received it
+// may have been closed since.
 func (s *upstreamSet) deliverToGroup(from upstreamKey, m *topic.Message) {
 	s.mu.Lock()
 	g := s.groups[groupOf(from.queue, from.subject)]

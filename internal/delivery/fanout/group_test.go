@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 )
 
-// both hand on to each of two collectors.
+// teeReceiver delivers to two collectors.
 type teeReceiver [2]*collector
 
 func (b teeReceiver) Deliver(m *fanout.Message, s *fanout.Subscription) {
@@ -21,7 +21,7 @@ func (b teeReceiver) Deliver(m *fanout.Message, s *fanout.Subscription) {
 
 func (b teeReceiver) Ended(*fanout.Subscription, string) {}
 
-// picky is a collector that takes only so many messages.
+// limitedCollector is a collector that accepts a limited number of offers.
 type limitedCollector struct {
 	*collector
 	remaining atomic.Int64
@@ -38,7 +38,7 @@ func (p *limitedCollector) Offer(m *fanout.Message, s *fanout.Subscription) bool
 func TestQueueGroupSpansPatterns(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{Shards: 4})
-	all := newCollector() // hears what all of them hear, so that a double shows
+	all := newCollector() // receives for all members, to detect duplicates
 	var members []*collector
 	for _, pattern := range []string{"status.c1.*", "status.c1.*", "status.c1.engine", "status.c1.>", "status.c1.engine"} {
 		c := newCollector()
@@ -92,7 +92,7 @@ func TestQueueGroupDeliversWhenAllOffersAreRejected(t *testing.T) {
 	only.waitFor(t, 1)
 }
 
-// held is a receiver that does not return until it is released.
+// blockingCollector is a collector whose Deliver blocks until release is closed.
 type blockingCollector struct {
 	*collector
 	reached, release chan struct{}
@@ -111,14 +111,14 @@ func TestQueueGroupReroutesInFlightMessagesOnUnsubscribe(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{Shards: 1})
 	slow := blockingCollector{newCollector(), make(chan struct{}, 1), make(chan struct{})}
-	r.subscribe("status.c2.engine", "", slow) // it holds up everything
+	r.subscribe("status.c2.engine", "", slow) // blocks the only shard
 	r.store("c2", "engine", "wait")
 	<-slow.reached
 	leaving, staying := newCollector(), newCollector()
 	s := r.subscribe("status.c1.*", "q", leaving)
 	r.subscribe("status.c1.engine", "q", staying)
 	for i := range 50 {
-		r.store("c1", "engine", fmt.Sprint(i)) // nats-server gives some to each pattern
+		r.store("c1", "engine", fmt.Sprint(i)) // nats-server spreads these over both patterns
 	}
 	r.fanout.Unsubscribe(s)
 	for i := range 50 {
@@ -127,15 +127,14 @@ func TestQueueGroupReroutesInFlightMessagesOnUnsubscribe(t *testing.T) {
 	close(slow.release)
 	got := staying.waitFor(t, 100)
 	if len(got) != 100 || !slices.IsSorted(got) || len(leaving.seqs) > 0 {
-		t.Fatalf("got %v, and the one who left %v", got, leaving.seqs)
+		t.Fatalf("got %v, and the unsubscribed member got %v", got, leaving.seqs)
 	}
 	if n := r.fanout.Stats().Topics; n != 2 {
 		t.Fatalf("%d topics are left", n)
 	}
 }
 
-// A member of a browsers' group took a third of what a service's group of the same name
-// was to get.
+// A client must not take messages from a service's queue group by using the same name.
 func TestClientQueueGroupIsSeparateFromServiceGroup(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{})
@@ -154,13 +153,13 @@ func TestClientQueueGroupIsSeparateFromServiceGroup(t *testing.T) {
 	for range 3 {
 		r.subscribe("status.c1.*", "indexer", clients)
 	}
-	odd := newCollector() // a name that is no token
+	odd := newCollector() // a name that is not a valid token
 	r.subscribe("status.c1.*", "in dexer.*.>", odd)
 	const n = 60
 	for i := range n {
 		r.store("c1", "engine", fmt.Sprint(i))
 	}
-	for name, c := range map[string]*collector{"services": services, "browsers": clients, "browsers of an odd name": odd} {
+	for name, c := range map[string]*collector{"services": services, "browsers": clients, "clients with an unusual group name": odd} {
 		if got := c.waitFor(t, n); len(got) != n {
 			t.Errorf("%s: %d statuses, want %d", name, len(got), n)
 		}

@@ -2,11 +2,12 @@ package fanout
 
 import "time"
 
-// A topic whose last receiver has left is kept for a while, with what it remembers:
-// after a cut everybody comes back at once, and a topic that is opened anew has to
-// read the stream. It is only kept: who left first gives way to what is wanted.
+// A topic stays open, with its replay cache, for a while after its last receiver has left.
+// After a network failure many clients reconnect at once, and reopening a topic requires
+// reading the stream. Idle topics are evicted, oldest first, when their resources are needed.
 
-// keepLocked is false when the topic is not to be kept; feedSet.mu is held.
+// markIdleLocked adds the upstream to the idle list. It returns false if the upstream should be
+// closed instead. upstreamSet.mu must be held.
 func (s *upstreamSet) markIdleLocked(f *upstream) bool {
 	if s.opts.Keep <= 0 || s.tasks.Closed() || !f.IsResumable() {
 		return false
@@ -22,7 +23,7 @@ func (s *upstreamSet) markIdleLocked(f *upstream) bool {
 	return f.idleElem != nil
 }
 
-// unkeepLocked: somebody wants the topic again; feedSet.mu is held.
+// clearIdleLocked removes the upstream from the idle list. upstreamSet.mu must be held.
 func (s *upstreamSet) clearIdleLocked(f *upstream) {
 	if f.idleElem != nil {
 		s.idle.Remove(f.idleElem)
@@ -30,8 +31,8 @@ func (s *upstreamSet) clearIdleLocked(f *upstream) {
 	}
 }
 
-// endKeptLocked ends the topic that was left first, and is false when none is kept;
-// feedSet.mu is held.
+// evictOldestIdleLocked closes the longest idle upstream. It returns false if none is idle.
+// upstreamSet.mu must be held.
 func (s *upstreamSet) evictOldestIdleLocked() bool {
 	first := s.idle.Front()
 	if first == nil {
@@ -41,14 +42,14 @@ func (s *upstreamSet) evictOldestIdleLocked() bool {
 	return true
 }
 
-// endLocked ends a topic that is only kept; feedSet.mu is held.
+// evictIdleLocked closes an idle upstream. upstreamSet.mu must be held.
 func (s *upstreamSet) evictIdleLocked(f *upstream) {
 	s.clearIdleLocked(f)
 	s.removeLocked(f)
-	s.release(f, false) // it is open: this does not wait
+	s.release(f, false) // does not block, because opening has finished
 }
 
-// endExpired ends the topics that nobody has come back to.
+// evictExpiredIdle closes the upstreams that have been idle for Options.Keep.
 func (s *upstreamSet) evictExpiredIdle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,7 +59,8 @@ func (s *upstreamSet) evictExpiredIdle() {
 	}
 }
 
-// makeRoom lets go of what is remembered until it fits into its memory again.
+// trimCache evicts idle topics, and then the oldest statuses, until the replay cache is within
+// its limit.
 func (s *upstreamSet) trimCache() {
 	for s.shared.CacheStore.OverLimit() {
 		s.mu.Lock()

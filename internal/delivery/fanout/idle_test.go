@@ -16,8 +16,8 @@ func TestIdleTopicExpires(t *testing.T) {
 	before := r.live.NumSubscriptions()
 	s := r.subscribe("status.c1.engine", "", newCollector())
 	r.openIdleTopic("status.c2.engine")
-	r.fanout.Unsubscribe(r.subscribe("presence.c1", "", newCollector())) // not stored, and so not kept
-	testkit.Eventually(t, "the one that was left ends", func() bool { return r.fanout.Stats().Topics == 1 })
+	r.fanout.Unsubscribe(r.subscribe("presence.c1", "", newCollector())) // presence is not stored, so its topic closes immediately
+	testkit.Eventually(t, "the idle topic is closed", func() bool { return r.fanout.Stats().Topics == 1 })
 	if got := r.live.NumSubscriptions(); got != before+1 {
 		t.Errorf("%d upstream subscriptions, %d before", got, before)
 	}
@@ -34,12 +34,12 @@ func TestIdleTopicExpires(t *testing.T) {
 func TestIdleLimitEvictsOldestTopic(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{Keep: never, MaxKept: 2})
-	for _, c := range []string{"c1", "c2", "c1", "c3"} { // c1 has come back meanwhile
+	for _, c := range []string{"c1", "c2", "c1", "c3"} { // c1 is used again in between
 		r.openIdleTopic("status." + c + ".engine")
 	}
 	for c, kept := range map[string]bool{"c1": true, "c2": false, "c3": true} {
 		if got := r.fanout.Topic("status."+c+".engine") != nil; got != kept {
-			t.Errorf("%s is kept: %v", c, got)
+			t.Errorf("%s is open: %v", c, got)
 		}
 	}
 }
@@ -60,12 +60,12 @@ func TestNewTopicEvictsIdleTopicAtSubscriptionLimit(t *testing.T) {
 	for i := range 10 {
 		c := newCollector()
 		if _, err := r.fanout.Subscribe(t.Context(), fmt.Sprintf("status.c2.cat%d", i), "", "1", c); err != nil {
-			t.Fatalf("%d in place of one that is kept: %v", i, err)
+			t.Fatalf("subscription %d should replace an idle topic: %v", i, err)
 		}
 		r.store("c2", fmt.Sprintf("cat%d", i), "live")
 		c.waitFor(t, 1)
 		if r.fanout.Topic(fmt.Sprintf("status.c1.cat%d", i)) != nil {
-			t.Errorf("another one than %d has gone", i)
+			t.Errorf("idle topic %d was not evicted", i)
 		}
 	}
 	if _, err := r.fanout.Subscribe(t.Context(), "status.c3.engine", "", "1", newCollector()); !errors.Is(err, fanout.ErrUpstreamLimit) {
@@ -96,7 +96,7 @@ func TestFullCacheEvictsIdleTopicsFirst(t *testing.T) {
 	}
 	for kept("c1") && stored < 100 {
 		if !kept("c2") {
-			t.Fatal("the one that was left last went first")
+			t.Fatal("the newer idle topic was evicted first")
 		}
 		store()
 	}

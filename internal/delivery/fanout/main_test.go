@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a fan-out on a real server, and a way to store statuses.
+// fixture is a fan-out on a real server, with connections for storing and purging statuses.
 type fixture struct {
 	t      testing.TB
 	fanout *fanout.Fanout
@@ -34,9 +34,9 @@ type fixture struct {
 	ingest *nats.Conn
 	live   *nats.Conn
 	admin  *nats.Conn
-	// operator connects as an operator, over TCP and in the account of operators.
+	// operator connects over TCP in the operators' account.
 	operator    func() *nats.Conn
-	newReadConn func() *nats.Conn // a connection that reads the stream
+	newReadConn func() *nats.Conn
 }
 
 func newFixture(t testing.TB, opts fanout.Options) *fixture {
@@ -44,8 +44,8 @@ func newFixture(t testing.TB, opts fanout.Options) *fixture {
 	return newFixtureWithConfig(t, opts)
 }
 
-// newRigOn is newRig with other pieces of nats.conf: each old one, then what stands in its
-// place.
+// newFixtureWithConfig is like newFixture, but edits nats.conf. replacements holds pairs of old
+// and new text.
 func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...string) *fixture {
 	t.Helper()
 	dir := t.TempDir()
@@ -53,7 +53,7 @@ func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...str
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The tests themselves say that there is a new leader.
+	// Allow the tests to publish leader election advisories.
 	purge := `publish: { allow: ["$JS.API.STREAM.PURGE.STATUS"`
 	conf := strings.Replace(string(statuswire.DefaultNATSConfig()), purge, purge+`, "$JS.EVENT.>"`, 1)
 	for pair := range slices.Chunk(replacements, 2) {
@@ -101,7 +101,7 @@ func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...str
 		}
 	}
 	if opts.RepairAttempts > 0 && opts.Patience == 0 {
-		opts.Patience = time.Millisecond // they alone count
+		opts.Patience = time.Millisecond // so that only RepairAttempts limits retries
 	}
 	r.fanout = fanout.New(r.live, r.stream, opts)
 	if err := r.fanout.Start(t.Context()); err != nil {
@@ -115,7 +115,7 @@ func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...str
 	return r
 }
 
-// store puts a status into the stream and returns when it is acknowledged.
+// store stores a status and waits for the acknowledgement.
 func (r *fixture) store(conversation, category, text string) {
 	r.t.Helper()
 	ack, err := r.ingest.Request("ingest."+conversation+"."+category, fmt.Appendf(nil, `{"text":%q}`, text), testkit.WaitLimit)
@@ -127,7 +127,7 @@ func (r *fixture) store(conversation, category, text string) {
 	}
 }
 
-// dropBelow takes away what has a lower sequence, as retention does.
+// purgeBelow removes the statuses below seq, as retention does.
 func (r *fixture) purgeBelow(seq uint64) {
 	r.t.Helper()
 	reply, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"seq":%d}`, seq), testkit.WaitLimit)
@@ -146,7 +146,7 @@ func (r *fixture) subscribe(subject, queue string, to fanout.Receiver) *fanout.S
 	return s
 }
 
-// flush returns when upstream knows of every subscription.
+// flush waits until the server has registered every subscription.
 func (r *fixture) flush() {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), 10*time.Second)
@@ -156,34 +156,34 @@ func (r *fixture) flush() {
 	}
 }
 
-// stream is the real history, with a door to make it fail.
+// faultyStream wraps the real history reader with fault injection and counters.
 type faultyStream struct {
 	reader    *history.Reader
-	checkGate sync.RWMutex // held by who asks for positions
+	checkGate sync.RWMutex // read-locked by LastSequences
 	mu        sync.Mutex
 	err       error
 	calls     int
 	replays   int
-	pageSize  int // statuses in a piece
+	pageSize  int
 
-	reads chan string // not nil: takes the subject of each piece before it is read, one by one
+	reads chan string // if set, receives the subject before each page is read
 
-	epoch          string // "": the stream's
-	unknownEpoch   bool   // its epoch is not known
-	laggingReplies int    // how many more times positions are those of an empty stream
-	// onPositions is called when positions are asked for; nil for nothing.
+	epoch          string // if set, overrides the stream's epoch
+	unknownEpoch   bool
+	laggingReplies int // upcoming LastSequences calls that see an empty stream
+	// onPositions, if set, is called by LastSequences.
 	onPositions func()
 
-	positionsErr              error          // what asking for positions fails with
-	stateErr                  error          // what asking for the state and for parts fails with
-	rangeBlock, stateBlock    chan struct{}  // not nil: parts, and the state, wait for it
-	inRange                   bool           // a part is waited for
-	queries                   int            // positions, states and parts that were asked for
-	checksBySubject           map[string]int // how often
-	concurrent, maxConcurrent int            // how many ask at a time
+	positionsErr              error         // returned by LastSequences
+	stateErr                  error         // returned by State and Range
+	rangeBlock, stateBlock    chan struct{} // if set, Range and State wait for these
+	inRange                   bool          // Range has been called
+	queries                   int           // calls of LastSequences, State and Range
+	checksBySubject           map[string]int
+	concurrent, maxConcurrent int // concurrent calls of LastSequences
 }
 
-// unchecked has no check see what do does before it is done.
+// withChecksBlocked blocks LastSequences while do runs.
 func (s *faultyStream) withChecksBlocked(do func()) {
 	s.checkGate.Lock()
 	defer s.checkGate.Unlock()
@@ -220,14 +220,14 @@ func (s *faultyStream) LastSequences(ctx context.Context, subjects ...string) (m
 	return s.reader.LastSequences(ctx, subjects...)
 }
 
-// lag has a replica answer n times that has nothing yet.
+// lag makes the next n calls of LastSequences reply like an empty replica.
 func (s *faultyStream) lag(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.laggingReplies = n
 }
 
-// State implements fanout.Repair.
+// State implements fanout.StreamReader.
 func (s *faultyStream) State(ctx context.Context) (fanout.StreamState, error) {
 	s.mu.Lock()
 	s.queries++
@@ -251,7 +251,7 @@ func (s *faultyStream) State(ctx context.Context) (fanout.StreamState, error) {
 	return fanout.StreamState(state), err
 }
 
-// Range implements fanout.Repair.
+// Range implements fanout.StreamReader.
 func (s *faultyStream) Range(ctx context.Context, from uint64) ([]fanout.StoredStatus, error) {
 	s.mu.Lock()
 	s.queries++
@@ -268,14 +268,14 @@ func (s *faultyStream) Range(ctx context.Context, from uint64) ([]fanout.StoredS
 	return toStoredStatuses(messages), err
 }
 
-// questions is how often the stream was asked, but for what is missing.
+// queryCount returns the number of calls of LastSequences, State and Range.
 func (s *faultyStream) queryCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.queries
 }
 
-// refuse sets what asking for the state, and for parts, fails with.
+// setStateErr sets the error that State and Range return.
 func (s *faultyStream) setStateErr(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -300,14 +300,14 @@ func (s *faultyStream) rangeStarted() bool {
 	return s.inRange
 }
 
-// checked is how often the positions of the subject were asked for.
+// checkCount returns how often the subject's last sequences were queried.
 func (s *faultyStream) checkCount(subject string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.checksBySubject[subject]
 }
 
-// fails sets what asking for positions fails with.
+// setPositionsErr sets the error that LastSequences returns.
 func (s *faultyStream) setPositionsErr(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -334,7 +334,7 @@ func (s *faultyStream) replay(subject string, pos streampos.Position, pageSize i
 	return &pagedReplay{s, subject, pageSize, s.reader.Replay(q)}
 }
 
-// replay reads a piece at a time.
+// pagedReplay is a replay with a configurable page size.
 type pagedReplay struct {
 	stream   *faultyStream
 	subject  string
@@ -342,7 +342,7 @@ type pagedReplay struct {
 	*history.Replay
 }
 
-// replayPiece is a few statuses.
+// replayPageSize is small, so that replays take several pages.
 const replayPageSize = 7
 
 func (r *pagedReplay) Next(ctx context.Context) (fanout.Page, error) {
@@ -371,7 +371,7 @@ func toStoredStatuses(messages []history.Message) []fanout.StoredStatus {
 	return all
 }
 
-// call notes a read and says whether it fails.
+// recordRead counts a page read and returns the injected error, if any.
 func (s *faultyStream) recordRead() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -385,7 +385,7 @@ func (s *faultyStream) setReadErr(err error) {
 	s.err = err
 }
 
-// collector is a receiver that remembers.
+// collector is a receiver that records what it gets.
 type collector struct {
 	mu     sync.Mutex
 	seqs   []uint64
@@ -420,7 +420,7 @@ func (c *collector) wake() {
 	}
 }
 
-// wait returns the sequences once there are n, or fails.
+// wait blocks until done returns true, and fails the test on timeout.
 func (c *collector) wait(t testing.TB, description string, done func(*collector) bool) {
 	t.Helper()
 	deadline := time.After(testkit.WaitLimit)
@@ -449,7 +449,7 @@ func (c *collector) waitFor(t testing.TB, n int) []uint64 {
 	return append([]uint64(nil), c.seqs...)
 }
 
-// without stores while the fan-out hears nothing of the topic.
+// dropLive discards the topic's live messages while do runs.
 func (r *fixture) dropLive(subject string, do func()) {
 	r.t.Helper()
 	if err := r.fanout.DropLive(subject, do); err != nil {
@@ -457,17 +457,17 @@ func (r *fixture) dropLive(subject string, do func()) {
 	}
 }
 
-// replay lets a message pass that upstream did not send.
+// inject passes a message to its topic, bypassing the server.
 func (r *fixture) inject(m *nats.Msg) { r.fanout.Take(m.Subject, m) }
 
-// called is how many reads there were, but for positions.
+// readCount returns the number of page reads.
 func (s *faultyStream) readCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.calls
 }
 
-// tried is how many replays were begun.
+// replayCount returns the number of replays started.
 func (s *faultyStream) replayCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,35 +11,35 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 )
 
-// When many topics are opened at once the server and the stream are asked for those
-// together that wait meanwhile.
+// maxOpenWorkers limits the goroutines per openQueue. Topics that queue up in the meantime
+// share their requests to the server and the stream.
 const maxOpenWorkers = 4
 
-// opener has the topics that wait to be opened.
+// openQueue holds the topics that wait to be opened.
 type openQueue struct {
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	waiting []pendingOpen
 	workers int
 }
 
-// opening is a topic that has its upstream subscription, on its way to the server.
+// pendingOpen is a topic whose NATS subscription has been sent but not yet confirmed.
 type pendingOpen struct {
 	upstream  *upstream
-	priorErr  error // the connection's last one before it
+	priorErr  error // the connection's last error before subscribing
 	startedAt time.Time
 }
 
-// open makes the upstream subscription, and reads how far the stream is when the
-// server has it: so nothing is lost in between, and a wildcard gets what comes in
-// the order of the stream. What comes until then waits. open does not depend on who
-// was first: others wait for it as well.
+// open subscribes, and reads the stream's position once the server has confirmed the
+// subscription. This order ensures that no status is lost in between, and that a wildcard
+// receives statuses in stream order. Messages that arrive earlier are buffered. open does not
+// use the caller's context, because other subscribers wait for the result too.
 func (s *upstreamSet) open(f *upstream) {
 	if o, ok := s.subscribe(f); ok {
 		s.enqueueOpen(o)
 	}
 }
 
-// subscribe makes the upstream subscription. If it fails the topic is open, with an error.
+// subscribe creates the NATS subscription. On failure it finishes opening with an error.
 func (s *upstreamSet) subscribe(f *upstream) (o pendingOpen, ok bool) {
 	o = pendingOpen{f, s.nc.LastError(), time.Now()}
 	f.openErr = s.subscribeNATS(f)
@@ -50,7 +50,8 @@ func (s *upstreamSet) subscribe(f *upstream) (o pendingOpen, ok bool) {
 	return o, f.openErr == nil
 }
 
-// openSoon opens the topic together with others that wait.
+// enqueueOpen queues the topic to be opened in a batch, and starts a worker if one is
+// available.
 func (s *upstreamSet) enqueueOpen(o pendingOpen) {
 	q := &s.otherOpens
 	if o.upstream.IsResumable() {
@@ -65,11 +66,11 @@ func (s *upstreamSet) enqueueOpen(o pendingOpen) {
 	q.mu.Unlock()
 	work := func() { s.drainOpenQueue(q) }
 	if startWorker && !s.tasks.Go(work) {
-		work() // fails, as it has stopped
+		work() // the fan-out has stopped, so this fails immediately
 	}
 }
 
-// openWaiting opens what waits, until nothing does.
+// drainOpenQueue opens queued topics in batches until the queue is empty.
 func (s *upstreamSet) drainOpenQueue(q *openQueue) {
 	for {
 		q.mu.Lock()
@@ -84,7 +85,7 @@ func (s *upstreamSet) drainOpenQueue(q *openQueue) {
 		q.mu.Unlock()
 		remaining, err := s.openBatchWithRetry(all)
 		for _, o := range remaining {
-			// By itself: what is wrong need not be wrong with all of them.
+			// Retry individually, because the error may affect only some topics.
 			if retry := func() { s.retryOpen(o, err) }; !s.tasks.Go(retry) {
 				retry()
 			}
@@ -92,8 +93,8 @@ func (s *upstreamSet) drainOpenQueue(q *openQueue) {
 	}
 }
 
-// openTogether opens topics, and has them wait on while nothing can be opened. It returns
-// those that something else has kept from it, and what.
+// openBatchWithRetry opens the topics, retrying while the stream state is unavailable. After
+// any other error, it returns that error and the topics that are still unopened.
 func (s *upstreamSet) openBatchWithRetry(all []pendingOpen) (remaining []pendingOpen, err error) {
 	for failures := 1; ; failures++ {
 		all, err = s.openBatch(all)
@@ -110,7 +111,7 @@ func (s *upstreamSet) openBatchWithRetry(all []pendingOpen) (remaining []pending
 	}
 }
 
-// openAgain tries until it is open, or does not get better.
+// retryOpen retries opening one topic until it succeeds or the retry limits are reached.
 func (s *upstreamSet) retryOpen(o pendingOpen, err error) {
 	for failures := 1; !s.shared.ShouldGiveUp(o.startedAt, failures); failures++ {
 		s.shared.Backoff(s.shared.Context.Done(), failures)
@@ -118,12 +119,11 @@ func (s *upstreamSet) retryOpen(o pendingOpen, err error) {
 			return
 		}
 	}
-	// Without interest nothing comes, and without positions nobody would know what
-	// is missing.
+	// Without a subscription nothing arrives, and without positions gaps cannot be detected.
 	o.fail(err)
 }
 
-// done has those go on who wait for the topic.
+// done wakes the callers that wait for the topic to open.
 func (o pendingOpen) done() { close(o.upstream.opened) }
 
 func (o pendingOpen) fail(err error) {
@@ -131,8 +131,8 @@ func (o pendingOpen) fail(err error) {
 	o.done()
 }
 
-// openAll returns when the server has the subscriptions, and the topics have begun; with an
-// error, those that have not.
+// openBatch waits until the server has confirmed the subscriptions, and then starts the topics.
+// After an error it returns the topics that were not started.
 func (s *upstreamSet) openBatch(all []pendingOpen) (remaining []pendingOpen, err error) {
 	ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
 	err = s.nc.FlushWithContext(ctx)
@@ -162,7 +162,8 @@ func (s *upstreamSet) openBatch(all []pendingOpen) (remaining []pendingOpen, err
 	if err != nil {
 		return remaining, err
 	}
-	// What the stream has dropped by then nobody can tell of any more.
+	// Read the state again: the cache must not cover statuses that retention has removed by
+	// now.
 	current := assumedState(state, upTo)
 	if fresh {
 		if current, err = s.rereadState(state); err != nil {
@@ -179,7 +180,7 @@ func (s *upstreamSet) openBatch(all []pendingOpen) (remaining []pendingOpen, err
 	return nil, nil
 }
 
-// listen makes the upstream subscription; its messages go to the topic's shard.
+// subscribeNATS creates the NATS subscription, whose messages go to the topic's shard.
 func (s *upstreamSet) subscribeNATS(f *upstream) (err error) {
 	f.Route()
 	f.natsSub, err = inproc.Subscribe(s.nc, f.key.subject, f.key.queue, inproc.Handler{Message: f.receive})

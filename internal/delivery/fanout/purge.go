@@ -2,9 +2,9 @@ package fanout
 
 import "strings"
 
-// forgetPurged has all topics forget what they remember that share subjects with the
-// filter; all topics for "". They remember nothing until the order was carried out:
-// what was stored before may still be on its way.
+// suspendCaches clears the replay caches of the topics that overlap filter, or of all topics if
+// filter is empty. Caching stays off until the deletion has completed, because statuses stored
+// before it may still be in flight.
 func (s *upstreamSet) suspendCaches(filter string) {
 	s.mu.Lock()
 	var affected []*upstream
@@ -20,7 +20,7 @@ func (s *upstreamSet) suspendCaches(filter string) {
 	}
 }
 
-// isPurged is true when the topic must not remember anything now.
+// isPurged reports whether caching is suspended for the topic.
 func (s *upstreamSet) isPurged(f *upstream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -28,8 +28,8 @@ func (s *upstreamSet) isPurged(f *upstream) bool {
 	return purged
 }
 
-// purgedBefore is the topics whose purge was there a turn ago already, when the stream
-// was last asked: since then it has been carried out.
+// agePurges returns the upstreams whose caching was already suspended at the previous call, so
+// that their deletion has completed by now. It marks the others for the next call.
 func (s *upstreamSet) agePurges() (all []*upstream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,15 +42,15 @@ func (s *upstreamSet) agePurges() (all []*upstream) {
 	return all
 }
 
-// rememberAgain has topics remember what comes behind the stream's last sequence.
+// resumeCaches resumes caching for statuses after last, the stream's last sequence.
 func (s *upstreamSet) resumeCaches(topics []*upstream, last uint64) {
 	for _, f := range topics {
 		f.ResumeCache(last, func() bool { return s.endPurge(f) })
 	}
 }
 
-// endPurge is true when the topic may remember again: it has not been purged again
-// meanwhile, nor has it ended.
+// endPurge reports whether the topic may resume caching: it has been neither purged again nor
+// closed in the meantime.
 func (s *upstreamSet) endPurge(f *upstream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +61,7 @@ func (s *upstreamSet) endPurge(f *upstream) bool {
 	return aged && s.upstreams[f.key] == f
 }
 
-// overlap is true when some subject matches both patterns.
+// subjectsOverlap reports whether some subject matches both patterns.
 func subjectsOverlap(a, b string) bool {
 	as, bs := strings.Split(a, "."), strings.Split(b, ".")
 	for i := 0; ; i++ {

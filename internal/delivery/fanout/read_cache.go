@@ -5,9 +5,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Recall returns what is stored behind the place on the subject, in order and perhaps with
-// more, if some topic remembers it all, up to the newest sequence that the stream has of
-// each subject.
+// Recall returns the statuses after pos from the replay cache, in order. It succeeds only if a
+// topic has cached all of them, up to the sequences in newest. The result may include other
+// subjects of the conversation.
 func (f *Fanout) Recall(subject string, pos streampos.Position, newest map[string]uint64) ([]StoredStatus, bool) {
 	subjects := []string{subject}
 	if c, ok := status.ConversationOf(subject); ok {

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// whole reads a query to its end.
+// readAll reads all batches of a query.
 func readAll(t *testing.T, r *history.Reader, q history.Query) (all history.Batch) {
 	t.Helper()
 	replay := r.Replay(q)
@@ -35,7 +35,7 @@ func readAll(t *testing.T, r *history.Reader, q history.Query) (all history.Batc
 	}
 }
 
-// readers are two of the same stream, one of them with what the fan-out remembers.
+// readers returns two readers of the same stream. The second one uses the replay cache.
 func (r *fixture) readers() (stream, cached *history.Reader) {
 	stream, cached = history.NewReader(r.newReadConn()), history.NewReader(r.newReadConn())
 	cached.UseRecent(historyadapter.Recent(r.fanout))
@@ -96,7 +96,7 @@ func TestCachedHistoryMatchesStream(t *testing.T) {
 				}
 			}
 			if got := r.fanout.Stats(); got.Recalled < 100 {
-				t.Errorf("%d were from memory", got.Recalled)
+				t.Errorf("only %d statuses came from the cache", got.Recalled)
 			}
 		})
 	}
@@ -120,7 +120,7 @@ func TestHistoryBypassesIncompleteCache(t *testing.T) {
 		t.Error("from memory")
 	}
 	if all, ok := r.fanout.Recall("status.c2.*", streampos.Position{}, nil); ok {
-		t.Errorf("of what nobody follows: %v", all)
+		t.Errorf("cache hit for a subject without a topic: %v", all)
 	}
 	r = newFixture(t, fanout.Options{TailBytes: -1})
 	r.subscribe("status.c1.*", "", newCollector())
@@ -138,7 +138,7 @@ func TestCachedHistoryRejectsPositionAheadOfStream(t *testing.T) {
 	r.waitTopicCurrent("status.c1.*")
 	for _, pos := range []streampos.Position{{After: 7}, {Epoch: r.epoch(), Seen: map[string]uint64{"status.c1.engine": 7}}, {Epoch: "another"}} {
 		if _, err := cached.Replay(history.Query{Conversation: "c1", Place: pos}).Next(t.Context(), 10); err == nil {
-			t.Errorf("%+v is believed", pos)
+			t.Errorf("position %+v was accepted", pos)
 		}
 	}
 }

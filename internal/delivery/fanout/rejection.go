@@ -8,16 +8,16 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// isServerRefusal is true for an error of the connection that says that a subscription was
-// refused.
+// isSubscriptionRejection reports whether a connection error means that the server rejected a
+// subscription.
 func isSubscriptionRejection(err error) bool {
 	return errors.Is(err, nats.ErrMaxSubscriptionsExceeded) ||
 		errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "Subscription to ")
 }
 
-// refusal is the server's of f, if the connection has heard it since before, its last
-// error of then; behind a flush all are heard. Which one of several was one too many
-// cannot be seen here: findRefused does.
+// rejectionOf returns the server's permission error for f, if it is the connection's last error
+// and differs from priorErr. Call it after a flush. It cannot attribute a subscription limit
+// error; watchRejections does that.
 func (s *upstreamSet) rejectionOf(f *upstream, priorErr error) error {
 	lastErr := s.nc.LastError()
 	if lastErr != priorErr && errors.Is(lastErr, nats.ErrPermissionViolation) && strings.Contains(lastErr.Error(), fmt.Sprintf("Subscription to %q", f.key.subject)) {

@@ -7,11 +7,11 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// reasonRefused is what those are told who follow a topic that the server has refused.
+// reasonRejected is sent to the subscribers of a topic that the server has rejected.
 const reasonRejected = "statuses cannot be delivered just now: subscribe again"
 
-// findRefused ends, until Stop, the topics that the server has refused, each time that it
-// has refused something.
+// watchRejections ends the affected topics each time the server rejects a subscription. It runs
+// until Stop.
 func (f *Fanout) watchRejections() {
 	for {
 		select {
@@ -26,14 +26,14 @@ func (f *Fanout) watchRejections() {
 			}
 			f.opts.Logger.Error("failed to find out which upstream subscription the NATS server rejected", "error", err)
 			if attempt == f.opts.RepairAttempts {
-				break // the checks find what does not come
+				break // the periodic checks still recover the statuses
 			}
 			pause.For(f.set.ctx().Done(), 10*f.opts.RetryWait)
 		}
 	}
 }
 
-// endRefused compares the topics with what the server has.
+// retireRejected ends the topics that are missing from the server's list of subscriptions.
 func (f *Fanout) retireRejected() error {
 	if f.opts.Interest == nil {
 		return errors.New("cannot list the server's subscriptions: Options.Interest is not set")

@@ -11,19 +11,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxRestored bounds how much of the stream is read back: some 5 µs of the processor
-// each.
+// maxRestored limits the statuses read by Restore, each of which costs about 5 µs of CPU time.
 const maxRestored = 20_000
 
-// restoring is a topic that is opened for those who will come back, to a place.
+// pendingRestore is a topic being opened for clients that are expected to resume from pos.
 type pendingRestore struct {
 	pendingOpen
 	pos streampos.Position
 	topic.InitialState
 }
 
-// restore opens the feeds of the subjects and keeps them, as if their last receivers had
-// just left, who were at the places. What these have missed is read once for all of them.
+// restore implements Fanout.Restore.
 func (s *upstreamSet) restore(ctx context.Context, positions map[string]streampos.Position) error {
 	if s.opts.Keep <= 0 {
 		return nil
@@ -34,7 +32,7 @@ func (s *upstreamSet) restore(ctx context.Context, positions map[string]streampo
 	err := s.startRestored(ctx, all)
 	for _, r := range all {
 		if err != nil {
-			s.enqueueOpen(r.pendingOpen) // somebody may be waiting for it
+			s.enqueueOpen(r.pendingOpen) // a subscriber may be waiting for it
 		}
 		s.leave(r.upstream)
 	}
@@ -44,7 +42,7 @@ func (s *upstreamSet) restore(ctx context.Context, positions map[string]streampo
 	return nil
 }
 
-// reopen subscribes to what nobody has subscribed to yet, as long as there is room.
+// reopen subscribes to the subjects that have no upstream yet, as far as the limits allow.
 func (s *upstreamSet) reopen(positions map[string]streampos.Position) (all []*pendingRestore) {
 	for subject, pos := range positions {
 		if _, singleConversation := status.ConversationOf(subject); !singleConversation || !status.CarriesStatuses(subject) {
@@ -71,7 +69,8 @@ func (s *upstreamSet) reopen(positions map[string]streampos.Position) (all []*pe
 	return all
 }
 
-// readBack begins all of them, with what was stored behind their places.
+// startRestored starts the topics, with their caches filled with the statuses after their
+// positions.
 func (s *upstreamSet) startRestored(ctx context.Context, all []*pendingRestore) error {
 	if len(all) == 0 {
 		return nil
@@ -108,7 +107,7 @@ func (s *upstreamSet) startRestored(ctx context.Context, all []*pendingRestore) 
 	return nil
 }
 
-// findLast reads the newest sequences of some topics at once.
+// readLastSequences reads the last sequences of a batch of topics in one query.
 func (s *upstreamSet) readLastSequences(state recovery.StreamState, batch []*pendingRestore) error {
 	subjects := make([]string, len(batch))
 	for i, r := range batch {
@@ -124,11 +123,12 @@ func (s *upstreamSet) readLastSequences(state recovery.StreamState, batch []*pen
 	return nil
 }
 
-// missedBy is the part of the stream in which somebody misses something; 0 for none.
+// missedRange returns the range of stream sequences that contains the missed statuses, limited
+// to the newest maxRestored. It returns zeros if nothing was missed.
 func missedRange(all []*pendingRestore, epoch string) (from, to uint64) {
 	for _, r := range all {
 		if r.pos.Epoch != epoch {
-			continue // everything there is: from the stream, with a word
+			continue // replayed from the stream, with a truncation notice
 		}
 		for subject, seq := range r.Last {
 			if known := max(r.pos.After, r.pos.Seen[subject]); seq > known {
@@ -143,8 +143,8 @@ func missedRange(all []*pendingRestore, epoch string) (from, to uint64) {
 	return max(from, to-min(to, maxRestored-1)), to
 }
 
-// readRange reads the stream from from to to, and returns it by subject and by
-// conversation.
+// readRange reads the sequences [from, to] and indexes the statuses by subject and by
+// conversation wildcard.
 func (s *upstreamSet) readRange(ctx context.Context, from, to uint64) (map[string][]recovery.StoredStatus, error) {
 	bySubject := map[string][]recovery.StoredStatus{}
 	for next := from; from > 0 && next <= to; {

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// restart has another fan-out take the place of the rig's.
+// restart replaces the fixture's fan-out with a new one.
 func (r *fixture) restart(opts fanout.Options) {
 	r.t.Helper()
 	if err := r.fanout.Stop(r.t.Context()); err != nil {
@@ -48,9 +48,10 @@ func TestRestoreReadsMissedStatusesOnce(t *testing.T) {
 	if err := r.fanout.Restore(t.Context(), positions); err != nil {
 		t.Fatal(err)
 	}
-	// Positions of 100 subjects, the state before and after, two pages of statuses.
+	// Expect queries for the positions of 100 subjects, the state before and after, and two
+	// pages of statuses.
 	if n := r.stream.queryCount() - before; n > 8 {
-		t.Errorf("the stream was asked %d times", n)
+		t.Errorf("the stream was queried %d times", n)
 	}
 	if got := r.fanout.Stats(); got.Topics != conversations || got.Kept != conversations || got.Tail.Statuses != 3*conversations {
 		t.Errorf("%+v", got)
@@ -60,7 +61,7 @@ func TestRestoreReadsMissedStatusesOnce(t *testing.T) {
 		r.waitTopicCurrent(subject(i))
 		c := newCollector()
 		if !r.servedFromCache(func() { r.subscribeAfter(subject(i), c, positions[subject(i)]) }) {
-			t.Fatalf("%s from the stream", subject(i))
+			t.Fatalf("%s was not served from the cache", subject(i))
 		}
 		n := uint64(i + 1)
 		if got := c.waitFor(t, 4); !slices.Equal(got, []uint64{n, n + conversations, n + 2*conversations, n + 3*conversations}) {
@@ -68,7 +69,7 @@ func TestRestoreReadsMissedStatusesOnce(t *testing.T) {
 		}
 		for k, m := range c.all {
 			if want := fmt.Sprint(c.seqs[max(k-1, 0)]); k > 0 && m.Header.Get("Nats-Last-Sequence") != want {
-				t.Errorf("%d stands behind %q, want %s", m.Sequence, m.Header.Get("Nats-Last-Sequence"), want)
+				t.Errorf("status %d has Nats-Last-Sequence %q, want %s", m.Sequence, m.Header.Get("Nats-Last-Sequence"), want)
 			}
 		}
 	}
@@ -91,7 +92,7 @@ func TestRestoredTopicServesUpToDateClientFromCache(t *testing.T) {
 	}
 	c := newCollector()
 	if !r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos) }) {
-		t.Error("from the stream")
+		t.Error("not served from the cache")
 	}
 	r.store("c1", "engine", "live")
 	if got := c.waitFor(t, 1); !slices.Equal(got, []uint64{12}) {
@@ -131,7 +132,7 @@ func TestSubscribeWaitsForRestore(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	testkit.Eventually(t, "it is subscribed upstream", func() bool { return r.fanout.Stats().Topics == 1 })
+	testkit.Eventually(t, "the topic is created", func() bool { return r.fanout.Stats().Topics == 1 })
 	c := newCollector()
 	var resumed sync.WaitGroup
 	resumed.Go(func() {
@@ -161,7 +162,7 @@ func TestTopicOpensAfterFailedRestore(t *testing.T) {
 	}
 	r.stream.setStateErr(nil)
 	c := newCollector()
-	testkit.Eventually(t, "somebody can subscribe", func() bool {
+	testkit.Eventually(t, "subscribing succeeds", func() bool {
 		_, err := r.fanout.SubscribeAfter(t.Context(), "status.c1.engine", "1", c, pos)
 		return err == nil
 	})
@@ -187,7 +188,7 @@ func TestConcurrentOpensAreBatched(t *testing.T) {
 				return
 			}
 			if p, _ := r.fanout.Place(s); p.After < uint64(i+1) {
-				t.Errorf("%d begins at %+v", i, p)
+				t.Errorf("topic %d starts at %+v", i, p)
 			}
 		})
 	}
@@ -195,6 +196,6 @@ func TestConcurrentOpensAreBatched(t *testing.T) {
 	close(hold)
 	all.Wait()
 	if n := r.stream.queryCount() - before; n > topics/4 {
-		t.Errorf("the stream was asked %d times for %d topics", n, topics)
+		t.Errorf("the stream was queried %d times for %d topics", n, topics)
 	}
 }

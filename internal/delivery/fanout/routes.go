@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// The server that leads the stream republishes a status, and sends it to those servers of
-// the cluster of which it knows that somebody there follows the subject. It hears of that by
-// a route: a moment after a subscription is confirmed here, and not while the route is cut
-// (nats-server 2.15.2). What is stored until then never comes, and only the next status of
-// its subject would show it. So the stream is asked when interest has spread.
+// The stream leader republishes a status only to the cluster nodes that it knows to have a
+// subscriber for the subject. That interest travels over a route, so it arrives shortly after
+// the subscription is confirmed locally, and not at all while the route is down (nats-server
+// 2.15.2). Statuses stored before then never arrive, and only the next status on the subject
+// would reveal the gap. Topics are therefore checked again once interest has propagated.
 
-// routesEvery is how often is looked whether there is a new route.
+// routePollInterval is how often the server is polled for new routes.
 const routePollInterval = time.Second
 
-// whenSpread calls check when the others know what is followed here: within milliseconds as
-// a rule, later on a busy machine.
+// afterInterestPropagates calls check after several delays if the server has routes. Interest
+// usually reaches the other nodes within milliseconds, but takes longer on a busy machine.
 func (s *upstreamSet) afterInterestPropagates(check func()) {
 	if !s.hasRoutes.Load() {
 		return
@@ -25,7 +25,7 @@ func (s *upstreamSet) afterInterestPropagates(check func()) {
 	}
 }
 
-// checkBegun has feeds checked that have just begun.
+// scheduleInitialChecks schedules checks for upstreams that have just started.
 func (s *upstreamSet) scheduleInitialChecks(upstreams []*upstream) {
 	s.afterInterestPropagates(func() {
 		for _, f := range upstreams {
@@ -34,7 +34,7 @@ func (s *upstreamSet) scheduleInitialChecks(upstreams []*upstream) {
 	})
 }
 
-// watchRoutes has all feeds checked after each new route, until Stop.
+// watchRoutes schedules a check of all topics after each new route, until Stop.
 func (s *upstreamSet) watchRoutes() {
 	ticker := time.NewTicker(routePollInterval)
 	defer ticker.Stop()

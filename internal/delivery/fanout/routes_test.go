@@ -17,18 +17,18 @@ func TestRecoversStatusStoredBeforeInterestPropagated(t *testing.T) {
 		r.subscribe("status."+subject+".*", "", c)
 		r.dropLive("status."+subject+".*", func() { r.store(subject, "engine", "1") })
 		if time.Since(start) > 3*time.Second {
-			continue // so late the others know
+			continue // too slow: the initial checks may be over
 		}
 		c.waitFor(t, 1)
 		return
 	}
-	t.Fatal("the machine is too slow to miss anything")
+	t.Fatal("the machine is too slow to simulate a loss in time")
 }
 
 func TestRecoversStatusStoredWhileRouteWasDown(t *testing.T) {
 	t.Parallel()
 	var routes atomic.Pointer[[]uint64]
-	routes.Store(&[]uint64{}) // so nothing is checked as it has just begun
+	routes.Store(&[]uint64{}) // no routes yet, so there are no initial checks
 	r := newFixture(t, fanout.Options{CheckEvery: never, Routes: func() []uint64 { return *routes.Load() }})
 	c := newCollector()
 	r.subscribe("status.c1.*", "", c)

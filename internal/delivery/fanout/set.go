@@ -20,37 +20,36 @@ import (
 // ErrStopped is returned by Subscribe and SubscribeAfter after Stop.
 var ErrStopped = errors.New("the fan-out has stopped")
 
-// feedSet holds the feeds of one connection. Safe for concurrent use.
+// upstreamSet holds the upstreams of one connection. It is safe for concurrent use.
 type upstreamSet struct {
 	opts    Options
 	nc      *nats.Conn
 	shared  *topic.Shared
 	seed    maphash.Seed
 	shards  []chan shardItem
-	factory topic.MessageFactory // of the connection's read loop
-	// due says which feeds are to be checked.
-	checks *checkQueue
+	factory topic.MessageFactory // owned by the connection's read loop
+	checks  *checkQueue
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	upstreams       map[upstreamKey]*upstream
 	groups          map[groupKey]*group
-	groupsByCreator map[groupCreator]int // of the groups, by who has begun them
-	idle            *list.List           // of *feed, who left first in front
-	purged          map[*upstream]bool   // remember nothing until their stream is known again: true in the next turn
+	groupsByCreator map[groupCreator]int // number of groups per creator
+	idle            *list.List           // idle *upstream values, oldest first
+	purged          map[*upstream]bool   // upstreams with caching suspended; see agePurges for the value
 
-	barriers       sync.Map // *topic.Message → waiterOf: no messages, see barrier.go
+	barriers       sync.Map // marker *topic.Message → barrierWaiter; see barrier.go
 	stream         stateCache
-	newest         atomic.Uint64 // the highest sequence of which this node has heard
-	cacheDisabled  atomic.Bool   // what is ordered to be deleted does not reach the fan-out
-	resumableOpens openQueue     // of topics that begin where the stream is
-	otherOpens     openQueue     // of the others, who need not wait for it
+	newest         atomic.Uint64 // highest sequence that this node has seen
+	cacheDisabled  atomic.Bool   // set if the fan-out cannot observe deletions
+	resumableOpens openQueue     // topics that need the stream's position
+	otherOpens     openQueue     // topics that need not wait for the stream
 	capacity       capacity
-	hasRoutes      atomic.Bool // the server has routes to others
+	hasRoutes      atomic.Bool // the server has routes to other nodes
 
-	tasks lifecycle.Group // shards, menders, who catches up, and what else was begun
+	tasks lifecycle.Group // shard goroutines and all those started by spawn
 }
 
-// newFeedSet makes an empty set on the connection nc. It starts nothing.
+// newUpstreamSet creates an empty set for nc without starting it.
 func newUpstreamSet(nc *nats.Conn, reader recovery.StreamReader, opts Options) *upstreamSet {
 	s := &upstreamSet{
 		opts: opts, nc: nc, seed: maphash.MakeSeed(), checks: newCheckQueue(bucketCount(opts.CheckEvery)),
@@ -71,21 +70,21 @@ func newUpstreamSet(nc *nats.Conn, reader recovery.StreamReader, opts Options) *
 	return s
 }
 
-// start begins to deliver.
+// start starts the shard goroutines.
 func (s *upstreamSet) start() {
 	for _, shard := range s.shards {
 		s.tasks.Go(func() { s.serve(shard) })
 	}
 }
 
-// ctx ends with the set.
+// ctx returns a context that is canceled by stop.
 func (s *upstreamSet) ctx() context.Context { return s.shared.Context }
 
-// counts is what the topics did so far.
+// counters returns the counters shared by all topics.
 func (s *upstreamSet) counters() *topic.Counters { return &s.shared.Counters }
 
-// stop ends every topic and returns when all goroutines have ended. Stopping
-// twice, or without Start, is fine.
+// stop ends every topic and waits for all goroutines to exit. It may be called twice, or
+// without start.
 func (s *upstreamSet) stop(ctx context.Context) error {
 	s.mu.Lock()
 	s.tasks.Close()
@@ -95,7 +94,7 @@ func (s *upstreamSet) stop(ctx context.Context) error {
 		s.clearIdleLocked(f)
 	}
 	s.mu.Unlock()
-	s.tasks.Cancel() // what is about to open gives up
+	s.tasks.Cancel() // aborts pending opens
 	for _, f := range topics {
 		s.release(f, false)
 	}

@@ -6,7 +6,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// arrival is what waits for a shard: a message of a feed, or a mark (see barrier.go).
+// shardItem is an entry in a shard's queue: a message of an upstream, or a barrier marker (see
+// barrier.go).
 type shardItem struct {
 	upstream *upstream
 	message  *topic.Message
@@ -14,8 +15,8 @@ type shardItem struct {
 
 func (a shardItem) isBarrier() bool { return a.message.Subject == "" }
 
-// receive copies a message out of the connection's read buffer and queues it for the feed's
-// shard. It runs in the read loop, which no receiver may hold up.
+// receive copies a message out of the connection's read buffer and queues it for the upstream's
+// shard. It runs in the read loop and must not block.
 func (f *upstream) receive(in *inproc.Msg) {
 	header, _ := natsproto.ParseHeader(in.Header) // delivered without headers if they are malformed
 	select {
@@ -30,11 +31,11 @@ func (f *upstream) receive(in *inproc.Msg) {
 	}
 }
 
-// maxSubjects is how many subjects of a wildcard are kept as strings. A conversation seldom
-// uses more categories.
+// maxSubjects limits the subjects interned per wildcard. A conversation rarely uses more
+// categories.
 const maxSubjects = 16
 
-// subjectOf returns the subject as a string, without allocating for one that came before.
+// subjectOf returns the subject as a string, without allocating if it is interned.
 func (f *upstream) subjectOf(subject []byte) string {
 	if string(subject) == f.key.subject {
 		return f.key.subject
@@ -68,7 +69,7 @@ func (s *upstreamSet) serve(shard <-chan shardItem) {
 	}
 }
 
-// batch appends what else waits for the shard.
+// fillBatch appends the items already queued in the shard, up to topic.MaxBatch in total.
 func fillBatch(all []shardItem, shard <-chan shardItem) []shardItem {
 	for len(all) < topic.MaxBatch {
 		select {
@@ -81,8 +82,8 @@ func fillBatch(all []shardItem, shard <-chan shardItem) []shardItem {
 	return all
 }
 
-// pass hands each topic its messages of the batch, in order. Topics have no order
-// among each other, but for those of one queue group. run is scratch space.
+// dispatch passes each topic its messages from the batch, in order. There is no ordering
+// between topics, except within a queue group. msgs is scratch space.
 func (s *upstreamSet) dispatch(all []shardItem, msgs []*topic.Message) {
 	for i, first := range all {
 		f := first.upstream
@@ -98,7 +99,7 @@ func (s *upstreamSet) dispatch(all []shardItem, msgs []*topic.Message) {
 			continue
 		}
 		msgs = msgs[:0]
-		var markers []*topic.Message // what stood before them is in run
+		var markers []*topic.Message // released after msgs, which holds the messages before them
 		for j, a := range all[i:] {
 			switch {
 			case a.upstream != f:
@@ -111,7 +112,7 @@ func (s *upstreamSet) dispatch(all []shardItem, msgs []*topic.Message) {
 			all[i+j].upstream = nil
 		}
 		if len(msgs) > 0 {
-			s.observeSequence(msgs[len(msgs)-1].Sequence) // before anybody has it
+			s.observeSequence(msgs[len(msgs)-1].Sequence) // before any receiver sees it
 		}
 		if f.routed.Load() {
 			f.Receive(msgs...)

@@ -21,20 +21,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What a receiver may rely on, whatever happens: of each subject it gets everything
-// after its place, in order and once; but for what retention has taken, which it is
-// told of. And what its place claims it has had.
+// These tests check two guarantees under random faults. On each subject, a receiver gets every
+// status after its position exactly once and in order, except for those removed by retention,
+// of which it is notified. And a receiver has received everything that its position covers.
 //
-// Here the stream is a list, and what is republished comes when the test says so, or
-// never; the fan-out and all its goroutines are real.
+// The stream is a slice, and republished messages arrive when the test says so, or never. The
+// fan-out and its goroutines are real.
 
 var (
 	simSubjects = []string{"status.c1.engine", "status.c1.tool", "status.c1.info"}
 	simPatterns = []string{"status.c1.engine", "status.c1.*"}
 )
 
-// livesMemory is what is remembered: nothing, one status, a few, or all; with topics
-// that are kept and without. 300 bytes are one status.
+// simCacheConfigs covers a replay cache that holds no, one, a few or all statuses, with and
+// without idle topics. One status takes about 300 bytes.
 var simCacheConfigs = []struct {
 	keep            time.Duration
 	bytes, statuses int
@@ -44,20 +44,20 @@ var simCacheConfigs = []struct {
 	{never, 1 << 20, 1}, {never, 1 << 20, 5}, {never, 300, 0}, {never, 1000, 0}, {0, 1000, 3},
 }
 
-// memory is a stream, and one that it is hard to read from.
+// fakeStream is an in-memory stream with injectable read faults.
 type fakeStream struct {
 	mu                 sync.Mutex
-	all                []fanout.StoredStatus // the sequence is the index and one
-	first              uint64                // the first one that is left
-	failing            int                   // reads that fail, from now on
-	lagging            int                   // reads that a replica answers that lacks some
-	lag                int                   // how many it lacks
-	storeAfterNextRead string                // stored behind the next reading of positions, and lost
+	all                []fanout.StoredStatus // the sequence is the index plus one
+	first              uint64                // first retained sequence
+	failing            int                   // number of upcoming reads that fail
+	lagging            int                   // number of upcoming reads served by a lagging replica
+	lag                int                   // number of statuses that the replica lacks
+	storeAfterNextRead string                // subject of a status to store and lose after the next LastSequences
 }
 
 var errStreamDown = errors.New("the stream is away")
 
-// store returns the status as it is republished.
+// store stores a status and returns its republished form.
 func (s *fakeStream) store(subject string) *nats.Msg {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,7 +86,7 @@ func (s *fakeStream) last() uint64 {
 	return uint64(len(s.all))
 }
 
-// visible is what a read finds; mu is held.
+// visible returns the statuses that the next read sees. mu must be held.
 func (s *fakeStream) visible() ([]fanout.StoredStatus, error) {
 	switch {
 	case s.failing > 0:
@@ -148,7 +148,7 @@ type fakeReplay struct {
 	after   uint64
 	seen    map[string]uint64
 	reached uint64
-	end     uint64 // 0: to be found
+	end     uint64 // 0 until the next read sets it
 }
 
 func (r *fakeReplay) Next(context.Context) (fanout.Page, error) {
@@ -193,18 +193,18 @@ func (r *fakeReplay) Next(context.Context) (fanout.Page, error) {
 	return p, nil
 }
 
-// witness is a receiver and what it must have had.
+// simReceiver records what it receives and what it is expected to receive.
 type simReceiver struct {
 	pattern     string
 	sub         *fanout.Subscription
-	start       streampos.Position // everything after it must come
-	strictStart bool               // and nothing else
+	start       streampos.Position // every status after this position must arrive
+	strictStart bool               // no earlier status may arrive
 
 	mu     sync.Mutex
 	got    []delivery
 	ended  []string
-	gate   chan struct{} // closed when it is ready
-	paused bool          // the gate
+	gate   chan struct{} // closed while the receiver is ready
+	paused bool
 }
 
 type delivery struct {
@@ -253,7 +253,7 @@ func (w *simReceiver) HasRoom() bool {
 	return !w.paused
 }
 
-// turn opens or closes the gate.
+// togglePause pauses or resumes the receiver.
 func (w *simReceiver) togglePause() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -271,14 +271,14 @@ func (w *simReceiver) received() []delivery {
 	return slices.Clone(w.got)
 }
 
-// has is true when the witness has had the sequence.
+// has reports whether the receiver has received the sequence.
 func (w *simReceiver) has(seq uint64) bool {
 	return slices.ContainsFunc(w.received(), func(r delivery) bool { return r.seq == seq })
 }
 
 func sequenceAt(p streampos.Position, subject string) uint64 { return max(p.After, p.Seen[subject]) }
 
-// lives is one run of a program.
+// simulation is one execution of a test program.
 type simulation struct {
 	t            *testing.T
 	stream       *fakeStream
@@ -289,13 +289,13 @@ type simulation struct {
 	log          []string
 }
 
-// onWire is what was republished for a topic and has not come yet.
+// inFlightMsg is a republished message that has not reached its topic yet.
 type inFlightMsg struct {
 	topic *fanout.Upstream
 	msg   *nats.Msg
 }
 
-// runLives runs the program, and then what a program cannot say.
+// runSimulation executes the program, followed by extraSteps.
 func runSimulation(t *testing.T, nc *nats.Conn, program []byte, extraSteps ...func(*simulation)) {
 	l := &simulation{t: t, stream: &fakeStream{first: 1}, inFlight: map[string][]inFlightMsg{}}
 	opts := fanout.Options{
@@ -335,7 +335,7 @@ func (l *simulation) logf(format string, args ...any) {
 	l.log = append(l.log, fmt.Sprintf(format, args...))
 }
 
-// step does what op says, with an argument.
+// step executes one instruction.
 func (l *simulation) step(op, arg byte) {
 	pattern := simPatterns[int(arg)%len(simPatterns)]
 	switch op % 16 {
@@ -362,7 +362,7 @@ func (l *simulation) step(op, arg byte) {
 		l.logf("check")
 	case 15:
 		l.pick(arg, l.verifyPosition)
-		time.Sleep(time.Duration(arg) * time.Microsecond) // let others have a turn
+		time.Sleep(time.Duration(arg) * time.Microsecond) // let other goroutines run
 	}
 }
 
@@ -376,7 +376,7 @@ func (l *simulation) publish(subject string) {
 	}
 }
 
-// arrive lets the next messages on the wire come.
+// deliverInFlight delivers the next n messages in flight for the pattern.
 func (l *simulation) deliverInFlight(pattern string, n int) {
 	var ms []*nats.Msg
 	current := l.fanout.Topic(pattern)
@@ -411,7 +411,7 @@ func (l *simulation) addReceiver(w *simReceiver, s *fanout.Subscription, err err
 	l.connected = append(l.connected, w)
 }
 
-// subscribe adds one who wants what comes from now on.
+// subscribe adds a receiver for new statuses only.
 func (l *simulation) subscribe(pattern string) {
 	w := newSimReceiver(pattern, streampos.Position{})
 	s, err := l.fanout.Subscribe(l.t.Context(), pattern, "", "1", w)
@@ -420,7 +420,7 @@ func (l *simulation) subscribe(pattern string) {
 	l.addReceiver(w, s, err)
 }
 
-// comeBack adds one who was there before.
+// subscribeFromPast adds a receiver that resumes from an earlier position.
 func (l *simulation) subscribeFromPast(pattern string, arg byte) {
 	last := l.stream.last()
 	p := streampos.Position{After: last * uint64(arg) / 255}
@@ -434,7 +434,7 @@ func (l *simulation) subscribeFromPast(pattern string, arg byte) {
 			}
 		}
 	}
-	if arg%5 == 0 { // something is stored while the topic opens
+	if arg%5 == 0 { // store a status while the topic opens
 		l.stream.mu.Lock()
 		l.stream.storeAfterNextRead = simSubjects[int(arg)%len(simSubjects)]
 		l.stream.mu.Unlock()
@@ -450,7 +450,7 @@ func (l *simulation) subscribeAfter(pattern string, p streampos.Position) {
 	l.addReceiver(w, s, err)
 }
 
-// newest is the newest sequence of the subject up to upTo.
+// newest returns the subject's highest sequence up to upTo.
 func (l *simulation) newest(subject string, upTo uint64) (newest uint64) {
 	l.stream.mu.Lock()
 	defer l.stream.mu.Unlock()
@@ -462,7 +462,7 @@ func (l *simulation) newest(subject string, upTo uint64) (newest uint64) {
 	return newest
 }
 
-// resume cuts one off, who comes back to where it was.
+// reconnect disconnects a receiver and, for an even arg, resumes from its position.
 func (l *simulation) reconnect(arg byte) {
 	l.pick(arg, func(w *simReceiver) {
 		p, ok := l.fanout.Place(w.sub)
@@ -483,8 +483,8 @@ func (l *simulation) pick(arg byte, do func(*simReceiver)) {
 	}
 }
 
-// retain drops the oldest statuses, but none that those who are connected may not have
-// had yet: what is kept is kept for longer than it takes to find what was lost.
+// applyRetention drops the oldest statuses, except those that an open topic may not have
+// delivered yet. Real retention is much longer than the time needed to detect a loss.
 func (l *simulation) applyRetention(arg byte) {
 	first := l.stream.last() - min(l.stream.last(), uint64(arg)%16)
 	for _, pattern := range simPatterns {
@@ -510,19 +510,19 @@ func (l *simulation) injectReadFaults(arg byte) {
 	l.logf("%d reads fail, %d lag by %d", l.stream.failing, l.stream.lagging, l.stream.lag)
 }
 
-// examine sees that the witness has had what its place claims.
+// verifyPosition checks that the receiver has received everything that its position covers.
 func (l *simulation) verifyPosition(w *simReceiver) {
 	p, ok := l.fanout.Place(w.sub)
 	if !ok {
 		return
 	}
 	for _, m := range l.missing(w, func(st fanout.StoredStatus) bool { return st.Sequence <= sequenceAt(p, st.Subject) }) {
-		l.t.Errorf("the place %v of one who began at %v claims %d, which it has not had; it got %v", p, w.start, m.Sequence, w.received())
+		l.t.Errorf("position %v of a receiver that started at %v covers %d, which it has not received; got %v", p, w.start, m.Sequence, w.received())
 	}
 }
 
-// missing is what the witness should have had, of what is claimed, and was neither
-// told that it is gone.
+// missing returns the claimed statuses that the receiver has neither received nor had reported
+// as truncated.
 func (l *simulation) missing(w *simReceiver, claimed func(fanout.StoredStatus) bool) []fanout.StoredStatus {
 	got := w.received()
 	received := map[uint64]bool{}
@@ -543,7 +543,7 @@ func (l *simulation) missing(w *simReceiver, claimed func(fanout.StoredStatus) b
 	return missing
 }
 
-// end lets everything come right, and looks at everybody.
+// finish clears all faults, delivers the remaining messages and verifies every receiver.
 func (l *simulation) finish() {
 	for _, w := range l.connected {
 		if w.paused {
@@ -558,7 +558,7 @@ func (l *simulation) finish() {
 		l.publish(subject)
 		last = append(last, l.stream.last())
 		if i == 0 {
-			l.dropInFlight(simPatterns[0]) // only asking the stream can find it
+			l.dropInFlight(simPatterns[0]) // only a check can find this loss
 		}
 	}
 	for _, pattern := range simPatterns {
@@ -577,17 +577,17 @@ func (l *simulation) finish() {
 	for _, w := range l.connected {
 		l.verifyPosition(w)
 		for _, m := range l.missing(w, func(fanout.StoredStatus) bool { return true }) {
-			l.t.Errorf("one on %s who began at %v never got %d of %s; it got %v", w.pattern, w.start, m.Sequence, m.Subject, w.received())
+			l.t.Errorf("receiver on %s that started at %v never got %d on %s; got %v", w.pattern, w.start, m.Sequence, m.Subject, w.received())
 		}
 	}
 	for _, w := range append(l.connected, l.disconnected...) {
 		if len(w.ended) > 0 {
-			l.t.Errorf("%s was ended: %v", w.pattern, w.ended)
+			l.t.Errorf("subscription to %s ended: %v", w.pattern, w.ended)
 		}
 		at := map[string]uint64{}
 		for _, r := range w.received() {
 			if w.strictStart && r.seq <= sequenceAt(w.start, r.subject) {
-				l.t.Errorf("one on %s who began at %v got %d of %s", w.pattern, w.start, r.seq, r.subject)
+				l.t.Errorf("receiver on %s that started at %v got earlier status %d on %s", w.pattern, w.start, r.seq, r.subject)
 			}
 			if r.seq <= at[r.subject] || !natsproto.Matches(w.pattern, r.subject) {
 				l.t.Errorf("one on %s got %d of %s behind %d: %v", w.pattern, r.seq, r.subject, at[r.subject], w.received())
@@ -614,8 +614,9 @@ func TestSimulationDeliversExactlyOnceInOrder(t *testing.T) {
 	}
 }
 
-// One who comes back may be ahead of the topic, by its place or its reading. When several runs
-// of what it has then come at once, the topic is past all of them before the first is sent.
+// A resuming subscriber may be ahead of the topic, through its position or its replay. If
+// several batches of statuses that it already has then arrive together, the topic accepts all
+// of them before it sends the first.
 func TestSubscriberAheadOfTopicGetsNoDuplicatesAcrossBatches(t *testing.T) {
 	t.Parallel()
 	const pattern, statuses = "status.c1.*", 3 * topic.MaxBatch
@@ -632,7 +633,7 @@ func TestSubscriberAheadOfTopicGetsNoDuplicatesAcrossBatches(t *testing.T) {
 		<-caughtUp
 		l.deliverInFlight(pattern, statuses)
 		if !resumed.sub.Live() {
-			t.Error("the topic has come as far, and does not deliver to it by itself")
+			t.Error("subscription is not live although the topic has caught up")
 		}
 	})
 }

@@ -11,26 +11,25 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 )
 
-// stateFresh is for how long the stream's state is taken for the one of now.
+// stateTTL is how long the stream state is cached.
 const stateTTL = time.Second
 
-// errStateUnavailable says that nothing can be known of any topic at the moment: the server is away,
-// or the stream has no leader, and nobody says how it is.
+// errStateUnavailable means that no topic can be opened or checked at the moment, because the
+// server is unreachable or the stream has no leader.
 var errStateUnavailable = errors.New("stream state is unavailable")
 
-// streamState is the stream's state as it was last read. Safe for concurrent use.
+// stateCache holds the last stream state that was read. It is safe for concurrent use.
 type stateCache struct {
-	stale atomic.Bool // it is not the one of now, however young
+	stale atomic.Bool // forces a reload regardless of age
 
-	mu        sync.Mutex           // guards what follows; held while the stream is asked
-	last      recovery.StreamState // zero when that failed
+	mu        sync.Mutex           // guards the fields below; held during the request
+	last      recovery.StreamState // zero if err is set
 	err       error
 	readAt    time.Time
-	lastValid recovery.StreamState // the last one that was not an error
+	lastValid recovery.StreamState // result of the last successful read
 }
 
-// state is the stream's of a second ago at most. An error counts as long: who asks does
-// without.
+// state returns the stream state, which is at most stateTTL old. Errors are cached for as long.
 func (s *upstreamSet) state() (recovery.StreamState, error) {
 	s.stream.mu.Lock()
 	defer s.stream.mu.Unlock()
@@ -40,7 +39,7 @@ func (s *upstreamSet) state() (recovery.StreamState, error) {
 	return s.readStateLocked()
 }
 
-// readState asks the stream now.
+// readState reads the stream state, bypassing the cache.
 func (s *upstreamSet) readState() (recovery.StreamState, error) {
 	s.stream.mu.Lock()
 	defer s.stream.mu.Unlock()
@@ -48,14 +47,14 @@ func (s *upstreamSet) readState() (recovery.StreamState, error) {
 }
 
 func (s *upstreamSet) readStateLocked() (recovery.StreamState, error) {
-	// Whoever asks first asks for others too, and may leave meanwhile.
+	// Use the fan-out's context, because the result is shared and the first caller may leave.
 	ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
 	defer cancel()
 	s.stream.stale.Store(false)
 	last, err := s.shared.Reader.State(ctx)
 	if err == nil {
 		if prev := s.stream.lastValid.Epoch; prev != "" && prev != last.Epoch {
-			s.newest.Store(last.Last) // what was heard is of another stream
+			s.newest.Store(last.Last) // the previous value belongs to the old stream
 		}
 		s.stream.lastValid = last
 	} else {
@@ -69,7 +68,8 @@ func (s *upstreamSet) readStateLocked() (recovery.StreamState, error) {
 // new leader may have messages that the old one stored but did not republish.
 func (s *upstreamSet) stateChanged() { s.stream.stale.Store(true) }
 
-// currentPositions returns what Repair.LastSequences does, up to where the stream is now at least.
+// currentPositions returns the result of StreamReader.LastSequences, at least as recent as the
+// cached stream state.
 func (s *upstreamSet) currentPositions(subjects []string) (last map[string]uint64, upTo uint64, err error) {
 	state, err := s.state()
 	if err != nil {
@@ -78,8 +78,8 @@ func (s *upstreamSet) currentPositions(subjects []string) (last map[string]uint6
 	return s.positions(state, subjects)
 }
 
-// positions is Positions for a state that is known. Any replica answers, and one that lags
-// behind does not know of what is missing.
+// positions reads the last sequences of the subjects, retrying until the reply has caught up
+// with state. Any replica may reply, and a lagging one would hide missing statuses.
 func (s *upstreamSet) positions(state recovery.StreamState, subjects []string) (last map[string]uint64, upTo uint64, err error) {
 	for failures := 1; ; failures++ {
 		ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
@@ -98,8 +98,8 @@ func (s *upstreamSet) positions(state recovery.StreamState, subjects []string) (
 	}
 }
 
-// lastState is state, or what the stream said last, not fresh, while it says nothing:
-// without a leader it is read all the same, and nothing is stored meanwhile.
+// lastState is like state, but falls back to the last valid state, with fresh set to false. A
+// stream without a leader reports no state, but can still be read and stores nothing new.
 func (s *upstreamSet) lastState() (last recovery.StreamState, fresh bool, err error) {
 	if last, err = s.state(); err == nil {
 		return last, true, nil
@@ -112,16 +112,16 @@ func (s *upstreamSet) lastState() (last recovery.StreamState, fresh bool, err er
 	return s.stream.lastValid, false, nil
 }
 
-// unsaid is the state of a stream that says nothing, and is read up to the sequence. What
-// it has dropped is not known, so nothing that it holds is.
+// assumedState returns a conservative state for a stream that reports none but was read up to
+// upTo. It treats the stream as empty, because what retention has removed is unknown.
 func assumedState(lastValid recovery.StreamState, upTo uint64) recovery.StreamState {
 	return recovery.StreamState{Epoch: lastValid.Epoch, First: upTo + 1, Last: upTo, PerSubject: lastValid.PerSubject}
 }
 
-// errMadeAnew says that what was read is of two streams.
+// errStreamRecreated means that the epoch changed between two reads.
 var errStreamRecreated = errors.New("stream was re-created")
 
-// stateSince reads the stream's state once more, behind what was read since before.
+// rereadState reads the stream state again, and fails if the epoch differs from that of before.
 func (s *upstreamSet) rereadState(before recovery.StreamState) (recovery.StreamState, error) {
 	current, err := s.readState()
 	if err == nil && current.Epoch != before.Epoch {
@@ -130,8 +130,8 @@ func (s *upstreamSet) rereadState(before recovery.StreamState) (recovery.StreamS
 	return current, err
 }
 
-// recallable is the stream's state, by which what is remembered is judged; false when that
-// is not known, or not enough.
+// stateForCache returns the stream state against which cached statuses are validated. It
+// returns false if the state is unavailable or the cache is disabled.
 func (s *upstreamSet) stateForCache() (recovery.StreamState, bool) {
 	if s.cacheDisabled.Load() {
 		return recovery.StreamState{}, false
@@ -140,6 +140,6 @@ func (s *upstreamSet) stateForCache() (recovery.StreamState, bool) {
 	return state, err == nil
 }
 
-// distrust has nothing served from memory any more, as what is deleted is not heard of. It
-// is false when that was so before.
+// disableCache stops serving from the replay cache, because deletions cannot be observed. It
+// returns false if the cache was already disabled.
 func (s *upstreamSet) disableCache() bool { return !s.cacheDisabled.Swap(true) }

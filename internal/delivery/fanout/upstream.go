@@ -14,36 +14,36 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// key names an upstream subscription; queue is as upstreamQueue says.
+// upstreamKey identifies an upstream subscription. queue is the result of upstreamQueue.
 type upstreamKey struct{ subject, queue string }
 
-// feed is a topic and the one upstream subscription that its messages come by.
+// upstream is a topic together with the NATS subscription that supplies its messages.
 type upstream struct {
 	*topic.Topic
 	set   *upstreamSet
 	key   upstreamKey
-	group *group // nil for no queue group
-	refs  int    // subscriptions and those about to be; guarded by feedSet.mu
-	// detached: it is not in feedSet.feeds any more, though there are subscriptions;
-	// guarded by feedSet.mu.
+	group *group // nil outside a queue group
+	refs  int    // current and pending subscriptions; guarded by upstreamSet.mu
+	// detached is true if the upstream was removed from the set while it still had
+	// subscriptions. Guarded by upstreamSet.mu.
 	detached bool
-	// kept is its place in feedSet.kept while nobody has it, and it is kept until
-	// keptUntil; guarded by feedSet.mu.
+	// idleElem is the upstream's element in upstreamSet.idle while it has no subscriptions, and
+	// idleUntil is when it expires. Guarded by upstreamSet.mu.
 	idleElem  *list.Element
 	idleUntil time.Time
 
 	shard   chan shardItem
-	opened  chan struct{} // closed when upstream is there or openErr set
+	opened  chan struct{} // closed when opening has succeeded or openErr is set
 	openErr error
 	natsSub *nats.Subscription
 
 	check    checkState
-	routed   atomic.Bool // its messages are passed to the topic
-	dropping atomic.Bool // the shard had no room for its messages
+	routed   atomic.Bool // whether messages are passed to the topic
+	dropping atomic.Bool // messages were dropped because the shard queue was full
 
-	// Of the connection's read loop.
-	subjects    []string // that a wildcard has matched
-	overflowing bool     // its last message was dropped
+	// The fields below belong to the connection's read loop.
+	subjects    []string // interned subjects that the wildcard has matched
+	overflowing bool     // the last message was dropped
 }
 
 // Leave implements topic.Upstream.
@@ -52,17 +52,17 @@ func (f *upstream) Leave() { f.set.leave(f) }
 // CheckSoon implements topic.Upstream.
 func (f *upstream) CheckSoon() { f.set.checks.Schedule(f) }
 
-// MayRemember implements topic.Upstream.
+// MayCache implements topic.Upstream.
 func (f *upstream) MayCache() bool { return !f.set.isPurged(f) }
 
 // Barrier implements topic.Upstream.
 func (f *upstream) Barrier(ctx context.Context) error { return f.set.barrier(ctx, f) }
 
-// Opened is closed when the feed is subscribed to upstream and its topic has begun, or
-// Err says why not.
+// Opened returns a channel that is closed when opening has finished. Err then reports the
+// result.
 func (f *upstream) Opened() <-chan struct{} { return f.opened }
 
-// IsOpen is true when it is Opened.
+// IsOpen reports whether opening has finished, successfully or not.
 func (f *upstream) IsOpen() bool {
 	select {
 	case <-f.opened:
@@ -72,30 +72,30 @@ func (f *upstream) IsOpen() bool {
 	}
 }
 
-// Err is why the feed could not be opened, once it is Opened.
+// Err returns the error from opening. It is valid once Opened is closed.
 func (f *upstream) Err() error { return f.openErr }
 
-// Route has what comes by the upstream subscription passed to the topic.
+// Route starts passing received messages to the topic.
 func (f *upstream) Route() { f.routed.Store(true) }
 
-// Unroute has it lost.
+// Unroute makes the upstream discard received messages.
 func (f *upstream) Unroute() { f.routed.Store(false) }
 
-// Interest is the upstream subscription.
+// Interest returns the subject and queue group of the NATS subscription.
 func (f *upstream) Interest() Interest { return Interest{f.key.subject, f.key.queue} }
 
-// NoteDropping has the feed checked soon, as messages of it are dropped.
+// NoteDropping records that messages were dropped and schedules a check.
 func (f *upstream) NoteDropping() {
 	f.dropping.Store(true)
 	f.set.checks.Schedule(f)
 }
 
-// WasDropping is true once after messages of the feed were dropped.
+// WasDropping reports whether messages were dropped since the last call.
 func (f *upstream) WasDropping() bool { return f.dropping.CompareAndSwap(true, false) }
 
-// join returns the feed of the subject and of the browsers' queue group, "" for none, when
-// it is opened, with the caller counted in: until Leave. The user is for whom, "" for nobody
-// who is known.
+// join returns the opened upstream for the subject and the client's queue group, which may be
+// empty. The caller holds a reference until it calls Leave. u is the subscribing user, or empty
+// if unknown.
 func (s *upstreamSet) join(ctx context.Context, subject, queue string, u status.UserID) (*upstream, error) {
 	f, created, err := s.acquire(upstreamKey{subject, upstreamQueue(queue)}, u)
 	if err != nil {
@@ -117,14 +117,14 @@ func (s *upstreamSet) join(ctx context.Context, subject, queue string, u status.
 	return f, nil
 }
 
-// find returns the feed of the subject, in no queue group, nil if there is none.
+// find returns the upstream for the subject without a queue group, or nil.
 func (s *upstreamSet) find(subject string) *upstream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.upstreams[upstreamKey{subject: subject}]
 }
 
-// acquire finds or makes the feed and counts the caller in.
+// acquire finds or creates an upstream and adds a reference to it.
 func (s *upstreamSet) acquire(k upstreamKey, u status.UserID) (f *upstream, created bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,8 +156,8 @@ func (s *upstreamSet) acquire(k upstreamKey, u status.UserID) (f *upstream, crea
 	return f, created, nil
 }
 
-// leave counts one subscription out; with the last one the topic ends, or is kept for
-// those who come back.
+// leave releases one reference. After the last one, the upstream is closed or stays idle for
+// clients that reconnect.
 func (s *upstreamSet) leave(f *upstream) {
 	s.mu.Lock()
 	f.refs--
@@ -176,7 +176,7 @@ func (s *upstreamSet) leave(f *upstream) {
 	}
 }
 
-// removeLocked has nobody find the topic any more; feedSet.mu is held.
+// removeLocked removes the upstream from the set. upstreamSet.mu must be held.
 func (s *upstreamSet) removeLocked(f *upstream) {
 	delete(s.upstreams, f.key)
 	if f.group != nil {
@@ -185,7 +185,7 @@ func (s *upstreamSet) removeLocked(f *upstream) {
 	s.checks.remove(f)
 }
 
-// shardOf is where the messages of the topic wait.
+// shardOf returns the queue of the shard that delivers the upstream's messages.
 func (s *upstreamSet) shardOf(f *upstream) chan shardItem {
 	hash := maphash.Comparable(s.seed, f.key)
 	if f.group != nil {
@@ -194,8 +194,8 @@ func (s *upstreamSet) shardOf(f *upstream) chan shardItem {
 	return s.shards[hash%uint64(len(s.shards))]
 }
 
-// release ends the upstream subscription of a topic that nobody can reach any more.
-// When it is drained, what is on its way from the server still comes.
+// release ends the NATS subscription of an upstream that has been removed from the set. With
+// drain, messages in flight are still received.
 func (s *upstreamSet) release(f *upstream, drain bool) {
 	<-f.opened
 	f.CloseCache()
@@ -212,7 +212,7 @@ func (s *upstreamSet) release(f *upstream, drain bool) {
 	}
 }
 
-// Own is what is the feed's of the newest sequences that were asked for several.
+// FilterSequences returns the entries of last whose subjects match the upstream's subject.
 func (f *upstream) FilterSequences(last map[string]uint64) map[string]uint64 {
 	matching := map[string]uint64{}
 	for subject, seq := range last {

@@ -38,9 +38,9 @@ func (f Filter) Passes(p status.Priority) bool {
 	return f.MinPriority == "" || p.AtLeast(f.MinPriority)
 }
 
-// PassesStored is Passes for the payload of a stored status, as in a snapshot. The deltas
-// and events of runs pass, as they do live. Without the headers, so does a status that only
-// looks like one.
+// PassesStored is like Passes, for the payload of a stored status, as in a snapshot. The deltas
+// and events of runs always pass, as they do live. Because the headers are not available, a
+// status that only looks like a delta or an event passes too.
 func (f Filter) PassesStored(payload []byte) bool {
 	var m status.Message
 	if f.MinPriority == "" || m.UnmarshalJSON(payload) != nil || f.Passes(m.Priority) {

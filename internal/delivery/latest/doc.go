@@ -1,16 +1,16 @@
-// Package latest serves the feed with the last status of each conversation of a user.
+// Package latest serves the feed with the last status of each of a user's conversations.
 //
 //	stream ─▶ upstream ─▶ Hub ─▶ Feed ─▶ Sink
-//	                       ▲       │
-//	directory changes ─────┘       └─▶ Directory, Stream
+//	                       ▲      │
+//	directory changes ─────┘      └─▶ Directory, Stream
 //
-// While any feed is open, the node has one subscription to all statuses (upstream.go). The
-// Hub passes each status to the feeds that contain its conversation. A feed conflates them
-// (feed.go), and its goroutine keeps the set of conversations current (refresh.go). A status
-// is kept in memory only until it is sent.
+// While any feed is open, the node has one subscription to all statuses (upstream.go). The Hub
+// passes each status to the feeds that contain its conversation. A feed conflates them
+// (feed.go), and its goroutine keeps the set of conversations current (refresh.go). A status is
+// kept in memory only until it is sent.
 //
-// A directory change holds back the affected conversations at once. Their statuses are sent
-// when the directory has confirmed access, and dropped if it has not.
+// A directory change immediately pauses the affected conversations. Their statuses are sent
+// once the directory has confirmed access, and dropped otherwise.
 //
 // Locks are taken in the order Hub.mu, Feed.mu, and then those of the Sink.
 package latest

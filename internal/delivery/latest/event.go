@@ -32,7 +32,7 @@ func readyEvent(truncated bool, limit int) Event {
 	return Event{TypeReady, fmt.Appendf(nil, `{"type":%q,"conversation":null,"truncated":%t,"limit":%d}`, TypeReady, truncated, limit)}
 }
 
-// update is a status on its way to feeds, which share it.
+// update is a status being delivered. It is shared by all feeds that receive it.
 type update struct {
 	conversation status.ConversationID
 	category     status.Category
@@ -45,7 +45,7 @@ type update struct {
 	data   []byte // the payload, replaced by the event when that is first needed
 }
 
-// newUpdate returns nil if the subject is not that of a status.
+// newUpdate returns nil if the subject is not a status subject.
 func newUpdate(subject string, sequence uint64, header nats.Header, data []byte) *update {
 	c, category, err := status.ParseSubject(subject)
 	if err != nil {

@@ -12,47 +12,48 @@ import (
 )
 
 const (
-	// Interval is the least time between two statuses of one conversation, except for
-	// errors and urgent statuses.
+	// Interval is the minimum time between two statuses of one conversation, except for errors
+	// and urgent statuses.
 	Interval = 250 * time.Millisecond
-	// maxQueued bounds the errors and urgent statuses that one conversation keeps while its
+	// maxQueued limits the errors and urgent statuses queued for one conversation while its
 	// access is checked. The oldest are dropped.
 	maxQueued = 64
-	// roomRetry is how soon a feed tries again when its client's send queue is filling up.
+	// backpressureRetry is the delay before a feed tries again when its client's send queue is
+	// filling up.
 	backpressureRetry = 20 * time.Millisecond
 )
 
-// Sink takes the events of a feed. Its methods must not block, and of the feed's methods
-// they may call only Close.
+// Sink receives the events of a feed. Its methods must not block, and the only Feed method that
+// they may call is Close.
 type Sink interface {
 	// Send is called for one event at a time.
 	Send(Event)
-	// HasRoom is false while the client is behind. Statuses are then conflated for longer.
+	// HasRoom returns false while the client is behind. Statuses are then conflated for longer.
 	HasRoom() bool
-	// MayReceive is false for a subject that the client's grant denies.
+	// MayReceive reports whether the client's grant allows the subject.
 	MayReceive(subject string) bool
 }
 
-// Feed is one subscriber's feed. Safe for concurrent use.
+// Feed is one subscriber's latest feed. It is safe for concurrent use.
 type Feed struct {
 	hub     *Hub
 	req     Request
 	sink    Sink
-	ctx     context.Context // ends with Close
+	ctx     context.Context // canceled by Close
 	cancel  context.CancelFunc
 	started chan struct{}
-	wake    chan struct{} // there is work for refresh
+	wake    chan struct{} // signals work for refresh
 
-	mu          sync.Mutex // guards what follows, and the entries
+	mu          sync.Mutex // guards the fields below and those of the entries
 	entries     map[status.ConversationID]*entry
-	waiting     map[*entry]struct{} // have a status to send when the timer fires
-	unannounced int                 // entries of which the client has no event yet
+	waiting     map[*entry]struct{} // entries with a status to send when the timer fires
+	unannounced int                 // entries for which no event has been sent yet
 	relist      bool                // the list of conversations may have changed
 	truncated   bool
 	ready       bool // the client has a ready event with the current value of truncated
 	resets      int
 	timer       *time.Timer
-	timerDue    time.Time // of the timer; zero if it is not running
+	timerDue    time.Time // zero if the timer is not running
 }
 
 // entry is one conversation of a feed.
@@ -62,13 +63,13 @@ type entry struct {
 	key  string // see Deps.Key
 
 	queue      []*update // unsent; all but the last are immediate
-	sequence   uint64    // of the newest status that was queued
+	sequence   uint64    // sequence of the newest status that was queued
 	nextSendAt time.Time // when the next ordinary status may be sent
-	changes    uint32    // counts requests for a check, to recognize an outdated answer
-	unchecked  bool      // access is to be checked
+	changes    uint32    // counts check requests, to detect an outdated result
+	unchecked  bool      // access needs to be checked
 	held       bool      // nothing is sent until access is confirmed
 	loaded     bool      // the last stored status was read
-	announced  bool      // the client knows the conversation
+	announced  bool      // an event has been sent for the conversation
 	removed    bool
 }
 
@@ -81,13 +82,13 @@ func newFeed(h *Hub, req Request, to Sink) *Feed {
 	return f
 }
 
-// Start begins to send events. Call it once.
+// Start starts sending events. Call it once.
 func (f *Feed) Start() { close(f.started) }
 
 // Close ends the feed. It does not wait, and may be called twice.
 func (f *Feed) Close() { f.cancel() }
 
-// Recheck asks the directory about all conversations again, without pausing the feed.
+// Recheck checks access to all conversations again, without pausing the feed.
 func (f *Feed) Recheck() { f.recheck(false) }
 
 func (f *Feed) recheck(hold bool) {
@@ -100,9 +101,10 @@ func (f *Feed) recheck(hold bool) {
 	f.signal()
 }
 
-// holdAll holds back every conversation, but leaves the check of an idle one until it has a
-// status to send; the list shows which are gone. A directory that polls reports a change of
-// everything every few seconds, and must not get a query per conversation each time.
+// holdAll pauses every conversation. The access check of an idle conversation is deferred until
+// it has a status to send, and a new listing shows which conversations are gone. A polling
+// directory reports a global change every few seconds, and must not get one query per
+// conversation each time.
 func (f *Feed) holdAll() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -152,7 +154,7 @@ func (f *Feed) wants(u *update) bool {
 	return (len(f.req.Categories) == 0 || slices.Contains(f.req.Categories, u.category)) && f.sink.MayReceive(u.subject)
 }
 
-// offer takes a live status.
+// offer queues a live status and sends it if it is due.
 func (f *Feed) offer(e *entry, u *update) {
 	if !f.wants(u) {
 		return
@@ -164,7 +166,7 @@ func (f *Feed) offer(e *entry, u *update) {
 	f.sendReadyLocked()
 }
 
-// push queues a status in place of an ordinary one that is still unsent.
+// push queues a status, replacing an unsent ordinary one.
 func (e *entry) push(u *update) {
 	if u.sequence <= e.sequence {
 		return
@@ -179,7 +181,7 @@ func (e *entry) push(u *update) {
 	e.queue = append(e.queue, u)
 }
 
-// sendLocked sends what is due of the entry, and schedules the rest.
+// sendLocked sends the entry's statuses that are due, and schedules the rest.
 func (f *Feed) sendLocked(e *entry) {
 	delete(f.waiting, e)
 	if e.held && !e.unchecked && len(e.queue) > 0 { // see holdAll
@@ -189,7 +191,7 @@ func (f *Feed) sendLocked(e *entry) {
 	if e.held || e.removed || f.ctx.Err() != nil {
 		return
 	}
-	if !f.admittedByCache(e.id) { // the change is about to be reported
+	if !f.admittedByCache(e.id) { // the directory is about to report a change
 		e.requestCheck(true)
 		f.signal()
 		return
@@ -251,7 +253,7 @@ func (f *Feed) sendAtLocked(e *entry, at time.Time) {
 	}
 }
 
-// flush sends the statuses whose time has come.
+// flush sends the statuses that are due.
 func (f *Feed) flush() {
 	if f.hub.deps.Await(f.ctx) != nil {
 		return

@@ -37,7 +37,7 @@ type Stream interface {
 	LastOf(ctx context.Context, conversations []status.ConversationID) ([]history.Message, error)
 }
 
-// Deps are the parts that a Hub works with.
+// Deps holds the dependencies of a Hub.
 type Deps struct {
 	// Conn must be allowed to subscribe to all statuses.
 	Conn      *nats.Conn
@@ -54,21 +54,22 @@ type Deps struct {
 	Logger *slog.Logger
 }
 
-// directoryCalls bounds the lists, and separately the access checks, that all feeds together
-// request at a time, so that they leave an external directory free for logins.
+// maxDirectoryCalls limits the concurrent list requests and, separately, the concurrent access
+// checks of all feeds, so that an external directory stays available for logins.
 const maxDirectoryCalls = 4
 
-// Hub holds the feeds of a node. It does nothing while there are none. Safe for concurrent use.
+// Hub holds the feeds of a node. It is idle while there are none. It is safe for concurrent
+// use.
 type Hub struct {
 	deps          Deps
 	lists, checks *semaphore.Weighted
 	lastSequence  atomic.Uint64
 
-	upstreamLock *semaphore.Weighted // guards upstream and users; held while the stream is asked
+	upstreamLock *semaphore.Weighted // guards upstream and upstreamRefs; held during stream requests
 	upstream     *upstream
 	upstreamRefs int
 
-	mu      sync.RWMutex // guards what follows
+	mu      sync.RWMutex // guards the fields below
 	feeds   index[string, *Feed]
 	entries index[status.ConversationID, *entry]
 	byKey   index[string, *entry] // empty without Deps.Key
@@ -76,7 +77,7 @@ type Hub struct {
 	tasks lifecycle.Group
 }
 
-// New returns a hub. It starts nothing.
+// New creates a Hub. It starts no goroutines.
 func New(deps Deps) *Hub {
 	if deps.Await == nil {
 		deps.Await = func(context.Context) error { return nil }
@@ -94,19 +95,19 @@ func (h *Hub) Stop(context.Context) error {
 	return nil
 }
 
-// Heard returns the highest stream sequence that was passed to feeds. Stream.LastOf must
-// not answer from a replica that is behind it.
+// Heard returns the highest stream sequence that was passed to feeds. Stream.LastOf must not
+// read from a replica that is behind it.
 func (h *Hub) Heard() uint64 { return h.lastSequence.Load() }
 
 // Request describes a feed.
 type Request struct {
 	User       status.UserID
 	Categories []status.Category // empty for all
-	Limit      int               // of conversations
+	Limit      int               // maximum number of conversations
 }
 
-// Open lists the user's conversations and returns a feed, which is silent until Start.
-// ctx only bounds this call. The caller must Close the feed.
+// Open lists the user's conversations and returns a feed, which sends nothing until Start. ctx
+// applies only to this call. The caller must Close the feed.
 func (h *Hub) Open(ctx context.Context, req Request, to Sink) (*Feed, error) {
 	f := newFeed(h, req, to)
 	opened := make(chan error, 1)
@@ -180,7 +181,7 @@ func (h *Hub) eachFeedLocked(do func(*Feed)) {
 
 // dispatch passes a status to the feeds that contain its conversation.
 func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data []byte) {
-	h.lastSequence.Store(max(h.lastSequence.Load(), sequence)) // first: a feed that misses it then reads it
+	h.lastSequence.Store(max(h.lastSequence.Load(), sequence)) // update first, so that a feed that misses the status loads it
 	c, _ := status.ConversationOf(subject)
 	h.mu.RLock()
 	defer h.mu.RUnlock()

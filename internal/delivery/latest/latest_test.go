@@ -24,8 +24,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// world is a stream and an external directory that a test controls, so that it can lose
-// statuses and delay answers. A user owns the listed conversations that start with their name.
+// fixture is a fake stream and external directory, with which a test can lose statuses and fail
+// lookups. A user owns the listed conversations whose ids start with the user's name.
 type fixture struct {
 	t   testing.TB
 	nc  *nats.Conn
@@ -114,7 +114,8 @@ func (w *fixture) store(subject, text string) (m history.Message) {
 	return m
 }
 
-// publish takes the value of status.HeaderRun as an optional last argument.
+// publish stores and republishes a status. The optional last argument is the value of
+// status.HeaderRun.
 func (w *fixture) publish(subject, text string, run ...string) {
 	m := w.store(subject, text)
 	header := nats.Header{nats.JSSequence: {strconv.FormatUint(m.Sequence, 10)}, status.HeaderRun: run}
@@ -123,7 +124,7 @@ func (w *fixture) publish(subject, text string, run ...string) {
 	}
 }
 
-// dispatched waits until the hub has passed on everything that was published.
+// waitDispatched waits until the hub has dispatched everything that was published.
 func (w *fixture) waitDispatched() {
 	w.publish("other.info", "marker")
 	state, _ := w.State(context.Background())
@@ -315,7 +316,7 @@ func TestUpstreamClosesWithLastFeed(t *testing.T) {
 	}
 	first.Close()
 	second.Close()
-	testkit.Eventually(w.t, "it has ended", func() bool { return w.nc.NumSubscriptions() == 0 })
+	testkit.Eventually(w.t, "the upstream subscription is closed", func() bool { return w.nc.NumSubscriptions() == 0 })
 }
 
 // BenchmarkFeedMemory reports the heap and stack of a user's feed of 200 conversations.

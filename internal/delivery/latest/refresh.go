@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	// listPause is the least time between two lists of one feed.
+	// minListInterval is the minimum time between two list requests of one feed.
 	minListInterval = 400 * time.Millisecond
-	// listInterval is how often an external directory is listed even without a change,
-	// because it need not report any.
+	// listInterval is how often an external directory is listed even without a change, because
+	// it is not required to report changes.
 	listInterval = 30 * time.Second
 	// loadBatch is how many conversations are read from the stream at a time.
 	loadBatch = 25
-	// After a failure, the wait doubles from firstRetry to lastRetry.
+	// After a failure, the delay doubles from minRetryDelay up to maxRetryDelay.
 	minRetryDelay = 250 * time.Millisecond
 	maxRetryDelay = 8 * time.Second
 )
 
-// run is the feed's goroutine. It reports the outcome of the first list to opened.
+// run is the feed's goroutine. It sends the result of the first list request on opened.
 func (f *Feed) run(opened chan<- error) {
 	defer f.hub.removeFeed(f)
 	defer f.cancel()
@@ -80,7 +80,7 @@ func (f *Feed) refresh() {
 			continue
 		case more:
 			wait = backpressureRetry
-		case wait > minListInterval: // no list is outstanding
+		case wait > minListInterval: // no list request is pending
 			retry.Reset()
 		}
 		timer.Reset(wait)
@@ -92,7 +92,7 @@ func (f *Feed) refresh() {
 	}
 }
 
-// untilList returns the time until the next list is due.
+// timeUntilList returns the time until the next list request is due.
 func (f *Feed) timeUntilList(listedAt time.Time) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -105,7 +105,8 @@ func (f *Feed) timeUntilList(listedAt time.Time) time.Duration {
 	return listInterval - time.Since(listedAt)
 }
 
-// list makes the entries match the directory's list. New ones are held until checked.
+// list synchronizes the entries with the directory's list. New entries are paused until their
+// access is checked.
 func (f *Feed) list() error {
 	if err := f.hub.lists.Acquire(f.ctx, 1); err != nil {
 		return err
@@ -161,7 +162,8 @@ func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (a
 	return added, removed
 }
 
-// check asks the directory about the unchecked entries, first those with a status to send.
+// check checks access for the unchecked entries, starting with those that have a status to
+// send.
 func (f *Feed) check() error {
 	var urgent, rest []*entry
 	f.mu.Lock()
@@ -208,7 +210,7 @@ func (f *Feed) checkOne(e *entry) error {
 	if !admitted || !f.admittedByCache(e.id) {
 		f.mu.Lock()
 		f.removeLocked(e)
-		f.relist = f.relist || e.announced && f.truncated // there is room for another one
+		f.relist = f.relist || e.announced && f.truncated // another conversation can take its slot
 		f.mu.Unlock()
 		f.hub.unlink(e)
 		return nil
@@ -264,7 +266,7 @@ func (f *Feed) load() (more bool, err error) {
 		e.loaded = true
 		if u := last[id]; u != nil {
 			e.push(u)
-		} else if e.announced && e.sequence == 0 { // its status went with the old stream
+		} else if e.announced && e.sequence == 0 { // its status was in the old stream
 			f.sink.Send(conversationEvent(TypeEmpty, id))
 		}
 		f.sendLocked(e)

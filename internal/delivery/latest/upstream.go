@@ -17,9 +17,9 @@ const (
 	// upstreamQueue is how many statuses may wait for dispatch. The NATS client drops
 	// further ones, which are then read from the stream.
 	upstreamQueue = 4096
-	// checkInterval is how often the stream is asked for statuses that did not arrive.
+	// checkInterval is how often the stream is checked for lost statuses.
 	checkInterval = time.Second
-	// streamTimeout bounds one request to the stream.
+	// streamTimeout limits one request to the stream.
 	streamTimeout = 2 * time.Second
 )
 
@@ -81,7 +81,7 @@ func openUpstream(ctx context.Context, h *Hub) (*upstream, error) {
 	h.lastSequence.Store(state.Last)
 	u := &upstream{hub: h, done: make(chan struct{}), epoch: state.Epoch, complete: state.Last}
 	ctx, u.cancel = context.WithCancel(h.tasks.Context())
-	go func() { // release waits for it
+	go func() { // release waits for this goroutine
 		defer close(u.done)
 		u.run(ctx, live)
 		_ = sub.Unsubscribe()
@@ -90,7 +90,8 @@ func openUpstream(ctx context.Context, h *Hub) (*upstream, error) {
 }
 
 func (u *upstream) run(ctx context.Context, live <-chan *nats.Msg) {
-	// The state is read on the side, so that a stream without a leader delays no status.
+	// Poll the state in a separate goroutine, so that a stream without a leader does not delay
+	// live statuses.
 	states := make(chan history.State)
 	polled := make(chan struct{})
 	go func() { defer close(polled); u.poll(ctx, states) }()
@@ -123,7 +124,7 @@ func (u *upstream) poll(ctx context.Context, states chan<- history.State) {
 	}
 }
 
-// drain dispatches what has arrived, which then need not be read from the stream.
+// drain dispatches the queued statuses, so that they need not be read from the stream.
 func (u *upstream) drain(ctx context.Context, live <-chan *nats.Msg) {
 	for range len(live) {
 		u.receive(ctx, <-live)
@@ -155,7 +156,7 @@ func (u *upstream) check(ctx context.Context, state history.State) {
 		return
 	}
 	if state.First > u.complete+1 {
-		u.complete = state.First - 1 // the rest has expired
+		u.complete = state.First - 1 // earlier statuses have expired
 	}
 	u.fill(ctx, state.Last)
 }

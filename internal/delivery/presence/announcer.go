@@ -7,49 +7,51 @@ import (
 )
 
 const (
-	// maxAnnounced is how many joins or leaves one announcement has at most; more
-	// go into further ones.
+	// maxChangesPerAnnouncement limits the joins, and separately the leaves, in one
+	// announcement. Larger changes are split.
 	maxChangesPerAnnouncement = 200
-	// maxConfirmed is up to how many members a confirmation has the list. With more
-	// it has only the version, by which a watcher sees that it missed something.
+	// maxConfirmedMembers is the largest member list that a confirmation includes. For a longer
+	// list it has only the version, from which a subscriber can detect a missed announcement.
 	maxConfirmedMembers = 100
 )
 
-// announcer tells the watchers of the conversations that are this node's to
-// announce. It has no clock of its own.
+// announcer produces the announcements for the conversations assigned to this node. The caller
+// supplies the time.
 type announcer struct {
 	self         string
 	spacing      time.Duration
 	confirmAfter time.Duration
 	repeatEvery  time.Duration
-	// nodes are those of which one announces, self among them when it is ready.
+	// nodes lists the candidates for announcing, including self once it is ready.
 	nodes []string
 
 	announced map[status.ConversationID]*announcedState
 	pending   map[status.ConversationID]*pendingChange
-	// confirms has every announcement to be confirmed, the earliest first, and
-	// some after which another one came; repeats the same of confirmations.
+	// confirms queues the confirmations that follow announcements, earliest first, and repeats
+	// the periodic repetitions. Both may contain outdated entries.
 	confirms, repeats []deadline
-	// recent has the conversations that changed lately, whoever announces them:
-	// should that node turn out to be gone, perhaps nobody was told. olds has each
-	// once, with a time at which it may be forgotten or has changed again.
+	// recent holds the conversations that changed recently, regardless of their announcer. If
+	// that node turns out to be down, the change may never have been announced. recentExpiries
+	// has one deadline per conversation, at which it is removed from recent unless it has
+	// changed again.
 	recent         map[status.ConversationID]time.Time
 	recentExpiries []deadline
 	sent           uint64
 }
 
-// told is what the watchers of a conversation know.
+// announcedState is the state last announced for a conversation.
 type announcedState struct {
 	list      map[status.UserID]Member
 	version   uint64
-	notBefore time.Time // not before it
+	notBefore time.Time // earliest time of the next announcement
 	confirmAt time.Time
 }
 
-// pending is a conversation that may have changed.
+// pendingChange is a scheduled announcement for a conversation that may have changed.
 type pendingChange struct {
 	due time.Time
-	// whole: tell even that nobody is there, others may have told something else.
+	// forceReset announces even an empty list, because another node may have announced a
+	// different one.
 	forceReset bool
 }
 
@@ -66,16 +68,16 @@ func newAnnouncer(self string, o Options) *announcer {
 	}
 }
 
-// mine reports whether this node announces the conversation.
+// owns reports whether this node announces the conversation.
 func (a *announcer) owns(c status.ConversationID) bool { return pickAnnouncer(a.nodes, c) == a.self }
 
-// pick is the node that announces the conversation, "" when there is none. Pure: who
-// has the same nodes picks the same one (rendezvous hashing).
+// pickAnnouncer returns the node that announces the conversation, or "" if nodes is empty. It
+// uses rendezvous hashing, so all nodes with the same set pick the same one.
 func pickAnnouncer(nodes []string, c status.ConversationID) (best string) {
 	var top uint32
 	for _, n := range nodes {
 		h := hash(hash(hash(hashStart, n), "\x00"), string(c))
-		h = (h ^ h>>16) * 0x85ebca6b // FNV leaves the last bytes in the low bits
+		h = (h ^ h>>16) * 0x85ebca6b // mix, because FNV leaves the last bytes in the low bits
 		h = (h ^ h>>13) * 0xc2b2ae35
 		h ^= h >> 16
 		if best == "" || h > top || h == top && n < best {
@@ -85,7 +87,7 @@ func pickAnnouncer(nodes []string, c status.ConversationID) (best string) {
 	return best
 }
 
-// changed notes that the conversation may have changed.
+// changed records that the conversation may have changed.
 func (a *announcer) changed(now time.Time, c status.ConversationID, forceReset bool) {
 	if _, exists := a.recent[c]; !exists {
 		a.recentExpiries = append(a.recentExpiries, deadline{now.Add(a.confirmAfter), c})
@@ -94,7 +96,7 @@ func (a *announcer) changed(now time.Time, c status.ConversationID, forceReset b
 	a.schedule(now, c, forceReset)
 }
 
-// mark has the conversation looked at, if it is this node's to announce.
+// schedule schedules an announcement for the conversation if this node owns it.
 func (a *announcer) schedule(now time.Time, c status.ConversationID, forceReset bool) {
 	if !a.owns(c) {
 		return
@@ -110,8 +112,8 @@ func (a *announcer) schedule(now time.Time, c status.ConversationID, forceReset 
 	p.forceReset = p.forceReset || forceReset
 }
 
-// elect takes a new set of nodes: what is no longer this node's is forgotten when
-// what is pending is told; what has become its own is told as a whole.
+// elect applies a new set of nodes. Conversations that this node no longer owns are dropped
+// once their pending change is announced. Newly owned ones are announced in full.
 func (a *announcer) elect(now time.Time, nodes []string, v *view) {
 	a.nodes = nodes
 	for c := range a.announced {
@@ -131,7 +133,8 @@ func (a *announcer) elect(now time.Time, nodes []string, v *view) {
 	}
 }
 
-// again tells everything as a whole: watchers may have heard another announcer.
+// resendAll announces every conversation in full, because subscribers may have received
+// announcements from another node.
 func (a *announcer) resendAll(now time.Time, v *view) {
 	all := a.announced
 	a.announced = map[status.ConversationID]*announcedState{}
@@ -151,7 +154,7 @@ func (a *announcer) step(now time.Time, v *view) (out []outgoing) {
 		}
 		delete(a.pending, c)
 		out = a.announce(out, now, c, v, p.forceReset)
-		if !a.owns(c) { // any more: its successor may not know of the change
+		if !a.owns(c) { // announced anyway, because the new owner may not know of the change
 			delete(a.announced, c)
 		}
 	}
@@ -175,7 +178,7 @@ func (a *announcer) step(now time.Time, v *view) (out []outgoing) {
 	return out
 }
 
-// tell announces what has changed since the last announcement, if anything has.
+// announce appends the changes since the last announcement, if there are any.
 func (a *announcer) announce(out []outgoing, now time.Time, c status.ConversationID, v *view, forceReset bool) []outgoing {
 	t, reset := a.announced[c], false
 	if t == nil {
@@ -196,10 +199,10 @@ func (a *announcer) announce(out []outgoing, now time.Time, c status.Conversatio
 	return a.send(out, now, c, t, reset, joins, leaves)
 }
 
-// tellAgain confirms the list. When nobody is there, it is forgotten then.
+// confirmList appends a confirmation of the member list. An empty conversation is then dropped.
 func (a *announcer) confirmList(out []outgoing, now time.Time, c status.ConversationID, v *view) []outgoing {
 	t := a.announced[c]
-	if a.pending[c] != nil { // a change is about to be told
+	if a.pending[c] != nil { // a change is about to be announced
 		t.confirmAt = now.Add(a.confirmAfter)
 		a.confirms = append(a.confirms, deadline{t.confirmAt, c})
 		return out
@@ -221,7 +224,7 @@ func (a *announcer) confirmList(out []outgoing, now time.Time, c status.Conversa
 	return out
 }
 
-// send cuts the changes into announcements, at least one.
+// send splits the changes into one or more announcements.
 func (a *announcer) send(out []outgoing, now time.Time, c status.ConversationID, t *announcedState, reset bool, joins []Member, leaves []Departure) []outgoing {
 	for first := true; first || len(joins)+len(leaves) > 0; first = false {
 		j, l := min(len(joins), maxChangesPerAnnouncement), min(len(leaves), maxChangesPerAnnouncement)
@@ -240,7 +243,7 @@ func (a *announcer) send(out []outgoing, now time.Time, c status.ConversationID,
 	return out
 }
 
-// farewell tells that nobody is present any more, for a node that is the only one.
+// announceAllLeft announces that all members have left. It is used when the last node stops.
 func (a *announcer) announceAllLeft(now time.Time) (out []outgoing) {
 	for c, t := range a.announced {
 		if joins, leaves := diffMembers(t.list, nil); len(leaves) > 0 {
@@ -250,7 +253,7 @@ func (a *announcer) announceAllLeft(now time.Time) (out []outgoing) {
 	return out
 }
 
-// next is when step has something to do; zero for never.
+// next returns when step next has work to do, or zero if it has none.
 func (a *announcer) next() (t time.Time) {
 	for _, p := range a.pending {
 		t = earlier(t, p.due)
@@ -267,7 +270,7 @@ func (a *announcer) next() (t time.Time) {
 	return t
 }
 
-// earlier is the earlier of two times, of which zero means never.
+// earlier returns the earlier of two times, where zero means never.
 func earlier(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b

@@ -9,8 +9,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// crowded is a node with n members, 100 in each conversation, and what it has sent
-// to one that it knows.
+// newNodeWithMembers returns a node with one peer and n members, 100 per conversation, and the
+// messages that it has sent.
 func newNodeWithMembers(n int) (node *presence.Node, now time.Time, sent []presence.Packet) {
 	now = time.Unix(1_700_000_000, 0)
 	node = presence.NewNode("n1", 1, presence.Options{})

@@ -2,6 +2,5 @@ package presence
 
 import "errors"
 
-// ErrStarted is what Start returns when the tracker is not in the right part of
-// its life.
+// ErrStarted is returned by Start if the tracker has already been started or stopped.
 var ErrStarted = errors.New("presence tracker was already started or stopped: create a new one")

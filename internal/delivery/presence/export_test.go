@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Message and Entry are the node protocol's, for tests of the merge.
+// Message and Entry expose the node protocol types to tests.
 type (
 	Message = message
 	Entry   = entry
@@ -25,16 +25,16 @@ const (
 	NumBuckets   = numBuckets
 )
 
-// As gives a message its verb.
+// As returns a copy of the message with the given verb.
 func (m message) As(verb string) Message { m.verb = verb; return m }
 
-// Verb is the message's verb.
+// Verb returns the message's verb.
 func (m message) Verb() string { return m.verb }
 
-// Bucket is the part of a snapshot that the entry belongs to.
+// Bucket returns the entry's snapshot bucket.
 func (e entry) Bucket() int { return e.key().bucket() }
 
-// Encode and Decode are the node protocol's.
+// Encode encodes a node protocol message.
 func Encode(m Message) []byte                                      { return encode(m) }
 func Decode(subject string, data []byte) (Message, error)          { return decode(subject, data) }
 func PickAnnouncer(nodes []string, c status.ConversationID) string { return pickAnnouncer(nodes, c) }
@@ -42,17 +42,17 @@ func DiffMembers(before, after map[status.UserID]Member) ([]Member, []Departure)
 	return diffMembers(before, after)
 }
 
-// Replica is one node's replica.
+// Replica exposes replica to tests.
 type Replica struct{ r replica }
 
-// Apply merges a message and returns how often each key was said to change.
+// Apply merges a message and returns the number of change callbacks per key.
 func (r *Replica) Apply(m Message, limit int) (changes map[string]int, dropped int) {
 	changes = map[string]int{}
 	dropped = r.r.apply(m, limit, func(c change) { changes[string(c.conversation)+"/"+string(c.user)]++ })
 	return changes, dropped
 }
 
-// Visible is what the replica says, by conversation/user.
+// Visible returns the non-zero connection counts by "conversation/user".
 func (r *Replica) Visible() map[string]int {
 	out := map[string]int{}
 	for _, bucket := range r.r.entries {
@@ -65,7 +65,7 @@ func (r *Replica) Visible() map[string]int {
 	return out
 }
 
-// State is all that the replica holds, comparable as text.
+// State returns the replica's complete state as comparable text.
 func (r *Replica) State() string {
 	all := map[string]string{}
 	for _, bucket := range r.r.entries {
@@ -76,16 +76,16 @@ func (r *Replica) State() string {
 	return fmt.Sprint(r.r.incarnation, r.r.ended, r.r.ready, r.r.base, all, r.r.count)
 }
 
-// Count is how many entries the replica holds, with those of no connections.
+// Count returns the number of entries, including tombstones.
 func (r *Replica) Count() int { return r.r.count }
 
-// Packet is what a node publishes.
+// Packet is a message that a node publishes.
 type Packet struct {
 	Subject string
 	Data    []byte
 }
 
-// Node is a machine: presence without connection and clock.
+// Node exposes stateMachine to tests.
 type Node struct{ m *stateMachine }
 
 func NewNode(name string, incarnation uint64, opts Options) *Node {
@@ -118,7 +118,7 @@ func (n *Node) Bye(now time.Time) []Packet { return packets(n.m.bye(now)) }
 
 func (n *Node) List(c status.ConversationID) []Member { return n.m.view.list(c) }
 
-// Size counts everything that the node remembers.
+// Size returns the total number of items in the node's state.
 func (n *Node) Size() int {
 	size := len(n.m.local.keys) + len(n.m.local.leaving) + len(n.m.view.present) + len(n.m.dirty) +
 		len(n.m.announcer.announced) + len(n.m.announcer.pending) + len(n.m.announcer.confirms) + len(n.m.announcer.repeats) +
@@ -136,7 +136,7 @@ func packets(out []outgoing) (all []Packet) {
 	return all
 }
 
-// Wire is what a tracker needs of a connection.
+// Transport is the exported form of transport.
 type Transport interface {
 	Listen(subject string) (<-chan *nats.Msg, func() error, error)
 	Publish(subject string, data []byte) error
@@ -151,7 +151,7 @@ func (w transportAdapter) subscribe(s string) (<-chan *nats.Msg, func() error, e
 func (w transportAdapter) publish(s string, data []byte) error { return w.Publish(s, data) }
 func (w transportAdapter) flush(ctx context.Context) error     { return w.Flush(ctx) }
 
-// NewOnWire makes a tracker on another wire than NATS.
+// NewWithTransport creates a tracker that uses w instead of NATS.
 func NewWithTransport(w Transport, opts Options) (*Tracker, error) {
 	return newTracker(transportAdapter{w}, opts)
 }

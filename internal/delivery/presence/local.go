@@ -2,23 +2,24 @@ package presence
 
 import "time"
 
-// local is this node's own connections, damped: a connection that left goes on to
-// count as a ghost until the grace is over or until another of the same key takes
-// its place. It has no clock of its own.
+// localConns holds this node's connections, debounced: a connection that has left still counts
+// until the grace period ends or another connection with the same key replaces it. The caller
+// supplies the time.
 type localConns struct {
 	grace   time.Duration
-	maxKeys int // keys
+	maxKeys int
 	keys    map[key]*localMember
-	// leaving has every ghost, the oldest first, and some that were taken over.
+	// leaving lists the connections in their grace period, oldest first. It may also contain
+	// some that were replaced.
 	leaving     []leavingConn
-	connections int // of all keys, without ghosts
+	connections int // open connections over all keys
 }
 
-// presentHere is a user in a conversation on this node.
+// localMember is one user's presence in one conversation on this node.
 type localMember struct {
 	since          time.Time
 	conns          map[uint64]struct{}
-	graceDeadlines []time.Time // when each ends, the earliest first
+	graceDeadlines []time.Time // one per connection that has left, earliest first
 }
 
 type leavingConn struct {
@@ -30,7 +31,7 @@ func newLocalConns(grace time.Duration, maxKeys int) *localConns {
 	return &localConns{grace: grace, maxKeys: maxKeys, keys: map[key]*localMember{}}
 }
 
-// join counts a connection in. It is false when there are too many keys.
+// join adds a connection. It returns false if that would exceed maxKeys.
 func (l *localConns) join(now time.Time, k key, conn uint64) bool {
 	p := l.keys[k]
 	if p == nil {
@@ -51,7 +52,7 @@ func (l *localConns) join(now time.Time, k key, conn uint64) bool {
 	return true
 }
 
-// leave makes a ghost of a connection. It is false when there is none.
+// leave starts the grace period of a connection. It returns false if the connection is unknown.
 func (l *localConns) leave(now time.Time, k key, conn uint64) bool {
 	p := l.keys[k]
 	if p == nil {
@@ -68,7 +69,7 @@ func (l *localConns) leave(now time.Time, k key, conn uint64) bool {
 	return true
 }
 
-// expire ends the ghosts whose grace is over, and returns the keys they had.
+// expire removes the connections whose grace period is over, and returns their keys.
 func (l *localConns) expire(now time.Time) (ended []key) {
 	for len(l.leaving) > 0 && !l.leaving[0].expiresAt.After(now) {
 		k := l.leaving[0].key
@@ -86,7 +87,7 @@ func (l *localConns) expire(now time.Time) (ended []key) {
 	return ended
 }
 
-// next is when the earliest ghost ends; zero for never.
+// next returns when the earliest grace period ends, or zero if there is none.
 func (l *localConns) next() time.Time {
 	if len(l.leaving) == 0 {
 		return time.Time{}
@@ -94,7 +95,7 @@ func (l *localConns) next() time.Time {
 	return l.leaving[0].expiresAt
 }
 
-// value is what this node says of the key.
+// value returns this node's current value for the key.
 func (l *localConns) value(k key) value {
 	p := l.keys[k]
 	if p == nil {

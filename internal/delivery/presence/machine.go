@@ -7,20 +7,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// outgoing is what is to be published. It is encoded without a lock.
+// outgoing is a message to publish. It is encoded without holding a lock.
 type outgoing struct {
 	subject string
-	body    any // a message or an Announcement; not changed any more
+	body    any // an immutable message or Announcement
 }
 
-// machine is one node's presence without connection, goroutine or clock: what comes
-// in and the time go in, what is to be published comes out.
+// stateMachine is one node's presence logic, without connections, goroutines or a clock. It
+// takes events and the current time, and returns the messages to publish.
 type stateMachine struct {
 	opts        Options
 	self        string
-	incarnation uint64 // the incarnation
+	incarnation uint64
 	local       *localConns
-	own         *replica // self's in view
+	own         *replica // this node's replica in view
 	view        *view
 	announcer   *announcer
 
@@ -29,21 +29,21 @@ type stateMachine struct {
 	seq     uint64
 	dirty   map[key]struct{} // changed since the last diff
 	peers   map[string]*peer
-	ended   map[string]tombstone // nodes that said bye and are gone
+	ended   map[string]tombstone // nodes removed after their bye
 	lost    map[string]time.Time
 
 	snapshotDue  time.Time
 	lastSnapshot time.Time
 
-	overflow      uint64 // entries and nodes beyond the bounds
-	nameConflicts uint64 // messages of another node with our name
+	overflow      uint64 // entries and nodes dropped because of a limit
+	nameConflicts uint64 // messages from another node with this node's name
 }
 
-// peer is another node that is known.
+// peer is the state of another known node.
 type peer struct {
 	lastSeen       time.Time
-	expiresAt      time.Time // after its bye; zero for none
-	reportedUsLost bool      // it says that it had lost us
+	expiresAt      time.Time // end of the grace period after its bye; otherwise zero
+	reportedUsLost bool      // its last snapshot listed this node as lost
 }
 
 type tombstone struct {
@@ -52,12 +52,11 @@ type tombstone struct {
 }
 
 const (
-	// maxMessageBytes is about how long a message of the node protocol gets.
+	// maxMessageBytes is the approximate maximum size of a node protocol message.
 	maxMessageBytes = 48 << 10
-	// snapshotSpacing is the least time between two snapshots, however many nodes
-	// appear.
+	// snapshotSpacing is the minimum time between two snapshots, however many nodes appear.
 	snapshotSpacing = 200 * time.Millisecond
-	// graveTime is how long a message of a node that ended may be on its way.
+	// tombstoneTTL is how long late messages from a stopped node are ignored.
 	tombstoneTTL = time.Minute
 )
 
@@ -79,7 +78,7 @@ func newStateMachine(self string, incarnation uint64, opts Options) *stateMachin
 
 func (m *stateMachine) start(now time.Time) { m.started, m.snapshotDue = now, now }
 
-// join counts a connection in. Ids that other nodes would refuse are left out.
+// join adds a connection, unless it has ids that other nodes would reject.
 func (m *stateMachine) join(now time.Time, k key, conn uint64) {
 	_, conversationErr := status.ParseConversationID(string(k.conversation))
 	_, userErr := status.ParseUserID(string(k.user))
@@ -90,14 +89,14 @@ func (m *stateMachine) join(now time.Time, k key, conn uint64) {
 	m.syncKey(now, k)
 }
 
-// leave counts a connection out, when the grace is over.
+// leave removes a connection after the grace period.
 func (m *stateMachine) leave(now time.Time, k key, conn uint64) {
 	if m.local.leave(now, k, conn) {
 		m.syncKey(now, k)
 	}
 }
 
-// touch takes over what local says of the key now.
+// syncKey copies the key's current local value to this node's replica.
 func (m *stateMachine) syncKey(now time.Time, k key) {
 	m.own.set(k, m.local.value(k), func(c change) {
 		m.dirty[k] = struct{}{}
@@ -106,7 +105,7 @@ func (m *stateMachine) syncKey(now time.Time, k key) {
 	})
 }
 
-// receive takes what another node sent.
+// receive applies a message from another node.
 func (m *stateMachine) receive(now time.Time, msg message) {
 	if msg.Node == m.self {
 		if msg.Incarnation != m.incarnation {
@@ -134,7 +133,7 @@ func (m *stateMachine) receive(now time.Time, msg message) {
 	if restarted {
 		p.expiresAt = time.Time{}
 		m.scheduleSnapshot(now)
-		r.ready = false // for a moment: who announced for its old self has to be told anew
+		r.ready = false // temporarily, so that the conversations it owned are announced again
 	}
 	if r.ended && p.expiresAt.IsZero() {
 		p.expiresAt = now.Add(m.opts.Grace)
@@ -150,14 +149,14 @@ func (m *stateMachine) receive(now time.Time, msg message) {
 		m.elect(now)
 	}
 	if (isNew || restarted) && msg.Ready && m.ready {
-		m.announcer.resendAll(now, m.view) // both announced without knowing of the other
+		m.announcer.resendAll(now, m.view) // both nodes were announcing independently
 	}
 	if msg.verb == verbSnapshot {
 		m.handleLostReport(now, p, slices.Contains(msg.Lost, m.self))
 	}
 }
 
-// meet returns the node that a message is from, nil when it is to be left alone.
+// findOrAddPeer returns the sender of a message, or nil if the message should be ignored.
 func (m *stateMachine) findOrAddPeer(now time.Time, msg message) (p *peer, isNew bool) {
 	if p = m.peers[msg.Node]; p != nil {
 		return p, false
@@ -179,7 +178,7 @@ func (m *stateMachine) findOrAddPeer(now time.Time, msg message) (p *peer, isNew
 	return p, true
 }
 
-// introduce has a snapshot sent soon, for a node that does not know us.
+// scheduleSnapshot schedules an early snapshot, for a node that does not know this one yet.
 func (m *stateMachine) scheduleSnapshot(now time.Time) {
 	soon := now
 	if earliest := m.lastSnapshot.Add(snapshotSpacing); earliest.After(soon) {
@@ -188,8 +187,8 @@ func (m *stateMachine) scheduleSnapshot(now time.Time) {
 	m.snapshotDue = earlier(m.snapshotDue, soon)
 }
 
-// heardLost tells everything again to the watchers when a node says that it had lost
-// us: it has announced that our members left.
+// handleLostReport announces everything again when a peer reports that it had lost this node,
+// because the peer has announced this node's members as left.
 func (m *stateMachine) handleLostReport(now time.Time, p *peer, lostUs bool) {
 	if lostUs && !p.reportedUsLost {
 		m.announcer.resendAll(now, m.view)
@@ -197,7 +196,7 @@ func (m *stateMachine) handleLostReport(now time.Time, p *peer, lostUs bool) {
 	p.reportedUsLost = lostUs
 }
 
-// elect hands the announcer the nodes that are ready and have not ended.
+// elect passes the nodes that are ready and still running to the announcer.
 func (m *stateMachine) elect(now time.Time) {
 	var nodes []string
 	if m.ready {
@@ -211,8 +210,8 @@ func (m *stateMachine) elect(now time.Time) {
 	m.announcer.elect(now, nodes, m.view)
 }
 
-// step does what is due and returns what is to be published, in order, and when
-// there is something to do again.
+// step performs the work that is due. It returns the messages to publish, in order, and the
+// time of the next step.
 func (m *stateMachine) step(now time.Time) (out []outgoing, next time.Time) {
 	for _, k := range m.local.expire(now) {
 		m.syncKey(now, k)
@@ -248,7 +247,8 @@ func (m *stateMachine) next() time.Time {
 	return t
 }
 
-// dropNodes ends the members of nodes that said bye or are silent.
+// dropNodes removes the nodes that have timed out or whose grace period after a bye is over,
+// with their members.
 func (m *stateMachine) dropNodes(now time.Time) {
 	var affected []status.ConversationID
 	dropped := false
@@ -278,13 +278,13 @@ func (m *stateMachine) dropNodes(now time.Time) {
 	}
 	if dropped {
 		m.elect(now)
-		for _, c := range affected { // perhaps nobody told their watchers anything for a while
+		for _, c := range affected { // subscribers may have had no announcer for a while
 			m.announcer.changed(now, c, true)
 		}
 	}
 }
 
-// lose remembers a silent node, to tell it when it is heard again.
+// markLost records a node that timed out, so that it can be notified when it reappears.
 func (m *stateMachine) markLost(now time.Time, name string) {
 	m.lost[name] = now
 	if len(m.lost) <= m.opts.MaxNodes {
@@ -299,8 +299,7 @@ func (m *stateMachine) markLost(now time.Time, name string) {
 	delete(m.lost, oldest)
 }
 
-// lostAndFound are the nodes that were lost and have been heard again within the
-// last minute.
+// rediscoveredNodes returns the lost nodes that have reappeared within the last minute.
 func (m *stateMachine) rediscoveredNodes(now time.Time) (names []string) {
 	for name, t := range m.lost {
 		if m.peers[name] == nil {
@@ -315,7 +314,7 @@ func (m *stateMachine) rediscoveredNodes(now time.Time) (names []string) {
 	return names
 }
 
-// diffs sends the entries that changed, if there is anybody to hear them.
+// diffs appends messages with the changed entries, if there are any peers.
 func (m *stateMachine) diffs(out []outgoing) []outgoing {
 	if len(m.dirty) == 0 {
 		return out
@@ -343,7 +342,7 @@ func (m *stateMachine) diffs(out []outgoing) []outgoing {
 	return out
 }
 
-// snapshot sends all entries, or only a sign of life when nobody is there.
+// snapshot appends messages with all entries, or only a heartbeat if there are no peers.
 func (m *stateMachine) snapshot(out []outgoing, now time.Time) []outgoing {
 	parts := []message{{verb: verbSnapshot}}
 	if len(m.peers) > 0 {
@@ -362,7 +361,7 @@ func (m *stateMachine) newOutgoing(msg message) outgoing {
 	return outgoing{nodePrefix + msg.verb, msg}
 }
 
-// bye returns what a node says last.
+// bye returns the node's final messages.
 func (m *stateMachine) bye(now time.Time) (out []outgoing) {
 	if m.started.IsZero() {
 		return nil

@@ -30,7 +30,7 @@ func startEngine(t *testing.T) (*engine.Engine, *keys.Set) {
 func connect(t *testing.T, e *engine.Engine, component natsconf.Component) *nats.Conn {
 	t.Helper()
 	return enginetest.Connect(t, e, component, nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-		t.Errorf("the connection of %s: %v", component, err)
+		t.Errorf("%s connection: %v", component, err)
 	}))
 }
 
@@ -57,10 +57,9 @@ func stop(t *testing.T, stop func(context.Context) error) {
 	}
 }
 
-// bus is a network in the memory, for a time that is not real. What it carries is
-// what core NATS carries.
+// bus is an in-memory replacement for core NATS, for tests with a fake clock.
 type bus struct {
-	mu          sync.Mutex // guards what follows
+	mu          sync.Mutex // guards the fields below
 	published   []publishedMsg
 	subscribers map[chan *nats.Msg]string
 }
@@ -101,7 +100,7 @@ func (b *bus) Publish(subject string, data []byte) error {
 
 func (b *bus) Flush(context.Context) error { return nil }
 
-// announcements returns what was announced of a conversation, and forgets it.
+// announcements returns and removes the announcements published for a conversation.
 func (b *bus) announcements(t *testing.T, c string) (all []presence.Announcement) {
 	t.Helper()
 	b.mu.Lock()

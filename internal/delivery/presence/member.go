@@ -8,43 +8,43 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Member is a user who is present in a conversation, over all nodes.
+// Member is a user who is present in a conversation, aggregated over all nodes.
 type Member struct {
 	User status.UserID `json:"user"`
-	// Connections have at least one subscription in the conversation, or had one
-	// within the grace.
+	// Connections is the number of connections that have a subscription in the conversation, or
+	// had one within the grace period.
 	Connections int `json:"connections"`
 	// Since is when the user's presence began, in UTC.
 	Since time.Time `json:"since"`
 }
 
-// Left names a user who is not present any more.
+// Departure identifies a user who is no longer present.
 type Departure struct {
 	User status.UserID `json:"user"`
 }
 
-// Announcement is what presence.<c> carries. Joins are absolute values: of users
-// who came and of users whose connections changed. Whoever applies announcements
-// in their order has the list of the announcer.
+// Announcement is the payload of presence.<c>. Joins holds absolute values, for users who
+// arrived and users whose connection count changed. Applying the announcements in order
+// reproduces the announcer's list.
 type Announcement struct {
-	// Version grows with every announcement of a conversation. After is the
-	// version of the announcement before: when it is not the last one that a
-	// watcher has seen, something was missed, and edge.<c>.presence has the list.
+	// Version increases with every announcement of a conversation, and After is the version of
+	// the previous one. A subscriber that last saw a different version has missed an
+	// announcement, and can request the list from edge.<c>.presence.
 	Version uint64 `json:"version"`
 	After   uint64 `json:"after"`
-	// Reset: Joins are the beginning of a whole list, who is not in it or in the
-	// announcements after it is not present. After is 0 then.
+	// Reset means that Joins starts a complete list, which may continue in the following
+	// announcements. Users not in that list are not present. After is then 0.
 	Reset  bool        `json:"reset,omitempty"`
 	Joins  []Member    `json:"joins"`
 	Leaves []Departure `json:"leaves"`
 }
 
-// byArrival orders members for people: who came first, first.
+// byArrival orders members by the time they joined, and then by user.
 func byArrival(a, b Member) int {
 	return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.User, b.User))
 }
 
-// compare returns what makes the list after out of the list before. Pure.
+// diffMembers returns the joins and leaves that turn before into after.
 func diffMembers(before, after map[status.UserID]Member) (joins []Member, leaves []Departure) {
 	for u, m := range after {
 		if old, ok := before[u]; !ok || old != m {

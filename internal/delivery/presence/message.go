@@ -13,62 +13,60 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Subjects of the node protocol. They have one token more than presence.<c>, so no
-// conversation can be taken for them.
+// Subjects of the node protocol. They have one more token than presence.<c>, so they cannot
+// collide with a conversation.
 const (
 	nodeSubjects = "presence.node.*"
 	nodePrefix   = "presence.node."
 
 	verbDiff     = "diff"     // entries that changed
-	verbSnapshot = "snapshot" // all entries of some buckets
-	verbBye      = "bye"      // the node ends
+	verbSnapshot = "snapshot" // all entries in a range of buckets
+	verbBye      = "bye"      // the node is stopping
 )
 
-// Bounds of what another node may say.
+// Limits on the values in another node's messages.
 const (
 	maxNodeBytes   = 128
 	maxLost        = 1 << 12
-	maxConnections = 1 << 20 // of one user in one conversation on one node
+	maxConnections = 1 << 20 // per user, conversation and node
 	maxUnixMillis  = 1 << 43 // the year 2248
-	maxExactInt    = 1 << 53 // what a JSON number holds exactly everywhere
+	maxExactInt    = 1 << 53 // limit of integers that every JSON parser represents exactly
 )
 
 // message is one message of the node protocol.
 type message struct {
 	verb string
-	// Node and Incarnation say who. The incarnation is the node's start in Unix
-	// microseconds.
+	// Node and Incarnation identify the sender. The incarnation is the node's start time in
+	// Unix microseconds.
 	Node        string `json:"node"`
 	Incarnation uint64 `json:"incarnation"`
-	// Seq is the node's number of the change: of a diff its own, of a snapshot
-	// the last one that is in it.
+	// Seq is the sender's change number. In a snapshot, it is the number of the last change
+	// included.
 	Seq uint64 `json:"seq"`
-	// Ready: the node may announce.
+	// Ready is true if the node may announce.
 	Ready bool `json:"ready"`
-	// From and To are the buckets [From, To) of a snapshot; both 0 for a node
-	// that only says that it is there.
+	// From and To give the bucket range [From, To) of a snapshot. Both are 0 in a heartbeat.
 	From    int     `json:"from,omitempty"`
 	To      int     `json:"to,omitempty"`
 	Entries []entry `json:"members,omitempty"`
-	// Lost, in a snapshot, names nodes that were silent for too long and are heard
-	// again.
+	// Lost lists, in a snapshot, the nodes that timed out and have since reappeared.
 	Lost []string `json:"lost,omitempty"`
 }
 
-// key is a user in a conversation.
+// key identifies a user in a conversation.
 type key struct {
 	conversation status.ConversationID
 	user         status.UserID
 }
 
-// value is what a node says of a key: how many connections, 0 for none, and since
-// when, in Unix milliseconds.
+// value is a node's state for a key: the number of connections, which may be 0, and the start
+// of the presence in Unix milliseconds.
 type value struct {
 	connections int
 	since       int64
 }
 
-// entry is a key and its value on the wire.
+// entry is the wire form of a key and its value.
 type entry struct {
 	Conversation status.ConversationID `json:"c"`
 	User         status.UserID         `json:"u"`
@@ -81,16 +79,17 @@ func (e entry) value() value { return value{e.Connections, e.Since} }
 
 func newEntry(k key, v value) entry { return entry{k.conversation, k.user, v.connections, v.since} }
 
-// size is about how long the entry is on the wire, at most.
+// size returns an upper estimate of the entry's encoded size.
 func (e entry) size() int { return len(e.Conversation) + 2*len(e.User) + 64 }
 
-// time is the value's since for people.
+// time returns since as a time in UTC.
 func (v value) time() time.Time { return time.UnixMilli(v.since).UTC() }
 
-// numBuckets is into how many parts a snapshot can be cut. Part of the protocol.
+// numBuckets is the number of buckets into which a snapshot can be split. It is part of the
+// protocol.
 const numBuckets = 256
 
-// bucket is the key's part. Part of the protocol: FNV-1a over both strings.
+// bucket returns the key's bucket, by FNV-1a over both strings. It is part of the protocol.
 func (k key) bucket() int {
 	h := hash(hashStart, string(k.conversation))
 	return int(hash(hash(h, "\x00"), string(k.user)) % numBuckets)
@@ -98,7 +97,7 @@ func (k key) bucket() int {
 
 const hashStart uint32 = 2166136261
 
-// hash is FNV-1a with 32 bits, to be gone on with.
+// hash continues the 32-bit FNV-1a hash h with s.
 func hash(h uint32, s string) uint32 {
 	for i := range len(s) {
 		h = (h ^ uint32(s[i])) * 16777619
@@ -106,19 +105,19 @@ func hash(h uint32, s string) uint32 {
 	return h
 }
 
-// encode makes the JSON of a message or an announcement, without HTML escapes.
+// encode returns the JSON of a message or an announcement, without HTML escapes.
 func encode(v any) []byte {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil { // numbers, strings and times of this century always do
+	if err := e.Encode(v); err != nil { // numbers, strings and current times always encode
 		panic("presence: " + err.Error())
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// decode reads a message of the node protocol and checks it. It ignores unknown fields:
-// the node may run a later version.
+// decode parses and validates a node protocol message. It ignores unknown fields, because the
+// sender may run a later version.
 func decode(subject string, data []byte) (message, error) {
 	verb := strings.TrimPrefix(subject, nodePrefix)
 	if verb != verbDiff && verb != verbSnapshot && verb != verbBye {

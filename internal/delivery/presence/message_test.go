@@ -17,29 +17,30 @@ func TestDecodeRejectsInvalidMessages(t *testing.T) {
 		{"no JSON", "diff", `nonsense`},
 		{"an unknown verb", "restart", `{"node":"n1","incarnation":1,"seq":1}`},
 		{"no node", "diff", `{"incarnation":1,"seq":1}`},
-		{"a node that is too long", "diff", `{"node":"` + strings.Repeat("n", 200) + `","incarnation":1}`},
+		{"node name too long", "diff", `{"node":"` + strings.Repeat("n", 200) + `","incarnation":1}`},
 		{"a control character in the node", "diff", `{"node":"n\n1","incarnation":1}`},
 		{"no incarnation", "diff", `{"node":"n1","seq":1}`},
 		{"a negative number", "diff", `{"node":"n1","incarnation":1,"seq":-1}`},
 		{"a number out of range", "diff", `{"node":"n1","incarnation":1,"seq":18446744073709551615}`},
-		{"bytes that are no UTF-8", "diff", "{\"node\":\"n1\",\"incarnation\":1,\"members\":[{\"c\":\"c1\",\"u\":\"a\xff\",\"n\":1}]}"},
-		{"a conversation that is none", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c.1","u":"a","n":1}]}`},
-		{"a user that is none", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"","n":1}]}`},
-		{"fewer than no connections", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":-1}]}`},
+		{"invalid UTF-8", "diff", "{\"node\":\"n1\",\"incarnation\":1,\"members\":[{\"c\":\"c1\",\"u\":\"a\xff\",\"n\":1}]}"},
+		{"invalid conversation id", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c.1","u":"a","n":1}]}`},
+		{"invalid user id", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"","n":1}]}`},
+		{"negative connection count", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":-1}]}`},
 		{"too many connections", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":99999999}]}`},
-		{"a time before all", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1,"t":-1}]}`},
-		{"a time after all", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1,"t":999999999999999}]}`},
+		{"negative time", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1,"t":-1}]}`},
+		{"time too large", "diff", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1,"t":999999999999999}]}`},
 		{"buckets out of range", "snapshot", `{"node":"n1","incarnation":1,"to":257}`},
-		{"buckets the wrong way round", "snapshot", `{"node":"n1","incarnation":1,"from":9,"to":8}`},
+		{"reversed bucket range", "snapshot", `{"node":"n1","incarnation":1,"from":9,"to":8}`},
 		{"an entry of another bucket", "snapshot", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1}]}`},
-		{"a snapshot of nobody", "snapshot", `{"node":"n1","incarnation":1,"to":256,"members":[{"c":"c1","u":"a","n":0}]}`},
+		{"snapshot entry without connections", "snapshot", `{"node":"n1","incarnation":1,"to":256,"members":[{"c":"c1","u":"a","n":0}]}`},
 		{"a diff with buckets", "diff", `{"node":"n1","incarnation":1,"to":256}`},
-		{"a node twice", "diff", `{"node":"n2","node":"n1","incarnation":1}`},
+		{"duplicate node field", "diff", `{"node":"n2","node":"n1","incarnation":1}`},
 		{"another spelling", "diff", `{"Node":"n1","incarnation":1}`},
 		{"a bye with members", "bye", `{"node":"n1","incarnation":1,"members":[{"c":"c1","u":"a","n":1}]}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			// What a node always writes, so that this is not what is missed.
+			// Add the fields that a node always sends, so that their absence is not what causes
+			// the error.
 			data := c.data
 			if !strings.Contains(data, `"seq"`) {
 				data = strings.Replace(data, `"incarnation":1`, `"incarnation":1,"seq":0,"ready":false`, 1)
@@ -102,7 +103,7 @@ func TestPickAnnouncerIsStableAndBalanced(t *testing.T) {
 			t.Fatalf("%s: %s or %s", c, best, other)
 		}
 		if without := presence.PickAnnouncer([]string{"n1", "n2"}, c); best != "n3" && without != best {
-			t.Fatalf("%s goes from %s to %s because n3 went", c, best, without)
+			t.Fatalf("%s moved from %s to %s when n3 left", c, best, without)
 		}
 	}
 	for _, n := range nodes {

@@ -9,43 +9,41 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
-// Options of a Tracker. Zero means the default everywhere.
+// Options configures a Tracker. A zero field selects its default.
 type Options struct {
-	// Node names this node among the others, at most 128 bytes of UTF-8 without
-	// control characters. A node that keeps its name over a restart replaces its
-	// old self at once. Required.
+	// Node is this node's name in the cluster: at most 128 bytes of UTF-8 without control
+	// characters. A node that restarts under the same name immediately replaces its previous
+	// incarnation. Required.
 	Node string
-	// Grace is how long a connection that left still counts, and how long the
-	// members of a node that said bye do. Default 5 s.
+	// Grace is how long a connection still counts after it has left, and how long a node's
+	// members still count after it has stopped. Default 5 s.
 	Grace time.Duration
-	// SnapshotInterval is how often a node sends its snapshot. A node from which
-	// nothing came for three and a half of them is gone. All nodes must have the
-	// same. Default 5 s.
+	// SnapshotInterval is how often a node sends its snapshot. A node that is silent for 3.5
+	// intervals is considered down. It must be the same on all nodes. Default 5 s.
 	SnapshotInterval time.Duration
-	// Settle is how long a node listens after its start before it announces.
-	// Default 1 s.
+	// Settle is how long a node waits after starting, to discover other nodes, before it
+	// announces. Default 1 s.
 	Settle time.Duration
-	// Spacing is the least time between two announcements of one conversation;
-	// changes within it go together. Default 250 ms.
+	// Spacing is the minimum time between two announcements of one conversation. Changes within
+	// that time are combined. Default 250 ms.
 	Spacing time.Duration
-	// ConfirmAfter is how long after the last change of a conversation the
-	// announcer sends its whole list once more. It should be more than three and
-	// a half SnapshotIntervals: then it also reaches watchers behind a failure of
-	// the network that was too short to be noticed. Default 20 s.
+	// ConfirmAfter is how long after a conversation's last change the announcer sends the full
+	// list again. It should exceed 3.5 times SnapshotInterval, so that the list also reaches
+	// subscribers affected by a network failure too short to be detected. Default 20 s.
 	ConfirmAfter time.Duration
-	// RepeatEvery is how often the announcer sends the list of a conversation in
-	// which somebody is present, after that. Default 5 min.
+	// RepeatEvery is the interval at which the announcer then repeats the list of a non-empty
+	// conversation. Default 5 min.
 	RepeatEvery time.Duration
-	// MaxMembers bounds the entries (a user in a conversation) of one node. What
-	// exceeds it is not shown, and counted in Stats.Overflow. Default 200,000.
+	// MaxMembers limits the entries per node, where an entry is a user in a conversation.
+	// Further entries are not listed, and are counted in Stats.Overflow. Default 200,000.
 	MaxMembers int
-	// MaxNodes bounds the other nodes, at most 4096. Default 64.
+	// MaxNodes limits the number of other nodes, and may be at most 4096. Default 64.
 	MaxNodes int
-	// Logger takes what an operator should know. Default: discard.
+	// Logger receives warnings and node discoveries. Default: discard.
 	Logger *slog.Logger
 }
 
-// DefaultOptions returns the defaults that the fields name; Node has none.
+// DefaultOptions returns the default options. Node has no default.
 func DefaultOptions() Options {
 	return Options{
 		Grace:            5 * time.Second,
@@ -60,7 +58,7 @@ func DefaultOptions() Options {
 	}
 }
 
-// Validate reports every value that cannot be used.
+// Validate returns an error that lists every invalid value.
 func (o Options) Validate() error {
 	errs := []error{
 		options.ZeroOrAtLeast("presence: grace", o.Grace, time.Millisecond),
@@ -79,5 +77,5 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// missed is the silence after which a node is gone.
+// nodeTimeout returns how long a node may be silent before it is considered down.
 func (o Options) nodeTimeout() time.Duration { return 3*o.SnapshotInterval + o.SnapshotInterval/2 }

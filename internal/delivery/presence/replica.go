@@ -1,21 +1,19 @@
 package presence
 
-// replica is what is known of one node's members. It is a state-based CRDT: what it
-// holds after some messages of one incarnation depends on which they were, not on
-// their order nor on how often each came. For each key the message with the highest
-// number that speaks of it decides; a snapshot speaks of every key in its buckets.
-// A newer incarnation replaces all of an older one.
+// replica holds the members of one node. It is a state-based CRDT: within an incarnation, its
+// state depends only on the set of messages applied, not on their order or on duplicates. For
+// each key, the message with the highest number wins; a snapshot covers every key in its
+// buckets. A newer incarnation replaces all state of an older one.
 type replica struct {
 	incarnation uint64
-	ended       bool // it said bye
-	ready       bool // it may announce, from some message on
+	ended       bool // the node has sent a bye
+	ready       bool // the node has reported that it may announce
 	// base is the number of the newest snapshot of each bucket.
 	base [numBuckets]uint64
-	// entries have those above their bucket's base as diffs told, among them
-	// values of no connections, kept so that an older message does not bring the
-	// key back; and the others as the snapshot told.
+	// entries holds the values from the last snapshot and from newer diffs. Entries with no
+	// connections are kept as tombstones, so that an older message cannot bring a key back.
 	entries [numBuckets]map[key]versionedValue
-	count   int // entries
+	count   int // number of entries
 }
 
 type versionedValue struct {
@@ -23,18 +21,18 @@ type versionedValue struct {
 	seq uint64
 }
 
-// change is a key whose value on a node became another one.
+// change describes an update of a key's value on one node.
 type change struct {
 	key
 	old, new value
 }
 
-// get is the key's value; of no connections when there is none.
+// get returns the key's value, or the zero value if there is none.
 func (r *replica) get(k key) value { return r.entries[k.bucket()][k].value }
 
-// apply merges a message of the replica's node, and calls changed for each key
-// whose value becomes another one. At most limit entries are kept; dropped says how
-// many were not. Pure: the outcome depends on the replica and the message alone.
+// apply merges a message from the replica's node, and calls changed for each key whose value
+// changes. It keeps at most limit entries and returns the number dropped. The result depends
+// only on the replica and the message.
 func (r *replica) apply(m message, limit int, changed func(change)) (dropped int) {
 	switch {
 	case m.Incarnation < r.incarnation:
@@ -57,7 +55,7 @@ func (r *replica) apply(m message, limit int, changed func(change)) (dropped int
 	return dropped
 }
 
-// put takes what a diff says of one key.
+// put applies one entry of a diff.
 func (r *replica) put(k key, n versionedValue, limit int, changed func(change)) (dropped int) {
 	if n.seq <= r.base[k.bucket()] {
 		return 0
@@ -68,7 +66,7 @@ func (r *replica) put(k key, n versionedValue, limit int, changed func(change)) 
 	return r.putIfNewer(k, n, limit, changed)
 }
 
-// decide stores a value unless one with as high a number is there.
+// putIfNewer stores a value unless the existing one has the same or a higher number.
 func (r *replica) putIfNewer(k key, n versionedValue, limit int, changed func(change)) (dropped int) {
 	b := k.bucket()
 	old, known := r.entries[b][k]
@@ -91,8 +89,8 @@ func (r *replica) putIfNewer(k key, n versionedValue, limit int, changed func(ch
 	return 0
 }
 
-// set is for the node's own replica, which nothing overtakes: it keeps no values of
-// no connections.
+// set updates this node's own replica. Its updates cannot be reordered, so it keeps no
+// tombstones.
 func (r *replica) set(k key, v value, changed func(change)) {
 	b := k.bucket()
 	old, known := r.entries[b][k]
@@ -115,8 +113,8 @@ func (r *replica) set(k key, v value, changed func(change)) {
 	changed(change{k, old.value, v})
 }
 
-// replace takes a snapshot: of each bucket that has no newer one it decides all
-// that no newer diff has decided.
+// applySnapshot replaces the entries in the snapshot's buckets, except where a newer snapshot
+// or diff has been applied.
 func (r *replica) applySnapshot(m message, limit int, changed func(change)) (dropped int) {
 	fresh := map[key]value{}
 	for _, e := range m.Entries {
@@ -145,7 +143,7 @@ func (r *replica) applySnapshot(m message, limit int, changed func(change)) (dro
 	return dropped
 }
 
-// clear forgets every entry.
+// clear removes every entry.
 func (r *replica) clear(changed func(change)) {
 	for _, bucket := range r.entries {
 		for k, old := range bucket {
@@ -157,8 +155,7 @@ func (r *replica) clear(changed func(change)) {
 	*r = replica{incarnation: r.incarnation}
 }
 
-// snapshot cuts the replica into messages of about maxBytes each, at least one. It
-// is for the node's own replica.
+// snapshot splits this node's own replica into one or more messages of about maxBytes each.
 func (r *replica) snapshot(maxBytes int) []message {
 	var parts []message
 	part, size := message{verb: verbSnapshot}, 0

@@ -11,13 +11,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// life is a node's life as the messages it sent, and what is true at its end.
+// nodeHistory holds the messages that a node has sent and its final state.
 type nodeHistory struct {
 	messages   []presence.Message
 	finalState map[string]int
 }
 
-// live makes up a life of some incarnations. The last message is a whole snapshot.
+// randomHistory generates a history of several incarnations that ends with a complete snapshot.
 func randomHistory(r *rand.Rand, incarnations int) nodeHistory {
 	var l nodeHistory
 	for inc := 1; inc <= incarnations; inc++ {
@@ -96,7 +96,7 @@ func TestReplicasConvergeDespiteReorderingAndDuplicates(t *testing.T) {
 		}
 		r.Shuffle(len(other), func(i, j int) { other[i], other[j] = other[j], other[i] })
 		if got := apply(other).State(); got != want {
-			t.Fatalf("seed %d: in another order\n%s\nin order\n%s", seed, got, want)
+			t.Fatalf("seed %d: shuffled:\n%s\nin order:\n%s", seed, got, want)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func TestSnapshotRepairsLostMessages(t *testing.T) {
 			t.Fatalf("seed %d: got %v, want %v", seed, got.Visible(), l.finalState)
 		}
 		if got.Count() < len(l.finalState) {
-			t.Fatalf("seed %d: %d entries counted for %d", seed, got.Count(), len(l.finalState))
+			t.Fatalf("seed %d: count is %d, want at least %d", seed, got.Count(), len(l.finalState))
 		}
 	}
 }
@@ -163,6 +163,6 @@ func TestNewIncarnationReplacesOldMembers(t *testing.T) {
 		t.Errorf("changes %v, left %v", changes, r.Visible())
 	}
 	if r.Apply(presence.Message{Incarnation: 1, Seq: 10, Entries: []presence.Entry{{Conversation: "c1", User: "alice", Connections: 2}}}.As(presence.VerbDiff), 10); len(r.Visible()) != 0 {
-		t.Errorf("the old self came back: %v", r.Visible())
+		t.Errorf("members of the old incarnation reappeared: %v", r.Visible())
 	}
 }

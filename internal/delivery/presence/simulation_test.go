@@ -15,17 +15,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// world is nodes, watchers of every conversation beside each node, and a network
-// between them that loses, doubles and delays, in a time of its own.
+// simulation is a cluster with a fake clock and a network that can lose, duplicate and delay
+// messages. Each node has a watcher for every conversation.
 type simulation struct {
 	t     *testing.T
 	r     *rand.Rand
 	seed  uint64
 	now   time.Time
 	nodes map[string]*simNode
-	// apart names pairs of nodes between which nothing passes.
+	// partitioned holds the pairs of nodes that cannot reach each other.
 	partitioned     map[string]bool
-	lossy           bool // the network between nodes loses and doubles
+	lossy           bool // node messages are lost and duplicated
 	lastIncarnation uint64
 	sent            int
 	opts            presence.Options
@@ -38,8 +38,8 @@ type simNode struct {
 	next              time.Time
 	inbox             []delivery
 	watch             map[status.ConversationID]*watcher
-	conns             map[connection]bool // what the gateway of the node has
-	dropAnnouncements int                 // announcements to the watchers here that are still to be lost
+	conns             map[connection]bool // the open connections of the node's gateway
+	dropAnnouncements int                 // number of upcoming announcements that its watchers miss
 }
 
 type connection struct {
@@ -53,7 +53,8 @@ type delivery struct {
 	presence.Packet
 }
 
-// watcher applies announcements as they come, as docs/reference/protocol.md says.
+// watcher is a subscriber that applies announcements as described in
+// docs/reference/protocol.md.
 type watcher struct {
 	version uint64
 	list    map[status.UserID]presence.Member
@@ -86,7 +87,7 @@ func (h *simNode) watcher(c status.ConversationID) *watcher {
 	return h.watch[c]
 }
 
-// subscribe has watchers beside the node who begin with its list.
+// subscribe creates the node's watchers, initialized with its current lists.
 func (h *simNode) subscribe() {
 	h.watch = map[status.ConversationID]*watcher{}
 	for i := range 4 {
@@ -121,9 +122,9 @@ func (w *simulation) boot(name string) {
 	h.next = w.now
 }
 
-// post carries what a node publishes to everybody.
+// broadcast sends a node's packets to all reachable nodes and watchers.
 func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
-	// The order of subjects within a step is not determined; of one subject it is.
+	// Within a step, only the order per subject is deterministic.
 	slices.SortStableFunc(packets, func(a, b presence.Packet) int { return cmp.Compare(a.Subject, b.Subject) })
 	for _, p := range packets {
 		w.sent++
@@ -160,7 +161,7 @@ func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
 
 func pair(a, b string) string { return min(a, b) + "|" + max(a, b) }
 
-// run lets the time pass.
+// run advances the simulation by d.
 func (w *simulation) run(d time.Duration) {
 	end := w.now.Add(d)
 	for {
@@ -192,7 +193,7 @@ func (w *simulation) run(d time.Duration) {
 	}
 }
 
-// turn lets a node take what has arrived and do what is due.
+// stepNode delivers the node's arrived messages and runs its due work.
 func (w *simulation) stepNode(h *simNode) {
 	slices.SortStableFunc(h.inbox, func(a, b delivery) int { return a.at.Compare(b.at) })
 	for len(h.inbox) > 0 && !h.inbox[0].at.After(w.now) {
@@ -208,13 +209,13 @@ func (w *simulation) stepNode(h *simNode) {
 	}
 	out, next := h.Step(w.now)
 	if !next.After(w.now) {
-		w.t.Fatalf("seed %d: step wants to be called again at once", w.seed)
+		w.t.Fatalf("seed %d: Step returned a next time that is not in the future", w.seed)
 	}
 	h.next = next
 	w.broadcast(h, out)
 }
 
-// act does something at random on a node.
+// randomAction performs a random action on a random node.
 func (w *simulation) randomAction() {
 	names := w.names()
 	h := w.nodes[names[w.r.IntN(len(names))]]
@@ -260,10 +261,10 @@ func (w *simulation) leave(h *simNode, c connection) {
 	h.next = w.now
 }
 
-// crash ends a node and the connections of the watchers beside it.
+// crash stops a node and disconnects its watchers.
 func (w *simulation) crash(h *simNode) { h.up, h.conns, h.watch = false, nil, nil }
 
-// truth is who is connected, as the gateways have it: user → connections.
+// expectedMembers returns the actual number of connections per user over all gateways.
 func (w *simulation) expectedMembers(c status.ConversationID) map[status.UserID]int {
 	out := map[status.UserID]int{}
 	for _, h := range w.nodes {
@@ -284,15 +285,15 @@ func counts(list []presence.Member) map[status.UserID]int {
 	return out
 }
 
-// Which conversations' watchers check looks at. After several nodes have failed at
-// the same time it may be that nobody is left who knows that somebody was told of a
-// conversation's last member. A browser does not see that: who watches is present.
+// Arguments for check. After several nodes fail at once, no node may be left that knows that a
+// conversation's last member was announced, so a watcher can keep a stale member of an empty
+// conversation. Clients never see this, because a watching client is itself a member.
 const (
 	checkAllWatchers  = false
 	checkNonEmptyOnly = true
 )
 
-// check wants every node and every watcher to have the truth, and the same list.
+// check verifies that every node and every watcher has the same, correct member list.
 func (w *simulation) check(nonEmptyOnly bool) {
 	w.t.Helper()
 	for i := range 4 {
@@ -323,7 +324,7 @@ func (w *simulation) check(nonEmptyOnly bool) {
 				return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.User, b.User))
 			})
 			if !slices.Equal(seen, list) {
-				w.t.Errorf("seed %d: a watcher beside %s sees %v in %s, want %v", w.seed, name, seen, c, list)
+				w.t.Errorf("seed %d: a watcher on %s sees %v in %s, want %v", w.seed, name, seen, c, list)
 			}
 		}
 	}
@@ -362,7 +363,7 @@ func TestClusterConvergesAfterRandomFaults(t *testing.T) {
 			return
 		}
 
-		for _, h := range w.nodes { // and nothing is left when all have gone
+		for _, h := range w.nodes { // no state may remain after all connections have left
 			for c := range h.conns {
 				w.leave(h, c)
 			}
@@ -371,7 +372,7 @@ func TestClusterConvergesAfterRandomFaults(t *testing.T) {
 		w.check(checkAllWatchers)
 		for name, h := range w.nodes {
 			if n := h.Size(); n != 0 {
-				t.Fatalf("seed %d: %s remembers %d things of nobody", seed, name, n)
+				t.Fatalf("seed %d: %s has %d items left, want 0", seed, name, n)
 			}
 		}
 	}
@@ -387,7 +388,7 @@ func TestConfirmationRepairsMissedAnnouncement(t *testing.T) {
 	w.join(w.nodes["n2"], "c1", "bob", 1)
 	w.run(time.Second)
 	if got := len(w.nodes["n2"].watch["c1"].list); got != 1 {
-		t.Fatalf("the watcher sees %d members: it missed nothing", got)
+		t.Fatalf("the watcher sees %d members, want 1 after a lost announcement", got)
 	}
 	w.run(20 * time.Second)
 	w.check(checkAllWatchers)
@@ -401,7 +402,7 @@ func TestChangesPropagateQuicklyInIdleCluster(t *testing.T) {
 		w.join(w.nodes[name], "c0", status.UserID(fmt.Sprintf("u%d", i)), 1)
 		w.join(w.nodes[name], "c1", "alice", 1)
 	}
-	w.run(400 * time.Millisecond) // two network delays, and the spacing
+	w.run(400 * time.Millisecond) // two network delays plus Options.Spacing
 	w.check(checkAllWatchers)
 }
 
@@ -410,7 +411,8 @@ func TestSingleNodeSendsOnlyHeartbeats(t *testing.T) {
 	w := newSimulation(t, 3, 1)
 	w.join(w.nodes["n1"], "c1", "alice", 1)
 	w.run(time.Minute)
-	// 13 signs of life and one when it was ready; one announcement, confirmed once.
+	// Expect 13 periodic heartbeats and one on becoming ready, plus one announcement and its
+	// confirmation.
 	if w.sent > 16 {
 		t.Errorf("%d messages in a minute", w.sent)
 	}

@@ -15,32 +15,32 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Tracker is the presence of one node. New makes it, Start and Stop are its one
-// life. Safe for concurrent use.
+// Tracker tracks presence on one node. It cannot be restarted after Stop. It is safe for
+// concurrent use.
 type Tracker struct {
 	opts      Options
 	transport transport
-	wake      chan struct{} // something changed that step should see
+	wake      chan struct{} // signals a change for step to process
 	tasks     lifecycle.Group
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	state    *stateMachine
 	started  bool
 	received uint64
 	invalid  uint64
 }
 
-// wire is what the tracker needs of a NATS connection. listen hands over what
-// comes on the subject until the returned function is called.
+// transport is the subset of a NATS connection that the tracker uses. subscribe delivers the
+// subject's messages on the channel until the returned function is called.
 type transport interface {
 	subscribe(subject string) (<-chan *nats.Msg, func() error, error)
 	publish(subject string, data []byte) error
 	flush(ctx context.Context) error
 }
 
-// New checks the options and starts nothing. nc must be allowed to publish
-// presence.* and presence.node.*, and to subscribe to presence.node.*. With
-// nats.NoEcho it is spared its own messages; it does not need them.
+// New creates a Tracker without starting it. nc needs permission to publish to presence.* and
+// presence.node.*, and to subscribe to presence.node.*. It may use nats.NoEcho, because the
+// tracker does not need its own messages.
 func New(nc *nats.Conn, opts Options) (*Tracker, error) {
 	if nc == nil {
 		return nil, errors.New("presence: the connection is required")
@@ -63,8 +63,8 @@ func newTracker(w transport, opts Options) (*Tracker, error) {
 	}, nil
 }
 
-// Start returns when this node hears the others and has said that it is there. It
-// announces nothing for another Options.Settle. The context is for starting only.
+// Start subscribes to the other nodes and starts sending snapshots. Announcements begin after
+// Options.Settle. ctx applies only to startup.
 func (t *Tracker) Start(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,9 +84,10 @@ func (t *Tracker) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop says bye to the other nodes and returns when the tracker's goroutine has
-// ended. The gateways should have left by then. Of the last node it says that
-// nobody is present any more; of others the members count until the grace is over.
+// Stop waits for the tracker's goroutine to exit and sends a bye to the other nodes. The
+// gateway's connections should have left before it is called. The last node announces that all
+// members have left. Otherwise the other nodes count this node's members until the grace period
+// ends.
 func (t *Tracker) Stop(ctx context.Context) error {
 	t.mu.Lock()
 	started, first := t.started, t.tasks.Cancel()
@@ -107,16 +108,15 @@ func (t *Tracker) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Join counts a connection in: it has its first subscription in the conversation.
-// conn is the connection's number, unique on this node. Joining twice is joining
-// once. It does not wait.
+// Join records that a connection has its first subscription in the conversation. conn
+// identifies the connection on this node. Join is idempotent and does not block.
 func (t *Tracker) Join(c status.ConversationID, u status.UserID, conn uint64) {
 	t.change(func(now time.Time) { t.state.join(now, key{c, u}, conn) })
 }
 
-// Leave counts a connection out: its last subscription in the conversation has
-// ended. It goes on to be shown for Options.Grace. Leaving without having joined, or
-// twice, changes nothing. It does not wait.
+// Leave records that a connection's last subscription in the conversation has ended. The
+// connection still counts for Options.Grace. Leave has no effect if the connection has not
+// joined, and does not block.
 func (t *Tracker) Leave(c status.ConversationID, u status.UserID, conn uint64) {
 	t.change(func(now time.Time) { t.state.leave(now, key{c, u}, conn) })
 }
@@ -130,36 +130,37 @@ func (t *Tracker) change(do func(now time.Time)) {
 	pause.Wake(t.wake)
 }
 
-// List returns who is present in the conversation, on all nodes, in the order of
-// their arrival. It is never nil.
+// List returns the conversation's members on all nodes, in order of arrival. The result is
+// never nil.
 func (t *Tracker) List(c status.ConversationID) []Member {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.state.view.list(c)
 }
 
-// Stats are counts of a tracker.
+// Stats holds a Tracker's current state and its counters since New.
 type Stats struct {
-	// Ready: this node announces its share of the conversations.
+	// Ready is true if this node announces its share of the conversations.
 	Ready bool `json:"ready"`
-	// Nodes are the known ones, this one included.
+	// Nodes is the number of known nodes, including this one.
 	Nodes int `json:"nodes"`
-	// Conversations with somebody present and Members in them, on all nodes: a user
-	// counts once in each conversation.
+	// Conversations is the number of conversations with members on any node. Members is the
+	// total of their members; a user counts once per conversation.
 	Conversations int `json:"conversations"`
 	Members       int `json:"members"`
-	// Connections of this node, once for each conversation, without those that left.
+	// Connections is the number of this node's open connections, counted once per conversation.
 	Connections int `json:"connections"`
-	// Announced by this node on presence.<c>, since New, as what follows.
+	// Announced is the number of announcements that this node has sent on presence.<c>.
 	Announced uint64 `json:"announced"`
-	// Received messages of nodes, and those of them that made no sense.
+	// Received is the number of node protocol messages received, and Invalid the number of
+	// those that were malformed.
 	Received uint64 `json:"received"`
 	Invalid  uint64 `json:"invalid"`
-	// Overflow counts what was left out because of MaxMembers and MaxNodes.
+	// Overflow counts the entries and nodes dropped because of MaxMembers and MaxNodes.
 	Overflow uint64 `json:"overflow"`
 }
 
-// Stats returns the counts of now.
+// Stats returns the current statistics.
 func (t *Tracker) Stats() Stats {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -177,7 +178,7 @@ func (t *Tracker) Stats() Stats {
 	}
 }
 
-// run receives, and does what is due, until Stop.
+// run processes messages, changes and timers until Stop.
 func (t *Tracker) run(in <-chan *nats.Msg, unsubscribe func() error) {
 	defer func() {
 		if err := unsubscribe(); err != nil {
@@ -199,14 +200,14 @@ func (t *Tracker) run(in <-chan *nats.Msg, unsubscribe func() error) {
 	}
 }
 
-// step publishes what is due and returns how long until there is more.
+// step publishes the messages that are due and returns the time until the next step.
 func (t *Tracker) step() time.Duration {
 	now := time.Now()
 	t.mu.Lock()
 	out, next := t.state.step(now)
 	t.mu.Unlock()
 	t.publish(out)
-	return time.Until(next) // a snapshot is always due some time
+	return time.Until(next) // never zero, because a snapshot is always scheduled
 }
 
 func (t *Tracker) publish(out []outgoing) {
@@ -217,7 +218,8 @@ func (t *Tracker) publish(out []outgoing) {
 	}
 }
 
-// receive takes what came from a node, this one too if the connection echoes.
+// receive handles a node protocol message, which may be this node's own if the connection
+// echoes.
 func (t *Tracker) receive(m *nats.Msg) {
 	msg, err := decode(m.Subject, m.Data)
 	t.mu.Lock()

@@ -19,7 +19,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// inBubble runs do with a tracker in a time of its own, when it is ready.
+// withReadyTracker calls do with a ready tracker inside a synctest bubble.
 func withReadyTracker(t *testing.T, do func(t *testing.T, p *presence.Tracker, b *bus)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bus{}
@@ -91,14 +91,14 @@ func TestLeaveIsAnnouncedAfterGracePeriod(t *testing.T) {
 		p.Leave("c1", "alice", 1)
 		time.Sleep(5*time.Second - time.Millisecond)
 		if got := b.announcements(t, "c1"); len(got) != 0 {
-			t.Errorf("within the grace: %+v", got)
+			t.Errorf("within the grace period: %+v", got)
 		}
 		wantList(t, p, "c1", "alice:1")
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
 		got := b.announcements(t, "c1")
 		if len(got) != 1 || len(got[0].Leaves) != 1 || got[0].Leaves[0].User != "alice" || len(got[0].Joins) != 0 || got[0].Reset {
-			t.Fatalf("after the grace: %+v", got)
+			t.Fatalf("after the grace period: %+v", got)
 		}
 		if got[0].After != first[0].Version {
 			t.Errorf("after %d, want %d", got[0].After, first[0].Version)
@@ -121,7 +121,7 @@ func TestPageReloadIsNotAnnounced(t *testing.T) {
 			wantList(t, p, "c1", "alice:1")
 		}
 		for _, a := range b.announcements(t, "c1") {
-			if !a.Reset || len(a.Joins) != 1 { // only the confirmation of the beginning
+			if !a.Reset || len(a.Joins) != 1 { // only the confirmation of the first join is expected
 				t.Errorf("a reload was announced: %+v", a)
 			}
 		}
@@ -237,7 +237,7 @@ func TestLastNodeAnnouncesLeavesOnStop(t *testing.T) {
 	})
 }
 
-// The wire itself: permissions of nats.conf, the subjects, two nodes on one server.
+// This test uses real NATS, to cover the subjects and the permissions in nats.conf.
 
 func TestTwoNodesOnOneServer(t *testing.T) {
 	t.Parallel()
@@ -325,11 +325,11 @@ func TestRestartedNodeReplacesOldMembersImmediately(t *testing.T) {
 	testkit.Eventually(t, "alice is seen", func() bool { return len(p.List("c1")) == 1 })
 	nc.Close() // as if the process had been killed
 	startTracker(t, connect(t, e, natsconf.ComponentPresence), opts)
-	testkit.Eventually(t, "alice is not seen any more", func() bool { return len(p.List("c1")) == 0 })
+	testkit.Eventually(t, "alice is no longer listed", func() bool { return len(p.List("c1")) == 0 })
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	if err := q.Stop(ctx); err == nil {
-		t.Error("a closed connection stopped without an error")
+		t.Error("Stop succeeded on a closed connection")
 	}
 }
 
@@ -352,7 +352,7 @@ func TestInvalidMessagesAreCountedAndIgnored(t *testing.T) {
 		publish("snapshot", fmt.Sprintf(`{"node":"x%d","incarnation":1,"seq":0,"ready":false}`, i))
 	}
 	p.Join("c1", "alice", 1)
-	testkit.Eventually(t, "all is received", func() bool { s := p.Stats(); return s.Invalid == 3 && s.Overflow == 7 })
+	testkit.Eventually(t, "all messages are received", func() bool { s := p.Stats(); return s.Invalid == 3 && s.Overflow == 7 })
 	if s := p.Stats(); s.Nodes != 4 || s.Members != 1 {
 		t.Errorf("stats %+v", s)
 	}
@@ -379,7 +379,7 @@ func TestServicesReceiveAnnouncementsButNotNodeMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := startTracker(t, connect(t, e, natsconf.ComponentPresence), presence.Options{Node: "n1", Settle: time.Millisecond})
-	p.Join("node", "alice", 1) // a conversation like any other
+	p.Join("node", "alice", 1) // "node" is a valid conversation id
 	m, err := sub.NextMsg(testkit.WaitLimit)
 	if err != nil {
 		t.Fatal(err)
@@ -398,7 +398,7 @@ func TestTrackerCannotBeRestarted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Join("c1", "early", 1) // before Start is fine
+	p.Join("c1", "early", 1) // allowed before Start
 	if err := p.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -446,11 +446,11 @@ func TestValidateRejectsInvalidOptions(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := presence.New(nil, presence.Options{}); err == nil {
-		t.Error("no connection was accepted")
+		t.Error("New accepted a nil connection")
 	}
 }
 
-// relay joins two buses until it is cut.
+// relay connects two buses and can partition them.
 type relay struct {
 	a, b        *bus
 	partitioned atomic.Bool
@@ -461,7 +461,7 @@ func (r *relay) heal()      { r.partitioned.Store(false) }
 
 func (r *relay) side(own *bus) *relayEndpoint { return &relayEndpoint{own, r} }
 
-// end is a node's end of a relay.
+// relayEndpoint is one node's side of a relay.
 type relayEndpoint struct {
 	*bus
 	relay *relay

@@ -7,14 +7,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// natsWire is the wire in core NATS.
+// natsTransport implements transport with core NATS.
 type natsTransport struct{ nc *nats.Conn }
 
 const (
-	// queueLength is how many messages of nodes may wait. What exceeds it is
-	// dropped by the NATS client, and the next snapshot makes up for it.
+	// queueLength is the number of node messages that may be queued. The NATS client drops
+	// further ones, and the next snapshot repairs the loss.
 	queueLength = 4096
-	// flushTimeout bounds the wait for the server.
+	// flushTimeout limits the wait for the server.
 	flushTimeout = 5 * time.Second
 )
 

@@ -6,12 +6,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// view is the sum of the replicas: who is present where. It has no clock.
+// view aggregates the replicas into the members of each conversation.
 type view struct {
 	replicas map[string]*replica
 	// present counts, by conversation and user, the nodes with a connection.
 	present map[status.ConversationID]map[status.UserID]int
-	users   int // in present
+	users   int // total number of entries in present
 }
 
 func newView() *view {
@@ -21,7 +21,7 @@ func newView() *view {
 	}
 }
 
-// replica returns the node's replica, a new one if there is none.
+// replica returns the node's replica, creating it if necessary.
 func (v *view) replica(node string) *replica {
 	r := v.replicas[node]
 	if r == nil {
@@ -31,7 +31,7 @@ func (v *view) replica(node string) *replica {
 	return r
 }
 
-// changed keeps present in step with the replicas.
+// changed updates present after a change in a replica.
 func (v *view) changed(c change) {
 	wasPresent, isPresent := c.old.connections > 0, c.new.connections > 0
 	if wasPresent == isPresent {
@@ -59,7 +59,8 @@ func (v *view) changed(c change) {
 	}
 }
 
-// member is the sum over the nodes; false when the user is not present.
+// member aggregates a user's presence over all nodes. It returns false if the user is not
+// present.
 func (v *view) member(k key) (Member, bool) {
 	if v.present[k.conversation][k.user] == 0 {
 		return Member{}, false
@@ -76,7 +77,7 @@ func (v *view) member(k key) (Member, bool) {
 	return Member{User: k.user, Connections: sum.connections, Since: sum.time()}, true
 }
 
-// members is the conversation's list by user.
+// members returns the conversation's members by user.
 func (v *view) members(c status.ConversationID) map[status.UserID]Member {
 	out := make(map[status.UserID]Member, len(v.present[c]))
 	for u := range v.present[c] {
@@ -85,7 +86,7 @@ func (v *view) members(c status.ConversationID) map[status.UserID]Member {
 	return out
 }
 
-// list is the conversation's list in the order of arrival.
+// list returns the conversation's members in order of arrival.
 func (v *view) list(c status.ConversationID) []Member {
 	out := make([]Member, 0, len(v.present[c]))
 	for u := range v.present[c] {

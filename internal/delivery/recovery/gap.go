@@ -2,14 +2,15 @@ package recovery
 
 import "github.com/statuswire/statuswire/internal/protocol/streampos"
 
-// Gap is what is to be fetched before anything else of the topic passes.
+// Gap describes the statuses that must be fetched before a topic delivers anything else.
 type Gap struct {
-	Subject string            // literal, or the topic's
-	Last    map[string]uint64 // the newest sequence of each subject that may be missing
-	UpTo    uint64            // what Last has been read up to, 0: no more than that
+	Subject string            // a literal subject, or the topic's subject
+	Last    map[string]uint64 // last sequence of each subject that may have missing statuses
+	UpTo    uint64            // sequence up to which Last is complete; 0 if unknown
 }
 
-// Place is where to read from, and false when nothing is missing any more.
+// ReadPosition returns the position from which to read the gap, and whether any status is still
+// missing.
 func (g *Gap) ReadPosition(tracker *Tracker) (p streampos.Position, hasMissing bool) {
 	p = streampos.Position{After: tracker.after.Load(), Seen: map[string]uint64{}}
 	for subject, seq := range g.Last {
@@ -23,7 +24,7 @@ func (g *Gap) ReadPosition(tracker *Tracker) (p streampos.Position, hasMissing b
 	return p, hasMissing
 }
 
-// End is the last sequence of the gap.
+// End returns the last sequence of the gap.
 func (g *Gap) End() (end uint64) {
 	for _, seq := range g.Last {
 		end = max(end, seq)

@@ -15,19 +15,19 @@ func TestGapReadPosition(t *testing.T) {
 		hasMissing bool
 		want       streampos.Position
 	}{
-		{"all of the topic", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
-		{"one subject of it", Gap{Subject: a, Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
-		{"one of several is missing", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 9, b: 13}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
-		{"one that had nothing stored", Gap{Subject: "status.c.d", Last: map[string]uint64{"status.c.d": 6}}, true, streampos.Position{After: 5}},
-		{"everything has come", Gap{Subject: a, Last: map[string]uint64{a: 9}}, false, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
-		{"nothing is asked for", Gap{Subject: b}, false, streampos.Position{After: 5, Seen: map[string]uint64{b: 12}}},
+		{"whole topic", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
+		{"single subject", Gap{Subject: a, Last: map[string]uint64{a: 20}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
+		{"one of several subjects has a gap", Gap{Subject: "status.c.*", Last: map[string]uint64{a: 9, b: 13}}, true, streampos.Position{After: 5, Seen: map[string]uint64{a: 9, b: 12}}},
+		{"subject without earlier statuses", Gap{Subject: "status.c.d", Last: map[string]uint64{"status.c.d": 6}}, true, streampos.Position{After: 5}},
+		{"nothing missing", Gap{Subject: a, Last: map[string]uint64{a: 9}}, false, streampos.Position{After: 5, Seen: map[string]uint64{a: 9}}},
+		{"empty gap", Gap{Subject: b}, false, streampos.Position{After: 5, Seen: map[string]uint64{b: 12}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewTracker("status.c.*", true)
 			p.MarkComplete(5)
 			p.SkipTo(a, 9)
 			p.SkipTo(b, 12)
-			p.SkipTo("status.c.old", 5) // what After covers is not told once more
+			p.SkipTo("status.c.old", 5) // covered by After, so it is not listed in Seen
 			got, hasMissing := c.gap.ReadPosition(p)
 			if hasMissing != c.hasMissing || got.After != c.want.After || !maps.Equal(got.Seen, c.want.Seen) {
 				t.Fatalf("got %v, %v", got, hasMissing)
@@ -53,14 +53,14 @@ func TestTrackerCovers(t *testing.T) {
 		seen    map[string]uint64
 		want    bool
 	}{
-		{"who has less", "status.c.*", 4, map[string]uint64{"status.c.a": 8}, true},
-		{"who has the same", "status.c.*", 5, map[string]uint64{"status.c.a": 9}, true},
-		{"who has one more of a subject", "status.c.*", 5, map[string]uint64{"status.c.a": 10}, false},
-		{"who has something of a subject that the topic has not", "status.c.*", 5, map[string]uint64{"status.c.b": 6}, false},
-		{"who has of it what everybody has", "status.c.*", 5, map[string]uint64{"status.c.b": 5}, true},
-		{"who has everything up to later", "status.c.*", 6, nil, false},
-		{"who has everything up to where the one subject is", "status.c.a", 9, nil, true},
-		{"who has everything up to behind it", "status.c.a", 10, nil, false},
+		{"receiver is behind", "status.c.*", 4, map[string]uint64{"status.c.a": 8}, true},
+		{"receiver is at the same position", "status.c.*", 5, map[string]uint64{"status.c.a": 9}, true},
+		{"receiver is ahead on one subject", "status.c.*", 5, map[string]uint64{"status.c.a": 10}, false},
+		{"receiver is ahead on an unknown subject", "status.c.*", 5, map[string]uint64{"status.c.b": 6}, false},
+		{"unknown subject is covered by After", "status.c.*", 5, map[string]uint64{"status.c.b": 5}, true},
+		{"receiver is ahead on all subjects", "status.c.*", 6, nil, false},
+		{"literal topic, receiver at its last status", "status.c.a", 9, nil, true},
+		{"literal topic, receiver ahead", "status.c.a", 10, nil, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewTracker(c.subject, true)

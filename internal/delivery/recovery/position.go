@@ -2,15 +2,15 @@ package recovery
 
 import "github.com/statuswire/statuswire/internal/protocol/streampos"
 
-// versionPlace is a place, and what version of the positions it is of.
+// versionedPosition is a position together with the Tracker version from which it was computed.
 type versionedPosition struct {
 	version uint64
 	streampos.Position
 }
 
-// Place is that of all who receive from the topic. Each number in it was true when it
-// was read and stays so: it does not matter that others have moved on before all were
-// read. It waits for nothing, and is shared until something was handed over.
+// Position returns the position of the topic's live receivers. It does not block, and returns
+// the same shared value until the next delivery. It needs no consistent snapshot, because
+// sequences only increase, so each one stays valid after it is read.
 func (p *Tracker) Position() streampos.Position {
 	version := p.version.Load()
 	if cached := p.cachedPosition.Load(); cached != nil && cached.version == version {
@@ -21,7 +21,7 @@ func (p *Tracker) Position() streampos.Position {
 		seq := state.delivered.Load()
 		switch {
 		case seq <= result.After:
-		case p.literal: // nothing else can come
+		case p.literal: // the topic has no other subjects
 			result.After = seq
 		default:
 			if result.Seen == nil {

@@ -5,68 +5,68 @@ import (
 	"sync/atomic"
 )
 
-// Action is what the recovery rule wants done with a status.
+// Action is the result of classifying a status.
 type Action uint8
 
 const (
-	Deliver Action = iota // it is the next one
-	Drop                  // it was delivered before
-	Recover               // something before it is missing
+	Deliver Action = iota // it is the next status
+	Drop                  // it is a duplicate
+	Recover               // an earlier status is missing
 )
 
-// Position is how far one literal subject is. Neither number goes back.
+// SubjectState is the progress of one literal subject. Neither sequence ever decreases.
 type SubjectState struct {
 	subject string
-	// passed is the sequence of the last status that was let pass, or that was
-	// stored before the topic began, or that cannot be had any more.
+	// accepted is the sequence of the last status that was accepted for delivery, was stored
+	// before the topic started, or is no longer available.
 	accepted uint64
-	// handed follows passed when every receiver has been handed the status. It
-	// may be read without a lock.
+	// delivered catches up with accepted once every receiver has the status. It may be read
+	// without a lock.
 	delivered atomic.Uint64
 }
 
-// Positions is the recovery rule: how far each literal subject of a topic is. Whoever
-// owns it lets one goroutine at a time call its methods, but for After, Place and what
-// is fixed when it is made: these may be called at any time.
+// Tracker records the progress of each literal subject of a topic, and classifies arriving
+// statuses. Its owner must serialize calls, except for After, Position and the accessors of
+// values fixed at creation, which may be called concurrently.
 type Tracker struct {
 	bySubject map[string]*SubjectState
 	resumable bool
 	epoch     string
-	// after is a sequence up to which everything on all subjects was handed over,
-	// also on those that have no position.
+	// after is a sequence up to which every status has been delivered, including on subjects
+	// without an entry in bySubject.
 	after atomic.Uint64
 
-	subject string // the topic's
-	literal bool   // it has no wildcard
+	subject string // the topic's subject
+	literal bool   // subject has no wildcard
 
-	all            atomic.Pointer[[]*SubjectState]   // what bySubject holds
-	version        atomic.Uint64                     // changes when something was handed over
-	cachedPosition atomic.Pointer[versionedPosition] // the newest that was asked for
+	all            atomic.Pointer[[]*SubjectState]   // the values of bySubject, for lock-free readers
+	version        atomic.Uint64                     // incremented after each delivery
+	cachedPosition atomic.Pointer[versionedPosition] // the last result of Position
 }
 
-// NewPositions returns those of a topic of which nothing is known yet; subject is the
-// topic's. A whole one is of one conversation: the stream is read when it begins, and a
-// subject without a position had nothing stored. Of others the first status of each
-// subject is taken as it is.
+// NewTracker returns an empty Tracker for a topic's subject. A resumable topic covers one
+// conversation and reads the stream when it starts, so an unknown subject is known to have had
+// no statuses. Other topics accept the first status of each subject without a check.
 func NewTracker(subject string, resumable bool) *Tracker {
 	p := &Tracker{bySubject: map[string]*SubjectState{}, resumable: resumable, subject: subject, literal: !strings.ContainsAny(subject, "*>")}
 	p.all.Store(&[]*SubjectState{})
 	return p
 }
 
-// Whole is as NewPositions was told.
+// IsResumable returns the value passed to NewTracker.
 func (p *Tracker) IsResumable() bool { return p.resumable }
 
-// Epoch is the life of the stream that the positions are of, "" while it is not known.
+// Epoch returns the stream epoch to which the sequences belong, or "" if it is unknown.
 func (p *Tracker) Epoch() string { return p.epoch }
 
-// SetEpoch is called before a whole topic begins; of others, when the epoch is known.
+// SetEpoch sets the epoch. A resumable topic calls it before it starts, and other topics when
+// they learn the epoch.
 func (p *Tracker) SetEpoch(epoch string) { p.epoch = epoch }
 
-// After is a sequence up to which everything on all subjects was handed over.
+// After returns a sequence up to which every status on all subjects has been delivered.
 func (p *Tracker) After() uint64 { return p.after.Load() }
 
-// of returns the subject's position, a new one if it has none.
+// stateOf returns the subject's state, creating it if necessary.
 func (p *Tracker) stateOf(subject string) *SubjectState {
 	if state := p.bySubject[subject]; state != nil {
 		return state
@@ -80,7 +80,7 @@ func (p *Tracker) stateOf(subject string) *SubjectState {
 	return added
 }
 
-// LiteralSubject is the one subject that there is, "" when there may be several.
+// LiteralSubject returns the topic's subject, or "" if it has a wildcard.
 func (p *Tracker) LiteralSubject() string {
 	if p.literal {
 		return p.subject
@@ -88,7 +88,7 @@ func (p *Tracker) LiteralSubject() string {
 	return ""
 }
 
-// Last is the sequence of the last status of the subject that was let pass, 0 for none.
+// Last returns the sequence of the subject's last accepted status, or 0 if there is none.
 func (p *Tracker) Last(subject string) uint64 {
 	if state := p.bySubject[subject]; state != nil {
 		return state.accepted
@@ -96,15 +96,14 @@ func (p *Tracker) Last(subject string) uint64 {
 	return 0
 }
 
-// Passed is up to where nothing of the subject is to come any more.
+// AcceptedUpTo returns the sequence up to which no more statuses are expected on the subject.
 func (p *Tracker) AcceptedUpTo(subject string) uint64 {
 	return max(p.after.Load(), p.Last(subject))
 }
 
-// See judges the status of subject with sequence seq. prev is its
-// Nats-Last-Sequence: the newest sequence that was still stored on the subject
-// before it. That can go back, after an expiry or a purge, so only prev above
-// the last position proves a hole (nats-server 2.15.2).
+// Classify returns the action for the status with sequence seq. prev is its Nats-Last-Sequence:
+// the last sequence still stored on the subject before it. prev can decrease after an expiry or
+// a purge, so only a prev above the last accepted sequence proves a gap (nats-server 2.15.2).
 func (p *Tracker) Classify(subject string, seq, prev uint64) Action {
 	state := p.bySubject[subject]
 	switch {
@@ -118,39 +117,38 @@ func (p *Tracker) Classify(subject string, seq, prev uint64) Action {
 	return Deliver
 }
 
-// Behind is true when the stream's newest status of subject, seq, is one that
-// was not delivered.
+// IsMissing reports whether the stored status with sequence seq has not been accepted yet.
 func (p *Tracker) IsMissing(subject string, seq uint64) bool {
 	state := p.bySubject[subject]
 	return (state != nil || p.resumable) && seq > p.AcceptedUpTo(subject)
 }
 
-// Pass notes that the status with sequence seq passes; whoever delivers it calls
-// Hand and Handed afterwards.
+// Accept records that the status with sequence seq is accepted for delivery. After delivering
+// it, the caller must call MarkDelivered and InvalidatePosition.
 func (p *Tracker) Accept(subject string, seq uint64) *SubjectState {
 	state := p.stateOf(subject)
 	state.accepted = max(state.accepted, seq)
 	return state
 }
 
-// Settle notes that nothing up to seq is left to be delivered on the subject.
+// SkipTo records that nothing up to seq remains to be delivered on the subject.
 func (p *Tracker) SkipTo(subject string, seq uint64) {
 	state := p.Accept(subject, seq)
 	state.MarkDelivered(state.accepted)
 	p.version.Add(1)
 }
 
-// Hand notes that every receiver has what passed up to seq.
+// MarkDelivered records that every receiver has the subject's statuses up to seq.
 func (s *SubjectState) MarkDelivered(seq uint64) {
 	if seq > s.delivered.Load() {
 		s.delivered.Store(seq)
 	}
 }
 
-// Handed notes that somebody was handed something, so that the place is another one.
+// InvalidatePosition discards the cached position after a delivery.
 func (p *Tracker) InvalidatePosition() { p.version.Add(1) }
 
-// Known notes that everything up to seq was handed over, on whatever subject.
+// MarkComplete records that every status up to seq has been delivered, on all subjects.
 func (p *Tracker) MarkComplete(seq uint64) {
 	if seq > p.after.Load() {
 		p.after.Store(seq)
@@ -158,7 +156,7 @@ func (p *Tracker) MarkComplete(seq uint64) {
 	}
 }
 
-// Newest is the highest sequence that passed.
+// Newest returns the highest accepted sequence.
 func (p *Tracker) Newest() (newest uint64) {
 	for _, state := range p.bySubject {
 		newest = max(newest, state.accepted)
@@ -166,8 +164,8 @@ func (p *Tracker) Newest() (newest uint64) {
 	return newest
 }
 
-// Covers is true when the topic is at least where somebody is who has everything up to
-// after, and of single subjects up to what is seen: nothing comes that they have.
+// Covers reports whether the topic has reached the position given by after and seen, so that a
+// receiver at that position cannot get a duplicate.
 func (p *Tracker) Covers(after uint64, seen map[string]uint64) bool {
 	complete := p.after.Load()
 	if after > complete && !(p.literal && p.AcceptedUpTo(p.subject) >= after) {

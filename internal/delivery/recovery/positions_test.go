@@ -10,20 +10,20 @@ import (
 func TestTrackerClassify(t *testing.T) {
 	tests := []struct {
 		name      string
-		last      uint64 // 0: the subject is not known
+		last      uint64 // 0 means that the subject is unknown
 		resumable bool
 		seq, prev uint64
 		want      Action
 	}{
-		{"the first one of one of many conversations", 0, false, 7, 3, Deliver},
-		{"the first one of a subject that had nothing stored", 0, true, 7, 0, Deliver},
-		{"the second one of a subject that had nothing stored", 0, true, 7, 3, Recover},
-		{"the next one", 7, true, 9, 7, Deliver},
-		{"the next one after all before it expired", 7, true, 9, 0, Deliver},
-		{"the next one after the newest before it expired", 7, true, 9, 2, Deliver},
-		{"one is missing", 7, true, 11, 9, Recover},
-		{"the same one again", 7, true, 7, 3, Drop},
-		{"an older one", 7, true, 5, 3, Drop},
+		{"first status in a topic that spans conversations", 0, false, 7, 3, Deliver},
+		{"first status of an empty subject", 0, true, 7, 0, Deliver},
+		{"second status of an empty subject", 0, true, 7, 3, Recover},
+		{"next status", 7, true, 9, 7, Deliver},
+		{"next status after all earlier ones expired", 7, true, 9, 0, Deliver},
+		{"next status after its predecessor expired", 7, true, 9, 2, Deliver},
+		{"one status missing", 7, true, 11, 9, Recover},
+		{"duplicate", 7, true, 7, 3, Drop},
+		{"older status", 7, true, 5, 3, Drop},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestTrackerNeverMovesBackward(t *testing.T) {
 	p.SkipTo("a", 5)
 	p.SkipTo("a", 3)
 	if p.AcceptedUpTo("a") != 5 || p.stateOf("a").delivered.Load() != 5 {
-		t.Fatalf("went back to %d", p.AcceptedUpTo("a"))
+		t.Fatalf("sequence decreased to %d", p.AcceptedUpTo("a"))
 	}
 }
 
@@ -55,12 +55,12 @@ func TestPositionCoversOnlyDeliveredStatuses(t *testing.T) {
 		want    streampos.Position
 	}{
 		{"nothing yet", "status.c.*", func(*Tracker) {}, streampos.Position{}},
-		{"what was stored before", "status.c.*", func(p *Tracker) { p.SkipTo("a", 3); p.MarkComplete(7) }, streampos.Position{After: 7}},
-		{"what passes is not handed over", "status.c.*", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9) }, streampos.Position{After: 7}},
-		{"what was handed over", "status.c.*", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9).MarkDelivered(9); p.SkipTo("b", 11) }, streampos.Position{After: 7, Seen: map[string]uint64{"a": 9, "b": 11}}},
-		{"all is known up to later", "status.c.*", func(p *Tracker) { p.SkipTo("a", 9); p.SkipTo("b", 12); p.MarkComplete(10) }, streampos.Position{After: 10, Seen: map[string]uint64{"b": 12}}},
-		{"one subject is all there is", "a", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9).MarkDelivered(9) }, streampos.Position{After: 9}},
-		{"one subject, stale", "a", func(p *Tracker) { p.MarkComplete(12); p.SkipTo("a", 9) }, streampos.Position{After: 12}},
+		{"statuses stored before the start", "status.c.*", func(p *Tracker) { p.SkipTo("a", 3); p.MarkComplete(7) }, streampos.Position{After: 7}},
+		{"accepted but not delivered", "status.c.*", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9) }, streampos.Position{After: 7}},
+		{"delivered", "status.c.*", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9).MarkDelivered(9); p.SkipTo("b", 11) }, streampos.Position{After: 7, Seen: map[string]uint64{"a": 9, "b": 11}}},
+		{"complete up to a later sequence", "status.c.*", func(p *Tracker) { p.SkipTo("a", 9); p.SkipTo("b", 12); p.MarkComplete(10) }, streampos.Position{After: 10, Seen: map[string]uint64{"b": 12}}},
+		{"literal subject", "a", func(p *Tracker) { p.MarkComplete(7); p.Accept("a", 9).MarkDelivered(9) }, streampos.Position{After: 9}},
+		{"literal subject behind After", "a", func(p *Tracker) { p.MarkComplete(12); p.SkipTo("a", 9) }, streampos.Position{After: 12}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := NewTracker(c.subject, true)

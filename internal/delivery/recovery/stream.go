@@ -10,61 +10,61 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// Repair reads the STATUS stream where the live flow is not enough.
+// StreamReader reads the STATUS stream for positions, replays and gap recovery.
 type StreamReader interface {
-	// State is the stream's of now, or of a second ago. What is read afterwards may at
-	// most be of a later epoch.
+	// State returns the stream state, which may be up to a second old. Later reads never belong
+	// to an earlier epoch.
 	State(ctx context.Context) (StreamState, error)
-	// LastSequences returns the newest sequence of each literal subject that
-	// matches one of the subjects, and a sequence up to which that is all there is.
+	// LastSequences returns the last sequence of each literal subject that matches one of the
+	// subjects, and the sequence up to which that result is complete.
 	LastSequences(ctx context.Context, subjects ...string) (last map[string]uint64, upTo uint64, err error)
-	// Range returns what is stored from the sequence on, of whatever subject, in order,
-	// as much as comes at once; nothing at the stream's end.
+	// Range returns one page of statuses on any subject, in order, starting at sequence from.
+	// The page is empty at the end of the stream.
 	Range(ctx context.Context, from uint64) ([]StoredStatus, error)
-	// Replay reads what is stored after place on subject, a literal or all of a
+	// Replay reads the statuses after pos. subject is a literal subject or the wildcard of one
 	// conversation.
 	Replay(subject string, pos streampos.Position) Replay
-	// Mend is a Replay that is not to wait behind others: everybody who receives
-	// from a topic waits for it.
+	// RecoverGap is like Replay, but must not queue behind other replays, because all receivers
+	// of a topic wait for it.
 	RecoverGap(subject string, pos streampos.Position) Replay
 }
 
-// StreamState is what the stream says of itself.
+// StreamState is the state that the stream reports.
 type StreamState struct {
-	Epoch       string // names its life, "" when that is not known
-	First, Last uint64 // the first sequence that it has, and the last one that it gave
-	PerSubject  int    // how many statuses of a subject it keeps; ≤ 0: no bound
+	Epoch       string // identifies the instance of the stream; empty if unknown
+	First, Last uint64 // first retained and last assigned sequence
+	PerSubject  int    // maximum statuses retained per subject; ≤ 0 means unlimited
 }
 
-// Replay reads a part of the stream piece by piece. It is used by one goroutine.
+// Replay reads a range of the stream page by page. It is not safe for concurrent use.
 type Replay interface {
-	// Next returns the next piece. After an error it is not called again.
-	// ErrAheadOfStream says that the place is of other data.
+	// Next returns the next page. It must not be called again after an error. ErrAheadOfStream
+	// means that the position does not belong to the current stream.
 	Next(ctx context.Context) (Page, error)
 }
 
-// Piece is a part of a replay.
+// Page is the result of one read of a Replay.
 type Page struct {
-	Statuses  []StoredStatus // in order; may be none although there are more
-	Epoch     string         // what UpTo is of
-	UpTo      uint64         // everything wanted up to this sequence was returned
-	Truncated uint64         // not 0: something wanted before Statuses was dropped by retention; the first sequence that can be had
-	Done      bool           // this is the end; Next then asks for what came since
+	Statuses  []StoredStatus // in order; may be empty even if more follow
+	Epoch     string         // epoch of UpTo
+	UpTo      uint64         // all matching statuses up to this sequence have been returned
+	Truncated uint64         // first retained sequence if retention removed statuses before these; otherwise 0
+	Done      bool           // end of the stream; a further Next returns newer statuses
 }
 
-// Stored is a status as the stream keeps it.
+// StoredStatus is a status as it is stored in the stream.
 type StoredStatus struct {
 	Subject  string
 	Sequence uint64
-	Time     time.Time // when it was stored; zero when that is not known
+	Time     time.Time // when it was stored; zero if unknown
 	Header   nats.Header
 	Data     []byte
 }
 
-// ErrAheadOfStream is returned by a Replay whose place is above the last sequence
-// of the stream, or of another epoch: the place is of other data.
+// ErrAheadOfStream is returned by a Replay whose position is above the stream's last sequence
+// or from another epoch.
 var ErrAheadOfStream = errors.New("position does not belong to the current stream")
 
-// ErrBehind says that the stream's answer is older than what came from it: a replica
-// that lags behind has given it.
+// ErrReplicaBehind means that a read was served by a replica that lacks statuses which this
+// node has already received.
 var ErrReplicaBehind = errors.New("stream replica is behind the statuses already received")

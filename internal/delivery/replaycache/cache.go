@@ -5,48 +5,48 @@ import (
 	"slices"
 )
 
-// Status is one that has passed a topic. It is not changed once it is added.
+// Status is a cached status. It must not be modified after it is added.
 type Status struct {
-	Subject      string // literal
-	Sequence     uint64 // of the stream; on one subject each is greater than the one before
-	Header, Data []byte // in a form of the owner's
+	Subject      string // a literal subject
+	Sequence     uint64 // stream sequence; increasing per subject
+	Header, Data []byte // opaque to the cache
 }
 
 // Query selects the statuses after a position that the stream still retains.
 type Query struct {
-	// After is a sequence up to which everything is known, Seen the same for single
-	// subjects.
+	// After is the sequence up to which the caller has every status. Seen holds later sequences
+	// for individual subjects.
 	After uint64
 	Seen  map[string]uint64
-	// First is the first sequence that the stream has: what is older was dropped.
+	// First is the first sequence that the stream retains.
 	First uint64
-	// PerSubject is how many statuses of one subject the stream keeps; ≤ 0: no bound.
+	// PerSubject is the number of statuses that the stream retains per subject; ≤ 0 means
+	// unlimited.
 	PerSubject int
 }
 
 func (p Query) sequenceFor(subject string) uint64 { return max(p.After, p.Seen[subject]) }
 
-// Tail has the newest statuses of one topic, in the order in which they passed.
+// Cache holds the newest statuses of one topic, in the order in which they were added.
 type Cache struct {
 	store   *Store
-	literal string // the topic's subject, "" when it has wildcards
+	literal string // the topic's subject, or "" if it has wildcards
 
-	// Guarded by Store.mu.
+	// The fields below are guarded by Store.mu.
 	first, last *node
 	statuses    int
 	bytes       int
 	open        bool
-	base        uint64            // nothing up to it is held, of whatever subject
-	floors      map[string]uint64 // the same for single subjects
+	base        uint64            // no subject is covered up to this sequence
+	floors      map[string]uint64 // the same per subject
 }
 
-// New returns a tail that holds nothing and answers nothing until Begin. literal is
-// the subject of a topic that has no other, else "".
+// NewCache returns a cache that is closed until Reset is called. literal is the topic's
+// subject, or "" if that has wildcards.
 func (s *Store) NewCache(literal string) *Cache { return &Cache{store: s, literal: literal} }
 
-// Begin says where the topic begins, or begins anew: what is held is forgotten,
-// nothing up to base is going to be added, and of single subjects nothing up to
-// their floors, which are the tail's from now on.
+// Reset clears and opens the cache. It then covers the statuses after base and, for individual
+// subjects, after their floors. The cache takes ownership of floors.
 func (t *Cache) Reset(base uint64, floors map[string]uint64) {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
@@ -57,7 +57,7 @@ func (t *Cache) Reset(base uint64, floors map[string]uint64) {
 	}
 }
 
-// Close forgets what is held. Until the next Begin nothing is held, nor answered.
+// Close clears the cache. It stores and serves nothing until the next Reset.
 func (t *Cache) Close() {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
@@ -65,8 +65,8 @@ func (t *Cache) Close() {
 	t.open = false
 }
 
-// Add adds a status that passes. The oldest make room for it, or it is not held when
-// it is too large by itself.
+// Add appends a status, evicting the oldest ones if necessary. A status that exceeds the limits
+// on its own is not cached.
 func (t *Cache) Add(st Status) {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
@@ -76,7 +76,7 @@ func (t *Cache) Add(st Status) {
 	n := t.store.newNodeLocked(st, t)
 	if limits := &t.store.limits; n.bytes() > min(limits.TopicBytes, limits.Bytes) {
 		t.store.recycleLocked(n)
-		t.clearLocked() // there is nothing to be had of what stands before a hole
+		t.clearLocked() // statuses before a gap are of no use
 		t.skipLocked(st.Subject, st.Sequence)
 		return
 	}
@@ -86,8 +86,8 @@ func (t *Cache) Add(st Status) {
 	}
 }
 
-// Skip says that nothing up to the sequence can be had of the subject any more, or that
-// it passes without being held.
+// Skip records that the cache does not cover the subject up to upTo, because those statuses are
+// unavailable or were not added.
 func (t *Cache) Skip(subject string, upTo uint64) {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
@@ -96,8 +96,7 @@ func (t *Cache) Skip(subject string, upTo uint64) {
 	}
 }
 
-// Forget forgets what is held, and says that nothing up to the sequence can be had of
-// any subject.
+// Invalidate clears the cache and records that it does not cover any subject up to upTo.
 func (t *Cache) Invalidate(upTo uint64) {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
@@ -105,9 +104,8 @@ func (t *Cache) Invalidate(upTo uint64) {
 	t.base = max(t.base, upTo)
 }
 
-// After returns what has passed behind the place, in the order of the stream. It is
-// not covered when the tail does not have all of it, or when the stream has dropped
-// some of it since.
+// After returns the statuses after the query's position, in stream order. covered is false if
+// the cache does not have all of them, or if the stream has since removed some of them.
 func (t *Cache) After(p Query) (statuses []Status, covered bool) {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()
@@ -137,12 +135,12 @@ func (t *Cache) After(p Query) (statuses []Status, covered bool) {
 	if slices.ContainsFunc(statuses, func(st Status) bool { return st.Sequence < p.First }) || exceedsPerSubject(statuses, p.PerSubject) {
 		return nil, false
 	}
-	// What was lost on its way has passed late.
+	// Recovered statuses may have been added out of order.
 	slices.SortFunc(statuses, func(a, b Status) int { return cmp.Compare(a.Sequence, b.Sequence) })
 	return statuses, true
 }
 
-// tooMany is true when more are of one subject than the stream keeps.
+// exceedsPerSubject reports whether a subject has more statuses than the stream retains.
 func exceedsPerSubject(statuses []Status, perSubject int) bool {
 	if perSubject <= 0 || len(statuses) <= perSubject {
 		return false

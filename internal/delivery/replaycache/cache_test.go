@@ -13,7 +13,7 @@ const (
 	tool   = "status.c1.tool"
 )
 
-// plenty is room for whatever a test adds.
+// largeLimits returns limits that no test reaches.
 func largeLimits() replaycache.Limits {
 	return replaycache.Limits{Bytes: 1 << 20, TopicBytes: 1 << 20, TopicStatuses: 1000}
 }
@@ -22,7 +22,7 @@ func status(subject string, seq uint64) replaycache.Status {
 	return replaycache.Status{Subject: subject, Sequence: seq, Header: []byte("a:b\n"), Data: fmt.Appendf(nil, "%06d", seq)}
 }
 
-// begun is the tail of a topic that has just begun.
+// newOpenCache returns a cache on which Reset has been called.
 func newOpenCache(s *replaycache.Store, base uint64, floors map[string]uint64) *replaycache.Cache {
 	t := s.NewCache("")
 	t.Reset(base, floors)
@@ -35,7 +35,8 @@ func add(t *replaycache.Cache, subject string, seqs ...uint64) {
 	}
 }
 
-// want fails unless just these come behind the place; nil: it is not covered.
+// wantAfter checks that the query returns exactly seqs. A nil seqs means that it must not be
+// covered.
 func wantAfter(t *testing.T, cache *replaycache.Cache, p replaycache.Query, seqs []uint64) {
 	t.Helper()
 	all, covered := cache.After(p)
@@ -55,7 +56,7 @@ func TestAfterReturnsStatusesInStreamOrder(t *testing.T) {
 	l := newOpenCache(replaycache.NewStore(largeLimits()), 0, nil)
 	add(l, engine, 3, 5)
 	add(l, tool, 9)
-	add(l, engine, 7) // was lost on its way
+	add(l, engine, 7) // recovered out of order
 	wantAfter(t, l, replaycache.Query{}, []uint64{3, 5, 7, 9})
 	wantAfter(t, l, replaycache.Query{After: 3}, []uint64{5, 7, 9})
 	wantAfter(t, l, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 5, tool: 9}}, []uint64{7})
@@ -69,17 +70,17 @@ func TestAfterReportsCoverage(t *testing.T) {
 		place replaycache.Query
 		want  []uint64
 	}{
-		{"stored before the topic began", func(l *replaycache.Cache) { l.Reset(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{After: 3}, nil},
-		{"all of that is known", func(l *replaycache.Cache) { l.Reset(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{After: 4}, []uint64{6}},
-		{"all of that is known of its subject", func(l *replaycache.Cache) { l.Reset(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{Seen: map[string]uint64{engine: 4}}, []uint64{6}},
-		{"dropped before the topic began", func(l *replaycache.Cache) { l.Reset(4, nil); add(l, engine, 6) }, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 5}}, nil},
-		{"behind what was dropped", func(l *replaycache.Cache) { l.Reset(4, nil); add(l, engine, 6) }, replaycache.Query{After: 4}, []uint64{6}},
-		{"can no longer be had", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Query{After: 4}, nil},
-		{"known before it was gone", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Query{After: 5}, []uint64{6}},
-		{"skipped once more, and lower", func(l *replaycache.Cache) { l.Reset(0, nil); l.Skip(tool, 5); l.Skip(tool, 3) }, replaycache.Query{After: 4}, nil},
+		{"position before the floor", func(l *replaycache.Cache) { l.Reset(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{After: 3}, nil},
+		{"position at the floor", func(l *replaycache.Cache) { l.Reset(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{After: 4}, []uint64{6}},
+		{"subject position at the floor", func(l *replaycache.Cache) { l.Reset(0, map[string]uint64{engine: 4}); add(l, engine, 6) }, replaycache.Query{Seen: map[string]uint64{engine: 4}}, []uint64{6}},
+		{"position before the base", func(l *replaycache.Cache) { l.Reset(4, nil); add(l, engine, 6) }, replaycache.Query{After: 3, Seen: map[string]uint64{engine: 5}}, nil},
+		{"position at the base", func(l *replaycache.Cache) { l.Reset(4, nil); add(l, engine, 6) }, replaycache.Query{After: 4}, []uint64{6}},
+		{"position before a skip", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Query{After: 4}, nil},
+		{"position at a skip", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Skip(tool, 5) }, replaycache.Query{After: 5}, []uint64{6}},
+		{"lower skip has no effect", func(l *replaycache.Cache) { l.Reset(0, nil); l.Skip(tool, 5); l.Skip(tool, 3) }, replaycache.Query{After: 4}, nil},
 		{"forgotten", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Invalidate(8); add(l, engine, 9) }, replaycache.Query{After: 7, Seen: map[string]uint64{engine: 6}}, nil},
-		{"behind what was forgotten", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Invalidate(8); add(l, engine, 9) }, replaycache.Query{After: 8}, []uint64{9}},
-		{"forgotten once more, and lower", func(l *replaycache.Cache) { l.Reset(6, nil); l.Invalidate(4) }, replaycache.Query{After: 5}, nil},
+		{"position at the invalidation", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Invalidate(8); add(l, engine, 9) }, replaycache.Query{After: 8}, []uint64{9}},
+		{"lower invalidation has no effect", func(l *replaycache.Cache) { l.Reset(6, nil); l.Invalidate(4) }, replaycache.Query{After: 5}, nil},
 		{"not begun", func(l *replaycache.Cache) { add(l, engine, 6); l.Skip(engine, 6) }, replaycache.Query{After: 6}, nil},
 		{"closed", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6); l.Close(); add(l, engine, 7) }, replaycache.Query{After: 7}, nil},
 		{"begun again", func(l *replaycache.Cache) {
@@ -89,11 +90,11 @@ func TestAfterReportsCoverage(t *testing.T) {
 			l.Reset(7, nil)
 			add(l, engine, 8)
 		}, replaycache.Query{After: 7}, []uint64{8}},
-		{"from before it began again", func(l *replaycache.Cache) { l.Reset(0, nil); l.Reset(7, nil) }, replaycache.Query{After: 6}, nil},
-		{"dropped by the stream since", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8) }, replaycache.Query{After: 5, First: 7}, nil},
-		{"known before the stream dropped it", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8) }, replaycache.Query{After: 6, First: 8}, []uint64{8}},
-		{"more than the stream keeps of a subject", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Query{PerSubject: 2}, nil},
-		{"as many as the stream keeps of a subject", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Query{After: 6, PerSubject: 2}, []uint64{7, 8, 10}},
+		{"position before a second Reset", func(l *replaycache.Cache) { l.Reset(0, nil); l.Reset(7, nil) }, replaycache.Query{After: 6}, nil},
+		{"status removed by retention", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8) }, replaycache.Query{After: 5, First: 7}, nil},
+		{"removed status was already received", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8) }, replaycache.Query{After: 6, First: 8}, []uint64{8}},
+		{"above the per-subject retention limit", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Query{PerSubject: 2}, nil},
+		{"at the per-subject retention limit", func(l *replaycache.Cache) { l.Reset(0, nil); add(l, engine, 6, 8, 10); add(l, tool, 7) }, replaycache.Query{After: 6, PerSubject: 2}, []uint64{7, 8, 10}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := replaycache.NewStore(largeLimits()).NewCache("")
@@ -139,7 +140,7 @@ func TestTopicLimitEvictsOldestStatuses(t *testing.T) {
 	}
 }
 
-// sizeOf is what a status counts.
+// sizeOf returns the number of bytes that a status counts against the limits.
 func sizeOf(st replaycache.Status) int {
 	s := replaycache.NewStore(largeLimits())
 	newOpenCache(s, 0, nil).Add(st)
@@ -172,20 +173,20 @@ func TestDropOldestEvictsAcrossCaches(t *testing.T) {
 	size := sizeOf(status(engine, 10))
 	s := replaycache.NewStore(replaycache.Limits{Bytes: 3 * size, TopicBytes: 1 << 20, TopicStatuses: 1000})
 	a, b := newOpenCache(s, 0, nil), newOpenCache(s, 0, nil)
-	s.DropOldest() // of nothing
+	s.DropOldest() // no-op on an empty store
 	add(a, engine, 10)
 	add(b, engine, 11)
 	add(a, engine, 12)
 	if s.OverLimit() {
-		t.Error("three are too many")
+		t.Error("over the limit with three statuses")
 	}
 	add(b, engine, 13)
 	if !s.OverLimit() {
-		t.Error("four are not too many")
+		t.Error("not over the limit with four statuses")
 	}
 	s.DropOldest()
 	if s.OverLimit() {
-		t.Error("three are too many")
+		t.Error("over the limit with three statuses")
 	}
 	wantAfter(t, a, replaycache.Query{}, nil)
 	wantAfter(t, a, replaycache.Query{After: 10}, []uint64{12})
@@ -197,6 +198,6 @@ func TestDropOldestEvictsAcrossCaches(t *testing.T) {
 	wantAfter(t, b, replaycache.Query{After: 11}, []uint64{13, 15})
 	b.Close()
 	if got := s.Stats(); got != (replaycache.Stats{}) {
-		t.Errorf("%+v are left", got)
+		t.Errorf("got %+v, want an empty store", got)
 	}
 }

@@ -8,21 +8,21 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 )
 
-// passing is a topic, and all that has ever been true of it.
+// modelTopic is a cache together with a reference model of its history.
 type modelTopic struct {
 	cache   *replaycache.Cache
 	literal bool
 	open    bool
-	added   []replaycache.Status // since it was last begun, held or not
-	base    uint64               // of these nothing is to be had: up to base,
-	skipped map[string]uint64    // of single subjects up to there
-	newest  map[string]uint64    // the newest of each subject
+	added   []replaycache.Status // since the last Reset, including evicted ones
+	base    uint64               // nothing up to this sequence is covered
+	skipped map[string]uint64    // the same per subject
+	newest  map[string]uint64    // last sequence per subject
 }
 
 var subjects = []string{engine, tool, "status.c1.info"}
 
-// runTails does what the program says with some tails that share a store, and sees that
-// what a tail answers is all there is, and that the bounds hold.
+// runModel executes the program on several caches that share a store. It checks that every
+// covered result is complete and that the limits hold.
 func runModel(t *testing.T, program []byte) {
 	size := sizeOf(status(engine, 10))
 	limits := replaycache.Limits{Bytes: 12 * size, TopicBytes: 6 * size, TopicStatuses: 5}
@@ -42,7 +42,7 @@ func runModel(t *testing.T, program []byte) {
 		}
 		seq++
 		switch op := program[0] % 16; {
-		case op < 8: // one that was late has a sequence that another subject is beyond
+		case op < 8: // a late status has a lower sequence than another subject's last
 			n := max(seq-arg%8, p.newest[subject]+1)
 			seq = max(seq, n)
 			p.newest[subject] = n
@@ -68,7 +68,7 @@ func runModel(t *testing.T, program []byte) {
 			p.open, p.base, p.added, p.skipped = true, seq-arg%16, nil, map[string]uint64{subject: seq - arg%4}
 			p.newest[subject] = max(p.newest[subject], seq-arg%4)
 			p.cache.Reset(p.base, floors)
-			for subject := range p.newest { // what comes is behind where it began
+			for subject := range p.newest { // later statuses must be above the new base
 				p.newest[subject] = max(p.newest[subject], p.base, p.skipped[subject])
 			}
 			for _, subject := range subjects {
@@ -84,7 +84,7 @@ func runModel(t *testing.T, program []byte) {
 			s.DropOldest()
 		}
 		if got := s.Stats(); got.Bytes > limits.Bytes || got.Bytes != got.Statuses*size {
-			t.Fatalf("%+v is held of %+v", got, limits)
+			t.Fatalf("stats %+v violate limits %+v", got, limits)
 		}
 	}
 	for _, p := range all {
@@ -92,25 +92,25 @@ func runModel(t *testing.T, program []byte) {
 		p.cache.Close()
 	}
 	if got := s.Stats(); got != (replaycache.Stats{}) {
-		t.Fatalf("%+v is left", got)
+		t.Fatalf("got %+v, want an empty store", got)
 	}
 }
 
-// look sees that an answer is all there is behind the place.
+// verify checks that a covered result has every status after the position.
 func (p *modelTopic) verify(t *testing.T, query replaycache.Query) {
 	got, covered := p.cache.After(query)
 	if !covered {
 		if len(got) > 0 {
-			t.Fatal("statuses that are not all there is")
+			t.Fatal("got statuses although the query is not covered")
 		}
 		return
 	}
 	sequenceFor := func(subject string) uint64 { return max(query.After, query.Seen[subject]) }
 	if !p.open {
-		t.Fatal("a closed tail answers")
+		t.Fatal("a closed cache covers the query")
 	}
 	if p.literal && sequenceFor(engine) < p.base || !p.literal && query.After < p.base {
-		t.Fatalf("behind %+v is covered, though nothing up to %d is to be had", query, p.base)
+		t.Fatalf("query %+v is covered although the base is %d", query, p.base)
 	}
 	var want []uint64
 	for _, st := range p.added {
@@ -120,7 +120,7 @@ func (p *modelTopic) verify(t *testing.T, query replaycache.Query) {
 	}
 	for subject, skipped := range p.skipped {
 		if sequenceFor(subject) < skipped {
-			t.Fatalf("behind %+v is covered, though %d of %s is gone", query, skipped, subject)
+			t.Fatalf("query %+v is covered although %d on %s was skipped", query, skipped, subject)
 		}
 	}
 	slices.Sort(want)

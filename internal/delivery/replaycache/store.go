@@ -2,50 +2,50 @@ package replaycache
 
 import "sync"
 
-// Limits of a Store.
+// Limits holds the size limits of a Store.
 type Limits struct {
-	// Bytes bounds all tails together. 0 or less: nothing is kept.
+	// Bytes limits all caches together. If it is 0 or less, nothing is cached.
 	Bytes int
-	// TopicBytes and TopicStatuses bound each one.
+	// TopicBytes and TopicStatuses limit each cache.
 	TopicBytes, TopicStatuses int
 }
 
-// Stats is what a Store holds now.
+// Stats holds the current size of a Store.
 type Stats struct {
 	Statuses int
-	Bytes    int // estimate of the memory that they take
+	Bytes    int // estimated memory use
 }
 
-// Store is the memory that the tails of one process share. Safe for concurrent use,
-// its tails included. It calls nobody.
+// Store manages the memory shared by the caches of one process. The store and its caches are
+// safe for concurrent use, and make no external calls.
 type Store struct {
 	limits Limits
 
-	mu             sync.Mutex // guards what follows, and every Tail
+	mu             sync.Mutex // guards the fields below and those of every Cache
 	stats          Stats
-	oldest, newest *node // of all tails, by when they were added
+	oldest, newest *node // list over all caches, in insertion order
 	spare          *node // unused nodes, linked by next
 	spares         int
 }
 
-// NewStore returns a Store that holds nothing.
+// NewStore returns an empty Store.
 func NewStore(limits Limits) *Store { return &Store{limits: limits} }
 
-// Stats returns what is held now.
+// Stats returns the current size.
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stats
 }
 
-// Over is true when all tails together have more than they may.
+// OverLimit reports whether the caches together exceed Limits.Bytes.
 func (s *Store) OverLimit() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stats.Bytes > s.limits.Bytes
 }
 
-// DropOldest drops the status that was added first, whosever it is.
+// DropOldest evicts the oldest status over all caches.
 func (s *Store) DropOldest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,21 +54,20 @@ func (s *Store) DropOldest() {
 	}
 }
 
-// node is a status in its tail, and among all.
+// node holds a status, linked into both its cache's list and the store's list.
 type node struct {
 	Status
 	cache        *Cache
-	next         *node // in its tail
-	older, newer *node // of all
+	next         *node // in its cache
+	older, newer *node // in the store's list
 }
 
-// nodeBytes is what a status takes beside its header and data: the node, and what the
-// allocator rounds up.
+// nodeBytes is the memory overhead of a status: the node and the allocator's rounding.
 const nodeBytes = 160
 
 func (n *node) bytes() int { return nodeBytes + len(n.Header) + len(n.Data) }
 
-// Nodes are allocated nodesAtOnce at a time, and up to maxSpares dropped ones are used again.
+// Nodes are allocated in blocks of nodeAllocBatch, and up to maxSpares freed nodes are reused.
 const (
 	nodeAllocBatch = 8
 	maxSpares      = 1024
@@ -87,7 +86,8 @@ func (s *Store) newNodeLocked(st Status, t *Cache) *node {
 	return n
 }
 
-// recycleLocked clears a node, whose neighbours in memory may keep it alive.
+// recycleLocked clears a node and keeps it for reuse. Clearing releases its status, because
+// other nodes in the same block may keep the node alive.
 func (s *Store) recycleLocked(n *node) {
 	*n = node{}
 	if s.spares < maxSpares {

@@ -18,35 +18,34 @@ import (
 // Closing is why a socket ends: what goes out as -ERR, if anything, and as the
 // close frame. Every way to end one stands in this file, or in limits.go.
 type CloseReason struct {
-	Err    string // text of a last -ERR; "" for none
+	Err    string // text of a final -ERR; empty for none
 	Code   ws.StatusCode
 	Reason string // at most 123 bytes (RFC 6455, section 5.5)
 
-	ErrorCode Code // "" only for a connection that ends normally
+	ErrorCode Code // empty only for a normal close
 
-	// What a stream over HTTP says in its place; nil for nothing. RetryAfter is in
-	// seconds, 0 for as long as you like.
+	// HTTPError is sent instead on an HTTP stream, and may be nil. RetryAfter is in seconds; 0
+	// means no minimum delay.
 	HTTPError  *status.Error
 	RetryAfter int
-	FinalBytes []byte // how an answer over HTTP ends that has come to its end
+	FinalBytes []byte // last bytes of an HTTP response that ends normally
 
-	// For those who look on: what is counted as refused, and what is written to
-	// the audit; "" for nothing.
+	// Metric is the refusal to count and Kind the audit event to record. Either may be empty.
 	Metric metrics.Refusal
 	Kind   audit.Kind
-	User   status.UserID // of a login that was denied, if known
+	User   status.UserID // the user of a denied login, if known
 }
 
-// EndError is a Closing on its way up to whoever ends the socket.
+// EndError carries a CloseReason up to the code that closes the connection.
 type EndError struct{ CloseReason }
 
 func (e *EndError) Error() string { return e.Reason }
 
-// End is the error that ends a socket so.
+// End returns an error that closes the connection with reason c.
 func End(c CloseReason) error { return &EndError{c} }
 
-// comesBack ends a socket whose client should come back, as nats-core and nats.ws do by
-// themselves; wire may be nil.
+// retryableClose returns a close after which the client should reconnect, as nats-core and
+// nats.ws do automatically. httpErr may be nil.
 func retryableClose(code ws.StatusCode, reason string, httpErr *status.Error) CloseReason {
 	c := CloseReason{Code: code, Reason: reason, ErrorCode: CodeOf(reason)}
 	if httpErr != nil {
@@ -55,47 +54,47 @@ func retryableClose(code ws.StatusCode, reason string, httpErr *status.Error) Cl
 	return c
 }
 
-// CloseStopping ends a socket because the server stops.
+// CloseStopping closes a connection because the server is stopping.
 func CloseStopping() CloseReason {
 	return retryableClose(ws.StatusGoingAway, "server is stopping: reconnect", status.ErrUnavailable)
 }
 
-// CloseExpired ends a socket whose grant is over.
+// CloseExpired closes a connection whose grant has expired.
 func CloseExpired() CloseReason {
 	return retryableClose(ws.StatusNormalClosure, "grant expired: reconnect with a fresh token", status.ErrExpired)
 }
 
-// CloseDead ends a socket whose browser does not answer.
+// ClosePingTimeout closes a connection whose client does not respond to pings.
 func ClosePingTimeout() CloseReason {
 	return retryableClose(ws.StatusGoingAway, "no answer to a ping", nil)
 }
 
-// CloseSlow ends a socket whose browser reads too slowly.
+// CloseSlowConsumer closes a connection whose client reads too slowly.
 func CloseSlowConsumer() CloseReason {
 	return retryableClose(ws.StatusPolicyViolation, "slow consumer: statuses were queued for too long; reconnect and read the history", nil)
 }
 
-// CloseAccessLost ends a socket whose access has changed, nobody can say to what.
+// CloseAccessLost closes a connection whose access has changed and could not be reloaded.
 func CloseAccessLost() CloseReason {
 	return retryableClose(ws.StatusGoingAway, "access changed and could not be read again: reconnect", status.ErrUnavailable)
 }
 
-// CloseDone ends a socket because its browser has ended it.
+// CloseNormal closes a connection at the client's request.
 func CloseNormal() CloseReason { return CloseReason{Code: ws.StatusNormalClosure} }
 
-// CloseByOperator ends a socket that an operator wants gone without a reason.
+// CloseByOperator closes a connection that an operator has kicked without giving a reason.
 func CloseByOperator() CloseReason { return CloseKicked("connection ended by an operator: reconnect") }
 
-// CloseKicked ends a socket that an operator wants gone.
+// CloseKicked closes a connection that an operator has kicked.
 func CloseKicked(reason string) CloseReason {
 	reason = truncateUTF8(reason, maxReasonBytes)
 	return CloseReason{Code: ws.StatusGoingAway, Reason: reason, ErrorCode: codeKicked, Kind: audit.KindKicked, HTTPError: status.ErrKicked.Withf("%s", reason)}
 }
 
-// CloseLinkEnded ends a socket whose kept link the server has closed: by a kick, of
-// which nats-server 2.15.2 says nothing on the link, because the grant has expired, or
-// because the server has ended and another takes its place. Only a kick is an
-// operator's act.
+// CloseCalloutConnEnded closes a connection after nats-server has closed its callout
+// connection. That happens after a kick, for which nats-server 2.15.2 sends no error, when the
+// grant expires, or when the embedded server restarts. Only a kick is reported as an operator's
+// action.
 func CloseCalloutConnEnded(lastErr string, serverRunning bool) CloseReason {
 	switch {
 	case !serverRunning:
@@ -108,43 +107,43 @@ func CloseCalloutConnEnded(lastErr string, serverRunning bool) CloseReason {
 	return CloseTransient(ReasonUnavailable)
 }
 
-// ClosePassing ends a socket that could not be let in just now. It is a plain
-// close: an -ERR would make clients give up.
+// CloseTransient closes a connection whose login failed for a transient reason. It sends no
+// -ERR, because that would make clients give up.
 func CloseTransient(reason string) CloseReason {
 	return CloseReason{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeUnavailable), Metric: metrics.RefusalUnavailable,
 		HTTPError: status.ErrUnavailable.Withf("%s", reason), RetryAfter: DefaultRetryAfter}
 }
 
-// CloseConnectTimeout ends a socket that did not log in in time.
+// CloseConnectTimeout closes a connection that did not log in in time.
 func CloseConnectTimeout() CloseReason {
 	return CloseReason{Code: TryAgainLater, Reason: "no CONNECT in time", ErrorCode: codeConnectTimeout, Metric: metrics.RefusalConnectTimeout, Kind: audit.KindClosed}
 }
 
-// TryAgainLater is 1013 of the IANA WebSocket close code registry.
+// TryAgainLater is close code 1013 in the IANA WebSocket registry.
 const TryAgainLater ws.StatusCode = 1013
 
-// deniedPrefix starts the -ERR of a refused login, as it does in nats-server.
+// deniedPrefix starts the -ERR of a denied login, as it does in nats-server.
 const deniedPrefix = "Authorization Violation: "
 
-// CloseDenied is a final refusal: two in a row make clients give up for good.
+// CloseDenied denies a login permanently. Clients stop reconnecting after two denials in a row.
 func CloseDenied(reason string) CloseReason {
 	return CloseReason{Err: deniedPrefix + reason, Code: ws.StatusPolicyViolation, Reason: "authorization violation",
 		ErrorCode: cmp.Or(CodeOf(reason), codeUnauthorized), Metric: metrics.RefusalToken, Kind: audit.KindDenied, HTTPError: status.ErrUnauthorized.Withf("%s", reason)}
 }
 
-// CloseLongConnect ends a login whose CONNECT is too long. During a login clients
-// give up at once for this form only; for any other they wait 20 s for a PONG.
+// CloseConnectTooLong denies a login whose CONNECT is too long. During a login, clients fail
+// immediately only on an authorization error; after any other error they wait 20 s for a PONG.
 func CloseConnectTooLong(limit int) CloseReason {
 	return CloseDenied(fmt.Sprintf("token too long: CONNECT may have at most %d bytes with it", limit))
 }
 
-// CloseProtocol ends a socket that broke the NATS protocol.
+// CloseProtocol closes a connection that violated the NATS protocol.
 func CloseProtocol(err error) CloseReason {
 	return CloseReason{Err: err.Error(), Code: ws.StatusPolicyViolation, Reason: "NATS protocol violation",
 		ErrorCode: codeProtocol, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
-// CloseTooLarge ends a socket that sent more at once than is allowed.
+// CloseTooLarge closes a connection that sent an oversized payload or control line.
 func CloseTooLarge(cause error, limit int) CloseReason {
 	metric := metrics.RefusalPayload
 	if errors.Is(cause, natsproto.ErrControlLineTooLong) {
@@ -160,32 +159,32 @@ func CloseTooLarge(cause error, limit int) CloseReason {
 	}
 }
 
-// CloseFrame ends a socket that broke RFC 6455.
+// CloseInvalidFrame closes a connection that violated RFC 6455.
 func CloseInvalidFrame(reason string) CloseReason {
 	return CloseReason{Code: ws.StatusProtocolError, Reason: reason, ErrorCode: codeProtocol, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
-// CloseNotUTF8 ends a socket whose text, or whose reason to close, is none.
+// CloseNotUTF8 closes a connection that sent a text frame or close reason with invalid UTF-8.
 func CloseNotUTF8() CloseReason {
 	return CloseReason{Code: ws.StatusInvalidFramePayloadData, Reason: "a text that is not UTF-8",
 		ErrorCode: codeProtocol, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed}
 }
 
-// CloseLongFrame ends a socket that announces a frame longer than can be meant.
+// CloseFrameTooLong closes a connection that declared a frame longer than limit.
 func CloseFrameTooLong(limit int64) CloseReason {
 	c := CloseTooLarge(natsproto.ErrPayloadTooLarge, 0)
 	c.Err = fmt.Sprintf("%v: at most %d bytes in a frame", natsproto.ErrPayloadTooLarge, limit)
 	return c
 }
 
-// CloseLimited ends a login that a limit refuses, plainly: who is told an
-// Authorization Violation twice does not come back. The hit is reported already.
+// CloseLimited rejects a login because of a limit. It sends no -ERR, because clients stop
+// reconnecting after two authorization errors. The caller has already recorded the limit hit.
 func CloseLimited(reason string, retryAfter int) CloseReason {
 	return CloseReason{Code: TryAgainLater, Reason: reason, ErrorCode: cmp.Or(CodeOf(reason), codeLimited),
 		HTTPError: status.ErrLimited.Withf("%s", reason), RetryAfter: retryAfter}
 }
 
-// CloseInput ends a stream whose browser sends something after its request.
+// CloseUnexpectedInput closes an HTTP stream whose client sent data after its request.
 func CloseUnexpectedInput() CloseReason {
 	return CloseReason{
 		Reason: "a stream takes no input", ErrorCode: codeBadRequest, Metric: metrics.RefusalProtocol, Kind: audit.KindClosed,
@@ -193,8 +192,8 @@ func CloseUnexpectedInput() CloseReason {
 	}
 }
 
-// CloseRefused ends a stream whose subscription is refused or has ended. That is
-// noted already.
+// CloseRefused closes an HTTP stream whose subscription was rejected or has ended. The caller
+// has already recorded the refusal.
 func CloseRefused(r Refusal) CloseReason {
 	httpErr, wait := httpErrorFor(r), r.RetryAfter
 	if wait == 0 && httpErr.Retryable() {
@@ -204,10 +203,10 @@ func CloseRefused(r Refusal) CloseReason {
 	return CloseReason{Reason: r.Reason, ErrorCode: codeOfError(httpErr), HTTPError: httpErr, RetryAfter: wait}
 }
 
-// CloseAnswered ends a stream whose answer is complete with the last bytes of it.
+// CloseResponseComplete ends an HTTP response normally, with finalBytes.
 func CloseResponseComplete(finalBytes []byte) CloseReason { return CloseReason{FinalBytes: finalBytes} }
 
-// CloseError ends a stream with an error that is noted already, if it has to be.
+// CloseError closes an HTTP stream with an error. The caller is responsible for recording it.
 func CloseError(e *status.Error) CloseReason {
 	c := CloseReason{Reason: e.Description, ErrorCode: codeOfError(e), HTTPError: e}
 	if e.Retryable() {
@@ -216,7 +215,7 @@ func CloseError(e *status.Error) CloseReason {
 	return c
 }
 
-// refusedStream is the error for what is refused to a stream.
+// httpErrorFor maps a refusal to the error for an HTTP stream.
 func httpErrorFor(r Refusal) *status.Error {
 	switch r.Metric {
 	case metrics.RefusalConversation:

@@ -7,15 +7,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Code is the stable name of an error, such as "token_expired". Programs decide by
-// it. A released code keeps its name and its meaning.
+// Code is the stable, machine-readable name of an error, such as "token_expired". A released
+// code keeps its name and its meaning.
 type Code string
 
-// Retry says whether a client should repeat what failed. The values are the words
-// of docs/reference/errors.md.
+// Retry says whether a client should retry a failed operation. The values match
+// docs/reference/errors.md.
 type Retry string
 
-// The kinds of Retry.
+// Values of Retry.
 const (
 	RetryNever    Retry = "no"         // the same attempt fails the same way
 	RetryBackoff  Retry = "yes"        // temporary: retry with backoff
@@ -153,7 +153,7 @@ func (c Code) Retry() Retry {
 	return ""
 }
 
-// delay is the retry_after to send with this code: only rate limits have one.
+// delay returns the retry_after to send with this code. Only rate limits have one.
 func (c Code) delay(seconds int) int {
 	if c.Retry() != RetryDelay {
 		return 0

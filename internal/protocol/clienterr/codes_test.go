@@ -24,7 +24,7 @@ func TestCodesAreUniqueAndHaveRetryPolicy(t *testing.T) {
 	}
 }
 
-// A reason is a string of three or more words in one of the files that define them.
+// The test treats every string literal of three or more words in these files as a reason.
 func TestEveryReasonHasCode(t *testing.T) {
 	for _, file := range []string{"reasons.go", "../../auth/identity/errors.go"} {
 		tree, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
@@ -37,7 +37,7 @@ func TestEveryReasonHasCode(t *testing.T) {
 			if !ok || literal.Kind != token.STRING {
 				continue
 			}
-			text, _ := strconv.Unquote(literal.Value) // the parser has checked it
+			text, _ := strconv.Unquote(literal.Value) // cannot fail: the parser has validated the literal
 			if len(strings.Fields(text)) < 3 || text[0] == ' ' || strings.HasPrefix(text, "Permissions Violation") {
 				continue
 			}

@@ -55,12 +55,12 @@ func ReasonLimited(v limit.Result) string {
 	})
 }
 
-// By is a refusal by a limit.
+// ByLimit returns the refusal for an exceeded limit.
 func ByLimit(v limit.Result) Refusal {
 	return Refusal{Metric: metrics.Refusal(v.Name), Limit: v.Name, Reason: ReasonLimited(v), RetryAfter: v.RetryAfterSeconds()}
 }
 
-// UpgradeLimited is the answer to one that a limit refuses.
+// UpgradeLimited returns the response to an upgrade that a limit rejects.
 func UpgradeLimited(v limit.Result) *UpgradeError {
 	u, s := &UpgradeError{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()), ReasonLimited(v)}, limit.Lookup(v.Name)
 	if Code(s.Code) == codeOverloaded {

@@ -7,13 +7,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ReasonRevoked is of a token that was taken back.
+// ReasonRevoked is the message for a revoked token.
 const ReasonRevoked = "token revoked: get a fresh one"
 
-// reasonBlocked is of every token of a user who is blocked.
+// reasonBlocked is the message for any token of a blocked user.
 const reasonBlocked = "user blocked: contact the operator of this service"
 
-// ReasonBlocked is reasonBlocked with what its operator has to say, if anything.
+// ReasonBlocked returns the message for a blocked user, with the operator's note if there is
+// one.
 func ReasonBlocked(note string) string {
 	if note == "" {
 		return reasonBlocked
@@ -21,16 +22,16 @@ func ReasonBlocked(note string) string {
 	return reasonBlocked + " (" + note + ")"
 }
 
-// ReasonTokenTooLong is of a token of more than most bytes.
+// ReasonTokenTooLong returns the message for a token longer than maximum bytes.
 func ReasonTokenTooLong(maximum int) string {
 	return fmt.Sprintf("token too long: at most %d bytes are allowed", maximum)
 }
 
-// Texts of -ERR that leave the connection open. The first words are nats-server's:
-// clients find the subscription by them. A reason never contains
-// `Subscription to "` or `using queue "`.
+// The following -ERR texts leave the connection open. They start with nats-server's wording,
+// from which clients identify the subscription. A reason must never contain `Subscription to "`
+// or `using queue "`.
 
-// SubText is the text of the -ERR that refuses a SUB; queue and reason may be "".
+// SubText returns the text of the -ERR that rejects a SUB. queue and reason may be empty.
 func SubText(subject, queue, reason string) string {
 	text := fmt.Sprintf("Permissions Violation for Subscription to %q", subject)
 	if queue != "" {
@@ -39,7 +40,7 @@ func SubText(subject, queue, reason string) string {
 	return withReason(text, reason)
 }
 
-// PubText is the text of the -ERR that refuses a PUB; reason may be "".
+// PubText returns the text of the -ERR that rejects a PUB. reason may be empty.
 func PubText(subject, reason string) string {
 	return withReason(fmt.Sprintf("Permissions Violation for Publish to %q", subject), reason)
 }
@@ -48,7 +49,8 @@ func withReason(text, reason string) string {
 	return text + ": " + cmp.Or(reason, reasonSubjectNotGranted)
 }
 
-// ReasonLostAccess is of a subscription in a conversation that the user may not see any more.
+// ReasonLostAccess returns the message for a subscription in a conversation that the user may
+// no longer see.
 func ReasonLostAccess(c status.ConversationID) string {
 	if c == "" {
 		return reasonNotGranted
@@ -62,7 +64,8 @@ const (
 	reasonWildcard   = "it covers %d more categories, and this connection has %d of %d: subscribe to single ones, or unsubscribe first"
 )
 
-// ReasonTooManyInStream is of a stream over HTTP that asks for more categories than it may have.
+// ReasonTooManyStreamCategories returns the message for an HTTP stream that requests too many
+// categories.
 func ReasonTooManyStreamCategories(maximum int) string {
 	return fmt.Sprintf("a stream may have %d categories: name fewer in the parameter categories", maximum)
 }
@@ -75,16 +78,16 @@ func reasonTooManyGroups(limit int) string {
 	return fmt.Sprintf("you have %d queue groups in this conversation, which is the limit: leave one first", limit)
 }
 
-// ReasonTooManyRequests is of a connection whose requests are not answered yet.
+// ReasonTooManyRequests returns the message for a connection with too many pending requests.
 func ReasonTooManyRequests(limit int) string {
 	return fmt.Sprintf("%d requests wait for an answer, which is the limit: wait for one first", limit)
 }
 
-// reasonSubjectNotGranted stands in for an empty reason on a socket. Released clients
-// treat its first words like an empty reason.
+// reasonSubjectNotGranted replaces an empty reason on a WebSocket. Released clients treat its
+// first words like an empty reason.
 const reasonSubjectNotGranted = "only status, presence and inbox subjects that the login grants are allowed"
 
-// Reasons that need no figures.
+// Reasons without parameters.
 const (
 	ReasonConnectFirst      = "CONNECT must come first"
 	ReasonConnectTwice      = "a connection is authenticated once: open another one, or send a fresh token in a request to gateway.token"

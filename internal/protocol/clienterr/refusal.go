@@ -8,22 +8,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Refusal is why a SUB or a PUB was refused. The zero value refuses nothing.
+// Refusal describes why a SUB or PUB was rejected. The zero value means that it was allowed.
 type Refusal struct {
-	Metric metrics.Refusal // as it is counted
-	Limit  limit.Name      // the limit that was hit, "" for none
-	Reason string          // what the browser is told behind the colon; "" for nothing
+	Metric metrics.Refusal // label under which it is counted
+	Limit  limit.Name      // the limit that was hit, if any
+	Reason string          // message for the client, sent after the colon; may be empty
 
-	RetryAfter int // seconds after which the same may pass; 0 when time alone does not help
+	RetryAfter int // seconds until a retry may succeed; 0 if waiting does not help
 }
 
-// Is is true when something is refused.
+// IsRefused reports whether r is a refusal, as opposed to the zero value.
 func (r Refusal) IsRefused() bool { return r.Metric != "" }
 
-// Passing is true when no decision was to be had: the same may pass in a moment.
+// IsTransient reports whether no decision could be made, so that a retry may succeed shortly.
 func (r Refusal) IsTransient() bool { return r.Reason == ReasonUnavailable }
 
-// OrPermission is r, or that the grant does not cover the subject.
+// OrPermissionDenied returns r if it is a refusal, and otherwise a refusal for a subject that
+// the grant does not cover.
 func (r Refusal) OrPermissionDenied() Refusal {
 	if r.IsRefused() {
 		return r
@@ -31,7 +32,8 @@ func (r Refusal) OrPermissionDenied() Refusal {
 	return Refusal{Metric: metrics.RefusalPermission}
 }
 
-// InWords is r with a reason for those who do not see what it was about.
+// WithDefaultReason returns r with a generic reason if it is a permission refusal without one.
+// It is for clients that are not shown the rejected subject.
 func (r Refusal) WithDefaultReason() Refusal {
 	if r.Metric == metrics.RefusalPermission && r.Reason == "" {
 		r.Reason = reasonNotGranted
@@ -39,25 +41,27 @@ func (r Refusal) WithDefaultReason() Refusal {
 	return r
 }
 
-// GrantFull is a refusal of one more conversation than a grant may cover.
+// GrantFull returns the refusal for a grant that already covers the maximum number of
+// conversations.
 func GrantFull(maximum int) Refusal {
 	return Refusal{Metric: metrics.RefusalConversations, Reason: reasonTooManyConversations(maximum)}
 }
 
-// ManyGroups is a refusal of one more queue group than a user may begin in a conversation.
+// TooManyGroups returns the refusal for a user who has created the maximum number of queue
+// groups in a conversation.
 func TooManyGroups(maximum int) Refusal {
 	return Refusal{Metric: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reasonTooManyGroups(maximum)}
 }
 
-// ManyFeeds refuses one more latest feed than a connection may have.
+// TooManyFeeds returns the refusal for a connection that already has the maximum number of
+// latest feeds.
 func TooManyFeeds(maximum int) Refusal {
 	reason := fmt.Sprintf("this connection has %d subscriptions to the latest feed, the most allowed: unsubscribe from one first", maximum)
 	return Refusal{Metric: metrics.Refusal(limit.Subscriptions), Limit: limit.Subscriptions, Reason: reason}
 }
 
-// LostAccess is why a subscription ends when its user may not see the
-// conversation any more.
-// c is "" for a subscription outside conversations.
+// LostAccess returns the refusal that ends a subscription when its user loses access to the
+// conversation. c is empty for a subscription outside conversations.
 func LostAccess(c status.ConversationID) Refusal {
 	if c == "" {
 		return Refusal{Metric: metrics.RefusalPermission, Reason: ReasonLostAccess(c)}

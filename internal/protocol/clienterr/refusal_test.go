@@ -16,7 +16,8 @@ import (
 // maxReasonBytes is the longest reason in a close frame (RFC 6455, section 5.5).
 const maxReasonBytes = 123
 
-// verdict is by a limit, with figures of many digits.
+// limitResult returns a result for the limit with large numbers, to maximize the message
+// length.
 func limitResult(name limit.Name) limit.Result {
 	return limit.Result{Name: name, Limit: 1_000_000, Used: 1_000_000, Wanted: 1_000_000}
 }
@@ -24,42 +25,43 @@ func limitResult(name limit.Name) limit.Result {
 func TestCloseReasonsFitInCloseFrame(t *testing.T) {
 	long := strings.Repeat("ü", 100)
 	for name, c := range map[string]clienterr.CloseReason{
-		"stopping":        clienterr.CloseStopping(),
-		"expired":         clienterr.CloseExpired(),
-		"dead":            clienterr.ClosePingTimeout(),
-		"slow":            clienterr.CloseSlowConsumer(),
-		"access lost":     clienterr.CloseAccessLost(),
-		"done":            clienterr.CloseNormal(),
-		"operator":        clienterr.CloseByOperator(),
-		"kicked":          clienterr.CloseKicked("a" + long),
-		"kicked by bytes": clienterr.CloseKicked("\xff\xfe" + long),
-		"link ended":      clienterr.CloseCalloutConnEnded("-ERR 'User Authentication Expired'", true),
-		"connect timeout": clienterr.CloseConnectTimeout(),
-		"denied":          clienterr.CloseDenied(long),
-		"long CONNECT":    clienterr.CloseConnectTooLong(1 << 20),
-		"protocol":        clienterr.CloseProtocol(errors.New(long)),
-		"too large":       clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 1<<20),
-		"not UTF-8":       clienterr.CloseNotUTF8(),
-		"long frame":      clienterr.CloseFrameTooLong(1 << 40),
-		"too fast":        clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 1_000_000}),
-		"too many frames": clienterr.CloseOverLimit(limit.Result{Name: limit.Frames, Limit: 1_000_000}),
-		"failed logins":   clienterr.CloseLimited(clienterr.ReasonLimited(limitResult(limit.FailedLogins)), 60),
-		"connections":     clienterr.CloseLimited(clienterr.ReasonLimited(limitResult(limit.ConnectionsPerUser)), 60),
+		"stopping":                  clienterr.CloseStopping(),
+		"expired":                   clienterr.CloseExpired(),
+		"dead":                      clienterr.ClosePingTimeout(),
+		"slow":                      clienterr.CloseSlowConsumer(),
+		"access lost":               clienterr.CloseAccessLost(),
+		"done":                      clienterr.CloseNormal(),
+		"operator":                  clienterr.CloseByOperator(),
+		"kicked":                    clienterr.CloseKicked("a" + long),
+		"kicked with invalid UTF-8": clienterr.CloseKicked("\xff\xfe" + long),
+		"link ended":                clienterr.CloseCalloutConnEnded("-ERR 'User Authentication Expired'", true),
+		"connect timeout":           clienterr.CloseConnectTimeout(),
+		"denied":                    clienterr.CloseDenied(long),
+		"long CONNECT":              clienterr.CloseConnectTooLong(1 << 20),
+		"protocol":                  clienterr.CloseProtocol(errors.New(long)),
+		"too large":                 clienterr.CloseTooLarge(natsproto.ErrPayloadTooLarge, 1<<20),
+		"not UTF-8":                 clienterr.CloseNotUTF8(),
+		"long frame":                clienterr.CloseFrameTooLong(1 << 40),
+		"too fast":                  clienterr.CloseOverLimit(limit.Result{Name: limit.Operations, Limit: 1_000_000}),
+		"too many frames":           clienterr.CloseOverLimit(limit.Result{Name: limit.Frames, Limit: 1_000_000}),
+		"failed logins":             clienterr.CloseLimited(clienterr.ReasonLimited(limitResult(limit.FailedLogins)), 60),
+		"connections":               clienterr.CloseLimited(clienterr.ReasonLimited(limitResult(limit.ConnectionsPerUser)), 60),
 	} {
 		sent := c.TaggedReason()
 		if len(sent) > maxReasonBytes || !utf8.ValidString(sent) {
-			t.Errorf("%s: %q has %d bytes, at most %d and UTF-8 fit into a close frame", name, sent, len(sent), maxReasonBytes)
+			t.Errorf("%s: %q has %d bytes, want valid UTF-8 of at most %d", name, sent, len(sent), maxReasonBytes)
 		}
 		if !strings.HasPrefix(sent, c.Reason) && c.ErrorCode != "kicked" {
 			t.Errorf("%s: %q was shortened", name, sent)
 		}
 		if name != "done" && (c.Reason == "" || c.ErrorCode.Retry() == "") {
-			t.Errorf("%s: the browser is not told why", name)
+			t.Errorf("%s: no reason or no retry policy", name)
 		}
 	}
 }
 
-// Clients find the subscription by these words; nats.js 3 in its errors.ts.
+// subscriptionPattern is how clients identify the rejected subscription, as in errors.ts of
+// nats.js 3.
 var subscriptionPattern = regexp.MustCompile(`(?s)^Permissions Violation for Subscription to "(\S+)"(?: using queue "(\S+)")?`)
 
 func TestSubTextIdentifiesSubscription(t *testing.T) {
@@ -82,10 +84,10 @@ func TestSubTextIdentifiesSubscription(t *testing.T) {
 				t.Errorf("%q does not name the subscription", text)
 			}
 			if strings.Count(text, `Subscription to "`) != 1 || strings.Count(text, `using queue "`) != len(found[2])/len("workers") {
-				t.Errorf("%q names two", text)
+				t.Errorf("%q names more than one subscription", text)
 			}
 			if r.Reason != "" && !strings.HasSuffix(text, ": "+r.Reason) {
-				t.Errorf("%q does not say why", text)
+				t.Errorf("%q does not end with the reason", text)
 			}
 		}
 	}
@@ -105,7 +107,8 @@ func TestEveryLimitHasAMessageThatYieldsItsCode(t *testing.T) {
 	}
 }
 
-// What ends by a kept link is a kick only if the server that the link led to is there.
+// A closed callout connection counts as a kick only if its server is still running and sent no
+// error.
 func TestCalloutConnCloseIsKickOnlyWithoutError(t *testing.T) {
 	for _, c := range []struct {
 		name          string
@@ -113,10 +116,10 @@ func TestCalloutConnCloseIsKickOnlyWithoutError(t *testing.T) {
 		serverRunning bool
 		want          clienterr.CloseReason
 	}{
-		{"the server has ended", "", false, clienterr.CloseTransient(clienterr.ReasonUnavailable)},
-		{"the server says nothing", "", true, clienterr.CloseByOperator()},
-		{"the server says that the grant is over", "-ERR 'User Authentication Expired'", true, clienterr.CloseExpired()},
-		{"the server says something else", "-ERR 'Stale Connection'", true, clienterr.CloseTransient(clienterr.ReasonUnavailable)},
+		{"server has stopped", "", false, clienterr.CloseTransient(clienterr.ReasonUnavailable)},
+		{"no error", "", true, clienterr.CloseByOperator()},
+		{"grant expired", "-ERR 'User Authentication Expired'", true, clienterr.CloseExpired()},
+		{"other error", "-ERR 'Stale Connection'", true, clienterr.CloseTransient(clienterr.ReasonUnavailable)},
 	} {
 		got := clienterr.CloseCalloutConnEnded(c.lastErr, c.serverRunning)
 		if got.Code != c.want.Code || got.Reason != c.want.Reason || got.Kind != c.want.Kind {

@@ -16,7 +16,7 @@ import (
 // maxReasonBytes is the longest reason in a close frame (RFC 6455, section 5.5).
 const maxReasonBytes = ws.MaxControlFramePayloadSize - 2
 
-// tag is " [code]", or " [code retry_after=12]" for a rate limit.
+// tag returns " [code]", or " [code retry_after=12]" for a rate limit.
 func (c Code) tag(retryAfter int) string {
 	if seconds := c.delay(retryAfter); seconds > 0 {
 		return fmt.Sprintf(" [%s retry_after=%d]", c, seconds)
@@ -24,9 +24,9 @@ func (c Code) tag(retryAfter int) string {
 	return " [" + string(c) + "]"
 }
 
-// tagged adds the code to a message, for transports that carry only text. The message
-// stays in one piece. The tag normally ends the text, after anything that a user or an
-// operator wrote; for two codes, released clients match the last words instead.
+// tagged adds the code to a message, for transports that carry only text. The message itself
+// stays contiguous. The tag normally ends the text, after anything that a user or an operator
+// wrote. For two codes it is placed earlier, because released clients match the last words.
 func tagged(message string, code Code, retryAfter int) string {
 	tag := code.tag(retryAfter)
 	switch code {
@@ -37,7 +37,7 @@ func tagged(message string, code Code, retryAfter int) string {
 		if CodeOf(message) == code {
 			return tag[1:] + " " + message
 		}
-	case codeAccessEnded: // they match its first words too
+	case codeAccessEnded: // clients also match its first words
 		return message + tag + ": the subscription has ended"
 	}
 	return message + tag
@@ -49,7 +49,7 @@ func (r Refusal) Tagged() string {
 	code := CodeOf(reason)
 	switch {
 	case code != "":
-	case r.Metric == metrics.RefusalToken: // in the words of an external auth callout
+	case r.Metric == metrics.RefusalToken: // a message from an external auth callout
 		code = codeUnauthorized
 	default:
 		code = codeUnavailable
@@ -57,13 +57,13 @@ func (r Refusal) Tagged() string {
 	return tagged(reason, code, r.RetryAfter)
 }
 
-// InvalidSubjectText is the -ERR for a pedantic client that publishes to a wildcard.
+// InvalidSubjectText returns the -ERR for a pedantic client that publishes to a wildcard.
 func InvalidSubjectText() string { return tagged("Invalid Publish Subject", codeProtocol, 0) }
 
 // TaggedErr returns the text of the last -ERR with its code, or "" if there is none.
 func (c CloseReason) TaggedErr() string {
-	// nats.go compares this one as a whole, and reconnects only if it is equal. The
-	// close frame that follows has the code.
+	// nats.go reconnects only if this text matches exactly. The close frame that follows
+	// carries the code.
 	if c.Err == "" || c.Err == natsproto.ErrUnknownOperation.Error() {
 		return c.Err
 	}
@@ -100,8 +100,8 @@ func JSON(e *status.Error, retryAfter int) []byte {
 	return b
 }
 
-// codeOfError is the name of e's err_code, or a more specific code for the err_codes
-// that cover several.
+// codeOfError returns the name of e's err_code, or a more specific code if the err_code covers
+// several.
 func codeOfError(e *status.Error) Code {
 	switch e.ErrCode {
 	case status.ErrUnauthorized.ErrCode, status.ErrLimited.ErrCode, status.ErrUnavailable.ErrCode,
@@ -118,7 +118,7 @@ func codeOfError(e *status.Error) Code {
 	return ""
 }
 
-// fitting returns text as valid UTF-8 of at most maxBytes.
+// truncateUTF8 returns text as valid UTF-8 of at most maxBytes.
 func truncateUTF8(text string, maxBytes int) string {
 	text = strings.ToValidUTF8(text, "")
 	if len(text) > maxBytes {

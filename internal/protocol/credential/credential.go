@@ -20,7 +20,8 @@ const (
 // Key identifies one version of a key: rotating or re-creating the key gives another one.
 type Key struct {
 	Name string `json:"name"`
-	// One of the two is set: the hash of a bearer token, or a digest of a named key's record.
+	// Exactly one of TokenHash and Fingerprint is set: the hash of a bearer token, or a digest
+	// of a named key's record.
 	TokenHash   string `json:"token_hash,omitempty"`
 	Fingerprint string `json:"fingerprint,omitempty"`
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// MaxBurst is the most statuses that one call of Sink.Store takes.
+// MaxBurst is the maximum number of statuses in one call of Sink.Store.
 const MaxBurst = 256
 
 // HeaderKey names the key that published a delta of a run. A transport that knows the key adds it
@@ -39,13 +39,13 @@ type Sink interface {
 	// Check validates a submission and returns the message to store, which may share the
 	// payload's bytes.
 	Check(context.Context, Submission) (*nats.Msg, *status.Error)
-	// Admit returns an error unless the conversation exists. Check includes it.
+	// Admit returns an error unless the conversation exists. Check performs this test too.
 	Admit(context.Context, status.ConversationID) *status.Error
 	// Store sends checked messages to the stream in order and waits for it. It returns the
 	// acknowledgements up to the first failure. Messages after that may be stored too.
 	Store([]*nats.Msg) ([]Ack, *status.Error)
-	// StoreIf is Store for a publisher that can lose access. It calls authorize after each wait,
-	// just before it sends, and fails with its error.
+	// StoreIf is like Store, for a publisher that can lose access. It calls authorize after
+	// each wait, just before it sends, and fails with its error.
 	StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]Ack, *status.Error)
 	// Rejected counts a status that was refused before Store.
 	Rejected(*status.Error)

@@ -9,32 +9,33 @@ import (
 )
 
 const (
-	// A read offers at least minReadBytes. A buffer that has grown beyond maxKeptBytes for one
-	// large message is released.
+	// Each read uses a buffer of at least minReadBytes. A buffer that has grown beyond
+	// maxKeptBytes for one large message is released.
 	minReadBytes = 32 << 10
 	maxKeptBytes = 256 << 10
 
 	// nats-server 2.15.2 writes its queue in chunks whose sizes are multiples of chunkBytes,
-	// except for the last one. More than backlogBytes in a row of such chunks is a backlog.
+	// except for the last one. More than backlogBytes of such chunks in a row indicates a
+	// backlog.
 	chunkBytes   = 512
 	backlogBytes = 128 << 10
 )
 
-// conn is one connection to the server. Only Read differs from the pipe's. Its fields belong
-// to the goroutine that reads.
+// conn is one connection to the server. It wraps the pipe and overrides only Read. Its fields
+// belong to the reading goroutine.
 type conn struct {
 	net.Conn
 	tap *Tap
 
 	buf         []byte // buf[start:] is read but not yet consumed
 	start       int
-	passthrough int // how many of the next bytes are for nats.go
+	passthrough int // number of upcoming bytes to pass to nats.go
 	backlogRun  int // bytes read since the server's queue was last seen to end
 	msg         Msg
-	active      *subscription // has had a message since its last Idle
+	active      *subscription // received a message since its last Idle call
 }
 
-// Read calls the handlers of tapped subscriptions until there is something for nats.go.
+// Read calls the handlers of tapped subscriptions until there is data for nats.go.
 func (c *conn) Read(p []byte) (n int, err error) {
 	defer c.idle()
 	for n < len(p) {
@@ -61,7 +62,7 @@ func (c *conn) Read(p []byte) (n int, err error) {
 		if n > 0 {
 			break // nats.go must see these bytes before a later message is handled
 		}
-		// The server queues whole operations, so the rest of one follows at once.
+		// The server queues whole operations, so the rest of a partial one follows immediately.
 		if len(rest) == 0 {
 			c.idle()
 		}
@@ -92,7 +93,7 @@ func (c *conn) idle() {
 	c.active = nil
 }
 
-// fill reads more behind the unconsumed bytes.
+// fill reads more data, appending to the unconsumed bytes.
 func (c *conn) fill() error {
 	if c.start > 0 {
 		c.buf, c.start = c.buf[:copy(c.buf, c.buf[c.start:])], 0

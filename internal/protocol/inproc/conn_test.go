@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// script is a pipe that delivers data in chunks of one size.
+// chunkedConn is a connection that returns data in chunks of a fixed size.
 type chunkedConn struct {
 	net.Conn
 	data  []byte
@@ -41,7 +41,7 @@ func readAll(data []byte, chunk, buffer int, h Handler, rest io.Writer) {
 	}
 }
 
-// transcript is the stream with each tapped message replaced by its fields.
+// transcript returns the stream with each tapped message replaced by its fields.
 func transcript(t *testing.T, data []byte, chunk, buffer int) string {
 	var out bytes.Buffer
 	busy := false

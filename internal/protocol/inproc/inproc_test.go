@@ -113,7 +113,7 @@ func TestAgreesWithNATSGo(t *testing.T) {
 	})
 }
 
-// A handler replies from the read loop, through a reconnect, until it is drained.
+// A handler replies from the read loop, across a reconnect, until its subscription is drained.
 func TestHandlerRepliesAcrossReconnect(t *testing.T) {
 	withAndWithoutTap(t, func(t *testing.T, s *server.Server, provider nats.InProcessConnProvider) {
 		reconnected, closed := make(chan bool, 1), make(chan bool, 1)
@@ -156,7 +156,7 @@ func TestHandlerRepliesAcrossReconnect(t *testing.T) {
 func TestFirstMessageDoesNotRaceWithSubscribe(t *testing.T) {
 	t.Parallel()
 	s := startServer(t)
-	var dropped atomic.Int64 // nats.go reports a message that reaches it as a slow consumer
+	var dropped atomic.Int64 // a message that reaches nats.go causes a slow consumer error
 	nc := connect(t, inproc.NewTap(s), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { dropped.Add(1) }))
 	var subscribers sync.WaitGroup
 	for i := range 4 {

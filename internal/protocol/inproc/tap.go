@@ -48,7 +48,7 @@ func tapOf(nc *nats.Conn) *Tap {
 // Tapped reports whether nc has a Tap.
 func Tapped(nc *nats.Conn) bool { return tapOf(nc) != nil }
 
-// Msg is a received message. It and its bytes are valid only during the call of the Handler.
+// Msg is a received message. It and its bytes are valid only during the Handler call.
 type Msg struct {
 	Subject, Reply []byte
 	// Header is the whole header block, which may be malformed: see natsproto.ParseHeader.
@@ -65,7 +65,7 @@ type Msg struct {
 type Handler struct {
 	Message func(*Msg)
 	// Idle, if set, is called after one or more messages, before the connection waits for the
-	// server or handles anything else. It is the time to flush a Writer.
+	// server or handles anything else. Flush a Writer here.
 	Idle func()
 	// Closed, if set, is called when the subscription has ended. It must not call nats.go.
 	Closed func()
@@ -105,7 +105,8 @@ func Subscribe(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscript
 	return sub, nil
 }
 
-// unused is the channel of tapped subscriptions, for which nats.go starts no goroutine.
+// placeholderChan is passed to nats.go for tapped subscriptions, so that it starts no goroutine
+// for them.
 var placeholderChan = make(chan *nats.Msg)
 
 // onClosed calls closed once, even if the connection was closed just after sub was made.
@@ -122,7 +123,7 @@ func (t *Tap) find(sid []byte) *subscription {
 	if s := t.lookUp(sid); s != nil {
 		return s
 	}
-	t.subscribing.Lock() // the first message may be faster than Subscribe
+	t.subscribing.Lock() // the first message may arrive before Subscribe has registered the sid
 	defer t.subscribing.Unlock()
 	return t.lookUp(sid)
 }

@@ -6,27 +6,27 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// flushBytes is how much a Writer collects before it writes by itself.
+// flushBytes is the buffer size at which a Writer flushes automatically.
 const flushBytes = 32 << 10
 
-// Writer collects messages and writes them to the server at once, in the caller's goroutine.
-// They follow everything that was published on the connection before them. To publish on the
-// connection after them, call Flush first. It is not safe for concurrent use.
+// Writer buffers messages and sends them to the server in one write, in the caller's goroutine.
+// They are ordered after everything that was published on the connection before them. To
+// publish on the connection after them, call Flush first. It is not safe for concurrent use.
 type Writer struct {
 	nc  *nats.Conn
 	tap *Tap
 
 	buf        []byte
-	pipe       *conn // where buf goes
+	pipe       *conn // destination of buf
 	maxPayload int
 }
 
 // NewWriter returns a Writer for nc.
 func NewWriter(nc *nats.Conn) *Writer { return &Writer{nc: nc, tap: tapOf(nc)} }
 
-// Publish adds a message and keeps none of its arguments. The subjects and header names must
-// be valid: the server closes a connection that breaks the protocol. As with nats.go, a
-// message that was accepted is lost if the connection then fails.
+// Publish buffers a message and retains none of its arguments. The subjects and header names
+// must be valid, because the server closes a connection that violates the protocol. As with
+// nats.go, an accepted message is lost if the connection then fails.
 func (w *Writer) Publish(subject, reply string, h natsproto.Header, data []byte) error {
 	if len(w.buf) == 0 {
 		w.selectPipe()
@@ -44,14 +44,15 @@ func (w *Writer) Publish(subject, reply string, h natsproto.Header, data []byte)
 	return nil
 }
 
-// begin chooses the pipe, unless messages have to queue in nats.go: behind what it has not
-// written yet, or until it has reconnected.
+// selectPipe selects the pipe for direct writes. It selects none if messages must go through
+// nats.go, because nats.go has unwritten data or is reconnecting.
 func (w *Writer) selectPipe() {
 	w.pipe = nil
 	if w.tap == nil {
 		return
 	}
-	// Loaded first: if nats.go is connected afterwards, this pipe is logged in or closed.
+	// Load the pipe first: if nats.go is connected afterwards, this pipe is either
+	// authenticated or closed.
 	pipe := w.tap.current.Load()
 	if !w.nc.IsConnected() {
 		return
@@ -61,8 +62,9 @@ func (w *Writer) selectPipe() {
 	}
 }
 
-// Flush returns when the server has read the collected messages. nats.go writes only whole
-// operations, and a pipe never interleaves two writes.
+// Flush writes the buffered messages and returns when the server has read them. This cannot
+// corrupt the stream, because nats.go writes only whole operations and a pipe never interleaves
+// two writes.
 func (w *Writer) Flush() error {
 	if len(w.buf) == 0 {
 		return nil
@@ -72,7 +74,7 @@ func (w *Writer) Flush() error {
 		w.buf = nil
 	}
 	if err != nil {
-		_ = w.pipe.Close() // it may end within an operation; nats.go reconnects
+		_ = w.pipe.Close() // the write may have ended mid-operation; nats.go reconnects
 	}
 	return err
 }

@@ -2,7 +2,7 @@ package natsproto
 
 import "strconv"
 
-// Operations without arguments, as they stand on the wire.
+// Wire forms of the operations without arguments.
 const (
 	PingLine = "PING\r\n"
 	PongLine = "PONG\r\n"
@@ -27,7 +27,7 @@ func AppendMsg(dst []byte, m Msg) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// AppendMsgLine appends the first line of what AppendMsg appends.
+// AppendMsgLine appends only the control line of the MSG or HMSG.
 func AppendMsgLine(dst []byte, m Msg) []byte {
 	if len(m.Header) > 0 {
 		dst = append(dst, 'H')
@@ -49,7 +49,7 @@ func AppendMsgLine(dst []byte, m Msg) []byte {
 	return append(dst, "\r\n"...)
 }
 
-// MsgBytes is how many bytes AppendMsg appends.
+// MsgBytes returns the number of bytes that AppendMsg appends.
 func MsgBytes(m Msg) int {
 	n := len("MSG ") + len(m.Subject) + len(" ") + len(m.SID) + len(" ") + digits(len(m.Header)+len(m.Payload)) +
 		len("\r\n") + len(m.Header) + len(m.Payload) + len("\r\n")

@@ -23,7 +23,7 @@ func TestAppendMsgWritesMsgAndHmsg(t *testing.T) {
 				t.Fatalf("got %q, want %q", got, tt.want)
 			}
 			if got := natsproto.MsgBytes(tt.in); got != len(tt.want) {
-				t.Fatalf("%d bytes are announced of %q", got, tt.want)
+				t.Fatalf("MsgBytes returned %d for %q", got, tt.want)
 			}
 		})
 	}

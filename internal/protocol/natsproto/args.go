@@ -5,14 +5,14 @@ import (
 	"fmt"
 )
 
-// verb is how an operation starts on the wire.
+// verb describes the first word of an operation.
 type verb struct {
 	name string
 	kind Kind
-	args [2]int // least and most number of arguments; CONNECT's JSON is one
+	args [2]int // minimum and maximum number of arguments; CONNECT's JSON counts as one
 }
 
-// verbs is a function so that the table is nobody's to change.
+// verbs returns the table of verbs. It is a function so that the table cannot be modified.
 func verbs() [7]verb {
 	return [...]verb{
 		{"PUB", Pub, [2]int{2, 3}},
@@ -25,8 +25,8 @@ func verbs() [7]verb {
 	}
 }
 
-// verbOf finds the verb at the start of data. What cannot become a verb is
-// refused at once, so that garbage without a line end is not collected.
+// findVerb returns the verb at the start of data. Input that is not a prefix of a verb is
+// rejected immediately, so that garbage without a line ending is not buffered.
 func findVerb(data []byte) (verb, error) {
 	for _, v := range verbs() {
 		n := min(len(v.name), len(data))
@@ -34,7 +34,7 @@ func findVerb(data []byte) (verb, error) {
 			continue
 		}
 		if len(data) == n {
-			return v, nil // perhaps not whole yet: there is no line end either
+			return v, nil // possibly incomplete; the caller finds no line ending either
 		}
 		switch c := data[n]; {
 		case c == ' ' || c == '\t' || c == '\r' || c == '\n':
@@ -67,7 +67,7 @@ func parseArgs(v verb, args []byte, op *Operation) (size int, err error) {
 	case Unsub:
 		op.SID = fields[0]
 		if len(fields) == 2 {
-			// nats-server takes what is no number as no limit.
+			// Like nats-server, treat a non-numeric value as no limit.
 			op.Max = max(0, parseSize(fields[1]))
 		}
 	case Pub:
@@ -94,7 +94,7 @@ func parsePub(v verb, fields [][]byte, op *Operation) (size int, err error) {
 	return size, nil
 }
 
-// splitFields cuts at spaces and tabs, at most cap(into) fields.
+// splitFields splits args at spaces and tabs, into at most cap(dst) fields.
 func splitFields(args []byte, dst [][]byte) [][]byte {
 	for len(args) > 0 && len(dst) < cap(dst) {
 		end := bytes.IndexAny(args, " \t")
@@ -109,7 +109,7 @@ func splitFields(args []byte, dst [][]byte) [][]byte {
 	return dst
 }
 
-// parseSize reads up to nine decimal digits; anything else is -1.
+// parseSize parses up to nine decimal digits, and returns -1 for anything else.
 func parseSize(d []byte) int {
 	if len(d) == 0 || len(d) > 9 {
 		return -1

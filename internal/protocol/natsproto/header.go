@@ -10,9 +10,9 @@ import (
 // HeaderVersion is the first line of a header block (NATS ADR-4).
 const HeaderVersion = "NATS/1.0\r\n"
 
-// Header is the "Name: value" lines of a header block, without its first line and the empty
-// last one. Unlike a map, it costs nothing to parse or pass on. Names are case-sensitive. No
-// method changes the bytes.
+// Header holds the "Name: value" lines of a header block, without the version line and the
+// final empty line. Unlike a map, it needs no allocation to parse or pass on. Names are
+// case-sensitive. No method modifies the bytes.
 type Header []byte
 
 // ParseHeader returns the lines of a header block, or false if the block is malformed. It
@@ -62,7 +62,8 @@ func cutLine(data []byte) (line, rest []byte, ok bool) {
 	return line, rest, true
 }
 
-// AppendField appends one line. The name must have no colon, and neither argument a line feed.
+// AppendField appends one line. The name must not contain a colon, and neither argument may
+// contain a line feed.
 func AppendField[N, V string | []byte](h Header, name N, value V) Header {
 	h = append(append(h, name...), ": "...)
 	return append(append(h, value...), "\r\n"...)
@@ -110,7 +111,7 @@ func (h Header) Value(name string) []byte {
 	return nil
 }
 
-// Get is Value as a string.
+// Get returns Value as a string.
 func (h Header) Get(name string) string { return string(h.Value(name)) }
 
 // Without returns a copy that lacks the named header.
@@ -131,7 +132,7 @@ func (h Header) appendWithout(dst Header, name string) Header {
 	return dst
 }
 
-// Map returns the headers in the form of nats.go, or nil if there are none.
+// Map returns the headers as a map like nats.Header, or nil if there are none.
 func (h Header) Map() map[string][]string {
 	if len(h) == 0 {
 		return nil
@@ -154,7 +155,7 @@ func (h Header) AppendBlock(dst []byte) []byte {
 	return append(append(append(dst, HeaderVersion...), h...), "\r\n"...)
 }
 
-// BlockBytes is how many bytes AppendBlock appends.
+// BlockBytes returns the number of bytes that AppendBlock appends.
 func (h Header) BlockBytes() int {
 	if len(h) == 0 {
 		return 0

@@ -47,6 +47,6 @@ func TestHeaderWithAndWithoutReturnCopies(t *testing.T) {
 		t.Errorf("Without: %q", got)
 	}
 	if h.String() != lines || h.Value("a") != nil {
-		t.Errorf("the original is %q", h)
+		t.Errorf("the original changed to %q", h)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// What ends a connection. The texts are those of nats-server, which clients know.
+// Errors that end a connection. The texts match those of nats-server, which clients recognize.
 //
 //lint:file-ignore ST1005 they go out as they are, with nats-server's capitals
 var (
@@ -16,13 +16,13 @@ var (
 	ErrConnectFirst       = errors.New("CONNECT must come first")
 )
 
-// PayloadError is ErrPayloadTooLarge with the most that is allowed.
+// PayloadError is an ErrPayloadTooLarge that includes the limit in bytes.
 type PayloadError struct{ Limit int }
 
 // Error implements error.
 func (e *PayloadError) Error() string { return ErrPayloadTooLarge.Error() }
 
-// Unwrap makes it an ErrPayloadTooLarge.
+// Unwrap returns ErrPayloadTooLarge.
 func (e *PayloadError) Unwrap() error { return ErrPayloadTooLarge }
 
 // Kind is the verb of an operation.
@@ -35,11 +35,11 @@ const (
 	Pong
 	Sub
 	Unsub
-	Pub // HPUB as well: then HeaderBytes is above zero
+	Pub // includes HPUB, for which HeaderBytes is above zero
 )
 
-// Operation is one whole operation. Its slices alias the parser's input and are
-// valid only until the handler returns.
+// Operation is one complete operation. Its slices alias the parser's input and are valid only
+// until the handler returns.
 type Operation struct {
 	Kind    Kind
 	Connect []byte // CONNECT: the JSON
@@ -48,31 +48,32 @@ type Operation struct {
 	SID     []byte // SUB, UNSUB
 	Max     int    // UNSUB: 0 for none
 	Reply   []byte // PUB: nil for none
-	// HeaderBytes is how much of Payload is the header block; 0 without headers.
+	// HeaderBytes is the length of the header block at the start of Payload, or 0 without
+	// headers.
 	HeaderBytes int
 	Payload     []byte
 }
 
-// Parser cuts a stream of bytes into operations. It keeps at most one
-// unfinished operation, so its memory is bounded by its limits. The zero value
-// is not usable; set both limits. Not safe for concurrent use.
+// Parser splits a byte stream into operations. It buffers at most one incomplete operation, so
+// its limits also bound its memory. The zero value is not usable; set both limits. It is not
+// safe for concurrent use.
 type Parser struct {
 	MaxControlLineBytes int
 	MaxPayloadBytes     int
-	// MaxTokenBytes bounds the payload on TokenSubject in place of MaxPayloadBytes.
+	// MaxTokenBytes replaces MaxPayloadBytes for payloads on TokenSubject.
 	TokenSubject  string
 	MaxTokenBytes int
-	// ConnectOnly takes CONNECT and nothing else: who has not said who they are
-	// has no line and no payload collected. The handler clears it.
+	// ConnectOnly rejects every operation except CONNECT, so that no other line or payload is
+	// buffered for an unauthenticated client. The handler clears it.
 	ConnectOnly bool
 
-	pending []byte    // the unfinished operation
-	op      Operation // the one being handled; here so that it costs no allocation
+	pending []byte    // the incomplete operation
+	op      Operation // the current operation; a field to avoid an allocation
 }
 
-// Feed parses data after what earlier calls left over and calls handle for each
-// whole operation. It stops at the first error, its own or handle's; the
-// connection is then of no use any more.
+// Feed parses data, continuing from the previous call, and calls handle for each complete
+// operation. It stops at the first parse error or error from handle, after which the connection
+// must be closed.
 func (p *Parser) Feed(data []byte, handle func(*Operation) error) error {
 	if len(p.pending) > 0 {
 		p.pending = append(p.pending, data...)
@@ -96,7 +97,7 @@ func (p *Parser) Feed(data []byte, handle func(*Operation) error) error {
 	return nil
 }
 
-// keep stores the unfinished rest, which may be a part of pending itself.
+// savePending buffers the incomplete rest, which may alias pending.
 func (p *Parser) savePending(rest []byte) {
 	if len(rest) == 0 {
 		p.pending = nil // an idle connection keeps no buffer
@@ -105,11 +106,12 @@ func (p *Parser) savePending(rest []byte) {
 	p.pending = append(p.pending[:0], rest...)
 }
 
-// next parses one operation at the start of data. It returns how many bytes the
-// operation has, 0 when it is not yet whole.
+// next parses one operation at the start of data. It returns the operation's length, or 0 if it
+// is incomplete.
 func (p *Parser) next(data []byte, op *Operation) (int, error) {
 	if p.ConnectOnly {
-		// By the first byte alone, wherever the network has cut the stream.
+		// Decide by the first byte, so that the result does not depend on how the input is
+		// split.
 		if first, err := findVerb(data[:1]); err == nil && first.kind != Connect {
 			return 0, ErrConnectFirst
 		}
@@ -142,7 +144,7 @@ func (p *Parser) next(data []byte, op *Operation) (int, error) {
 	return p.parsePayload(data, end+1, size, op)
 }
 
-// payload takes the size bytes that follow the line, and their CR LF.
+// parsePayload parses the size bytes that follow the control line, and their CR LF.
 func (p *Parser) parsePayload(data []byte, start, size int, op *Operation) (int, error) {
 	limit := p.MaxPayloadBytes
 	if string(op.Subject) == p.TokenSubject {

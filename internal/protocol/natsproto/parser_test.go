@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// parse feeds the pieces and returns what the handler saw, one line each.
+// parse feeds the chunks to a parser and returns one line per operation.
 func parse(chunks ...string) ([]string, error) {
 	p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 32}
 	var got []string
@@ -56,7 +56,7 @@ func TestParserParsesClientOperations(t *testing.T) {
 		{"a queue group", "SUB a.b q 7\r\n", []string{"SUB a.b|q|7"}},
 		{"tabs and spaces between the arguments", "SUB \t a.*  \t 1 \r\n", []string{"SUB a.*||1"}},
 		{"an UNSUB with a limit", "UNSUB 1 5\r\n", []string{"UNSUB 1|5"}},
-		{"an UNSUB with no number for a limit", "UNSUB 1 x\r\n", []string{"UNSUB 1|0"}},
+		{"an UNSUB with a non-numeric limit", "UNSUB 1 x\r\n", []string{"UNSUB 1|0"}},
 		{"an empty payload", "PUB a 0\r\n\r\n", []string{`PUB a||0|""`}},
 		{"a payload that looks like an operation", "PUB a r 6\r\nPING\r\n\r\nPING\r\n", []string{`PUB a|r|0|"PING\r\n"`, "PING"}},
 		{"headers", "HPUB a r 12 14\r\nNATS/1.0\r\n\r\nhi\r\n", []string{`PUB a|r|12|"NATS/1.0\r\n\r\nhi"`}},
@@ -92,15 +92,15 @@ func TestParserRejectsInvalidOperations(t *testing.T) {
 		{"an HTTP request", "GET / HTTP/1.1\r\n", natsproto.ErrUnknownOperation},
 		{"garbage without a line end", "\x00", natsproto.ErrUnknownOperation},
 		{"an empty line", "\r\n", natsproto.ErrUnknownOperation},
-		{"a verb with a tail", "PINGS\r\n", natsproto.ErrUnknownOperation},
+		{"a verb with extra characters", "PINGS\r\n", natsproto.ErrUnknownOperation},
 		{"a PING with an argument", "PING 1\r\n", natsproto.ErrUnknownOperation},
 		{"a SUB without a sid", "SUB a\r\n", natsproto.ErrUnknownOperation},
 		{"a SUB with too many arguments", "SUB a b c d\r\n", natsproto.ErrUnknownOperation},
 		{"a CONNECT without JSON", "CONNECT\r\n", natsproto.ErrUnknownOperation},
 		{"a negative size", "PUB a -1\r\n", natsproto.ErrUnknownOperation},
 		{"a size that overflows", "PUB a 99999999999999999999\r\n", natsproto.ErrUnknownOperation},
-		{"a header longer than the whole", "HPUB a 5 4\r\n", natsproto.ErrUnknownOperation},
-		{"a payload longer than it said", "PUB a 1\r\nab\r\n", natsproto.ErrUnknownOperation},
+		{"a header size above the total size", "HPUB a 5 4\r\n", natsproto.ErrUnknownOperation},
+		{"a payload longer than declared", "PUB a 1\r\nab\r\n", natsproto.ErrUnknownOperation},
 		{"an operation that only a server sends", "MSG a 1 0\r\n\r\n", natsproto.ErrUnknownOperation},
 		{"a line that is too long", "SUB " + long + " 1\r\n", natsproto.ErrControlLineTooLong},
 		{"a line that is too long and does not end", "SUB " + long + long, natsproto.ErrControlLineTooLong},
@@ -125,15 +125,15 @@ func TestConnectOnlyRejectsOtherOperations(t *testing.T) {
 		want     error
 	}{
 		{"the first byte of a PUB", "P", natsproto.ErrConnectFirst},
-		{"a PUB whose payload has not come", "PUB a 32\r\n", natsproto.ErrConnectFirst},
+		{"a PUB without its payload", "PUB a 32\r\n", natsproto.ErrConnectFirst},
 		{"an HPUB without a line end", "HPUB a", natsproto.ErrConnectFirst},
 		{"a SUB", "SUB a 1\r\n", natsproto.ErrConnectFirst},
 		{"a PING", "PING\r\n", natsproto.ErrConnectFirst},
-		{"garbage is told as garbage", "GET /", natsproto.ErrUnknownOperation},
+		{"garbage", "GET /", natsproto.ErrUnknownOperation},
 		{"garbage that begins like a PUB", "PX", natsproto.ErrConnectFirst},
 		{"a CONNECT that is too long and does not end", "CONNECT " + strings.Repeat("x", 80), natsproto.ErrControlLineTooLong},
-		{"a part of CONNECT", "con", nil},
-		{"a CONNECT, and what its handler lets pass", "CONNECT {}\r\nPUB a 1\r\nx\r\n", nil},
+		{"an incomplete CONNECT", "con", nil},
+		{"a PUB after the handler clears ConnectOnly", "CONNECT {}\r\nPUB a 1\r\nx\r\n", nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			for _, chunks := range [][]string{{tt.in}, strings.Split(tt.in, "")} {
@@ -156,7 +156,7 @@ func TestTokenSubjectHasSeparatePayloadLimit(t *testing.T) {
 		err := p.Feed([]byte(in), func(*natsproto.Operation) error { return nil })
 		var large *natsproto.PayloadError
 		if errors.As(err, &large) != (wantLimit > 0) || large != nil && large.Limit != wantLimit {
-			t.Errorf("%q: %v, want that %d is the most", in, err, wantLimit)
+			t.Errorf("%q: got %v, want limit %d", in, err, wantLimit)
 		}
 	}
 }
@@ -171,8 +171,7 @@ func TestParserStopsAtHandlerError(t *testing.T) {
 	}
 }
 
-// FuzzParser holds that the cut of the stream changes nothing, and that what is
-// not whole stays bounded.
+// FuzzParser checks that the result does not depend on how the input is split.
 func FuzzParser(f *testing.F) {
 	for _, seed := range []string{
 		"CONNECT {}\r\nPING\r\n", "SUB a.b q 1\r\nUNSUB 1 2\r\n", "PUB a r 2\r\nhi\r\nPONG\r\n",
@@ -191,8 +190,8 @@ func FuzzParser(f *testing.F) {
 		if (wholeErr == nil) != (chunksErr == nil) {
 			t.Fatalf("cut at %d: %v, whole: %v", cut, chunksErr, wholeErr)
 		}
-		// Before CONNECT nothing else is seen and nothing is collected, and the
-		// refusal does not hang on the cut either.
+		// Before CONNECT, no other operation is handled or buffered, and the error does not
+		// depend on the split either.
 		parseBeforeConnect := func(chunks ...string) (err error) {
 			p := natsproto.Parser{MaxControlLineBytes: 64, MaxPayloadBytes: 32, ConnectOnly: true}
 			for _, chunk := range chunks {
@@ -210,7 +209,7 @@ func FuzzParser(f *testing.F) {
 		}
 		err := parseBeforeConnect(in)
 		if err == nil && len(in) > 0 && in[0]|0x20 != 'c' {
-			t.Fatalf("%q is waited for", in)
+			t.Fatalf("%q was buffered before CONNECT", in)
 		}
 		if cutErr := parseBeforeConnect(in[:cut], in[cut:]); fmt.Sprint(cutErr) != fmt.Sprint(err) {
 			t.Fatalf("before CONNECT, cut at %d: %v, whole: %v", cut, cutErr, err)

@@ -2,8 +2,8 @@ package natsproto
 
 import "strings"
 
-// Matches is true when a subscription to pattern receives subject. Subject is
-// literal; pattern may hold * and >.
+// Matches reports whether a subscription to pattern receives subject. subject is literal;
+// pattern may contain * and >.
 func Matches(pattern, subject string) bool {
 	for {
 		p, pRest, pMore := strings.Cut(pattern, ".")
@@ -21,8 +21,8 @@ func Matches(pattern, subject string) bool {
 	}
 }
 
-// IsLiteral is true for a valid subject without wildcards: tokens that are not
-// empty, parted by dots, without white space.
+// IsLiteral reports whether subject is valid and has no wildcards: non-empty tokens separated
+// by dots, without white space.
 func IsLiteral(subject string) bool {
 	if strings.ContainsAny(subject, " \t\r\n\f") {
 		return false
@@ -35,8 +35,8 @@ func IsLiteral(subject string) bool {
 	return true
 }
 
-// IsPattern is true for what may be subscribed to: a valid subject, in which any token
-// may be * and the last one >.
+// IsPattern reports whether subject is valid for a subscription. Any token may be *, and the
+// last one may be >.
 func IsPattern(subject string) bool {
 	if strings.ContainsAny(subject, " \t\r\n\f") {
 		return false

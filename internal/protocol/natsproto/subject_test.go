@@ -13,7 +13,7 @@ func TestIsLiteralAndIsPattern(t *testing.T) {
 	}{
 		{"a", true, true},
 		{"a.b.c", true, true},
-		{"a*.>b", true, true}, // no wildcards: those are whole tokens
+		{"a*.>b", true, true}, // only whole tokens are wildcards
 		{"a.*", false, true},
 		{"*.b", false, true},
 		{"a.>", false, true},
@@ -27,10 +27,10 @@ func TestIsLiteralAndIsPattern(t *testing.T) {
 		{"a\r\n", false, false},
 	} {
 		if got := natsproto.IsLiteral(c.subject); got != c.literal {
-			t.Errorf("%q is literal: %v", c.subject, got)
+			t.Errorf("IsLiteral(%q) = %v", c.subject, got)
 		}
 		if got := natsproto.IsPattern(c.subject); got != c.pattern {
-			t.Errorf("%q may be subscribed to: %v", c.subject, got)
+			t.Errorf("IsPattern(%q) = %v", c.subject, got)
 		}
 	}
 }

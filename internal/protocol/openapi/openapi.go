@@ -26,7 +26,8 @@ type document struct {
 	etag string
 }
 
-// load converts the source on first use, so a server that is never asked pays nothing.
+// load converts the source on first use, so that a server that never serves it does not pay for
+// the conversion.
 var load = sync.OnceValues(func() (document, error) {
 	var tree map[string]any
 	if err := yaml.Unmarshal(source, &tree); err != nil {

@@ -4,8 +4,8 @@ package streampos
 
 import "maps"
 
-// Position says up to where a subscriber has every status. Copies share Seen, so it must
-// not be modified once the Position has been passed on.
+// Position is the point up to which a subscriber has every status. Copies share Seen, so it
+// must not be modified once the Position has been passed on.
 type Position struct {
 	// Epoch identifies the incarnation of the stream. Empty means unknown: it is not checked.
 	Epoch string

@@ -12,7 +12,7 @@ func sequenceAt(p streampos.Position, subject string) uint64 { return max(p.Afte
 func TestLowerWithDifferentEpochsMatchesNoStream(t *testing.T) {
 	p, q := streampos.Position{Epoch: "one", After: 7}, streampos.Position{Epoch: "two", After: 7}
 	if low := streampos.Lower(p, streampos.Position{Epoch: "one", After: 5}); low.Epoch != "one" || low.After != 5 {
-		t.Errorf("of one epoch: %+v", low)
+		t.Errorf("same epoch: %+v", low)
 	}
 	for _, other := range []streampos.Position{q, {After: 7}} {
 		if low := streampos.Lower(p, other); low.Epoch == "one" || low.Epoch == "two" || low.Epoch == "" || low.After != 0 {
@@ -36,7 +36,7 @@ func TestLowerAndHigherApplyPerSubject(t *testing.T) {
 	for range 10_000 {
 		p, q := random(), random()
 		low, high := streampos.Lower(p, q), streampos.Higher(p, q)
-		for _, subject := range subjects { // the last one is in no Seen
+		for _, subject := range subjects { // the last subject never appears in Seen
 			if got, want := sequenceAt(low, subject), min(sequenceAt(p, subject), sequenceAt(q, subject)); got != want {
 				t.Fatalf("Lower(%v, %v) = %v: %s is at %d, want %d", p, q, low, subject, got, want)
 			}

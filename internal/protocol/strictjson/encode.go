@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 )
 
-// Encode encodes a value without HTML escapes: they would make a line longer than the one
-// that a stranger sent, and so perhaps too long.
+// Encode encodes a value without HTML escapes, which could make client input longer than it was
+// received and push it over a limit.
 func Encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)

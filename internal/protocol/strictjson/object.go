@@ -11,24 +11,24 @@ import (
 	"unicode/utf8"
 )
 
-// How a JSON object cannot be read.
+// Errors for invalid objects.
 var (
 	ErrNotObject      = errors.New("not a single JSON object in UTF-8")
 	ErrDuplicateField = errors.New("duplicate field name")
 )
 
-// Read reads one JSON object into its fields, each as it is written: they are parts of
-// data. Objects inside are not looked into.
+// Read splits one JSON object into its raw fields, which alias data. It does not check the
+// names in nested objects.
 func Read(data []byte) (map[string]json.RawMessage, error) {
-	// encoding/json would read bytes that are no UTF-8 as U+FFFD.
+	// encoding/json would replace invalid UTF-8 with U+FFFD.
 	if !utf8.Valid(data) {
 		return nil, ErrNotObject
 	}
 	return read(data, func(string) bool { return true })
 }
 
-// Select is Read for the named fields only. A field that is null is left out. The other
-// fields may be repeated, and need not be UTF-8.
+// Select is like Read, but returns only the named fields, and omits those that are null. The
+// other fields may be repeated, and need not be UTF-8.
 func Select(data []byte, names ...string) (map[string]json.RawMessage, error) {
 	fields, err := read(data, func(name string) bool { return slices.Contains(names, name) })
 	for name, value := range fields {
@@ -57,7 +57,7 @@ func read(data []byte, wanted func(name string) bool) (map[string]json.RawMessag
 		if !ok {
 			return nil, ErrNotObject
 		}
-		rest = skipSpace(skipSpace(rest[n:])[1:]) // the colon
+		rest = skipSpace(skipSpace(rest[n:])[1:]) // skip the colon
 		if _, duplicate := fields[name]; duplicate {
 			return nil, ErrDuplicateField
 		}
@@ -72,10 +72,10 @@ func read(data []byte, wanted func(name string) bool) (map[string]json.RawMessag
 	return fields, nil
 }
 
-// skipSpace leaves out the white space that JSON knows (RFC 8259, section 2).
+// skipSpace skips leading JSON white space (RFC 8259, section 2).
 func skipSpace(data []byte) []byte { return bytes.TrimLeft(data, " \t\r\n") }
 
-// valueBytes is how long the value is that data begins with, which is valid JSON.
+// valueLen returns the length of the value at the start of data, which must be valid JSON.
 func valueLen(data []byte) int {
 	depth := 0
 	for i := 0; i < len(data); i++ {
@@ -92,7 +92,7 @@ func valueLen(data []byte) int {
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth == 0 { // of what the value, a number or a word, stands in
+			if depth == 0 { // end of the container around a number or literal
 				return i
 			}
 			if depth--; depth == 0 {
@@ -107,7 +107,7 @@ func valueLen(data []byte) int {
 	return len(data)
 }
 
-// Text reads a JSON string; ok is false for any other value.
+// Text decodes a JSON string. ok is false for any other value.
 func Text(raw json.RawMessage) (s string, ok bool) {
 	if len(raw) == 0 || raw[0] != '"' {
 		return "", false
@@ -118,7 +118,7 @@ func Text(raw json.RawMessage) (s string, ok bool) {
 	return s, json.Unmarshal(raw, &s) == nil
 }
 
-// isPlain is true for a string of printable ASCII, which means what it says.
+// isUnescapedASCII reports whether raw is a JSON string of printable ASCII without escapes.
 func isUnescapedASCII(raw []byte) bool {
 	last := len(raw) - 1
 	for i, c := range raw {
@@ -129,7 +129,7 @@ func isUnescapedASCII(raw []byte) bool {
 	return last > 0
 }
 
-// List reads a JSON list into its values; ok is false for any other value.
+// List splits a JSON array into its raw values. ok is false for any other value.
 func List(raw json.RawMessage) (all []json.RawMessage, ok bool) {
 	if len(raw) == 0 || raw[0] != '[' {
 		return nil, false
@@ -137,7 +137,7 @@ func List(raw json.RawMessage) (all []json.RawMessage, ok bool) {
 	return all, json.Unmarshal(raw, &all) == nil
 }
 
-// Texts reads a list of JSON strings; ok is false for any other value.
+// Texts decodes a JSON array of strings. ok is false for any other value.
 func Texts(raw json.RawMessage) (all []string, ok bool) {
 	list, ok := List(raw)
 	if !ok {

@@ -39,15 +39,15 @@ func TestTextAndTextsRejectOtherTypes(t *testing.T) {
 	}
 	for _, text := range []string{``, `null`, `"a"`, `{}`, `[1]`, `[null]`, `["a"`} {
 		if got, ok := strictjson.Texts(json.RawMessage(text)); ok {
-			t.Errorf("%s: %q is no list of texts", text, got)
+			t.Errorf("Texts(%s) = %q, want failure", text, got)
 		}
 		if _, ok := strictjson.Text(json.RawMessage(text)); ok != (text == `"a"`) {
-			t.Errorf("%s as a text: %v", text, ok)
+			t.Errorf("Text(%s): ok is %v", text, ok)
 		}
 	}
 }
 
-// slowly is Read by the decoder of encoding/json.
+// referenceRead implements Read with the decoder of encoding/json.
 func referenceRead(data []byte) (map[string]json.RawMessage, error) {
 	if !utf8.Valid(data) || !json.Valid(data) {
 		return nil, strictjson.ErrNotObject
@@ -85,7 +85,7 @@ func FuzzReadMatchesEncodingJSON(f *testing.F) {
 		want, wantErr := referenceRead(data)
 		got, err := strictjson.Read(data)
 		if !errors.Is(err, wantErr) || !maps.EqualFunc(got, want, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) }) {
-			t.Fatalf("%q: %q, %v; the decoder has %q, %v", data, got, err, want, wantErr)
+			t.Fatalf("%q: got %q, %v; want %q, %v", data, got, err, want, wantErr)
 		}
 		for name, raw := range got {
 			var text string

@@ -16,10 +16,10 @@ import (
 var ErrLetterCase = errors.New("field name has the wrong letter case")
 
 // DecodeRecord decodes a stored record, or a message from another node, into the struct T.
-// Unknown fields are ignored, because a neighbouring version may have written it; order and
-// white space do not matter. What two decoders could read differently is an error: a name
-// that occurs twice, a known name in another letter case, and invalid UTF-8. Names in
-// nested objects are not checked. The error may quote the data.
+// Unknown fields are ignored, because another version may have written them; order and white
+// space do not matter. Input that two decoders could read differently is an error: a name that
+// occurs twice, a known name in another letter case, and invalid UTF-8. Names in nested objects
+// are not checked. The error may quote the data.
 func DecodeRecord[T any](data []byte) (T, error) {
 	var record T
 	fields, err := Read(data)

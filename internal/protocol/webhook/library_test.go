@@ -34,7 +34,7 @@ func TestSignaturesMatchStandardWebhooksLibrary(t *testing.T) {
 			t.Errorf("%s: %v", configured, err)
 		}
 		if library.Verify(append(body, ' '), header) == nil {
-			t.Errorf("%s: another body passes", configured)
+			t.Errorf("%s: a modified body was accepted", configured)
 		}
 	}
 }

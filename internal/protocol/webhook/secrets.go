@@ -20,21 +20,21 @@ const (
 	HeaderSignature = "Webhook-Signature"
 )
 
-// Bounds of Secrets.
+// Limits of Secrets.
 const (
 	MinSecretBytes = 24
 	MaxSecrets     = 8
 )
 
-// encoded is how a secret begins that is written in base64.
+// base64SecretPrefix marks a secret that is encoded in base64.
 const base64SecretPrefix = "whsec_"
 
-// Secrets are those that messages may be signed with. They must not be printed.
+// Secrets holds the keys with which messages may be signed. They must not be printed.
 type Secrets [][]byte
 
-// ParseSecrets reads secrets, one a line; white space around them is no part of them. One
-// that begins with whsec_ is in base64, any other is taken as it is written. The error
-// holds nothing of them.
+// ParseSecrets parses one secret per line, ignoring surrounding white space. A secret that
+// begins with whsec_ is decoded as base64; any other is used as written. The error never
+// includes a secret.
 func ParseSecrets(text []byte) (Secrets, error) {
 	var all Secrets
 	for line := range bytes.Lines(text) {
@@ -63,8 +63,8 @@ func ParseSecrets(text []byte) (Secrets, error) {
 	return all, nil
 }
 
-// Sign sets the headers of a message with the body. The id must be a new one, without a
-// full stop.
+// Sign sets the signature headers for a message with the given body. id must be unique and must
+// not contain a period.
 func (s Secrets) Sign(h http.Header, id string, now time.Time, body []byte) {
 	timestamp := strconv.FormatInt(now.Unix(), 10)
 	signatures := make([]string, len(s))
@@ -76,8 +76,8 @@ func (s Secrets) Sign(h http.Header, id string, now time.Time, body []byte) {
 	h.Set(HeaderSignature, strings.Join(signatures, " "))
 }
 
-// signed tells whether one of the signatures is made with one of the secrets. How long it
-// takes tells nothing of either.
+// verify reports whether one of the signatures was made with one of the secrets. It compares in
+// constant time.
 func (s Secrets) verify(signatures, id, timestamp string, body []byte) bool {
 	found := false
 	for _, secret := range s {

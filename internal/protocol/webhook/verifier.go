@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// Window is how far the time of a message may be from ours, in both directions.
+// Window is the maximum difference between a message's timestamp and the local clock, in either
+// direction.
 const Window = 5 * time.Minute
 
-// Why a message is not believed. All wrap ErrForged: its sender is told no more, the
-// operator is.
+// Verification errors. All wrap ErrForged, which is all that the sender should see; the details
+// are for the operator.
 var (
 	ErrForged    = errors.New("webhook verification failed")
 	ErrNotSigned = fmt.Errorf("%w: a signature header is missing or malformed", ErrForged)
@@ -24,25 +25,25 @@ var (
 	ErrReplayed  = fmt.Errorf("%w: the message was already received", ErrForged)
 )
 
-// maxRemembered bounds the messages that an Inbox remembers. Only who has a secret can
-// have it remember any.
+// maxSeenMessages limits the messages that a Verifier records for replay detection. Only
+// correctly signed messages are recorded.
 const maxSeenMessages = 1 << 16
 
-// Inbox believes each signed message once. The zero value is ready. Safe for concurrent
-// use.
+// Verifier accepts each correctly signed message once. The zero value is ready to use. It is
+// safe for concurrent use.
 type Verifier struct {
-	mu sync.Mutex // guards what follows
-	// seen are the messages of each second, by what was signed: the same message with
-	// the signature of another secret is the same.
+	mu sync.Mutex // guards the fields below
+	// seen holds the hashes of the signed content, by timestamp. The signature is not hashed,
+	// so a replay signed with another secret is detected too.
 	seen  map[int64]map[[sha256.Size]byte]struct{}
 	count int
-	// since is the first second of which all messages are remembered. It is later than
-	// Window says only when there were too many.
+	// coveredSince is the first second for which seen is complete. It is later than the start
+	// of Window only after maxSeenMessages was reached.
 	coveredSince int64
 }
 
-// Take is nil when the message is signed with one of the secrets, within Window of now,
-// and was not taken before. The error wraps ErrForged.
+// Verify returns nil if the message is signed with one of the secrets, has a timestamp within
+// Window of now, and was not accepted before. The error wraps ErrForged.
 func (v *Verifier) Verify(now time.Time, secrets Secrets, h http.Header, body []byte) error {
 	id, timestamp := h.Get(HeaderID), h.Get(HeaderTime)
 	second, err := strconv.ParseInt(timestamp, 10, 64)
@@ -58,7 +59,8 @@ func (v *Verifier) Verify(now time.Time, secrets Secrets, h http.Header, body []
 	return v.recordMessage(now, second, sha256.Sum256([]byte(id+"."+timestamp+"."+string(body))))
 }
 
-// once remembers the message until its time is over.
+// recordMessage records the message until its timestamp leaves the window. It returns an error
+// if the message may be a replay.
 func (v *Verifier) recordMessage(now time.Time, second int64, message [sha256.Size]byte) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -87,8 +89,8 @@ func (v *Verifier) recordMessage(now time.Time, second int64, message [sha256.Si
 	return nil
 }
 
-// forgetBefore drops the messages of before the second, of which none is taken any more.
-// Called with in.mu held.
+// evictBefore drops the messages older than second, and rejects such timestamps from now on.
+// v.mu must be held.
 func (v *Verifier) evictBefore(second int64) {
 	if second <= v.coveredSince {
 		return

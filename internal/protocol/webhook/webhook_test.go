@@ -28,7 +28,7 @@ const (
 	newSecret = "the secret of today, long enough too"
 )
 
-// The message is one that the libraries of Standard Webhooks are tested with.
+// The message is a test vector of the Standard Webhooks libraries.
 func TestSignMatchesStandardWebhooksVector(t *testing.T) {
 	h := http.Header{}
 	mustParseSecrets(t, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").Sign(h, "msg_p5jXN8AQM9LWM0D4loKWxJek", time.Unix(1614265330, 0), []byte(`{"test": 2432232314}`))
@@ -73,24 +73,24 @@ func TestVerifyChecksSignatureAndTimestamp(t *testing.T) {
 		known  webhook.Secrets
 		want   error
 	}{
-		"as it is":                         {},
-		"when it was signed with more":     {known: mustParseSecrets(t, oldSecret)},
-		"near the end of the window":       {at: 5 * time.Minute},
-		"from a clock that is ahead":       {at: -5 * time.Minute},
-		"after the window":                 {at: 5*time.Minute + time.Second, want: webhook.ErrTimestamp},
-		"before the window":                {at: -5*time.Minute - time.Second, want: webhook.ErrTimestamp},
-		"another body":                     {body: `{"conversation":"c2"}`, want: webhook.ErrSignature},
-		"no secret in common":              {known: mustParseSecrets(t, "a secret that nobody has, long enough"), want: webhook.ErrSignature},
-		"another id":                       {change: func(h http.Header) { h.Set("webhook-id", "other") }, want: webhook.ErrSignature},
-		"another time":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000001") }, want: webhook.ErrSignature},
-		"the time written in another way":  {change: func(h http.Header) { h.Set("webhook-timestamp", "+1700000000") }, want: webhook.ErrSignature},
-		"a signature of another version":   {change: func(h http.Header) { h.Set("webhook-signature", "v2"+h.Get("webhook-signature")[2:46]) }, want: webhook.ErrSignature},
-		"half a signature":                 {change: func(h http.Header) { h.Set("webhook-signature", h.Get("webhook-signature")[:20]) }, want: webhook.ErrSignature},
-		"no id":                            {change: func(h http.Header) { h.Del("webhook-id") }, want: webhook.ErrNotSigned},
-		"an id that reaches into the time": {change: func(h http.Header) { h.Set("webhook-id", "m1.1700000000") }, want: webhook.ErrNotSigned},
-		"no time":                          {change: func(h http.Header) { h.Del("webhook-timestamp") }, want: webhook.ErrNotSigned},
-		"a time in ms":                     {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000000000") }, want: webhook.ErrTimestamp},
-		"no signature":                     {change: func(h http.Header) { h.Del("webhook-signature") }, want: webhook.ErrNotSigned},
+		"unmodified":                     {},
+		"signed with additional secrets": {known: mustParseSecrets(t, oldSecret)},
+		"near the end of the window":     {at: 5 * time.Minute},
+		"from a clock that is ahead":     {at: -5 * time.Minute},
+		"after the window":               {at: 5*time.Minute + time.Second, want: webhook.ErrTimestamp},
+		"before the window":              {at: -5*time.Minute - time.Second, want: webhook.ErrTimestamp},
+		"another body":                   {body: `{"conversation":"c2"}`, want: webhook.ErrSignature},
+		"no secret in common":            {known: mustParseSecrets(t, "a secret that nobody has, long enough"), want: webhook.ErrSignature},
+		"another id":                     {change: func(h http.Header) { h.Set("webhook-id", "other") }, want: webhook.ErrSignature},
+		"another time":                   {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000001") }, want: webhook.ErrSignature},
+		"timestamp in another notation":  {change: func(h http.Header) { h.Set("webhook-timestamp", "+1700000000") }, want: webhook.ErrSignature},
+		"a signature of another version": {change: func(h http.Header) { h.Set("webhook-signature", "v2"+h.Get("webhook-signature")[2:46]) }, want: webhook.ErrSignature},
+		"truncated signature":            {change: func(h http.Header) { h.Set("webhook-signature", h.Get("webhook-signature")[:20]) }, want: webhook.ErrSignature},
+		"no id":                          {change: func(h http.Header) { h.Del("webhook-id") }, want: webhook.ErrNotSigned},
+		"id with a period":               {change: func(h http.Header) { h.Set("webhook-id", "m1.1700000000") }, want: webhook.ErrNotSigned},
+		"no time":                        {change: func(h http.Header) { h.Del("webhook-timestamp") }, want: webhook.ErrNotSigned},
+		"a time in ms":                   {change: func(h http.Header) { h.Set("webhook-timestamp", "1700000000000") }, want: webhook.ErrTimestamp},
+		"no signature":                   {change: func(h http.Header) { h.Del("webhook-signature") }, want: webhook.ErrNotSigned},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, received, known := http.Header{}, body, both
@@ -143,12 +143,12 @@ func TestVerifyRejectsReplayWithAnySecret(t *testing.T) {
 		})
 	}
 	if sent.Wait(); len(accepted) != 1 {
-		t.Errorf("%d of the same at once were taken", len(accepted))
+		t.Errorf("%d concurrent copies were accepted, want 1", len(accepted))
 	}
 }
 
-// So many within the window that not all can be remembered: the oldest are forgotten, and
-// none of them is taken again for that.
+// When the window has more messages than can be recorded, the oldest are evicted. They must
+// still be rejected if they are replayed.
 func TestVerifyRejectsReplayOfEvictedMessage(t *testing.T) {
 	var in webhook.Verifier
 	known := mustParseSecrets(t, newSecret)
@@ -169,7 +169,7 @@ func TestVerifyRejectsReplayOfEvictedMessage(t *testing.T) {
 	}
 }
 
-// Whatever a stranger sends: without a secret it is not believed.
+// FuzzVerifier checks that no input is accepted without a valid signature.
 func FuzzVerifier(f *testing.F) {
 	known := mustParseSecrets(f, newSecret+"\n"+oldSecret)
 	h := http.Header{}

@@ -6,7 +6,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// Recent has histories read from what the fan-out remembers, as far as it goes.
+// Recent returns a history.Recent that serves history requests from the fan-out's replay cache
+// where possible.
 func Recent(f *fanout.Fanout) history.RecentFunc {
 	return func(subject string, pos streampos.Position, newest map[string]uint64) ([]history.Message, bool) {
 		stored, ok := f.Recall(subject, pos, newest)

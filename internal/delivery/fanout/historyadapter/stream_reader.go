@@ -12,38 +12,38 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Repair implements fanout.Repair.
+// StreamReader implements fanout.StreamReader with history readers.
 type StreamReader struct {
-	// Reader is asked for what everybody waits for: positions, and what mends a hole.
+	// Reader serves the reads that block a whole topic: positions and gap recovery.
 	Reader *history.Reader
-	// Replays reads for single subscriptions. These wait for their turn when many
-	// browsers come back at once, and the others must not wait behind them.
+	// ReplayReader serves the replays of individual subscriptions. These queue up when many
+	// clients reconnect at once, and must not delay the reads of Reader.
 	ReplayReader *history.Reader
 }
 
-// State implements fanout.Repair.
+// State implements fanout.StreamReader.
 func (r StreamReader) State(ctx context.Context) (fanout.StreamState, error) {
 	s, err := r.Reader.State(ctx)
 	return fanout.StreamState(s), err
 }
 
-// LastSequences implements fanout.Repair.
+// LastSequences implements fanout.StreamReader.
 func (r StreamReader) LastSequences(ctx context.Context, subjects ...string) (last map[string]uint64, upTo uint64, err error) {
 	return r.Reader.LastSequences(ctx, subjects...)
 }
 
-// Range implements fanout.Repair.
+// Range implements fanout.StreamReader.
 func (r StreamReader) Range(ctx context.Context, from uint64) ([]fanout.StoredStatus, error) {
 	messages, err := r.ReplayReader.Range(ctx, from)
 	return toStoredStatuses(messages), err
 }
 
-// Replay implements fanout.Repair.
+// Replay implements fanout.StreamReader.
 func (r StreamReader) Replay(subject string, pos streampos.Position) fanout.Replay {
 	return newReplay(r.ReplayReader, subject, pos)
 }
 
-// Mend implements fanout.Repair.
+// RecoverGap implements fanout.StreamReader.
 func (r StreamReader) RecoverGap(subject string, pos streampos.Position) fanout.Replay {
 	return newReplay(r.Reader, subject, pos)
 }
@@ -57,7 +57,7 @@ func newReplay(r *history.Reader, subject string, pos streampos.Position) fanout
 	return replay{r.Replay(q)}
 }
 
-// replay is a replay of one conversation, or of one of its categories.
+// replay adapts a history.Replay of one conversation or category to fanout.Replay.
 type replay struct{ *history.Replay }
 
 // Next implements fanout.Replay.

@@ -2,27 +2,27 @@ package topic
 
 import "slices"
 
-// Run is messages of one topic, in order, that were waiting together: a receiver
-// writes them at once. Under load that is what lets a fan-out catch up.
+// Batch is an ordered list of messages of one topic that were queued together. A receiver
+// writes them in one operation, which lets the fan-out catch up under load.
 type Batch struct {
 	Messages []*Message
 
 	encoded []encodedFrame
 }
 
-// RunReceiver is a Receiver that can take several messages at once. It then gets
-// one message by Deliver and more by DeliverRun; the same rules hold for both.
+// BatchReceiver is a Receiver that accepts several messages at once. Single messages still
+// arrive through Deliver, whose rules also apply to DeliverBatch.
 type BatchReceiver interface {
 	Receiver
 	DeliverBatch(r *Batch, s *Subscription)
 }
 
-// Encoded is all messages as encode makes them, one behind the other. Rules are as of
-// Message.Encoded.
+// Encoded returns the concatenated encodings of all messages. The rules of Message.Encoded
+// apply.
 func (r *Batch) Encoded(sid string, variant uint8, encode Encoder) []byte {
 	return encodeOnce(&r.encoded, sid, variant, func() []byte {
 		all := encode(nil, r.Messages[0], sid, variant)
-		// What stands around the payload is about as long for all of them.
+		// The framing overhead is about the same for every message.
 		overhead := max(0, len(all)-len(r.Messages[0].Data)) + overheadSlack
 		size := 0
 		for _, m := range r.Messages[1:] {
@@ -32,17 +32,17 @@ func (r *Batch) Encoded(sid string, variant uint8, encode Encoder) []byte {
 		for _, m := range r.Messages[1:] {
 			all = encode(all, m, sid, variant)
 		}
-		if len(all) < size/2 { // compressed: a send queue must not hold more than it counts
+		if len(all) < size/2 { // compressed: a send queue must not retain more memory than it counts
 			return slices.Clone(all)
 		}
 		return all
 	})
 }
 
-// Private is Message.Private.
+// Private returns Message.Private of the batch's messages.
 func (r *Batch) Private() bool { return r.Messages[0].Private }
 
-// Append appends what Encoded returns, without keeping it for other receivers.
+// Append appends the same bytes that Encoded returns, without caching them for other receivers.
 func (r *Batch) Append(dst []byte, sid string, variant uint8, encode Encoder) []byte {
 	for _, m := range r.Messages {
 		dst = encode(dst, m, sid, variant)
@@ -50,16 +50,16 @@ func (r *Batch) Append(dst []byte, sid string, variant uint8, encode Encoder) []
 	return dst
 }
 
-// slack is by how much one message may have more around its payload than the first one.
+// overheadSlack allows for messages whose framing is longer than that of the first one.
 const overheadSlack = 16
 
-// Bounds of a run: a receiver that is slow must be able to queue it.
+// Limits of a batch, which a slow receiver must be able to queue.
 const (
 	MaxBatch      = 64
-	maxBatchBytes = 16 << 10 // of payload
+	maxBatchBytes = 16 << 10 // payload bytes
 )
 
-// sendRun hands ms to the members, at most maxRunBytes at once.
+// sendInBatches delivers ms to the members in batches of at most maxBatchBytes.
 func (t *Topic) sendInBatches(ms []*Message) {
 	for len(ms) > 0 {
 		n := batchLen(len(ms), func(i int) int { return len(ms[i].Data) })
@@ -73,7 +73,7 @@ func (t *Topic) sendInBatches(ms []*Message) {
 	}
 }
 
-// fitting is how many of n messages, the first in any case, go into one run.
+// batchLen returns how many of n messages fit in one batch. The result is at least 1.
 func batchLen(n int, bytes func(i int) int) int {
 	size := bytes(0)
 	for i := 1; i < min(n, MaxBatch); i++ {

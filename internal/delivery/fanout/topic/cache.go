@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// rememberLocked keeps a message that passes for those who come back; order is held.
+// addToCacheLocked adds an accepted message to the replay cache. order must be held.
 func (t *Topic) addToCacheLocked(m *Message) {
 	if t.cache == nil || m.Sequence == 0 {
 		return
@@ -22,7 +22,7 @@ func (t *Topic) addToCacheLocked(m *Message) {
 	}
 }
 
-// skipLocked says that nothing of the subject up to the sequence is remembered; order is
+// skipCacheLocked records that the cache does not cover the subject up to upTo. order must be
 // held.
 func (t *Topic) skipCacheLocked(subject string, upTo uint64) {
 	if t.cache != nil {
@@ -30,15 +30,16 @@ func (t *Topic) skipCacheLocked(subject string, upTo uint64) {
 	}
 }
 
-// forgetLocked says that nothing up to the sequence is remembered; order is held.
+// invalidateCacheLocked clears the cache and records that it does not cover any subject up to
+// upTo. order must be held.
 func (t *Topic) invalidateCacheLocked(upTo uint64) {
 	if t.cache != nil {
 		t.cache.Invalidate(upTo)
 	}
 }
 
-// startTailLocked begins to remember behind what is stored, and what was dropped; order is
-// held. What was read back from b.From on is remembered.
+// startCacheLocked starts caching after the statuses already stored or removed by retention,
+// and adds b.Stored. order must be held.
 func (t *Topic) startCacheLocked(b InitialState) {
 	if t.cache == nil || !t.upstream.MayCache() {
 		return
@@ -52,21 +53,21 @@ func (t *Topic) startCacheLocked(b InitialState) {
 	}
 	t.cache.Reset(b.State.First-1, floors)
 	for _, st := range b.Stored {
-		if st.Sequence <= b.UpTo { // what is later comes by itself
+		if st.Sequence <= b.UpTo { // later statuses arrive live
 			t.addToCacheLocked(replayedMessage(st))
 		}
 	}
 }
 
-// Forget has the topic remember nothing until RememberAgain.
+// SuspendCache clears the replay cache and disables it until ResumeCache.
 func (t *Topic) SuspendCache() {
 	t.order.Lock()
 	defer t.order.Unlock()
 	t.cache.Close()
 }
 
-// RememberAgain has the topic remember what comes behind the sequence, the stream's last
-// one, if that is still wanted.
+// ResumeCache enables caching for statuses after last, the stream's last sequence, if allowed
+// returns true.
 func (t *Topic) ResumeCache(last uint64, allowed func() bool) {
 	t.order.Lock()
 	defer t.order.Unlock()
@@ -75,30 +76,31 @@ func (t *Topic) ResumeCache(last uint64, allowed func() bool) {
 	}
 }
 
-// End lets go of what is remembered; nobody finds the topic any more.
+// CloseCache frees the replay cache of a topic that is no longer reachable.
 func (t *Topic) CloseCache() {
 	if t.cache != nil {
 		t.cache.Close()
 	}
 }
 
-// missedLocked is what is remembered behind the place; order is held.
+// missedLocked returns the cached statuses after p. order must be held.
 func (t *Topic) missedLocked(p streampos.Position, state recovery.StreamState) (missed []replaycache.Status, covered bool) {
-	// A place of another epoch, or beyond the end, is one of other data.
+	// A position from another epoch, or beyond the last sequence, does not belong to this
+	// stream.
 	if p.Epoch != t.tracker.Epoch() || state.Epoch != t.tracker.Epoch() || p.Highest() > max(state.Last, t.tracker.Newest()) {
 		return nil, false
 	}
 	return t.cache.After(replaycache.Query{After: p.After, Seen: p.Seen, First: state.First, PerSubject: state.PerSubject})
 }
 
-// Recall returns what is stored behind the place, in order, if the topic remembers it
-// all, up to the newest sequence that the stream has of each subject.
+// ReadCache returns the cached statuses after pos, in order. It returns false unless the cache
+// has all of them, up to the sequences in newest.
 func (t *Topic) ReadCache(pos streampos.Position, state recovery.StreamState, newest map[string]uint64) ([]recovery.StoredStatus, bool) {
 	t.order.Lock()
 	defer t.order.Unlock()
 	for subject, seq := range newest {
 		if t.tracker.IsMissing(subject, seq) {
-			return nil, false // it is on its way, or lost
+			return nil, false // still in flight, or lost
 		}
 	}
 	missed, covered := t.missedLocked(pos, state)

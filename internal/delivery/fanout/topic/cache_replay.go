@@ -6,8 +6,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// enter makes the subscription a member of its topic. If the topic remembers all that
-// it has missed, and that is not much, it is handed that at once, and is served.
+// join adds the subscription to its topic. served is true if all missed statuses were in the
+// replay cache and were delivered immediately, in a single batch.
 func (c *catchUp) join() (added, served bool) {
 	t := c.topic
 	state, known := c.stateForCache()
@@ -27,18 +27,18 @@ func (c *catchUp) join() (added, served bool) {
 	return true, served
 }
 
-// hit counts, and has the stream asked at once what the topic does not know of: who reads
-// the stream would have found it.
+// recordCacheHit counts a hit and schedules a check. A replay from the stream would have found
+// statuses that the topic has lost, but the cache cannot.
 func (c *catchUp) recordCacheHit() {
 	c.topic.shared.Counters.Hits.Add(1)
 	c.topic.upstream.CheckSoon()
 }
 
-// hasRoom is true when the receiver takes something at once.
+// receiverIsReady reports whether the receiver can accept messages without waiting.
 func (c *catchUp) receiverIsReady() bool { return c.pacer == nil || c.pacer.HasRoom() }
 
-// recallable is the stream's state, by which what is remembered is judged; false when
-// nothing is remembered, or that is not known.
+// stateForCache returns the stream state against which cached statuses are validated. It
+// returns false if the topic has no cache or the cache cannot be used.
 func (c *catchUp) stateForCache() (recovery.StreamState, bool) {
 	if c.topic.cache == nil {
 		return recovery.StreamState{}, false
@@ -46,9 +46,9 @@ func (c *catchUp) stateForCache() (recovery.StreamState, bool) {
 	return c.topic.shared.State()
 }
 
-// recall hands over what the topic remembers, part by part as the receiver has room, and
-// is over when the receiver is where the topic is, or has ended. Otherwise the stream is
-// to be read.
+// replayFromCache delivers the missed statuses from the cache, in batches paced by the
+// receiver. It returns true if the receiver has caught up or the subscription has ended, and
+// false if the stream must be read.
 func (c *catchUp) replayFromCache() (done bool) {
 	for !c.ended.Load() {
 		state, known := c.stateForCache()
@@ -76,9 +76,9 @@ func (c *catchUp) replayFromCache() (done bool) {
 	return false
 }
 
-// recallLocked hands over the next part of what is remembered behind where the receiver
-// is; with the last part the receiver follows the topic. whole: all of it or nothing.
-// topic.order is held.
+// deliverCachedLocked delivers the next batch of cached statuses after the receiver's position.
+// After the last batch, the following phase starts. With allOrNothing, it delivers nothing
+// unless one batch is enough. topic.order must be held.
 func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing bool) (more, covered bool) {
 	t := c.topic
 	c.mu.Lock()
@@ -112,7 +112,7 @@ func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing b
 	return more, true
 }
 
-// isRemembered is true when the topic remembers all that the receiver has missed.
+// isCached reports whether the cache has every status that the receiver has missed.
 func (c *catchUp) isCached(state recovery.StreamState) bool {
 	c.topic.order.Lock()
 	defer c.topic.order.Unlock()
@@ -122,7 +122,8 @@ func (c *catchUp) isCached(state recovery.StreamState) bool {
 	return covered
 }
 
-// missedLocked is what is remembered behind where the receiver is; topic.order is held.
+// missedLocked returns the cached statuses after the receiver's position. topic.order must be
+// held.
 func (c *catchUp) missedLocked(state recovery.StreamState) (missed []replaycache.Status, covered bool) {
 	return c.topic.missedLocked(streampos.Position{Epoch: c.epoch, After: c.upTo, Seen: c.seen}, state)
 }

@@ -9,42 +9,43 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// catchUp stands in for the receiver of a subscription that begins at a place in
-// the past, as a member of the topic, until the receiver is where the topic is.
+// catchUp replaces the receiver of a resumed subscription as a member of the topic, until the
+// receiver has caught up with the topic.
 //
-//	reading ──▶ holding ──▶ following ──▶ (live)
-//	   ▲           │
-//	   └───────────┘ too much is held
+//	reading ──▶ buffering ──▶ following ──▶ (live)
+//	   ▲            │
+//	   └────────────┘ buffer overflow
 //
-// A goroutine reads the stream and hands it over. While reading, what comes live
-// is let go: it is in the stream. While holding, it is kept, from a moment on that
-// the reading has yet to reach. Then it is handed over too, and the catchUp
-// follows: what comes live passes, but for what the receiver has already. As soon
-// as that cannot come any more the topic delivers to the receiver itself.
+// A goroutine reads the stream and delivers the missed statuses. In the reading phase, live
+// statuses are discarded, because the replay will reach them in the stream. In the buffering
+// phase they are kept, and the replay continues up to the point where buffering began. The
+// buffer is then delivered and the following phase starts, in which live statuses are passed on
+// unless the receiver already has them. Once no such duplicate can arrive any more, the topic
+// delivers to the receiver directly.
 //
-// Locks: topic.order before mu.
+// Lock order: topic.order, then mu.
 type catchUp struct {
 	topic         *Topic
 	sub           *Subscription
 	receiver      Receiver
-	batchReceiver BatchReceiver // to, nil when it is none
-	pacer         Pacer         // to, nil when it is none
+	batchReceiver BatchReceiver // receiver, if it implements BatchReceiver
+	pacer         Pacer         // receiver, if it implements Pacer
 	ctx           context.Context
 	cancel        context.CancelFunc
-	ended         atomic.Bool // nothing is handed over any more
+	ended         atomic.Bool // stops further deliveries
 
-	position atomic.Pointer[streampos.Position] // how far the receiver is
+	position atomic.Pointer[streampos.Position] // the receiver's published position
 
-	mu            sync.Mutex // guards what follows; held while something is handed over
+	mu            sync.Mutex // guards the fields below; held during delivery
 	phase         phase
-	epoch         string            // what the receiver has is of it
-	startAfter    uint64            // everything up to it the receiver has from before
-	seen          map[string]uint64 // the same for single subjects, with what was handed over since
-	upTo          uint64            // everything up to it the receiver has by now
-	bufferedAfter uint64            // holding: what came before is up to it
+	epoch         string            // epoch of the receiver's position
+	startAfter    uint64            // the receiver started with everything up to this sequence
+	seen          map[string]uint64 // last sequence that the receiver has, per subject
+	upTo          uint64            // the receiver now has everything up to this sequence
+	bufferedAfter uint64            // the topic's newest sequence when buffering began
 	buffered      []*Message
 	bufferedBytes int
-	truncated     uint64 // not 0: the first sequence that could be had, to be told
+	truncated     uint64 // if not 0, the first retained sequence, still to be reported
 }
 
 type phase uint8
@@ -55,14 +56,14 @@ const (
 	following
 )
 
-// AddAfter makes s a member that begins at the place: first it gets what the stream has
-// behind it. When the topic does not remember all of that, catchUp is to be run beside:
-// it reads the rest, and ends with the subscription at the latest. added is false when
-// the topic is retired.
+// AddAfter adds s as a member that first receives the stored statuses after pos. If the replay
+// cache cannot serve all of them immediately, the caller must run catchUp in a goroutine; it
+// delivers the rest, and exits at the latest when the subscription ends. added is false if the
+// topic is retired.
 func (t *Topic) AddAfter(s *Subscription, pos streampos.Position) (added bool, catchUp func(), err error) {
 	s.topic = t
 	switch {
-	case !t.IsStored(): // nothing is stored there
+	case !t.IsStored(): // nothing to replay
 		t.add(s)
 		return true, nil, nil
 	case !t.IsResumable():
@@ -92,13 +93,13 @@ func newCatchUp(s *Subscription, pos streampos.Position) *catchUp {
 	return c
 }
 
-// end stops the replay; what is being handed over at the moment is the last.
+// end stops the replay. A delivery in progress is the last one.
 func (c *catchUp) end() {
 	c.ended.Store(true)
 	c.cancel()
 }
 
-// Deliver implements Receiver for the topic, which holds order.
+// Deliver implements Receiver. The topic calls it with topic.order held.
 func (c *catchUp) Deliver(m *Message, _ *Subscription) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,15 +113,16 @@ func (c *catchUp) Deliver(m *Message, _ *Subscription) {
 	}
 }
 
-// Ended implements Receiver for the topic.
+// Ended implements Receiver.
 func (c *catchUp) Ended(s *Subscription, reason string) {
 	c.end()
-	c.mu.Lock() // nothing is being handed over any more
+	c.mu.Lock() // wait for a delivery in progress
 	defer c.mu.Unlock()
 	c.receiver.Ended(s, reason)
 }
 
-// holdLocked keeps m, or lets go of all that is held when it does not fit.
+// bufferLocked buffers m. If the buffer is full, it is discarded and the reading phase starts
+// again.
 func (c *catchUp) bufferLocked(m *Message) {
 	shared := c.topic.shared
 	c.bufferedBytes += len(m.Data)
@@ -131,8 +133,7 @@ func (c *catchUp) bufferLocked(m *Message) {
 	c.buffered = append(c.buffered, m.privateCopy())
 }
 
-// followLocked hands over m if it is new, and leaves when it is the last one that
-// had to be looked at.
+// followLocked delivers m unless the receiver already has it, and goes live if possible.
 func (c *catchUp) followLocked(m *Message) {
 	if c.isNewLocked(m.Subject, m.Sequence) {
 		c.deliverLiveLocked(m)
@@ -145,8 +146,8 @@ func (c *catchUp) isNewLocked(subject string, seq uint64) bool {
 	return seq > c.startAfter && seq > c.seen[subject]
 }
 
-// handLiveLocked is handLocked for a message that the topic hands to others too, who
-// are counted by themselves.
+// deliverLiveLocked is like deliverLocked, for a message shared with other receivers. It
+// preserves the message's decline count, because their deliveries are counted separately.
 func (c *catchUp) deliverLiveLocked(m *Message) {
 	declined := m.declined
 	m.declined = 0
@@ -154,7 +155,7 @@ func (c *catchUp) deliverLiveLocked(m *Message) {
 	m.declined = declined
 }
 
-// handLocked hands messages over and notes how far the receiver is.
+// deliverLocked delivers the messages and records their sequences.
 func (c *catchUp) deliverLocked(ms ...*Message) {
 	if len(ms) == 0 || c.ended.Load() {
 		return
@@ -181,8 +182,8 @@ func (c *catchUp) deliverLocked(ms ...*Message) {
 	}
 }
 
-// noteLocked makes known how far the receiver is. A gap that it was not told of
-// yet is not to be forgotten, so until then it is where it was.
+// publishPositionLocked updates the receiver's published position. The position does not
+// advance while a gap is unreported, so that the gap is detected again after a reconnect.
 func (c *catchUp) publishPositionLocked() {
 	if c.truncated != 0 || c.ended.Load() {
 		return
@@ -204,9 +205,9 @@ func (c *catchUp) positionLocked() streampos.Position {
 	return p
 }
 
-// leaveLocked takes the catchUp out of the way if nothing can come live any more
-// that the receiver has already, and it was told of every gap. What has passed and is
-// unsent is still to come. topic.order is held.
+// tryGoLiveLocked switches the subscription to direct delivery, if every gap has been reported
+// and no status that the receiver already has can still arrive. That includes statuses that the
+// topic has accepted but not sent yet. topic.order must be held.
 func (c *catchUp) tryGoLiveLocked() (live bool) {
 	if c.truncated != 0 || c.topic.hasUnsent || !c.topic.tracker.Covers(c.startAfter, c.seen) {
 		return false
@@ -215,9 +216,9 @@ func (c *catchUp) tryGoLiveLocked() (live bool) {
 	return true
 }
 
-// knownFurtherLocked lets those go live who had more than the topic knew of, as it is further
-// now; order is held. Else they would wait for the next message, with a place that stays
-// behind until retention has passed it.
+// promoteFollowersLocked lets subscribers that were ahead of the topic go live after the topic
+// has advanced. Otherwise they would wait for the next message, and retention could pass their
+// stale position in the meantime. order must be held.
 func (t *Topic) promoteFollowersLocked() {
 	members := t.currentMembers()
 	if members.live == len(members.recipients) {
@@ -230,7 +231,7 @@ func (t *Topic) promoteFollowersLocked() {
 	}
 }
 
-// leaveIfFollowing is leaveLocked for one who has caught up; topic.order is held.
+// goLiveIfFollowing calls tryGoLiveLocked in the following phase. topic.order must be held.
 func (c *catchUp) goLiveIfFollowing() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 )
 
-// NothingMissing is true when everything up to the end of g was delivered.
+// IsComplete reports whether every status up to the end of g has been delivered.
 func (t *Topic) IsComplete(g *recovery.Gap) bool {
 	t.order.Lock()
 	defer t.order.Unlock()
@@ -22,7 +22,7 @@ func (t *Topic) isCompleteLocked(g *recovery.Gap) bool {
 	return true
 }
 
-// MendMissing fetches what is missing.
+// RecoverMissing starts recovering the statuses of g that have not been delivered.
 func (t *Topic) RecoverMissing(g *recovery.Gap) {
 	t.order.Lock()
 	defer t.order.Unlock()
@@ -30,14 +30,14 @@ func (t *Topic) RecoverMissing(g *recovery.Gap) {
 		return
 	}
 	if i := slices.IndexFunc(t.waiting, func(w pendingItem) bool { return w.gap != nil }); i >= 0 {
-		t.waiting[i].gap = g // what was asked before is not mended yet
+		t.waiting[i].gap = g // replaces an earlier gap that is still queued
 		return
 	}
 	t.startRecoveryLocked(pendingItem{gap: g})
 }
 
-// Mark closes done when all that came before was handed over: now, or when the topic is
-// mended.
+// NotifyWhenDrained closes done once all earlier messages have been delivered: immediately, or
+// after the gap recovery in progress.
 func (t *Topic) NotifyWhenDrained(done chan struct{}) {
 	t.order.Lock()
 	defer t.order.Unlock()

@@ -1,18 +1,18 @@
-// Package topic delivers the messages of one subject to its receivers, in order and
-// without gaps. Package fanout feeds it.
+// Package topic delivers the messages of one subject to its receivers, in order and without
+// gaps. Package fanout supplies the messages.
 //
-//	upstream ──▶ Take ──▶ recovery rule ──▶ members ──▶ receivers
-//	                │                          └──▶ catchUp ──▶ a resuming receiver
-//	                └ sequence gap: recover it, then continue
+//	upstream ──▶ Receive ──▶ sequence check ──▶ members ──▶ receivers
+//	                              │                └──▶ catchUp ──▶ a resuming receiver
+//	                              └ sequence gap: recover it, then continue
 //
-// Package recovery compares each status's sequence with the last one on its subject: the
-// status is delivered, dropped as a duplicate, or reveals a gap. While a gap is recovered
-// (repair.go), this topic's new messages wait; other topics are not affected.
+// Package recovery compares each status's sequence with the last one on its subject: the status
+// is delivered, dropped as a duplicate, or reveals a gap. While a gap is recovered (repair.go),
+// this topic's new messages wait; other topics are not affected.
 //
-// A resuming receiver starts at a position. If the replay cache (remember.go) has all it
-// missed, it is served from there (recall.go). Otherwise a catchUp reads the stream for
-// it (replay.go) and buffers live messages until it has caught up (catchup.go).
+// A resuming receiver starts at a position. If the replay cache (cache.go) has all the statuses
+// that it missed, it is served from there (cache_replay.go). Otherwise a catchUp reads the
+// stream for it (replay.go) and buffers live messages until it has caught up (catchup.go).
 //
-// Delivery never blocks: a Receiver must handle a slow client itself. The topic's
-// Upstream owns the NATS subscription and decides when to check for lost messages.
+// Delivery never blocks: a Receiver must handle a slow client itself. The topic's Upstream owns
+// the NATS subscription and decides when to check for lost messages.
 package topic

@@ -24,9 +24,9 @@ type FilteredReceiver interface {
 	Skip(m *Message)
 }
 
-// SetFilter changes the filter, after delivering what conflation holds. It has no effect in a
-// queue group, on subjects without statuses, or if the receiver is not a FilteredReceiver.
-// Calls must not be concurrent.
+// SetFilter delivers any statuses held for conflation and then changes the filter. It has no
+// effect in a queue group, on subjects without statuses, or if the receiver is not a
+// FilteredReceiver. Calls must not be concurrent.
 func (s *Subscription) SetFilter(f filter.Filter) {
 	if current := s.filter.Load(); current != nil {
 		current.set(f)
@@ -48,14 +48,14 @@ func (s *Subscription) installFilter(f filter.Filter) bool {
 	return true
 }
 
-// filterStage stands between a topic and one receiver, and applies its filter.
+// filterStage sits between a topic and one receiver, and applies the receiver's filter.
 //
-// A status that arrives outside an interval is delivered at once and starts one. Until it
-// ends, the newest status of each subject is held. Errors, urgent statuses, those that
-// report a gap, and the deltas and events of runs are never held, so they can overtake held
-// statuses of other subjects.
+// A status that arrives outside a conflation interval is delivered immediately and starts an
+// interval. Until the interval ends, the newest status of each subject is held. Errors, urgent
+// statuses, statuses that report a gap, and the deltas and events of runs are never held, so
+// they can overtake held statuses of other subjects.
 //
-// Locks: topic.order, catchUp.mu, mu, filteredCopy.mu.
+// Lock order: topic.order, catchUp.mu, mu, filteredCopy.mu.
 type filterStage struct {
 	sub      *Subscription
 	receiver FilteredReceiver
@@ -64,12 +64,12 @@ type filterStage struct {
 	// heldFrom is a position before every held status, or nil if none is held.
 	heldFrom atomic.Pointer[streampos.Position]
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	filter    filter.Filter
 	held      []*filteredCopy    // in order of arrival, one per subject
 	interval  *time.Timer        // nil outside an interval
 	overtaken bool               // a status was delivered ahead of one in held
-	newest    streampos.Position // of the last status that arrived
+	newest    streampos.Position // position of the last status that arrived
 	arrived   map[string]uint64  // sequence of the last status that arrived, by subject
 }
 
@@ -90,7 +90,7 @@ func (m *Message) filteredCopy() *filteredCopy {
 	return m.filtered
 }
 
-// withPlace returns a copy of m whose Place is p.
+// withPosition returns a copy of m whose Place method returns p.
 func (m *Message) withPosition(p streampos.Position) *Message {
 	return &Message{
 		Subject: m.Subject, Header: m.Header, Data: m.Data, Epoch: m.Epoch,
@@ -101,8 +101,8 @@ func (m *Message) withPosition(p streampos.Position) *Message {
 // Deliver implements Receiver.
 func (f *filterStage) Deliver(m *Message, _ *Subscription) { f.process(m) }
 
-// DeliverRun implements RunReceiver. It takes live statuses one at a time, so that the result
-// does not depend on which of them happened to arrive together.
+// DeliverBatch implements BatchReceiver. It processes live statuses one at a time, so that the
+// result does not depend on how they were batched.
 func (f *filterStage) DeliverBatch(r *Batch, _ *Subscription) {
 	for _, m := range r.Messages {
 		f.process(m)
@@ -112,8 +112,8 @@ func (f *filterStage) DeliverBatch(r *Batch, _ *Subscription) {
 // Ended implements Receiver.
 func (f *filterStage) Ended(s *Subscription, reason string) { f.receiver.Ended(s, reason) }
 
-// take conflates all of ms before it starts an interval, so a batch of a replay yields the
-// newest status of each subject at once.
+// process conflates all of ms before it starts an interval, so that a replayed batch
+// immediately yields the newest status of each subject.
 func (f *filterStage) process(ms ...*Message) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -130,7 +130,7 @@ func (f *filterStage) processLocked(m *Message) {
 		f.receiver.Deliver(m, f.sub)
 		return
 	}
-	m.Decline() // sendLocked counts it, if it is ever sent
+	m.Decline() // sendLocked counts the message if it is sent
 	priority := status.Priority(m.Header.Get(status.HeaderPriority))
 	switch {
 	case !f.filter.Passes(priority) && !mustDeliver(m.Header):
@@ -151,7 +151,7 @@ func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) 
 	if i := slices.IndexFunc(f.held, func(h *filteredCopy) bool { return h.m.Subject == m.Subject }); i >= 0 {
 		previous := f.held[i]
 		f.held = slices.Delete(f.held, i, i+1)
-		if isRunUpdate { // a delta does not supersede it
+		if isRunUpdate { // a delta does not supersede the held status
 			f.overtaken = f.overtaken || len(f.held) > 0
 			f.sendLocked(previous)
 		}
@@ -177,8 +177,8 @@ func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) 
 	}
 }
 
-// positionLocked covers every status that has arrived, except the held ones. Its After is at
-// most seq, as event ids require.
+// positionLocked returns a position that covers every status that has arrived, except the held
+// ones. Its After is at most seq, as event ids require.
 func (f *filterStage) positionLocked(seq uint64) streampos.Position {
 	p := streampos.Position{Epoch: f.newest.Epoch, After: min(f.newest.After, seq), Seen: maps.Clone(f.arrived)}
 	for subject, seen := range f.newest.Seen {
@@ -218,12 +218,13 @@ func (f *filterStage) flushLocked() {
 	f.heldFrom.Store(nil)
 }
 
-// roomRetry is how soon held statuses are offered again to a receiver that is behind.
+// backpressureRetry is the delay before held statuses are offered again to a receiver that is
+// behind.
 const backpressureRetry = 50 * time.Millisecond
 
-// startIntervalLocked delivers what is held, if anything, and starts an interval after it.
-// While the receiver is behind, it conflates for longer: a replay is paced by the receiver's
-// queue, which held statuses would otherwise overflow all at once.
+// startIntervalLocked delivers the held statuses, if any, and starts a new interval. While the
+// receiver is behind, it keeps conflating instead: a replay is paced by the receiver's queue,
+// which a burst of held statuses would overflow.
 func (f *filterStage) startIntervalLocked() {
 	if len(f.held) == 0 {
 		return

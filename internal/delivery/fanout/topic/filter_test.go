@@ -19,7 +19,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// filtered is a topic with one subscriber that has a filter.
+// filterFixture is a topic with one subscriber that has a filter.
 type filterFixture struct {
 	filter filter.Filter
 	topic  *topic.Topic
@@ -27,9 +27,9 @@ type filterFixture struct {
 	seq    uint64
 	behind atomic.Bool
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	got       []uint64
-	positions []streampos.Position // of each status in got
+	positions []streampos.Position // position of each status in got
 }
 
 func newFilterFixture(t *testing.T, f filter.Filter) *filterFixture {
@@ -53,7 +53,7 @@ func (r *filterFixture) Deliver(m *topic.Message, _ *topic.Subscription) {
 	r.got, r.positions = append(r.got, m.Sequence), append(r.positions, m.Place())
 }
 
-// next makes the next status. It takes the value of status.HeaderRun as an optional last argument.
+// next creates the next status. The optional last argument is the value of status.HeaderRun.
 func (r *filterFixture) next(category, priority string, run ...string) *topic.Message {
 	r.seq++
 	return newMessage(&nats.Msg{Subject: "status.c1." + category, Header: nats.Header{
@@ -182,7 +182,7 @@ func TestFiltersKeepRunDeltasAndEvents(t *testing.T) {
 	})
 	header := nats.Header{status.HeaderPriority: {"low"}, status.HeaderRun: {status.RunHeaderDelta}}
 	if newMessage(&nats.Msg{Header: header}).Low {
-		t.Error("a delta may be shed")
+		t.Error("a delta is marked as low priority")
 	}
 }
 

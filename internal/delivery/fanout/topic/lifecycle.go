@@ -5,8 +5,8 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// Place is that of all who receive from the topic itself. It is not ok for one that is
-// not whole.
+// Position returns the position of the topic's live receivers. ok is false if the topic is not
+// resumable.
 func (t *Topic) Position() (p streampos.Position, ok bool) {
 	if t.IsResumable() {
 		return t.tracker.Position(), true
@@ -14,16 +14,17 @@ func (t *Topic) Position() (p streampos.Position, ok bool) {
 	return streampos.Position{}, false
 }
 
-// Beginning is where a topic begins.
+// InitialState is the state of the stream when a topic starts.
 type InitialState struct {
-	State  recovery.StreamState    // read behind what follows
-	Last   map[string]uint64       // the newest sequences of its subjects
-	UpTo   uint64                  // that is all there is up to it
-	From   uint64                  // not 0: what was stored from there on is known,
-	Stored []recovery.StoredStatus // and is this
+	State  recovery.StreamState    // read after the other fields
+	Last   map[string]uint64       // last sequence of each of the topic's subjects
+	UpTo   uint64                  // sequence up to which Last is complete
+	From   uint64                  // if not 0, the sequence from which Stored is complete
+	Stored []recovery.StoredStatus // statuses to put in the replay cache
 }
 
-// Begin takes what is stored as where a whole topic begins, and lets pass what has come.
+// Start sets the initial position of a resumable topic and delivers the messages that have been
+// buffered until then.
 func (t *Topic) Start(b InitialState) {
 	t.order.Lock()
 	t.tracker.SetEpoch(b.State.Epoch)
@@ -37,8 +38,8 @@ func (t *Topic) Start(b InitialState) {
 	}
 }
 
-// IsOther is true when the topic's positions are not of the epoch of now. One that
-// has not read the stream when it began takes it from here.
+// IsFromOtherEpoch reports whether the topic's positions belong to another epoch than the given
+// one. A topic that did not read the stream when it started adopts the given epoch.
 func (t *Topic) IsFromOtherEpoch(epoch string) bool {
 	if t.tracker.IsResumable() {
 		return t.tracker.Epoch() != "" && t.tracker.Epoch() != epoch
@@ -51,11 +52,11 @@ func (t *Topic) IsFromOtherEpoch(epoch string) bool {
 	return t.tracker.Epoch() != epoch
 }
 
-// Retire ends every subscription of a topic that nobody finds any more, and tells them
-// why.
+// Retire ends every subscription with the given reason. The topic must no longer be reachable
+// by new subscribers.
 func (t *Topic) Retire(reason string) {
 	t.mu.Lock()
-	t.retired = true // who has found it before does not join
+	t.retired = true // rejects callers that looked the topic up earlier
 	t.mu.Unlock()
 	t.order.Lock()
 	all := t.clear()

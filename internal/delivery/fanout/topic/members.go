@@ -1,21 +1,21 @@
 package topic
 
-// Add makes s a member, from now on. It is false when the topic is retired.
+// Add adds s as a member that receives new messages. It returns false if the topic is retired.
 func (t *Topic) Add(s *Subscription) bool {
 	s.topic = t
-	s.start, s.hasStart = t.Position() // before the first message can come
+	s.start, s.hasStart = t.Position() // read before the first message can arrive
 	return t.add(s)
 }
 
-// Recipient is a member and its receiver, side by side: who delivers to a thousand
-// finds them in a row, and none of the subscriptions in the cache.
+// Recipient stores a subscription next to its receiver, so that delivering to thousands of
+// members scans contiguous memory without loading each Subscription.
 type Recipient struct {
 	receiver      Receiver
-	batchReceiver BatchReceiver // the receiver, nil when it is none
+	batchReceiver BatchReceiver // receiver, if it implements BatchReceiver
 	subscription  *Subscription
 }
 
-// Offer hands m to one member of a queue group, and is false when it does not take it.
+// Offer offers m to a member of a queue group and reports whether it was accepted.
 func (r Recipient) Offer(m *Message) bool {
 	if q, ok := r.receiver.(QueueReceiver); ok {
 		return q.Offer(m, r.subscription)
@@ -24,19 +24,19 @@ func (r Recipient) Offer(m *Message) bool {
 	return true
 }
 
-// Deliver hands m to the member.
+// Deliver delivers m to the member.
 func (r Recipient) Deliver(m *Message) { r.receiver.Deliver(m, r.subscription) }
 
-// Recipients are the members as of now; the slice is not changed afterwards.
+// Recipients returns an immutable snapshot of the members.
 func (t *Topic) Recipients() []Recipient { return t.currentMembers().recipients }
 
-// audience is the members of a topic at one time. It does not change.
+// memberSnapshot is an immutable list of a topic's members.
 type memberSnapshot struct {
 	recipients []Recipient
-	live       int // those among them who are not catching up
+	live       int // number of recipients that are not catching up
 }
 
-// add is false when the topic is retired.
+// add adds s to the members. It returns false if the topic is retired.
 func (t *Topic) add(s *Subscription) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,7 +49,7 @@ func (t *Topic) add(s *Subscription) bool {
 	return true
 }
 
-// remove is false when s was no member any more.
+// remove removes s from the members. It returns false if s was not a member.
 func (t *Topic) remove(s *Subscription) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,7 +67,7 @@ func (t *Topic) remove(s *Subscription) bool {
 	return true
 }
 
-// clear takes all members out and returns them.
+// clear removes and returns all members.
 func (t *Topic) clear() []*Subscription {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -80,7 +80,7 @@ func (t *Topic) clear() []*Subscription {
 	return all
 }
 
-// current returns the members as of now; it is not changed afterwards.
+// currentMembers returns the member snapshot, rebuilding it if the members have changed.
 func (t *Topic) currentMembers() *memberSnapshot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -103,7 +103,7 @@ func (t *Topic) currentMembers() *memberSnapshot {
 	return t.snapshot
 }
 
-// goLive has messages go straight to the receiver of s from the next one on.
+// goLive makes later messages go directly to the receiver of s.
 func (t *Topic) goLive(s *Subscription) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

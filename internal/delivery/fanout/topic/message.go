@@ -21,52 +21,52 @@ const (
 	headerSubject      = "Nats-Subject"
 )
 
-// Message is one message on its way to the receivers of a topic. It does not
-// change once it is handed out.
+// Message is a message being delivered to the receivers of a topic. It must not be modified
+// after delivery has begun.
 type Message struct {
 	Subject  string
 	Header   natsproto.Header
 	Data     []byte
-	Epoch    string // of the sequence; "" when it is not known
-	Sequence uint64 // 0 for what is not from the stream, such as presence
-	Low      bool   // of low priority: the first to be left out for a slow browser
-	// Replayed is true when it was read from the stream for this one subscription:
-	// SubscribeAfter. What mends a hole for all is not.
+	Epoch    string // epoch of Sequence; empty if unknown
+	Sequence uint64 // 0 for messages that are not stored, such as presence
+	Low      bool   // low priority: dropped first for a slow client
+	// Replayed is true if the message was replayed for one subscription after SubscribeAfter.
+	// It is false for a message that fills a gap for the whole topic.
 	Replayed bool
 	// Private is true if the topic has one receiver, so that Encoded would save nothing.
 	Private bool
 
-	packed         bool   // Header and Data are one allocation that holds nothing else
+	packed         bool   // Header and Data share one allocation of exactly their size
 	prev           uint64 // Nats-Last-Sequence
 	subjectState   *recovery.SubjectState
-	tracker        *recovery.Tracker   // of the topic, while all its receivers are handed it
-	basePosition   *streampos.Position // else: what its one receiver has beside
-	earlierInBatch []*Message          // in the same run, while that is handed over
+	tracker        *recovery.Tracker   // the topic's tracker, for a message delivered to all members
+	basePosition   *streampos.Position // otherwise, the start position of its single receiver
+	earlierInBatch []*Message          // set while the batch is being delivered
 	encoded        []encodedFrame
-	encodedBuf     [1]encodedFrame     // backs encoded, which seldom has more
-	filtered       *filteredCopy       // made for the first receiver with a filter
+	encodedBuf     [1]encodedFrame     // initial storage for encoded, which rarely needs more
+	filtered       *filteredCopy       // created for the first receiver with a filter
 	fixedPosition  *streampos.Position // if set, the result of Place
-	declined       int                 // receivers that did not want it, of those who are to be counted
+	declined       int                 // number of receivers that called Decline
 }
 
-// encoded is a message in the form that one kind of subscription gets.
+// encodedFrame is the cached encoding of a message for one sid and variant.
 type encodedFrame struct {
 	sid     string
 	variant uint8
 	frame   []byte
 }
 
-// maxEncoded bounds the forms that a message keeps: most subscriptions to a
-// subject have one of a few sids, so a short list serves nearly all.
+// maxEncoded limits the encodings cached per message. Most subscriptions to a subject use one
+// of a few sids, so a short list serves nearly all of them.
 const maxEncoded = 16
 
-// Encoder appends a message in the form that subscriptions with the sid get, of one
-// variant, such as "without headers".
+// Encoder appends the encoding of a message for the given sid and variant. A variant is a
+// format option, such as "without headers".
 type Encoder func(dst []byte, m *Message, sid string, variant uint8) []byte
 
-// Encoded returns the message as encode makes it for the sid and the variant, made once
-// for all receivers that ask alike. The bytes may be kept but not changed. Only for use
-// within Receiver.Deliver.
+// Encoded returns the result of encode, which is cached for all receivers with the same sid and
+// variant. The bytes may be retained but not modified. It may only be called within
+// Receiver.Deliver.
 func (m *Message) Encoded(sid string, variant uint8, encode Encoder) []byte {
 	if m.encoded == nil {
 		m.encoded = m.encodedBuf[:0]
@@ -74,9 +74,9 @@ func (m *Message) Encoded(sid string, variant uint8, encode Encoder) []byte {
 	return encodeOnce(&m.encoded, sid, variant, func() []byte { return encode(nil, m, sid, variant) })
 }
 
-// Decline says that the receiver does not want m although it was handed it, so that
-// it is no delivery. Once at most for a receiver, and only within Receiver.Deliver or
-// RunReceiver.DeliverRun.
+// Decline reports that the receiver did not use m, so that it is not counted as a delivery. A
+// receiver may call it at most once, and only within Receiver.Deliver or
+// BatchReceiver.DeliverBatch.
 func (m *Message) Decline() { m.declined++ }
 
 func encodeOnce(cache *[]encodedFrame, sid string, variant uint8, encode func() []byte) []byte {
@@ -86,15 +86,15 @@ func encodeOnce(cache *[]encodedFrame, sid string, variant uint8, encode func() 
 		}
 	}
 	frame := encode()
-	if len(*cache) < maxEncoded || sid == "" { // no client chooses the forms without a sid
+	if len(*cache) < maxEncoded || sid == "" { // clients cannot create more encodings without a sid
 		*cache = append(*cache, encodedFrame{sid: sid, variant: variant, frame: frame})
 	}
 	return frame
 }
 
-// Maker makes the messages that come from upstream. It allocates their structs several at a
-// time, so whoever keeps a message for long keeps a copy. The zero value is ready to use. It
-// is not safe for concurrent use.
+// MessageFactory creates the messages that arrive from upstream. It allocates their structs in
+// blocks, so code that retains a message for long should keep a copy. The zero value is ready
+// to use. It is not safe for concurrent use.
 type MessageFactory struct{ spare []Message }
 
 const messageAllocBatch = 16
@@ -134,15 +134,15 @@ func pack(header, data []byte) (packedHeader, packedData []byte) {
 	return b[:len(header):len(header)], b[len(header):]
 }
 
-// storedMessage gives a status that was fetched the headers that it would have
-// had live.
+// storedMessage converts a stored status to a message with the headers that it would have had
+// live.
 func storedMessage(st recovery.StoredStatus, prev uint64) *Message {
 	m := replayedMessage(st)
 	m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
 	return m
 }
 
-// replayedMessage is storedMessage where it is not known what stood before.
+// replayedMessage is like storedMessage, for a status whose previous sequence is unknown.
 func replayedMessage(st recovery.StoredStatus) *Message {
 	var buf [384]byte
 	h := natsproto.Header(buf[:0])
@@ -167,8 +167,8 @@ func replayedMessage(st recovery.StoredStatus) *Message {
 	return m
 }
 
-// own returns the message for one receiver alone: it shares header and data, and
-// none of the forms that others ask for meanwhile.
+// privateCopy returns a copy of m for a single receiver. It shares the header and data, but not
+// the cached encodings.
 func (m *Message) privateCopy() *Message {
 	c := *m
 	c.encoded, c.encodedBuf, c.subjectState, c.filtered, c.declined = nil, [1]encodedFrame{}, nil, nil, 0
@@ -179,9 +179,9 @@ func (m *Message) privateCopy() *Message {
 	return &c
 }
 
-// Place is how far a receiver has everything that was handed m: of each subject it says
-// it by itself, as something may be missing on one that is not found yet. Only for use
-// within Receiver.Deliver.
+// Place returns the position of a receiver that has just received m. It tracks subjects
+// individually, because another subject may have a gap that has not been detected yet. It may
+// only be called within Receiver.Deliver.
 func (m *Message) Place() streampos.Position {
 	var before streampos.Position
 	switch {
@@ -197,15 +197,15 @@ func (m *Message) Place() streampos.Position {
 	p := streampos.Position{Epoch: m.Epoch, After: before.After, Seen: map[string]uint64{}}
 	maps.Copy(p.Seen, before.Seen)
 	if m.Replayed {
-		p.After = max(p.After, m.Sequence) // it was read in the order of the stream
+		p.After = max(p.After, m.Sequence) // replays are in stream order
 	}
 	p.Seen[m.Subject] = max(p.Seen[m.Subject], m.Sequence)
 	maps.DeleteFunc(p.Seen, func(_ string, seq uint64) bool { return seq <= p.After })
 	return p
 }
 
-// placeBefore is how far a receiver of m is that has not got m itself: the topic notes what
-// it has handed over only behind the whole run.
+// positionBefore returns the position of a receiver just before m. It adds the earlier messages
+// of the batch, because the topic records deliveries only after the whole batch.
 func (m *Message) positionBefore() streampos.Position {
 	p := m.tracker.Position()
 	if len(m.earlierInBatch) == 0 {
@@ -222,8 +222,8 @@ func (m *Message) positionBefore() streampos.Position {
 	return p
 }
 
-// tell adds to a message that nobody has yet that retention has taken something
-// before it: the first sequence that could be had.
+// markTruncated adds status.HeaderTruncated with the first retained sequence. It must be called
+// before m is delivered.
 func (m *Message) markTruncated(first uint64) {
 	m.Header, m.packed = m.Header.With(status.HeaderTruncated, formatSequence(first)), false
 }
@@ -232,16 +232,15 @@ func isLow(h natsproto.Header) bool {
 	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !mustDeliver(h)
 }
 
-// mustDeliver is status.MustDeliver for header lines.
+// mustDeliver is like status.MustDeliver, for a natsproto.Header.
 func mustDeliver(h natsproto.Header) bool {
 	kind := h.Value(status.HeaderRun)
 	return kind != nil && string(kind) != status.RunHeaderStatus
 }
 
-// number is a header's value.
 func formatSequence(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// parseNumber returns 0 for a value that is not a number.
+// parseSequence returns 0 for a value that is not a number.
 func parseSequence(value []byte) uint64 {
 	n, err := strconv.ParseUint(string(value), 10, 64)
 	if err != nil {

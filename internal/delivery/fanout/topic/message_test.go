@@ -32,8 +32,8 @@ func TestMessageIsEncodedOncePerSIDAndVariant(t *testing.T) {
 	}
 }
 
-// A stranger chooses its sids: what a message keeps of them is bounded, and what is not
-// kept is encoded again.
+// Clients choose their sids, so the number of cached encodings must be limited. The others are
+// encoded again.
 func TestMessageLimitsCachedEncodings(t *testing.T) {
 	encodeCalls := 0
 	encode := func(dst []byte, _ *topic.Message, sid string, _ uint8) []byte {
@@ -45,7 +45,7 @@ func TestMessageLimitsCachedEncodings(t *testing.T) {
 	for range 2 {
 		for i := range sids {
 			if sid := fmt.Sprint(i); string(m.Encoded(sid, 0, encode)) != sid {
-				t.Fatal("the form of another sid")
+				t.Fatal("got the encoding for another sid")
 			}
 		}
 	}

@@ -6,29 +6,29 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Receiver takes the messages of its subscriptions.
+// Receiver receives the messages of its subscriptions.
 type Receiver interface {
-	// Deliver takes m for the subscription s. It must not block. Of the Fanout's
-	// methods it may call Unsubscribe alone, as after a last message.
+	// Deliver receives m for the subscription s. It must not block. The only Fanout method that
+	// it may call is Unsubscribe, for example after a last message.
 	Deliver(m *Message, s *Subscription)
-	// Ended says that the fan-out ended the subscription s by itself, and why.
+	// Ended is called when the fan-out has ended the subscription s on its own.
 	Ended(s *Subscription, reason string)
 }
 
-// Pacer is a Receiver that a replay waits for.
+// Pacer is a Receiver that applies backpressure to replays.
 type Pacer interface {
 	Receiver
-	// Ready returns when the receiver can take some more: up to 16 KiB of
-	// payload, or one status. An error ends the subscription with its text as the
-	// reason, but for that of ctx, which ends with the subscription.
+	// Ready blocks until the receiver can accept another 16 KiB of payload, or one larger
+	// status. ctx is canceled when the subscription ends. Any other error ends the
+	// subscription, with the error's text as the reason.
 	Ready(ctx context.Context) error
-	// HasRoom is true when Ready would return at once. It must not block.
+	// HasRoom reports whether Ready would return immediately. It must not block.
 	HasRoom() bool
-	// User is for whom it is. Users take turns when the stream is read for them.
+	// User returns the receiver's user. Stream reads are scheduled fairly among users.
 	User() status.UserID
 }
 
-// UserOf is for whom the receiver is, "" when that is not known.
+// UserOf returns the receiver's user, or "" if it is unknown.
 func UserOf(r Receiver) status.UserID {
 	if p, ok := r.(Pacer); ok {
 		return p.User()
@@ -36,8 +36,8 @@ func UserOf(r Receiver) status.UserID {
 	return ""
 }
 
-// GapReceiver is a Receiver that can report a gap by itself. Others learn of it only from
-// the next status, which a finished conversation never has.
+// GapReceiver is a Receiver that can report a gap without a status. Other receivers learn of a
+// gap only from the next status, which never comes in a finished conversation.
 type GapReceiver interface {
 	Receiver
 	// Gap is called when a replay ends with a gap that no status has reported. first is the
@@ -45,12 +45,12 @@ type GapReceiver interface {
 	Gap(first uint64)
 }
 
-// QueueReceiver is a Receiver that may be a member of a queue group and pass a
-// message on to the others. In a group it gets Offer first, and Deliver only when
-// nobody takes the message.
+// QueueReceiver is a Receiver that can reject a message in a queue group, so that it goes to
+// another member. In a group, Offer is called first, and Deliver only if no member accepts the
+// message.
 type QueueReceiver interface {
 	Receiver
-	// Offer is Deliver, and false when m is not taken: for a subscription that has
-	// ended, for instance.
+	// Offer is like Deliver, but returns false if m is not accepted, for example because the
+	// subscription has ended.
 	Offer(m *Message, s *Subscription) (taken bool)
 }

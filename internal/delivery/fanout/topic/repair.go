@@ -8,16 +8,15 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 )
 
-// waiter is what waits while a topic is mended: a message, a gap, or somebody who
-// wants to know when it is its turn.
+// pendingItem is queued during gap recovery. It is a message, a further gap or a barrier.
 type pendingItem struct {
 	message *Message
 	gap     *recovery.Gap
-	done    chan struct{} // to be closed
+	done    chan struct{} // closed when the item is reached
 }
 
-// settleLocked notes that nothing of the gap is left to be had. What retention has
-// taken is not handed over before somebody was told; order is held.
+// closeGapLocked records that no more statuses of the gap can be delivered. If retention has
+// removed some, the position does not advance until that has been reported. order must be held.
 func (t *Topic) closeGapLocked(g *recovery.Gap) {
 	for subject, seq := range g.Last {
 		switch {
@@ -35,15 +34,16 @@ func (t *Topic) closeGapLocked(g *recovery.Gap) {
 	}
 }
 
-// knownLocked notes that nothing up to the sequence is to come any more. While a gap
-// is mended, or is still to be told, something is: that it is gone; order is held.
+// markCompleteLocked records that every status up to upTo has been delivered. It does nothing
+// while a gap is being recovered or a truncation is unreported. order must be held.
 func (t *Topic) markCompleteLocked(upTo uint64) {
 	if !t.recovering && t.truncated == 0 {
 		t.tracker.MarkComplete(upTo)
 	}
 }
 
-// mendLocked begins to mend, unless that is under way; order is held.
+// startRecoveryLocked queues w and starts gap recovery, unless it is already running. order
+// must be held.
 func (t *Topic) startRecoveryLocked(w pendingItem) {
 	t.waiting = append(t.waiting, w)
 	if !t.recovering {
@@ -52,7 +52,7 @@ func (t *Topic) startRecoveryLocked(w pendingItem) {
 	}
 }
 
-// mend fetches what is missing, and lets pass what waits, until the end.
+// recoverGaps fills gaps and delivers queued messages until the queue is empty.
 func (t *Topic) recoverGaps() {
 	for {
 		t.order.Lock()
@@ -75,14 +75,15 @@ func (t *Topic) recoverGaps() {
 		}
 
 		t.order.Lock()
-		// What the stream no longer has cannot be had: go on behind it.
+		// Skip the statuses that the stream no longer has.
 		t.closeGapLocked(g)
 		t.promoteFollowersLocked()
 		t.order.Unlock()
 	}
 }
 
-// nextGapLocked lets pass what waits, up to the next gap; order is held.
+// nextGapLocked processes queued items up to the next gap and returns it, or nil if there is
+// none. order must be held.
 func (t *Topic) nextGapLocked() *recovery.Gap {
 	for len(t.waiting) > 0 {
 		w := t.waiting[0]
@@ -102,18 +103,18 @@ func (t *Topic) nextGapLocked() *recovery.Gap {
 	return nil
 }
 
-// holeBefore is the gap that m has shown. Where one status was lost others may be
-// too, that no later one shows: so the stream is asked when this one is mended.
+// gapBefore returns the gap that m has revealed. It also requests a check after recovery,
+// because other statuses may have been lost without a later one to reveal it.
 func (t *Topic) gapBefore(m *Message) *recovery.Gap {
 	t.needsCheck = true
 	return &recovery.Gap{Subject: m.Subject, Last: map[string]uint64{m.Subject: m.prev}}
 }
 
-// fill delivers what is missing in the gap.
+// fillGap reads and delivers the missing statuses of the gap.
 func (t *Topic) fillGap(g *recovery.Gap) error {
 	shared := t.shared
 	var replay recovery.Replay
-	var failingSince time.Time // the first failure in a row
+	var failingSince time.Time // time of the first consecutive failure
 	for failures := 0; ; {
 		t.order.Lock()
 		pos, hasMissing := g.ReadPosition(t.tracker)
@@ -149,14 +150,13 @@ func (t *Topic) fillGap(g *recovery.Gap) error {
 	}
 }
 
-// deliverMissing delivers what was fetched and did not come, up to the end of the
-// gap: what is behind it comes by itself.
+// deliverMissing delivers the missing statuses in the page up to end. Later ones arrive live.
 func (t *Topic) deliverMissing(page recovery.Page, end uint64) {
 	t.order.Lock()
 	defer t.order.Unlock()
 	if page.Truncated != 0 {
 		t.truncated = page.Truncated
-		t.invalidateCacheLocked(max(end, t.tracker.Newest())) // nobody knows of which subject it was
+		t.invalidateCacheLocked(max(end, t.tracker.Newest())) // the subjects of the removed statuses are unknown
 	}
 	for _, st := range page.Statuses {
 		if st.Sequence <= end && t.tracker.IsMissing(st.Subject, st.Sequence) {
@@ -168,8 +168,8 @@ func (t *Topic) deliverMissing(page recovery.Page, end uint64) {
 	}
 }
 
-// fail ends every subscription of the topic: a gap must not stay hidden. Who
-// subscribes from now on begins behind it.
+// fail ends every subscription of the topic, so that the gap does not go unnoticed. New
+// subscriptions start after the gap.
 func (t *Topic) fail(g *recovery.Gap, err error) {
 	shared := t.shared
 	if shared.Context.Err() != nil {
@@ -185,8 +185,8 @@ func (t *Topic) fail(g *recovery.Gap, err error) {
 	}
 }
 
-// giveUp takes everybody out, and notes that the gap and what waits behind it is
-// not delivered any more.
+// abandonGap removes and returns all members, and advances the topic past the gap and the
+// queued items without delivering them.
 func (t *Topic) abandonGap(g *recovery.Gap) []*Subscription {
 	t.order.Lock()
 	defer t.order.Unlock()

@@ -15,13 +15,14 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// shelf has what is fetched to mend a topic. Each fetch waits until the test lets it go.
+// blockingReader serves gap recovery from a fixed list. Each read blocks until release is
+// closed.
 type blockingReader struct {
 	recovery.StreamReader
 	stored  []recovery.StoredStatus
 	release chan struct{}
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	recoveries int
 }
 
@@ -43,19 +44,20 @@ func (s *blockingReader) recoveryCount() int {
 	return s.recoveries
 }
 
-// source is an upstream of which nothing is wanted.
+// stubUpstream is an Upstream that does nothing.
 type stubUpstream struct{ topic.Upstream }
 
 func (stubUpstream) MayCache() bool { return true }
 func (stubUpstream) CheckSoon()     {}
 
-// heard is a receiver that tells what it gets.
+// chanReceiver is a receiver that sends each sequence on the channel.
 type chanReceiver chan uint64
 
 func (h chanReceiver) Deliver(m *topic.Message, _ *topic.Subscription) { h <- m.Sequence }
 func (h chanReceiver) Ended(*topic.Subscription, string)               { close(h) }
 
-// What comes live meanwhile must not be taken for the gap: nobody would deliver it.
+// A live message queued during recovery must not be replaced by a gap, or it would never be
+// delivered.
 func TestGapsFoundDuringRecoveryAreMergedAfterLiveMessages(t *testing.T) {
 	fetch := &blockingReader{release: make(chan struct{})}
 	subjects := map[uint64]string{1: "engine", 2: "tool", 3: "engine", 4: "info"}
@@ -65,7 +67,7 @@ func TestGapsFoundDuringRecoveryAreMergedAfterLiveMessages(t *testing.T) {
 	shared := &topic.Shared{
 		Options: topic.Options{MaxWaiting: 10, RepairTimeout: time.Minute, RepairAttempts: 1},
 		Context: t.Context(), Reader: fetch,
-		Go: func(do func()) bool { go do(); return true }, // ends with the last gap
+		Go: func(do func()) bool { go do(); return true }, // ends after the last gap
 	}
 	c1 := shared.NewTopic("status.c1.*", false, stubUpstream{})
 	c1.Start(topic.InitialState{})
@@ -92,13 +94,13 @@ func TestGapsFoundDuringRecoveryAreMergedAfterLiveMessages(t *testing.T) {
 		case seq := <-got:
 			all = append(all, seq)
 		case <-time.After(10 * time.Second):
-			t.Fatalf("got %v and no more", all)
+			t.Fatalf("timed out after %v", all)
 		}
 	}
 	if !slices.Equal(all, []uint64{1, 3, 2, 4}) {
 		t.Errorf("got %v", all)
 	}
 	if n := fetch.recoveryCount(); n != 2 {
-		t.Errorf("asked %d times for what is missing", n)
+		t.Errorf("got %d recoveries, want 2", n)
 	}
 }

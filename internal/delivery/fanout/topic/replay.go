@@ -10,11 +10,11 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// fewHeld is how many held messages may be handed over while the topic waits.
+// maxBufferedUnderLock is the number of buffered messages that may be delivered while holding
+// topic.order.
 const maxBufferedUnderLock = 16
 
-// run replays the stream until the topic can take over. It ends with the
-// subscription at the latest.
+// run replays missed statuses until the topic can take over or the subscription ends.
 func (c *catchUp) run() {
 	defer c.cancel()
 	shared := c.topic.shared
@@ -25,7 +25,7 @@ func (c *catchUp) run() {
 	}
 	c.startBuffering()
 	var replay recovery.Replay
-	var failingSince time.Time // the first failure in a row
+	var failingSince time.Time // time of the first consecutive failure
 	for failures := 0; !c.ended.Load(); {
 		if replay == nil {
 			replay = shared.Reader.Replay(c.topic.subject, c.currentPosition())
@@ -57,8 +57,7 @@ func (c *catchUp) run() {
 	}
 }
 
-// step reads a piece, hands it over, and is done when the receiver is where the
-// topic is.
+// step reads and delivers one page. done is true if the receiver has caught up.
 func (c *catchUp) step(replay recovery.Replay) (done bool, err error) {
 	if err := c.waitReady(); err != nil {
 		return false, err
@@ -73,7 +72,7 @@ func (c *catchUp) step(replay recovery.Replay) (done bool, err error) {
 	return c.advance(page.Done)
 }
 
-// hold keeps what comes live from now on.
+// startBuffering starts the buffering phase.
 func (c *catchUp) startBuffering() {
 	c.topic.order.Lock()
 	defer c.topic.order.Unlock()
@@ -82,7 +81,7 @@ func (c *catchUp) startBuffering() {
 	c.phase, c.bufferedAfter = buffering, c.topic.tracker.Newest()
 }
 
-// reached is where to read on.
+// currentPosition returns the position from which to continue reading.
 func (c *catchUp) currentPosition() streampos.Position {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,7 +101,7 @@ func (c *catchUp) read(replay recovery.Replay) (recovery.Page, error) {
 	return replay.Next(ctx)
 }
 
-// hand hands a piece over, part by part.
+// deliverPage delivers a page in batches, paced by the receiver.
 func (c *catchUp) deliverPage(page recovery.Page) error {
 	c.mu.Lock()
 	c.epoch = page.Epoch
@@ -144,25 +143,27 @@ func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 	c.topic.shared.Counters.Replayed.Add(uint64(len(ms)))
 }
 
-// numberLocked adds what stood before m, if that is not known otherwise.
+// setLastSequenceLocked adds Nats-Last-Sequence to m if the header is missing and the previous
+// sequence is known.
 func (c *catchUp) setLastSequenceLocked(m *Message) {
 	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
 		m.Header, m.packed = m.Header.With(headerLastSequence, formatSequence(prev)), false
 	}
 }
 
-// next decides what is to be done after a piece, which may be the last one.
+// advance moves to the next phase, if possible, after a page. last is true if the page reached
+// the end of the stream.
 func (c *catchUp) advance(last bool) (done bool, err error) {
 	isBuffering, reached := c.state()
 	if !isBuffering && last {
-		c.startBuffering() // what came meanwhile is still to be read, what comes now is held
+		c.startBuffering() // discarded statuses still have to be read; new ones are buffered
 		last = false
 		isBuffering, reached = c.state()
 	}
 	switch {
 	case isBuffering && reached:
 		return c.finish()
-	case isBuffering && last: // a replica that lags behind has answered
+	case isBuffering && last: // the page came from a lagging replica
 		return false, recovery.ErrReplicaBehind
 	}
 	return false, nil
@@ -174,8 +175,8 @@ func (c *catchUp) state() (isBuffering, reached bool) {
 	return c.phase == buffering, c.upTo >= c.bufferedAfter
 }
 
-// finish hands over what is held and follows the topic from then on. It is false
-// when more came than could be held.
+// finish delivers the buffered messages and starts the following phase. It returns false if the
+// buffer has overflowed.
 func (c *catchUp) finish() (bool, error) {
 	for {
 		c.mu.Lock()
@@ -201,13 +202,14 @@ func (c *catchUp) finish() (bool, error) {
 	c.reportGapLocked()
 	c.phase, c.buffered = following, nil
 	if c.tryGoLiveLocked() {
-		// The topic has what the receiver has, so all its receivers do.
+		// The topic has caught up with this receiver, so its other receivers have too.
 		c.topic.markCompleteLocked(c.upTo)
 	}
 	return true, nil
 }
 
-// reportGapLocked reports a gap that no status has followed, if the receiver can take that.
+// reportGapLocked reports a truncation that no status has carried, if the receiver is a
+// GapReceiver.
 func (c *catchUp) reportGapLocked() {
 	if to, ok := c.receiver.(GapReceiver); ok && c.truncated != 0 && !c.ended.Load() {
 		to.Gap(c.truncated)
@@ -216,7 +218,7 @@ func (c *catchUp) reportGapLocked() {
 	}
 }
 
-// handHeldLocked hands over the first n of what is held.
+// deliverBufferedLocked delivers the first n buffered messages.
 func (c *catchUp) deliverBufferedLocked(n int) {
 	ms := make([]*Message, 0, n)
 	for _, m := range c.buffered[:n] {
@@ -231,10 +233,11 @@ func (c *catchUp) deliverBufferedLocked(n int) {
 	c.publishPositionLocked()
 }
 
-// unreadyError is what a Pacer said.
+// pacerError wraps an error from Pacer.Ready.
 type pacerError struct{ error }
 
-// stopped is true when the error is the receiver's, or the subscription has ended.
+// stopOnError reports whether the replay must stop, because the subscription has ended or err
+// came from the Pacer. In the second case it ends the subscription.
 func (c *catchUp) stopOnError(err error) bool {
 	if c.ctx.Err() != nil {
 		return true
@@ -257,7 +260,8 @@ func (c *catchUp) waitReady() error {
 	return nil
 }
 
-// restart begins from the very beginning: what the receiver had is of other data.
+// restart resets the position to the start of the stream, because it belonged to another
+// instance of the stream.
 func (c *catchUp) restart() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -274,7 +278,7 @@ func (c *catchUp) fail(err error) {
 	c.endSubscription(fmt.Sprintf("what was stored on %q meanwhile could not be read: subscribe again and read the history", c.topic.subject))
 }
 
-// give gives up: the subscription ends.
+// endSubscription removes the subscription from the topic and notifies its receiver.
 func (c *catchUp) endSubscription(reason string) {
 	if !c.topic.remove(c.sub) {
 		return

@@ -8,30 +8,31 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// What receivers have missed is read over a few connections. A user may come back with all
-// subscriptions of all connections at once, thousands, and each may have missed much:
-// whoever else comes back must not wait behind them.
+// Missed statuses are read over a few shared connections. One user can resume thousands of
+// subscriptions at once, each with a large backlog, and other users must not wait behind them.
 const (
-	// replaysAtOnce is for how many subscriptions something is read at the same time. It
-	// keeps the connections busy: a good part is only asked for, or found in memory.
+	// maxConcurrentReplays limits the subscriptions that read concurrently. It is high enough
+	// to keep the connections busy, given that many reads are only queries or are served from
+	// memory.
 	maxConcurrentReplays = 32
-	// userReplaysAtOnce is for how many of one user's. Then the user rests for as long as it
-	// took, at most longestReplayRest: while the stream is read nothing is stored, and where
-	// a conversation's statuses are few among many that is all the time of the reading.
+	// maxConcurrentReplaysPerUser is the same limit per user. After each read the user has a
+	// cooldown as long as the read, up to maxReplayCooldown. The stream cannot store while it
+	// is being read, and for a conversation whose statuses are sparse in the stream that lasts
+	// for the whole read.
 	maxConcurrentReplaysPerUser = 1
 	maxReplayCooldown           = 20 * time.Millisecond
 )
 
-// NewReplays makes the turns of those for whom the stream is read.
+// NewReplayQueue returns the fair queue for replay reads.
 func NewReplayQueue() *fairqueue.Queue[status.UserID] {
 	return fairqueue.New[status.UserID](fairqueue.Limits{
 		Slots: maxConcurrentReplays, SlotsPerUser: maxConcurrentReplaysPerUser,
-		Requests: math.MaxInt, RequestsPerUser: math.MaxInt, // subscriptions have bounds elsewhere
+		Requests: math.MaxInt, RequestsPerUser: math.MaxInt, // subscriptions are limited elsewhere
 	})
 }
 
-// turn waits until the next piece may be read for the receiver's user. done is for when
-// that was.
+// acquireReadSlot waits until the receiver's user may read the next page. The caller must call
+// done after the read.
 func (c *catchUp) acquireReadSlot() (done func(), err error) {
 	u, replays := c.pacer.User(), c.topic.shared.ReplayQueue
 	replays.Enter(u)

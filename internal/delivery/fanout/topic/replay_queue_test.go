@@ -15,14 +15,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// slow is a stream in which nothing was missed, and which takes a while to say so.
+// slowStream is a stream whose replays are empty and take a fixed time.
 type slowStream struct {
 	recovery.StreamReader
 	latency time.Duration
 	start   time.Time
 
-	mu    sync.Mutex // guards what follows
-	reads []string   // when whose began
+	mu    sync.Mutex // guards the fields below
+	reads []string   // subject and start time of each read
 }
 
 func (s *slowStream) Replay(subject string, _ streampos.Position) recovery.Replay {
@@ -42,7 +42,7 @@ func (r *reading) Next(context.Context) (recovery.Page, error) {
 	return recovery.Page{UpTo: 9, Done: true}, nil
 }
 
-// tab is a user's receiver that always has room.
+// userReceiver is a Pacer for one user that is always ready.
 type userReceiver struct {
 	chanReceiver
 	user status.UserID
@@ -52,8 +52,8 @@ func (t userReceiver) User() status.UserID       { return t.user }
 func (userReceiver) HasRoom() bool               { return true }
 func (userReceiver) Ready(context.Context) error { return nil }
 
-// One user who came back 200 times a second to a conversation with two statuses among
-// 300,000 had every publisher wait 20 times as long for its acknowledgement.
+// Without the cooldown, one user who resumes 200 times per second in a conversation with two
+// statuses among 300,000 makes publish acknowledgements 20 times slower.
 func TestReplayCooldownEqualsReadTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stream := &slowStream{latency: 10 * time.Millisecond, start: time.Now()}
@@ -69,7 +69,7 @@ func TestReplayCooldownEqualsReadTime(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			go catchUp() // ends when it has read
+			go catchUp() // ends after the read
 			synctest.Wait()
 		}
 		time.Sleep(time.Second)

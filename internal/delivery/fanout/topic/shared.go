@@ -13,43 +13,43 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// ErrNoPlace is returned by AddAfter for a subject of more than one conversation.
+// ErrNotResumable is returned by AddAfter for a subject that spans conversations.
 var ErrNotResumable = errors.New("only a subject within one conversation can resume from a position")
 
-// Upstream is where the messages of one topic come from.
+// Upstream is the source of one topic's messages.
 type Upstream interface {
-	// Leave counts one subscription out.
+	// Leave releases the reference held by one subscription.
 	Leave()
-	// CheckSoon has the stream asked as soon as possible whether it has something that
-	// did not come.
+	// CheckSoon schedules a check of the stream for lost statuses.
 	CheckSoon()
-	// MayRemember is false while something of the topic is being deleted.
+	// MayCache returns false while statuses of the topic are being deleted.
 	MayCache() bool
-	// Barrier returns when all that had come from the stream before the call was handed
-	// over. An error means that it is not known.
+	// Barrier waits until every message that the stream had republished before the call has
+	// been delivered. An error means that the outcome is unknown.
 	Barrier(ctx context.Context) error
 }
 
-// Shared is what the topics of one fan-out have in common. It is complete before the
-// first one is made, and does not change.
+// Shared holds the dependencies common to all topics of a fan-out. Its fields must be set
+// before the first topic is created, and must not change.
 type Shared struct {
 	Options
-	Context    context.Context // ends with the fan-out
+	Context    context.Context // canceled when the fan-out stops
 	Reader     recovery.StreamReader
-	CacheStore *replaycache.Store // nil: nothing is remembered
+	CacheStore *replaycache.Store // nil disables the replay cache
 	Counters   Counters
-	// Replays are the users for whom the stream is read.
+	// ReplayQueue schedules stream reads fairly among users.
 	ReplayQueue *fairqueue.Queue[status.UserID]
-	// Begin runs do beside, unless the fan-out has stopped: then it is false.
+	// Go runs do in a new goroutine. It returns false if the fan-out has stopped.
 	Go func(do func()) bool
-	// State is the stream's of a second ago at most; false: what is remembered is not to
-	// be relied on.
+	// State returns the stream state, at most a second old. It returns false if the replay
+	// cache must not be used.
 	State func() (recovery.StreamState, bool)
-	// MakeRoom has Tails fit into their memory again.
+	// TrimCache evicts statuses until CacheStore is within its limit.
 	TrimCache func()
 }
 
-// Options are settings of the fan-out; it says what they mean.
+// Options holds the settings that apply to each topic. They are documented in fanout.Options,
+// where RetryWindow is called Patience.
 type Options struct {
 	MaxWaiting     int
 	MaxHeld        int
@@ -59,26 +59,27 @@ type Options struct {
 	RepairAttempts int
 	RetryWindow    time.Duration
 	RetryWait      time.Duration
-	OnDelivered    func(m *Message, receivers int) // nil: nobody hears
+	OnDelivered    func(m *Message, receivers int) // may be nil
 	Logger         *slog.Logger
 }
 
-// Counts is what topics did so far.
+// Counters holds the statistics of all topics.
 type Counters struct {
-	Delivered  atomic.Uint64 // messages that a receiver has taken
-	Duplicates atomic.Uint64 // statuses dropped because they came before
-	Recovered  atomic.Uint64 // statuses fetched to mend a hole
+	Delivered  atomic.Uint64 // messages accepted by a receiver
+	Duplicates atomic.Uint64 // duplicate statuses dropped
+	Recovered  atomic.Uint64 // statuses fetched to fill a gap
 	Replayed   atomic.Uint64 // statuses read from the stream for one subscription
-	Failed     atomic.Uint64 // holes and replays that were given up
+	Failed     atomic.Uint64 // gap recoveries and replays that failed permanently
 
-	Hits      atomic.Uint64 // subscriptions that were served from memory
-	Misses    atomic.Uint64 // and those for which the stream had to be read
-	FromCache atomic.Uint64 // statuses handed over from memory
+	Hits      atomic.Uint64 // resumed subscriptions served from the replay cache
+	Misses    atomic.Uint64 // resumed subscriptions that had to read the stream
+	FromCache atomic.Uint64 // statuses served from the replay cache
 
-	CatchingUp atomic.Int64 // subscriptions now whose receivers are still handed what they missed
+	CatchingUp atomic.Int64 // subscriptions that are currently replaying missed statuses
 }
 
-// CountDelivered notes that m went to the receivers, but for those who declined.
+// CountDelivered counts the delivery of m to the given number of receivers, minus those that
+// declined it.
 func (s *Shared) CountDelivered(m *Message, receivers int) {
 	receivers -= m.declined
 	s.Counters.Delivered.Add(uint64(receivers))

@@ -7,24 +7,24 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// Subscription is one receiver's interest in a topic.
+// Subscription is one receiver's subscription to a topic.
 type Subscription struct {
 	Subject string
 	Queue   string
-	SID     string // the receiver's own name for it
+	SID     string // id chosen by the receiver
 
 	receiver   Receiver
 	topic      *Topic
-	start      streampos.Position // where it began, if that is known
+	start      streampos.Position // valid if hasStart is true
 	hasStart   bool
-	catchUp    atomic.Pointer[catchUp]     // stands in for the receiver until it is live; else nil
-	filter     atomic.Pointer[filterStage] // stands before the receiver once a filter was set; else nil
-	readFailed bool                        // it ends as the stream cannot be read
-	index      int                         // place in topic.members while it is one; guarded by topic.mu
+	catchUp    atomic.Pointer[catchUp]     // replaces the receiver until it is live; then nil
+	filter     atomic.Pointer[filterStage] // nil until a filter is set
+	readFailed bool                        // ended because the stream could not be read
+	index      int                         // index in topic.members; guarded by topic.mu
 	isMember   bool
 }
 
-// NewSubscription is one that is no member of a topic yet.
+// NewSubscription returns a subscription that is not yet a member of a topic.
 func NewSubscription(subject, queue, sid string, r Receiver) *Subscription {
 	s := &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r}
 	if filtered, ok := r.(FilteredReceiver); ok {
@@ -33,22 +33,23 @@ func NewSubscription(subject, queue, sid string, r Receiver) *Subscription {
 	return s
 }
 
-// Unsubscribe ends the subscription: no message is handed to its receiver after the one
-// that may be on its way. Unsubscribing twice is fine.
+// Unsubscribe ends the subscription. Only a delivery that is already in progress may still
+// reach its receiver. It may be called twice.
 func (s *Subscription) Unsubscribe() {
 	if s.topic.remove(s) {
 		s.topic.upstream.Leave()
 	}
 }
 
-// Place is how far s has been handed everything; not ok: that is not known.
+// Place returns the position up to which s has received every status. ok is false if s has no
+// position.
 func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	if c := s.catchUp.Load(); c != nil {
 		p, ok = *c.position.Load(), true
 	} else {
 		p, ok = s.topic.Position()
 	}
-	// Read second: a status is held before the topic counts it as handed over.
+	// Read this second, because a status is held before the topic counts it as delivered.
 	if f := s.filter.Load(); f != nil && ok {
 		if held := f.heldFrom.Load(); held != nil {
 			return *held, true
@@ -57,14 +58,15 @@ func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	return p, ok
 }
 
-// Began is the place of s before it was handed anything.
+// Began returns the position at which s started.
 func (s *Subscription) Began() (p streampos.Position, ok bool) { return s.start, s.hasStart }
 
-// Live is true when the topic delivers to the receiver itself: nothing is caught up.
+// Live reports whether s has caught up, so that the topic delivers to its receiver directly.
 func (s *Subscription) Live() bool { return s.catchUp.Load() == nil }
 
-// WhenCaughtUp calls f once, when the receiver has been handed what it had missed, or the
-// subscription has ended: at once if that is so already, else on a goroutine of its own.
+// WhenCaughtUp calls f once, when the receiver has received the missed statuses or the
+// subscription has ended. If that is already the case, f is called synchronously, and otherwise
+// in its own goroutine.
 func (s *Subscription) WhenCaughtUp(f func()) {
 	if c := s.catchUp.Load(); c != nil && c.ctx.Err() == nil {
 		context.AfterFunc(c.ctx, f)
@@ -73,9 +75,9 @@ func (s *Subscription) WhenCaughtUp(f func()) {
 	f()
 }
 
-// Settle returns when s has been handed all that had come from the stream for its topic
-// before the call, also what is held while it catches up or conflates. An error means that it is not
-// known.
+// Settle waits until s has received every message that the stream had republished before the
+// call, including those buffered for catch-up or conflation. An error means that the outcome is
+// unknown.
 func (s *Subscription) Settle(ctx context.Context) error {
 	if f := s.filter.Load(); f != nil {
 		defer f.flush()
@@ -88,18 +90,18 @@ func (s *Subscription) Settle(ctx context.Context) error {
 		return nil
 	}
 	select {
-	case <-c.ctx.Done(): // it follows the topic, or has ended
+	case <-c.ctx.Done(): // caught up or ended
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// Unread is true, in Receiver.Ended, when the subscription ends because the stream could not
-// be read: who comes back with its place misses nothing.
+// Unread reports, within Receiver.Ended, whether the subscription ended because the stream
+// could not be read. A client that then resumes from its position misses nothing.
 func (s *Subscription) Unread() bool { return s.readFailed }
 
-// stop ends what is read for the subscription.
+// stop stops the subscription's filter stage and replay.
 func (s *Subscription) stop() {
 	if f := s.filter.Load(); f != nil {
 		f.stopped.Store(true)
@@ -109,7 +111,7 @@ func (s *Subscription) stop() {
 	}
 }
 
-// end tells the receiver that the subscription was ended.
+// end notifies the receiver that the subscription has ended.
 func (s *Subscription) end(reason string) {
 	if c := s.catchUp.Load(); c != nil {
 		c.Ended(s, reason)

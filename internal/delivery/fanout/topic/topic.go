@@ -8,12 +8,12 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Topic is one subject, literal or wildcard, and those who receive what comes on it.
-// Safe for concurrent use.
+// Topic delivers the messages of one literal or wildcard subject to its members. It is safe for
+// concurrent use.
 //
-// Locks: order before mu. order is held while messages pass, so that they pass
-// one after the other; mu only while the members are read or changed, so that
-// joining does not wait for a delivery to a thousand sockets.
+// Lock order: order, then mu. order is held during delivery and serializes messages. mu is held
+// only while the members are read or changed, so that subscribing does not wait for a delivery
+// to thousands of sockets.
 type Topic struct {
 	shared   *Shared
 	upstream Upstream
@@ -21,30 +21,30 @@ type Topic struct {
 
 	mu       sync.Mutex // guards members, retired, snapshot
 	members  []*Subscription
-	retired  bool            // nobody may join any more
-	snapshot *memberSnapshot // the members for delivery; nil when they changed
+	retired  bool            // no new members are accepted
+	snapshot *memberSnapshot // used for delivery; nil after the members change
 
-	order      sync.Mutex         // guards what follows
-	tracker    *recovery.Tracker  // nil for what is not stored, and in a queue group: its messages go elsewhere too
-	cache      *replaycache.Cache // what has passed lately; nil when nothing is to be kept
-	hasUnsent  bool               // more has passed than the run that is being sent
+	order      sync.Mutex         // guards the fields below
+	tracker    *recovery.Tracker  // nil for unstored subjects and for queue groups, which see only some messages
+	cache      *replaycache.Cache // recently accepted statuses; nil if caching is off
+	hasUnsent  bool               // accepted messages remain after the batch being sent
 	recovering bool
-	waiting    []pendingItem // arrived while mending
-	needsCheck bool          // something did not come that later messages may not show
-	// truncated is not 0 when retention has taken something before it could be
-	// fetched: the first sequence that could be had, which the next message tells.
+	waiting    []pendingItem // items queued during gap recovery
+	needsCheck bool          // a loss is possible that later messages may not reveal
+	// truncated is the first retained sequence if retention removed statuses before they could
+	// be recovered, and otherwise 0. The next message reports it.
 	truncated uint64
 }
 
-// New makes a topic of the subject. In a queue group it has members and nothing else. A
-// whole one (Whole) lets messages wait until Begin.
+// NewTopic creates a topic for the subject. A topic in a queue group only tracks its members. A
+// resumable topic buffers messages until Start is called.
 func (s *Shared) NewTopic(subject string, inGroup bool, upstream Upstream) *Topic {
 	t := &Topic{shared: s, upstream: upstream, subject: subject}
 	if !inGroup && status.CarriesStatuses(subject) {
 		_, resumable := status.ConversationOf(subject)
 		t.tracker = recovery.NewTracker(subject, resumable)
 		if resumable {
-			t.recovering = true // until it has begun
+			t.recovering = true // buffers messages until Start
 			if s.CacheStore != nil {
 				t.cache = s.CacheStore.NewCache(t.tracker.LiteralSubject())
 			}
@@ -53,31 +53,31 @@ func (s *Shared) NewTopic(subject string, inGroup bool, upstream Upstream) *Topi
 	return t
 }
 
-// Subject is the topic's.
+// Subject returns the topic's subject.
 func (t *Topic) Subject() string { return t.subject }
 
-// IsStored is true when the topic's messages are in the stream, and it is in no queue
-// group.
+// IsStored reports whether the topic's messages are stored in the stream and the topic is not
+// in a queue group.
 func (t *Topic) IsStored() bool { return t.tracker != nil }
 
-// IsWhole is true when it is stored and of one conversation: what its members have is
-// known then, and what they miss is found.
+// IsResumable reports whether the topic is stored and limited to one conversation. Such a topic
+// tracks its members' position and is checked for lost statuses.
 func (t *Topic) IsResumable() bool { return t.tracker != nil && t.tracker.IsResumable() }
 
-// Remembers is true when the topic has a tail.
+// HasCache reports whether the topic has a replay cache.
 func (t *Topic) HasCache() bool { return t.cache != nil }
 
-// Take lets messages that came from upstream pass. It overwrites the slice.
+// Receive processes messages from upstream. It overwrites the slice.
 func (t *Topic) Receive(ms ...*Message) {
 	t.order.Lock()
 	defer t.order.Unlock()
-	batch := ms[:0] // may be delivered, and is not yet
+	batch := ms[:0] // accepted but not yet delivered
 	for _, m := range ms {
 		switch {
 		case t.recovering && len(t.waiting) < t.shared.MaxWaiting:
 			t.waiting = append(t.waiting, pendingItem{message: m})
 		case t.recovering:
-			t.needsCheck = true // it will be found as a hole, or by asking
+			t.needsCheck = true // dropped; recovered later as a gap or by a check
 		case t.acceptLocked(m):
 			batch = append(batch, m)
 		}
@@ -85,8 +85,8 @@ func (t *Topic) Receive(ms ...*Message) {
 	t.sendInBatches(batch)
 }
 
-// passesLocked applies the recovery rule to m and is true when m is to be
-// delivered now; order is held until it is, so that what mends a hole comes after.
+// acceptLocked checks the sequence of m and reports whether m should be delivered now. order
+// must be held until then, so that recovered statuses come after it.
 func (t *Topic) acceptLocked(m *Message) bool {
 	if t.tracker == nil || m.Sequence == 0 {
 		return true
@@ -103,20 +103,20 @@ func (t *Topic) acceptLocked(m *Message) bool {
 	return false
 }
 
-// advanceLocked notes that m passes; order is held until it is delivered.
+// advanceLocked records m as accepted. order must be held until m is delivered.
 func (t *Topic) advanceLocked(m *Message) {
 	m.Epoch = t.tracker.Epoch()
 	m.subjectState, m.tracker = t.tracker.Accept(m.Subject, m.Sequence), t.tracker
 	if t.truncated != 0 {
 		m.markTruncated(t.truncated)
 		t.truncated = 0
-		t.skipCacheLocked(m.Subject, m.Sequence) // who comes later asks the stream what is gone
+		t.skipCacheLocked(m.Subject, m.Sequence) // later resumes must learn of the truncation from the stream
 		return
 	}
 	t.addToCacheLocked(m)
 }
 
-// send hands m to the members.
+// send delivers m to the members.
 func (t *Topic) send(m *Message) {
 	to := t.currentMembers()
 	m.Private = len(to.recipients) == 1
@@ -126,7 +126,7 @@ func (t *Topic) send(m *Message) {
 	t.recordSent(m, to.live)
 }
 
-// sent notes that m was handed to everybody.
+// recordSent records that m has been delivered to all members.
 func (t *Topic) recordSent(m *Message, live int) {
 	if m.subjectState != nil {
 		m.subjectState.MarkDelivered(m.Sequence)
