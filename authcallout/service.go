@@ -33,7 +33,7 @@ type Service struct {
 	authority session.Authority
 
 	queue      chan job
-	tasks      lifecycle.Group // the workers; closed when nothing more comes into the queue
+	tasks      lifecycle.Group // the workers; closed once no more requests are queued
 	done       chan struct{}   // closed when all workers have exited
 	counters   counters
 	serverKey  atomic.Pointer[serverEncryptionKey] // the local server's, learned from a verified request

@@ -1,7 +1,7 @@
 // Package limit declares the limits on clients (table.go) and implements rate and concurrency
 // limiters.
 //
-// The limiters do no I/O and read no clock: each takes an event and the time and returns a Verdict.
+// The limiters do no I/O and read no clock: each takes an event and the time and returns a Result.
 // The gateway turns a rejection into a client error (internal/protocol/clienterr).
 //
 //	Meter       per connection: subscriptions, categories, operations per second
@@ -26,8 +26,8 @@
 //
 // # Dry run
 //
-// A Rule in dry-run mode counts as usual and fills in the Verdict, but Refused is false. What
-// it lets through is counted too, so Used may exceed Limit.
+// A Rule in dry-run mode counts as usual and fills in the Result, but Refused is false.
+// Operations that it lets through are counted too, so Used may exceed Limit.
 //
 // # Time
 //

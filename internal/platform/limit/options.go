@@ -50,7 +50,7 @@ type Setting struct {
 	AtLogin bool
 	// Code is the error code that a client gets. Limits on the whole node use "overloaded".
 	Code string
-	// Message is the error text. $limit, $used and $wait (in seconds) come from the Verdict. The
+	// Message is the error text. $limit, $used and $wait (in seconds) come from the Result. The
 	// words before the first colon or comma must identify the Code.
 	Message string
 
@@ -62,9 +62,9 @@ type Kind int
 
 // The kinds of limit.
 const (
-	Concurrent Kind = iota + 1 // what is held at once: retry after something is released
+	Concurrent Kind = iota + 1 // resources in use: retry after something is released
 	PerSecond                  // retry with backoff
-	PerMinute                  // retry after Verdict.RetryAfter
+	PerMinute                  // retry after Result.RetryAfter
 )
 
 // Settings lists every limit.

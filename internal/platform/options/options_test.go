@@ -59,7 +59,7 @@ func TestFillSetsNilFunctions(t *testing.T) {
 	}
 }
 
-func TestChecksNameTheOptionAndItsValue(t *testing.T) {
+func TestCheckErrorsIncludeOptionAndValue(t *testing.T) {
 	t.Parallel()
 	for i, c := range []struct {
 		err  error

@@ -26,7 +26,7 @@ func TestBackoffDoublesUpToMax(t *testing.T) {
 	}
 }
 
-func TestBackoffWaitEndsWithDone(t *testing.T) {
+func TestBackoffWaitReturnsOnDone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		done := make(chan struct{})

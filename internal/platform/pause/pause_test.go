@@ -39,7 +39,7 @@ func TestFor(t *testing.T) {
 	}
 }
 
-func TestTicksKeepsItsRhythmUntilDone(t *testing.T) {
+func TestTicksDoesNotDriftAndStopsOnDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3900*time.Millisecond)
 		defer cancel()

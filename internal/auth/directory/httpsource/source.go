@@ -75,7 +75,7 @@ func (s *Source) Start(_ context.Context, listener directory.ChangeListener) err
 	s.listenerMu.Lock()
 	s.listener = listener
 	s.listenerMu.Unlock()
-	s.tasks.Go(s.reloadLoop) // canceled by Stop
+	s.tasks.Go(s.reloadLoop) // exits on Stop
 	s.health.markStarting()
 	s.tasks.Go(s.healthCheckLoop) // exits on Stop
 	return nil

@@ -69,7 +69,7 @@ func newFakeService(t *testing.T) *fakeService {
 
 func (s *fakeService) Source(t *testing.T) directorytest.Source {
 	timeout := testkit.WaitLimit
-	if strings.Contains(t.Name(), "away") { // these cases wait for the timeout
+	if strings.Contains(t.Name(), "outage") { // these cases wait for the timeout
 		timeout = 3 * time.Second
 	}
 	source, err := natssource.New(natssource.Options{Conn: s.sourceConn, Timeout: timeout, Silence: 100 * time.Millisecond})

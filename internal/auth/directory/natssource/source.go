@@ -58,7 +58,7 @@ func (s *Source) Start(_ context.Context, listener directory.ChangeListener) err
 	if err != nil {
 		return fmt.Errorf("directory over NATS: %w", err)
 	}
-	s.tasks.Go(func() { s.listen(sub, listener) }) // canceled by Stop
+	s.tasks.Go(func() { s.listen(sub, listener) }) // exits on Stop
 	return nil
 }
 
