@@ -115,7 +115,7 @@ func (c *call) serve() (err error) {
 	if c.query, err = httpapi.ParseQuery(c.r.URL.RawQuery, c.route.query...); err != nil {
 		return err
 	}
-	maps.DeleteFunc(c.query, func(_, value string) bool { return value == "" }) // as forms send an unused field
+	maps.DeleteFunc(c.query, func(_, value string) bool { return value == "" }) // HTML forms send unused fields as empty
 	return c.route.handle(c)
 }
 

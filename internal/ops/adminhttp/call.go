@@ -43,8 +43,8 @@ func (c *call) body(limit int64) ([]byte, error) {
 	return data, c.api.deps.Auth.Check(c.r.Context(), c.identity)
 }
 
-// forClient returns the error to reply with. Any but a *status.Error is logged, and reported as
-// temporary.
+// clientError returns the error to reply with. Errors other than *status.Error are logged, and
+// reported as temporary.
 func (c *call) clientError(err error) error {
 	if _, ok := errors.AsType[*status.Error](err); ok || err == nil {
 		return err

@@ -91,7 +91,7 @@ func (r *reader) checkColumns(h header) error {
 	return nil
 }
 
-// trimmed removes the padding of the cells, COPY's marker for NULL, and empty cells at the end.
+// trimCells removes the padding of the cells, COPY's marker for NULL, and empty cells at the end.
 func trimCells(cells []string) []string {
 	for i, cell := range cells {
 		if cells[i] = strings.TrimSpace(cell); cells[i] == `\N` {

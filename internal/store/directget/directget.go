@@ -148,7 +148,7 @@ func decodeMessage(reply *nats.Msg) (m Message, err error) {
 	return m, nil
 }
 
-// last returns the last value of a header. The server appends its headers after the publisher's
+// lastHeader returns the last value of a header. The server appends its headers after the publisher's
 // (nats-server 2.15.2), so only the last value can be trusted.
 func lastHeader(h nats.Header, name string) string {
 	if v := h[name]; len(v) > 0 {

@@ -113,7 +113,7 @@ func (s *Streams) others() (capable []string, mixed bool) {
 	return capable, mixed
 }
 
-// tally collects the replies to one Sync.
+// syncVotes collects the replies to one Sync.
 type syncVotes struct {
 	leader Replica // the first reply of the newest leader, so the target does not move under load
 	synced map[string]Replica

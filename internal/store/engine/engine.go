@@ -188,7 +188,7 @@ func (e *Engine) runningWithLog() (*server.Server, *serverLog) {
 	return e.srv, e.log
 }
 
-// dialable returns the server even while the engine is starting, because Start itself connects
+// dialableServer returns the server even while the engine is starting, because Start itself connects
 // to create the streams.
 func (e *Engine) dialableServer() (*server.Server, error) {
 	e.mu.Lock()

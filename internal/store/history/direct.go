@@ -72,7 +72,7 @@ func (r *Reader) read(ctx context.Context, conns pool, req request) (page, error
 	return page{}, fmt.Errorf("read history: %w", err)
 }
 
-// ask calls send with a connection from the pool and a timeout, and again if no reply arrives.
+// roundTrip calls send with a pooled connection and a timeout, and again if no reply arrives.
 func roundTrip[T any](ctx context.Context, r *Reader, conns pool, send func(context.Context, *nats.Conn) (T, error)) (answer T, err error) {
 	nc, err := conns.acquire(ctx)
 	if err != nil {

@@ -26,7 +26,7 @@ type fakeReplica struct {
 	leaderSeq              uint64 // last sequence in STREAM.INFO; 0 means reportedSeq
 }
 
-type roundTrip struct {
+type directGetRequest struct {
 	Seq       uint64   `json:"seq"`
 	NextFor   string   `json:"next_by_subj"`
 	MultiLast []string `json:"multi_last"`
@@ -50,7 +50,7 @@ func (r *fakeReplica) serve(t *testing.T, nc *nats.Conn) {
 }
 
 func (r *fakeReplica) read(m *nats.Msg) {
-	var a roundTrip
+	var a directGetRequest
 	if err := json.Unmarshal(m.Data, &a); err != nil {
 		return
 	}
@@ -78,7 +78,7 @@ func (r *fakeReplica) read(m *nats.Msg) {
 }
 
 func (r *fakeReplica) sendBatch(m *nats.Msg) {
-	var a roundTrip
+	var a directGetRequest
 	if err := json.Unmarshal(m.Data, &a); err != nil {
 		return
 	}

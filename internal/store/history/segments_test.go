@@ -47,7 +47,7 @@ func (w requestRecorder) batches(t *testing.T) (filtered int, unfiltered map[uin
 	}
 	unfiltered = map[uint64]int{}
 	for range len(w.requests) {
-		var a roundTrip
+		var a directGetRequest
 		switch err := json.Unmarshal((<-w.requests).Data, &a); {
 		case err != nil:
 			t.Fatal(err)

@@ -92,7 +92,7 @@ func normalizePermissions(permissions *conffile.Node) {
 // actions are the keys of a block of permissions that hold allow and deny lists.
 var actions = []string{"publish", "subscribe"}
 
-// spell lower-cases the keys of a block and replaces aliases.
+// normalizeKeys lower-cases the keys of a block and replaces aliases.
 func normalizeKeys(n *conffile.Node, kind string) {
 	block := n.Block()
 	n.Rename(func(key string) string {

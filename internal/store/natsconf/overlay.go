@@ -225,7 +225,7 @@ func addToAuthUsers(merged, file *conffile.Node) {
 	}
 }
 
-// warnOfSimilarAccounts names accounts that differ from a built-in one only in letter case.
+// warnAboutSimilarAccounts logs accounts that differ from a built-in one only in letter case.
 func warnAboutSimilarAccounts(opts Options, base, file *conffile.Node) {
 	for name, account := range file.Get("accounts").Block() {
 		if upper := strings.ToUpper(name); upper != name && base.Get("accounts", upper) != nil {

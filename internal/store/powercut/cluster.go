@@ -23,7 +23,7 @@ func (g *Guard) HandleRequests(p *peers.Peers) {
 	peers.Handle(p, intactKind, func(context.Context, struct{}) (bool, error) { return !g.suspect.Load(), nil })
 }
 
-// clusterLoss returns why the cluster as a whole may have lost writes, or "". An acknowledged write
+// clusterLossReason returns why the cluster as a whole may have lost writes, or "". An acknowledged write
 // reached a majority of the replicas, so it survives unless a majority may have lost writes.
 func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
 	if s, ok := g.opts.Stream.Local(); ok && g.suspicion == "" && !g.lastSeen.isAheadOf(s) {

@@ -153,7 +153,7 @@ func (g *Guard) ChangedEpoch() bool {
 	return g.change.metadata != nil
 }
 
-// loss returns why writes may have been lost, or "".
+// lossReason returns why writes may have been lost, or "".
 func (g *Guard) lossReason(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
 	if g.opts.Clustered {
 		return g.clusterLossReason(ctx, p)

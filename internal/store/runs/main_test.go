@@ -208,7 +208,7 @@ func (s *server) stored(run string) (all []storedStatus) {
 	return all
 }
 
-// inRuns counts the messages of the stream RUNS.
+// countRunsMessages counts the messages of the stream RUNS.
 func (s *server) countRunsMessages() int { return s.count("run.>") }
 
 func (s *server) count(filter string) (n int) {
