@@ -22,7 +22,7 @@ func (p pageOrigin) setCORSHeaders(h http.Header) {
 
 // checkOrigin rejects a request from a page that is not allowed, and sets the CORS headers.
 func (g *Gateway) checkOrigin(r *httpapi.Request) error {
-	page, ok := g.pageOf(r.Request)
+	page, ok := g.resolveOrigin(r.Request)
 	if ok {
 		page.setCORSHeaders(r.Writer.Header())
 		return nil

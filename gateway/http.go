@@ -103,7 +103,7 @@ type admittedClient struct {
 }
 
 func (g *Gateway) admitRequest(r *httpapi.Request) (admittedClient, error) {
-	page, _ := g.pageOf(r.Request) // checkOrigin has accepted it
+	page, _ := g.resolveOrigin(r.Request) // checkOrigin has accepted it
 	remote := g.clientAddress(r.Request)
 	token, inHeader, badHeader := httpapi.BearerToken(r.Request)
 	if !inHeader && page.allowCookies {

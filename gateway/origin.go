@@ -94,7 +94,7 @@ type pageOrigin struct {
 // request is allowed. A request without Origin normally comes from a non-browser client or a
 // same-origin page. Cross-site images and links omit it too, and are recognized by
 // Sec-Fetch-Site (W3C Fetch Metadata).
-func (g *Gateway) pageOf(r *http.Request) (pageOrigin, bool) {
+func (g *Gateway) resolveOrigin(r *http.Request) (pageOrigin, bool) {
 	origins := r.Header["Origin"]
 	switch {
 	case len(origins) == 0:

@@ -47,7 +47,7 @@ func (g *Gateway) precheckUpgrade(w http.ResponseWriter, r *http.Request) (remot
 		return remote, "", false
 	}
 	remote = g.clientAddress(r)
-	page, ok := g.pageOf(r)
+	page, ok := g.resolveOrigin(r)
 	if !ok {
 		g.recordOriginRejection(r, remote)
 		refuseUpgrade(w, r, clienterr.UpgradeOrigin())

@@ -25,7 +25,7 @@ func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
 }
 
 // Counted implements access.Browser.
-func (b *Session) RecordDryRunHit(v limit.Result) { b.RecordLimitHit(v, "", "") }
+func (s *Session) RecordDryRunHit(v limit.Result) { s.RecordLimitHit(v, "", "") }
 
 // RecordLimitHit records a limit hit that RecordRefusal does not cover: a dry-run hit, or one
 // that is not about a subscription.

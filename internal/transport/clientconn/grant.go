@@ -10,40 +10,40 @@ import (
 // TakeGrant adopts the credential's current grant, which immediately applies to all new
 // operations. Subscriptions that it no longer covers end after the statuses stored so far have
 // been delivered. It returns false if there is no grant.
-func (b *Session) ApplyGrant() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.credential == nil {
+func (s *Session) ApplyGrant() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.credential == nil {
 		return false
 	}
 	// Read the grant with mu held, so that an older grant never replaces a newer one.
-	g := b.credential.Grant()
+	g := s.credential.Grant()
 	if g == nil {
 		return false
 	}
-	before := b.grant
-	b.grant = g
-	b.setRulesLocked(g)
+	before := s.grant
+	s.grant = g
+	s.setRulesLocked(g)
 	var lost []*Subscription
-	for _, sub := range b.subs {
+	for _, sub := range s.subs {
 		if sub.lastGrant.Load() == nil && !g.CanSubscribe(sub.subject, sub.queue) {
 			sub.lastGrant.Store(before)
 			lost = append(lost, sub)
-			b.checkpointLocked(sub.subject)
+			s.checkpointLocked(sub.subject)
 		}
 	}
 	if before != g {
-		b.recheckFeedsLocked()
+		s.recheckFeedsLocked()
 	}
 	if g.Filters() {
-		b.filter.Store(g)
+		s.filter.Store(g)
 	} else {
-		b.filter.Store(nil)
+		s.filter.Store(nil)
 	}
 	if len(lost) > 0 {
 		// Adding to running is safe: the session's goroutine is still counted, because release
 		// clears the credential before that goroutine exits.
-		b.hub.running.Go(func() { b.endAfterSettle(lost) }) // ends after Options.SettleTimeout, or with the session
+		s.hub.running.Go(func() { s.endAfterSettle(lost) }) // ends after Options.SettleTimeout, or with the session
 	}
 	return true
 }

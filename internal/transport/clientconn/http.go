@@ -29,17 +29,17 @@ func (HTTPTransport) CloseTimeout() time.Duration { return 0 }
 
 // LogInWithBearer is LogIn for the token of an HTTP request, which may be empty. Operators see
 // lang as the client's language.
-func (b *Session) LogInWithBearer(token, lang string) error {
+func (s *Session) LogInWithBearer(token, lang string) error {
 	if token == "" {
 		return clienterr.End(clienterr.CloseDenied(clienterr.ReasonNoBearer))
 	}
-	return b.LogIn(session.Login{Token: token, Lang: lang}, "")
+	return s.LogIn(session.Login{Token: token, Lang: lang}, "")
 }
 
 // GrantedCategories returns the categories of a conversation that the grant allows one by one.
-func (b *Session) GrantedCategories(c status.ConversationID) (granted []status.Category) {
-	grant := b.Grant()
-	for _, name := range b.Categories(c) {
+func (s *Session) GrantedCategories(c status.ConversationID) (granted []status.Category) {
+	grant := s.Grant()
+	for _, name := range s.Categories(c) {
 		if category := status.Category(name); grant.CanSubscribe(status.Subject(c, category), "") {
 			granted = append(granted, category)
 		}
@@ -48,12 +48,12 @@ func (b *Session) GrantedCategories(c status.ConversationID) (granted []status.C
 }
 
 // ServeAndWait is Serve that returns when the session has ended.
-func (h *Hub) ServeAndWait(b *Session) bool {
-	if !h.register(b) {
+func (h *Hub) ServeAndWait(s *Session) bool {
+	if !h.register(s) {
 		return false
 	}
 	defer h.running.Done()
-	b.serve()
+	s.serve()
 	return true
 }
 

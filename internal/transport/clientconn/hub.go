@@ -163,13 +163,13 @@ func (h *Hub) Serve(s *Session) bool {
 }
 
 // register adds a session to the hub and to h.running, unless the hub is stopping.
-func (h *Hub) register(b *Session) bool {
+func (h *Hub) register(s *Session) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stopping {
 		return false
 	}
-	h.sessions[b] = struct{}{}
+	h.sessions[s] = struct{}{}
 	h.running.Add(1)
 	return true
 }

@@ -146,11 +146,11 @@ func (s *Session) stopMeters(subs map[string]*Subscription) {
 }
 
 // Resize updates the categories that a wildcard in c counts toward the limits.
-func (b *Session) SetCategories(c status.ConversationID, covered []string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.meter != nil {
-		b.meter.SetCategories(string(c), covered)
+func (s *Session) SetCategories(c status.ConversationID, covered []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.meter != nil {
+		s.meter.SetCategories(string(c), covered)
 	}
 }
 
@@ -185,15 +185,15 @@ func (h *Hub) subOp(ctx context.Context, subject string) limit.SubOp {
 
 // AddUsed adds the conversations in which the session has subscriptions or pending requests to
 // used.
-func (b *Session) AddActiveConversations(used map[status.ConversationID]struct{}) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, sub := range b.subs {
+func (s *Session) AddActiveConversations(used map[status.ConversationID]struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sub := range s.subs {
 		if sub.conversation != "" {
 			used[sub.conversation] = struct{}{}
 		}
 	}
-	for c := range b.pendingRequests {
+	for c := range s.pendingRequests {
 		used[c] = struct{}{}
 	}
 }

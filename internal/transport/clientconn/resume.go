@@ -43,12 +43,12 @@ func (s *Session) BeginResumption(ping func()) {
 
 // Likely returns the conversations that a client with this connection name will resume, so that
 // the login's grant can cover them.
-func (b *Session) LikelyConversations(u status.UserID) (all []status.ConversationID) {
-	name := b.Login().Name
-	if b.hub.deps.Checkpoints == nil || !checkpoint.Resumable(name) {
+func (s *Session) LikelyConversations(u status.UserID) (all []status.ConversationID) {
+	name := s.Login().Name
+	if s.hub.deps.Checkpoints == nil || !checkpoint.Resumable(name) {
 		return nil
 	}
-	for _, subject := range b.hub.deps.Checkpoints.Subjects(checkpoint.Key{User: u, Name: name}) {
+	for _, subject := range s.hub.deps.Checkpoints.Subjects(checkpoint.Key{User: u, Name: name}) {
 		if c, ok := status.ConversationOf(subject); ok {
 			all = append(all, c)
 		}

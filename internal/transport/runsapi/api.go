@@ -81,7 +81,7 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
 	if denied != nil {
 		return denied
 	}
-	if reason := a.whyForbidden(r, op, id.Key); reason != "" {
+	if reason := a.forbiddenReason(r, op, id.Key); reason != "" {
 		return a.deps.Auth.Forbid(r.Request, id, reason)
 	}
 	r.Authenticated = true
@@ -97,7 +97,7 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
 }
 
 // whyForbidden returns why the key may not make the request, or "" if it may.
-func (a *API) whyForbidden(r *httpapi.Request, op runop.Operation, key keyring.Key) string {
+func (a *API) forbiddenReason(r *httpapi.Request, op runop.Operation, key keyring.Key) string {
 	c, err := r.Conversation() // Read reports an invalid one
 	switch {
 	case !op.Allows("service"):

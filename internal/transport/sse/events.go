@@ -142,9 +142,9 @@ func (s *Stream) sendHeartbeats() clienterr.CloseReason {
 	for {
 		// Heartbeats keep proxies from timing the stream out, and let the kernel detect a dead
 		// client through missing TCP acknowledgements; see setUserTimeout.
-		beat := s.endpoint.opts.PingInterval
-		beat -= rand.N(beat * 2 / 5)
-		if err := s.Conn().SetReadDeadline(time.Now().Add(beat)); err != nil {
+		interval := s.endpoint.opts.PingInterval
+		interval -= rand.N(interval * 2 / 5)
+		if err := s.Conn().SetReadDeadline(time.Now().Add(interval)); err != nil {
 			return clienterr.CloseNormal()
 		}
 		if s.IsClosing() {

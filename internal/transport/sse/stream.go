@@ -112,11 +112,11 @@ func (s *Stream) begin(first []byte) error {
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
 // permanent error as an HTTP status.
 func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {
-	begun := s.Outbox().Seal()
+	started := s.Outbox().Seal()
 	if closing.HTTPError == nil {
 		return nil
 	}
-	if begun {
+	if started {
 		delay := reconnectAfter() + time.Duration(closing.RetryAfter)*time.Second
 		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(closing.HTTPError, closing.RetryAfter))
 	}

@@ -36,7 +36,7 @@ func History(s *Session) error {
 	if err != nil {
 		return err
 	}
-	s.response.describe("application/x-ndjson", unknownLength)
+	s.response.setContent("application/x-ndjson", unknownLength)
 	h := &historyWriter{session: s, ended: make(chan clienterr.CloseReason, 1)}
 	if err := s.SendRequest(subject, body, h); err != nil {
 		return err
@@ -44,10 +44,10 @@ func History(s *Session) error {
 	// The request's context is of no use here: it also ends when a client closes only its sending
 	// side. A client that has gone is noticed at the next write.
 	select {
-	case why := <-h.ended:
+	case closing := <-h.ended:
 		// Closing waits only a second for queued data, and the client may need longer.
 		s.Outbox().WaitDrained(s.Context())
-		return clienterr.End(why)
+		return clienterr.End(closing)
 	case <-s.Outbox().Finished():
 	case <-s.Context().Done():
 	}

@@ -30,18 +30,18 @@ func FuzzHistoryQuery(f *testing.F) {
 			}
 			return
 		}
-		ask, err := json.Marshal(q)
+		request, err := json.Marshal(q)
 		testkit.Must(t, err)
 		var got map[string]any
-		d := json.NewDecoder(bytes.NewReader(ask))
+		d := json.NewDecoder(bytes.NewReader(request))
 		d.UseNumber()
 		if err := d.Decode(&got); err != nil {
-			t.Fatalf("%q asks %q: %v", query, ask, err)
+			t.Fatalf("%q asks %q: %v", query, request, err)
 		}
 		values := r.URL.Query()
 		for name := range got {
 			if !values.Has(name) {
-				t.Fatalf("%q asks %q", query, ask)
+				t.Fatalf("%q asks %q", query, request)
 			}
 		}
 		for name := range values {
@@ -49,16 +49,16 @@ func FuzzHistoryQuery(f *testing.F) {
 			switch v := got[name].(type) {
 			case string:
 				if utf8.ValidString(given) && v != given {
-					t.Fatalf("%q asks %q", query, ask)
+					t.Fatalf("%q asks %q", query, request)
 				}
 			case json.Number:
 				if n, ok := new(big.Int).SetString(given, 10); !ok || n.String() != v.String() {
-					t.Fatalf("%q asks %q", query, ask)
+					t.Fatalf("%q asks %q", query, request)
 				}
 			case []any:
 			default:
 				if name != "after" || strings.Trim(given, "0") != "" {
-					t.Fatalf("%q asks %q, without %s", query, ask, name)
+					t.Fatalf("%q asks %q, without %s", query, request, name)
 				}
 			}
 		}

@@ -43,7 +43,7 @@ func newResponse(r *httpapi.Request) *response {
 }
 
 // describe sets the content type, and the length in bytes or unknownLength.
-func (w *response) describe(contentType string, length int) {
+func (w *response) setContent(contentType string, length int) {
 	w.request.EndReads()
 	w.contentType, w.length = contentType, length
 }

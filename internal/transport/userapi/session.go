@@ -43,7 +43,7 @@ type Session struct {
 	operation Operation
 	logger    *slog.Logger
 	response  *response
-	began     atomic.Bool
+	started   atomic.Bool
 	failure   error // the reply, if none has begun; set by Last
 }
 
@@ -75,7 +75,7 @@ func (s *Session) Run() *clienterr.CloseReason {
 // begin starts a successful response, unless one has begun or the session has ended. It is safe
 // to call from any goroutine.
 func (s *Session) begin() {
-	if !s.began.Swap(true) {
+	if !s.started.Swap(true) {
 		s.Outbox().Begin(nil)
 	}
 }
@@ -83,7 +83,7 @@ func (s *Session) begin() {
 // reply sends a JSON text, and returns when it is written or the session has ended.
 func (s *Session) reply(content []byte) error {
 	content = append(content, '\n')
-	s.response.describe("application/json", len(content))
+	s.response.setContent("application/json", len(content))
 	for chunk := range slices.Chunk(content, chunkBytes) {
 		s.Outbox().Put(chunk)
 		s.begin()
@@ -95,15 +95,15 @@ func (s *Session) reply(content []byte) error {
 }
 
 // Last implements clientconn.Dialect. It returns the last line of a history that has begun.
-func (s *Session) EncodeClose(why clienterr.CloseReason) []byte {
-	s.failure = &httpapi.Error{Err: cmp.Or(why.HTTPError, errInterrupted), RetryAfter: why.RetryAfter}
+func (s *Session) EncodeClose(closing clienterr.CloseReason) []byte {
+	s.failure = &httpapi.Error{Err: cmp.Or(closing.HTTPError, errInterrupted), RetryAfter: closing.RetryAfter}
 	switch {
 	case !s.Outbox().Seal() || s.response.hasLength():
 		return nil
-	case why.HTTPError != nil:
-		return append(clienterr.JSON(why.HTTPError, why.RetryAfter), '\n')
+	case closing.HTTPError != nil:
+		return append(clienterr.JSON(closing.HTTPError, closing.RetryAfter), '\n')
 	}
-	return why.FinalBytes
+	return closing.FinalBytes
 }
 
 var errInterrupted = status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
