@@ -47,7 +47,7 @@ type Deps struct {
 // Options configure an API. Zero means the default.
 type Options struct {
 	// ClientTimeout is how long a client may take to send a body, or to send or read one
-	// piece of a backup. Default 20s.
+	// chunk of a backup. Default 20s.
 	ClientTimeout time.Duration
 	// Audit receives an event when history is read. Default: discard.
 	Audit func(audit.Event)

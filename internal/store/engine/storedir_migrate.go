@@ -96,7 +96,7 @@ func (f storeDir) moveToState() error {
 			move = append(move, stream)
 		}
 	}
-	if f.Clustered { // its RAFT log assigns the streams by account
+	if f.Clustered { // its Raft log assigns the streams by account
 		return fmt.Errorf("a cluster cannot be migrated in place: nothing was touched. Stop all nodes and work on a copy of this data directory: "+
 			"add to %s the streams that only other nodes have, remove %s, start it without `cluster`, and take a `statuswire backup`. "+
 			"Then start the cluster with empty directories, and `statuswire restore` it", f.streamsDir(f.Status), f.raftDir())
