@@ -39,7 +39,7 @@ func TestStopProcessesReceivedStatuses(t *testing.T) {
 	}
 	// Every forwarded status is acknowledged. The others were never received.
 	stored := map[string]bool{}
-	testkit.Eventually(t, "what was forwarded is stored", func() bool { return h.storedCount(t) == stats.Forwarded })
+	testkit.Eventually(t, "all forwarded statuses are stored", func() bool { return h.storedCount(t) == stats.Forwarded })
 	listener, err := h.operator(t).JetStream(nats.MaxWait(testkit.WaitLimit))
 	testkit.Must(t, err)
 	for seq := uint64(1); seq <= stats.Forwarded; seq++ {

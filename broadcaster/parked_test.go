@@ -47,7 +47,7 @@ func TestLookupDoesNotBlockOtherConversations(t *testing.T) {
 				testkit.Must(t, err)
 				testkit.Must(t, json.Unmarshal(m.Data, &r))
 				if m.Subject != inbox+"."+suffix {
-					t.Fatalf("answered is %s, want %s", m.Subject, suffix)
+					t.Fatalf("got a reply on %s, want %s", m.Subject, suffix)
 				}
 				return r
 			}

@@ -145,7 +145,7 @@ func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 				t.Errorf("got %d statuses, want a partial reply", got)
 			}
 			if more := fetchHistory(t, r.gateway, aliceHistorySubject, fmt.Sprintf(`{"after":%d,"limit":1}`, got)); more.err != nil {
-				t.Errorf("asked again: %v", more.err)
+				t.Errorf("next request: %v", more.err)
 			}
 		})
 	}
@@ -267,7 +267,7 @@ func TestHistoryEndsWhenClientLeaves(t *testing.T) {
 		t.Fatalf("after %d statuses: %v", len(statuses), last)
 	}
 	if got := fetchHistory(t, r.gateway, aliceHistorySubject, `{"limit":1}`); got.err != nil {
-		t.Errorf("asked again: %v", got.err)
+		t.Errorf("next request: %v", got.err)
 	}
 }
 

@@ -78,10 +78,10 @@ func TestPresenceRequiresAccess(t *testing.T) {
 				return
 			}
 			if p.Users != c.users || len(p.Members) != c.users || p.Truncated {
-				t.Errorf("answered %s", body)
+				t.Errorf("got %s", body)
 			}
 			if c.users == 0 && !strings.Contains(body, `"members":[]`) {
-				t.Errorf("answered %s", body)
+				t.Errorf("got %s", body)
 			}
 		})
 	}
@@ -126,6 +126,6 @@ func TestPresenceUsesTracker(t *testing.T) {
 	tracker.Join("c1", "alice", 7)
 	tracked := newFixture(t, fixtureOptions{presence: tracker})
 	if p, _, body := requestPresence(t, tracked.operator, "edge.c1.presence"); p.Users != 1 || p.Members[0].User != "alice" {
-		t.Errorf("answered %s", body)
+		t.Errorf("got %s", body)
 	}
 }

@@ -161,7 +161,7 @@ func TestStopFinishesPendingRequests(t *testing.T) {
 		t.Error(err)
 	}
 	if err := <-result; err != nil {
-		t.Errorf("who waited: %v", err)
+		t.Errorf("pending request: %v", err)
 	}
 	if _, err := r.operator.Request("edge.c1.join", nil, testkit.WaitLimit); !errors.Is(err, nats.ErrNoResponders) {
 		t.Errorf("after Stop: %v, want no responders", err)

@@ -140,20 +140,20 @@ func TestCrashLosesOnlyUnwrittenCheckpoints(t *testing.T) {
 	}
 	a, b := mustOpen(t, store, key("alice", "1")), mustOpen(t, store, key("alice", "2"))
 	setSequence(a, engineSubject(1), 5)
-	waitWritten("a mark")
+	waitWritten("a checkpoint")
 	setSequence(b, engineSubject(1), 6)
 	setSequence(b, engineSubject(2), 6)
 	waitWritten("another one")
 	setSequence(a, engineSubject(1), 7)
 	waitWritten("the first one again")
 	b.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
-	waitWritten("what was forgotten")
+	waitWritten("a deleted subject")
 	c := mustOpen(t, store, key("alice", "3"))
 	setSequence(c, engineSubject(1), 5)
 	waitWritten("a third")
 	c.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
 	c.Close()
-	waitWritten("that nothing of it is left")
+	waitWritten("an empty record")
 	testkit.Eventually(t, "the key is dropped", func() bool { return store.Stats().Keys == 2 })
 
 	// Start the next process without stopping this one, as after a crash.

@@ -145,7 +145,7 @@ func TestCacheMissReadsStream(t *testing.T) {
 		{"more statuses than the cache holds", fanout.Options{Keep: never, MaxTail: 4}, nil},
 		{"position older than the topic", keepIdleOptions(), func(_ *fixture, p streampos.Position) streampos.Position { p.After = 0; return p }},
 		{"unknown epoch", keepIdleOptions(), func(_ *fixture, p streampos.Position) streampos.Position { p.Epoch = ""; return p }},
-		{"retention has dropped some of it", keepIdleOptions(), func(r *fixture, p streampos.Position) streampos.Position {
+		{"removed by retention", keepIdleOptions(), func(r *fixture, p streampos.Position) streampos.Position {
 			r.purgeBelow(8)
 			r.fanout.CheckEpoch()
 			return p
@@ -173,13 +173,13 @@ func TestCacheMissReadsStream(t *testing.T) {
 				r.subscribeAfter("status.c1.engine", got, pos)
 				got.wait(t, "the last one", func(c *collector) bool { return slices.Contains(c.seqs, 12) })
 			}) {
-				t.Fatal("from memory")
+				t.Fatal("served from the cache")
 			}
 			first := max(pos.After+1, 1)
-			if c.name == "retention has dropped some of it" {
+			if c.name == "removed by retention" {
 				first = 8
 				if truncated := got.truncations(); !maps.Equal(truncated, map[uint64]string{8: "8"}) {
-					t.Errorf("told %v", truncated)
+					t.Errorf("got truncation notices %v", truncated)
 				}
 			}
 			if !slices.Equal(got.seqs, sequenceRange(first, 12)) {
@@ -273,7 +273,7 @@ func TestResumeReportsTruncationFoundByGapRecovery(t *testing.T) {
 		t.Fatalf("got %v", got)
 	}
 	if truncated := c.truncations(); !maps.Equal(truncated, map[uint64]string{3: "3"}) {
-		t.Errorf("told %v", truncated)
+		t.Errorf("got truncation notices %v", truncated)
 	}
 }
 
@@ -390,7 +390,7 @@ func TestCacheIsDisabledIfDeletionsAreNotObservable(t *testing.T) {
 	r.waitTopicCurrent("status.c1.engine")
 	c := newCollector()
 	if r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos); c.waitFor(t, 1) }) {
-		t.Error("from memory")
+		t.Error("served from the cache")
 	}
 }
 
@@ -446,6 +446,6 @@ func TestReconnectClearsCache(t *testing.T) {
 	testkit.Eventually(t, "the cache is cleared", func() bool { return r.fanout.Stats().Tail.Statuses == 0 })
 	c := newCollector()
 	if r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos); c.waitFor(t, 1) }) {
-		t.Error("from memory")
+		t.Error("served from the cache")
 	}
 }

@@ -169,7 +169,7 @@ func TestRejectionLookupIsRetried(t *testing.T) {
 			r.store("c1", "engine", "live")
 			existing.waitFor(t, 1)
 			if n := calls.Load(); n != c.asked {
-				t.Errorf("asked %d times", n)
+				t.Errorf("got %d lookups", n)
 			}
 		})
 	}

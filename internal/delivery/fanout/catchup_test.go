@@ -244,7 +244,7 @@ func TestUnsubscribeStopsReplay(t *testing.T) {
 		t.Fatal(err)
 	}
 	if p, _ := r.fanout.Place(s); p.After != first[len(first)-1] {
-		t.Errorf("place %v after %v", p, first)
+		t.Errorf("position is %v after %v", p, first)
 	}
 	if len(g.seqs) != replayPageSize || len(g.ended) != 0 {
 		t.Fatalf("got %v, ended %v", g.seqs, g.ended)
@@ -303,7 +303,7 @@ func TestNextMessageReportsTruncation(t *testing.T) {
 		r.subscribeAfter("status.c1.engine", c, streampos.Position{After: 2})
 		c.waitFor(t, 15)
 		if got := c.truncations(); !maps.Equal(got, map[uint64]string{6: "6"}) {
-			t.Fatalf("told %v", got)
+			t.Fatalf("got truncation notices %v", got)
 		}
 	})
 	t.Run("live message when nothing is stored", func(t *testing.T) {
@@ -324,7 +324,7 @@ func TestNextMessageReportsTruncation(t *testing.T) {
 		c.waitFor(t, 2)
 		other.waitFor(t, 2)
 		if got := c.truncations(); !maps.Equal(got, map[uint64]string{4: "4"}) {
-			t.Fatalf("told %v", got)
+			t.Fatalf("got truncation notices %v", got)
 		}
 		if got := other.truncations(); len(got) != 0 {
 			t.Fatalf("another subscriber got truncation notices %v", got)
@@ -345,7 +345,7 @@ func TestPositionAheadOfStreamReplaysAllWithTruncation(t *testing.T) {
 		t.Fatalf("got %v", got)
 	}
 	if got := c.truncations(); !maps.Equal(got, map[uint64]string{1: "1"}) {
-		t.Fatalf("told %v", got)
+		t.Fatalf("got truncation notices %v", got)
 	}
 	r.waitLive(s)
 }
@@ -375,7 +375,7 @@ func TestGapRecoveryDuringReplayCausesNoDuplicates(t *testing.T) {
 	r.waitLive(s)
 	r.store("c1", "engine", "5")
 	if got := c.waitFor(t, 4); !slices.Equal(got, sequenceRange(2, 5)) {
-		t.Fatalf("and on: %v", got)
+		t.Fatalf("after the next status: got %v", got)
 	}
 }
 
@@ -420,7 +420,7 @@ func TestConcurrentResumesDeliverExactlyOnce(t *testing.T) {
 	p, ok := r.fanout.Place(subs[0])
 	for _, s := range subs {
 		if q, qok := r.fanout.Place(s); !ok || !qok || q.After != p.After || !maps.Equal(p.Seen, q.Seen) {
-			t.Fatalf("places differ: %v, %v", p, q)
+			t.Fatalf("positions differ: %v, %v", p, q)
 		}
 	}
 }
@@ -436,7 +436,7 @@ func TestPositionAdvancesWithDelivery(t *testing.T) {
 		t.Helper()
 		p, ok := r.fanout.Place(s)
 		if !ok || p.After != after || !maps.Equal(p.Seen, seen) {
-			t.Fatalf("place %v, want %d %v", p, after, seen)
+			t.Fatalf("position is %v, want %d %v", p, after, seen)
 		}
 	}
 	want(2, nil)

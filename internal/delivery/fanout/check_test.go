@@ -51,7 +51,7 @@ func TestPeriodicCheckRecoversLostStatus(t *testing.T) {
 	}
 	r.store("c1", "engine", "5")
 	if got := literal.waitFor(t, 4); got[3] != 5 {
-		t.Fatalf("and on: %v", got)
+		t.Fatalf("after the next status: got %v", got)
 	}
 }
 
@@ -253,7 +253,7 @@ func TestSubscriberAheadOfTopicGoesLiveAfterCheck(t *testing.T) {
 	r.fanout.CheckAll()
 	r.waitLive(s)
 	if p, ok := r.fanout.Place(s); !ok || p.After != 3 {
-		t.Errorf("place %v", p)
+		t.Errorf("position is %v", p)
 	}
 }
 

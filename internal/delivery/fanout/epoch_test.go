@@ -47,7 +47,7 @@ func TestPositionFromOtherEpochReplaysFromStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := c.waitFor(t, 3); !slices.Equal(got, []uint64{1, 2, 3}) {
-			t.Fatalf("after %+v came %v", pos, got)
+			t.Fatalf("after %+v: got %v", pos, got)
 		}
 		if truncated := c.all[0].Header.Get(status.HeaderTruncated); truncated != "1" || c.all[1].Header.Get(status.HeaderTruncated) != "" {
 			t.Errorf("after %+v: truncation headers are %q and %q", pos, truncated, c.all[1].Header.Get(status.HeaderTruncated))
@@ -105,7 +105,7 @@ func TestRecreatedStreamEndsOldSubscriptions(t *testing.T) {
 	for i, c := range all[:2] {
 		c.wait(t, subjects[i]+" ends", func(c *collector) bool { return len(c.ended) == 1 && strings.Contains(c.ended[0], "reset") })
 	}
-	resumed.wait(t, "what was still reading ends", func(c *collector) bool { return len(c.ended) == 1 })
+	resumed.wait(t, "the resumed subscription ends", func(c *collector) bool { return len(c.ended) == 1 })
 	testkit.Eventually(t, "the upstream subscriptions are closed", func() bool { return r.live.NumSubscriptions() <= live-2 })
 	if n := len(presence.ended); n != 0 {
 		t.Error("the presence subscription ended")

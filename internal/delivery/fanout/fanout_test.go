@@ -102,7 +102,7 @@ func TestGapIsRecoveredBeforeNextStatus(t *testing.T) {
 		}
 	}
 	if got := r.fanout.Stats().Mended; got != 454 {
-		t.Fatalf("%d mended", got)
+		t.Fatalf("recovered %d statuses, want 454", got)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestDuplicateIsDropped(t *testing.T) {
 		t.Fatalf("got %v", got)
 	}
 	if got := r.fanout.Stats().Doubles; got != 1 {
-		t.Fatalf("%d doubles", got)
+		t.Fatalf("got %d duplicates, want 1", got)
 	}
 }
 
@@ -212,7 +212,7 @@ func TestGapRecoveryReportsTruncation(t *testing.T) {
 			t.Fatalf("got %v", got)
 		}
 		if got := c.truncations(); !maps.Equal(got, map[uint64]string{4: "4"}) {
-			t.Fatalf("told %v", got)
+			t.Fatalf("got truncation notices %v", got)
 		}
 	})
 	t.Run("on the first retained status", func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestGapRecoveryReportsTruncation(t *testing.T) {
 			t.Fatalf("got %v", got)
 		}
 		if got := c.truncations(); !maps.Equal(got, map[uint64]string{4: "4"}) {
-			t.Fatalf("told %v", got)
+			t.Fatalf("got truncation notices %v", got)
 		}
 	})
 }
@@ -244,7 +244,7 @@ func TestPositionStaysBeforeUnreportedGap(t *testing.T) {
 	r.store("c1", "engine", "4")
 	c.waitFor(t, 2)
 	if got := c.truncations(); !maps.Equal(got, map[uint64]string{4: "4"}) {
-		t.Errorf("told %v", got)
+		t.Errorf("got truncation notices %v", got)
 	}
 }
 

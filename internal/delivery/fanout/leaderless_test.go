@@ -63,7 +63,7 @@ func TestSubscribeUsesLastStateWhileStreamIsLeaderless(t *testing.T) {
 	resumed := newCollector()
 	r.subscribeAfter("status.c1.engine", resumed, streampos.Position{Epoch: r.epoch()})
 	if got := resumed.waitFor(t, 2); !slices.Equal(got, []uint64{2, 3}) || resumed.truncations()[2] != "2" {
-		t.Errorf("got %v, told %v", got, resumed.truncations())
+		t.Errorf("got %v with truncation notices %v", got, resumed.truncations())
 	}
 }
 

@@ -117,7 +117,7 @@ func TestHistoryBypassesIncompleteCache(t *testing.T) {
 		t.Errorf("got %+v", b)
 	}
 	if r.fanout.Stats().Recalled != before {
-		t.Error("from memory")
+		t.Error("served from the cache")
 	}
 	if all, ok := r.fanout.Recall("status.c2.*", streampos.Position{}, nil); ok {
 		t.Errorf("cache hit for a subject without a topic: %v", all)
@@ -125,7 +125,7 @@ func TestHistoryBypassesIncompleteCache(t *testing.T) {
 	r = newFixture(t, fanout.Options{TailBytes: -1})
 	r.subscribe("status.c1.*", "", newCollector())
 	if all, ok := r.fanout.Recall("status.c1.*", streampos.Position{Epoch: r.epoch()}, nil); ok {
-		t.Errorf("without memory: %v", all)
+		t.Errorf("cache hit with the cache disabled: %v", all)
 	}
 }
 

@@ -111,10 +111,10 @@ func TestRestoreIgnoresPositionFromOtherEpoch(t *testing.T) {
 	}
 	c := newCollector()
 	if r.servedFromCache(func() { r.subscribeAfter("status.c1.engine", c, pos); c.waitFor(t, 1) }) {
-		t.Error("from memory")
+		t.Error("served from the cache")
 	}
 	if truncated := c.truncations(); truncated[1] != "1" {
-		t.Errorf("told %v", truncated)
+		t.Errorf("got truncation notices %v", truncated)
 	}
 }
 

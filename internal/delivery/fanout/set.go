@@ -46,7 +46,7 @@ type upstreamSet struct {
 	capacity       capacity
 	hasRoutes      atomic.Bool // the server has routes to other nodes
 
-	tasks lifecycle.Group // shard goroutines and all those started by spawn
+	tasks lifecycle.Group // shard, recovery, catch-up and check goroutines
 }
 
 // newUpstreamSet creates an empty set for nc without starting it.

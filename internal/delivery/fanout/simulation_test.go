@@ -590,7 +590,7 @@ func (l *simulation) finish() {
 				l.t.Errorf("receiver on %s that started at %v got earlier status %d on %s", w.pattern, w.start, r.seq, r.subject)
 			}
 			if r.seq <= at[r.subject] || !natsproto.Matches(w.pattern, r.subject) {
-				l.t.Errorf("one on %s got %d of %s behind %d: %v", w.pattern, r.seq, r.subject, at[r.subject], w.received())
+				l.t.Errorf("receiver on %s got %d on %s after %d: %v", w.pattern, r.seq, r.subject, at[r.subject], w.received())
 			}
 			at[r.subject] = r.seq
 		}

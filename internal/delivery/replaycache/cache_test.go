@@ -48,7 +48,7 @@ func wantAfter(t *testing.T, cache *replaycache.Cache, p replaycache.Query, seqs
 		}
 	}
 	if covered != (seqs != nil) || !slices.Equal(got, seqs) {
-		t.Errorf("behind %+v: %v, covered: %v; want %v", p, got, covered, seqs)
+		t.Errorf("query %+v: got %v, covered: %v; want %v", p, got, covered, seqs)
 	}
 }
 

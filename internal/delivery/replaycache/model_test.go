@@ -129,7 +129,7 @@ func (p *modelTopic) verify(t *testing.T, query replaycache.Query) {
 		have = append(have, st.Sequence)
 	}
 	if !slices.Equal(have, want) {
-		t.Fatalf("behind %+v came %v, want %v", query, have, want)
+		t.Fatalf("query %+v: got %v, want %v", query, have, want)
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Closing is why a socket ends: what goes out as -ERR, if anything, and as the
-// close frame. Every way to end one stands in this file, or in limits.go.
+// CloseReason describes why a connection ends: the -ERR to send, if any, and the close frame.
+// This file and limits.go define all close reasons.
 type CloseReason struct {
 	Err    string // text of a final -ERR; empty for none
 	Code   ws.StatusCode

@@ -50,7 +50,7 @@ type CodeInfo struct {
 	// name. Reasons arrive here as text, from the token verifier, the auth callout and
 	// the fan-out. Their first words are fixed, because released clients match them.
 	message *regexp.Regexp
-	start   string // the pattern of message
+	start   string // source of the message pattern
 }
 
 func newCodeInfo(code Code, retry Retry, pattern string) CodeInfo {

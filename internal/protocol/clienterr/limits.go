@@ -32,7 +32,7 @@ func withLimits(table []CodeInfo) []CodeInfo {
 	return table
 }
 
-// ReasonLimited says which limit was hit, and what to do.
+// ReasonLimited returns the message that says which limit was hit and what to do.
 func ReasonLimited(v limit.Result) string {
 	switch {
 	case v.Name == limit.Categories && v.Wanted > 1:
@@ -72,7 +72,7 @@ func UpgradeLimited(v limit.Result) *UpgradeError {
 	return u
 }
 
-// CloseOverLimit ends a socket that has exceeded a limit, such as that on operations.
+// CloseOverLimit closes a connection that has exceeded a limit, such as the operation rate.
 func CloseOverLimit(v limit.Result) CloseReason {
 	text := ReasonLimited(v)
 	reason, _, _ := strings.Cut(text, ":")

@@ -93,7 +93,7 @@ func TestSubTextIdentifiesSubscription(t *testing.T) {
 	}
 }
 
-func TestEveryLimitHasAMessageThatYieldsItsCode(t *testing.T) {
+func TestEveryLimitMessageMapsToItsCode(t *testing.T) {
 	for _, s := range limit.Settings() {
 		for _, v := range []limit.Result{limitResult(s.Name), {Name: s.Name, Wanted: 1}, {Name: s.Name, Copies: true}} {
 			r := clienterr.ByLimit(v)

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Error is a status.Error with what only HTTP adds. The HTTP status is Err.Code.
+// Error is a status.Error with HTTP-specific details. The HTTP status is Err.Code.
 type Error struct {
 	Err *status.Error
 	// RetryAfter is in seconds. An error that can be retried is sent with at least 1.
