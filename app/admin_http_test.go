@@ -94,7 +94,7 @@ func (c adminCaller) withNewKey(t *testing.T, name, role string) adminCaller {
 	return c
 }
 
-// pages follows the cursors of a list, and returns one field of each item.
+// collectPages follows the cursors of a list, and returns one field of each item.
 func (c adminCaller) collectPages(t *testing.T, path, list, field string) (values []string) {
 	t.Helper()
 	for cursor := ""; len(values) < 1000; {

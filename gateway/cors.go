@@ -34,7 +34,7 @@ func (g *Gateway) checkOrigin(r *httpapi.Request) error {
 	return httpError(clienterr.UpgradeOrigin())
 }
 
-// preflight returns the handler for the CORS preflight of a route with the given method.
+// servePreflight returns the handler for the CORS preflight of a route with the given method.
 func servePreflight(method string) httpapi.Handler {
 	headers := "Authorization, Cache-Control, Last-Event-ID"
 	if method != http.MethodGet {

@@ -193,7 +193,7 @@ func (r *fixture) storeWithoutRepublish(conversation, category, text string) {
 	testkit.Must(r.t, err)
 }
 
-// answerJoin replies to edge.<c>.join.<user>.<node> with the <user> token of the subject.
+// handleJoin replies to edge.<c>.join.<user>.<node> with the <user> token of the subject.
 func (r *fixture) handleJoin() {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) {

@@ -90,7 +90,7 @@ type pageOrigin struct {
 	allowCookies bool   // the page may use the token cookie
 }
 
-// checkOrigin reports whether the page that sent an upgrade (RFC 6455, section 10.2) or a
+// resolveOrigin reports whether the page that sent an upgrade (RFC 6455, section 10.2) or a
 // request is allowed. A request without Origin normally comes from a non-browser client or a
 // same-origin page. Cross-site images and links omit it too, and are recognized by
 // Sec-Fetch-Site (W3C Fetch Metadata).

@@ -24,7 +24,7 @@ func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
 	s.hub.deps.Audit.Record(e)
 }
 
-// Counted implements access.Browser.
+// RecordDryRunHit implements access.Client.
 func (s *Session) RecordDryRunHit(v limit.Result) { s.RecordLimitHit(v, "", "") }
 
 // RecordLimitHit records a limit hit that RecordRefusal does not cover: a dry-run hit, or one

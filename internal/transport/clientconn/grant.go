@@ -7,7 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
-// TakeGrant adopts the credential's current grant, which immediately applies to all new
+// ApplyGrant adopts the credential's current grant, which immediately applies to all new
 // operations. Subscriptions that it no longer covers end after the statuses stored so far have
 // been delivered. It returns false if there is no grant.
 func (s *Session) ApplyGrant() bool {

@@ -9,14 +9,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// HTTPTransport has the methods of Dialect that are the same for every session that serves one
+// HTTPTransport has the Transport methods that are the same for every session that serves one
 // HTTP request. Embed it.
 type HTTPTransport struct{}
 
-// Transport implements Dialect. Operators see all such sessions under one released name.
+// TransportName implements Transport. All HTTP sessions are reported as "sse".
 func (HTTPTransport) TransportName() string { return "sse" }
 
-// Told implements Dialect.
+// CloseReason implements Transport.
 func (HTTPTransport) CloseReason(closing clienterr.CloseReason) (reason string, code int) {
 	if closing.HTTPError == nil {
 		return closing.Reason, 0
@@ -24,10 +24,10 @@ func (HTTPTransport) CloseReason(closing clienterr.CloseReason) (reason string, 
 	return closing.HTTPError.Description, closing.HTTPError.Code
 }
 
-// LastWait implements Dialect. An HTTP client does not reply to the end of a response.
+// CloseTimeout implements Transport. An HTTP client does not reply to the end of a response.
 func (HTTPTransport) CloseTimeout() time.Duration { return 0 }
 
-// LogInWithBearer is LogIn for the token of an HTTP request, which may be empty. Operators see
+// LogInWithBearer calls LogIn with the token of an HTTP request, which may be empty. Operators see
 // lang as the client's language.
 func (s *Session) LogInWithBearer(token, lang string) error {
 	if token == "" {
@@ -47,7 +47,7 @@ func (s *Session) GrantedCategories(c status.ConversationID) (granted []status.C
 	return granted
 }
 
-// ServeAndWait is Serve that returns when the session has ended.
+// ServeAndWait is like Serve, but returns only when the session has ended.
 func (h *Hub) ServeAndWait(s *Session) bool {
 	if !h.register(s) {
 		return false
@@ -57,7 +57,7 @@ func (h *Hub) ServeAndWait(s *Session) bool {
 	return true
 }
 
-// ClosingFor returns how a session ends whose request has finished with err, which may be nil.
+// ClosingFor converts a request's error, which may be nil, to the reason for closing its session.
 func ClosingFor(err error) clienterr.CloseReason {
 	if end, ok := errors.AsType[*clienterr.EndError](err); ok {
 		return end.CloseReason

@@ -145,7 +145,7 @@ func (s *Session) stopMeters(subs map[string]*Subscription) {
 	s.changes.Close(time.Now(), subjects)
 }
 
-// Resize updates the categories that a wildcard in c counts toward the limits.
+// SetCategories updates the categories that a wildcard in c counts toward the limits.
 func (s *Session) SetCategories(c status.ConversationID, covered []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -183,7 +183,7 @@ func (h *Hub) subOp(ctx context.Context, subject string) limit.SubOp {
 	return op
 }
 
-// AddUsed adds the conversations in which the session has subscriptions or pending requests to
+// AddActiveConversations adds the conversations in which the session has subscriptions or pending requests to
 // used.
 func (s *Session) AddActiveConversations(used map[status.ConversationID]struct{}) {
 	s.mu.Lock()

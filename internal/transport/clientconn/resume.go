@@ -41,7 +41,7 @@ func (s *Session) BeginResumption(ping func()) {
 	s.hub.ackScheduler.Add(s.id, s)
 }
 
-// Likely returns the conversations that a client with this connection name will resume, so that
+// LikelyConversations returns the conversations that a client with this connection name will resume, so that
 // the login's grant can cover them.
 func (s *Session) LikelyConversations(u status.UserID) (all []status.ConversationID) {
 	name := s.Login().Name

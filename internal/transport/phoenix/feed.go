@@ -111,7 +111,7 @@ func (f *statusFeed) deliverLocked(m *fanout.Message) {
 	f.writeLocked(delivery{sub, m.Encoded("", uint8(f.format), encodeStatus), low})
 }
 
-// DeliverRun uses a single write if the channel wants every status of the batch.
+// DeliverBatch uses a single write if the channel wants every status of the batch.
 func (f *statusFeed) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

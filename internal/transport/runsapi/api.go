@@ -96,7 +96,7 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
 	return r.ReplyRaw(http.StatusOK, reply)
 }
 
-// whyForbidden returns why the key may not make the request, or "" if it may.
+// forbiddenReason returns why the key may not make the request, or "" if it may.
 func (a *API) forbiddenReason(r *httpapi.Request, op runop.Operation, key keyring.Key) string {
 	c, err := r.Conversation() // Read reports an invalid one
 	switch {

@@ -92,7 +92,7 @@ func queryFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMes
 // bodyFields returns the fields of a JSON object. An empty body has none.
 func bodyFields(r *httpapi.Request) (map[string]json.RawMessage, error) {
 	body, err := r.ReadBody(maxBodyBytes)
-	if e, ok := err.(*status.Error); ok && e.Code == http.StatusRequestEntityTooLarge { // released with the err_code of too_large
+	if e, ok := err.(*status.Error); ok && e.Code == http.StatusRequestEntityTooLarge { // keep the released err_code, too_large
 		err = httpapi.FromNATS(status.ErrTooLarge.Withf("%s", e.Description))
 	}
 	if body = httpapi.TrimJSON(body); err != nil || len(body) == 0 {

@@ -38,7 +38,7 @@ func Events(r *httpapi.Request) (Source, error) {
 	return &events{conversation: c, query: q}, err
 }
 
-// open implements Source: it returns when everything new arrives.
+// open implements Source. It returns once the upstream subscription is active.
 func (e *events) open(s *Stream) error {
 	e.stream = s
 	if r := e.admit(); r.IsRefused() {
@@ -201,7 +201,7 @@ func (e *events) Skip(m *fanout.Message) {
 	}
 }
 
-// DeliverRun implements fanout.RunReceiver.
+// DeliverBatch implements fanout.RunReceiver.
 func (e *events) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	if e.all != nil && !e.all.Filtered() && e.all.WriteBatch(r, "", variantEvent, encodeEvent) {
 		return

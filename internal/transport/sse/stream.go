@@ -108,7 +108,7 @@ func (s *Stream) begin(first []byte) error {
 	return nil
 }
 
-// Last implements clientconn.Dialect. It returns a whole error response if none has begun, and
+// EncodeClose implements clientconn.Transport. It returns a whole error response if none has begun, and
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
 // permanent error as an HTTP status.
 func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {

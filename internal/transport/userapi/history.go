@@ -41,8 +41,8 @@ func History(s *Session) error {
 	if err := s.SendRequest(subject, body, h); err != nil {
 		return err
 	}
-	// The request's context is of no use here: it also ends when a client closes only its sending
-	// side. A client that has gone is noticed at the next write.
+	// Do not wait on the request's context, which also ends when the client half-closes the
+	// connection. A disconnected client is detected on the next write.
 	select {
 	case closing := <-h.ended:
 		// Closing waits only a second for queued data, and the client may need longer.
@@ -56,7 +56,7 @@ func History(s *Session) error {
 
 // historyQuery is the payload of edge.<c>.history. The edge validates the values.
 type historyQuery struct {
-	Categories   []status.Category `json:"categories,omitempty"` // none: all
+	Categories   []status.Category `json:"categories,omitempty"` // empty means all
 	Epoch        string            `json:"epoch,omitempty"`
 	After        uint64            `json:"after,omitempty"`
 	Since        string            `json:"since,omitempty"`

@@ -25,7 +25,7 @@ type response struct {
 	control *http.ResponseController
 	tcp     *net.TCPConn // nil if unknown
 
-	// Set by describe, before the response begins.
+	// Set by setContent, before the response begins.
 	contentType string
 	length      int
 
@@ -42,7 +42,7 @@ func newResponse(r *httpapi.Request) *response {
 	return w
 }
 
-// describe sets the content type, and the length in bytes or unknownLength.
+// setContent sets the content type, and the length in bytes or unknownLength.
 func (w *response) setContent(contentType string, length int) {
 	w.request.EndReads()
 	w.contentType, w.length = contentType, length

@@ -34,7 +34,7 @@ type Endpoint struct {
 	Logger *slog.Logger
 }
 
-// Session is the client session of one request. It implements clientconn.Dialect.
+// Session is the client session of one request. It implements clientconn.Transport.
 type Session struct {
 	clientconn.Session
 	clientconn.HTTPTransport
@@ -44,7 +44,7 @@ type Session struct {
 	logger    *slog.Logger
 	response  *response
 	started   atomic.Bool
-	failure   error // the reply, if none has begun; set by Last
+	failure   error // the reply, if none has begun; set by EncodeClose
 }
 
 // Serve logs the user in with token, which may be empty, and runs the operation. It releases slot.
@@ -62,7 +62,7 @@ func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientco
 	return s.failure
 }
 
-// Run implements clientconn.Dialect.
+// Run implements clientconn.Transport.
 func (s *Session) Run() *clienterr.CloseReason {
 	err := s.LogInWithBearer(s.token, "http")
 	if err == nil {
@@ -94,7 +94,7 @@ func (s *Session) reply(content []byte) error {
 	return nil
 }
 
-// Last implements clientconn.Dialect. It returns the last line of a history that has begun.
+// EncodeClose implements clientconn.Transport. It returns the last line of a history that has begun.
 func (s *Session) EncodeClose(closing clienterr.CloseReason) []byte {
 	s.failure = &httpapi.Error{Err: cmp.Or(closing.HTTPError, errInterrupted), RetryAfter: closing.RetryAfter}
 	switch {
@@ -108,8 +108,8 @@ func (s *Session) EncodeClose(closing clienterr.CloseReason) []byte {
 
 var errInterrupted = status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
 
-// SubEnded implements clientconn.Dialect. A request has no subscriptions.
+// SubscriptionEnded implements clientconn.Transport. A request has no subscriptions.
 func (*Session) SubscriptionEnded(*clientconn.Subscription, clienterr.Refusal) {}
 
-// Rest implements clientconn.Dialect. Further input belongs to net/http.
+// DrainInput implements clientconn.Transport. Further input belongs to net/http.
 func (*Session) DrainInput([]byte) (int, error) { return 0, io.EOF }
