@@ -45,7 +45,7 @@ const (
 	// partitioned.
 	nodeLateAfter = 1500 * time.Millisecond
 	// Workers may still be routed to a silent node until nodeAbandonedAfter: the node stays
-	// ready for ElectionTime, then a load balancer must notice, and requests in progress must
+	// ready for ElectionGracePeriod, then a load balancer must notice, and requests in progress must
 	// time out.
 	nodeAbandonedAfter = readiness.ElectionGracePeriod + 10*time.Second
 )

@@ -123,7 +123,7 @@ func (s *slot) reportHit(v limit.Result) bool {
 	return v.Refused()
 }
 
-// CheckFailures implements access.Tries. It checks whether the address may try an invalid or
+// CheckFailures implements access.FailureLimiter. It checks whether the address may try an invalid or
 // unverified token. It counts nothing, so concurrent attempts may all pass: failures are
 // bounded by the limit plus the address's connections.
 func (s *slot) CheckFailures() limit.Result {
@@ -135,7 +135,7 @@ func (s *slot) CheckFailures() limit.Result {
 	return v
 }
 
-// RecordFailure implements access.Tries.
+// RecordFailure implements access.FailureLimiter.
 func (s *slot) RecordFailure() {
 	if s != nil {
 		s.admission.failures.Add(time.Now(), s.network)

@@ -514,7 +514,7 @@ func TestSSELimitsAreExact(t *testing.T) {
 	})
 }
 
-// How quickly the stream ends is measured by TestStressLostAccessEndsWithinASecond.
+// How quickly the stream ends is measured by TestStressAccessRemovalTakesUnderOneSecond.
 func TestSSEAccessLossSendsErrorEvent(t *testing.T) {
 	r := newFixture(t, gateway.Options{})
 	r.members.set("c1", "alice", true)

@@ -65,7 +65,7 @@ type slowRepair struct {
 	fixture *fixture
 }
 
-// Replay implements fanout.Repair.
+// Replay implements fanout.StreamReader.
 func (r slowRepair) Replay(subject string, place streampos.Position) fanout.Replay {
 	var delay time.Duration
 	r.fixture.set(func() { delay = r.fixture.replayDelay })

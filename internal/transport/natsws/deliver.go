@@ -38,7 +38,7 @@ func (r *receiver) Offer(m *fanout.Message, _ *fanout.Subscription) bool {
 	return taken
 }
 
-// DeliverBatch implements fanout.RunReceiver. It uses a single write unless the messages must be
+// DeliverBatch implements fanout.BatchReceiver. It uses a single write unless the messages must be
 // checked individually.
 func (r *receiver) DeliverBatch(run *fanout.Batch, up *fanout.Subscription) {
 	if !r.Filtered() && !r.HasGap() && r.WriteBatch(run, r.SID(), r.variant, encodeMessage) {

@@ -201,7 +201,7 @@ func (e *events) Skip(m *fanout.Message) {
 	}
 }
 
-// DeliverBatch implements fanout.RunReceiver.
+// DeliverBatch implements fanout.BatchReceiver.
 func (e *events) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	if e.all != nil && !e.all.Filtered() && e.all.WriteBatch(r, "", variantEvent, encodeEvent) {
 		return
