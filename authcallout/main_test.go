@@ -250,7 +250,7 @@ func (r *fixture) dial(request session.AccessRequest, fields map[string]string) 
 	return out, nil
 }
 
-// linkKey extracts the registry key from the server's INFO.
+// registryKey extracts the registry key from the server's INFO.
 func registryKey(preamble []byte) (session.Key, error) {
 	var info struct {
 		ServerID string `json:"server_id"`

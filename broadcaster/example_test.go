@@ -137,7 +137,7 @@ func Example_withoutPublisher() {
 	// nats: text is a number: make it a string
 }
 
-func ExampleBroadcaster_Stats() {
+func ExampleBroadcaster_replies() {
 	nc, stop := serve()
 	defer stop()
 	for _, payload := range []string{`{"text":"hi"}`, `{"text":7}`, `hi`} {

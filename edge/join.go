@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// join serves edge.<c>.join.
+// handleJoin serves edge.<c>.join.
 func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	fenceCount, err := s.checkAccess(ctx, r)
 	if err != nil {

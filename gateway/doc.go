@@ -3,10 +3,10 @@
 // them (upgrade.go, http.go) and passes each to its transport. It also starts and stops
 // the transports and answers operators' queries (inspect.go, explain.go).
 //
-//	ServeHTTP ── upgrade.go ──▶ natsws ┐
-//	API ──────── http.go ─────▶ sse    ├─▶ clientconn ──▶ access: permissions
-//	                                   ┘       ├────────▶ fanout: statuses
-//	                                           └────────▶ relay: requests
+//	ServeHTTP ───── upgrade.go ─▶ natsws  ┐
+//	MountPhoenix ── phoenix.go ─▶ phoenix ├─▶ clientconn ─▶ access: permissions
+//	API ─────────── http.go ──┬─▶ sse     │       ├───────▶ fanout: statuses
+//	                          └─▶ userapi ┘       └───────▶ relay: requests
 //
 // A client's permissions come only from its grant, a signed user JWT.
 package gateway

@@ -154,7 +154,7 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 		token := tokens[b%churnUsers]
 		// nats.go passes a subscription error to the error handler without the subscription, so
 		// look it up by subject. Each client has one subscription per subject.
-		var bySubject sync.Map // subject → *stormSub
+		var bySubject sync.Map // subject → *churnSub
 		nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit),
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 				if err != nil && !stopping.Load() {

@@ -144,13 +144,13 @@ func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 	wantContains(t, "revoke", s.run(t, "token", "revoke", "--jti", "stolen"), "revoked the token stolen")
 	thief.wantClosed(t, "who has the stolen token", message)
 	wantLoginRejected(t, s, stolen, message)
-	for label, c := range map[string]subscribedClient{"alice": tab, "alice without a time": noIATClient, "bob": bob} {
+	for label, c := range map[string]subscribedClient{"alice": tab, "alice without iat": noIATClient, "bob": bob} {
 		c.wantConnected(t, label)
 	}
 
 	s.run(t, "token", "revoke", "--user", "alice", "--before", time.Now().Add(-30*time.Minute).UTC().Format(time.RFC3339))
 	tab.wantClosed(t, "alice", message)
-	noIATClient.wantClosed(t, "alice without a time", message)
+	noIATClient.wantClosed(t, "alice without iat", message)
 	bob.wantConnected(t, "bob")
 	wantLoginRejected(t, s, old, message)
 	wantLoginRejected(t, s, withoutIAT, message)

@@ -136,7 +136,7 @@ func isRemovedMember(args []string, i int) bool {
 		(args[i-1] == "--member" || strings.HasPrefix(args[i], "--member="))
 }
 
-// failInJSON logs the error as one record.
+// failJSON logs the error as one record.
 func failJSON(std streams, code int, err error) int {
 	logFlags{LogFormat: logJSON}.logger(std.err).Error("exiting", "error", redact.Credentials(err.Error()), "exit_code", code)
 	return code

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// soleIssuer holds the deprecated fields of Options, which programs reach as
+// deprecatedFields holds the deprecated fields of Options, which programs reach as
 // app.Options.Token.
 type deprecatedFields struct{ secret, name, audience string }
 

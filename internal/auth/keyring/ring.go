@@ -100,10 +100,10 @@ func (r *Ring) Ready() error {
 	return nil
 }
 
-// Doubt marks the cache as possibly stale. Current then blocks until it has been reloaded.
+// MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (r *Ring) MarkStale() { r.bucket.MarkStale() }
 
-// Trust undoes Doubt.
+// ClearStale undoes MarkStale.
 func (r *Ring) ClearStale() { r.bucket.ClearStale() }
 
 // Current waits until the cache is up to date. It returns immediately unless the process has

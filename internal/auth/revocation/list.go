@@ -93,10 +93,10 @@ func (l *List) Ready() error {
 	return nil
 }
 
-// Doubt marks the cache as possibly stale. Current then blocks until it has been reloaded.
+// MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (l *List) MarkStale() { l.bucket.MarkStale() }
 
-// Trust undoes Doubt.
+// ClearStale undoes MarkStale.
 func (l *List) ClearStale() { l.bucket.ClearStale() }
 
 // Current waits until the cache is up to date. It returns immediately unless the process has

@@ -73,7 +73,7 @@ func (s fixture) recorder(t testing.TB, opts audit.Options) *audit.Recorder {
 	return startRecorderWithConn(t, nc, opts)
 }
 
-// recorderOn starts a Recorder whose flush timeout is long enough for a busy machine.
+// startRecorderWithConn starts a Recorder whose flush timeout is long enough for a busy machine.
 func startRecorderWithConn(t testing.TB, nc *nats.Conn, opts audit.Options) *audit.Recorder {
 	t.Helper()
 	opts.FlushTimeout = cmp.Or(opts.FlushTimeout, testkit.WaitLimit)

@@ -140,7 +140,7 @@ func (f *Fleet) Kick(ctx context.Context, user status.UserID, reason, by string)
 	return closed, silent
 }
 
-// usageReply is the wire form of session.Use.
+// usageReply is the wire form of session.Usage.
 type usageReply struct {
 	session.Usage
 	UserIDs []status.UserID `json:"who,omitempty"`

@@ -72,7 +72,7 @@ func (b *testConn) unsub(subjects ...string) {
 
 func (b *testConn) close() { b.meter.Close(time.Now(), b.subjects) }
 
-// set returns n subjects in distinct conversations, so that each is a separate change.
+// restorableSet returns n subjects in distinct conversations, so that each is a separate change.
 func restorableSet(name string, n int) []string {
 	var s []string
 	for i := range n {

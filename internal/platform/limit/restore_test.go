@@ -135,7 +135,7 @@ type simulation struct {
 	peak    int               // most subscriptions held since credits were last zero
 }
 
-// change is a counted change and its number of SUBs and UNSUBs so far.
+// batch is a counted change and its number of SUBs and UNSUBs so far.
 type batch struct {
 	at        time.Time
 	size      int

@@ -125,7 +125,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		wantErr(t, err, directory.ErrUnavailable)
 		r.wantAdmits("c1", "bob", true)
 	})
-	t.Run("a change that cannot be read lets nobody in, and is not lost: tellers are "+string(mode), func(t *testing.T) {
+	t.Run("a malformed change grants no access and is not lost; notifications: "+string(mode), func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{})
 		for _, text := range []string{"c1", `{"conversation":"a.b"}`, `{"other":1}`} {
 			r.drain()

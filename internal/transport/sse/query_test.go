@@ -1,6 +1,7 @@
 package sse_test
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -17,7 +18,7 @@ import (
 // the event id that was given.
 func FuzzEventsQuery(f *testing.F) {
 	for _, seed := range [][2]string{
-		{"", ""}, {"categories=engine,tool", "53"}, {"categories=engine&last_event_id=7", ""}, {"categories=a%2Cb,a", "0"},
+		{"", ""}, {"lastEventId=7&position=true&min_priority=high&conflate_ms=250", ""}, {"categories=engine,tool", "53"}, {"categories=engine&last_event_id=7", ""}, {"categories=a%2Cb,a", "0"},
 		{"categories", ""}, {"categories=;", ""}, {"last_event_id=18446744073709551616", ""}, {"token=x", ""}, {"categories=a&categories=b", "1"},
 		{"%", "-1"}, {"last_event_id=%30", "\x00"}, {"&&categories=a&&", "+1"},
 		{"", "53-d9fdx0sj3k3z"}, {"last_event_id=007-a", ""}, {"", "1-"}, {"", "-a"}, {"", "1-a\nid: 2"}, {"", "1-A"}, {"", "1-a-b"},
@@ -36,7 +37,7 @@ func FuzzEventsQuery(f *testing.F) {
 		}
 		values := r.URL.Query()
 		for name, v := range values {
-			if name != "categories" && name != "last_event_id" && name != "snapshot" || len(v) != 1 {
+			if !slices.Contains([]string{"categories", "last_event_id", "lastEventId", "snapshot", "position", "min_priority", "conflate_ms"}, name) || len(v) != 1 {
 				t.Fatalf("%q was accepted", query)
 			}
 		}
@@ -48,10 +49,7 @@ func FuzzEventsQuery(f *testing.F) {
 				t.Fatalf("%q gives %q", query, categories)
 			}
 		}
-		given := id
-		if given == "" {
-			given = values.Get("last_event_id")
-		}
+		given := cmp.Or(id, values.Get("lastEventId"), values.Get("last_event_id"))
 		seq, rest, hasEpoch := strings.Cut(given, "-")
 		epoch, positions, hasPositions := strings.Cut(rest, "-")
 		n, err := strconv.ParseUint(seq, 10, 64)

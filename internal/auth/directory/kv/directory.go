@@ -75,10 +75,10 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 	return e.Value, nil
 }
 
-// Doubt marks the cache as possibly stale. Current then blocks until it has been reloaded.
+// MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (d *Directory) MarkStale() { d.bucket.MarkStale() }
 
-// Trust undoes Doubt.
+// ClearStale undoes MarkStale.
 func (d *Directory) ClearStale() { d.bucket.ClearStale() }
 
 // Current waits until the cache is up to date. The error wraps kvcache.ErrUnavailable.

@@ -137,7 +137,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 	return ids, err
 }
 
-// texts returns the first column of the first limit rows, without NULLs.
+// queryStrings returns the first column of the first limit rows, without NULLs.
 func (s *Source) queryStrings(ctx context.Context, sql string, limit int, id string) ([]string, error) {
 	var all []string
 	err := s.run(ctx, statement{sql, arguments(id), func(row [][]byte, _ []pgconn.FieldDescription) bool {

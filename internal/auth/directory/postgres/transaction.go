@@ -27,7 +27,7 @@ func arguments(values ...string) [][]byte {
 	return args
 }
 
-// setUp applies the settings of one transaction, and reports whether this is a replica.
+// setUpSQL applies the settings of one transaction, and reports whether this is a replica.
 const setUpSQL = `select pg_is_in_recovery(), set_config('statement_timeout', $1, true),
 	set_config('search_path', coalesce(nullif($2, ''), current_setting('search_path')), true)`
 

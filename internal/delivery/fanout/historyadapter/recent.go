@@ -6,7 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// Recent returns a history.Recent that serves history requests from the fan-out's replay cache
+// Recent returns a history.RecentFunc that serves history requests from the fan-out's replay cache
 // where possible.
 func Recent(f *fanout.Fanout) history.RecentFunc {
 	return func(subject string, pos streampos.Position, newest map[string]uint64) ([]history.Message, bool) {
