@@ -1,7 +1,6 @@
 package broadcaster
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -187,13 +187,11 @@ func encode(m status.Message) ([]byte, error) {
 	if len(m.Metadata) > 0 && !json.Valid(m.Metadata) {
 		return nil, status.ErrNotJSON.Withf("metadata is not valid JSON: %s", status.Quote(string(m.Metadata)))
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false) // escaping would increase the size
-	if err := e.Encode(m); err != nil {
+	data, err := strictjson.Encode(m)
+	if err != nil {
 		return nil, status.ErrBadTimestamp.Withf("cannot encode the message as JSON: %v", err)
 	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	return data, nil
 }
 
 func (o *preparedMessage) natsMsg(reply string) *nats.Msg {

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
 // maxForwarded is the number of X-Forwarded-For entries examined, starting from the right.
@@ -21,7 +23,7 @@ func (g *Gateway) clientAddress(r *http.Request) netip.AddrPort {
 	}
 	peer = netip.AddrPortFrom(peer.Addr().Unmap(), peer.Port())
 	client := peer
-	hops := forwardedFor(r.Header)
+	hops := httpapi.HeaderList(r.Header, "X-Forwarded-For")
 	if len(hops) > 0 && !g.isTrustedProxy(peer.Addr()) {
 		g.warnUntrustedProxy(peer.Addr())
 	}
@@ -55,20 +57,6 @@ func Trusts(proxies []netip.Prefix, a netip.Addr) bool {
 		}
 	}
 	return false
-}
-
-// forwardedFor returns the trimmed X-Forwarded-For entries from left to right. Multiple headers
-// form one list (RFC 9110, section 5.3). Empty elements are ignored (section 5.6.1), because
-// some proxies write "203.0.113.7,".
-func forwardedFor(h http.Header) (entries []string) {
-	for _, value := range h.Values("X-Forwarded-For") {
-		for entry := range strings.SplitSeq(value, ",") {
-			if entry = strings.Trim(entry, " \t"); entry != "" {
-				entries = append(entries, entry)
-			}
-		}
-	}
-	return entries
 }
 
 // parseForwarded parses an address with an optional port and optional IPv6 brackets. A missing

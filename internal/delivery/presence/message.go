@@ -1,8 +1,6 @@
 package presence
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -107,13 +105,11 @@ func hash(h uint32, s string) uint32 {
 
 // encode returns the JSON of a message or an announcement, without HTML escapes.
 func encode(v any) []byte {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil { // numbers, strings and current times always encode
+	data, err := strictjson.Encode(v)
+	if err != nil { // numbers, strings and current times always encode
 		panic("presence: " + err.Error())
 	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
+	return data
 }
 
 // decode parses and validates a node protocol message. It ignores unknown fields, because the

@@ -69,3 +69,17 @@ func BearerToken(r *http.Request) (token string, ok bool, err error) {
 	}
 	return strings.Trim(token, " \t\ufeff"), true, err // $(cat FILE) keeps a byte order mark
 }
+
+// HeaderList returns the trimmed elements of a comma-separated header, from left to right.
+// Multiple lines form one list (RFC 9110, section 5.3). Empty elements are ignored (section
+// 5.6.1), because some proxies write "203.0.113.7,".
+func HeaderList(h http.Header, name string) (elements []string) {
+	for _, line := range h.Values(name) {
+		for element := range strings.SplitSeq(line, ",") {
+			if element = strings.Trim(element, " \t"); element != "" {
+				elements = append(elements, element)
+			}
+		}
+	}
+	return elements
+}

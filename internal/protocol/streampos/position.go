@@ -44,18 +44,24 @@ func Lower(p, q Position) Position {
 	if p.Epoch != q.Epoch {
 		return Position{Epoch: noEpoch}
 	}
-	low := Position{Epoch: p.Epoch, After: min(p.After, q.After)}
+	return combine(p, q, func(a, b uint64) uint64 { return min(a, b) })
+}
+
+// combine returns the position whose sequence on each subject is pick of those of p and q, which
+// must have the same epoch.
+func combine(p, q Position, pick func(a, b uint64) uint64) Position {
+	result := Position{Epoch: p.Epoch, After: pick(p.After, q.After)}
 	for _, seen := range []map[string]uint64{p.Seen, q.Seen} {
 		for subject := range seen {
-			if at := min(p.At(subject), q.At(subject)); at > low.After {
-				if low.Seen == nil {
-					low.Seen = map[string]uint64{}
+			if at := pick(p.At(subject), q.At(subject)); at > result.After {
+				if result.Seen == nil {
+					result.Seen = map[string]uint64{}
 				}
-				low.Seen[subject] = at
+				result.Seen[subject] = at
 			}
 		}
 	}
-	return low
+	return result
 }
 
 // Higher returns the position that at least one of p and q has reached on each subject.
@@ -64,16 +70,5 @@ func Higher(p, q Position) Position {
 	if p.Epoch != q.Epoch {
 		return Lower(p, q)
 	}
-	high := Position{Epoch: p.Epoch, After: max(p.After, q.After)}
-	for _, seen := range []map[string]uint64{p.Seen, q.Seen} {
-		for subject := range seen {
-			if at := max(p.At(subject), q.At(subject)); at > high.After {
-				if high.Seen == nil {
-					high.Seen = map[string]uint64{}
-				}
-				high.Seen[subject] = at
-			}
-		}
-	}
-	return high
+	return combine(p, q, func(a, b uint64) uint64 { return max(a, b) })
 }

@@ -65,49 +65,30 @@ func statusStream() jetstream.StreamConfig {
 	}
 }
 
-func auditStream() jetstream.StreamConfig {
+// logStream returns the configuration of a stream that drops its oldest records at its limits.
+func logStream(name, subject string, maxAge time.Duration, maxBytes int64, description string) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
-		Name:        StreamAudit,
-		Description: "denials and other security events",
-		Subjects:    []string{"audit.*"},
-		Storage:     jetstream.FileStorage,
-		Discard:     jetstream.DiscardOld,
-		MaxAge:      AuditMaxAge,
-		MaxBytes:    AuditMaxBytes,
-		DenyDelete:  true,
-		DenyPurge:   true,
-		AllowDirect: true,
+		Name: name, Description: description, Subjects: []string{subject}, MaxAge: maxAge, MaxBytes: maxBytes,
+		Storage: jetstream.FileStorage, Discard: jetstream.DiscardOld, AllowDirect: true,
 	}
+}
+
+func auditStream() jetstream.StreamConfig {
+	c := logStream(StreamAudit, "audit.*", AuditMaxAge, AuditMaxBytes, "denials and other security events")
+	c.DenyDelete, c.DenyPurge = true, true
+	return c
 }
 
 func auditAdminStream() jetstream.StreamConfig {
-	return jetstream.StreamConfig{
-		Name:        StreamAuditAdmin,
-		Description: "what administrators have done, kicks and revocations",
-		Subjects:    []string{"audit.admin.*"},
-		Storage:     jetstream.FileStorage,
-		Discard:     jetstream.DiscardOld,
-		MaxAge:      auditAdminMaxAge,
-		MaxBytes:    auditAdminMaxBytes,
-		Duplicates:  auditAdminDuplicateWindow,
-		DenyDelete:  true,
-		DenyPurge:   true,
-		AllowDirect: true,
-	}
+	c := logStream(StreamAuditAdmin, "audit.admin.*", auditAdminMaxAge, auditAdminMaxBytes, "what administrators have done, kicks and revocations")
+	c.DenyDelete, c.DenyPurge, c.Duplicates = true, true, auditAdminDuplicateWindow
+	return c
 }
 
 func checkpointsStream() jetstream.StreamConfig {
-	return jetstream.StreamConfig{
-		Name:        StreamCheckpoints,
-		Description: "how far resumable connections have everything",
-		Subjects:    []string{"marks.*"},
-		Storage:     jetstream.FileStorage,
-		Compression: jetstream.S2Compression,
-		Discard:     jetstream.DiscardOld,
-		MaxAge:      checkpointsMaxAge,
-		MaxBytes:    checkpointsMaxBytes,
-		AllowDirect: true,
-	}
+	c := logStream(StreamCheckpoints, "marks.*", checkpointsMaxAge, checkpointsMaxBytes, "how far resumable connections have everything")
+	c.Compression = jetstream.S2Compression
+	return c
 }
 
 // runsStream returns the configuration of RUNS. It has no limits, because package runs deletes
@@ -123,34 +104,20 @@ func runsStream() jetstream.StreamConfig {
 	}
 }
 
+func bucketConfig(name string, maxBytes int64, description string) jetstream.KeyValueConfig {
+	return jetstream.KeyValueConfig{Bucket: name, Description: description, Storage: jetstream.FileStorage, History: 1, MaxBytes: maxBytes}
+}
+
 func directoryBucket() jetstream.KeyValueConfig {
-	return jetstream.KeyValueConfig{
-		Bucket:      BucketDirectory,
-		Description: "conversations: owner, members, categories",
-		Storage:     jetstream.FileStorage,
-		History:     1,
-		MaxBytes:    directoryMaxBytes,
-	}
+	return bucketConfig(BucketDirectory, directoryMaxBytes, "conversations: owner, members, categories")
 }
 
 func keysBucket() jetstream.KeyValueConfig {
-	return jetstream.KeyValueConfig{
-		Bucket:      BucketKeys,
-		Description: "named keys of operators, viewers and services",
-		Storage:     jetstream.FileStorage,
-		History:     1,
-		MaxBytes:    keysMaxBytes,
-	}
+	return bucketConfig(BucketKeys, keysMaxBytes, "named keys of operators, viewers and services")
 }
 
 func revocationsBucket() jetstream.KeyValueConfig {
-	return jetstream.KeyValueConfig{
-		Bucket:      BucketRevoked,
-		Description: "users who are blocked, tokens that count no more",
-		Storage:     jetstream.FileStorage,
-		History:     1,
-		MaxBytes:    revocationsMaxBytes,
-	}
+	return bucketConfig(BucketRevoked, revocationsMaxBytes, "users who are blocked, tokens that count no more")
 }
 
 // totalStreamBytes returns the sum of all streams' size limits.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
 )
@@ -86,7 +87,9 @@ func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrad
 }
 
 // Subprotocols returns the subprotocols that the client offers, in order.
-func Subprotocols(r *http.Request) []string { return headerList(r.Header, "Sec-WebSocket-Protocol") }
+func Subprotocols(r *http.Request) []string {
+	return httpapi.HeaderList(r.Header, "Sec-WebSocket-Protocol")
+}
 
 // AppendResponse appends the 101 response that completes the handshake.
 func (h Handshake) AppendResponse(dst []byte) []byte {
@@ -106,18 +109,5 @@ const responsePrefix = "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r
 // headerHasToken reports whether the header's comma-separated values include token, ignoring
 // case (RFC 9110, section 5.6.1).
 func headerHasToken(h http.Header, name, token string) bool {
-	return slices.ContainsFunc(headerList(h, name), func(v string) bool { return strings.EqualFold(v, token) })
-}
-
-// headerList returns the comma-separated values of all lines of the header.
-func headerList(h http.Header, name string) []string {
-	var list []string
-	for _, line := range h.Values(name) {
-		for v := range strings.SplitSeq(line, ",") {
-			if v = strings.TrimSpace(v); v != "" {
-				list = append(list, v)
-			}
-		}
-	}
-	return list
+	return slices.ContainsFunc(httpapi.HeaderList(h, name), func(v string) bool { return strings.EqualFold(v, token) })
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
 // deflateResponse accepts permessage-deflate. Without context takeover in either direction,
@@ -16,7 +18,7 @@ const fullWindow = "15"
 // negotiate returns the response to the first offer of permessage-deflate that can be
 // honoured (RFC 7692, section 7.1), or "" if there is none.
 func negotiate(h http.Header) string {
-	for _, offer := range headerList(h, "Sec-WebSocket-Extensions") {
+	for _, offer := range httpapi.HeaderList(h, "Sec-WebSocket-Extensions") {
 		if response := acceptOffer(offer); response != "" {
 			return response
 		}
