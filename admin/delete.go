@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -72,9 +72,7 @@ func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum u
 		if i > 0 && n == 0 {
 			break
 		}
-		select {
-		case <-time.After(s.opts.Settle):
-		case <-ctx.Done():
+		if !pause.For(ctx.Done(), s.opts.Settle) {
 			return sum, ctx.Err()
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 	"unicode"
 
 	"github.com/nats-io/nats.go"
@@ -17,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -194,7 +194,7 @@ func (s *Service) Start(ctx context.Context) error {
 			return errors.Join(fmt.Errorf("admin endpoint %s: %w", e.subject(), err), service.Stop())
 		}
 	}
-	if err := flush(ctx, s.nc, s.opts.Timeout); err != nil {
+	if err := natsconn.Flush(ctx, s.nc, s.opts.Timeout); err != nil {
 		return errors.Join(fmt.Errorf("admin: %w", err), service.Stop())
 	}
 	s.micro = service
@@ -318,11 +318,4 @@ func oneLine(s string) string {
 		}
 		return r
 	}, s)
-}
-
-// flush returns when the server has seen all subscriptions.
-func flush(ctx context.Context, nc *nats.Conn, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return nc.FlushWithContext(ctx)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 )
 
@@ -98,9 +99,7 @@ func (s *Service) Start(ctx context.Context) error {
 		return fmt.Errorf("authcallout: subscribe: %w", err)
 	}
 	sub.SetClosedHandler(func(string) { close(s.drained) })
-	flush, cancelFlush := context.WithTimeout(ctx, flushTimeout)
-	defer cancelFlush()
-	if err := s.nc.FlushWithContext(flush); err != nil {
+	if err := natsconn.Flush(ctx, s.nc, flushTimeout); err != nil {
 		return errors.Join(fmt.Errorf("authcallout: subscribe: %w", err), sub.Unsubscribe())
 	}
 	s.sub = sub

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 )
 
 // Witness observes an external auth callout's responses to the local server and stores each
@@ -87,9 +88,7 @@ func (w *Witness) Start(ctx context.Context) error {
 		}
 		w.subs = append(w.subs, sub)
 	}
-	flush, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	if err := w.nc.FlushWithContext(flush); err != nil {
+	if err := natsconn.Flush(ctx, w.nc, flushTimeout); err != nil {
 		return fmt.Errorf("authcallout: subscribe: %w", err)
 	}
 	w.running.Go(w.run) // exits when Stop closes the channel

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
@@ -114,7 +115,7 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 	for _, w := range b.workers {
 		b.tasks.Go(w.run) // ends when drain closes the queue
 	}
-	if err := b.flush(ctx); err != nil {
+	if err := natsconn.Flush(ctx, b.nc, flushTimeout); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nil
@@ -176,20 +177,13 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		err = b.relay.waitIdle(ctx)
 	}
 	if err == nil {
-		err = b.flush(ctx)
+		err = natsconn.Flush(ctx, b.nc, flushTimeout)
 	}
 	return err
 }
 
 // flushTimeout bounds a flush when the caller's context has no deadline.
 const flushTimeout = 10 * time.Second
-
-// flush waits until the server has received all published messages.
-func (b *Broadcaster) flush(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	return b.nc.FlushWithContext(ctx)
-}
 
 // lookupFunc returns the categories of a conversation, like Directory.Categories.
 type lookupFunc func(context.Context, status.ConversationID) ([]status.Category, error)

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -139,7 +140,7 @@ func (s *Service) subscribe(ctx context.Context, service micro.Service) error {
 			return fmt.Errorf("endpoint %s: %w", e.name, err)
 		}
 	}
-	if err := s.flush(ctx); err != nil {
+	if err := natsconn.Flush(ctx, s.nc, flushTimeout); err != nil {
 		return fmt.Errorf("subscribe: %w", err)
 	}
 	return nil
@@ -158,7 +159,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	err := s.service.Stop()
 	s.service = nil
 	if !s.nc.IsClosed() { // receive requests sent before the server saw the unsubscribe
-		err = errors.Join(err, s.flush(ctx))
+		err = errors.Join(err, natsconn.Flush(ctx, s.nc, flushTimeout))
 	}
 	if err = errors.Join(err, s.tasks.Drain(ctx), s.unsubscribeFlows()); err != nil {
 		return fmt.Errorf("edge: stop: %w", err)
@@ -172,12 +173,6 @@ func (s *Service) unsubscribeFlows() error {
 		return nil
 	}
 	return s.flowSub.Unsubscribe()
-}
-
-func (s *Service) flush(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	return s.nc.FlushWithContext(ctx)
 }
 
 // Stats returns the counters by endpoint name: "join", "presence" and "history" for operators,

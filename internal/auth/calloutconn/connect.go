@@ -1,11 +1,11 @@
 package calloutconn
 
 import (
-	"bytes"
-	"encoding/json"
+	"fmt"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,13 +29,9 @@ func MaxConnectLineBytes(maxTokenBytes int, external bool) int {
 // connectLine returns the CONNECT line sent on the client's behalf, followed by a PING to
 // elicit a reply.
 func connectLine(login session.Login) ([]byte, error) {
-	var b bytes.Buffer
-	b.WriteString("CONNECT ")
-	enc := json.NewEncoder(&b)
 	// HTML escaping could make the line longer than the client's original, and so exceed the
 	// limit.
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(struct {
+	options, err := strictjson.Encode(struct {
 		Verbose   bool   `json:"verbose"`
 		Pedantic  bool   `json:"pedantic"`
 		AuthToken string `json:"auth_token"`
@@ -48,12 +44,7 @@ func connectLine(login session.Login) ([]byte, error) {
 		AuthToken: login.Token, User: login.User, Protocol: 1,
 		Name: truncateInfoField(login.Name), Lang: truncateInfoField(login.Lang), Version: truncateInfoField(login.Version),
 	})
-	if err != nil {
-		return nil, err
-	}
-	b.Truncate(b.Len() - 1) // Encode ends with a newline
-	b.WriteString("\r\nPING\r\n")
-	return b.Bytes(), nil
+	return fmt.Appendf(nil, "CONNECT %s\r\nPING\r\n", options), err
 }
 
 // truncateInfoField cuts an informational field to maxInfoFieldBytes.

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
@@ -93,9 +94,7 @@ func (p *Peers) Start(ctx context.Context) error {
 		}
 		p.subs = append(p.subs, sub)
 	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	if err := p.nc.FlushWithContext(ctx); err != nil {
+	if err := natsconn.Flush(ctx, p.nc, startTimeout); err != nil {
 		return fmt.Errorf("peers: %w", err)
 	}
 	p.tasks.Go(p.helloLoop)
@@ -117,9 +116,7 @@ func (p *Peers) Stop(ctx context.Context) error {
 	}
 	p.tasks.Stop()
 	p.Tell(kindBye, struct{}{})
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	if err := p.nc.FlushWithContext(ctx); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
+	if err := natsconn.Flush(ctx, p.nc, startTimeout); err != nil && !errors.Is(err, nats.ErrConnectionClosed) {
 		return fmt.Errorf("peers: failed to announce shutdown to the other nodes: %w", err)
 	}
 	return nil

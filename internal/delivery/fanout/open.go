@@ -1,13 +1,13 @@
 package fanout
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 )
 
@@ -134,9 +134,7 @@ func (o pendingOpen) fail(err error) {
 // openBatch waits until the server has confirmed the subscriptions, and then starts the topics.
 // After an error it returns the topics that were not started.
 func (s *upstreamSet) openBatch(all []pendingOpen) (remaining []pendingOpen, err error) {
-	ctx, cancel := context.WithTimeout(s.shared.Context, s.opts.RepairTimeout)
-	err = s.nc.FlushWithContext(ctx)
-	cancel()
+	err = natsconn.Flush(s.shared.Context, s.nc, s.opts.RepairTimeout)
 	if err != nil {
 		return all, fmt.Errorf("%w: %w", errStateUnavailable, err)
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 )
 
 // natsTransport implements transport with core NATS.
@@ -35,7 +37,5 @@ func (w natsTransport) subscribe(subject string) (<-chan *nats.Msg, func() error
 func (w natsTransport) publish(subject string, data []byte) error { return w.nc.Publish(subject, data) }
 
 func (w natsTransport) flush(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
-	defer cancel()
-	return w.nc.FlushWithContext(ctx)
+	return natsconn.Flush(ctx, w.nc, flushTimeout)
 }

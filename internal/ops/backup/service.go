@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -64,9 +65,7 @@ func (s *Service) Start(ctx context.Context) error {
 		return fmt.Errorf("backup: %w", err)
 	}
 	s.sub = sub
-	ctx, cancel := context.WithTimeout(ctx, s.opts.IdleTimeout)
-	defer cancel()
-	if err = errors.Join(sub.SetPendingLimits(pendingRequests, pendingBytes), s.deps.Status.FlushWithContext(ctx)); err != nil {
+	if err = errors.Join(sub.SetPendingLimits(pendingRequests, pendingBytes), natsconn.Flush(ctx, s.deps.Status, s.opts.IdleTimeout)); err != nil {
 		return errors.Join(fmt.Errorf("backup: %w", err), sub.Unsubscribe())
 	}
 	return nil
@@ -80,12 +79,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	sub := s.sub
 	s.sub = nil
 	s.mu.Unlock()
-	var err error
-	if sub != nil {
-		if err = sub.Unsubscribe(); errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrBadSubscription) {
-			err = nil
-		}
-	}
+	err := natsconn.Unsubscribe(sub)
 	if late := s.tasks.Wait(ctx); late != nil {
 		return errors.Join(err, fmt.Errorf("backup: a stream is still being restored: %w", late))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
@@ -62,9 +63,7 @@ func (s *Service) Start(ctx context.Context) error {
 	s.sub = sub
 	err = sub.SetPendingLimits(pendingRequests, pendingBytes)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
-		defer cancel()
-		err = s.nc.FlushWithContext(ctx)
+		err = natsconn.Flush(ctx, s.nc, s.opts.Timeout)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("consumers: %w", err), sub.Unsubscribe())
@@ -80,14 +79,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	sub := s.sub
 	s.sub = nil
 	s.mu.Unlock()
-	if sub == nil {
-		return nil
-	}
-	err := sub.Unsubscribe()
-	if errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, nats.ErrBadSubscription) {
-		err = nil
-	}
-	if err = errors.Join(err, s.tasks.Drain(ctx)); err != nil {
+	if err := errors.Join(natsconn.Unsubscribe(sub), s.tasks.Drain(ctx)); err != nil {
 		return fmt.Errorf("consumers: %w", err)
 	}
 	return nil

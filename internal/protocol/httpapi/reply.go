@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strconv"
 	"time"
@@ -71,4 +73,17 @@ func CloseConnection(h http.Header) {
 	if h.Get("Connection") != "close" { // net/http looks only at the first value
 		h["Connection"] = append([]string{"close"}, h["Connection"]...)
 	}
+}
+
+// RawResponse encodes an HTTP/1.1 response for a hijacked connection, which ends with it. body may
+// be only the beginning of the body.
+func RawResponse(code int, h http.Header, body []byte) []byte {
+	h.Set("Connection", "close")
+	h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", code, http.StatusText(code))
+	_ = h.Write(&b) // writing to a buffer cannot fail
+	b.WriteString("\r\n")
+	b.Write(body)
+	return b.Bytes()
 }

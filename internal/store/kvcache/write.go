@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/permit"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -123,9 +124,7 @@ func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, 
 		if err := b.checkStorage(); err != nil {
 			return 0, err
 		}
-		select {
-		case <-time.After(initialRetryDelay):
-		case <-ctx.Done():
+		if !pause.For(ctx.Done(), initialRetryDelay) {
 			return 0, err
 		}
 	}
@@ -190,10 +189,7 @@ func (b *Bucket[T]) catchUp(ctx context.Context, key string, e *Entry[T]) {
 		}
 	}
 	// Add jitter, so that conflicting writers do not retry at the same moment.
-	select {
-	case <-time.After(rand.N(5 * time.Millisecond)):
-	case <-ctx.Done():
-	}
+	pause.For(ctx.Done(), rand.N(5*time.Millisecond))
 }
 
 // awaitVisible waits until the view shows a stored write. If that takes too long, the watch

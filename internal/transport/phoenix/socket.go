@@ -1,14 +1,11 @@
 package phoenix
 
 import (
-	"bytes"
 	"cmp"
-	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
@@ -159,17 +157,11 @@ func (s *Socket) EncodeClose(closing clienterr.CloseReason) []byte {
 		return nil
 	}
 	body := closing.HTTPError.Description + " [" + string(closing.ErrorCode) + "]\n"
-	response := http.Response{
-		StatusCode: httpStatus(closing), ProtoMajor: 1, ProtoMinor: 1, Close: true,
-		Header: http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Content-Type-Options": {"nosniff"}},
-		Body:   io.NopCloser(strings.NewReader(body)), ContentLength: int64(len(body)),
-	}
+	h := http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Content-Type-Options": {"nosniff"}, "Content-Length": {strconv.Itoa(len(body))}}
 	if closing.RetryAfter > 0 {
-		response.Header.Set("Retry-After", strconv.Itoa(closing.RetryAfter))
+		h.Set("Retry-After", strconv.Itoa(closing.RetryAfter))
 	}
-	var b bytes.Buffer
-	_ = response.Write(&b) // writing to a buffer cannot fail
-	return b.Bytes()
+	return httpapi.RawResponse(httpStatus(closing), h, []byte(body))
 }
 
 // serviceRestart is close code 1012 in the IANA WebSocket registry.

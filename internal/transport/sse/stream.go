@@ -1,9 +1,7 @@
 package sse
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -102,7 +100,7 @@ func (s *Stream) Run() *clienterr.CloseReason {
 func (s *Stream) begin(first []byte) error {
 	h := s.header.Clone()
 	httpapi.SetStreamHeaders(h, "text/event-stream")
-	if !s.Outbox().Begin(rawResponse(http.StatusOK, h, first)) {
+	if !s.Outbox().Begin(httpapi.RawResponse(http.StatusOK, h, first)) {
 		return clienterr.End(clienterr.CloseNormal())
 	}
 	return nil
@@ -123,20 +121,7 @@ func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {
 	h := s.header.Clone()
 	body := append((&httpapi.Error{Err: closing.HTTPError, RetryAfter: closing.RetryAfter}).Encode(h), '\n')
 	h.Set("Content-Length", strconv.Itoa(len(body)))
-	return rawResponse(closing.HTTPError.Code, h, body)
-}
-
-// rawResponse encodes an HTTP/1.1 response that ends with its connection. body may be only the
-// beginning of the body.
-func rawResponse(code int, h http.Header, body []byte) []byte {
-	h.Set("Connection", "close")
-	h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "HTTP/1.1 %d %s\r\n", code, http.StatusText(code))
-	_ = h.Write(&b) // writing to a buffer cannot fail
-	b.WriteString("\r\n")
-	b.Write(body)
-	return b.Bytes()
+	return httpapi.RawResponse(closing.HTTPError.Code, h, body)
 }
 
 // SubscriptionEnded implements clientconn.Transport. It closes the stream.
