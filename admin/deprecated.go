@@ -44,7 +44,7 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 
 // Subscribers returns a conversation and its subscribers on the nodes that reply.
 func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (directory.Conversation, *session.Usage, error) {
-	reply, err := call[ConversationResponse](ctx, c, "conversation.show", ShowRequest{ID: id})
+	reply, err := adminrpc.Request[ConversationResponse](ctx, c.caller, "conversation.show", ShowRequest{ID: id})
 	return reply.Conversation, reply.Subscribers, err
 }
 
@@ -70,7 +70,7 @@ func (c *Client) RetireCategory(ctx context.Context, id status.ConversationID, n
 
 // Delete removes a conversation and returns how many statuses were purged with it.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
-	reply, err := call[DeleteResponse](ctx, c, "conversation.delete", DeleteRequest{ID: id})
+	reply, err := adminrpc.Request[DeleteResponse](ctx, c.caller, "conversation.delete", DeleteRequest{ID: id})
 	return reply.Purged, err
 }
 
@@ -92,22 +92,16 @@ func (c *Client) Sessions(ctx context.Context, user status.UserID) ([]session.In
 
 // Kick ends the user's sessions on the nodes that reply, and returns how many there were.
 func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (int, error) {
-	reply, err := call[KickResponse](ctx, c, "session.kick", KickRequest{User: user, Reason: reason})
+	reply, err := adminrpc.Request[KickResponse](ctx, c.caller, "session.kick", KickRequest{User: user, Reason: reason})
 	return reply.Kicked, err
 }
 
 // Why explains the current access decision for q.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
-	return call[session.Explanation](ctx, c, "why", q)
+	return adminrpc.Request[session.Explanation](ctx, c.caller, "why", q)
 }
 
 func (c *Client) conversation(ctx context.Context, subject string, request any) (directory.Conversation, error) {
-	reply, err := call[ConversationResponse](ctx, c, subject, request)
+	reply, err := adminrpc.Request[ConversationResponse](ctx, c.caller, subject, request)
 	return reply.Conversation, err
-}
-
-func call[R any](ctx context.Context, c *Client, subject string, request any) (R, error) {
-	var reply R
-	err := c.caller.Call(ctx, subject, request, &reply)
-	return reply, err
 }

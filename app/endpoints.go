@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+
+	"github.com/statuswire/statuswire/internal/platform/atomicfile"
 )
 
 // EndpointsFile is the file in DataDir that lists the addresses of a running server.
@@ -50,12 +52,7 @@ func (e Endpoints) Write(dir string) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, EndpointsFile)
-	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, append(line, '\n'), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
+	return atomicfile.Write(filepath.Join(dir, EndpointsFile), append(line, '\n'))
 }
 
 // removeEndpoints removes EndpointsFile if it exists.

@@ -1,6 +1,7 @@
 package authcallout
 
 import (
+	"fmt"
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
@@ -40,7 +41,7 @@ func (l *keyClientTracker) add(key keyring.Key, client session.Key, isConnected 
 	}
 	// Include the name, role and categories, because the same seed may be registered again as a
 	// different key.
-	id := string(key.Name) + " " + string(key.Role) + " " + key.Public + " " + joinCategories(key)
+	id := fmt.Sprintf("%s %s %s %s", key.Name, key.Role, key.Public, key.Categories)
 	h := l.keys[id]
 	if h == nil {
 		h = &keyClients{key: key, clients: map[session.Key]struct{}{}, sweepThreshold: minSweepThreshold}
@@ -55,14 +56,6 @@ func (l *keyClientTracker) add(key keyring.Key, client session.Key, isConnected 
 		h.sweepThreshold = max(minSweepThreshold, 2*len(h.clients))
 	}
 	h.clients[client] = struct{}{}
-}
-
-func joinCategories(key keyring.Key) string {
-	all := ""
-	for _, c := range key.Categories {
-		all += string(c) + ","
-	}
-	return all
 }
 
 // removeInvalid removes and returns the keys for which isValid returns false.

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/session"
@@ -40,12 +41,12 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 // Subscribers returns a conversation and its subscribers. The subscribers are nil if the
 // replying node has no gateway.
 func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (admin.ConversationResponse, error) {
-	return call[admin.ConversationResponse](ctx, c, "conversation.show", admin.ShowRequest{ID: id})
+	return adminrpc.Request[admin.ConversationResponse](ctx, c.caller, "conversation.show", admin.ShowRequest{ID: id})
 }
 
 // Nodes returns all known nodes, including unreachable ones, ordered by name.
 func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
-	reply, err := call[admin.NodesResponse](ctx, c, "node.list", struct{}{})
+	reply, err := adminrpc.Request[admin.NodesResponse](ctx, c.caller, "node.list", struct{}{})
 	return reply.Nodes, err
 }
 
@@ -67,34 +68,34 @@ func (c *Client) Sessions(ctx context.Context, user status.UserID) (list []sessi
 
 // Kick closes the user's sessions on all nodes that reply.
 func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (admin.KickResponse, error) {
-	return call[admin.KickResponse](ctx, c, "session.kick", admin.KickRequest{User: user, Reason: reason})
+	return adminrpc.Request[admin.KickResponse](ctx, c.caller, "session.kick", admin.KickRequest{User: user, Reason: reason})
 }
 
 // Why explains the current access decision for q.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
-	return call[session.Explanation](ctx, c, "why", q)
+	return adminrpc.Request[session.Explanation](ctx, c.caller, "why", q)
 }
 
 // CreateKey registers a public key as a named key. It is idempotent.
 func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyInfo, error) {
-	reply, err := call[admin.KeyResponse](ctx, c, "key.create", r)
+	reply, err := adminrpc.Request[admin.KeyResponse](ctx, c.caller, "key.create", r)
 	return reply.Key, err
 }
 
 // CreateBearerKey creates a named key with a bearer token, which the server does not keep.
 func (c *Client) CreateBearerKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyTokenResponse, error) {
 	r.Bearer = true
-	return call[admin.KeyTokenResponse](ctx, c, "key.create", r)
+	return adminrpc.Request[admin.KeyTokenResponse](ctx, c.caller, "key.create", r)
 }
 
 // RotateKey replaces the bearer token of a named or built-in key on all nodes.
 func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResponse, error) {
-	return call[admin.KeyTokenResponse](ctx, c, "key.rotate", admin.RotateKeyRequest{Name: name})
+	return adminrpc.Request[admin.KeyTokenResponse](ctx, c.caller, "key.rotate", admin.RotateKeyRequest{Name: name})
 }
 
 // EndKey revokes a named key and closes its connections on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
-	reply, err := call[admin.KeyResponse](ctx, c, "key.end", admin.EndKeyRequest{Name: name})
+	reply, err := adminrpc.Request[admin.KeyResponse](ctx, c.caller, "key.end", admin.EndKeyRequest{Name: name})
 	return reply.Key, err
 }
 
@@ -127,7 +128,7 @@ func (c *Client) Remove(ctx context.Context, id status.ConversationID, member st
 
 // Delete removes a conversation and its statuses, and returns the number of purged statuses.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
-	reply, err := call[admin.DeleteResponse](ctx, c, "conversation.delete", admin.DeleteRequest{ID: id})
+	reply, err := adminrpc.Request[admin.DeleteResponse](ctx, c.caller, "conversation.delete", admin.DeleteRequest{ID: id})
 	return reply.Purged, err
 }
 
@@ -138,13 +139,8 @@ func (c *Client) List(ctx context.Context, owner status.UserID) ([]directory.Con
 }
 
 func (c *Client) callConversation(ctx context.Context, subject string, request any) (directory.Conversation, error) {
-	reply, err := call[admin.ConversationResponse](ctx, c, subject, request)
+	reply, err := adminrpc.Request[admin.ConversationResponse](ctx, c.caller, subject, request)
 	return reply.Conversation, err
-}
-
-func call[A any](ctx context.Context, c *Client, subject string, request any) (reply A, err error) {
-	err = c.caller.Call(ctx, subject, request, &reply)
-	return reply, err
 }
 
 // ErrNoService is returned by Client when the admin service does not reply.

@@ -43,6 +43,12 @@ func (c Caller) maxPayload() int64 {
 	return c.Conn.MaxPayload()
 }
 
+// Request is Caller.Call that returns the reply.
+func Request[R any](ctx context.Context, c Caller, subject string, request any) (reply R, err error) {
+	err = c.Call(ctx, subject, request, &reply)
+	return reply, err
+}
+
 // Call sends request as JSON to admin.<subject> and decodes the reply into response. An error
 // reply is returned as a *status.Error.
 func (c Caller) Call(ctx context.Context, subject string, request, response any) error {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/statuswire/statuswire/internal/platform/atomicfile"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -43,7 +44,7 @@ func WriteContexts(dataDir, url string) error {
 			return err
 		}
 	}
-	if err := replaceFile(filepath.Join(dir, "nats", "context.txt"), []byte("operator")); err != nil {
+	if err := atomicfile.Write(filepath.Join(dir, "nats", "context.txt"), []byte("operator")); err != nil {
 		return fmt.Errorf("cannot select a context of the nats CLI: %w", err)
 	}
 	return refreshContexts(dir, url, contexts)
@@ -71,7 +72,7 @@ func writeContext(dir, name string, c any) error {
 		err = os.MkdirAll(filepath.Dir(path), 0o700)
 	}
 	if err == nil {
-		err = replaceFile(path, append(text, '\n'))
+		err = atomicfile.Write(path, append(text, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write the context %s of the nats CLI: %w", name, err)
@@ -105,21 +106,4 @@ func refreshContexts(dir, url string, skip map[string]cliContext) error {
 		}
 	}
 	return nil
-}
-
-// replaceFile writes a file atomically, with mode 0600.
-func replaceFile(path string, text []byte) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name()) // a no-op after the rename
-	_, err = tmp.Write(text)
-	if closeErr := tmp.Close(); err == nil {
-		err = closeErr
-	}
-	if err == nil {
-		err = os.Rename(tmp.Name(), path)
-	}
-	return err
 }

@@ -7,7 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
+
+	"github.com/statuswire/statuswire/internal/platform/atomicfile"
 )
 
 // worldBits are the permission bits for users other than the owner and the group. Group access
@@ -132,22 +133,7 @@ func writeIfAbsent(path string, text []byte) error {
 
 // writeViaTemp writes a temporary file and calls install to move it to path.
 func writeViaTemp(path string, text []byte, install func(tmp, path string) error) error {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // CreateTemp makes it 0600
-	if err != nil {
-		return fmt.Errorf("cannot write a key: %w", err)
-	}
-	defer os.Remove(tmp.Name()) // fails if it was renamed
-	_, err = tmp.Write(append(bytes.Clone(text), '\n'))
-	if err == nil {
-		err = tmp.Sync()
-	}
-	if closeErr := tmp.Close(); err == nil {
-		err = closeErr
-	}
-	if err == nil {
-		err = install(tmp.Name(), path)
-	}
-	if err != nil {
+	if err := atomicfile.Install(path, append(bytes.Clone(text), '\n'), install); err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)
 	}
 	return nil

@@ -11,14 +11,6 @@ func (c *Counter) Late(conn net.Conn, wrap func(net.Conn) net.Conn) net.Conn {
 
 // hasDeferredAddr reports whether conn was wrapped by Counter.Late.
 func hasDeferredAddr(conn net.Conn) bool {
-	for {
-		if l, ok := conn.(*lingerConn); ok {
-			return l.deferredAddr
-		}
-		inner, ok := conn.(interface{ NetConn() net.Conn })
-		if !ok {
-			return false
-		}
-		conn = inner.NetConn()
-	}
+	l, ok := findLayer[*lingerConn](conn)
+	return ok && l.deferredAddr
 }

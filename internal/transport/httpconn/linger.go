@@ -106,16 +106,8 @@ func (l *lingerConn) setState(s http.ConnState) {
 
 // setLingerState calls setState on the lingerConn within conn, if there is one.
 func setLingerState(conn net.Conn, s http.ConnState) {
-	for {
-		if l, ok := conn.(interface{ setState(http.ConnState) }); ok {
-			l.setState(s)
-			return
-		}
-		inner, ok := conn.(interface{ NetConn() net.Conn })
-		if !ok {
-			return
-		}
-		conn = inner.NetConn()
+	if l, ok := findLayer[interface{ setState(http.ConnState) }](conn); ok {
+		l.setState(s)
 	}
 }
 

@@ -33,3 +33,26 @@ func closeImmediately(conn net.Conn) {
 		conn = inner.NetConn()
 	}
 }
+
+// findLayer returns the outermost of conn and the connections that it wraps which is a T.
+func findLayer[T any](conn net.Conn) (T, bool) {
+	layer, ok := conn.(T)
+	if wrapper, wraps := conn.(interface{ NetConn() net.Conn }); wraps && !ok {
+		return findLayer[T](wrapper.NetConn())
+	}
+	return layer, ok
+}
+
+// TCP returns the TCP connection below any TLS and PROXY protocol, for setting socket options. It
+// returns nil unless the connection came from Counter.Listener.
+func (c *Conn) TCP() (tcp *net.TCPConn) {
+	if c == nil {
+		return nil
+	}
+	c.counter.mu.Lock()
+	defer c.counter.mu.Unlock()
+	if l, ok := findLayer[*lingerConn](c.conn); ok {
+		tcp, _ = l.TCPConn()
+	}
+	return tcp
+}
