@@ -295,7 +295,7 @@ func TestFailedServerRestartFailsLiveness(t *testing.T) {
 		t.Fatal("watchdog did not give up")
 	}
 	if err := a.Alive(); err == nil || !strings.Contains(err.Error(), "more.conf") {
-		t.Errorf("it says %v", err)
+		t.Errorf("got %v", err)
 	}
 	if resp, body := get(t, a.Endpoints().HTTP+"/healthz"); resp.StatusCode != 503 || !strings.HasPrefix(body, "not alive: ") {
 		t.Errorf("/healthz: %s %s", resp.Status, body)

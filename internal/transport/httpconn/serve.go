@@ -1,6 +1,7 @@
 package httpconn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -21,6 +22,11 @@ func Serve(l net.Listener, server *http.Server, c *Counter, onError func(error))
 		pending.State(conn, s)
 	}
 	server.RegisterOnShutdown(pending.Close)
+	serving, beginShutdown := context.WithCancel(context.Background())
+	server.RegisterOnShutdown(beginShutdown)
+	server.BaseContext = func(net.Listener) context.Context {
+		return context.WithValue(context.Background(), servingKey{}, serving)
+	}
 	done := make(chan struct{})
 	go func() { // exits on stop
 		defer close(done)
@@ -36,6 +42,15 @@ func Serve(l net.Listener, server *http.Server, c *Counter, onError func(error))
 		<-done
 		return err
 	}
+}
+
+type servingKey struct{}
+
+// OnShutdown calls f when the server of a request begins to stop, unless cancel was called before.
+// The server waits for its requests, so f should end one that may take long.
+func OnShutdown(r *http.Request, f func()) (cancel func() bool) {
+	serving, _ := r.Context().Value(servingKey{}).(context.Context)
+	return context.AfterFunc(cmp.Or(serving, context.Background()), f)
 }
 
 // ReusableListener is a listener that outlives the server that accepts from it. Connections

@@ -80,6 +80,9 @@ func (o *Outbox) Init(conn net.Conn, limits Limits, owner Owner) {
 	o.sendFunc = func(fd uintptr) { o.n, o.err = sendNonblocking(fd, o.buf) }
 }
 
+// AllowAtLeast raises the queue's limit to bytes, if it is lower. Call it before the first write.
+func (o *Outbox) AllowAtLeast(bytes int) { o.limits.MaxBytes = max(o.limits.MaxBytes, bytes) }
+
 // LimitUnsent limits the kernel's send buffer as Init does, for a socket that an Outbox writes to
 // only through a wrapper.
 func LimitUnsent(conn syscall.Conn) {

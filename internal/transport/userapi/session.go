@@ -18,11 +18,16 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
 )
 
 // chunkBytes is how much of a reply is queued at a time. A whole reply may exceed the send queue.
 const chunkBytes = 32 << 10
+
+// minQueueBytes lets the send queue hold a batch of history, whatever limits.queue is. A socket's
+// queue can be smaller, because the kernel takes most of a batch directly.
+const minQueueBytes = 512 << 10
 
 // Operation serves a request whose user has logged in. It returns an error for the client, or one
 // made by clienterr.End.
@@ -52,6 +57,8 @@ func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientco
 	s := &Session{request: r, token: token, operation: op, logger: e.Logger, response: newResponse(r), failure: errInterrupted}
 	s.Init(e.Hub, s.response, remote, slot, s)
 	s.Outbox().Hold()
+	s.Outbox().AllowAtLeast(minQueueBytes)
+	defer httpconn.OnShutdown(r.Request, func() { s.Close(clienterr.CloseStopping()) })()
 	if !e.Hub.ServeAndWait(&s.Session) {
 		slot.Release()
 		return &httpapi.Error{Err: clienterr.CloseStopping().HTTPError, RetryAfter: clienterr.UpgradeStopping().RetryAfter}

@@ -2,6 +2,7 @@ package app_test
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -131,4 +132,41 @@ func TestRunListsReturnBothCursorNames(t *testing.T) {
 			}
 		}
 	}
+}
+
+// publishLargeRun stores the run r with 50 kB of text in each of n statuses.
+func publishLargeRun(t *testing.T, s runsServer, n int) {
+	t.Helper()
+	s.service.want(t, "PUT /c/runs/r", "", 200, "")
+	for range n {
+		s.service.want(t, "POST /c/statuses", `{"category":"engine","run":"r","append":"a","text":"`+strings.Repeat("x", 50_000)+`"}`, 200, "")
+	}
+}
+
+func TestUserRepliesMayExceedSmallSendQueue(t *testing.T) {
+	t.Parallel()
+	var opts app.Options
+	opts.Gateway.MaxQueueBytes = 16 << 10
+	s := startRunsServer(t, opts)
+	publishLargeRun(t, s, 20)
+	for request, statuses := range map[string]int{"GET /c": 1, "GET /c/history": 20, "GET /c/runs/r": 20} {
+		if got := strings.Count(s.alice.want(t, request, "", 200, ""), strings.Repeat("x", 50_000)); got != statuses {
+			t.Errorf("%s: got the text of %d statuses, want %d", request, got, statuses)
+		}
+	}
+}
+
+func TestStalledUserRequestsDoNotDelayStop(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{DrainTimeout: time.Hour})
+	publishLargeRun(t, s, 80)
+	for _, request := range []string{"GET /c/history", "GET /c/runs/r"} {
+		c := dialHTTP(t, s)
+		c.send(t, s.alice.token, request, "")
+		_, err := c.in.Peek(1) // the reply has begun, and is not read further
+		testkit.Must(t, err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // less than the write timeout
+	defer cancel()
+	testkit.Must(t, s.app.Stop(ctx))
 }
