@@ -26,7 +26,7 @@ func TestDecideMatchesCalloutConnection(t *testing.T) {
 		{"inaccessible conversations are omitted", token(t, "bob", time.Hour), session.AccessRequest{Want: ids("c1", "c2", "nope", "*", "c3")}},
 		{"more than MaxConversations", token(t, "alice", time.Hour), session.AccessRequest{Want: ids("many1", "many2", "many3")}},
 		{"token expires first", token(t, "alice", 20*time.Second), session.AccessRequest{}},
-		{"a stranger's", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3"}},
+		{"another user's", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3"}},
 		{"invalid conversation id", token(t, "alice", time.Hour), session.AccessRequest{Join: "c3.>"}},
 		{"no token", "", session.AccessRequest{}},
 		{"no JWT", "letmein", session.AccessRequest{}},
@@ -89,7 +89,7 @@ func TestDecideCallsOnVerdict(t *testing.T) {
 		v := decisions.all()[before]
 		if v.User != "alice" || v.Address != "203.0.113.9" || (v.Denial != nil) != denied || (v.Cause == authcallout.CauseConversation) != denied ||
 			denied == (len(v.Conversations) == 1) || denied != v.Expires.IsZero() {
-			t.Errorf("%s: told %+v", join, v)
+			t.Errorf("%s: reported %+v", join, v)
 		}
 	}
 }

@@ -349,7 +349,7 @@ func TestLoginWithEncryptedRequests(t *testing.T) {
 	}
 	l = r.connect(t, session.AccessRequest{Join: "c3"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 	if l.reply != authViolation || l.denial == nil || !l.denial.Final {
-		t.Errorf("a stranger's: server says %q, %v", l.reply, l.denial)
+		t.Errorf("another user's: server says %q, %v", l.reply, l.denial)
 	}
 }
 

@@ -343,10 +343,10 @@ type decisionRecorder struct {
 	list []authcallout.Verdict
 }
 
-func (v *decisionRecorder) add(verdict authcallout.Verdict) {
+func (v *decisionRecorder) add(decision authcallout.Verdict) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.list = append(v.list, verdict)
+	v.list = append(v.list, decision)
 }
 
 func (v *decisionRecorder) all() []authcallout.Verdict {

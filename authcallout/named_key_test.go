@@ -397,7 +397,7 @@ func BenchmarkKeyLogin(b *testing.B) {
 	r := startWithKeys(b, fixtureOptions{})
 	good := r.create(b, "ci", keyring.RoleService)
 	unknown, _ := newUserKey(b)
-	for name, kp := range map[string]nkeys.KeyPair{"good": good, "stranger's": unknown} {
+	for name, kp := range map[string]nkeys.KeyPair{"good": good, "unknown": unknown} {
 		public, err := kp.PublicKey()
 		if err != nil {
 			b.Fatal(err)
@@ -418,7 +418,7 @@ func BenchmarkKeyLogin(b *testing.B) {
 			for _, v := range decisions {
 				total += v.Duration
 			}
-			b.ReportMetric(float64(total.Microseconds())/float64(max(1, len(decisions))), "µs/verdict")
+			b.ReportMetric(float64(total.Microseconds())/float64(max(1, len(decisions))), "µs/decision")
 		})
 	}
 }

@@ -187,7 +187,7 @@ func TestOnVerdictReceivesGrantsAndDenials(t *testing.T) {
 	r := start(t, fixtureOptions{opts: authcallout.Options{OnVerdict: decisions.add}})
 	r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
 	r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "bob", time.Hour)})
-	testkit.Eventually(t, "two verdicts", func() bool { return len(decisions.all()) == 2 })
+	testkit.Eventually(t, "two decisions", func() bool { return len(decisions.all()) == 2 })
 
 	granted, denied := decisions.all()[0], decisions.all()[1]
 	if granted.Denial != nil || granted.User != "alice" || len(granted.Conversations) != 1 || granted.Address != "203.0.113.9" || granted.Duration <= 0 {

@@ -59,7 +59,7 @@ func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 				c.publishExchange(t, last, c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the last" }, false)
 				v.want = "the last"
 			}
-			testkit.Eventually(t, "a verdict", func() bool { return len(decisions.all()) > before })
+			testkit.Eventually(t, "a decision", func() bool { return len(decisions.all()) > before })
 			userJWT, denial := link.Verdict()
 			switch {
 			case v.want == "refused":
@@ -75,7 +75,7 @@ func TestWitnessRecordsOnlyValidResponses(t *testing.T) {
 	before := len(decisions.all())
 	c.publishExchange(t, c.request(t), c.server, issuer, func(r *jwt.AuthorizationResponseClaims) { r.Jwt = "the JWT" }, false)
 	if st := w.Stats(); st.Granted != 4 || st.Denied[authcallout.CauseRefused] != 2 || len(decisions.all()) != before {
-		t.Errorf("it counts %+v, and %d verdicts", st, len(decisions.all()))
+		t.Errorf("it counts %+v, and %d decisions", st, len(decisions.all()))
 	}
 	stop(t, w.Stop)
 	stop(t, w.Stop)

@@ -65,7 +65,7 @@ func TestPresenceRequiresAccess(t *testing.T) {
 		{"an operator", r.operator, "edge.c1.presence", 2, false},
 		{"the owner", r.gateway, "edge.c1.presence.alice.statuswire", 2, false},
 		{"a member", r.gateway, "edge.c1.presence.bob.statuswire", 2, false},
-		{"a stranger", r.gateway, "edge.c1.presence.mallory.statuswire", 0, true},
+		{"a non-member", r.gateway, "edge.c1.presence.mallory.statuswire", 0, true},
 		{"empty conversation", r.operator, "edge.c2.presence", 0, false},
 		{"an unknown conversation", r.operator, "edge.c9.presence", 0, true},
 	} {

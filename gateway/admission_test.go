@@ -127,7 +127,7 @@ func TestConnectionsPerAddressAreCountedAndReleased(t *testing.T) {
 	r.mustRefuse("2001:db8:0:1:ffff::3", 429, "this address has 2 connections")
 	f := r.mustOpen("2001:db8:0:2::1")
 	if got := received.String(); got != "connections_per_address 192.0.2.1  dry=false; connections_per_address 2001:db8:0:1:ffff::3  dry=false" {
-		t.Errorf("heard %s", got)
+		t.Errorf("got %s", got)
 	}
 	_ = a.conn.Close()
 	var g *testClient
@@ -153,7 +153,7 @@ func TestConnectionsPerUserLimitClosesWithRetryableCode(t *testing.T) {
 		t.Fatalf("got errors %q, reason %q; want a retryable close", errs, c.closeReason)
 	}
 	if got := received.String(); got != "connections_per_user 127.0.0.1 alice dry=false" {
-		t.Errorf("heard %s", got)
+		t.Errorf("got %s", got)
 	}
 	bob := r.login("bob")
 	_ = a.conn.Close()
@@ -200,7 +200,7 @@ func TestFailedLoginsThrottleAddress(t *testing.T) {
 	good := r.mustOpen("192.0.2.2")
 	good.connect(map[string]any{"auth_token": "alice"})
 	if got := received.String(); got != "failed_logins 192.0.2.1  dry=false" {
-		t.Errorf("heard %s", got)
+		t.Errorf("got %s", got)
 	}
 }
 
@@ -266,7 +266,7 @@ func TestUpgradeRateIsLimitedPerAddress(t *testing.T) {
 		r.mustOpen(fmt.Sprintf("2001:db8:0:%x::1", i+1))
 	}
 	if got := received.String(); strings.Contains(got, "upgrades 2001") || !strings.Contains(got, "upgrades_per_address 2001:db8::") {
-		t.Errorf("heard %s", got)
+		t.Errorf("got %s", got)
 	}
 }
 
@@ -325,7 +325,7 @@ func TestUntrustedProxyIsLoggedOnce(t *testing.T) {
 		r.mustOpen("192.0.2.1")
 	}
 	if got := strings.Count(r.log.String(), "trusted_proxies"); got != 1 {
-		t.Errorf("told %d times:\n%s", got, r.log)
+		t.Errorf("reported %d times:\n%s", got, r.log)
 	}
 }
 

@@ -150,10 +150,10 @@ func TestExplainStepsNameTheirSource(t *testing.T) {
 	if got := strings.Join(names, " "); got != "user membership grant limits verdict" {
 		t.Errorf("the steps are %s", got)
 	}
-	verdicts := r.gateway.Stats().Verdicts
+	before := r.gateway.Stats().Verdicts
 	r.explain("alice", "status.c1.engine")
-	if now := r.gateway.Stats().Verdicts; now != verdicts {
-		t.Errorf("Explain requested %d decisions", now-verdicts)
+	if now := r.gateway.Stats().Verdicts; now != before {
+		t.Errorf("Explain requested %d decisions", now-before)
 	}
 }
 

@@ -248,7 +248,7 @@ func TestSlowReaderCatchesUpWithoutLoss(t *testing.T) {
 	testkit.Eventually(t, "some statuses are queued", func() bool { return r.gateway.Stats().Sheltered > 0 })
 	for i := range 400 {
 		if got := slow.expectMsg("status.c1.engine 1 "); !strings.Contains(got, fmt.Sprintf(`"text":"%d `, i)) {
-			t.Fatalf("place %d has %.80q", i, got)
+			t.Fatalf("position %d has %.80q", i, got)
 		}
 	}
 	testkit.Eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })
@@ -287,7 +287,7 @@ func TestLowPriorityStatusesAreDroppedForSlowReader(t *testing.T) {
 	}
 	for i := range sent + 50 {
 		if got := slow.expectMsg("status.c1.engine 1"); !strings.Contains(got, fmt.Sprintf(`"text":"%d `, i)) {
-			t.Fatalf("place %d has %.80q", i, got)
+			t.Fatalf("position %d has %.80q", i, got)
 		}
 	}
 	testkit.Eventually(t, "the queue is empty", func() bool { return r.gateway.Stats().Sheltered == 0 })

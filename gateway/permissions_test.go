@@ -25,7 +25,7 @@ func testGrants() map[string]jwt.Permissions {
 				"gateway.token", "gateway.subscriptions",
 			}},
 		},
-		"stranger": {
+		"non-member": {
 			Sub: jwt.Permission{Allow: []string{"_INBOX.>"}},
 			Pub: jwt.Permission{Allow: []string{"gateway.token"}},
 		},
@@ -64,7 +64,7 @@ func testOperations() map[string][]string {
 			"PUB admin.conversation.delete", "PUB $JS.API.STREAM.PURGE.STATUS", "PUB $SYS.REQ.USER.INFO", "PUB $SYS.REQ.SERVER.PING",
 			"PUB _INBOX.someone.1", "PUB edge..join", "PUB .", "PUB gateway", "PUB gateway.other", "PUB $KV.directory.c1",
 		},
-		"stranger": {
+		"non-member": {
 			"SUB status.c1.engine", "SUB status.c1.*", "SUB presence.c1", "SUB _INBOX.x", "SUB status.c1.engine q",
 			"PUB edge.c1.join", "PUB status.c1.engine", "PUB gateway.token",
 		},

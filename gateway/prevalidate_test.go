@@ -161,7 +161,7 @@ func TestFailedLoginLimitAffectsOnlyInvalidTokens(t *testing.T) {
 		refuse(`{"auth_token":"alice","user":"no.conversation"}`, 1008)
 	}
 	if got := received.String(); got != "" {
-		t.Fatalf("heard %s", got)
+		t.Fatalf("got %s", got)
 	}
 	connected := r.login("alice/inside")
 	connected.sub("_INBOX.>", "1")
@@ -197,7 +197,7 @@ func TestFailedLoginLimitAffectsOnlyInvalidTokens(t *testing.T) {
 		t.Errorf("a good token over HTTP: %s", resp.Status)
 	}
 	if got := received.String(); strings.Count(got, "failed_logins 127.0.0.1 ") != 5 {
-		t.Errorf("heard %s", got)
+		t.Errorf("got %s", got)
 	}
 }
 

@@ -148,7 +148,7 @@ func TestGatewayRepliesOnlyToFlowControlSubjects(t *testing.T) {
 		}
 	}
 	if got := <-published; got.Subject != "edge.c1.flow.abc.statuswire" || len(got.Data) > 0 || got.Reply != "" {
-		t.Errorf("told %s %q", got.Subject, got.Data)
+		t.Errorf("reported %s %q", got.Subject, got.Data)
 	}
 	r.replyEnd(m, nil)
 	b.expectMsg("_INBOX.a 1 ")
@@ -230,7 +230,7 @@ func TestHistoryPausesWhenClientStopsReading(t *testing.T) {
 	// When it resumes reading, it gets everything in order.
 	for seq := 1; seq <= batches*10; seq++ {
 		if got := b.expectMsg("_INBOX.a 1 "); !strings.Contains(got, fmt.Sprintf("Nats-Sequence: %d\r\n", seq)) {
-			t.Fatalf("place %d has %.200q", seq, got)
+			t.Fatalf("position %d has %.200q", seq, got)
 		}
 	}
 	if got := b.expectMsg("_INBOX.a 1 "); !strings.Contains(got, "NATS/1.0 204 EOB") {

@@ -541,7 +541,7 @@ func TestResumedClientNeedsOneCallout(t *testing.T) {
 	b = r.loginNamed("alice/second", tabName) // a token without a cached grant
 	b.sub("status.c1.engine", "1")
 	if got := r.callout.count() - calls; got != 1 {
-		t.Errorf("%d verdicts", got)
+		t.Errorf("%d decisions", got)
 	}
 	b.send("SUB status.c2.engine 2")
 	if got := b.expect("-ERR"); !strings.Contains(got, "not found or not yours") {
@@ -567,10 +567,10 @@ func TestLoginWithMoreCheckpointsThanGrantCapacity(t *testing.T) {
 	}
 	h.Close()
 	if got := len(r.checkpoints.Subjects(k)); got != 120 {
-		t.Fatalf("%d marks", got)
+		t.Fatalf("%d checkpoints", got)
 	}
 	r.loginNamed("alice", tabName)
 	if got := r.callout.count(); got != 1 {
-		t.Errorf("%d verdicts", got)
+		t.Errorf("%d decisions", got)
 	}
 }

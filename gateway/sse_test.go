@@ -131,7 +131,7 @@ func (l *sseClient) next() event {
 	case e := <-l.events:
 		return e
 	case <-time.After(testkit.WaitLimit):
-		l.t.Fatal("nothing came")
+		l.t.Fatal("nothing arrived")
 		return event{}
 	}
 }
@@ -275,7 +275,7 @@ func TestSSEStreamJoinsAndLeavesPresence(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	l := r.openSSE("c1/events?categories=engine,tool", bearer("alice"))
 	if got := r.presence.all(); got != "join c1 alice 1" {
-		t.Fatalf("presence heard %s", got)
+		t.Fatalf("presence got %s", got)
 	}
 	l.close()
 	testkit.Eventually(t, "closing leaves presence", func() bool { return r.presence.all() == "join c1 alice 1, leave c1 alice 1" })
@@ -333,7 +333,7 @@ func TestSSEForbiddenAndMissingConversationsLookIdentical(t *testing.T) {
 	}
 	if a, b := answer("bobs"), answer("none"); a != b || !strings.Contains(a, `404 Not Found`) ||
 		!strings.Contains(a, `{"error":{"code":404,"err_code":20102,"description":"conversation \"X\" is not found or not yours","reason":"not_theirs"}}`) {
-		t.Fatalf("a stranger's: %s\nnone: %s", a, b)
+		t.Fatalf("another user's: %s\nnone: %s", a, b)
 	}
 }
 

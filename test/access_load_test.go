@@ -158,7 +158,7 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 		nc, err := nats.Connect(s.WS, nats.Token(token), nats.MaxReconnects(0), nats.Timeout(testkit.WaitLimit),
 			nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
 				if err != nil && !stopping.Load() {
-					t.Errorf("a browser was disconnected: %v", err)
+					t.Errorf("a client was disconnected: %v", err)
 				}
 			}),
 			nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {

@@ -190,7 +190,7 @@ func testExampleBackend(t *testing.T, language string) {
 		testkit.Eventually(t, "alice can subscribe", func() bool { return alice.subscribe(subject) == "" })
 		d.wantDelivery(alice, subject)
 	}
-	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
+	wantContains(t, "another user's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
 	b.changeMember("PUT", "c3/alice")
 	if refused := alice.subscribe("status.c3.tool"); refused != "" {
 		t.Errorf("rejected after being added: %s", refused)

@@ -122,7 +122,7 @@ func TestPartitionedNodeDropsDeletedStatusesFromCache(t *testing.T) {
 		tab, n := startNumberReceiver(t, []*clusterNode{farNode}, token), 5+fresh
 		publish(n)
 		fresh++
-		testkit.Eventually(t, fmt.Sprint(n, " is heard or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })
+		testkit.Eventually(t, fmt.Sprint(n, " is delivered or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })
 		return tab.missing(n, n+1) == 0
 	})
 	testkit.Eventually(t, "the node's replica has only the remaining statuses", func() bool { return farNode.localMessageCount(t) == float64(1+fresh) })

@@ -26,7 +26,7 @@ func TestExplicitDefaultsAreNotSettingsMismatch(t *testing.T) {
 		if err := n.waitReady(); err != nil {
 			t.Fatal(err)
 		}
-		testkit.Eventually(t, name+" is heard", func() bool { return strings.Contains(first.Log(), `msg="discovered a node" node=`+name) })
+		testkit.Eventually(t, name+" is discovered", func() bool { return strings.Contains(first.Log(), `msg="discovered a node" node=`+name) })
 	}
 	join("same", "keepalive { ping_interval: \"20s\" }\n")
 	if strings.Contains(first.Log(), "another node has a different version or settings") {

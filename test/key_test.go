@@ -178,7 +178,7 @@ func TestServiceKeyRestrictedToCategory(t *testing.T) {
 		t.Errorf("unknown conversation: %v, want an error that names it", err)
 	}
 	if m, err := statuses.NextMsg(testkit.WaitLimit); err != nil || m.Subject != "status.c1.engine" {
-		t.Errorf("it hears %v, %v", m, err)
+		t.Errorf("subscribed to %v, %v", m, err)
 	}
 	if err := nc.Publish("status.c1.tool", []byte(`{"text":"hi"}`)); err != nil {
 		t.Fatal(err)

@@ -100,7 +100,7 @@ func TestNATSDirectoryControlsAccess(t *testing.T) {
 	stop := startResponder(t, program, d.s, "app")
 	testkit.Eventually(t, "the example responder grants access", func() bool { return alice.subscribe("status.c1.engine") == "" })
 	d.wantDelivery(alice, "status.c1.engine")
-	wantContains(t, "a stranger's", mallory.subscribe("status.c1.engine"), `"c1" is not found or not yours`)
+	wantContains(t, "another user's", mallory.subscribe("status.c1.engine"), `"c1" is not found or not yours`)
 	stop()
 	d.wantDelivery(alice, "status.c1.engine") // existing subscriptions continue
 
@@ -110,7 +110,7 @@ func TestNATSDirectoryControlsAccess(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "the second responder replies", func() bool { return alice.subscribe("status.c2.engine") == "" })
-	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
+	wantContains(t, "another user's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
 	p.setMembers("c1")
 	alice.wantError(`Subscription to "status.c1.engine"`, `your access to conversation "c1" has ended`)
 	d.wantDelivery(alice, "status.c2.engine") // the connection is still open

@@ -131,7 +131,7 @@ func (v *userClient) wantError(wants ...string) {
 func (d directoryFixture) wantDelivery(v *userClient, subject string) {
 	d.t.Helper()
 	publishTexts(d.t, d.s, subject, "hi")
-	wantContains(d.t, "heard", v.line(d.t), "MSG "+subject+" ")
+	wantContains(d.t, "delivery", v.line(d.t), "MSG "+subject+" ")
 	for !strings.Contains(v.line(d.t), `"text":"hi"`) {
 	}
 }
@@ -152,7 +152,7 @@ func TestPostgresDirectoryControlsAccess(t *testing.T) {
 	}
 	d.wantDelivery(alice, "status.c1.render")
 	d.wantDelivery(alice, "status.c2.engine")
-	wantContains(t, "a stranger's", alice.subscribe("status.c3.tool"), `Subscription to "status.c3.tool"`, `"c3" is not found or not yours`)
+	wantContains(t, "another user's", alice.subscribe("status.c3.tool"), `Subscription to "status.c3.tool"`, `"c3" is not found or not yours`)
 
 	d.exec("insert into members values ('c3', 'alice')")
 	testkit.Eventually(t, "an inserted row grants access", func() bool { return alice.subscribe("status.c3.tool") == "" })

@@ -91,7 +91,7 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 		received := f.waitForStatus("new 20")
 		received = slices.DeleteFunc(received, func(h followerEvent) bool { return strings.HasPrefix(h.Text, "old") })
 		if got := eventTexts(received); !slices.Equal(got, all) {
-			t.Errorf("came %v", got)
+			t.Errorf("received %v", got)
 		}
 		if received[0].Truncated != "1" {
 			t.Errorf("first status of the new stream is %+v", received[0])

@@ -156,7 +156,7 @@ func TestSIGTERMClosesClientsAndKeepsAcknowledgedStatuses(t *testing.T) {
 	}
 	for range browsers {
 		if code := <-closed; code != 1001 {
-			t.Errorf("a browser was closed with %d, want 1001", code)
+			t.Errorf("a client was closed with %d, want 1001", code)
 		}
 	}
 	checkStored(t, startStatuswireIn(t, dir, "--config", config), a)

@@ -80,7 +80,7 @@ func (c *curl) next() curlEvent {
 	case e := <-c.events:
 		return e
 	case <-time.After(testkit.WaitLimit):
-		c.t.Fatalf("nothing came: %s", &c.stderr)
+		c.t.Fatalf("nothing arrived: %s", &c.stderr)
 		return nil
 	}
 }

@@ -264,7 +264,7 @@ func (f *follower) wantExactDelivery(service *reconnectingService) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if n := countEvents(f.lines, func(h followerEvent) bool { return h.Event == "disconnect" }); n > 0 {
-		f.t.Errorf("a browser was disconnected %d times", n)
+		f.t.Errorf("a client was disconnected %d times", n)
 	}
 }
 

@@ -129,7 +129,7 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 	connecting.Wait()
 	for i, nc := range browsers {
 		if !nc.IsConnected() {
-			t.Errorf("browser %d was cut off: %v", i, nc.LastError())
+			t.Errorf("client %d was disconnected: %v", i, nc.LastError())
 		}
 	}
 	t.Logf("%d clients connected during the rotations", connects.Load())

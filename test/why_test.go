@@ -100,7 +100,7 @@ func TestWhyMatchesActualDecision(t *testing.T) {
 		{"the owner", "alice", "", "status.c1.engine", "", true, `"alice" owns "c1"`},
 		{"a member", "bob", "", "status.c1.deploy", "", true, `"bob" is a member of "c1", which "alice" owns`},
 		{"a member in a queue group", "bob", "", "status.c1.engine", "workers", true, "is a member"},
-		{"a stranger", "mallory", "", "status.c1.engine", "", false, "is not a member of"},
+		{"a non-member", "mallory", "", "status.c1.engine", "", false, "is not a member of"},
 		{"an unknown conversation", "alice", "", "status.nope.engine", "", false, `there is no conversation "nope"`},
 		{"an unknown category", "alice", "", "status.c1.nonsense", "", true, `"nonsense" is not one of its categories`},
 		{"a wildcard over one conversation", "alice", "", "status.c1.*", "", true, "owns"},
@@ -145,14 +145,14 @@ func TestWhyMatchesActualDecision(t *testing.T) {
 			got := b.sendOp(t, operation)
 			for when, x := range map[string]explanation{"before the login": before, "after it": connected} {
 				if x.Allowed != (got == "") || x.Answer != got {
-					t.Errorf("%s: explained %v %q, the browser got %q", when, x.Allowed, x.Answer, got)
+					t.Errorf("%s: explained %v %q, the client got %q", when, x.Allowed, x.Answer, got)
 				}
 				if reason := x.step("membership") + x.step("grant") + x.step("limits"); !strings.Contains(reason, tt.wantText) {
 					t.Errorf("%s: explained with %q, want %q in it", when, reason, tt.wantText)
 				}
 			}
 			if (got == "") != tt.allowed {
-				t.Errorf("the browser got %q", got)
+				t.Errorf("the client got %q", got)
 			}
 			if len(before.Sessions) != 0 || len(connected.Sessions) != 1 {
 				t.Errorf("%d sessions before the login, %d after it", len(before.Sessions), len(connected.Sessions))
@@ -222,7 +222,7 @@ func TestWhyAtLimit(t *testing.T) {
 			x := explain(t, s, "--user", tt.user, "--subject", subject)
 			got := b.sendOp(t, op)
 			if got == "" || x.Allowed || secondsToWait.ReplaceAllString(x.Answer, "") != secondsToWait.ReplaceAllString(got, "") {
-				t.Errorf("explained %v %q, the browser got %q", x.Allowed, x.Answer, got)
+				t.Errorf("explained %v %q, the client got %q", x.Allowed, x.Answer, got)
 			}
 			if !regexp.MustCompile(tt.wantPattern).MatchString(x.step("limits")) {
 				t.Errorf("the limits step is %q, want a match for %q", x.step("limits"), tt.wantPattern)

@@ -56,7 +56,7 @@ func TestIdleGrantIsCachedUntilExpiry(t *testing.T) {
 		}
 		b = r.mustLogin(2, "alice")
 		if st := r.Stats(); r.decisions() != 1 || st.IdleGrants != 0 {
-			t.Fatalf("back: %d verdicts, %+v", r.decisions(), st)
+			t.Fatalf("back: %d decisions, %+v", r.decisions(), st)
 		}
 		b.cred.Detach(b)
 		time.Sleep(time.Hour)
@@ -125,7 +125,7 @@ func TestAccessLossRemovesOnlyAffectedConversation(t *testing.T) {
 			t.Errorf("c1 %v, c2 %v, closed %q, the other's c1 %v", b.covers("c1"), b.covers("c2"), b.closeReason(), other.covers("c1"))
 		}
 		if r.decisions() != before+1 {
-			t.Errorf("%d verdicts", r.decisions()-before)
+			t.Errorf("%d decisions", r.decisions()-before)
 		}
 		r.Stop(context.Background())
 	})
@@ -427,7 +427,7 @@ func TestGrantChangesAreLimitedPerUser(t *testing.T) {
 				t.Errorf("exempt join was rejected: %+v", exempt)
 			}
 			if dry != (len(b.dryRunHits) == 1) {
-				t.Errorf("told %d times", len(b.dryRunHits))
+				t.Errorf("reported %d times", len(b.dryRunHits))
 			}
 		})
 	}
@@ -500,7 +500,7 @@ func TestInvalidTokenSkipsAuthorizer(t *testing.T) {
 			b.failureResult = c.fails
 			err := b.login(c.join)
 			if err == nil || err.Error() != c.want || b.failed != c.counted || r.decisions() != 0 {
-				t.Errorf("%v, counted %d, %d verdicts; want %q, counted %d", err, b.failed, r.decisions(), c.want, c.counted)
+				t.Errorf("%v, counted %d, %d decisions; want %q, counted %d", err, b.failed, r.decisions(), c.want, c.counted)
 			}
 			if st := r.Stats(); st.Credentials != 0 {
 				t.Errorf("%d credentials are held", st.Credentials)
@@ -621,7 +621,7 @@ func TestLoginGrantIncludesLikelyConversations(t *testing.T) {
 	b.likely = []status.ConversationID{"c2"}
 	testkit.Must(t, b.login("c1"))
 	if !b.covers("c1") || !b.covers("c2") || r.decisions() != 1 {
-		t.Errorf("c1 %v, c2 %v after %d verdicts", b.covers("c1"), b.covers("c2"), r.decisions())
+		t.Errorf("c1 %v, c2 %v after %d decisions", b.covers("c1"), b.covers("c2"), r.decisions())
 	}
 	again := r.newClient(2, "alice")
 	again.likely = []status.ConversationID{"c3"}

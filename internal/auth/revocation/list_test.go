@@ -77,7 +77,7 @@ func TestRevocationAndRemovalReachAllNodes(t *testing.T) {
 	})
 	testkit.Eventually(t, "the second node is notified of all changes", func() bool { mu.Lock(); defer mu.Unlock(); return len(notified) == 6 })
 	if got, want := strings.Join(notified, " "), "ann@example.com bob  ann@example.com bob "; got != want {
-		t.Errorf("told %q, want %q", got, want)
+		t.Errorf("reported %q, want %q", got, want)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestClockSkewIsReportedOnce(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		if reports != 1 {
-			t.Errorf("told %d times", reports)
+			t.Errorf("reported %d times", reports)
 		}
 		for range 20 { // the clock is corrected
 			c.observe(time.Now(), time.Now())

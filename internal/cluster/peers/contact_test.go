@@ -36,7 +36,7 @@ func contactState(p *peers.Peers) string {
 	case !inContact:
 		return "linked"
 	}
-	return "heard"
+	return "in contact"
 }
 
 func TestMajorityContactCountsDataNodes(t *testing.T) {
@@ -55,7 +55,7 @@ func TestMajorityContactCountsDataNodes(t *testing.T) {
 		n1Routes.set(since, connected...)
 		return contactState(n1)
 	}
-	if got := reach(start); got != "heard" {
+	if got := reach(start); got != "in contact" {
 		t.Errorf("with no other known nodes: %v", got)
 	}
 	hello("n2")
@@ -65,10 +65,10 @@ func TestMajorityContactCountsDataNodes(t *testing.T) {
 		t.Errorf("connected to an edge only: %v", got)
 	}
 	testkit.Eventually(t, "the others are silent", func() bool { return reach(start, "n2", "n3") == "linked" })
-	if got := reach(time.Now(), "n2"); got != "heard" {
+	if got := reach(time.Now(), "n2"); got != "in contact" {
 		t.Errorf("after a reconnect, before the first hello: %v", got)
 	}
-	testkit.Eventually(t, "one data node is in contact", func() bool { hello("n2"); return reach(start, "n2") == "heard" })
+	testkit.Eventually(t, "one data node is in contact", func() bool { hello("n2"); return reach(start, "n2") == "in contact" })
 }
 
 func TestEdgeIsIsolatedOnlyIfItsSoleDataNodeIs(t *testing.T) {

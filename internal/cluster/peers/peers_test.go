@@ -152,7 +152,7 @@ func TestSubscribeReceivesBroadcastsFromOtherNodes(t *testing.T) {
 	n1.Tell("weather", number{9})
 	n1.Tell("news", map[string]any{"value": 2, "colour": "red"})
 	if got := <-received; got != "n1!!" {
-		t.Errorf("heard %s", got)
+		t.Errorf("got %s", got)
 	}
 	n1.Tell("news", number{1})
 	if got := <-received; got != "n1!" {

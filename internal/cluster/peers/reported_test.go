@@ -28,7 +28,7 @@ func TestSilentNodeIsKeptWhileDataNodesReportIt(t *testing.T) {
 		dataNodeReports("e1", "e2")
 		want("apart from the edge", 2, 1)
 		dataNodeReports("e1", "e3")
-		want("one edge is gone, and another was never heard", 1, 1)
+		want("one edge is gone, and another was never in contact", 1, 1)
 		p.handleBye("e3")
 		want("after a bye", 1, 0)
 	})

@@ -45,10 +45,10 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 	select {
 	case got := <-changes:
 		if got != want {
-			t.Errorf("n2 hears %+v", got)
+			t.Errorf("n2 received %+v", got)
 		}
 	case <-time.After(testkit.WaitLimit):
-		t.Fatal("n2 hears nothing")
+		t.Fatal("n2 received nothing")
 	}
 
 	// A node that is stalled during a change must be told to recheck everything when it
@@ -75,7 +75,7 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 		}
 		if strings.HasPrefix(m.Subject, "peers.ask.changed-missed.") {
 			if !strings.Contains(string(m.Data), `"n3"`) {
-				t.Errorf("told are %s", m.Data)
+				t.Errorf("reported %s", m.Data)
 			}
 			return
 		}

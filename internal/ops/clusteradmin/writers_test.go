@@ -19,7 +19,7 @@ func TestBucketWritesAreAnnouncedToOtherNodes(t *testing.T) {
 	clusteradmin.PeerWriters(p2, "keys")(func(string, uint64) { t.Error("received a write for another bucket") })
 	clusteradmin.PeerWriters(p2, "directory")(func(key string, revision uint64) {
 		if key != "c1" {
-			t.Errorf("heard of %q", key)
+			t.Errorf("got of %q", key)
 		}
 		received <- revision
 	})

@@ -151,7 +151,7 @@ func TestPartialUpdateKeepsCurrentPairAndLogsOnce(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "cert.pem"), cert)
 		wantCurrent(t, s, "one.example")
 		if n := strings.Count(log.String(), "keeping the current certificate"); n != 1 {
-			t.Errorf("told %d times: %s", n, log)
+			t.Errorf("reported %d times: %s", n, log)
 		}
 		writeFile(t, filepath.Join(dir, "key.pem"), key)
 		wantCurrent(t, s, "two.example")

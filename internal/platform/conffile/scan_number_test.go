@@ -15,7 +15,7 @@ func TestScanReportsInvalidSizes(t *testing.T) {
 		for _, suffix := range []string{"", "\n", " # so much"} {
 			s := &recordingVisitor{open: []node{{}}, last: []string{""}}
 			if scan("a: "+value+suffix, s); s.bad != bad {
-				t.Errorf("%q: told %v, want %v", value+suffix, s.bad, bad)
+				t.Errorf("%q: reported %v, want %v", value+suffix, s.bad, bad)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ func TestSmallHeapGetsHeadroomUnderLoad(t *testing.T) {
 		{"large heap keeps the default", 2, 900, 500, 100},
 		{"tiny heap gets the maximum", 1, 25, 1, 800},
 		{"load ends", 4, 1, 14, 150},
-		{"for good", 9, 1, 14, 100},
+		{"permanently", 9, 1, 14, 100},
 	} {
 		for i := range step.times {
 			now.allocated, now.live = now.allocated+step.allocated*mib, step.live*mib

@@ -46,7 +46,7 @@ func TestUnreadableBlockFailsStartWithoutDataLoss(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := wantStartError(t, opts); !strings.Contains(err.Error(), "nothing was touched") || !strings.Contains(err.Error(), block) {
-		t.Errorf("it says %v", err)
+		t.Errorf("got %v", err)
 	}
 	if err := os.Rename(savedPath, block); err != nil {
 		t.Fatal(err)

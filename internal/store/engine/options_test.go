@@ -57,7 +57,7 @@ func TestNewRejectsInvalidOptions(t *testing.T) {
 		want string
 	}{
 		{"no keys", func(o *engine.Options) { o.Keys = nil }, "keys are missing"},
-		{"no folder", func(o *engine.Options) { o.StoreDir = "" }, "stream directory is not set"},
+		{"no directory", func(o *engine.Options) { o.StoreDir = "" }, "stream directory is not set"},
 		{"an address without a port", func(o *engine.Options) { o.Listen = "localhost" }, `"localhost" is not host:port`},
 		{"non-numeric port", func(o *engine.Options) { o.Listen = "localhost:nats" }, "number from 0 to 65535"},
 		{"a port too high", func(o *engine.Options) { o.Listen = "localhost:70000" }, "number from 0 to 65535"},

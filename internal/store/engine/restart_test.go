@@ -119,7 +119,7 @@ func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 	id, url := e.ServerID(), e.ClientURL()
 	recreated, err := e.Restart(t.Context())
 	if err != nil || len(recreated) != 0 {
-		t.Fatalf("began anew: %v, %v", recreated, err)
+		t.Fatalf("re-created: %v, %v", recreated, err)
 	}
 	if faults := e.Inspect(); len(faults) != 0 {
 		t.Errorf("after the restart: %v", faults)
@@ -179,7 +179,7 @@ func TestRestartRecreatesStreamsAfterDirectoryRemoval(t *testing.T) {
 	}
 	recreated, err := e.Restart(t.Context())
 	if err != nil || len(recreated) != len(e.Streams()) {
-		t.Fatalf("began anew: %v, %v", recreated, err)
+		t.Fatalf("re-created: %v, %v", recreated, err)
 	}
 	if err := ingest(t, nc, testkit.WaitLimit, `{}`); err != nil || statusState(t, e).Msgs != 1 {
 		t.Errorf("publishing after the restart: %v, %d are stored", err, statusState(t, e).Msgs)
@@ -204,7 +204,7 @@ func TestDeletedStreamIsDetectedAndRecreated(t *testing.T) {
 		t.Fatalf("got %+v", faults)
 	}
 	if recreated, err := e.Restart(t.Context()); err != nil || !slices.Equal(recreated, []string{engine.StreamCheckpoints}) {
-		t.Errorf("began anew: %v, %v", recreated, err)
+		t.Errorf("re-created: %v, %v", recreated, err)
 	}
 	if err := e.Health(); err != nil {
 		t.Error(err)
@@ -219,7 +219,7 @@ func TestJetStreamShutdownIsDetectedAndRecovered(t *testing.T) {
 	}
 	testkit.Eventually(t, "every stream has a fault", func() bool { return len(e.Inspect()) == len(e.Streams()) })
 	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) != 0 {
-		t.Fatalf("began anew: %v, %v", recreated, err)
+		t.Fatalf("re-created: %v, %v", recreated, err)
 	}
 	if err := e.Health(); err != nil {
 		t.Error(err)
@@ -280,7 +280,7 @@ func TestFailedRestartCanBeRetried(t *testing.T) {
 		t.Errorf("without a server: %v", faults)
 	}
 	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) != 0 {
-		t.Fatalf("began anew: %v, %v", recreated, err)
+		t.Fatalf("re-created: %v, %v", recreated, err)
 	}
 	if got := statusState(t, e).Msgs; got != 1 {
 		t.Errorf("%d statuses are left of 1", got)

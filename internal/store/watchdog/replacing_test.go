@@ -20,7 +20,7 @@ func TestStreamBeingReplacedRejectsWritesWithoutRestart(t *testing.T) {
 			t.Errorf("STATUS: %v, AUDIT: %v", w.Fault("STATUS"), w.Fault("AUDIT"))
 		}
 		if len(w.Faults()) != 0 || changes.String() != "" || len(d.restartTimes()) != 0 {
-			t.Errorf("faults %v, told %q, restarts %v", w.Faults(), changes, d.restartTimes())
+			t.Errorf("faults %v, changes %q, restarts %v", w.Faults(), changes, d.restartTimes())
 		}
 		w.SetReplacing("")
 		time.Sleep(time.Minute)

@@ -99,7 +99,7 @@ func (o *changeRecorder) String() string {
 			all = append(all, f.Error())
 		}
 		if c.Recovered {
-			all = append(all, fmt.Sprintf("recovered after %v anew %v", c.Lasted, c.Anew))
+			all = append(all, fmt.Sprintf("recovered after %v re-created %v", c.Lasted, c.Anew))
 		}
 	}
 	return strings.Join(all, "; ")
@@ -148,9 +148,9 @@ func TestFailedStreamIsReportedAndRecovered(t *testing.T) {
 		if len(d.restartTimes()) != 1 || w.Restarts() != 1 || w.Fault("STATUS") != nil || w.Faults() != nil {
 			t.Errorf("restarts %v, faults %v", d.restartTimes(), w.Faults())
 		}
-		const want = "stream STATUS is not writable: no space left on device; recovered after 500ms anew []"
+		const want = "stream STATUS is not writable: no space left on device; recovered after 500ms re-created []"
 		if changes.String() != want {
-			t.Errorf("heard %q, want %q", changes, want)
+			t.Errorf("got %q, want %q", changes, want)
 		}
 	})
 }
@@ -236,7 +236,7 @@ func TestWatchdogGivesUpAfterRepeatedRestartFailures(t *testing.T) {
 			t.Fatal("the watchdog did not give up")
 		}
 		if err := w.Alive(); err == nil || !strings.Contains(err.Error(), "address already in use") {
-			t.Errorf("it says %v", err)
+			t.Errorf("got %v", err)
 		}
 	})
 }
@@ -256,7 +256,7 @@ func TestWatchdogGivesUpImmediatelyOnStuckServer(t *testing.T) {
 			t.Fatal("the watchdog did not give up")
 		}
 		if !errors.Is(w.Alive(), watchdog.ErrStuck) {
-			t.Errorf("it says %v", w.Alive())
+			t.Errorf("got %v", w.Alive())
 		}
 	})
 }
@@ -282,7 +282,7 @@ func TestHangingDiskCausesFaultThenLivenessFailure(t *testing.T) {
 		d.set(func() { d.hang = nil })
 		close(hang)
 		time.Sleep(3 * time.Second)
-		if w.Faults() != nil || w.Alive() != nil || !strings.HasSuffix(changes.String(), "anew []") {
+		if w.Faults() != nil || w.Alive() != nil || !strings.HasSuffix(changes.String(), "re-created []") {
 			t.Errorf("after the disk responded: faults %v, alive %v, changes %s", w.Faults(), w.Alive(), changes)
 		}
 		if n := len(d.restartTimes()); n != 0 {
@@ -310,7 +310,7 @@ func TestBrieflyMissingStreamCausesNoRestart(t *testing.T) {
 		if n := len(d.restartTimes()); n != 1 {
 			t.Errorf("got %d restarts for a missing stream, want 1", n)
 		}
-		if !strings.HasSuffix(changes.String(), "anew [STATUS]") {
+		if !strings.HasSuffix(changes.String(), "re-created [STATUS]") {
 			t.Errorf("the re-created stream was not reported: %s", changes)
 		}
 	})
@@ -329,7 +329,7 @@ func TestTransientFaultCausesNoRestart(t *testing.T) {
 		d.set(func() { d.faults = nil })
 		time.Sleep(2 * time.Second)
 		if w.Faults() != nil || !strings.Contains(changes.String(), "recovered") {
-			t.Errorf("faults %v, heard %s", w.Faults(), changes)
+			t.Errorf("faults %v, changes %s", w.Faults(), changes)
 		}
 	})
 }

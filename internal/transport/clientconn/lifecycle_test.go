@@ -205,7 +205,7 @@ func TestSessionsListConnectionsAndSubscriptions(t *testing.T) {
 		subjects = append(subjects, s.Subject)
 	}
 	if !slices.Equal(subjects, []string{"_INBOX.x", "status.c1.engine", "status.c1.tool", "status.c2.engine"}) || len(info.Conversations) != 2 {
-		t.Errorf("it hears %v in %v", subjects, info.Conversations)
+		t.Errorf("subscribed to %v in %v", subjects, info.Conversations)
 	}
 	if info.User != "alice" || info.Address != "192.0.2.7" || info.Delivered != 1 || info.Subscriptions[1].Delivered != 1 ||
 		info.SubscriptionChanges > 1 || info.RTTMilliseconds != 1.5 || !info.Expires.IsZero() {

@@ -101,7 +101,7 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 		{"exceeds the category limit of a new connection", "status.c1.*", session.Subscribe, nil, "categories", false},
 		{"another conversation", "status.c2.engine", session.Subscribe, &s.Session, "", true},
 		{"wildcard in another conversation exceeds the limit", "status.c2.*", session.Subscribe, &s.Session, "categories", false},
-		{"a stranger's", "status.c3.engine", session.Subscribe, &s.Session, metrics.RefusalConversation, false},
+		{"another user's", "status.c3.engine", session.Subscribe, &s.Session, metrics.RefusalConversation, false},
 		{"forbidden subject", "other.x", session.Subscribe, &s.Session, metrics.RefusalPermission, false},
 		{"a request", "edge.c1.join", session.Publish, &s.Session, "", false},
 		{"request to another conversation", "edge.c2.join", session.Publish, nil, "", true},
@@ -142,7 +142,7 @@ func TestSimulateMatchesRealDecisions(t *testing.T) {
 	}
 	s.AddPendingRequests("c1", -2)
 
-	broken := errors.New("no verdict")
+	broken := errors.New("no decision")
 	_, err := r.hub.Simulate(t.Context(), session.Question{User: "alice", Subject: "status.c2.engine", Action: session.Publish}, s.Grant(), nil, nil)
 	testkit.Must(t, err)
 	_, err = r.hub.Simulate(t.Context(), session.Question{User: "alice", Subject: "edge.c2.join", Action: session.Publish}, s.Grant(), nil,

@@ -270,15 +270,15 @@ func TestPresenceJoinsOnFirstAndLeavesOnLastSubscription(t *testing.T) {
 	s.Unsubscribe(s.Sub("1"), 0)
 	want := []string{"join c1 alice 1", "join c2 alice 1"}
 	if got := r.presenceLog(); !slices.Equal(got, want) {
-		t.Errorf("presence heard %q, want %q", got, want)
+		t.Errorf("presence got %q, want %q", got, want)
 	}
 	s.Unsubscribe(s.Sub("2"), 0)
 	if got := r.presenceLog(); !slices.Equal(got, append(want, "leave c1 alice 1")) {
-		t.Errorf("presence heard %q", got)
+		t.Errorf("presence got %q", got)
 	}
 	s.disconnect()
 	if got := r.presenceLog(); !slices.Equal(got, append(want, "leave c1 alice 1", "leave c2 alice 1")) {
-		t.Errorf("presence heard %q", got)
+		t.Errorf("presence got %q", got)
 	}
 }
 
@@ -305,7 +305,7 @@ func TestAccessLossDeliversStoredStatusesAndKeepsOtherSubscriptions(t *testing.T
 		t.Errorf("not all was delivered: %s", r.log)
 	}
 	if got := r.presenceLog(); !slices.Contains(got, "leave c1 alice 1") || slices.Contains(got, "leave c2 alice 1") {
-		t.Errorf("presence heard %q", got)
+		t.Errorf("presence got %q", got)
 	}
 }
 
@@ -355,7 +355,7 @@ func TestSubscriptionEndedByFanoutReleasesLimits(t *testing.T) {
 		t.Errorf("registered: %v, transport notified with %q", s.Sub("1") != nil, got)
 	}
 	if got := r.presenceLog(); !slices.Equal(got, []string{"join c1 alice 1", "leave c1 alice 1"}) {
-		t.Errorf("presence heard %q", got)
+		t.Errorf("presence got %q", got)
 	}
 	// Ending the old subscription again must not affect a new one with the same sid.
 	s.mustSubscribe("status.c1.*", "1")

@@ -152,7 +152,7 @@ func (s *testSession) pings() (n int) {
 func (s *testSession) expectLines(lines ...string) {
 	s.fixture.t.Helper()
 	want := strings.Join(lines, "\n")
-	testkit.Eventually(s.fixture.t, fmt.Sprintf("the browser hears %q", want), func() bool {
+	testkit.Eventually(s.fixture.t, fmt.Sprintf("the client receives %q", want), func() bool {
 		got := strings.Join(s.received(), "\n")
 		if !strings.HasPrefix(want, got) {
 			s.fixture.t.Fatalf("client received %q, want %q", got, want)

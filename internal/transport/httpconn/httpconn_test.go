@@ -246,7 +246,7 @@ func TestAddressLimitCapsActiveConnections(t *testing.T) {
 		t.Errorf("one more: %q", got)
 	}
 	if got := r.limitHits(); got != "connections_per_address 2/2 dry=false" {
-		t.Errorf("heard %q", got)
+		t.Errorf("got %q", got)
 	}
 	close(r.release)
 	for i, c := range all { // spare connections are answered and closed
@@ -336,7 +336,7 @@ func TestTotalConnectionLimit(t *testing.T) {
 		t.Error("a sixth is open")
 	}
 	if got := r.limitHits(); got != "connections 5/3 dry=false" {
-		t.Errorf("heard %q", got)
+		t.Errorf("got %q", got)
 	}
 	close(r.release)
 }
@@ -354,7 +354,7 @@ func TestDryRunClosesNoConnections(t *testing.T) {
 	}
 	testkit.Eventually(r.t, "all are counted", func() bool { return r.counter.Usage().Used == 10 })
 	if got := r.limitHits(); !strings.Contains(got, "connections 1/1 dry=true") || !strings.Contains(got, "connections_per_address 1/1 dry=true") {
-		t.Errorf("heard %q", got)
+		t.Errorf("got %q", got)
 	}
 	close(r.release)
 }

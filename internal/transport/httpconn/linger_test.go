@@ -72,7 +72,7 @@ func TestConnectionBeyondSpareWaitsForFreeSlot(t *testing.T) {
 	close(r.release)
 	c.expectResponse("ok")
 	if got := r.limitHits(); got != "" {
-		t.Errorf("heard %q", got)
+		t.Errorf("got %q", got)
 	}
 }
 

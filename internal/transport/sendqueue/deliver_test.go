@@ -157,12 +157,12 @@ func TestOverflowClosesOutbox(t *testing.T) {
 		b.Put([]byte("x"))
 		b.Put([]byte("x"))
 		if b.owner.overflows != 1 || b.Backlog() != queueLimit {
-			t.Errorf("told %+v, %d wait", b.owner, b.Backlog())
+			t.Errorf("reported %+v, %d wait", b.owner, b.Backlog())
 		}
 		var tally sendqueue.Tally
 		b.Deliver(&tally, []byte("y"), false)
 		if b.owner.overflows != 1 {
-			t.Errorf("told %+v", b.owner)
+			t.Errorf("reported %+v", b.owner)
 		}
 	})
 }

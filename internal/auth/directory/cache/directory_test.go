@@ -315,7 +315,7 @@ func TestOnChangeRunsAfterInvalidation(t *testing.T) {
 		s.put(aliceC1, directory.Reply{})
 		d.Changed(directory.Change{User: "alice"})
 		if calls != 1 {
-			t.Errorf("heard %d", calls)
+			t.Errorf("got %d", calls)
 		}
 	})
 }

@@ -68,7 +68,7 @@ func TestUnsignedOrReplayedWebhookIsRejected(t *testing.T) {
 		}
 	}
 	if len(received) > 0 {
-		t.Errorf("told: %+v", <-received)
+		t.Errorf("reported %+v", <-received)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -271,7 +272,7 @@ func TestLostBucketIsRestoredFromMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if recreated, err := e.Restart(t.Context()); err != nil || len(recreated) == 0 {
-		t.Fatalf("began anew: %v, %v", recreated, err)
+		t.Fatalf("re-created: %v, %v", recreated, err)
 	}
 	testkit.Eventually(t, "it is up to date", func() bool { return d.Ready() == nil })
 	failing.Store(false)

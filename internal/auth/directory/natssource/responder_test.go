@@ -295,7 +295,7 @@ func TestCustomSubject(t *testing.T) {
 	testkit.Must(t, sourceConn.Flush())
 	testkit.Must(t, serviceConn.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
 	if got := <-events; got != "changed c1" {
-		t.Errorf("told %q", got)
+		t.Errorf("reported %q", got)
 	}
 	testkit.Must(t, source.Stop(t.Context()))
 }
@@ -321,10 +321,10 @@ func (h eventRecorder) want(t *testing.T, want ...string) {
 		select {
 		case got := <-h:
 			if got != w {
-				t.Fatalf("told %q, want %q", got, w)
+				t.Fatalf("reported %q, want %q", got, w)
 			}
 		case <-time.After(30 * time.Second):
-			t.Fatalf("not told %q", w)
+			t.Fatalf("%q was not reported", w)
 		}
 	}
 }
