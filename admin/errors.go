@@ -34,8 +34,7 @@ var (
 // fix keep their text. Other errors get a generic text, and hidden is true to indicate that the
 // cause should be logged.
 func toReplyError(err error) (replyErr *status.Error, hidden bool) {
-	var statusErr *status.Error
-	if errors.As(err, &statusErr) {
+	if statusErr, ok := errors.AsType[*status.Error](err); ok {
 		return statusErr.Withf("%s", truncate(statusErr.Description)), statusErr.Code >= 500
 	}
 	for _, row := range []struct {

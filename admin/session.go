@@ -116,8 +116,7 @@ func (s *Service) why(ctx context.Context, r whyRequest) (any, error) {
 		return nil, ErrBadRequest.Withf("unknown action %s: use subscribe or publish", status.Quote(q.Action))
 	}
 	x, err := s.opts.Fleet.Explain(ctx, q)
-	var denial *session.Denial
-	if errors.As(err, &denial) {
+	if denial, ok := errors.AsType[*session.Denial](err); ok {
 		return nil, ErrUnavailable.Withf("%s", denial.Reason)
 	}
 	return x, err

@@ -224,8 +224,7 @@ func (o *preparedMessage) noAckError(ctx context.Context) error {
 
 // retryable reports whether err is transient.
 func retryable(err error) bool {
-	var statusErr *status.Error
-	if errors.As(err, &statusErr) {
+	if statusErr, ok := errors.AsType[*status.Error](err); ok {
 		return statusErr.Retryable()
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrTimeout) ||

@@ -167,8 +167,7 @@ func (b *Broadcaster) reject(subject, reply string, refusal *status.Error) {
 }
 
 func wireError(err error) *status.Error {
-	var refusal *status.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*status.Error](err); ok {
 		return refusal
 	}
 	return status.ErrUnavailable.Withf("the status could not be validated")

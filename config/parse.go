@@ -179,8 +179,7 @@ func asProblems(err error) (problems, bool) {
 	}
 	var list problems
 	for _, e := range joined.Unwrap() {
-		var one *Error
-		if errors.As(e, &one) {
+		if one, ok := errors.AsType[*Error](e); ok {
 			list = append(list, one)
 		}
 	}

@@ -170,14 +170,7 @@ type keyListCommand struct {
 
 // Run lists the keys.
 func (c *keyListCommand) Run(ctx context.Context, std streams) error {
-	return c.withClient(func(client *adminclient.Client) error {
-		list, err := client.Keys(ctx)
-		if err != nil {
-			return err
-		}
-		if c.JSON {
-			return printJSON(std.out, list...)
-		}
+	return printList(ctx, c.adminFlags, std.out, (*adminclient.Client).Keys, func(list []admin.KeyInfo) error {
 		table := tabwriter.NewWriter(std.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "NAME\tROLE\tCATEGORIES\tCONVERSATIONS\tCREATED\tPUBLIC KEY")
 		for _, k := range list {

@@ -23,14 +23,7 @@ type nodeListCommand struct {
 
 // Run lists the nodes.
 func (c *nodeListCommand) Run(ctx context.Context, std streams) error {
-	return c.withClient(func(client *adminclient.Client) error {
-		list, err := client.Nodes(ctx)
-		if err != nil {
-			return err
-		}
-		if c.JSON {
-			return printJSON(std.out, list...)
-		}
+	return printList(ctx, c.adminFlags, std.out, (*adminclient.Client).Nodes, func(list []clusteradmin.Member) error {
 		return printNodes(std.out, list, time.Now())
 	})
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"unicode"
 	"unicode/utf16"
 
+	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -148,4 +150,18 @@ func quoteIfNeeded[T ~string](s T) string {
 func printable(text string) string {
 	q := strconv.Quote(text)
 	return strings.ReplaceAll(q[1:len(q)-1], `\"`, `"`)
+}
+
+// printList fetches a list from the server, and prints it as JSON or with printText.
+func printList[T any](ctx context.Context, s adminFlags, w io.Writer, fetch func(*adminclient.Client, context.Context) ([]T, error), printText func([]T) error) error {
+	return s.withClient(func(client *adminclient.Client) error {
+		list, err := fetch(client, ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.JSON:
+			return printJSON(w, list...)
+		}
+		return printText(list)
+	})
 }

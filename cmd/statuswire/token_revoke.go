@@ -81,14 +81,7 @@ type tokenListCommand struct{ adminFlags }
 
 // Run lists the token revocations.
 func (c *tokenListCommand) Run(ctx context.Context, std streams) error {
-	return c.withClient(func(client *adminclient.Client) error {
-		list, err := client.RevokedTokens(ctx)
-		switch {
-		case err != nil:
-			return err
-		case c.JSON:
-			return printJSON(std.out, list...)
-		}
+	return printList(ctx, c.adminFlags, std.out, (*adminclient.Client).RevokedTokens, func(list []revocation.Entry) error {
 		return printRows(std.out, list, "no tokens are revoked", "USER\tTOKEN\tBEFORE\tUNTIL\tSINCE\tBY", func(e revocation.Entry) string {
 			before := "-"
 			if !e.Before.IsZero() {

@@ -71,14 +71,7 @@ type userListCommand struct{ adminFlags }
 
 // Run lists the blocked users.
 func (c *userListCommand) Run(ctx context.Context, std streams) error {
-	return c.withClient(func(client *adminclient.Client) error {
-		list, err := client.BlockedUsers(ctx)
-		switch {
-		case err != nil:
-			return err
-		case c.JSON:
-			return printJSON(std.out, list...)
-		}
+	return printList(ctx, c.adminFlags, std.out, (*adminclient.Client).BlockedUsers, func(list []revocation.Entry) error {
 		return printRows(std.out, list, "no users are blocked", "USER\tSINCE\tBY\tREASON", func(e revocation.Entry) string {
 			return fmt.Sprintf("%s\t%s\t%s\t%s", quoteIfNeeded(e.User), e.Created.Format(time.RFC3339), e.By, orDash(e.Reason))
 		})

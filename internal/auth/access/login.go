@@ -86,8 +86,7 @@ func (c *Credential) Join(ctx context.Context, b Client, id status.ConversationI
 // recordIfBadToken counts a failed login if err is a permanent denial of an invalid token. It
 // returns err.
 func recordIfBadToken(failures FailureLimiter, err error) error {
-	var denial *session.Denial
-	if errors.As(err, &denial) && denial.Final && denial.BadToken {
+	if denial, ok := errors.AsType[*session.Denial](err); ok && denial.Final && denial.BadToken {
 		failures.RecordFailure()
 	}
 	return err

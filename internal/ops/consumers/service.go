@@ -133,8 +133,7 @@ func (s *Service) parseCreate(tail string, data []byte) (request, string, error)
 // toStatusError converts err for the reply. Errors that the client cannot fix are logged and
 // reported as temporary.
 func (s *Service) toStatusError(err error) *status.Error {
-	var statusErr *status.Error
-	if errors.As(err, &statusErr) {
+	if statusErr, ok := errors.AsType[*status.Error](err); ok {
 		return statusErr
 	}
 	s.opts.Logger.Warn("consumers: cannot create a consumer", "stream", s.stream, "error", err)

@@ -139,8 +139,7 @@ func readArray(d *json.Decoder, readValue func() error) error {
 // again, because the offsets of a Decoder's errors leave out the tokens it has returned.
 func syntaxError(data []byte, start int) error {
 	err := json.Unmarshal(data[start:], new(json.RawMessage))
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		start += max(int(syntax.Offset)-1, 0)
 	}
 	return fmt.Errorf("%w: line %d: invalid JSON: %w", ErrFormat, 1+bytes.Count(data[:start], []byte("\n")), err)

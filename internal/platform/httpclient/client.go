@@ -36,8 +36,7 @@ func NewClient(roots *x509.CertPool, maxIdle int) *http.Client {
 
 // Cause strips the URL from an HTTP client error.
 func Cause(err error) error {
-	var outer *url.Error
-	if errors.As(err, &outer) {
+	if outer, ok := errors.AsType[*url.Error](err); ok {
 		return outer.Err
 	}
 	return err

@@ -160,8 +160,7 @@ func writeNew(path string, text []byte) error {
 
 // PathCause returns the underlying cause of a file error, such as "no such file or directory".
 func PathCause(err error) error {
-	var e *fs.PathError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		return e.Err
 	}
 	return err

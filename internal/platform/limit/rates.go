@@ -1,7 +1,6 @@
 package limit
 
 import (
-	"container/list"
 	"sync"
 	"time"
 )
@@ -13,19 +12,13 @@ type Rates[K comparable] struct {
 	name Name
 	rule Rule
 
-	mu    sync.Mutex          // guards the fields below
-	keys  map[K]*list.Element // of *rate[K]
-	order *list.List          // least recently used first
-}
-
-type rate[K comparable] struct {
-	key K
-	b   bucket
+	mu      sync.Mutex // guards buckets
+	buckets *lru[K, bucket]
 }
 
 // NewRates returns Rates that allow rule.Value events per second for each key.
 func NewRates[K comparable](name Name, rule Rule) *Rates[K] {
-	return &Rates[K]{name: name, rule: rule, keys: map[K]*list.Element{}, order: list.New()}
+	return &Rates[K]{name: name, rule: rule, buckets: newLRU[K, bucket]()}
 }
 
 // Take tries to take one token for the key.
@@ -44,35 +37,14 @@ func (r *Rates[K]) Reserve(now time.Time, key K) time.Duration {
 }
 
 func (r *Rates[K]) bucketLocked(now time.Time, key K) *bucket {
-	r.pruneLocked(now)
-	e := r.keys[key]
-	if e == nil {
-		if len(r.keys) >= MaxWindowKeys {
-			r.dropLocked(r.order.Front())
-		}
-		e = r.order.PushBack(&rate[K]{key: key})
-		r.keys[key] = e
-	}
-	r.order.MoveToBack(e)
-	return &e.Value.(*rate[K]).b
-}
-
-// pruneLocked removes keys with a full bucket from the front of the list. Any others reach the
-// front within a second.
-func (r *Rates[K]) pruneLocked(now time.Time) {
-	for e := r.order.Front(); e != nil && e.Value.(*rate[K]).b.timeToFull(now) == 0; e = r.order.Front() {
-		r.dropLocked(e)
-	}
+	// Remove keys with a full bucket from the front. Any others reach the front within a second.
+	r.buckets.evictWhile(func(b *bucket) bool { return b.timeToFull(now) == 0 })
+	return r.buckets.use(key)
 }
 
 // Len returns the number of stored keys.
 func (r *Rates[K]) Len() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.keys)
-}
-
-func (r *Rates[K]) dropLocked(e *list.Element) {
-	r.order.Remove(e)
-	delete(r.keys, e.Value.(*rate[K]).key)
+	return len(r.buckets.keys)
 }

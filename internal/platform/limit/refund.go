@@ -4,7 +4,7 @@ package limit
 func (r *Rates[K]) Refund(key K) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.keys[key]; e != nil && r.rule.Value > 0 {
-		e.Value.(*rate[K]).b.refund(r.rule)
+	if b := r.buckets.peek(key); b != nil && r.rule.Value > 0 {
+		b.refund(r.rule)
 	}
 }

@@ -1,7 +1,6 @@
 package limit
 
 import (
-	"container/list"
 	"sync"
 	"time"
 )
@@ -22,18 +21,12 @@ type Windows[K comparable] struct {
 	mu     sync.Mutex // guards the fields below
 	start  time.Time  // base for time offsets
 	latest time.Duration
-	keys   map[K]*list.Element // of *window[K]
-	order  *list.List          // least recently counted first
-}
-
-type window[K comparable] struct {
-	key K
-	log slidingLog
+	logs   *lru[K, slidingLog] // counting an event is a use
 }
 
 // NewWindows returns Windows that allow rule.Value events per key in any period.
 func NewWindows[K comparable](name Name, rule Rule, period time.Duration) *Windows[K] {
-	return &Windows[K]{name: name, rule: rule, period: period, keys: map[K]*list.Element{}, order: list.New()}
+	return &Windows[K]{name: name, rule: rule, period: period, logs: newLRU[K, slidingLog]()}
 }
 
 // Check reports whether one more event is allowed, without counting it. Concurrent attempts may
@@ -45,11 +38,10 @@ func (w *Windows[K]) Check(now time.Time, key K) Result {
 }
 
 func (w *Windows[K]) checkLocked(at time.Duration, key K) Result {
-	e := w.keys[key]
-	if e == nil {
+	log := w.logs.peek(key)
+	if log == nil {
 		return w.rule.check(w.name, 0, 1)
 	}
-	log := &e.Value.(*window[K]).log
 	log.expire(at, w.period)
 	return log.check(w.name, w.rule, at, w.period, 1)
 }
@@ -72,8 +64,7 @@ func (w *Windows[K]) Usage(now time.Time, key K) Usage {
 	defer w.mu.Unlock()
 	u := Usage{Name: w.name, Limit: w.rule.Value, DryRun: w.rule.DryRun}
 	at := w.advanceLocked(now)
-	if e := w.keys[key]; e != nil {
-		log := &e.Value.(*window[K]).log
+	if log := w.logs.peek(key); log != nil {
 		log.expire(at, w.period)
 		u.Used = log.count
 	}
@@ -94,16 +85,7 @@ func (w *Windows[K]) AddMany(now time.Time, key K, n int) {
 }
 
 func (w *Windows[K]) addLocked(at time.Duration, key K) {
-	e := w.keys[key]
-	if e == nil {
-		if len(w.keys) >= MaxWindowKeys {
-			w.dropLocked(w.order.Front())
-		}
-		e = w.order.PushBack(&window[K]{key: key})
-		w.keys[key] = e
-	}
-	w.order.MoveToBack(e)
-	log := &e.Value.(*window[K]).log
+	log := w.logs.use(key)
 	log.expire(at, w.period)
 	log.add(at, max(1, w.rule.Value))
 }
@@ -120,7 +102,7 @@ func (w *Windows[K]) Prune(now time.Time) {
 func (w *Windows[K]) Len() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.keys)
+	return len(w.logs.keys)
 }
 
 // advanceLocked converts now to an offset and drops expired keys.
@@ -129,16 +111,6 @@ func (w *Windows[K]) advanceLocked(now time.Time) time.Duration {
 		w.start = now
 	}
 	w.latest = max(w.latest, now.Sub(w.start))
-	for e := w.order.Front(); e != nil; e = w.order.Front() {
-		if w.latest-e.Value.(*window[K]).log.newest(1) < w.period {
-			break
-		}
-		w.dropLocked(e)
-	}
+	w.logs.evictWhile(func(log *slidingLog) bool { return w.latest-log.newest(1) >= w.period })
 	return w.latest
-}
-
-func (w *Windows[K]) dropLocked(e *list.Element) {
-	w.order.Remove(e)
-	delete(w.keys, e.Value.(*window[K]).key)
 }

@@ -3,6 +3,7 @@ package clienterr
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -125,4 +126,13 @@ func truncateUTF8(text string, maxBytes int) string {
 		text = strings.ToValidUTF8(text[:maxBytes], "")
 	}
 	return text
+}
+
+// Public returns the *status.Error in err. The text of any other error, such as a timeout, is not
+// meant for clients, so the result is then a retryable error with the given description.
+func Public(err error, description string) *status.Error {
+	if e, ok := errors.AsType[*status.Error](err); ok {
+		return e
+	}
+	return status.ErrUnavailable.Withf("%s", description)
 }

@@ -61,13 +61,11 @@ func (e *Error) Encode(h http.Header) []byte {
 	return append(body[:len(body)-len("}}")], e.Fields+"}}"...)
 }
 
-// Fail replies with an *Error or a *status.Error. The text of any other error is not meant for
-// clients, so it is reported as a temporary failure.
+// Fail replies with an *Error or a *status.Error, and reports any other error as temporary.
 func (r *Request) Fail(err error) {
 	e, ok := errors.AsType[*Error](err)
 	if !ok {
-		e = &Error{Err: status.ErrUnavailable.Withf("the request failed or timed out: retry")}
-		errors.As(err, &e.Err)
+		e = &Error{Err: clienterr.Public(err, "the request failed or timed out: retry")}
 	}
 	h := r.Writer.Header()
 	if !r.Authenticated || e.Err.Code == http.StatusUnauthorized {

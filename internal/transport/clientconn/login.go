@@ -43,8 +43,7 @@ func (s *Session) attach(cred *access.Credential) bool {
 
 // loginError converts a login failure to an error that closes the connection with the reason.
 func (s *Session) loginError(err error) error {
-	var denial *session.Denial
-	if errors.As(err, &denial) && denial.Final {
+	if denial, ok := errors.AsType[*session.Denial](err); ok && denial.Final {
 		closing := clienterr.CloseDenied(denial.Reason)
 		closing.User = denial.User
 		return clienterr.End(closing)

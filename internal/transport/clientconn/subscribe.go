@@ -154,8 +154,7 @@ func (s *Session) isResubscribe(subject string) bool {
 }
 
 func (s *Session) joinRefusal(err error) clienterr.Refusal {
-	var denial *session.Denial
-	if errors.As(err, &denial) && denial.Final {
+	if denial, ok := errors.AsType[*session.Denial](err); ok && denial.Final {
 		return clienterr.Refusal{Metric: metrics.RefusalToken, Reason: denial.Reason}
 	}
 	if r := access.Refusal(err); r.IsRefused() {

@@ -40,8 +40,7 @@ func (s *Socket) handleTokenRefresh(reply, token string) {
 
 // tokenError returns the reply for a token that was not accepted.
 func (s *Socket) tokenError(err error) []byte {
-	var denial *session.Denial
-	if errors.As(err, &denial) && denial.Final {
+	if denial, ok := errors.AsType[*session.Denial](err); ok && denial.Final {
 		return clienterr.JSON(status.ErrUnauthorized.Withf("%s", denial.Reason), 0)
 	}
 	if r := access.Refusal(err); r.IsRefused() {

@@ -1,10 +1,10 @@
 package publishapi
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
 )
@@ -21,10 +21,7 @@ type failure struct {
 }
 
 func asStatusError(err error) *status.Error {
-	if e, ok := errors.AsType[*status.Error](err); ok {
-		return e
-	}
-	return status.ErrUnavailable.Withf("the status stream is not available at the moment: publish again with the same Idempotency-Key")
+	return clienterr.Public(err, "the status stream is not available at the moment: publish again with the same Idempotency-Key")
 }
 
 // result returns the body of a successful response.

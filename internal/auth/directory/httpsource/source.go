@@ -118,8 +118,7 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 	}
 	defer release()
 	data, err := s.post(ctx, wire.EncodeListRequest(user, limit), s.creds.Load().secrets)
-	var statusErr *statusError
-	if errors.As(err, &statusErr) && statusErr.code == http.StatusNotImplemented {
+	if statusErr, ok := errors.AsType[*statusError](err); ok && statusErr.code == http.StatusNotImplemented {
 		return nil, fmt.Errorf("%w: the backend does not list a user's conversations", directory.ErrExternal)
 	}
 	if err != nil {
