@@ -33,7 +33,7 @@ func listRuns(c *call) (err error) {
 // showRun returns a run with its whole text, which the service sends in pages.
 func showRun(c *call) (err error) {
 	request := c.urlFields()
-	if request["parts"], err = c.query.Bool("parts", true); err != nil {
+	if request["parts"], err = c.query.LenientBool("parts", true); err != nil {
 		return err
 	}
 	fetch := func() ([]byte, error) {

@@ -156,3 +156,12 @@ func FuzzParseQuery(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyLenientBoolAcceptsDigits(t *testing.T) {
+	t.Parallel()
+	q := httpapi.Query{"word": "false", "digit": "0"}
+	got := fmt.Sprint(q.Bool("absent", true)) + ", " + fmt.Sprint(q.Bool("word", true)) + ", " + fmt.Sprint(q.LenientBool("digit", true))
+	if _, err := q.Bool("digit", true); err == nil || got != "true <nil>, false <nil>, false <nil>" {
+		t.Errorf("got %s, and the error %v for a digit", got, err)
+	}
+}

@@ -57,8 +57,16 @@ func optional[T any](q Query, name string, fallback T, advice string, parse func
 	return v, nil
 }
 
-// Bool returns a parameter, or fallback if it is absent.
+// Bool returns a parameter that is "true" or "false", or fallback if it is absent.
 func (q Query) Bool(name string, fallback bool) (bool, error) {
+	if text, ok := q[name]; ok && text != "true" && text != "false" {
+		return fallback, q.Invalid(name, "it must be true or false")
+	}
+	return q.LenientBool(name, fallback)
+}
+
+// LenientBool is Bool that also accepts the other spellings of strconv.ParseBool, such as 1.
+func (q Query) LenientBool(name string, fallback bool) (bool, error) {
 	return optional(q, name, fallback, "it must be true or false", strconv.ParseBool)
 }
 

@@ -75,7 +75,7 @@ func queryFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMes
 		var value any = text
 		switch name {
 		case "parts":
-			value, err = q.Bool(name, true)
+			value, err = q.LenientBool(name, true)
 		case "rev":
 			value, err = q.Sequence(name)
 		case "limit":
