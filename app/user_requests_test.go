@@ -146,7 +146,7 @@ func publishLargeRun(t *testing.T, s runsServer, n int) {
 func TestUserRepliesMayExceedSmallSendQueue(t *testing.T) {
 	t.Parallel()
 	var opts app.Options
-	opts.Gateway.MaxQueueBytes = 16 << 10
+	opts.Gateway.MaxQueueBytes = 68 << 10 // the minimum
 	s := startRunsServer(t, opts)
 	publishLargeRun(t, s, 20)
 	for request, statuses := range map[string]int{"GET /c": 1, "GET /c/history": 20, "GET /c/runs/r": 20} {
