@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
-import WebSocket from "ws";
+import { WebSocket } from "ws";
 import { chatTransport } from "../../../client/dist/ai.js";
 import { runsOf } from "../../../client/dist/runs.js";
 import { createPublisher, streamChat } from "../../../client/dist/server.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import WebSocket from "ws";
+import { WebSocket } from "ws";
 import { Proxy } from "./proxy.mjs";
 import { Server } from "./statuswire.mjs";
 import { until } from "../until.mjs";

@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import WebSocket from "ws";
+import { WebSocket } from "ws";
 import * as currentBackEnd from "../../../client/dist/server.js";
 import { MAY_HANG, until } from "../until.mjs";
 import { collect, Server } from "./statuswire.mjs";

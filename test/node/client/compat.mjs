@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import WebSocket from "ws";
+import { WebSocket } from "ws";
 import { Proxy } from "./proxy.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
 import { until } from "../until.mjs";

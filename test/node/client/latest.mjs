@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import WebSocket from "ws";
+import { WebSocket } from "ws";
 import { httpFallback } from "../../../client/dist/http.js";
 import { MAY_HANG, until } from "../until.mjs";
 import { Proxy } from "./proxy.mjs";

@@ -1,7 +1,7 @@
 // `@statuswire/client/runs` against the real server, over a WebSocket and over HTTP.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import WebSocket from "ws";
+import { WebSocket } from "ws";
 import { httpFallback } from "../../../client/dist/http.js";
 import { runsOf } from "../../../client/dist/runs.js";
 import { MAY_HANG, until } from "../until.mjs";
