@@ -45,7 +45,7 @@ func (l importLine) conversation() directory.Conversation {
 type importTime struct{ time.Time }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (m *importTime) UnmarshalJSON(data []byte) (err error) {
+func (t *importTime) UnmarshalJSON(data []byte) (err error) {
 	var text *string
 	if json.Unmarshal(data, &text) != nil {
 		return fmt.Errorf("created is %s: write it as \"2024-01-19T12:00:00Z\"", status.Quote(string(data)))
@@ -53,7 +53,7 @@ func (m *importTime) UnmarshalJSON(data []byte) (err error) {
 	if text == nil {
 		return nil
 	}
-	if m.Time, err = status.ParseTime(*text); err != nil {
+	if t.Time, err = status.ParseTime(*text); err != nil {
 		return fmt.Errorf("created: %w", err)
 	}
 	return nil

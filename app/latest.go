@@ -32,8 +32,8 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 // builtInLister adapts the built-in directory to latest.Directory.
 type builtInLister struct{ *kv.Directory }
 
-func (d builtInLister) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
-	return d.RecentOfUser(u, limit), nil
+func (l builtInLister) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
+	return l.RecentOfUser(u, limit), nil
 }
 
 // externalLister adapts an external directory to latest.Directory.

@@ -58,9 +58,9 @@ func (a *App) startStartupServer(context.Context) error {
 }
 
 // handOver stops the startup server and returns its listener for the main server.
-func (e *startupServer) handOver(ctx context.Context) (net.Listener, error) {
-	_ = stopQuickly(e.stop)(ctx)
-	return e.listener.Reopen()
+func (s *startupServer) handOver(ctx context.Context) (net.Listener, error) {
+	_ = stopQuickly(s.stop)(ctx)
+	return s.listener.Reopen()
 }
 
 // stopQuickly limits an HTTP server's stop function to quickStopTimeout. Requests still pending
@@ -92,8 +92,8 @@ func (a *App) rejectStatuses() {
 }
 
 // stopRejecting undoes rejectStatuses so that the broadcaster can start.
-func (e *startupServer) stopRejecting() {
-	if e.rejectConn != nil {
-		e.rejectConn.Close()
+func (s *startupServer) stopRejecting() {
+	if s.rejectConn != nil {
+		s.rejectConn.Close()
 	}
 }

@@ -108,9 +108,9 @@ func (s *Service) rejectDirect(j job, reason error) {
 	s.notifyDecision(v)
 }
 
-func (q *directRequest) address() string {
-	if !q.login.Remote.IsValid() {
+func (r *directRequest) address() string {
+	if !r.login.Remote.IsValid() {
 		return ""
 	}
-	return q.login.Remote.Addr().Unmap().String()
+	return r.login.Remote.Addr().Unmap().String()
 }

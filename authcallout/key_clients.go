@@ -33,19 +33,19 @@ type revokedKey struct {
 const minSweepThreshold = 16
 
 // add records that the client is logging in with the key.
-func (l *keyClientTracker) add(key keyring.Key, client session.Key, isConnected func(session.Key) bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.keys == nil {
-		l.keys = map[string]*keyClients{}
+func (t *keyClientTracker) add(key keyring.Key, client session.Key, isConnected func(session.Key) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.keys == nil {
+		t.keys = map[string]*keyClients{}
 	}
 	// Include the name, role and categories, because the same seed may be registered again as a
 	// different key.
 	id := fmt.Sprintf("%s %s %s %s", key.Name, key.Role, key.Public, key.Categories)
-	h := l.keys[id]
+	h := t.keys[id]
 	if h == nil {
 		h = &keyClients{key: key, clients: map[session.Key]struct{}{}, sweepThreshold: minSweepThreshold}
-		l.keys[id] = h
+		t.keys[id] = h
 	}
 	if len(h.clients) >= h.sweepThreshold {
 		for c := range h.clients {
@@ -59,15 +59,15 @@ func (l *keyClientTracker) add(key keyring.Key, client session.Key, isConnected 
 }
 
 // removeInvalid removes and returns the keys for which isValid returns false.
-func (l *keyClientTracker) removeInvalid(isValid func(keyring.Key) bool) []revokedKey {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (t *keyClientTracker) removeInvalid(isValid func(keyring.Key) bool) []revokedKey {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	var list []revokedKey
-	for id, h := range l.keys {
+	for id, h := range t.keys {
 		if isValid(h.key) {
 			continue
 		}
-		delete(l.keys, id)
+		delete(t.keys, id)
 		e := revokedKey{key: h.key}
 		for c := range h.clients {
 			e.clients = append(e.clients, c)

@@ -48,12 +48,12 @@ type unverifiedRequest struct {
 	} `json:"nats"`
 }
 
-func (c unverifiedRequest) key() session.Key {
-	return session.Key{ServerID: c.Request.Server.ID, ClientID: c.Request.Client.ID}
+func (u unverifiedRequest) key() session.Key {
+	return session.Key{ServerID: u.Request.Server.ID, ClientID: u.Request.Client.ID}
 }
 
-func (c unverifiedRequest) keyLogin() keyLogin {
-	r := c.Request
+func (u unverifiedRequest) keyLogin() keyLogin {
+	r := u.Request
 	return keyLogin{public: r.Connect.Nkey, signature: r.Connect.Signature, nonce: r.Client.Nonce}
 }
 

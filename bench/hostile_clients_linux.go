@@ -99,26 +99,26 @@ func (spec hostileSpec) start(ctx context.Context) (stop func() map[string]int) 
 	}
 }
 
-func (g *hostileClients) count(kind, outcome string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.attempts[kind+": "+outcome]++
+func (c *hostileClients) count(kind, outcome string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.attempts[kind+": "+outcome]++
 }
 
 // repeatAtRate makes rate attempts per second in the background, or fewer if the server does not
 // keep up, until ctx is done.
-func (g *hostileClients) repeatAtRate(ctx context.Context, kind string, rate int, try attempt) {
+func (c *hostileClients) repeatAtRate(ctx context.Context, kind string, rate int, try attempt) {
 	if rate == 0 {
 		return
 	}
-	g.running.Go(func() {
+	c.running.Go(func() {
 		var workers errgroup.Group
 		workers.SetLimit(hostileWorkers)
 		_ = loadtest.Schedule{Count: math.MaxInt, Rate: rate}.Run(ctx, func(int, time.Time) error { // fails only when ctx is done
 			workers.Go(func() error {
 				ctx, cancel := context.WithTimeout(ctx, hostileTimeout)
 				defer cancel()
-				g.count(kind, try(ctx))
+				c.count(kind, try(ctx))
 				return nil
 			})
 			return nil
@@ -129,15 +129,15 @@ func (g *hostileClients) repeatAtRate(ctx context.Context, kind string, rate int
 
 // keepOpen keeps n connections open in the background until ctx is done. It replaces those that
 // the server closes, at hostileDialRate.
-func (g *hostileClients) keepOpen(ctx context.Context, kind string, n int, hold attempt) {
+func (c *hostileClients) keepOpen(ctx context.Context, kind string, n int, hold attempt) {
 	tick := time.NewTicker(time.Second / hostileDialRate)
 	context.AfterFunc(ctx, tick.Stop)
 	for range n {
-		g.running.Go(func() {
+		c.running.Go(func() {
 			for ctx.Err() == nil {
 				select {
 				case <-tick.C:
-					g.count(kind, hold(ctx))
+					c.count(kind, hold(ctx))
 				case <-ctx.Done():
 				}
 			}
@@ -146,8 +146,8 @@ func (g *hostileClients) keepOpen(ctx context.Context, kind string, n int, hold 
 }
 
 // tryToken logs in with the forged token.
-func (g *hostileClients) tryToken(ctx context.Context) string {
-	conn, outcome := g.login(ctx, g.Forged)
+func (c *hostileClients) tryToken(ctx context.Context) string {
+	conn, outcome := c.login(ctx, c.Forged)
 	if conn == nil {
 		return outcome
 	}
@@ -164,7 +164,7 @@ func (g *hostileClients) tryToken(ctx context.Context) string {
 }
 
 // login opens a WebSocket and sends CONNECT and PING. On failure it returns nil and the outcome.
-func (g *hostileClients) login(ctx context.Context, token string) (conn net.Conn, outcome string) {
+func (c *hostileClients) login(ctx context.Context, token string) (conn net.Conn, outcome string) {
 	dialer := ws.Dialer{NetDial: func(_ context.Context, network, addr string) (net.Conn, error) {
 		conn, err := hostileAddress().Dial(network, addr)
 		if err != nil {
@@ -172,7 +172,7 @@ func (g *hostileClients) login(ctx context.Context, token string) (conn net.Conn
 		}
 		return conn, conn.SetDeadline(time.Now().Add(hostileTimeout))
 	}}
-	conn, _, _, err := dialer.Dial(ctx, "ws://"+g.Host)
+	conn, _, _, err := dialer.Dial(ctx, "ws://"+c.Host)
 	if code, rejected := errors.AsType[ws.StatusError](err); rejected {
 		return nil, fmt.Sprintf("HTTP %d", int(code))
 	} else if err != nil {
@@ -186,14 +186,14 @@ func (g *hostileClients) login(ctx context.Context, token string) (conn net.Conn
 }
 
 // tryOrigin requests an upgrade from a disallowed origin with a long name.
-func (g *hostileClients) tryOrigin(context.Context) string {
-	conn, err := hostileAddress().Dial("tcp", g.Host)
+func (c *hostileClients) tryOrigin(context.Context) string {
+	conn, err := hostileAddress().Dial("tcp", c.Host)
 	if err != nil {
 		return "not accepted"
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(hostileTimeout))
-	if _, err := io.WriteString(conn, upgradeRequest(g.Host, "/", "Origin: https://"+strings.Repeat("x", originBytes)+".example\r\n")); err != nil {
+	if _, err := io.WriteString(conn, upgradeRequest(c.Host, "/", "Origin: https://"+strings.Repeat("x", originBytes)+".example\r\n")); err != nil {
 		return "closed"
 	}
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -205,20 +205,20 @@ func (g *hostileClients) tryOrigin(context.Context) string {
 }
 
 // holdIdle sends one request and keeps the connection open.
-func (g *hostileClients) holdIdle(ctx context.Context) string {
-	return g.hold(ctx, "GET /healthz HTTP/1.1\r\nHost: "+g.Host+"\r\n\r\n")
+func (c *hostileClients) holdIdle(ctx context.Context) string {
+	return c.hold(ctx, "GET /healthz HTTP/1.1\r\nHost: "+c.Host+"\r\n\r\n")
 }
 
 // holdIncomplete sends an incomplete request and keeps the connection open.
-func (g *hostileClients) holdIncomplete(ctx context.Context) string {
-	return g.hold(ctx, "GET / HTTP/1.1\r\nHost: "+g.Host+"\r\nX-Half: ")
+func (c *hostileClients) holdIncomplete(ctx context.Context) string {
+	return c.hold(ctx, "GET / HTTP/1.1\r\nHost: "+c.Host+"\r\nX-Half: ")
 }
 
 // hold sends text and keeps the connection open until the server closes it. When ctx is done it
 // reads a little longer, so that a connection the server has already closed does not count as
 // held.
-func (g *hostileClients) hold(ctx context.Context, text string) string {
-	conn, err := hostileAddress().Dial("tcp", g.Host)
+func (c *hostileClients) hold(ctx context.Context, text string) string {
+	conn, err := hostileAddress().Dial("tcp", c.Host)
 	if err != nil {
 		return "not accepted"
 	}
@@ -234,8 +234,8 @@ func (g *hostileClients) hold(ctx context.Context, text string) string {
 }
 
 // holdPinging logs in with a valid token and sends WebSocket pings continuously.
-func (g *hostileClients) holdPinging(ctx context.Context) string {
-	conn, outcome := g.login(ctx, g.Pinger)
+func (c *hostileClients) holdPinging(ctx context.Context) string {
+	conn, outcome := c.login(ctx, c.Pinger)
 	if conn == nil {
 		return outcome
 	}
@@ -256,7 +256,7 @@ func (g *hostileClients) holdPinging(ctx context.Context) string {
 		}
 		burst = append(burst, frame...)
 	}
-	tick := time.NewTicker(time.Second * pingingSockets * 10 / time.Duration(max(g.Hostile.Pings, 10)))
+	tick := time.NewTicker(time.Second * pingingSockets * 10 / time.Duration(max(c.Hostile.Pings, 10)))
 	defer tick.Stop()
 	for {
 		select {
@@ -274,8 +274,8 @@ func (g *hostileClients) holdPinging(ctx context.Context) string {
 }
 
 // holdJoining logs in with a valid token and sends join requests, one after the other.
-func (g *hostileClients) holdJoining(ctx context.Context) string {
-	nc, err := nats.Connect("ws://"+g.Host, nats.Token(g.Joiner), nats.SetCustomDialer(hostileAddress()), nats.NoReconnect(), nats.Timeout(hostileTimeout))
+func (c *hostileClients) holdJoining(ctx context.Context) string {
+	nc, err := nats.Connect("ws://"+c.Host, nats.Token(c.Joiner), nats.SetCustomDialer(hostileAddress()), nats.NoReconnect(), nats.Timeout(hostileTimeout))
 	if err != nil {
 		return "not accepted"
 	}
@@ -288,11 +288,11 @@ func (g *hostileClients) holdJoining(ctx context.Context) string {
 		case nc.IsClosed():
 			return "closed by the server"
 		case err != nil:
-			g.count("join", "no answer")
+			c.count("join", "no answer")
 		case len(reply.Data) > joinStatusBytes:
-			g.count("join", "answered")
+			c.count("join", "answered")
 		default:
-			g.count("join", "refused")
+			c.count("join", "refused")
 			pause.For(ctx.Done(), 20*time.Millisecond) // limits the rate of rejected joins
 		}
 	}

@@ -154,19 +154,19 @@ func (c *legitClient) handleStatus(m *nats.Msg, arrived time.Duration) error {
 }
 
 // reset starts a new phase. sent is the number of statuses published so far, by conversation.
-func (g *legitClients) reset(sent []int) {
-	for _, c := range g.all {
+func (l *legitClients) reset(sent []int) {
+	for _, c := range l.all {
 		c.mu.Lock()
 		c.latencies, c.sentBefore = nil, sent[c.conversation]
 		c.mu.Unlock()
 	}
-	g.disconnects.Store(0)
+	l.disconnects.Store(0)
 }
 
 // awaitDeliveries waits up to deliveryTimeout for every client to receive its last status.
-func (g *legitClients) awaitDeliveries(ctx context.Context, sent []int) {
+func (l *legitClients) awaitDeliveries(ctx context.Context, sent []int) {
 	deadline := time.Now().Add(deliveryTimeout)
-	for _, c := range g.all {
+	for _, c := range l.all {
 		for int(c.next.Load()) < sent[c.conversation] && time.Now().Before(deadline) && ctx.Err() == nil {
 			time.Sleep(5 * time.Millisecond)
 		}
@@ -175,8 +175,8 @@ func (g *legitClients) awaitDeliveries(ctx context.Context, sent []int) {
 
 // results returns the latencies since reset, and the number of statuses that were skipped or
 // have not arrived.
-func (g *legitClients) results(sent []int) (latencies []time.Duration, missing int) {
-	for _, c := range g.all {
+func (l *legitClients) results(sent []int) (latencies []time.Duration, missing int) {
+	for _, c := range l.all {
 		c.mu.Lock()
 		latencies = append(latencies, c.latencies...)
 		missing += sent[c.conversation] - c.sentBefore - len(c.latencies)

@@ -53,20 +53,20 @@ type reconnectCentrifugo struct {
 // centrifugoBatchBytes is the size at which a batch is sent.
 const centrifugoBatchBytes = 32 << 10
 
-func (s *reconnectCentrifugo) url() string { return "ws://" + s.address + centrifugoPath }
+func (c *reconnectCentrifugo) url() string { return "ws://" + c.address + centrifugoPath }
 
-func (s *reconnectCentrifugo) publishTo(subject int, payload []byte, more bool) error {
-	s.batch.add(subject, payload)
-	if more && len(s.batch.commands) < centrifugoBatchBytes {
+func (c *reconnectCentrifugo) publishTo(subject int, payload []byte, more bool) error {
+	c.batch.add(subject, payload)
+	if more && len(c.batch.commands) < centrifugoBatchBytes {
 		return nil
 	}
-	return s.flush(context.Background())
+	return c.flush(context.Background())
 }
 
-func (s *reconnectCentrifugo) flush(ctx context.Context) error {
-	if s.batch.count == 0 {
+func (c *reconnectCentrifugo) flush(ctx context.Context) error {
+	if c.batch.count == 0 {
 		return nil
 	}
-	body, err := fetch(ctx, http.MethodPost, "http://"+s.address+"/api/batch", s.credentials(), s.batch.take(false))
+	body, err := fetch(ctx, http.MethodPost, "http://"+c.address+"/api/batch", c.credentials(), c.batch.take(false))
 	return cmp.Or(err, errorInBody(body))
 }

@@ -194,32 +194,32 @@ func encode(m status.Message) ([]byte, error) {
 	return data, nil
 }
 
-func (o *preparedMessage) natsMsg(reply string) *nats.Msg {
-	return &nats.Msg{Subject: o.subject, Reply: reply, Header: o.header, Data: o.data}
+func (m *preparedMessage) natsMsg(reply string) *nats.Msg {
+	return &nats.Msg{Subject: m.subject, Reply: reply, Header: m.header, Data: m.data}
 }
 
 // parseAck parses JetStream's reply, or a rejection by the broadcaster, which has the same
 // format.
-func (o *preparedMessage) parseAck(reply []byte) (Ack, error) {
+func (m *preparedMessage) parseAck(reply []byte) (Ack, error) {
 	var a pubAck
 	if err := json.Unmarshal(reply, &a); err != nil {
-		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: %w", o.subject, err)
+		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: %w", m.subject, err)
 	}
 	if a.Error != nil {
-		return Ack{}, fmt.Errorf("publish %s: %w", o.subject, a.Error)
+		return Ack{}, fmt.Errorf("publish %s: %w", m.subject, a.Error)
 	}
 	if a.Stream == "" {
-		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: it names no stream", o.subject)
+		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: it names no stream", m.subject)
 	}
-	return Ack{Stream: a.Stream, Sequence: a.Sequence, ID: o.id, Duplicate: a.Duplicate}, nil
+	return Ack{Stream: a.Stream, Sequence: a.Sequence, ID: m.id, Duplicate: a.Duplicate}, nil
 }
 
 // noAckError returns the error for a context that ended before any attempt succeeded.
-func (o *preparedMessage) noAckError(ctx context.Context) error {
-	if o.lastErr == nil || errors.Is(o.lastErr, ctx.Err()) {
-		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", o.subject, o.id, ctx.Err())
+func (m *preparedMessage) noAckError(ctx context.Context) error {
+	if m.lastErr == nil || errors.Is(m.lastErr, ctx.Err()) {
+		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", m.subject, m.id, ctx.Err())
 	}
-	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", o.subject, o.id, ctx.Err(), o.lastErr)
+	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", m.subject, m.id, ctx.Err(), m.lastErr)
 }
 
 // retryable reports whether err is transient.

@@ -111,8 +111,8 @@ type historyReply struct {
 
 // sendStatuses sends every message of the reply except the last. A panic fails only this
 // request.
-func (a *historyReply) sendStatuses(body []byte) (err error) {
-	s, j := a.service, a.job
+func (r *historyReply) sendStatuses(body []byte) (err error) {
+	s, j := r.service, r.job
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Logger.Error("edge: panic in history handler", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
@@ -125,46 +125,46 @@ func (a *historyReply) sendStatuses(body []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := a.acquireSlot(ctx); err != nil {
+	if err := r.acquireSlot(ctx); err != nil {
 		return err
 	}
-	defer a.releaseSlot()
-	return a.sendBatches(ctx, req)
+	defer r.releaseSlot()
+	return r.sendBatches(ctx, req)
 }
 
 // acquireSlot waits for a read slot, which must be returned with releaseSlot.
-func (a *historyReply) acquireSlot(ctx context.Context) error {
-	err := a.service.replays.acquireSlot(ctx, a.request.user, a.service.tasks.Closing())
-	a.hasSlot = err == nil
+func (r *historyReply) acquireSlot(ctx context.Context) error {
+	err := r.service.replays.acquireSlot(ctx, r.request.user, r.service.tasks.Closing())
+	r.hasSlot = err == nil
 	return err
 }
 
 // releaseSlot releases the read slot if one is held.
-func (a *historyReply) releaseSlot() {
-	if a.hasSlot {
-		a.hasSlot = false
-		a.service.replays.releaseSlot(a.request.user)
+func (r *historyReply) releaseSlot() {
+	if r.hasSlot {
+		r.hasSlot = false
+		r.service.replays.releaseSlot(r.request.user)
 	}
 }
 
 // sendBatches reads and sends batches until the reply is complete, a limit is reached or ctx
 // ends. The caller must hold a read slot.
-func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) error {
-	if a.request.user != "" {
-		fl, closeFlow := a.service.flows.open(a.request.conversation)
+func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) error {
+	if r.request.user != "" {
+		fl, closeFlow := r.service.flows.open(r.request.conversation)
 		defer closeFlow()
-		a.flow = fl
+		r.flow = fl
 	}
-	a.remaining = req.limit
-	replay := a.service.deps.History.Replay(req.query(a.request.conversation))
+	r.remaining = req.limit
+	replay := r.service.deps.History.Replay(req.query(r.request.conversation))
 	if req.last > 0 {
-		if err := a.seek(ctx, replay); err != nil {
+		if err := r.seek(ctx, replay); err != nil {
 			return err
 		}
 	}
 	for {
 		// The user may lose access while the reply is being sent.
-		fenceCount, err := a.service.checkAccess(ctx, a.request)
+		fenceCount, err := r.service.checkAccess(ctx, r.request)
 		if err != nil {
 			return err
 		}
@@ -172,42 +172,42 @@ func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 		// so that many such clients can share requests to the stream. The number of reader
 		// connections limits the load.
 		var b history.Batch
-		prefetch := !a.hasReadBatch && req.after > 0 && req.last == 0
+		prefetch := !r.hasReadBatch && req.after > 0 && req.last == 0
 		if prefetch {
-			if b, err = a.next(ctx, replay); err != nil {
+			if b, err = r.next(ctx, replay); err != nil {
 				return err
 			}
 		}
 		sent := 0
-		err = a.service.replays.runBatch(ctx, a.request.user, func() (bytes int, more bool, err error) {
+		err = r.service.replays.runBatch(ctx, r.request.user, func() (bytes int, more bool, err error) {
 			if !prefetch {
-				if b, err = a.next(ctx, replay); err != nil {
+				if b, err = r.next(ctx, replay); err != nil {
 					return 0, false, err
 				}
 			}
-			if err := a.service.recheckAccess(ctx, a.request, fenceCount); err != nil {
+			if err := r.service.recheckAccess(ctx, r.request, fenceCount); err != nil {
 				return 0, false, err
 			}
-			before := a.sentBytes
-			a.hasReadBatch, sent = true, len(b.Messages)
-			if a.more = a.sendBatch(b) || !b.Done; a.more {
-				a.flush()
+			before := r.sentBytes
+			r.hasReadBatch, sent = true, len(b.Messages)
+			if r.more = r.sendBatch(b) || !b.Done; r.more {
+				r.flush()
 			}
-			return a.sentBytes - before, a.more, nil
+			return r.sentBytes - before, r.more, nil
 		})
-		if a.hasReadBatch && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			a.more = true // the reply has reached MaxAge
+		if r.hasReadBatch && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			r.more = true // the reply has reached MaxAge
 			return nil
 		}
-		if err != nil || !a.more || !a.canContinue(ctx) {
+		if err != nil || !r.more || !r.canContinue(ctx) {
 			return err
 		}
 		switch {
 		case sent == 0: // no message was sent that could carry a flow request
-			if a.flow != nil && time.Since(a.lastReadyAt) > a.service.opts.History.FlowTimeout {
+			if r.flow != nil && time.Since(r.lastReadyAt) > r.service.opts.History.FlowTimeout {
 				return nil // the gateway is about to stop waiting
 			}
-		case a.flow != nil && !a.waitForClient(ctx):
+		case r.flow != nil && !r.waitForClient(ctx):
 			return nil
 		}
 	}
@@ -215,14 +215,14 @@ func (a *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 
 // seek finds the start of the last N statuses, scanning one batch each time the fair queue
 // selects the user.
-func (a *historyReply) seek(ctx context.Context, replay *history.Replay) error {
-	if _, err := a.service.checkAccess(ctx, a.request); err != nil {
+func (r *historyReply) seek(ctx context.Context, replay *history.Replay) error {
+	if _, err := r.service.checkAccess(ctx, r.request); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.service.opts.History.FlowTimeout) // the client receives nothing during the scan
+	ctx, cancel := context.WithTimeout(ctx, r.service.opts.History.FlowTimeout) // the client receives nothing during the scan
 	defer cancel()
 	for done := false; !done; {
-		err := a.service.replays.runBatch(ctx, a.request.user, func() (bytes int, more bool, err error) {
+		err := r.service.replays.runBatch(ctx, r.request.user, func() (bytes int, more bool, err error) {
 			done, err = replay.Seek(ctx)
 			return 0, !done, readError(err)
 		})
@@ -239,24 +239,24 @@ const slotHoldTime = 250 * time.Millisecond
 // waitForClient returns true once the client is ready for the next batch and a read slot is
 // held. The slot is released while waiting for a slow client, so that it does not block other
 // requests.
-func (a *historyReply) waitForClient(ctx context.Context) bool {
-	s, timeout := a.service, a.service.opts.History.FlowTimeout
-	if a.flow.wait(ctx, min(slotHoldTime, timeout), s.tasks.Closing()) {
-		a.lastReadyAt = time.Now()
+func (r *historyReply) waitForClient(ctx context.Context) bool {
+	s, timeout := r.service, r.service.opts.History.FlowTimeout
+	if r.flow.wait(ctx, min(slotHoldTime, timeout), s.tasks.Closing()) {
+		r.lastReadyAt = time.Now()
 		return true
 	}
-	a.releaseSlot()
-	if !a.flow.wait(ctx, timeout-slotHoldTime, s.tasks.Closing()) {
+	r.releaseSlot()
+	if !r.flow.wait(ctx, timeout-slotHoldTime, s.tasks.Closing()) {
 		return false
 	}
-	a.lastReadyAt = time.Now()
-	return a.acquireSlot(ctx) == nil
+	r.lastReadyAt = time.Now()
+	return r.acquireSlot(ctx) == nil
 }
 
-func (a *historyReply) next(ctx context.Context, replay *history.Replay) (history.Batch, error) {
+func (r *historyReply) next(ctx context.Context, replay *history.Replay) (history.Batch, error) {
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
-	b, err := replay.Next(ctx, min(a.remaining, history.MaxBatch))
+	b, err := replay.Next(ctx, min(r.remaining, history.MaxBatch))
 	return b, readError(err)
 }
 
@@ -275,96 +275,96 @@ func readError(err error) error {
 }
 
 // canContinue reports whether the reply is within its limits and has not been canceled.
-func (a *historyReply) canContinue(ctx context.Context) bool {
+func (r *historyReply) canContinue(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-a.service.tasks.Closing():
+	case <-r.service.tasks.Closing():
 		return false
 	default:
-		return a.withinLimits()
+		return r.withinLimits()
 	}
 }
 
 // withinLimits reports whether the reply is below both its status limit and its byte limit.
-func (a *historyReply) withinLimits() bool {
-	return a.remaining > 0 && a.sentBytes < a.service.opts.History.MaxBytes
+func (r *historyReply) withinLimits() bool {
+	return r.remaining > 0 && r.sentBytes < r.service.opts.History.MaxBytes
 }
 
 // sendBatch sends the batch. It reports whether the byte limit cut it short.
-func (a *historyReply) sendBatch(b history.Batch) (incomplete bool) {
-	a.epoch = b.Epoch
+func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
+	r.epoch = b.Epoch
 	if b.Truncated > 0 {
-		a.truncated, a.pendingTruncated = b.Truncated, b.Truncated
+		r.truncated, r.pendingTruncated = b.Truncated, b.Truncated
 	}
 	for i, m := range b.Messages {
-		msg := a.statusMessage(m)
-		if a.pendingTruncated > 0 {
-			msg.Header.Set(status.HeaderTruncated, strconv.FormatUint(a.pendingTruncated, 10))
-			a.pendingTruncated = 0
+		msg := r.statusMessage(m)
+		if r.pendingTruncated > 0 {
+			msg.Header.Set(status.HeaderTruncated, strconv.FormatUint(r.pendingTruncated, 10))
+			r.pendingTruncated = 0
 		}
 		size := msg.Size()
-		if a.count > 0 && a.sentBytes+size > a.service.opts.History.MaxBytes {
-			a.sentBytes = a.service.opts.History.MaxBytes
+		if r.count > 0 && r.sentBytes+size > r.service.opts.History.MaxBytes {
+			r.sentBytes = r.service.opts.History.MaxBytes
 			return true
 		}
-		a.sentBytes += size
-		a.remaining--
-		a.count++
-		a.nextAfter = m.Sequence
-		if a.flow != nil && i == len(b.Messages)-1 && !b.Done && a.withinLimits() {
-			msg.Reply = a.flow.subject
+		r.sentBytes += size
+		r.remaining--
+		r.count++
+		r.nextAfter = m.Sequence
+		if r.flow != nil && i == len(b.Messages)-1 && !b.Done && r.withinLimits() {
+			msg.Reply = r.flow.subject
 		}
-		a.emit(msg)
+		r.emit(msg)
 	}
-	a.nextAfter = b.UpTo
+	r.nextAfter = b.UpTo
 	return false
 }
 
 // statusMessage builds the reply message for one status. It reuses and modifies m's header.
-func (a *historyReply) statusMessage(m history.Message) *nats.Msg {
+func (r *historyReply) statusMessage(m history.Message) *nats.Msg {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
 	m.Header.Set(status.HeaderSequence, strconv.FormatUint(m.Sequence, 10))
 	m.Header.Set(status.HeaderSubject, m.Subject)
 	m.Header.Set(status.HeaderTimeStamp, m.Time.Format(time.RFC3339Nano))
-	return &nats.Msg{Subject: a.job.reply, Header: m.Header, Data: m.Data}
+	return &nats.Msg{Subject: r.job.reply, Header: m.Header, Data: m.Data}
 }
 
 // sendEnd sends the last message. Its payload is empty, which is how requestMany in nats-core
 // detects the end.
-func (a *historyReply) sendEnd() {
-	last := &nats.Msg{Subject: a.job.reply, Header: nats.Header{
+func (r *historyReply) sendEnd() {
+	last := &nats.Msg{Subject: r.job.reply, Header: nats.Header{
 		"Status":               {"204"},
 		"Description":          {"EOB"},
-		status.HeaderCount:     {strconv.Itoa(a.count)},
-		status.HeaderNextAfter: {strconv.FormatUint(a.nextAfter, 10)},
-		status.HeaderEpoch:     {a.epoch},
+		status.HeaderCount:     {strconv.Itoa(r.count)},
+		status.HeaderNextAfter: {strconv.FormatUint(r.nextAfter, 10)},
+		status.HeaderEpoch:     {r.epoch},
 	}}
-	if a.more {
+	if r.more {
 		last.Header.Set(status.HeaderMore, "true")
 	}
-	if a.truncated > 0 {
-		last.Header.Set(status.HeaderTruncated, strconv.FormatUint(a.truncated, 10))
+	if r.truncated > 0 {
+		last.Header.Set(status.HeaderTruncated, strconv.FormatUint(r.truncated, 10))
 	}
-	a.emit(last)
-	a.flush()
+	r.emit(last)
+	r.flush()
 }
 
 // emit publishes a message of the reply. For a local request it buffers the message until
 // flush.
-func (a *historyReply) emit(m *nats.Msg) {
-	if a.job.deliverLocal == nil {
-		a.service.send(a.job, m)
+func (r *historyReply) emit(m *nats.Msg) {
+	if r.job.deliverLocal == nil {
+		r.service.send(r.job, m)
 		return
 	}
-	a.unsent = append(a.unsent, m)
+	r.unsent = append(r.unsent, m)
 }
 
-func (a *historyReply) flush() {
-	if len(a.unsent) > 0 {
-		a.job.deliverLocal(a.unsent)
-		a.unsent = nil
+func (r *historyReply) flush() {
+	if len(r.unsent) > 0 {
+		r.job.deliverLocal(r.unsent)
+		r.unsent = nil
 	}
 }

@@ -61,91 +61,91 @@ type explainer struct {
 	next     clientconn.Outcome // the outcome for a future connection
 }
 
-func (x *explainer) add(name, from, format string, args ...any) {
-	x.Steps = append(x.Steps, session.Step{Name: name, From: from, Found: fmt.Sprintf(format, args...)})
+func (e *explainer) add(name, from, format string, args ...any) {
+	e.Steps = append(e.Steps, session.Step{Name: name, From: from, Found: fmt.Sprintf(format, args...)})
 }
 
-func (x *explainer) explainUser(context.Context) error {
-	if len(x.sessions) == 0 {
-		x.add("user", "connections on this node", "%q is not connected: the steps below apply to the next connection", x.User)
+func (e *explainer) explainUser(context.Context) error {
+	if len(e.sessions) == 0 {
+		e.add("user", "connections on this node", "%q is not connected: the steps below apply to the next connection", e.User)
 		return nil
 	}
 	var parts []string
-	for _, b := range x.sessions {
+	for _, b := range e.sessions {
 		parts = append(parts, fmt.Sprintf("%v from %s", b.SessionID(), b.Remote().Addr().Unmap()))
 	}
-	x.add("user", "connections on this node", "%q has %d: %s", x.User, len(x.sessions), strings.Join(parts, ", "))
+	e.add("user", "connections on this node", "%q has %d: %s", e.User, len(e.sessions), strings.Join(parts, ", "))
 	return nil
 }
 
 // explainRevocation adds the user's revocations and reports whether the user is blocked. If so,
 // it also adds the decision: a blocked user's connections are closed or about to be.
-func (x *explainer) explainRevocation() bool {
+func (e *explainer) explainRevocation() bool {
 	const from = "blocked users and revoked tokens"
-	if blocked := x.ev.Blocked(x.User); blocked != nil {
-		x.Answer = clienterr.CloseDenied(blocked.Reason).TaggedErr()
-		x.add("revocation", from, "%q is blocked: logins are denied and open connections are closed", x.User)
-		x.add("verdict", "the steps above", "refused: %s", x.Answer)
+	if blocked := e.ev.Blocked(e.User); blocked != nil {
+		e.Answer = clienterr.CloseDenied(blocked.Reason).TaggedErr()
+		e.add("revocation", from, "%q is blocked: logins are denied and open connections are closed", e.User)
+		e.add("verdict", "the steps above", "refused: %s", e.Answer)
 		return true
 	}
-	if since := x.ev.TokensSince(x.User); !since.IsZero() {
-		x.add("revocation", from, "tokens of %q issued before %s are revoked: a login needs a newer token", x.User, since.UTC().Format(time.RFC3339Nano))
+	if since := e.ev.TokensSince(e.User); !since.IsZero() {
+		e.add("revocation", from, "tokens of %q issued before %s are revoked: a login needs a newer token", e.User, since.UTC().Format(time.RFC3339Nano))
 	}
 	return false
 }
 
-func (x *explainer) explainMembership(ctx context.Context) error {
-	id, ok := status.ConversationOf(x.Subject)
+func (e *explainer) explainMembership(ctx context.Context) error {
+	id, ok := status.ConversationOf(e.Subject)
 	if !ok {
-		x.add("membership", "the subject", "the subject does not name a single conversation, so membership is not checked")
+		e.add("membership", "the subject", "the subject does not name a single conversation, so membership is not checked")
 		return nil
 	}
-	if x.ev.Conversation == nil {
-		return x.explainExternalMembership(ctx, id)
+	if e.ev.Conversation == nil {
+		return e.explainExternalMembership(ctx, id)
 	}
 	from := fmt.Sprintf("directory entry %q", id)
-	c, err := x.ev.Conversation(ctx, id)
+	c, err := e.ev.Conversation(ctx, id)
 	switch {
 	case errors.Is(err, directory.ErrNotFound):
-		x.add("membership", from, "there is no conversation %q", id)
+		e.add("membership", from, "there is no conversation %q", id)
 		return nil
 	case err != nil:
 		return err
-	case x.User == c.Owner:
-		x.add("membership", from, "%q owns %q%s", x.User, id, x.unknownCategoryWarning(id, c.AllCategories()))
-	case c.Admits(x.User):
-		x.add("membership", from, "%q is a member of %q, which %q owns%s", x.User, id, c.Owner, x.unknownCategoryWarning(id, c.AllCategories()))
+	case e.User == c.Owner:
+		e.add("membership", from, "%q owns %q%s", e.User, id, e.unknownCategoryWarning(id, c.AllCategories()))
+	case c.Admits(e.User):
+		e.add("membership", from, "%q is a member of %q, which %q owns%s", e.User, id, c.Owner, e.unknownCategoryWarning(id, c.AllCategories()))
 	default:
-		x.add("membership", from, "%q is not a member of %q, which %q owns; the client gets the same error as for an unknown conversation", x.User, id, c.Owner)
+		e.add("membership", from, "%q is not a member of %q, which %q owns; the client gets the same error as for an unknown conversation", e.User, id, c.Owner)
 	}
 	return nil
 }
 
 // explainExternalMembership is explainMembership for a directory that does not expose its
 // entries.
-func (x *explainer) explainExternalMembership(ctx context.Context, id status.ConversationID) error {
+func (e *explainer) explainExternalMembership(ctx context.Context, id status.ConversationID) error {
 	const from = "external directory"
-	admitted, err := x.gateway.deps.Directory.Admits(ctx, id, x.User)
+	admitted, err := e.gateway.deps.Directory.Admits(ctx, id, e.User)
 	if err != nil {
-		return status.ErrUnavailable.Withf("the directory is unavailable, so access of %q to %q cannot be checked: try again", x.User, id)
+		return status.ErrUnavailable.Withf("the directory is unavailable, so access of %q to %q cannot be checked: try again", e.User, id)
 	}
 	if !admitted {
-		x.add("membership", from, "%q may not see %q, or there is no such conversation; the client gets the same error in both cases", x.User, id)
+		e.add("membership", from, "%q may not see %q, or there is no such conversation; the client gets the same error in both cases", e.User, id)
 		return nil
 	}
-	categories, err := x.gateway.deps.Directory.Categories(ctx, id)
+	categories, err := e.gateway.deps.Directory.Categories(ctx, id)
 	if err != nil {
-		x.add("membership", from, "%q may see %q; its categories could not be read", x.User, id)
+		e.add("membership", from, "%q may see %q; its categories could not be read", e.User, id)
 		return nil
 	}
-	x.add("membership", from, "%q may see %q%s", x.User, id, x.unknownCategoryWarning(id, categories))
+	e.add("membership", from, "%q may see %q%s", e.User, id, e.unknownCategoryWarning(id, categories))
 	return nil
 }
 
 // unknownCategoryWarning returns a warning if the subject is allowed but names no category of
 // the conversation.
-func (x *explainer) unknownCategoryWarning(id status.ConversationID, categories []status.Category) string {
-	name, ok := strings.CutPrefix(x.Subject, "status."+string(id)+".")
+func (e *explainer) unknownCategoryWarning(id status.ConversationID, categories []status.Category) string {
+	name, ok := strings.CutPrefix(e.Subject, "status."+string(id)+".")
 	if !ok || name == "*" || name == ">" {
 		return ""
 	}
@@ -158,24 +158,24 @@ func (x *explainer) unknownCategoryWarning(id status.ConversationID, categories 
 }
 
 // explainGrant evaluates the question for each connection and describes its grant.
-func (x *explainer) explainGrant(ctx context.Context) error {
-	if len(x.sessions) == 0 {
-		grant, err := x.ev.Grant(ctx, x.User, session.AccessRequest{})
+func (e *explainer) explainGrant(ctx context.Context) error {
+	if len(e.sessions) == 0 {
+		grant, err := e.ev.Grant(ctx, e.User, session.AccessRequest{})
 		if err != nil {
 			return err
 		}
-		if x.next, err = x.simulate(ctx, grant, nil); err != nil {
+		if e.next, err = e.simulate(ctx, grant, nil); err != nil {
 			return err
 		}
-		x.addGrantStep("grant that the auth callout would issue now", "the next connection", x.next)
+		e.addGrantStep("grant that the auth callout would issue now", "the next connection", e.next)
 		return nil
 	}
-	for _, b := range x.sessions {
+	for _, b := range e.sessions {
 		grant := b.Grant()
 		if grant == nil {
 			continue
 		}
-		o, err := x.simulate(ctx, grant, b)
+		o, err := e.simulate(ctx, grant, b)
 		if err != nil {
 			return err
 		}
@@ -183,18 +183,18 @@ func (x *explainer) explainGrant(ctx context.Context) error {
 		if o.Joined {
 			from = "current grant, extended as the auth callout would now"
 		}
-		x.addGrantStep(from, fmt.Sprintf("connection %v", b.SessionID()), o)
-		x.Sessions = append(x.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.IsRefused(), Answer: x.errorText(o)})
-		x.next = o
-		x.addLimitsStep(fmt.Sprintf("connection %v", b.SessionID()), o)
+		e.addGrantStep(from, fmt.Sprintf("connection %v", b.SessionID()), o)
+		e.Sessions = append(e.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.IsRefused(), Answer: e.errorText(o)})
+		e.next = o
+		e.addLimitsStep(fmt.Sprintf("connection %v", b.SessionID()), o)
 	}
 	return nil
 }
 
-func (x *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
+func (e *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 	covers := "covers " + listConversations(o.Grant.Conversations)
 	allows := "does not allow"
-	if x.Action == session.Publish && o.Grant.CanPublish(x.Subject) || x.Action == session.Subscribe && o.Grant.CanSubscribe(x.Subject, x.Queue) {
+	if e.Action == session.Publish && o.Grant.CanPublish(e.Subject) || e.Action == session.Subscribe && o.Grant.CanSubscribe(e.Subject, e.Queue) {
 		allows = "allows"
 	}
 	extended := ""
@@ -205,7 +205,7 @@ func (x *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 	if !o.Grant.Expires.IsZero() {
 		until = " until " + o.Grant.Expires.UTC().Format(time.RFC3339)
 	}
-	x.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", owner, extended, covers, until, allows, x.Action, x.Subject)
+	e.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", owner, extended, covers, until, allows, e.Action, e.Subject)
 }
 
 // listConversations formats at most ten ids.
@@ -224,14 +224,14 @@ func listConversations(ids []status.ConversationID) string {
 	return strings.Join(words, ", ")
 }
 
-func (x *explainer) explainLimits(context.Context) error {
-	if len(x.sessions) == 0 {
-		x.addLimitsStep("the next connection", x.next)
+func (e *explainer) explainLimits(context.Context) error {
+	if len(e.sessions) == 0 {
+		e.addLimitsStep("the next connection", e.next)
 	}
 	return nil
 }
 
-func (x *explainer) addLimitsStep(owner string, o clientconn.Outcome) {
+func (e *explainer) addLimitsStep(owner string, o clientconn.Outcome) {
 	var parts []string
 	for _, u := range o.Usage {
 		if u.Limit < 0 {
@@ -248,46 +248,46 @@ func (x *explainer) addLimitsStep(owner string, o clientconn.Outcome) {
 	if o.Refused.Limit != "" {
 		hit = fmt.Sprintf("%s limit reached", o.Refused.Limit)
 	}
-	x.add("limits", "counters on this node, limits from the grant and the settings", "%s: %s: %s", owner, strings.Join(parts, ", "), hit)
+	e.add("limits", "counters on this node, limits from the grant and the settings", "%s: %s: %s", owner, strings.Join(parts, ", "), hit)
 }
 
-func (x *explainer) explainDecision() {
-	x.Allowed, x.Answer = !x.next.Refused.IsRefused(), x.errorText(x.next)
+func (e *explainer) explainDecision() {
+	e.Allowed, e.Answer = !e.next.Refused.IsRefused(), e.errorText(e.next)
 	differ := false
-	for _, v := range x.Sessions {
-		differ = differ || v.Allowed != x.Sessions[0].Allowed
-		if !v.Allowed && x.Allowed {
-			x.Allowed, x.Answer = false, v.Answer
+	for _, v := range e.Sessions {
+		differ = differ || v.Allowed != e.Sessions[0].Allowed
+		if !v.Allowed && e.Allowed {
+			e.Allowed, e.Answer = false, v.Answer
 		}
 	}
 	switch {
 	case differ:
 		var refused []string
-		for _, v := range x.Sessions {
+		for _, v := range e.Sessions {
 			if !v.Allowed {
 				refused = append(refused, fmt.Sprint(v.ID))
 			}
 		}
-		x.add("verdict", "the steps above", "refused on connection %s, allowed on the others: %s", strings.Join(refused, ", "), x.Answer)
-	case x.Allowed:
-		x.add("verdict", "the steps above", "allowed")
+		e.add("verdict", "the steps above", "refused on connection %s, allowed on the others: %s", strings.Join(refused, ", "), e.Answer)
+	case e.Allowed:
+		e.add("verdict", "the steps above", "allowed")
 	default:
-		x.add("verdict", "the steps above", "refused: %s", x.Answer)
+		e.add("verdict", "the steps above", "refused: %s", e.Answer)
 	}
 }
 
 // errorText returns the text of the -ERR that the client would receive.
-func (x *explainer) errorText(o clientconn.Outcome) string {
+func (e *explainer) errorText(o clientconn.Outcome) string {
 	switch {
 	case !o.Refused.IsRefused():
 		return ""
-	case x.Action == session.Publish:
-		return clienterr.PubText(x.Subject, o.Refused.Tagged())
+	case e.Action == session.Publish:
+		return clienterr.PubText(e.Subject, o.Refused.Tagged())
 	}
-	return clienterr.SubText(x.Subject, x.Queue, o.Refused.Tagged())
+	return clienterr.SubText(e.Subject, e.Queue, o.Refused.Tagged())
 }
 
 // simulate evaluates the operation on b, or on a future connection if b is nil.
-func (x *explainer) simulate(ctx context.Context, grant *session.Grant, b *clientconn.Session) (clientconn.Outcome, error) {
-	return x.gateway.hub.Simulate(ctx, x.Question, grant, b, x.ev.Grant)
+func (e *explainer) simulate(ctx context.Context, grant *session.Grant, b *clientconn.Session) (clientconn.Outcome, error) {
+	return e.gateway.hub.Simulate(ctx, e.Question, grant, b, e.ev.Grant)
 }

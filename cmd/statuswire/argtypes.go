@@ -74,12 +74,12 @@ func (k *keyName) UnmarshalText(text []byte) error {
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (m *timeFlag) UnmarshalText(text []byte) error {
+func (f *timeFlag) UnmarshalText(text []byte) error {
 	at, err := time.Parse(time.RFC3339, string(text))
 	if err != nil {
 		return fmt.Errorf("%s is not a valid time: use the format 2024-01-19T12:00:00Z", status.Quote(string(text)))
 	}
-	*m = timeFlag(at)
+	*f = timeFlag(at)
 	return nil
 }
 

@@ -16,15 +16,15 @@ type tokenSelector struct {
 	User userID `placeholder:"ID" help:"Select this user's tokens."`
 }
 
-func (w tokenSelector) check() error {
-	if (w.JTI == "") == (w.User == "") {
+func (s tokenSelector) check() error {
+	if (s.JTI == "") == (s.User == "") {
 		return &usageError{"specify either --jti for one token or --user for a user's tokens"}
 	}
 	return nil
 }
 
-func (w tokenSelector) tokens() revocation.Tokens {
-	return revocation.Tokens{User: status.UserID(w.User), TokenID: w.JTI}
+func (s tokenSelector) tokens() revocation.Tokens {
+	return revocation.Tokens{User: status.UserID(s.User), TokenID: s.JTI}
 }
 
 type tokenRevokeCommand struct {

@@ -270,11 +270,11 @@ func (c *Credential) ensure(ctx context.Context, b Client, login session.Login, 
 	return nil
 }
 
-func (n requirement) satisfiedBy(g *session.Grant) bool {
+func (r requirement) satisfiedBy(g *session.Grant) bool {
 	return g != nil && !g.Expired(time.Now()) &&
-		(n.user == "" || n.user == g.User) &&
-		(n.join == "" || g.Covers(n.join)) &&
-		!slices.ContainsFunc(n.conversations, func(id status.ConversationID) bool { return !g.Covers(id) })
+		(r.user == "" || r.user == g.User) &&
+		(r.join == "" || g.Covers(r.join)) &&
+		!slices.ContainsFunc(r.conversations, func(id status.ConversationID) bool { return !g.Covers(id) })
 }
 
 // setGrant replaces the grant and applies it to all attached clients.

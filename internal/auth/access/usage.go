@@ -23,15 +23,15 @@ type lruState struct {
 
 // carryOver returns the state for a new grant. Conversations in both grants keep their value,
 // and new ones become the most recently used.
-func (u lruState) carryOver(before, after *session.Grant) lruState {
-	next := lruState{last: make([]uint32, len(after.Conversations)), count: u.count + 1}
+func (s lruState) carryOver(before, after *session.Grant) lruState {
+	next := lruState{last: make([]uint32, len(after.Conversations)), count: s.count + 1}
 	for i, c := range after.Conversations {
 		next.last[i] = next.count
 		if before == nil {
 			continue
 		}
 		if j, ok := before.Index(c); ok {
-			next.last[i] = u.last[j]
+			next.last[i] = s.last[j]
 		}
 	}
 	return next

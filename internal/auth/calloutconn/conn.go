@@ -26,25 +26,25 @@ type CloseInfo struct {
 }
 
 // Serve replies to the server's pings until the connection closes.
-func (k *Conn) Serve() CloseInfo {
-	defer k.release()
-	last := k.serve()
-	return CloseInfo{Ours: k.closed.Load(), Last: last, ServerRuns: k.wire.serverID == k.dialer.engine.ServerID()}
+func (c *Conn) Serve() CloseInfo {
+	defer c.release()
+	last := c.serve()
+	return CloseInfo{Ours: c.closed.Load(), Last: last, ServerRuns: c.wire.serverID == c.dialer.engine.ServerID()}
 }
 
-func (k *Conn) serve() (last string) {
+func (c *Conn) serve() (last string) {
 	for {
-		line, err := k.wire.readLine()
+		line, err := c.wire.readLine()
 		isErr := bytes.HasPrefix(line, []byte("-ERR"))
 		if err != nil || isErr {
-			_ = k.wire.conn.Close()
+			_ = c.wire.conn.Close()
 			if isErr {
 				return string(line)
 			}
 			return ""
 		}
 		if bytes.HasPrefix(line, []byte("PING")) {
-			if _, err := k.wire.conn.Write([]byte(natsproto.PongLine)); err != nil {
+			if _, err := c.wire.conn.Write([]byte(natsproto.PongLine)); err != nil {
 				return ""
 			}
 		}
@@ -52,15 +52,15 @@ func (k *Conn) serve() (last string) {
 }
 
 // Close closes the connection. It is safe to call twice.
-func (k *Conn) Close() {
-	k.closed.Store(true)
-	_ = k.wire.conn.Close()
-	k.release()
+func (c *Conn) Close() {
+	c.closed.Store(true)
+	_ = c.wire.conn.Close()
+	c.release()
 }
 
 // release decrements the dialer's count of open connections, at most once.
-func (k *Conn) release() {
-	if k.released.CompareAndSwap(false, true) {
-		k.dialer.active.Add(-1)
+func (c *Conn) release() {
+	if c.released.CompareAndSwap(false, true) {
+		c.dialer.active.Add(-1)
 	}
 }

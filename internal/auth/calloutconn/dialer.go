@@ -54,12 +54,12 @@ type Stats struct {
 }
 
 // Stats returns the current counts.
-func (l *Dialer) Stats() Stats { return Stats{Opened: l.opened.Load(), Kept: l.active.Load()} }
+func (d *Dialer) Stats() Stats { return Stats{Opened: d.opened.Load(), Kept: d.active.Load()} }
 
 // Decide authorizes the login through the server and returns the grant. A denial is returned as
 // a *session.Denial; any other error is transient. It respects the deadline of ctx.
-func (l *Dialer) Decide(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error) {
-	grant, k, err := l.open(ctx, login, request)
+func (d *Dialer) Decide(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error) {
+	grant, k, err := d.open(ctx, login, request)
 	if err != nil {
 		return nil, err
 	}
@@ -69,23 +69,23 @@ func (l *Dialer) Decide(ctx context.Context, login session.Login, request sessio
 
 // Keep is like Decide but leaves the connection open, so that the client appears in the
 // server's reports and the server can disconnect it. The caller must call Serve and Close.
-func (l *Dialer) Keep(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *Conn, error) {
-	grant, k, err := l.open(ctx, login, request)
+func (d *Dialer) Keep(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *Conn, error) {
+	grant, k, err := d.open(ctx, login, request)
 	if err != nil {
 		return nil, nil, err
 	}
-	l.active.Add(1)
-	return grant, &Conn{wire: k, dialer: l}, nil
+	d.active.Add(1)
+	return grant, &Conn{wire: k, dialer: d}, nil
 }
 
-func (l *Dialer) open(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *wireConn, error) {
-	l.opened.Add(1)
-	conn, info, err := l.engine.DialLink(login.Remote)
+func (d *Dialer) open(ctx context.Context, login session.Login, request session.AccessRequest) (*session.Grant, *wireConn, error) {
+	d.opened.Add(1)
+	conn, info, err := d.engine.DialLink(login.Remote)
 	if err != nil {
 		return nil, nil, fmt.Errorf("open an auth callout connection: %w", err)
 	}
 	k := newWireConn(conn)
-	grant, err := l.handshake(ctx, k, info, login, request)
+	grant, err := d.handshake(ctx, k, info, login, request)
 	if err != nil {
 		_ = conn.Close()
 		return nil, nil, err
@@ -93,7 +93,7 @@ func (l *Dialer) open(ctx context.Context, login session.Login, request session.
 	return grant, k, nil
 }
 
-func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login session.Login, request session.AccessRequest) (*session.Grant, error) {
+func (d *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login session.Login, request session.AccessRequest) (*session.Grant, error) {
 	deadline, _ := ctx.Deadline() // zero means no deadline
 	if err := k.conn.SetDeadline(deadline); err != nil {
 		return nil, err
@@ -103,12 +103,12 @@ func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login 
 		return nil, err
 	}
 	k.serverID = key.ServerID
-	entry, err := l.sessions.Open(key, request)
+	entry, err := d.sessions.Open(key, request)
 	if err != nil {
 		return nil, err
 	}
 	defer entry.Close()
-	if l.opts.External {
+	if d.opts.External {
 		login.User = request.String()
 	}
 	connect, err := connectLine(login)
@@ -120,7 +120,7 @@ func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login 
 	go func() { _, _ = k.conn.Write(connect) }()
 
 	replyErr := k.readLoginReply()
-	if l.opts.External {
+	if d.opts.External {
 		waitForDecision(ctx, entry, replyErr == nil)
 	}
 	userJWT, denial := entry.Verdict()
@@ -135,7 +135,7 @@ func (l *Dialer) handshake(ctx context.Context, k *wireConn, info []byte, login 
 	if err := k.conn.SetDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
-	grant, err := l.opts.Authority.Grant(userJWT, time.Now())
+	grant, err := d.opts.Authority.Grant(userJWT, time.Now())
 	if err == nil && request.Join != "" && !grant.Covers(request.Join) {
 		return nil, &session.Denial{Reason: status.NotTheirs(string(request.Join)), Final: true, User: grant.User}
 	}

@@ -40,9 +40,9 @@ func readInfo(line []byte) (session.Key, error) {
 }
 
 // readLoginReply returns nil if the server accepted the login.
-func (k *wireConn) readLoginReply() error {
+func (c *wireConn) readLoginReply() error {
 	for {
-		line, err := k.readLine()
+		line, err := c.readLine()
 		switch {
 		case err != nil:
 			return fmt.Errorf("the auth callout connection closed without a decision: %w", err)
@@ -55,10 +55,10 @@ func (k *wireConn) readLoginReply() error {
 }
 
 // readLine reads one line, limited to about maxLineBytes.
-func (k *wireConn) readLine() ([]byte, error) {
+func (c *wireConn) readLine() ([]byte, error) {
 	var line []byte
 	for {
-		piece, err := k.in.ReadSlice('\n')
+		piece, err := c.in.ReadSlice('\n')
 		line = append(line, piece...)
 		switch {
 		case err == nil:

@@ -33,45 +33,45 @@ func newTokenCache(bytes int) *tokenCache {
 }
 
 // get returns a token's cached identity, unless the token has expired or its key was retired.
-func (v *tokenCache) get(token [sha256.Size]byte, now time.Time) (Identity, bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	e, present := v.young[token]
+func (c *tokenCache) get(token [sha256.Size]byte, now time.Time) (Identity, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e, present := c.young[token]
 	if !present {
-		if e, present = v.old[token]; !present {
+		if e, present = c.old[token]; !present {
 			return Identity{}, false
 		}
-		delete(v.old, token)
+		delete(c.old, token)
 	}
 	if e.key.retired.Load() || !now.Before(e.identity.Expires) {
-		v.dropLocked(token, e)
+		c.dropLocked(token, e)
 		return Identity{}, false
 	}
-	v.putLocked(token, e)
+	c.putLocked(token, e)
 	return e.identity, true
 }
 
-func (v *tokenCache) put(token [sha256.Size]byte, e cacheEntry) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.putLocked(token, e)
+func (c *tokenCache) put(token [sha256.Size]byte, e cacheEntry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.putLocked(token, e)
 }
 
-func (v *tokenCache) putLocked(token [sha256.Size]byte, e cacheEntry) {
-	if _, present := v.young[token]; present {
+func (c *tokenCache) putLocked(token [sha256.Size]byte, e cacheEntry) {
+	if _, present := c.young[token]; present {
 		return
 	}
-	if v.bytes += e.bytes(); v.bytes > v.generationBytes {
-		v.old, v.young = v.young, map[[sha256.Size]byte]cacheEntry{}
-		v.bytes = e.bytes()
+	if c.bytes += e.bytes(); c.bytes > c.generationBytes {
+		c.old, c.young = c.young, map[[sha256.Size]byte]cacheEntry{}
+		c.bytes = e.bytes()
 	}
-	v.young[token] = e
+	c.young[token] = e
 }
 
-func (v *tokenCache) dropLocked(token [sha256.Size]byte, e cacheEntry) {
-	if _, present := v.young[token]; present {
-		delete(v.young, token)
-		v.bytes -= e.bytes()
+func (c *tokenCache) dropLocked(token [sha256.Size]byte, e cacheEntry) {
+	if _, present := c.young[token]; present {
+		delete(c.young, token)
+		c.bytes -= e.bytes()
 	}
 }
 

@@ -37,25 +37,25 @@ type (
 type publicKeyIndex map[string][]string
 
 // Put implements kvcache.Index.
-func (b publicKeyIndex) Put(name string, k Key) {
+func (i publicKeyIndex) Put(name string, k Key) {
 	if k.Public != "" {
-		b[k.Public] = append(b[k.Public], name)
+		i[k.Public] = append(i[k.Public], name)
 	}
 }
 
 // Drop implements kvcache.Index.
-func (b publicKeyIndex) Drop(name string, k Key) {
-	remaining := b[k.Public][:0:0]
-	for _, n := range b[k.Public] {
+func (i publicKeyIndex) Drop(name string, k Key) {
+	remaining := i[k.Public][:0:0]
+	for _, n := range i[k.Public] {
 		if n != name {
 			remaining = append(remaining, n)
 		}
 	}
 	if len(remaining) == 0 {
-		delete(b, k.Public)
+		delete(i, k.Public)
 		return
 	}
-	b[k.Public] = remaining
+	i[k.Public] = remaining
 }
 
 // New returns a Ring that is not yet started. nc must be allowed to read and write the bucket

@@ -52,16 +52,16 @@ func newCompactAllowList(list jwt.StringList, conversations []status.Conversatio
 }
 
 // covers reports whether an entry of the list matches the subject.
-func (s *compactAllowList) covers(subject string) bool {
-	if c, ok := s.conversationOf(subject); ok {
-		if _, known := slices.BinarySearch(s.conversations, c); known {
+func (l *compactAllowList) covers(subject string) bool {
+	if c, ok := l.conversationOf(subject); ok {
+		if _, known := slices.BinarySearch(l.conversations, c); known {
 			return true
 		}
 	}
 	if hasEmptyToken(subject) {
 		return false
 	}
-	for _, entry := range s.extra {
+	for _, entry := range l.extra {
 		if natsproto.Matches(entry, subject) {
 			return true
 		}

@@ -20,21 +20,21 @@ type skewDetector struct {
 
 // observe records the remote time from a hello received at now. newlySkewed is true when the
 // offset first exceeds maxClockSkew.
-func (c *skewDetector) observe(now, remote time.Time) (ahead time.Duration, newlySkewed bool) {
+func (d *skewDetector) observe(now, remote time.Time) (ahead time.Duration, newlySkewed bool) {
 	if remote.IsZero() {
 		return 0, false // the hello has no timestamp
 	}
 	offset := remote.Sub(now)
-	if c.windowStart.IsZero() {
-		c.windowStart, c.ahead = now, offset
+	if d.windowStart.IsZero() {
+		d.windowStart, d.ahead = now, offset
 	}
-	c.ahead = max(c.ahead, offset)
-	if now.Sub(c.windowStart) < skewWindow {
+	d.ahead = max(d.ahead, offset)
+	if now.Sub(d.windowStart) < skewWindow {
 		return 0, false
 	}
-	ahead = c.ahead
-	c.windowStart, c.ahead = now, offset
+	ahead = d.ahead
+	d.windowStart, d.ahead = now, offset
 	differs := ahead.Abs() > maxClockSkew
-	newlySkewed, c.reported = differs && !c.reported, differs
+	newlySkewed, d.reported = differs && !d.reported, differs
 	return ahead, newlySkewed
 }

@@ -36,8 +36,8 @@ type routeInfo struct {
 // NameAt returns the name of the server that accepts routes at the address. It neither
 // authenticates that server nor sends a password; nats-server does both when it creates the
 // route.
-func (c Prober) NameAt(ctx context.Context, address string) (name string, err error) {
-	err = c.withConn(ctx, address, nil, func(_ net.Conn, _ *bufio.Reader, other serverInfo) error {
+func (p Prober) NameAt(ctx context.Context, address string) (name string, err error) {
+	err = p.withConn(ctx, address, nil, func(_ net.Conn, _ *bufio.Reader, other serverInfo) error {
 		name = other.Name
 		return nil
 	})
@@ -48,13 +48,13 @@ func (c Prober) NameAt(ctx context.Context, address string) (name string, err er
 // listener's address and password. nats-server has no API for this, so Gossip briefly joins it
 // as a peer and announces the address. pinned lists the accounts with a dedicated route, and is
 // empty only if routes are not pooled. The server drops duplicate connections.
-func (c Prober) Gossip(ctx context.Context, own *url.URL, pinned []string, address string) error {
-	script, err := c.gossipScript(own.User, pinned, address)
+func (p Prober) Gossip(ctx context.Context, own *url.URL, pinned []string, address string) error {
+	script, err := p.gossipScript(own.User, pinned, address)
 	if err != nil {
 		return err
 	}
-	return c.withConn(ctx, own.Host, c.verifyOwn, func(conn net.Conn, lines *bufio.Reader, other serverInfo) error {
-		if other.ID != c.ID {
+	return p.withConn(ctx, own.Host, p.verifyOwn, func(conn net.Conn, lines *bufio.Reader, other serverInfo) error {
+		if other.ID != p.ID {
 			return fmt.Errorf("another server listens at %s", own.Host)
 		}
 		if _, err := conn.Write(script); err != nil {
@@ -72,7 +72,7 @@ func (c Prober) Gossip(ctx context.Context, own *url.URL, pinned []string, addre
 	})
 }
 
-func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string) ([]byte, error) {
+func (p Prober) gossipScript(user *url.Userinfo, pinned []string, address string) ([]byte, error) {
 	// A new server ID makes the server dial even a peer to which it already has some
 	// connections.
 	target := routeInfo{serverInfo: serverInfo{ID: nuid.Next()}, URL: "nats-route://" + address + "/", AuthRequired: true, GossipMode: gossipDisabled}
@@ -84,7 +84,7 @@ func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string
 	if target.Port, err = strconv.Atoi(port); err != nil {
 		return nil, err
 	}
-	self := routeInfo{serverInfo: serverInfo{ID: nuid.Next(), Name: GossipName, Cluster: c.Cluster}, Headers: true, GossipMode: gossipDisabled}
+	self := routeInfo{serverInfo: serverInfo{ID: nuid.Next(), Name: GossipName, Cluster: p.Cluster}, Headers: true, GossipMode: gossipDisabled}
 	if len(pinned) > 0 { // such a route does not count as a member of the cluster
 		self.PoolSize, self.Account = 1, pinned[len(pinned)-1]
 	}
@@ -94,7 +94,7 @@ func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string
 		script = fmt.Appendf(script, "%s %s\r\n", verb, data)
 	}
 	password, _ := user.Password()
-	add("CONNECT", map[string]any{"user": user.Username(), "pass": password, "cluster": c.Cluster, "name": self.ID, "verbose": false})
+	add("CONNECT", map[string]any{"user": user.Username(), "pass": password, "cluster": p.Cluster, "name": self.ID, "verbose": false})
 	add("INFO", self)
 	for _, target.Account = range append([]string{""}, pinned...) {
 		add("INFO", target)
@@ -106,8 +106,8 @@ func (c Prober) gossipScript(user *url.Userinfo, pinned []string, address string
 const GossipName = "statuswire/gossip"
 
 // verifyOwn accepts only this node's own certificate, which need not name the local address.
-func (c Prober) verifyOwn(s tls.ConnectionState) error {
-	if !slices.ContainsFunc(c.TLS.Certificates, func(own tls.Certificate) bool { return bytes.Equal(own.Certificate[0], s.PeerCertificates[0].Raw) }) {
+func (p Prober) verifyOwn(s tls.ConnectionState) error {
+	if !slices.ContainsFunc(p.TLS.Certificates, func(own tls.Certificate) bool { return bytes.Equal(own.Certificate[0], s.PeerCertificates[0].Raw) }) {
 		return errors.New("the certificate is not this node's")
 	}
 	return nil
@@ -115,7 +115,7 @@ func (c Prober) verifyOwn(s tls.ConnectionState) error {
 
 // withConn connects to a route listener, reads its INFO and calls f. verify replaces the
 // standard certificate check.
-func (c Prober) withConn(ctx context.Context, address string, verify func(tls.ConnectionState) error, f func(net.Conn, *bufio.Reader, serverInfo) error) error {
+func (p Prober) withConn(ctx context.Context, address string, verify func(tls.ConnectionState) error, f func(net.Conn, *bufio.Reader, serverInfo) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 	defer cancel()
 	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -125,8 +125,8 @@ func (c Prober) withConn(ctx context.Context, address string, verify func(tls.Co
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { raw.Close() })()
 	conn := raw
-	if c.TLS != nil {
-		config := c.TLS.Clone()
+	if p.TLS != nil {
+		config := p.TLS.Clone()
 		config.InsecureSkipVerify, config.VerifyConnection = true, verify
 		conn = tls.Client(raw, config)
 	}

@@ -44,13 +44,13 @@ type Result struct {
 
 // Probe probes all routes concurrently and returns the results in the same order, within about
 // two seconds. The route URLs must include user and password.
-func (c Prober) Probe(ctx context.Context, routes []*url.URL) []Result {
+func (p Prober) Probe(ctx context.Context, routes []*url.URL) []Result {
 	results := make([]Result, len(routes))
 	var wg sync.WaitGroup
 	for i, r := range routes {
 		wg.Go(func() { // exits within probeTimeout
-			self, err := c.probeOne(ctx, r)
-			results[i] = Result{Host: displayHost(routes, r), Self: self, DuplicateName: err == c.duplicateNameError(), Problem: describeError(err)}
+			self, err := p.probeOne(ctx, r)
+			results[i] = Result{Host: displayHost(routes, r), Self: self, DuplicateName: err == p.duplicateNameError(), Problem: describeError(err)}
 		})
 	}
 	wg.Wait()
@@ -86,7 +86,7 @@ func describeError(err error) string {
 	return "no answer"
 }
 
-func (c Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err error) {
+func (p Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", route.Host)
@@ -95,8 +95,8 @@ func (c Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err er
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })() // unblocks pending reads
-	if c.TLS != nil {
-		config := c.TLS.Clone()
+	if p.TLS != nil {
+		config := p.TLS.Clone()
 		if config.ServerName == "" {
 			config.ServerName = route.Hostname()
 		}
@@ -106,7 +106,7 @@ func (c Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err er
 		}
 		conn = secure
 	}
-	return c.handshake(conn, route.User)
+	return p.handshake(conn, route.User)
 }
 
 // serverInfo holds the identifying fields of a server's INFO.
@@ -117,26 +117,26 @@ type serverInfo struct {
 }
 
 // duplicateNameError returns the error for another server that has this node's name.
-func (c Prober) duplicateNameError() error {
-	return rejection(fmt.Sprintf("it is also named %q: each node needs a unique server_name", c.Name))
+func (p Prober) duplicateNameError() error {
+	return rejection(fmt.Sprintf("it is also named %q: each node needs a unique server_name", p.Name))
 }
 
-func (c Prober) handshake(conn net.Conn, user *url.Userinfo) (self bool, err error) {
+func (p Prober) handshake(conn net.Conn, user *url.Userinfo) (self bool, err error) {
 	lines := bufio.NewReaderSize(io.LimitReader(conn, maxInfoBytes), maxInfoBytes)
 	other, err := readInfo(lines)
 	if err != nil {
 		return false, err
 	}
 	switch {
-	case other.ID == c.ID:
+	case other.ID == p.ID:
 		return true, nil
-	case other.Cluster != c.Cluster:
-		return false, rejection(fmt.Sprintf("it belongs to cluster %q, not %q", other.Cluster, c.Cluster))
-	case other.Name == c.Name:
-		return false, c.duplicateNameError()
+	case other.Cluster != p.Cluster:
+		return false, rejection(fmt.Sprintf("it belongs to cluster %q, not %q", other.Cluster, p.Cluster))
+	case other.Name == p.Name:
+		return false, p.duplicateNameError()
 	}
 	password, _ := user.Password()
-	connect, err := json.Marshal(map[string]any{"user": user.Username(), "pass": password, "cluster": c.Cluster, "name": c.ID, "verbose": false})
+	connect, err := json.Marshal(map[string]any{"user": user.Username(), "pass": password, "cluster": p.Cluster, "name": p.ID, "verbose": false})
 	if err != nil {
 		return false, err
 	}

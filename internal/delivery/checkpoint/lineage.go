@@ -30,8 +30,8 @@ func mergeLineages(all []lineage) []lineage {
 	return all
 }
 
-func (t lineage) merge(other lineage) lineage {
-	merged := lineage{slices.Clone(t.ids), maps.Clone(t.checkpoints)}
+func (l lineage) merge(other lineage) lineage {
+	merged := lineage{slices.Clone(l.ids), maps.Clone(l.checkpoints)}
 	for _, id := range other.ids {
 		if !slices.Contains(merged.ids, id) {
 			merged.ids = append(merged.ids, id)

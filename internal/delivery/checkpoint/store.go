@@ -49,9 +49,9 @@ type Checkpoint struct {
 	Filter filter.Filter
 }
 
-// Lower moves m back so that it skips nothing that other still has to receive.
-func (m *Checkpoint) Lower(other Checkpoint) {
-	m.Place, m.Filter = streampos.Lower(m.Place, other.Place), filter.Common(m.Filter, other.Filter)
+// Lower moves c back so that it skips nothing that other still has to receive.
+func (c *Checkpoint) Lower(other Checkpoint) {
+	c.Place, c.Filter = streampos.Lower(c.Place, other.Place), filter.Common(c.Filter, other.Filter)
 }
 
 // timedCheckpoint is a Checkpoint with an expiry time, which is zero while its connection is

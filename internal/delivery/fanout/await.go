@@ -33,20 +33,20 @@ type gatedReader struct {
 }
 
 // Replay implements recovery.StreamReader.
-func (a gatedReader) Replay(subject string, pos streampos.Position) recovery.Replay {
-	return a.startReplay(a.StreamReader.Replay, subject, pos)
+func (r gatedReader) Replay(subject string, pos streampos.Position) recovery.Replay {
+	return r.startReplay(r.StreamReader.Replay, subject, pos)
 }
 
 // RecoverGap implements recovery.StreamReader.
-func (a gatedReader) RecoverGap(subject string, pos streampos.Position) recovery.Replay {
-	return a.startReplay(a.StreamReader.RecoverGap, subject, pos)
+func (r gatedReader) RecoverGap(subject string, pos streampos.Position) recovery.Replay {
+	return r.startReplay(r.StreamReader.RecoverGap, subject, pos)
 }
 
 // startReplay waits before it creates the replay, so that the wait does not count against the
 // read timeout.
-func (a gatedReader) startReplay(read func(string, streampos.Position) recovery.Replay, subject string, pos streampos.Position) recovery.Replay {
-	_ = a.await(a.ctx) // fails only when the fan-out stops, which ends reading too
-	return gatedReplay{read(subject, pos), a.await}
+func (r gatedReader) startReplay(read func(string, streampos.Position) recovery.Replay, subject string, pos streampos.Position) recovery.Replay {
+	_ = r.await(r.ctx) // fails only when the fan-out stops, which ends reading too
+	return gatedReplay{read(subject, pos), r.await}
 }
 
 type gatedReplay struct {

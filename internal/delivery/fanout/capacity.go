@@ -52,39 +52,39 @@ const (
 
 // reserve reserves one subscription and reports whether it succeeded. evictable is the number
 // of existing subscriptions that can be closed to free capacity.
-func (r *capacity) reserve(evictable int) (ok bool, alarm capacityAlarm) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.max == 0 {
+func (c *capacity) reserve(evictable int) (ok bool, alarm capacityAlarm) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.max == 0 {
 		return true, alarmNone
 	}
-	used, usable := r.nc.NumSubscriptions()+r.reserved-evictable, r.max-reservedSubscriptions
+	used, usable := c.nc.NumSubscriptions()+c.reserved-evictable, c.max-reservedSubscriptions
 	if used*100 < usable*alarmResetPercent {
-		r.alarmed, r.loggedFull = false, false
+		c.alarmed, c.loggedFull = false, false
 	}
 	switch {
 	case used >= usable:
-		if !r.loggedFull {
-			r.alarmed, r.loggedFull = true, true
+		if !c.loggedFull {
+			c.alarmed, c.loggedFull = true, true
 			return false, alarmFull
 		}
 		return false, alarmNone
-	case used*100 >= usable*alarmPercent && !r.alarmed:
-		r.alarmed = true
+	case used*100 >= usable*alarmPercent && !c.alarmed:
+		c.alarmed = true
 		alarm = alarmNearlyFull
 	}
-	r.reserved++
+	c.reserved++
 	return true, alarm
 }
 
 // releaseReservation ends a reservation after its subscription has been created or has failed.
-func (r *capacity) releaseReservation() {
-	if r.max == 0 {
+func (c *capacity) releaseReservation() {
+	if c.max == 0 {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.reserved--
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reserved--
 }
 
 // reserveCapacityLocked reserves a subscription for a new topic, evicting idle topics if
@@ -108,8 +108,8 @@ func (s *upstreamSet) reserveCapacityLocked() error {
 }
 
 // exceeded reports whether the subscriptions and reservations together exceed the usable limit.
-func (r *capacity) exceeded() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.max > 0 && r.nc.NumSubscriptions()+r.reserved > r.max-reservedSubscriptions
+func (c *capacity) exceeded() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.max > 0 && c.nc.NumSubscriptions()+c.reserved > c.max-reservedSubscriptions
 }

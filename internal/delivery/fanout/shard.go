@@ -13,20 +13,20 @@ type shardItem struct {
 	message  *topic.Message
 }
 
-func (a shardItem) isBarrier() bool { return a.message.Subject == "" }
+func (i shardItem) isBarrier() bool { return i.message.Subject == "" }
 
 // receive copies a message out of the connection's read buffer and queues it for the upstream's
 // shard. It runs in the read loop and must not block.
-func (f *upstream) receive(in *inproc.Msg) {
+func (u *upstream) receive(in *inproc.Msg) {
 	header, _ := natsproto.ParseHeader(in.Header) // delivered without headers if they are malformed
 	select {
-	case f.shard <- shardItem{f, f.set.factory.New(f.subjectOf(in.Subject), header, in.Data)}:
-		f.overflowing = false
+	case u.shard <- shardItem{u, u.set.factory.New(u.subjectOf(in.Subject), header, in.Data)}:
+		u.overflowing = false
 	default:
-		if !f.overflowing && f.routed.Load() {
-			f.overflowing = true
-			f.NoteDropping()
-			f.set.opts.Logger.Warn("delivery queue is full, dropping live messages", "subject", f.key.subject)
+		if !u.overflowing && u.routed.Load() {
+			u.overflowing = true
+			u.NoteDropping()
+			u.set.opts.Logger.Warn("delivery queue is full, dropping live messages", "subject", u.key.subject)
 		}
 	}
 }
@@ -36,18 +36,18 @@ func (f *upstream) receive(in *inproc.Msg) {
 const maxSubjects = 16
 
 // subjectOf returns the subject as a string, without allocating if it is interned.
-func (f *upstream) subjectOf(subject []byte) string {
-	if string(subject) == f.key.subject {
-		return f.key.subject
+func (u *upstream) subjectOf(subject []byte) string {
+	if string(subject) == u.key.subject {
+		return u.key.subject
 	}
-	for _, known := range f.subjects {
+	for _, known := range u.subjects {
 		if string(subject) == known {
 			return known
 		}
 	}
 	added := string(subject)
-	if len(f.subjects) < maxSubjects {
-		f.subjects = append(f.subjects, added)
+	if len(u.subjects) < maxSubjects {
+		u.subjects = append(u.subjects, added)
 	}
 	return added
 }

@@ -47,25 +47,25 @@ type upstream struct {
 }
 
 // Leave implements topic.Upstream.
-func (f *upstream) Leave() { f.set.leave(f) }
+func (u *upstream) Leave() { u.set.leave(u) }
 
 // CheckSoon implements topic.Upstream.
-func (f *upstream) CheckSoon() { f.set.checks.Schedule(f) }
+func (u *upstream) CheckSoon() { u.set.checks.Schedule(u) }
 
 // MayCache implements topic.Upstream.
-func (f *upstream) MayCache() bool { return !f.set.isPurged(f) }
+func (u *upstream) MayCache() bool { return !u.set.isPurged(u) }
 
 // Barrier implements topic.Upstream.
-func (f *upstream) Barrier(ctx context.Context) error { return f.set.barrier(ctx, f) }
+func (u *upstream) Barrier(ctx context.Context) error { return u.set.barrier(ctx, u) }
 
 // Opened returns a channel that is closed when opening has finished. Err then reports the
 // result.
-func (f *upstream) Opened() <-chan struct{} { return f.opened }
+func (u *upstream) Opened() <-chan struct{} { return u.opened }
 
 // IsOpen reports whether opening has finished, successfully or not.
-func (f *upstream) IsOpen() bool {
+func (u *upstream) IsOpen() bool {
 	select {
-	case <-f.opened:
+	case <-u.opened:
 		return true
 	default:
 		return false
@@ -73,25 +73,25 @@ func (f *upstream) IsOpen() bool {
 }
 
 // Err returns the error from opening. It is valid once Opened is closed.
-func (f *upstream) Err() error { return f.openErr }
+func (u *upstream) Err() error { return u.openErr }
 
 // Route starts passing received messages to the topic.
-func (f *upstream) Route() { f.routed.Store(true) }
+func (u *upstream) Route() { u.routed.Store(true) }
 
 // Unroute makes the upstream discard received messages.
-func (f *upstream) Unroute() { f.routed.Store(false) }
+func (u *upstream) Unroute() { u.routed.Store(false) }
 
 // Interest returns the subject and queue group of the NATS subscription.
-func (f *upstream) Interest() Interest { return Interest{f.key.subject, f.key.queue} }
+func (u *upstream) Interest() Interest { return Interest{u.key.subject, u.key.queue} }
 
 // NoteDropping records that messages were dropped and schedules a check.
-func (f *upstream) NoteDropping() {
-	f.dropping.Store(true)
-	f.set.checks.Schedule(f)
+func (u *upstream) NoteDropping() {
+	u.dropping.Store(true)
+	u.set.checks.Schedule(u)
 }
 
 // WasDropping reports whether messages were dropped since the last call.
-func (f *upstream) WasDropping() bool { return f.dropping.CompareAndSwap(true, false) }
+func (u *upstream) WasDropping() bool { return u.dropping.CompareAndSwap(true, false) }
 
 // join returns the opened upstream for the subject and the client's queue group, which may be
 // empty. The caller holds a reference until it calls Leave. u is the subscribing user, or empty
@@ -213,10 +213,10 @@ func (s *upstreamSet) release(f *upstream, drain bool) {
 }
 
 // FilterSequences returns the entries of last whose subjects match the upstream's subject.
-func (f *upstream) FilterSequences(last map[string]uint64) map[string]uint64 {
+func (u *upstream) FilterSequences(last map[string]uint64) map[string]uint64 {
 	matching := map[string]uint64{}
 	for subject, seq := range last {
-		if natsproto.Matches(f.key.subject, subject) {
+		if natsproto.Matches(u.key.subject, subject) {
 			matching[subject] = seq
 		}
 	}

@@ -20,22 +20,22 @@ const (
 	flushTimeout = 5 * time.Second
 )
 
-func (w natsTransport) subscribe(subject string) (<-chan *nats.Msg, func() error, error) {
+func (t natsTransport) subscribe(subject string) (<-chan *nats.Msg, func() error, error) {
 	in := make(chan *nats.Msg, queueLength)
-	sub, err := w.nc.ChanSubscribe(subject, in)
+	sub, err := t.nc.ChanSubscribe(subject, in)
 	if err != nil {
 		return nil, nil, err
 	}
 	return in, func() error {
-		if w.nc.IsClosed() {
+		if t.nc.IsClosed() {
 			return nil
 		}
 		return sub.Unsubscribe()
 	}, nil
 }
 
-func (w natsTransport) publish(subject string, data []byte) error { return w.nc.Publish(subject, data) }
+func (t natsTransport) publish(subject string, data []byte) error { return t.nc.Publish(subject, data) }
 
-func (w natsTransport) flush(ctx context.Context) error {
-	return natsconn.Flush(ctx, w.nc, flushTimeout)
+func (t natsTransport) flush(ctx context.Context) error {
+	return natsconn.Flush(ctx, t.nc, flushTimeout)
 }

@@ -11,17 +11,17 @@ type versionedPosition struct {
 // Position returns the position of the topic's live receivers. It does not block, and returns
 // the same shared value until the next delivery. It needs no consistent snapshot, because
 // sequences only increase, so each one stays valid after it is read.
-func (p *Tracker) Position() streampos.Position {
-	version := p.version.Load()
-	if cached := p.cachedPosition.Load(); cached != nil && cached.version == version {
+func (t *Tracker) Position() streampos.Position {
+	version := t.version.Load()
+	if cached := t.cachedPosition.Load(); cached != nil && cached.version == version {
 		return cached.Position
 	}
-	result := &versionedPosition{version: version, Position: streampos.Position{Epoch: p.epoch, After: p.after.Load()}}
-	for _, state := range *p.all.Load() {
+	result := &versionedPosition{version: version, Position: streampos.Position{Epoch: t.epoch, After: t.after.Load()}}
+	for _, state := range *t.all.Load() {
 		seq := state.delivered.Load()
 		switch {
 		case seq <= result.After:
-		case p.literal: // the topic has no other subjects
+		case t.literal: // the topic has no other subjects
 			result.After = seq
 		default:
 			if result.Seen == nil {
@@ -30,6 +30,6 @@ func (p *Tracker) Position() streampos.Position {
 			result.Seen[state.subject] = seq
 		}
 	}
-	p.cachedPosition.Store(result)
+	t.cachedPosition.Store(result)
 	return result.Position
 }

@@ -54,88 +54,88 @@ func NewTracker(subject string, resumable bool) *Tracker {
 }
 
 // IsResumable returns the value passed to NewTracker.
-func (p *Tracker) IsResumable() bool { return p.resumable }
+func (t *Tracker) IsResumable() bool { return t.resumable }
 
 // Epoch returns the stream epoch to which the sequences belong, or "" if it is unknown.
-func (p *Tracker) Epoch() string { return p.epoch }
+func (t *Tracker) Epoch() string { return t.epoch }
 
 // SetEpoch sets the epoch. A resumable topic calls it before it starts, and other topics when
 // they learn the epoch.
-func (p *Tracker) SetEpoch(epoch string) { p.epoch = epoch }
+func (t *Tracker) SetEpoch(epoch string) { t.epoch = epoch }
 
 // After returns a sequence up to which every status on all subjects has been delivered.
-func (p *Tracker) After() uint64 { return p.after.Load() }
+func (t *Tracker) After() uint64 { return t.after.Load() }
 
 // stateOf returns the subject's state, creating it if necessary.
-func (p *Tracker) stateOf(subject string) *SubjectState {
-	if state := p.bySubject[subject]; state != nil {
+func (t *Tracker) stateOf(subject string) *SubjectState {
+	if state := t.bySubject[subject]; state != nil {
 		return state
 	}
 	added := &SubjectState{subject: subject}
-	p.bySubject[subject] = added
-	old := *p.all.Load()
+	t.bySubject[subject] = added
+	old := *t.all.Load()
 	all := append(make([]*SubjectState, 0, len(old)+1), old...)
 	all = append(all, added)
-	p.all.Store(&all)
+	t.all.Store(&all)
 	return added
 }
 
 // LiteralSubject returns the topic's subject, or "" if it has a wildcard.
-func (p *Tracker) LiteralSubject() string {
-	if p.literal {
-		return p.subject
+func (t *Tracker) LiteralSubject() string {
+	if t.literal {
+		return t.subject
 	}
 	return ""
 }
 
 // Last returns the sequence of the subject's last accepted status, or 0 if there is none.
-func (p *Tracker) Last(subject string) uint64 {
-	if state := p.bySubject[subject]; state != nil {
+func (t *Tracker) Last(subject string) uint64 {
+	if state := t.bySubject[subject]; state != nil {
 		return state.accepted
 	}
 	return 0
 }
 
 // AcceptedUpTo returns the sequence up to which no more statuses are expected on the subject.
-func (p *Tracker) AcceptedUpTo(subject string) uint64 {
-	return max(p.after.Load(), p.Last(subject))
+func (t *Tracker) AcceptedUpTo(subject string) uint64 {
+	return max(t.after.Load(), t.Last(subject))
 }
 
 // Classify returns the action for the status with sequence seq. prev is its Nats-Last-Sequence:
 // the last sequence still stored on the subject before it. prev can decrease after an expiry or
 // a purge, so only a prev above the last accepted sequence proves a gap (nats-server 2.15.2).
-func (p *Tracker) Classify(subject string, seq, prev uint64) Action {
-	state := p.bySubject[subject]
+func (t *Tracker) Classify(subject string, seq, prev uint64) Action {
+	state := t.bySubject[subject]
 	switch {
-	case state == nil && !p.resumable:
+	case state == nil && !t.resumable:
 		return Deliver
-	case seq <= p.AcceptedUpTo(subject):
+	case seq <= t.AcceptedUpTo(subject):
 		return Drop
-	case prev > p.AcceptedUpTo(subject):
+	case prev > t.AcceptedUpTo(subject):
 		return Recover
 	}
 	return Deliver
 }
 
 // IsMissing reports whether the stored status with sequence seq has not been accepted yet.
-func (p *Tracker) IsMissing(subject string, seq uint64) bool {
-	state := p.bySubject[subject]
-	return (state != nil || p.resumable) && seq > p.AcceptedUpTo(subject)
+func (t *Tracker) IsMissing(subject string, seq uint64) bool {
+	state := t.bySubject[subject]
+	return (state != nil || t.resumable) && seq > t.AcceptedUpTo(subject)
 }
 
 // Accept records that the status with sequence seq is accepted for delivery. After delivering
 // it, the caller must call MarkDelivered and InvalidatePosition.
-func (p *Tracker) Accept(subject string, seq uint64) *SubjectState {
-	state := p.stateOf(subject)
+func (t *Tracker) Accept(subject string, seq uint64) *SubjectState {
+	state := t.stateOf(subject)
 	state.accepted = max(state.accepted, seq)
 	return state
 }
 
 // SkipTo records that nothing up to seq remains to be delivered on the subject.
-func (p *Tracker) SkipTo(subject string, seq uint64) {
-	state := p.Accept(subject, seq)
+func (t *Tracker) SkipTo(subject string, seq uint64) {
+	state := t.Accept(subject, seq)
 	state.MarkDelivered(state.accepted)
-	p.version.Add(1)
+	t.version.Add(1)
 }
 
 // MarkDelivered records that every receiver has the subject's statuses up to seq.
@@ -146,19 +146,19 @@ func (s *SubjectState) MarkDelivered(seq uint64) {
 }
 
 // InvalidatePosition discards the cached position after a delivery.
-func (p *Tracker) InvalidatePosition() { p.version.Add(1) }
+func (t *Tracker) InvalidatePosition() { t.version.Add(1) }
 
 // MarkComplete records that every status up to seq has been delivered, on all subjects.
-func (p *Tracker) MarkComplete(seq uint64) {
-	if seq > p.after.Load() {
-		p.after.Store(seq)
-		p.version.Add(1)
+func (t *Tracker) MarkComplete(seq uint64) {
+	if seq > t.after.Load() {
+		t.after.Store(seq)
+		t.version.Add(1)
 	}
 }
 
 // Newest returns the highest accepted sequence.
-func (p *Tracker) Newest() (newest uint64) {
-	for _, state := range p.bySubject {
+func (t *Tracker) Newest() (newest uint64) {
+	for _, state := range t.bySubject {
 		newest = max(newest, state.accepted)
 	}
 	return newest
@@ -166,13 +166,13 @@ func (p *Tracker) Newest() (newest uint64) {
 
 // Covers reports whether the topic has reached the position given by after and seen, so that a
 // receiver at that position cannot get a duplicate.
-func (p *Tracker) Covers(after uint64, seen map[string]uint64) bool {
-	complete := p.after.Load()
-	if after > complete && !(p.literal && p.AcceptedUpTo(p.subject) >= after) {
+func (t *Tracker) Covers(after uint64, seen map[string]uint64) bool {
+	complete := t.after.Load()
+	if after > complete && !(t.literal && t.AcceptedUpTo(t.subject) >= after) {
 		return false
 	}
 	for subject, seq := range seen {
-		if seq > complete && seq > p.AcceptedUpTo(subject) {
+		if seq > complete && seq > t.AcceptedUpTo(subject) {
 			return false
 		}
 	}

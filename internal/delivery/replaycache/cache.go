@@ -47,78 +47,78 @@ func (s *Store) NewCache(literal string) *Cache { return &Cache{store: s, litera
 
 // Reset clears and opens the cache. It then covers the statuses after base and, for individual
 // subjects, after their floors. The cache takes ownership of floors.
-func (t *Cache) Reset(base uint64, floors map[string]uint64) {
-	t.store.mu.Lock()
-	defer t.store.mu.Unlock()
-	t.clearLocked()
-	t.open, t.base, t.floors = true, base, floors
-	if t.floors == nil {
-		t.floors = map[string]uint64{}
+func (c *Cache) Reset(base uint64, floors map[string]uint64) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	c.clearLocked()
+	c.open, c.base, c.floors = true, base, floors
+	if c.floors == nil {
+		c.floors = map[string]uint64{}
 	}
 }
 
 // Close clears the cache. It stores and serves nothing until the next Reset.
-func (t *Cache) Close() {
-	t.store.mu.Lock()
-	defer t.store.mu.Unlock()
-	t.clearLocked()
-	t.open = false
+func (c *Cache) Close() {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	c.clearLocked()
+	c.open = false
 }
 
 // Add appends a status, evicting the oldest ones if necessary. A status that exceeds the limits
 // on its own is not cached.
-func (t *Cache) Add(st Status) {
-	t.store.mu.Lock()
-	defer t.store.mu.Unlock()
-	if !t.open {
+func (c *Cache) Add(st Status) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	if !c.open {
 		return
 	}
-	n := t.store.newNodeLocked(st, t)
-	if limits := &t.store.limits; n.bytes() > min(limits.TopicBytes, limits.Bytes) {
-		t.store.recycleLocked(n)
-		t.clearLocked() // statuses before a gap are of no use
-		t.skipLocked(st.Subject, st.Sequence)
+	n := c.store.newNodeLocked(st, c)
+	if limits := &c.store.limits; n.bytes() > min(limits.TopicBytes, limits.Bytes) {
+		c.store.recycleLocked(n)
+		c.clearLocked() // statuses before a gap are of no use
+		c.skipLocked(st.Subject, st.Sequence)
 		return
 	}
-	t.pushLocked(n)
-	for t.bytes > t.store.limits.TopicBytes || t.statuses > t.store.limits.TopicStatuses {
-		t.dropFirstLocked()
+	c.pushLocked(n)
+	for c.bytes > c.store.limits.TopicBytes || c.statuses > c.store.limits.TopicStatuses {
+		c.dropFirstLocked()
 	}
 }
 
 // Skip records that the cache does not cover the subject up to upTo, because those statuses are
 // unavailable or were not added.
-func (t *Cache) Skip(subject string, upTo uint64) {
-	t.store.mu.Lock()
-	defer t.store.mu.Unlock()
-	if t.open {
-		t.skipLocked(subject, upTo)
+func (c *Cache) Skip(subject string, upTo uint64) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	if c.open {
+		c.skipLocked(subject, upTo)
 	}
 }
 
 // Invalidate clears the cache and records that it does not cover any subject up to upTo.
-func (t *Cache) Invalidate(upTo uint64) {
-	t.store.mu.Lock()
-	defer t.store.mu.Unlock()
-	t.clearLocked()
-	t.base = max(t.base, upTo)
+func (c *Cache) Invalidate(upTo uint64) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	c.clearLocked()
+	c.base = max(c.base, upTo)
 }
 
 // After returns the statuses after the query's position, in stream order. covered is false if
 // the cache does not have all of them, or if the stream has since removed some of them.
-func (t *Cache) After(p Query) (statuses []Status, covered bool) {
-	t.store.mu.Lock()
-	defer t.store.mu.Unlock()
-	if !t.open || p.sequenceFor(t.literal) < t.base {
+func (c *Cache) After(p Query) (statuses []Status, covered bool) {
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	if !c.open || p.sequenceFor(c.literal) < c.base {
 		return nil, false
 	}
-	for subject, floor := range t.floors {
+	for subject, floor := range c.floors {
 		if p.sequenceFor(subject) < floor {
 			return nil, false
 		}
 	}
 	missed := 0
-	for n := t.first; n != nil; n = n.next {
+	for n := c.first; n != nil; n = n.next {
 		if n.Sequence > p.sequenceFor(n.Subject) {
 			missed++
 		}
@@ -127,7 +127,7 @@ func (t *Cache) After(p Query) (statuses []Status, covered bool) {
 		return nil, true
 	}
 	statuses = make([]Status, 0, missed)
-	for n := t.first; n != nil; n = n.next {
+	for n := c.first; n != nil; n = n.next {
 		if n.Sequence > p.sequenceFor(n.Subject) {
 			statuses = append(statuses, n.Status)
 		}
@@ -154,36 +154,36 @@ func exceedsPerSubject(statuses []Status, perSubject int) bool {
 	return false
 }
 
-func (t *Cache) pushLocked(n *node) {
-	if t.last != nil {
-		t.last.next = n
+func (c *Cache) pushLocked(n *node) {
+	if c.last != nil {
+		c.last.next = n
 	} else {
-		t.first = n
+		c.first = n
 	}
-	t.last = n
-	t.statuses++
-	t.bytes += n.bytes()
-	t.store.linkLocked(n)
+	c.last = n
+	c.statuses++
+	c.bytes += n.bytes()
+	c.store.linkLocked(n)
 }
 
-func (t *Cache) dropFirstLocked() {
-	n := t.first
-	if t.first = n.next; t.first == nil {
-		t.last = nil
+func (c *Cache) dropFirstLocked() {
+	n := c.first
+	if c.first = n.next; c.first == nil {
+		c.last = nil
 	}
-	t.statuses--
-	t.bytes -= n.bytes()
-	t.store.unlinkLocked(n)
-	t.skipLocked(n.Subject, n.Sequence)
-	t.store.recycleLocked(n)
+	c.statuses--
+	c.bytes -= n.bytes()
+	c.store.unlinkLocked(n)
+	c.skipLocked(n.Subject, n.Sequence)
+	c.store.recycleLocked(n)
 }
 
-func (t *Cache) skipLocked(subject string, upTo uint64) {
-	t.floors[subject] = max(t.floors[subject], upTo)
+func (c *Cache) skipLocked(subject string, upTo uint64) {
+	c.floors[subject] = max(c.floors[subject], upTo)
 }
 
-func (t *Cache) clearLocked() {
-	for t.first != nil {
-		t.dropFirstLocked()
+func (c *Cache) clearLocked() {
+	for c.first != nil {
+		c.dropFirstLocked()
 	}
 }

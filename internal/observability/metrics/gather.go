@@ -23,12 +23,12 @@ type cachingGatherer struct {
 }
 
 // Gather implements prometheus.Gatherer.
-func (s *cachingGatherer) Gather() ([]*dto.MetricFamily, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.lastGather.IsZero() || time.Since(s.lastGather) >= s.interval {
-		s.families, s.err = s.source.Gather()
-		s.lastGather = time.Now()
+func (g *cachingGatherer) Gather() ([]*dto.MetricFamily, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.lastGather.IsZero() || time.Since(g.lastGather) >= g.interval {
+		g.families, g.err = g.source.Gather()
+		g.lastGather = time.Now()
 	}
-	return s.families, s.err
+	return g.families, g.err
 }

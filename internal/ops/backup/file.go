@@ -190,11 +190,11 @@ type contextReader struct {
 	r   io.Reader
 }
 
-func (u contextReader) Read(p []byte) (int, error) {
-	if err := u.ctx.Err(); err != nil {
+func (r contextReader) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return u.r.Read(p)
+	return r.r.Read(p)
 }
 
 func corruptError(err error) error {

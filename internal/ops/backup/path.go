@@ -70,10 +70,10 @@ type LocalFile struct {
 }
 
 // Close closes the file, and removes it if it is a temporary copy.
-func (s *LocalFile) Close() error {
-	err := s.File.Close()
-	if s.temporary {
-		err = errors.Join(err, os.Remove(s.Name()))
+func (f *LocalFile) Close() error {
+	err := f.File.Close()
+	if f.temporary {
+		err = errors.Join(err, os.Remove(f.Name()))
 	}
 	return err
 }

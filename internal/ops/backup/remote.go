@@ -75,22 +75,22 @@ type progressReader struct {
 	stopped bool
 }
 
-func (c *progressReader) Read(p []byte) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.stopped {
+func (r *progressReader) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopped {
 		return 0, io.ErrClosedPipe
 	}
-	n, err := c.r.Read(p)
-	c.bytes += int64(n)
-	c.report("", c.bytes)
+	n, err := r.r.Read(p)
+	r.bytes += int64(n)
+	r.report("", r.bytes)
 	return n, err
 }
 
 // stop fails further reads and returns the total.
-func (c *progressReader) stop() int64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.stopped = true
-	return c.bytes
+func (r *progressReader) stop() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stopped = true
+	return r.bytes
 }

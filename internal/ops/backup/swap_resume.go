@@ -88,29 +88,29 @@ func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats
 }
 
 // rollBack replaces the stream with its copy. The journal is kept until that succeeds.
-func (n journal) rollBack(ctx context.Context, nc *nats.Conn, copyPath string) (err error) {
+func (j journal) rollBack(ctx context.Context, nc *nats.Conn, copyPath string) (err error) {
 	open := func() (io.ReadCloser, error) { return os.Open(copyPath) }
 	var original snapshot.State
 	if err := snapshot.Read(open, func(in *snapshot.Reader) error { original = in.State; return nil }); err != nil {
 		return err
 	}
-	s, err := beginSwap(ctx, nc, n.Stream, filepath.Dir(copyPath))
+	s, err := beginSwap(ctx, nc, j.Stream, filepath.Dir(copyPath))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.End()) }()
-	state, write, err := s.appendNewer(n.Time, original, func(w *snapshot.Writer) error {
+	state, write, err := s.appendNewer(j.Time, original, func(w *snapshot.Writer) error {
 		return snapshot.Read(open, func(in *snapshot.Reader) error { return in.Each(w.Write) }) // reopened for each attempt
 	})
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
-	epoch := n.Epoch
+	epoch := j.Epoch
 	if state.Last > original.Last {
 		epoch = "" // the appended messages were renumbered
 	}
 	if err := s.put(ctx, epoch, state, write); err != nil {
-		return fmt.Errorf("roll back the stream %s: %w", n.Stream, err)
+		return fmt.Errorf("roll back the stream %s: %w", j.Stream, err)
 	}
 	return nil
 }

@@ -14,8 +14,8 @@ type Location struct {
 }
 
 // Errorf returns an error at the location.
-func (p Location) Errorf(format string, args ...any) *Error {
-	return &Error{File: p.File, Line: p.Line, Text: fmt.Sprintf(format, args...)}
+func (l Location) Errorf(format string, args ...any) *Error {
+	return &Error{File: l.File, Line: l.Line, Text: fmt.Sprintf(format, args...)}
 }
 
 // Error is one problem in a configuration file.

@@ -50,36 +50,36 @@ func New(paths ...string) *Watcher {
 // Poll calls read if the files have changed since the last load and have been stable for two
 // polls, because a partly written secret can look valid. If they change during read, Poll
 // returns Unchanged and the caller must discard what it read.
-func (f *Watcher) Poll(read func()) Change {
-	current := f.stat()
+func (w *Watcher) Poll(read func()) Change {
+	current := w.stat()
 	switch {
-	case !sameFiles(current, f.seen):
-		f.seen, f.stablePolls = current, 0
+	case !sameFiles(current, w.seen):
+		w.seen, w.stablePolls = current, 0
 		return Unchanged
-	case sameFiles(current, f.loaded):
+	case sameFiles(current, w.loaded):
 		return Unchanged
 	}
-	f.stablePolls++
+	w.stablePolls++
 	if slices.Contains(current, nil) {
-		if f.stablePolls < missingPolls {
+		if w.stablePolls < missingPolls {
 			return Unchanged
 		}
-		f.loaded = current
+		w.loaded = current
 		return Missing
 	}
 	read()
-	if after := f.stat(); !sameFiles(after, current) {
-		f.seen, f.stablePolls = after, 0
+	if after := w.stat(); !sameFiles(after, current) {
+		w.seen, w.stablePolls = after, 0
 		return Unchanged
 	}
-	f.loaded = current
+	w.loaded = current
 	return Reloaded
 }
 
 // stat returns each path's file info, or nil for a missing file.
-func (f *Watcher) stat() []fs.FileInfo {
-	all := make([]fs.FileInfo, len(f.paths))
-	for i, path := range f.paths {
+func (w *Watcher) stat() []fs.FileInfo {
+	all := make([]fs.FileInfo, len(w.paths))
+	for i, path := range w.paths {
 		if info, err := os.Stat(path); err == nil {
 			all[i] = info
 		}

@@ -29,9 +29,9 @@ type batch struct {
 }
 
 // find returns the conversation's open batch, or nil.
-func (t batchList) find(at time.Duration, conversation string) *batch {
-	for i := range t {
-		if c := &t[i]; c.conversation == conversation && at-c.start < BatchPeriod {
+func (l batchList) find(at time.Duration, conversation string) *batch {
+	for i := range l {
+		if c := &l[i]; c.conversation == conversation && at-c.start < BatchPeriod {
 			return c
 		}
 	}
@@ -40,25 +40,25 @@ func (t batchList) find(at time.Duration, conversation string) *batch {
 
 // add starts a batch. Later operations do not extend its period, so a batch cannot stay open
 // forever.
-func (t *batchList) add(c batch) {
-	*t = append(slices.DeleteFunc(*t, func(old batch) bool {
+func (l *batchList) add(c batch) {
+	*l = append(slices.DeleteFunc(*l, func(old batch) bool {
 		return old.conversation == c.conversation || c.start-old.start >= BatchPeriod
 	}), c)
 }
 
 // excludeInterval removes the time between from and until from the age of each batch.
-func (t batchList) excludeInterval(from, until time.Duration) {
-	for i := range t {
-		t[i].start += until - max(from, t[i].start)
+func (l batchList) excludeInterval(from, until time.Duration) {
+	for i := range l {
+		l[i].start += until - max(from, l[i].start)
 	}
 }
 
 // acceptsSubs reports whether n more SUBs can join the batch. UNSUBs are always allowed, so a
 // batch that one started above the limit must not admit SUBs.
-func (c *batch) acceptsSubs(n int) bool { return c != nil && !c.overLimit && c.remaining >= n }
+func (b *batch) acceptsSubs(n int) bool { return b != nil && !b.overLimit && b.remaining >= n }
 
 // acceptsUnsub reports whether an UNSUB can join the batch.
-func (c *batch) acceptsUnsub() bool { return c != nil && c.remaining > 0 }
+func (b *batch) acceptsUnsub() bool { return b != nil && b.remaining > 0 }
 
 // conversationOf returns the second token of a subject.
 func conversationOf(subject string) string {

@@ -287,8 +287,8 @@ func (u *user) advanceLocked(now time.Time) time.Duration {
 }
 
 // checkChange checks whether one more change is allowed. Call expire first.
-func (r *slidingLog) checkChange(rule Rule, at time.Duration) Result {
-	v := r.check(SubscriptionChanges, rule, at, ChangesPeriod, 1)
+func (l *slidingLog) checkChange(rule Rule, at time.Duration) Result {
+	v := l.check(SubscriptionChanges, rule, at, ChangesPeriod, 1)
 	v.Counted = !v.Refused()
 	return v
 }

@@ -29,31 +29,31 @@ type Result struct {
 }
 
 // Hit reports whether a limit was hit, in dry-run or not.
-func (v Result) Hit() bool { return v.Name != "" }
+func (r Result) Hit() bool { return r.Name != "" }
 
 // Refused reports whether the operation must be rejected.
-func (v Result) Refused() bool { return v.Name != "" && !v.Dry }
+func (r Result) Refused() bool { return r.Name != "" && !r.Dry }
 
 // RetryAfterSeconds returns RetryAfter rounded up to whole seconds, for messages and the
 // Retry-After header.
-func (v Result) RetryAfterSeconds() int {
-	return int((v.RetryAfter + time.Second - 1) / time.Second)
+func (r Result) RetryAfterSeconds() int {
+	return int((r.RetryAfter + time.Second - 1) / time.Second)
 }
 
 // merge combines the results of two limits for the same operation. A rejection takes
 // precedence.
-func (v Result) merge(second Result) Result {
+func (r Result) merge(second Result) Result {
 	switch {
 	case !second.Hit():
-		return v
-	case !v.Hit():
+		return r
+	case !r.Hit():
 		return second
 	case second.Refused():
-		second.Also = v.Name
+		second.Also = r.Name
 		return second
 	}
-	v.Also = second.Name
-	return v
+	r.Also = second.Name
+	return r
 }
 
 // Usage is the current usage of a limit.

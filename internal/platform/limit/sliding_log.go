@@ -11,44 +11,44 @@ type slidingLog struct {
 }
 
 // expire drops entries that are at least period old.
-func (r *slidingLog) expire(at, period time.Duration) {
-	for r.count > 0 && at-r.ring[r.first] >= period {
-		r.first = (r.first + 1) % len(r.ring)
-		r.count--
+func (l *slidingLog) expire(at, period time.Duration) {
+	for l.count > 0 && at-l.ring[l.first] >= period {
+		l.first = (l.first + 1) % len(l.ring)
+		l.count--
 	}
 }
 
 // add appends a time and retains the newest keep entries. keep must be at least 1.
-func (r *slidingLog) add(at time.Duration, keep int) {
-	if r.count == len(r.ring) && len(r.ring) < keep {
-		r.grow(min(keep, max(8, 2*len(r.ring))))
+func (l *slidingLog) add(at time.Duration, keep int) {
+	if l.count == len(l.ring) && len(l.ring) < keep {
+		l.grow(min(keep, max(8, 2*len(l.ring))))
 	}
-	if r.count == len(r.ring) {
-		r.first = (r.first + 1) % len(r.ring)
-		r.count--
+	if l.count == len(l.ring) {
+		l.first = (l.first + 1) % len(l.ring)
+		l.count--
 	}
-	r.ring[(r.first+r.count)%len(r.ring)] = at
-	r.count++
+	l.ring[(l.first+l.count)%len(l.ring)] = at
+	l.count++
 }
 
-func (r *slidingLog) grow(size int) {
+func (l *slidingLog) grow(size int) {
 	bigger := make([]time.Duration, size)
-	for i := range r.count {
-		bigger[i] = r.ring[(r.first+i)%len(r.ring)]
+	for i := range l.count {
+		bigger[i] = l.ring[(l.first+i)%len(l.ring)]
 	}
-	r.ring, r.first = bigger, 0
+	l.ring, l.first = bigger, 0
 }
 
 // newest returns the n-th newest entry, for n from 1 to count.
-func (r *slidingLog) newest(n int) time.Duration {
-	return r.ring[(r.first+r.count-n)%len(r.ring)]
+func (l *slidingLog) newest(n int) time.Duration {
+	return l.ring[(l.first+l.count-n)%len(l.ring)]
 }
 
 // check tests whether wanted more events fit in the period. Call expire first.
-func (r *slidingLog) check(name Name, rule Rule, at, period time.Duration, wanted int) Result {
-	v := rule.check(name, r.count, wanted)
+func (l *slidingLog) check(name Name, rule Rule, at, period time.Duration, wanted int) Result {
+	v := rule.check(name, l.count, wanted)
 	if v.Hit() && wanted <= rule.Value {
-		v.RetryAfter = r.newest(rule.Value-wanted+1) + period - at
+		v.RetryAfter = l.newest(rule.Value-wanted+1) + period - at
 	}
 	return v
 }

@@ -57,15 +57,15 @@ type releasePolicy struct {
 // shouldRelease reports whether there is enough memory to release, and whether allocation since
 // the last sample was low enough, relative to the live or the dead heap, that it would not be
 // needed again immediately.
-func (w *releasePolicy) shouldRelease(now heapStats) bool {
-	allocated := now.allocated - w.last.allocated
-	w.last, w.minResident = now, min(w.minResident, now.resident)
+func (p *releasePolicy) shouldRelease(now heapStats) bool {
+	allocated := now.allocated - p.last.allocated
+	p.last, p.minResident = now, min(p.minResident, now.resident)
 	dead := now.resident - min(now.live, now.resident)
-	return allocated < max(now.live/4, dead/8) && now.resident > w.minResident+max(minReleaseBytes, w.minResident/minGrowthDivisor)
+	return allocated < max(now.live/4, dead/8) && now.resident > p.minResident+max(minReleaseBytes, p.minResident/minGrowthDivisor)
 }
 
 // recordRelease records the heap's state after a release.
-func (w *releasePolicy) recordRelease(now heapStats) { w.last, w.minResident = now, now.resident }
+func (p *releasePolicy) recordRelease(now heapStats) { p.last, p.minResident = now, now.resident }
 
 // readHeap reads runtime metrics, which does not stop the world.
 func readHeap() heapStats {

@@ -37,61 +37,61 @@ func New[T comparable](interval time.Duration, call func(T)) *Scheduler[T] {
 }
 
 // Add registers t. Consecutive ids are spread evenly over the batches.
-func (r *Scheduler[T]) Add(id uint64, t T) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.members[id%numBatches][t] = struct{}{}
+func (s *Scheduler[T]) Add(id uint64, t T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.members[id%numBatches][t] = struct{}{}
 }
 
 // Remove unregisters a member that was added with id. The member may be called once more if its
 // batch is running.
-func (r *Scheduler[T]) Remove(id uint64, t T) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.members[id%numBatches], t)
-	delete(r.early, t)
+func (s *Scheduler[T]) Remove(id uint64, t T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.members[id%numBatches], t)
+	delete(s.early, t)
 }
 
 // CallSoon schedules an extra call for the member after a short delay. Requests during that
 // delay are coalesced.
-func (r *Scheduler[T]) CallSoon(t T) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, scheduled := r.early[t]; scheduled {
+func (s *Scheduler[T]) CallSoon(t T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, scheduled := s.early[t]; scheduled {
 		return
 	}
-	r.early[t] = struct{}{}
+	s.early[t] = struct{}{}
 	time.AfterFunc(earlyCallDelay, func() {
-		r.mu.Lock()
-		_, pending := r.early[t]
-		delete(r.early, t)
-		r.mu.Unlock()
+		s.mu.Lock()
+		_, pending := s.early[t]
+		delete(s.early, t)
+		s.mu.Unlock()
 		if pending {
-			r.call(t)
+			s.call(t)
 		}
 	})
 }
 
 // Run calls each member once per interval until Stop.
-func (r *Scheduler[T]) Run() {
-	tick := time.NewTicker(max(time.Millisecond, r.interval/numBatches))
+func (s *Scheduler[T]) Run() {
+	tick := time.NewTicker(max(time.Millisecond, s.interval/numBatches))
 	defer tick.Stop()
 	var batch []T
 	for i := 0; ; i = (i + 1) % numBatches {
 		select {
-		case <-r.done:
+		case <-s.done:
 			return
 		case <-tick.C:
 		}
-		r.mu.Lock()
-		batch = slices.AppendSeq(batch[:0], maps.Keys(r.members[i]))
-		r.mu.Unlock()
+		s.mu.Lock()
+		batch = slices.AppendSeq(batch[:0], maps.Keys(s.members[i]))
+		s.mu.Unlock()
 		for _, t := range batch {
-			r.call(t)
+			s.call(t)
 		}
 		clear(batch) // do not retain removed members
 	}
 }
 
 // Stop makes Run return. It is safe to call twice, or before Run.
-func (r *Scheduler[T]) Stop() { r.once.Do(func() { close(r.done) }) }
+func (s *Scheduler[T]) Stop() { s.once.Do(func() { close(s.done) }) }

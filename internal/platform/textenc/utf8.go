@@ -17,8 +17,8 @@ type UTF8Error struct {
 
 // Error implements error. It omits the line number, which the caller often knows more
 // precisely.
-func (f *UTF8Error) Error() string {
-	return fmt.Sprintf("column %d: byte 0x%02x is not UTF-8", f.Column, f.Byte)
+func (e *UTF8Error) Error() string {
+	return fmt.Sprintf("column %d: byte 0x%02x is not UTF-8", e.Column, e.Byte)
 }
 
 // Check returns the position of the first invalid byte, or nil if data is valid UTF-8.

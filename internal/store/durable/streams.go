@@ -121,19 +121,19 @@ type syncVotes struct {
 
 // add reports whether a majority has synced all that the leader had committed. Logs that end in
 // the same term are prefixes of one another, and a deposed leader finds no majority in its term.
-func (t *syncVotes) add(node string, r Replica) bool {
-	if t.synced == nil {
-		t.synced = map[string]Replica{}
+func (v *syncVotes) add(node string, r Replica) bool {
+	if v.synced == nil {
+		v.synced = map[string]Replica{}
 	}
-	t.synced[node] = r
-	if r.Leader && (!t.leader.Leader || r.Term > t.leader.Term) {
-		t.leader = r
+	v.synced[node] = r
+	if r.Leader && (!v.leader.Leader || r.Term > v.leader.Term) {
+		v.leader = r
 	}
 	n := 0
-	for _, r := range t.synced {
-		if r.Term == t.leader.Term && r.LastTerm >= t.leader.LastTerm && r.LastIndex >= t.leader.Committed {
+	for _, r := range v.synced {
+		if r.Term == v.leader.Term && r.LastTerm >= v.leader.LastTerm && r.LastIndex >= v.leader.Committed {
 			n++
 		}
 	}
-	return t.leader.Leader && n >= t.leader.Quorum
+	return v.leader.Leader && n >= v.leader.Quorum
 }

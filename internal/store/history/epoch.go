@@ -41,7 +41,7 @@ type cachedEpoch struct {
 	at    time.Time
 }
 
-func (k *epochCache) set(epoch string) { k.latest.Store(&cachedEpoch{epoch, time.Now()}) }
+func (c *epochCache) set(epoch string) { c.latest.Store(&cachedEpoch{epoch, time.Now()}) }
 
 // Epoch returns the stream's current epoch, or possibly an earlier one. It is safe to label
 // data read afterwards with it: if the data belongs to a later epoch, the position is later

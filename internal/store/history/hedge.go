@@ -27,18 +27,18 @@ const (
 type latencyAverage struct{ nanoseconds atomic.Int64 }
 
 // observe adds a sample with a weight of 1/8.
-func (p *latencyAverage) observe(took time.Duration) {
+func (a *latencyAverage) observe(took time.Duration) {
 	for {
-		was := p.nanoseconds.Load()
-		if p.nanoseconds.CompareAndSwap(was, was+(int64(took)-was)/8) {
+		was := a.nanoseconds.Load()
+		if a.nanoseconds.CompareAndSwap(was, was+(int64(took)-was)/8) {
 			return
 		}
 	}
 }
 
 // hedgeDelay returns how long to wait for a reply before repeating the read.
-func (p *latencyAverage) hedgeDelay() time.Duration {
-	return max(minHedgeDelay, hedgeLatencyFactor*time.Duration(p.nanoseconds.Load()))
+func (a *latencyAverage) hedgeDelay() time.Duration {
+	return max(minHedgeDelay, hedgeLatencyFactor*time.Duration(a.nanoseconds.Load()))
 }
 
 // result is the outcome of one attempt.

@@ -13,9 +13,9 @@ type truncation struct {
 }
 
 // first returns the first available sequence, or 0 if nothing was truncated.
-func (l truncation) first() uint64 {
-	first := l.streamFirst
-	for _, oldest := range l.subjects {
+func (t truncation) first() uint64 {
+	first := t.streamFirst
+	for _, oldest := range t.subjects {
 		if first == 0 || oldest < first {
 			first = oldest
 		}

@@ -51,20 +51,20 @@ type Codec[T any] struct {
 
 // decodeEntry decodes one message of the bucket's stream. It returns nil for an invalid key.
 // The error is meant for the log.
-func (v Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revision uint64) (*Entry[T], error) {
-	if err := v.ValidateKey(key); err != nil {
+func (c Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revision uint64) (*Entry[T], error) {
+	if err := c.ValidateKey(key); err != nil {
 		return nil, err
 	}
 	if header.Get(operationHeader) != "" || header.Get(jetstream.MarkerReasonHeader) != "" {
 		return &Entry[T]{State: Absent, Revision: revision}, nil
 	}
-	value, err := v.Decode(key, data)
+	value, err := c.Decode(key, data)
 	if err != nil {
 		return &Entry[T]{State: Broken, Revision: revision}, err
 	}
 	return &Entry[T]{State: Live, Revision: revision, Value: value, unknown: strictjson.Unknown[T](data)}, nil
 }
 
-func (v Codec[T]) equalEntries(e, f *Entry[T]) bool {
-	return e.State == f.State && e.Revision == f.Revision && v.Equal(e.Value, f.Value)
+func (c Codec[T]) equalEntries(e, f *Entry[T]) bool {
+	return e.State == f.State && e.Revision == f.Revision && c.Equal(e.Value, f.Value)
 }

@@ -23,16 +23,16 @@ type sortedKeys struct {
 }
 
 // set adds or removes a key.
-func (o *sortedKeys) set(key string, live bool) {
-	if o.edits++; o.keys == nil || o.edits > maxOrderEdits {
-		o.keys = nil
+func (k *sortedKeys) set(key string, live bool) {
+	if k.edits++; k.keys == nil || k.edits > maxOrderEdits {
+		k.keys = nil
 		return
 	}
-	switch i, found := slices.BinarySearch(o.keys, key); {
+	switch i, found := slices.BinarySearch(k.keys, key); {
 	case live && !found:
-		o.keys = slices.Insert(o.keys, i, key)
+		k.keys = slices.Insert(k.keys, i, key)
 	case !live && found:
-		o.keys = slices.Delete(o.keys, i, i+1)
+		k.keys = slices.Delete(k.keys, i, i+1)
 	}
 }
 

@@ -54,8 +54,8 @@ func Components() []Component {
 }
 
 // account returns the account of the component's user.
-func (p Component) account() string {
-	switch p {
+func (c Component) account() string {
+	switch c {
 	case ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup:
 		return AccountState
 	case ComponentWarmup, ComponentAdminHTTP:
@@ -69,4 +69,4 @@ func (p Component) account() string {
 }
 
 // Variable returns the name of the component's public key in nats.conf, without the $.
-func (p Component) Variable() string { return strings.ToUpper(string(p)) + "_KEY" }
+func (c Component) Variable() string { return strings.ToUpper(string(c)) + "_KEY" }

@@ -78,14 +78,14 @@ func (r *recentIDs) load(pairs, sums []byte) {
 // identify sets the hashes of the message ID and of the content. The content is a delta's part
 // and text, or another status's text and metadata. A retry may differ in its timestamp, field
 // order and escapes.
-func (f *pendingStatus) identify(id string, payload []byte) {
+func (p *pendingStatus) identify(id string, payload []byte) {
 	if id == "" {
 		return
 	}
 	h := fnv.New64a()
 	h.Write([]byte(id))
-	content := []byte(f.part + " " + f.text)
-	if f.part == "" {
+	content := []byte(p.part + " " + p.text)
+	if p.part == "" {
 		var s struct {
 			Text     string
 			Metadata map[string]any `json:",omitempty"`
@@ -93,5 +93,5 @@ func (f *pendingStatus) identify(id string, payload []byte) {
 		_ = json.Unmarshal(payload, &s) // already validated
 		content, _ = json.Marshal(s)
 	}
-	f.id, f.sum = h.Sum64(), max(crc32.ChecksumIEEE(content), 1)
+	p.id, p.sum = h.Sum64(), max(crc32.ChecksumIEEE(content), 1)
 }

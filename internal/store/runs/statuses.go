@@ -204,10 +204,10 @@ func (o *owner) handleAck(m *inproc.Msg) {
 	}
 }
 
-func (f *pendingStatus) settle() {
-	if f.settled != nil {
-		close(f.settled)
-		f.settled = nil
+func (p *pendingStatus) settle() {
+	if p.settled != nil {
+		close(p.settled)
+		p.settled = nil
 	}
 }
 

@@ -42,8 +42,8 @@ type Result struct {
 
 // EnsureStream creates a stream or updates its settings. While a cluster has no leader, it
 // retries until ctx ends.
-func (m *Provisioner) EnsureStream(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (Result, error) {
-	return m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
+func (p *Provisioner) EnsureStream(ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig) (Result, error) {
+	return p.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
 		config.Replicas = replicas
 		_, err := js.CreateOrUpdateStream(ctx, config)
 		return err
@@ -52,8 +52,8 @@ func (m *Provisioner) EnsureStream(ctx context.Context, js jetstream.JetStream, 
 
 // EnsureBucket is like EnsureStream for a key-value bucket, whose backing stream has the given
 // name.
-func (m *Provisioner) EnsureBucket(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.KeyValueConfig) (Result, error) {
-	return m.ensure(ctx, js, stream, func(ctx context.Context, replicas int) error {
+func (p *Provisioner) EnsureBucket(ctx context.Context, js jetstream.JetStream, stream string, config jetstream.KeyValueConfig) (Result, error) {
+	return p.ensure(ctx, js, stream, func(ctx context.Context, replicas int) error {
 		config.Replicas = replicas
 		_, err := js.CreateOrUpdateKeyValue(ctx, config)
 		return err
@@ -70,20 +70,20 @@ func Await(ctx context.Context, js jetstream.JetStream, name string) (Result, er
 }
 
 // ensure calls put to create or update the stream with the appropriate number of replicas.
-func (m *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name string, put func(context.Context, int) error) (Result, error) {
-	if m.Clustered {
+func (p *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name string, put func(context.Context, int) error) (Result, error) {
+	if p.Clustered {
 		existing, err := find(ctx, js, name)
 		if err != nil {
 			return Result{}, fmt.Errorf("cannot get info for stream %s: %w", name, err)
 		}
 		if existing != nil {
-			return Result{Name: name, Created: existing.Created, LastSeq: existing.State.LastSeq, NeedsRetry: m.update(ctx, existing.Config, put)}, nil
+			return Result{Name: name, Created: existing.Created, LastSeq: existing.State.LastSeq, NeedsRetry: p.update(ctx, existing.Config, put)}, nil
 		}
 	}
 	err := retry(ctx, func(ctx context.Context) error {
-		err := put(ctx, m.Replicas)
+		err := put(ctx, p.Replicas)
 		if api := (*jetstream.APIError)(nil); errors.As(err, &api) && isTransient(err) {
-			m.OnRetry(err)
+			p.OnRetry(err)
 		}
 		return err
 	})
@@ -95,22 +95,22 @@ func (m *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name s
 
 // update applies this node's settings to a cluster stream, but never lowers its replicas.
 // Failures are only logged. needsRetry is true if a later attempt may succeed.
-func (m *Provisioner) update(ctx context.Context, existing jetstream.StreamConfig, put func(context.Context, int) error) (needsRetry bool) {
+func (p *Provisioner) update(ctx context.Context, existing jetstream.StreamConfig, put func(context.Context, int) error) (needsRetry bool) {
 	try := func(replicas int) error {
 		ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 		defer cancel()
 		return retry(ctx, func(ctx context.Context) error { return put(ctx, replicas) })
 	}
-	err := try(max(existing.Replicas, m.Replicas))
-	if err != nil && existing.Replicas < m.Replicas {
-		m.Logger.Warn("a stream has fewer replicas than configured; retrying until enough nodes are available",
-			"stream", existing.Name, "servers", existing.Replicas, "wanted", m.Replicas, "error", err)
+	err := try(max(existing.Replicas, p.Replicas))
+	if err != nil && existing.Replicas < p.Replicas {
+		p.Logger.Warn("a stream has fewer replicas than configured; retrying until enough nodes are available",
+			"stream", existing.Name, "servers", existing.Replicas, "wanted", p.Replicas, "error", err)
 		needsRetry, err = true, try(existing.Replicas)
 	}
 	if err != nil {
 		// This can happen if a newer version created the stream with settings that this one
 		// does not know.
-		m.Logger.Warn("cannot apply this node's settings to a cluster stream; leaving it unchanged", "stream", existing.Name, "error", err)
+		p.Logger.Warn("cannot apply this node's settings to a cluster stream; leaving it unchanged", "stream", existing.Name, "error", err)
 	}
 	return needsRetry || isTransient(err)
 }

@@ -37,17 +37,17 @@ type loss struct {
 // The check misses messages that expire between the check and the update, or that another node
 // stores in that time. The new limits would drop those a moment later anyway. A standalone
 // server stores nothing until its streams are set up.
-func (m *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, config jetstream.StreamConfig, next Retention) (Result, error) {
+func (p *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, config jetstream.StreamConfig, next Retention) (Result, error) {
 	existing, err := find(ctx, js, config.Name)
 	if err != nil {
 		return Result{}, fmt.Errorf("cannot get info for stream %s: %w", config.Name, err)
 	}
 	var lost loss
 	if existing != nil {
-		if m.Clustered && !m.AllowShrink {
-			next = m.keepHigherLimits(config.Name, limitsOf(existing.Config), next)
+		if p.Clustered && !p.AllowShrink {
+			next = p.keepHigherLimits(config.Name, limitsOf(existing.Config), next)
 		}
-		if lost, err = m.losses(ctx, js, reads, existing, next); err != nil {
+		if lost, err = p.losses(ctx, js, reads, existing, next); err != nil {
 			return Result{}, fmt.Errorf("stream %s: %w", config.Name, err)
 		}
 	}
@@ -55,7 +55,7 @@ func (m *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 	if next.MaxAge > 0 {
 		config.Duplicates = min(config.Duplicates, next.MaxAge)
 	}
-	result, err := m.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
+	result, err := p.ensure(ctx, js, config.Name, func(ctx context.Context, replicas int) error {
 		// The metadata has the epoch, which another node may change between two attempts.
 		current, err := find(ctx, js, config.Name)
 		if err != nil {
@@ -70,12 +70,12 @@ func (m *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 	if err != nil {
 		return result, err
 	}
-	return result, m.logDropped(ctx, js, config.Name, lost)
+	return result, p.logDropped(ctx, js, config.Name, lost)
 }
 
 // keepHigherLimits keeps the stream's limit wherever this node's is lower, because this node's
 // configuration may be outdated.
-func (m *Provisioner) keepHigherLimits(stream string, old, next Retention) Retention {
+func (p *Provisioner) keepHigherLimits(stream string, old, next Retention) Retention {
 	kept := next
 	if isLower(next.MaxAge, old.MaxAge) {
 		kept.MaxAge = old.MaxAge
@@ -87,14 +87,14 @@ func (m *Provisioner) keepHigherLimits(stream string, old, next Retention) Reten
 		kept.MaxPerSubject = old.MaxPerSubject
 	}
 	if kept != next {
-		m.Logger.Warn("this node's retention limits are lower than the cluster's, which stay in effect; to lower them, give all nodes the same settings and start the last one with --allow-shrink",
+		p.Logger.Warn("this node's retention limits are lower than the cluster's, which stay in effect; to lower them, give all nodes the same settings and start the last one with --allow-shrink",
 			"stream", stream, "here", next.String(), "cluster", kept.String())
 	}
 	return kept
 }
 
 // losses computes what the new limits would drop from the stream.
-func (m *Provisioner) losses(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, existing *jetstream.StreamInfo, next Retention) (loss, error) {
+func (p *Provisioner) losses(ctx context.Context, js jetstream.JetStream, reads *nats.Conn, existing *jetstream.StreamInfo, next Retention) (loss, error) {
 	old := limitsOf(existing.Config)
 	lost := loss{before: existing.State}
 	if isLower(next.MaxBytes, old.MaxBytes) {
@@ -122,7 +122,7 @@ func (m *Provisioner) losses(ctx context.Context, js jetstream.JetStream, reads 
 		}
 		lost.add(lossOfAge(existing.State, next.MaxAge, kept))
 	}
-	if len(lost.byLimit) > 0 && !m.AllowShrink {
+	if len(lost.byLimit) > 0 && !p.AllowShrink {
 		return loss{}, &ShrinkError{Losses: lost.byLimit}
 	}
 	return lost, nil
@@ -190,7 +190,7 @@ func countSince(ctx context.Context, reads *nats.Conn, stream string, cutoff tim
 // logDropped logs how many statuses the update dropped. The server drops them before it
 // replies, except for those that expired in the last 100 ms, by which its clock for ages may
 // lag (nats-server 2.15.2, server/ats). Those go a moment later.
-func (m *Provisioner) logDropped(ctx context.Context, js jetstream.JetStream, name string, lost loss) error {
+func (p *Provisioner) logDropped(ctx context.Context, js jetstream.JetStream, name string, lost loss) error {
 	if len(lost.byLimit) == 0 {
 		return nil
 	}
@@ -201,7 +201,7 @@ func (m *Provisioner) logDropped(ctx context.Context, js jetstream.JetStream, na
 		}
 		now := stream.CachedInfo().State
 		added := now.LastSeq - lost.before.LastSeq
-		m.Logger.Warn("lower retention limits deleted stored statuses", "statuses", lost.before.Msgs+added-now.Msgs,
+		p.Logger.Warn("lower retention limits deleted stored statuses", "statuses", lost.before.Msgs+added-now.Msgs,
 			"left", now.Msgs, "limits", strings.Join(lost.byLimit, "; "))
 		return nil
 	})

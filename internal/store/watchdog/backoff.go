@@ -24,49 +24,49 @@ type restartBackoff struct {
 const maxProbeDoublings = 3
 
 // next returns the earliest time for the next restart.
-func (p *restartBackoff) next() time.Time {
-	if p.lastRestart.IsZero() {
+func (b *restartBackoff) next() time.Time {
+	if b.lastRestart.IsZero() {
 		return time.Time{}
 	}
-	backoff := pause.Backoff{First: p.opts.FirstWait, Max: p.opts.LongestWait}
-	for range p.recurrences {
+	backoff := pause.Backoff{First: b.opts.FirstWait, Max: b.opts.LongestWait}
+	for range b.recurrences {
 		backoff.Next()
 	}
-	return p.lastRestart.Add(backoff.Next())
+	return b.lastRestart.Add(backoff.Next())
 }
 
 // probeBytes returns how many bytes the probe must write.
-func (p *restartBackoff) probeBytes() int64 {
-	if p.lastRestart.IsZero() {
-		return p.opts.ProbeBytes
+func (b *restartBackoff) probeBytes() int64 {
+	if b.lastRestart.IsZero() {
+		return b.opts.ProbeBytes
 	}
-	return p.opts.ProbeBytes << min(p.recurrences+1, maxProbeDoublings)
+	return b.opts.ProbeBytes << min(b.recurrences+1, maxProbeDoublings)
 }
 
 // recordRestart records the result of a restart. It returns true if restarts have been failing
 // for GiveUpAfter.
-func (p *restartBackoff) recordRestart(now time.Time, succeeded bool) (giveUp bool) {
+func (b *restartBackoff) recordRestart(now time.Time, succeeded bool) (giveUp bool) {
 	switch {
-	case p.lastRestart.IsZero() || succeeded && now.Sub(p.lastRestart) >= p.opts.Calm:
-		p.recurrences = 0
+	case b.lastRestart.IsZero() || succeeded && now.Sub(b.lastRestart) >= b.opts.Calm:
+		b.recurrences = 0
 	default:
-		p.recurrences++
+		b.recurrences++
 	}
-	p.lastRestart = now
+	b.lastRestart = now
 	switch {
 	case succeeded:
-		p.failingSince = time.Time{}
-	case p.failingSince.IsZero():
-		p.failingSince = now
+		b.failingSince = time.Time{}
+	case b.failingSince.IsZero():
+		b.failingSince = now
 	default:
-		return now.Sub(p.failingSince) >= p.opts.GiveUpAfter
+		return now.Sub(b.failingSince) >= b.opts.GiveUpAfter
 	}
 	return false
 }
 
 // resetIfStable resets the backoff if the last restart succeeded and was long enough ago.
-func (p *restartBackoff) resetIfStable(now time.Time) {
-	if !p.lastRestart.IsZero() && p.failingSince.IsZero() && now.Sub(p.lastRestart) >= p.opts.Calm {
-		*p = restartBackoff{opts: p.opts}
+func (b *restartBackoff) resetIfStable(now time.Time) {
+	if !b.lastRestart.IsZero() && b.failingSince.IsZero() && now.Sub(b.lastRestart) >= b.opts.Calm {
+		*b = restartBackoff{opts: b.opts}
 	}
 }

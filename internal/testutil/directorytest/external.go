@@ -190,27 +190,27 @@ func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 }
 
 // waitForResync waits for a change that invalidates everything.
-func (r *fixture) waitForResync() {
-	r.t.Helper()
-	for !r.next().Everything() {
+func (f *fixture) waitForResync() {
+	f.t.Helper()
+	for !f.next().Everything() {
 	}
 }
 
 // next waits for the next reported change.
-func (r *fixture) next() directory.Change {
-	r.t.Helper()
+func (f *fixture) next() directory.Change {
+	f.t.Helper()
 	select {
-	case c := <-r.changes:
+	case c := <-f.changes:
 		return c
 	case <-time.After(time.Minute):
-		r.t.Fatal("no change was reported within a minute")
+		f.t.Fatal("no change was reported within a minute")
 		return directory.Change{}
 	}
 }
 
 // drain discards the changes reported so far.
-func (r *fixture) drain() {
-	for len(r.changes) > 0 {
-		<-r.changes
+func (f *fixture) drain() {
+	for len(f.changes) > 0 {
+		<-f.changes
 	}
 }

@@ -57,8 +57,8 @@ type singleReply chan *nats.Msg
 
 func (singleReply) OnPart(nats.Header, []byte) {}
 
-func (a singleReply) OnLast(header nats.Header, data []byte) {
-	a <- &nats.Msg{Header: header, Data: data}
+func (r singleReply) OnLast(header nats.Header, data []byte) {
+	r <- &nats.Msg{Header: header, Data: data}
 }
 
-func (a singleReply) OnTimeout() { a <- &nats.Msg{} }
+func (r singleReply) OnTimeout() { r <- &nats.Msg{} }

@@ -19,25 +19,25 @@ type PendingConns struct {
 func NewPendingConns() *PendingConns { return &PendingConns{conns: map[net.Conn]struct{}{}} }
 
 // State is the hook for http.Server.ConnState.
-func (n *PendingConns) State(conn net.Conn, s http.ConnState) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (c *PendingConns) State(conn net.Conn, s http.ConnState) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	switch {
 	case s != http.StateNew:
-		delete(n.conns, conn)
-	case n.closed:
+		delete(c.conns, conn)
+	case c.closed:
 		closeImmediately(conn)
 	default:
-		n.conns[conn] = struct{}{}
+		c.conns[conn] = struct{}{}
 	}
 }
 
 // Close closes the pending connections, including those that are accepted but reported later.
-func (n *PendingConns) Close() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.closed = true
-	for conn := range n.conns {
+func (c *PendingConns) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	for conn := range c.conns {
 		closeImmediately(conn)
 	}
 }

@@ -69,29 +69,29 @@ type inboxReply struct {
 	filtered bool   // some statuses were omitted
 }
 
-func (a *inboxReply) OnPart(header nats.Header, body []byte) {
-	if g := a.socket.Grant(); g == nil || !g.CanSubscribe(header.Get(status.HeaderSubject), "") {
-		a.filtered = true
+func (r *inboxReply) OnPart(header nats.Header, body []byte) {
+	if g := r.socket.Grant(); g == nil || !g.CanSubscribe(header.Get(status.HeaderSubject), "") {
+		r.filtered = true
 		return
 	}
-	a.count++
-	a.socket.deliverToInbox(a.reply, header, body)
+	r.count++
+	r.socket.deliverToInbox(r.reply, header, body)
 }
 
-func (a *inboxReply) OnLast(header nats.Header, body []byte) {
-	if a.filtered && header.Get(status.HeaderCount) != "" {
-		header.Set(status.HeaderCount, strconv.Itoa(a.count))
+func (r *inboxReply) OnLast(header nats.Header, body []byte) {
+	if r.filtered && header.Get(status.HeaderCount) != "" {
+		header.Set(status.HeaderCount, strconv.Itoa(r.count))
 	}
-	switch c, _ := status.ConversationOf(a.subject); {
+	switch c, _ := status.ConversationOf(r.subject); {
 	case relay.IsNoResponders(header):
-		if !a.socket.noResponders {
+		if !r.socket.noResponders {
 			return
 		}
-	case a.subject == status.EdgeSubject(c, status.EdgeJoin):
-		g := a.socket.Grant()
+	case r.subject == status.EdgeSubject(c, status.EdgeJoin):
+		g := r.socket.Grant()
 		header, body = relay.FilterJoinReply(g, c, header, body)
 	}
-	a.socket.deliverToInbox(a.reply, header, body)
+	r.socket.deliverToInbox(r.reply, header, body)
 }
 
 // OnTimeout does nothing; the client applies its own timeout.

@@ -32,50 +32,50 @@ func (f frame) size() int {
 
 // add schedules handle(f) after the earlier frames of the same topic. It returns false if the
 // queue is full.
-func (l *topicQueue) add(f frame, handle func(frame)) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.running) < maxRunning && !slices.Contains(l.running, f.topic) {
+func (q *topicQueue) add(f frame, handle func(frame)) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.running) < maxRunning && !slices.Contains(q.running, f.topic) {
 		// No frame of this topic can be waiting, because a worker exits only when every waiting
 		// frame's topic is running.
-		l.running = append(l.running, f.topic)
-		l.workers.Go(func() {
-			for more := true; more; f, more = l.next(f.topic) {
+		q.running = append(q.running, f.topic)
+		q.workers.Go(func() {
+			for more := true; more; f, more = q.next(f.topic) {
 				handle(f)
 			}
 		})
 		return true
 	}
-	if l.bytes > maxWaitingBytes {
+	if q.bytes > maxWaitingBytes {
 		return false
 	}
-	l.waiting, l.bytes = append(l.waiting, f), l.bytes+f.size()
+	q.waiting, q.bytes = append(q.waiting, f), q.bytes+f.size()
 	return true
 }
 
 // next marks the topic done as free, and returns the oldest waiting frame whose topic is not
 // running.
-func (l *topicQueue) next(done string) (frame, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.running = slices.DeleteFunc(l.running, func(topic string) bool { return topic == done })
-	i := slices.IndexFunc(l.waiting, func(f frame) bool { return !slices.Contains(l.running, f.topic) })
+func (q *topicQueue) next(done string) (frame, bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.running = slices.DeleteFunc(q.running, func(topic string) bool { return topic == done })
+	i := slices.IndexFunc(q.waiting, func(f frame) bool { return !slices.Contains(q.running, f.topic) })
 	if i < 0 {
 		return frame{}, false
 	}
-	f := l.waiting[i]
-	if l.waiting = slices.Delete(l.waiting, i, i+1); len(l.waiting) == 0 {
-		l.waiting = nil
+	f := q.waiting[i]
+	if q.waiting = slices.Delete(q.waiting, i, i+1); len(q.waiting) == 0 {
+		q.waiting = nil
 	}
-	l.running, l.bytes = append(l.running, f.topic), l.bytes-f.size()
+	q.running, q.bytes = append(q.running, f.topic), q.bytes-f.size()
 	return f, true
 }
 
-func (l *topicQueue) isBusy() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.running) > 0
+func (q *topicQueue) isBusy() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.running) > 0
 }
 
 // wait blocks until every frame has been handled. add must not be called afterwards.
-func (l *topicQueue) wait() { l.workers.Wait() }
+func (q *topicQueue) wait() { q.workers.Wait() }

@@ -172,9 +172,9 @@ type limitedReader struct {
 	remaining int
 }
 
-func (c *limitedReader) Read(p []byte) (int, error) {
-	n, err := c.source.Read(p)
-	if c.remaining -= n; c.remaining < 0 {
+func (r *limitedReader) Read(p []byte) (int, error) {
+	n, err := r.source.Read(p)
+	if r.remaining -= n; r.remaining < 0 {
 		return 0, errBodyTooLarge
 	}
 	return n, err

@@ -26,61 +26,61 @@ type captureConn struct {
 }
 
 // NetConn returns the underlying connection, like tls.Conn.NetConn.
-func (w *captureConn) NetConn() net.Conn { return w.Conn }
+func (c *captureConn) NetConn() net.Conn { return c.Conn }
 
-func (w *captureConn) startCapture() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.capturing = true
+func (c *captureConn) startCapture() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.capturing = true
 }
 
 // Write implements net.Conn.
-func (w *captureConn) Write(b []byte) (int, error) {
-	w.mu.Lock()
+func (c *captureConn) Write(b []byte) (int, error) {
+	c.mu.Lock()
 	switch {
-	case !w.capturing:
-		w.mu.Unlock()
-		return w.Conn.Write(b)
-	case w.encrypting:
-		w.dst = append(w.dst, b...)
-	case len(w.pending)+len(b) > maxPendingBytes:
-		w.mu.Unlock()
+	case !c.capturing:
+		c.mu.Unlock()
+		return c.Conn.Write(b)
+	case c.encrypting:
+		c.dst = append(c.dst, b...)
+	case len(c.pending)+len(b) > maxPendingBytes:
+		c.mu.Unlock()
 		return 0, errTooManyKeyUpdates
 	default:
-		w.pending = append(w.pending, b...)
+		c.pending = append(c.pending, b...)
 	}
-	w.mu.Unlock()
+	c.mu.Unlock()
 	return len(b), nil
 }
 
 // beginEncrypt appends the pending records to dst, and directs subsequent writes there.
-func (w *captureConn) beginEncrypt(dst []byte) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.dst, w.pending, w.encrypting = append(dst, w.pending...), nil, true
+func (c *captureConn) beginEncrypt(dst []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dst, c.pending, c.encrypting = append(dst, c.pending...), nil, true
 }
 
 // endEncrypt returns the buffer that was filled since beginEncrypt.
-func (w *captureConn) endEncrypt() []byte {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	b := w.dst
-	w.dst, w.encrypting = nil, false
+func (c *captureConn) endEncrypt() []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := c.dst
+	c.dst, c.encrypting = nil, false
 	return b
 }
 
 // restorePending puts b back in front of the pending records.
-func (w *captureConn) restorePending(b []byte) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.pending = append(bytes.Clone(b), w.pending...)
+func (c *captureConn) restorePending(b []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pending = append(bytes.Clone(b), c.pending...)
 }
 
 // takePending returns and clears the pending records.
-func (w *captureConn) takePending() []byte {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	pending := w.pending
-	w.pending = nil
+func (c *captureConn) takePending() []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	pending := c.pending
+	c.pending = nil
 	return pending
 }

@@ -46,17 +46,17 @@ type utf8Validator struct {
 
 // validPrefix consumes the next chunk of the message, and returns the number of bytes before
 // the first invalid one.
-func (s *utf8Validator) validPrefix(chunk []byte) int {
+func (v *utf8Validator) validPrefix(chunk []byte) int {
 	for i, b := range chunk {
 		switch {
-		case s.missing > 0:
-			if b < s.lo || b > s.hi {
+		case v.missing > 0:
+			if b < v.lo || b > v.hi {
 				return i
 			}
-			s.missing--
-			s.lo, s.hi = 0x80, 0xBF
+			v.missing--
+			v.lo, v.hi = 0x80, 0xBF
 		case b < utf8.RuneSelf:
-		case !s.startRune(b):
+		case !v.startRune(b):
 			return i
 		}
 	}
@@ -65,27 +65,27 @@ func (s *utf8Validator) validPrefix(chunk []byte) int {
 
 // startRune handles the first byte of a multi-byte character (RFC 3629, section 4). It
 // restricts the next byte to exclude surrogates, out-of-range values and overlong encodings.
-func (s *utf8Validator) startRune(b byte) bool {
-	s.lo, s.hi = 0x80, 0xBF
+func (v *utf8Validator) startRune(b byte) bool {
+	v.lo, v.hi = 0x80, 0xBF
 	switch {
 	case b >= 0xC2 && b <= 0xDF:
-		s.missing = 1
+		v.missing = 1
 	case b >= 0xE0 && b <= 0xEF:
-		s.missing = 2
+		v.missing = 2
 	case b >= 0xF0 && b <= 0xF4:
-		s.missing = 3
+		v.missing = 3
 	default:
 		return false
 	}
 	switch b {
 	case 0xE0:
-		s.lo = 0xA0
+		v.lo = 0xA0
 	case 0xED:
-		s.hi = 0x9F
+		v.hi = 0x9F
 	case 0xF0:
-		s.lo = 0x90
+		v.lo = 0x90
 	case 0xF4:
-		s.hi = 0x8F
+		v.hi = 0x8F
 	}
 	return true
 }

@@ -23,16 +23,16 @@ func newReplyCache(o Options) replyCache {
 	return replyCache{positive: newEntrySet(o.MaxAnswers), negative: newEntrySet(o.MaxNegatives)}
 }
 
-func (a replyCache) get(q directory.Query) (entry, bool) {
-	if m, ok := a.positive.entries[q]; ok {
+func (r replyCache) get(q directory.Query) (entry, bool) {
+	if m, ok := r.positive.entries[q]; ok {
 		return m, true
 	}
-	m, ok := a.negative.entries[q]
+	m, ok := r.negative.entries[q]
 	return m, ok
 }
 
-func (a replyCache) put(q directory.Query, m entry) {
-	to, from := a.positive, a.negative
+func (r replyCache) put(q directory.Query, m entry) {
+	to, from := r.positive, r.negative
 	if !m.reply.OK {
 		to, from = from, to
 	}
@@ -42,19 +42,19 @@ func (a replyCache) put(q directory.Query, m entry) {
 
 // invalidate drops the entries affected by the change. If the change affects everything,
 // positive entries are only marked stale, so that they can still be served if the source fails.
-func (a replyCache) invalidate(c directory.Change) {
+func (r replyCache) invalidate(c directory.Change) {
 	if c.Everything() {
-		for q, m := range a.positive.entries {
+		for q, m := range r.positive.entries {
 			m.stale = true
-			a.positive.entries[q] = m
+			r.positive.entries[q] = m
 		}
-		for q := range a.negative.entries {
-			a.negative.drop(q)
+		for q := range r.negative.entries {
+			r.negative.drop(q)
 		}
 		return
 	}
 	changed := keysOf(directory.Query(c))
-	for _, s := range []entrySet{a.positive, a.negative} {
+	for _, s := range []entrySet{r.positive, r.negative} {
 		if c.Conversation != "" {
 			for q := range s.byConversation[changed.conversation] {
 				s.drop(q)

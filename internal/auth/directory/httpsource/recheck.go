@@ -24,15 +24,15 @@ type recheckBackoff struct {
 }
 
 // next reserves the next recheck and returns the delay until it.
-func (l *recheckBackoff) next(now time.Time) time.Duration {
-	if now.Sub(l.last) > maxRecheckInterval {
-		l.last, l.interval = now, 0
+func (b *recheckBackoff) next(now time.Time) time.Duration {
+	if now.Sub(b.last) > maxRecheckInterval {
+		b.last, b.interval = now, 0
 	}
-	at := l.last.Add(l.interval)
+	at := b.last.Add(b.interval)
 	if at.Before(now) {
 		at = now
 	}
-	l.last, l.interval = at, min(max(2*l.interval, minRecheckInterval), maxRecheckInterval)
+	b.last, b.interval = at, min(max(2*b.interval, minRecheckInterval), maxRecheckInterval)
 	return at.Sub(now)
 }
 

@@ -49,32 +49,32 @@ type heartbeatMonitor struct {
 }
 
 // handle processes a change notification or a heartbeat.
-func (e *heartbeatMonitor) handle(m *nats.Msg) {
-	if reconnects := e.opts.Conn.Stats().Reconnects; reconnects != e.reconnects {
-		e.reconnects = reconnects
-		e.listener.Changed(directory.Change{}) // changes may have been missed while disconnected
+func (h *heartbeatMonitor) handle(m *nats.Msg) {
+	if reconnects := h.opts.Conn.Stats().Reconnects; reconnects != h.reconnects {
+		h.reconnects = reconnects
+		h.listener.Changed(directory.Change{}) // changes may have been missed while disconnected
 	}
 	if len(m.Data) > 0 {
 		c, err := wire.ParseChange(m.Data)
 		if err != nil {
-			e.opts.Logger.Warn("invalid directory change notification; rechecking all access", "subject", m.Subject, "error", err)
+			h.opts.Logger.Warn("invalid directory change notification; rechecking all access", "subject", m.Subject, "error", err)
 		}
-		e.listener.Changed(c)
+		h.listener.Changed(c)
 		return
 	}
-	e.deadline = time.Now().Add(e.opts.Silence)
-	if !e.watching {
-		e.watching = true
-		e.listener.SetWatching(true)
-		e.listener.Changed(directory.Change{}) // earlier changes may have been missed
-		e.opts.Logger.Info("receiving directory change notifications", "subject", m.Subject)
+	h.deadline = time.Now().Add(h.opts.Silence)
+	if !h.watching {
+		h.watching = true
+		h.listener.SetWatching(true)
+		h.listener.Changed(directory.Change{}) // earlier changes may have been missed
+		h.opts.Logger.Info("receiving directory change notifications", "subject", m.Subject)
 	}
 }
 
 // onTimeout is called when no heartbeat has arrived in time.
-func (e *heartbeatMonitor) onTimeout() {
-	e.deadline = time.Now().Add(warnInterval)
-	e.watching = false
-	e.listener.SetWatching(false)
-	e.opts.Logger.Warn("no directory heartbeat received; replies are cached for seconds only, and open subscriptions end only on a change notification", "subject", e.opts.Subject+changedSuffix, "silent", e.opts.Silence)
+func (h *heartbeatMonitor) onTimeout() {
+	h.deadline = time.Now().Add(warnInterval)
+	h.watching = false
+	h.listener.SetWatching(false)
+	h.opts.Logger.Warn("no directory heartbeat received; replies are cached for seconds only, and open subscriptions end only on a change notification", "subject", h.opts.Subject+changedSuffix, "silent", h.opts.Silence)
 }

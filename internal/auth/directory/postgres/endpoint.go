@@ -22,8 +22,8 @@ type endpoint struct {
 }
 
 // connect opens a connection outside of the pool.
-func (p *endpoint) connect(ctx context.Context, onNotification pgconn.NotificationHandler) (*pgconn.PgConn, error) {
-	config := p.ConnConfig.Config.Copy()
+func (e *endpoint) connect(ctx context.Context, onNotification pgconn.NotificationHandler) (*pgconn.PgConn, error) {
+	config := e.ConnConfig.Config.Copy()
 	config.OnNotification = onNotification
 	return pgconn.ConnectConfig(ctx, config)
 }
@@ -61,24 +61,24 @@ func (o Options) Warnings() (all []error) {
 }
 
 // set makes t the current endpoint and returns the previous one, if any.
-func (a *urlSetting) set(ctx context.Context, t target, timeout time.Duration) *endpoint {
+func (s *urlSetting) set(ctx context.Context, t target, timeout time.Duration) *endpoint {
 	t.ConnConfig.ConnectTimeout = timeout
 	next := &endpoint{target: t}
 	next.ctx, next.cancel = context.WithCancel(ctx)
-	return a.Swap(next)
+	return s.Swap(next)
 }
 
 // read parses the file, or the URL if there is no file.
-func (a *urlSetting) read(url string) (target, error) {
-	if a.path == "" {
-		return parseURL(url, a.variables)
+func (s *urlSetting) read(url string) (target, error) {
+	if s.path == "" {
+		return parseURL(url, s.variables)
 	}
-	return readURL(a.path, a.variables)
+	return readURL(s.path, s.variables)
 }
 
 // beforeConnect directs a new pool connection to the current endpoint.
-func (a *urlSetting) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
-	*c = *a.Load().ConnConfig.Copy()
+func (s *urlSetting) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
+	*c = *s.Load().ConnConfig.Copy()
 	return nil
 }
 

@@ -25,7 +25,7 @@ func EncodeListRequest(user status.UserID, limit int) []byte {
 	return request{User: user, Limit: limit}.encode()
 }
 
-func (q request) encode() []byte {
-	data, _ := json.Marshal(q) // cannot fail for strings and an int
+func (r request) encode() []byte {
+	data, _ := json.Marshal(r) // cannot fail for strings and an int
 	return data
 }

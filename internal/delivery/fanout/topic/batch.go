@@ -19,17 +19,17 @@ type BatchReceiver interface {
 
 // Encoded returns the concatenated encodings of all messages. The rules of Message.Encoded
 // apply.
-func (r *Batch) Encoded(sid string, variant uint8, encode Encoder) []byte {
-	return encodeOnce(&r.encoded, sid, variant, func() []byte {
-		all := encode(nil, r.Messages[0], sid, variant)
+func (b *Batch) Encoded(sid string, variant uint8, encode Encoder) []byte {
+	return encodeOnce(&b.encoded, sid, variant, func() []byte {
+		all := encode(nil, b.Messages[0], sid, variant)
 		// The framing overhead is about the same for every message.
-		overhead := max(0, len(all)-len(r.Messages[0].Data)) + overheadSlack
+		overhead := max(0, len(all)-len(b.Messages[0].Data)) + overheadSlack
 		size := 0
-		for _, m := range r.Messages[1:] {
+		for _, m := range b.Messages[1:] {
 			size += overhead + len(m.Data)
 		}
 		all = slices.Grow(all, size)
-		for _, m := range r.Messages[1:] {
+		for _, m := range b.Messages[1:] {
 			all = encode(all, m, sid, variant)
 		}
 		if len(all) < size/2 { // compressed: a send queue must not retain more memory than it counts
@@ -40,11 +40,11 @@ func (r *Batch) Encoded(sid string, variant uint8, encode Encoder) []byte {
 }
 
 // Private returns Message.Private of the batch's messages.
-func (r *Batch) Private() bool { return r.Messages[0].Private }
+func (b *Batch) Private() bool { return b.Messages[0].Private }
 
 // Append appends the same bytes that Encoded returns, without caching them for other receivers.
-func (r *Batch) Append(dst []byte, sid string, variant uint8, encode Encoder) []byte {
-	for _, m := range r.Messages {
+func (b *Batch) Append(dst []byte, sid string, variant uint8, encode Encoder) []byte {
+	for _, m := range b.Messages {
 		dst = encode(dst, m, sid, variant)
 	}
 	return dst

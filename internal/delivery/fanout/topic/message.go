@@ -100,12 +100,12 @@ type MessageFactory struct{ spare []Message }
 const messageAllocBatch = 16
 
 // New copies a message, without the headers that repeat the stream's name and the subject.
-func (k *MessageFactory) New(subject string, header natsproto.Header, data []byte) *Message {
-	if len(k.spare) == 0 {
-		k.spare = make([]Message, messageAllocBatch)
+func (f *MessageFactory) New(subject string, header natsproto.Header, data []byte) *Message {
+	if len(f.spare) == 0 {
+		f.spare = make([]Message, messageAllocBatch)
 	}
-	m := &k.spare[0]
-	k.spare = k.spare[1:]
+	m := &f.spare[0]
+	f.spare = f.spare[1:]
 	var buf [384]byte
 	kept := natsproto.Header(buf[:0])
 	prioritized := false
