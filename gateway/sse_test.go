@@ -604,8 +604,8 @@ func TestStopEndsSSEStreamsWithRetryHint(t *testing.T) {
 func TestSSESendsHeartbeatWhenIdle(t *testing.T) {
 	r := newFixture(t, gateway.Options{PingInterval: 50 * time.Millisecond})
 	r.members.set("c1", "alice", true)
+	begin := time.Now() // before the server's first interval begins
 	l := r.openSSE("c1/events", bearer("alice"))
-	begin := time.Now()
 	for range 3 {
 		if e := l.next(); e != (event{comment: ":"}) {
 			t.Fatalf("got %+v, want a comment", e)
