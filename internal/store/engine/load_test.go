@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -151,20 +152,37 @@ func TestRestartFailsUntilReadErrorClears(t *testing.T) {
 	}
 }
 
+// When a start fails while nats-server 2.15.3 is opening its Raft logs, it may leave file stores
+// open. The program exits after a failed start, so the test gets a process of its own too.
 func TestClusterNodeWithReadErrorDoesNotJoin(t *testing.T) {
 	t.Parallel()
+	runInOwnProcess(t, testClusterNodeWithReadError)
+}
+
+func testClusterNodeWithReadError(t *testing.T) {
 	engines, options := enginetest.StartCluster(t)
 	storeStatuses(t, engines[0], 2)
 	testkit.Eventually(t, "the statuses are replicated", func() bool { return localStreamState(t, engines[2]).Msgs == 2 })
 	enginetest.Stop(t, engines[2])
 	opts := options[2]
 	raft := filepath.Join(opts.StoreDir, "jetstream", natsconf.AccountSystem, "_js_")
+	testkit.Eventually(t, "the stopped server has removed its purged blocks in the background", func() bool {
+		purged, err := filepath.Glob(filepath.Join(raft, "*", "__msgs__"))
+		return err == nil && len(purged) == 0
+	})
 	before, fault := contents(t, raft), newLateFault(t, &opts)
 	fault.arm(filepath.Join(opts.StoreDir, statusDir, "msgs/1.blk"))
 	wantLoadError(t, wantStartError(t, opts))
 	fault.heal()
-	if !maps.Equal(before, contents(t, raft)) {
-		t.Error("the Raft logs have changed")
+	if after := contents(t, raft); !maps.Equal(before, after) {
+		changed := maps.Clone(after)
+		maps.Copy(changed, before)
+		maps.DeleteFunc(changed, func(name, old string) bool {
+			_, existed := before[name]
+			current, exists := after[name]
+			return existed && exists && current == old
+		})
+		t.Errorf("the Raft logs have changed: %q", slices.Sorted(maps.Keys(changed)))
 	}
 
 	logs, _ := filepath.Glob(filepath.Join(raft, "S-*", "msgs", "*.blk"))
