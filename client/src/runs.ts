@@ -7,12 +7,14 @@ import { deferred } from "./deferred.ts";
 import type { StatuswireError } from "./errors.ts";
 import { callSafely } from "./events.ts";
 import { type RunCallbacks, RunFollower, type RunView } from "./runs/follower.ts";
+import { checkId } from "./runs/ids.ts";
 import { RunList, type RunsOptions, type RunsView } from "./runs/list.ts";
 import { type ListOptions, type RunPage, RunRequests } from "./runs/requests.ts";
 import type { Run } from "./runs/run.ts";
 import type { Tracker } from "./runs/tracker.ts";
 import type { Standing } from "./stores/following.ts";
 
+export type { RunErrorCode } from "./runs/codes.ts";
 export { type Answer, hasEnded, type Question, type Run, type RunState, type RunSummary } from "./runs/run.ts";
 export type { ListOptions, RunCallbacks, RunPage, RunsOptions, RunsView, RunView };
 
@@ -35,15 +37,22 @@ export interface Live<View> {
 /** The runs of one conversation. A refusal is a StatuswireError with a `code` such as `run_not_found`. */
 export interface Runs {
   /** The run with its whole text, or with `parts: false` without it. */
-  get(id: string, options?: { readonly parts?: boolean }): Promise<Run>;
+  get(id: string | number, options?: { readonly parts?: boolean }): Promise<Run>;
   /** One page of runs, newest first. */
   list(options?: ListOptions): Promise<RunPage>;
   /** Asks the worker to cancel the run. Asking twice is harmless. */
-  cancel(id: string): Promise<void>;
-  /** Answers a question. The first valid answer wins; later ones reject with the code `question_closed`. */
-  answer(id: string, question: string, value: unknown): Promise<void>;
-  /** Follows a run until it ends, without a gap or a duplicate. The stored text is downloaded once. */
-  follow(id: string, options?: LiveOptions<RunView> & RunCallbacks): Live<RunView>;
+  cancel(id: string | number): Promise<void>;
+  /**
+   * Answers a question. The first valid answer wins; later ones reject with the code `question_closed`.
+   * So does an answer to a question that was asked after `attempt`, the attempt that the user saw.
+   * The default is the one that `get` or `follow` of this object last gave for the run.
+   */
+  answer(id: string | number, question: string | number, value: unknown, options?: { readonly attempt?: number | undefined }): Promise<void>;
+  /**
+   * Follows a run, without a gap or a duplicate. The stored text is downloaded once. After an end as
+   * `failed` or `timed_out`, `closed` resolves, but a restart is still followed until you stop it.
+   */
+  follow(id: string | number, options?: LiveOptions<RunView> & RunCallbacks): Live<RunView>;
   /** Keeps a list of the newest runs up to date. */
   watch(options?: LiveOptions<RunsView> & RunsOptions): Live<RunsView>;
 }
@@ -53,17 +62,41 @@ export function runsOf(client: Client, conversation: string): Runs {
   check("client", client ?? null, typeof client?.request === "function", "the result of createClient or connect");
   const requests = new RunRequests(client, conversation);
   const host = { client, lingering: new Map() };
+  const attempts = new Map<string, number>(); // as last given to the application, by run
   return {
-    get: async (id, { parts = true } = {}) => (await requests.get(id, parts)).run,
+    async get(id, { parts = true } = {}) {
+      const { run } = await requests.get(id, parts);
+      attempts.set(run.id, run.attempt);
+      return run;
+    },
     list: (options = {}) => requests.list(options),
     cancel: (id) => requests.cancel(id),
-    answer: (id, question, value) => requests.answer(id, question, value),
+    answer: async (id, question, value, { attempt } = {}) => requests.answer(id, question, value, attempt ?? attempts.get(checkId("run", id))),
     follow(id, options = {}) {
-      checkCallbacks({ onText: options.onText, onStatus: options.onStatus });
-      return liveOf((changed) => new RunFollower(host, conversation, id, changed, options), options);
+      checkCallbacks({ onText: options.onText, onReset: options.onReset, onStatus: options.onStatus });
+      return liveOf((changed) => {
+        const onChange = (): void => {
+          const { run } = follower.view;
+          if (run) attempts.set(run.id, run.attempt);
+          if (follower.isDormant && !options.signal && !options.onReset) limitDormant(client, follower);
+          changed();
+        };
+        const follower: RunFollower = new RunFollower(host, conversation, id, onChange, options);
+        return follower;
+      }, options);
     },
     watch: (options = {}) => liveOf((changed) => new RunList(host, conversation, options, changed), options),
   };
+}
+
+const maxDormant = 10;
+const dormant = new WeakMap<Client, RunFollower[]>();
+
+/** Applications need not stop a follower after its end, so those of failed runs must not use up the connection's subscriptions. */
+function limitDormant(client: Client, follower: RunFollower): void {
+  const all = [...(dormant.get(client) ?? []).filter((other) => other.isDormant && other !== follower), follower];
+  if (all.length > maxDormant) all.shift()?.stop();
+  dormant.set(client, all);
 }
 
 function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & { readonly view: View }, { onChange, signal }: LiveOptions<View>): Live<View> {
@@ -73,7 +106,7 @@ function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & 
   const update = (): void => {
     current = tracker.view;
     if (current.state === "ended") closed.resolve(current.reason);
-    if (current.state === "ended" && current.reason === undefined) signal?.removeEventListener("abort", stop);
+    if (current.state === "ended" && current.reason === undefined && !tracker.isDormant) signal?.removeEventListener("abort", stop);
   };
   const stop = (): void => {
     tracker.stop();

@@ -24,6 +24,10 @@ export interface Status<M = Metadata> {
   readonly run?: string;
   /** The part of that run to which `text` is appended, if any. */
   readonly append?: string;
+  /** `text` replaces that part instead. */
+  readonly replace?: true;
+  /** The attempt of the run that sent it. Absent means the first. */
+  readonly attempt?: number;
   /** Its place in the stream: grows, in a conversation and over all of them. */
   readonly sequence: number;
   /** One of the last statuses of each category, as they were when the subscription began. */
@@ -50,7 +54,7 @@ export function readStatus(
   headers: Readonly<Record<string, string>>,
   origin: { readonly snapshot?: boolean; readonly replayed?: boolean } = {},
 ): Status {
-  const { text, metadata, timestamp, priority, id, run, append } = fieldsOf(body);
+  const { text, metadata, timestamp, priority, id, run, append, replace, attempt } = fieldsOf(body);
   return {
     conversation: subject.split(".")[1] ?? "",
     category: categoryOf(subject),
@@ -59,7 +63,7 @@ export function readStatus(
     timestamp: new Date(typeof timestamp === "string" ? timestamp : NaN),
     priority: priorities.includes(priority as string) ? (priority as Priority) : "normal",
     id: typeof id === "string" ? id : undefined,
-    ...(typeof run === "string" && { run, ...(typeof append === "string" && { append }) }),
+    ...(typeof run === "string" && { run, ...(typeof append === "string" && { append }), ...(replace === true && { replace }), ...(typeof attempt === "number" && { attempt }) }),
     sequence,
     snapshot: false,
     replayed: false,

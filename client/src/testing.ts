@@ -27,7 +27,7 @@ export interface TestServer {
   removeMember(conversation: string, user: string): void;
   /** Publishes as a service does; answers the sequence. Throws an error for what the real server refuses. */
   publish(conversation: string, category: string, text: string, options?: PublishOptions): number;
-  /** Starts a run as a worker does. It never times out by itself. */
+  /** Starts or restarts a run as a worker does. It never times out by itself. */
   startRun(conversation: string, id: string, options?: TestRunOptions): TestRun;
   /** Every connection is lost, as when the network fails. Clients come back. */
   cut(): void;

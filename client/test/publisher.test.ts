@@ -97,7 +97,7 @@ test("no error contains the token", mayHang, async () => {
 test("invalid ids and timeouts are rejected before a request", async () => {
   const { publisher } = scripted();
   await assert.rejects(publisher.publish("../admin", { category: "tool", text: "x" }), { kind: "bad_conversation" });
-  await assert.rejects(publisher.startRun("c1", { id: "a/end" }), /not a valid run id/);
+  await assert.rejects(publisher.startRun("c1", { id: ".." }), /not a valid run id/);
   await assert.rejects(publisher.startRun("c1", { timeoutMillis: NaN }), /timeoutMillis/);
 });
 

@@ -235,10 +235,10 @@ test("bad input gets an error that names it", MAY_HANG, async (t) => {
   const { client, runs } = begin(t);
   assert.throws(() => runsOf(client, "a.b"), { kind: "bad_conversation" });
   assert.throws(() => runsOf(undefined as never, "c"), /client is null/);
-  assert.throws(() => runs.follow("a/b"), /not a valid run id/);
+  assert.throws(() => runs.follow("a\nb"), /not a valid run id/);
   assert.throws(() => runs.watch({ states: ["done" as never] }), /states is \["done"\]/);
   await assert.rejects(runs.list({ limit: 101 }), /from 1 to 100/);
-  await assert.rejects(runs.answer("r", "../q", 1), /not a valid question id/);
+  await assert.rejects(runs.answer("r", "..", 1), /not a valid question id/);
   for (const value of [undefined, null, 1n, "x".repeat(100_000)]) await assert.rejects(runs.answer("r", "q", value), /expected a JSON value/);
   await assert.rejects(runs.get("r"), { code: "run_not_found" });
 });
@@ -246,7 +246,7 @@ test("bad input gets an error that names it", MAY_HANG, async (t) => {
 test("the stores behind the hooks are shared, and report a bad id as their reason", MAY_HANG, async (t) => {
   const { server, client } = begin(t);
   const site = new Site({ client });
-  const [run, list, bad] = [runOf(site, "c", "r"), runListOf(site, "c", { states: ["running"] }), runOf(site, "c", "a b")];
+  const [run, list, bad] = [runOf(site, "c", "r"), runListOf(site, "c", { states: ["running"] }), runOf(site, "c", "")];
   assert.equal(runListOf(site, "c", { states: ["running"] }), list);
   for (const store of [run, list, bad]) t.after(store.subscribe(() => {}));
   server.startRun("c", "r").append("answer", "text");

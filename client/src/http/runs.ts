@@ -11,10 +11,11 @@ export interface RunRoute {
 
 export function runRouteOf(payload: string): RunRoute {
   const { op, run, question, value, ...others } = fieldsOf(parseJson(payload));
-  if (op === "cancel") return { path: `runs/${run}/cancel`, body: "{}" };
-  if (op === "answer") return { path: `runs/${run}/questions/${question}/answer`, body: JSON.stringify({ value }) };
+  const path = `runs/${encodeURIComponent(`${run}`)}`;
+  if (op === "cancel") return { path: `${path}/cancel`, body: "{}" };
+  if (op === "answer") return { path: `${path}/questions/${encodeURIComponent(`${question}`)}/answer`, body: JSON.stringify({ value, ...others }) };
   const query = new URLSearchParams(Object.entries(others).map(([name, given]) => [name, `${given}`]));
   // In pages, because the whole text may take longer than one request is allowed to.
   if (op === "get" && !query.has("cursor")) query.set("cursor", "first");
-  return { path: `${op === "list" ? "runs" : `runs/${run}`}?${query}` };
+  return { path: `${op === "list" ? "runs" : path}?${query}` };
 }

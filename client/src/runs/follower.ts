@@ -1,13 +1,14 @@
 // Keeps one run up to date: gets it, then applies the statuses after the place of that reply.
-// After a gap it gets the run again, and holds what arrives meanwhile.
+// After a gap or a restart it gets the run again, and holds what arrives meanwhile.
 
-import type { StatuswireError } from "../errors.ts";
+import { RequestError, type StatuswireError } from "../errors.ts";
 import { callSafely } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
-import { checkId, isNotFound, RunRequests, type Snapshot } from "./requests.ts";
-import { afterEvent, entryOf, hasEnded, revOf, type Run, withText } from "./run.ts";
+import { checkId } from "./ids.ts";
+import { isNotFound, RunRequests, type Snapshot } from "./requests.ts";
+import { afterEvent, attemptOf, canRestart, entryOf, hasEnded, revOf, type Run, withText } from "./run.ts";
 import { type Host, Tracker } from "./tracker.ts";
 
 /** A run at one moment. `state` is that of the subscription; the run's own is `run.state`. */
@@ -16,16 +17,23 @@ export interface RunView extends Standing {
   readonly run: Run | undefined;
   /** Asks the worker to cancel the run. */
   cancel(): Promise<void>;
-  /** Answers a question. Rejects with the code `question_closed` if another answer came first. */
-  answer(question: string, value: unknown): Promise<void>;
+  /** Answers a question of the attempt that this view shows. Rejects with the code `question_closed` if another answer came first, or a later attempt has asked again. */
+  answer(question: string | number, value: unknown): Promise<void>;
 }
 
 export interface RunCallbacks {
   /** Called with every piece of every part, once and in order: first the stored text, then what is appended. */
   readonly onText?: (part: string, text: string) => void;
+  /**
+   * Called when a restart or a replacement voids the text of a part: discard it, and `onText` gives the new text.
+   * With `onText` but no `onReset`, following ends at that point with the code `text_replaced`.
+   */
+  readonly onReset?: (part: string) => void;
   /** Called with the run's statuses that arrive while it is followed. Those in a gap are not repeated. */
   readonly onStatus?: (status: Status) => void;
 }
+
+const textOf = (run: Run | undefined, part: string): string => (run && entryOf(run.parts, part)) ?? "";
 
 export class RunFollower extends Tracker {
   readonly #requests: RunRequests;
@@ -37,8 +45,9 @@ export class RunFollower extends Tracker {
   readonly #appended = new Map<string, number>(); // the same for deltas
   #loading: AbortController | undefined;
   #held: Status[] = []; // while loading
+  #seen: { attempt: number | undefined } = { attempt: undefined }; // of #answer
 
-  constructor(host: Host, conversation: string, id: string, changed: () => void, callbacks: RunCallbacks = {}) {
+  constructor(host: Host, conversation: string, id: string | number, changed: () => void, callbacks: RunCallbacks = {}) {
     const requests = new RunRequests(host.client, conversation);
     super(host, requests.conversation, changed);
     this.#requests = requests;
@@ -51,7 +60,18 @@ export class RunFollower extends Tracker {
   }
 
   readonly #cancel = (): Promise<void> => this.#requests.cancel(this.#id);
-  readonly #answer = (question: string, value: unknown): Promise<void> => this.#requests.answer(this.#id, question, value);
+  #answer = this.#answerer();
+
+  /** Each attempt has its own function, so a button that was drawn for one cannot answer the next. */
+  #answerer(): RunView["answer"] {
+    const seen = (this.#seen = { attempt: this.#run?.attempt });
+    return (question, value) => this.#requests.answer(this.#id, question, value, seen.attempt);
+  }
+
+  /** Whether the application can be told that text is void. */
+  get #canReset(): boolean {
+    return !this.#callbacks.onText || Boolean(this.#callbacks.onReset);
+  }
 
   start(): void {
     void this.#load();
@@ -82,7 +102,7 @@ export class RunFollower extends Tracker {
       if (signal.aborted) return;
       // A run that was there has been deleted, or the server's data was reset.
       if (isNotFound(error) && !this.#run) this.#awaitStart(error as StatuswireError);
-      else this.end(error);
+      else this.end(isNotFound(error) && this.isDormant ? undefined : error);
     }
   }
 
@@ -102,25 +122,42 @@ export class RunFollower extends Tracker {
   }
 
   #replace({ run, place }: Snapshot): void {
-    const before = this.#run?.parts ?? {};
+    const before = this.#run;
+    const changes = Object.keys({ ...before?.parts, ...run.parts }).map((part) => [part, textOf(before, part), textOf(run, part)] as const);
+    // After a restore or a power cut the run fails, and may have lost its last text. That mixes nothing.
+    const hasLostText = run.state === "failed" && run.attempt === before?.attempt && !run.replace;
+    if (this.#endIfMixed(changes.some(([, old, text]) => !text.startsWith(old) && !(hasLostText && old.startsWith(text))))) return;
     this.#run = run;
+    this.#seen.attempt ??= run.attempt;
+    if (this.#seen.attempt !== run.attempt) this.#answer = this.#answerer();
     this.#place = place;
     this.#applied.clear();
     this.#appended.clear();
+    this.isDormant &&= run.rev === before?.rev && run.state === before.state;
+    for (const change of changes) this.#tellChange(...change);
+    this.#settle();
+  }
+
+  /** Continues after a load or an end. A run that can be restarted stays subscribed. */
+  #settle(): void {
+    const run = this.#run as Run;
     this.#loading = undefined;
     this.isLoading = false;
-    for (const [part, text] of Object.entries(run.parts)) this.#tellText(part, text.slice(entryOf(before, part)?.length));
-    if (hasEnded(run.state) || this.session.signal.aborted) return this.end();
-    if (!this.isSubscribed) this.subscribe(undefined, place);
-    this.changed();
+    if (this.session.signal.aborted || (hasEnded(run.state) && !(canRestart(run) && this.#canReset))) return this.end();
+    if (!this.isSubscribed) this.subscribe(undefined, this.#place);
+    if (hasEnded(run.state)) this.becomeDormant();
+    else this.changed();
     for (const status of this.#held.splice(0)) this.onStatus(status);
   }
 
   #take(run: Run, status: Status): void {
     if (!this.#isNew(status)) return;
     const rev = revOf(status);
-    if (rev !== undefined && rev > run.rev + 1) void this.#load();
-    else if (rev !== undefined && status.metadata.run_event === "ended") void this.#finish(status);
+    // Categories are not ordered among each other, so a delta can overtake the event of its restart.
+    const isAhead = rev === undefined ? status.append !== undefined && attemptOf(status.attempt) > run.attempt : rev > run.rev + 1 || this.isDormant;
+    if (isAhead) void this.#load();
+    else if (this.isDormant || (status.append !== undefined && attemptOf(status.attempt) < run.attempt)) return;
+    else if (rev === run.rev + 1 && status.metadata.run_event === "ended") void this.#finish(status);
     else {
       this.#apply(status);
       if (!this.session.signal.aborted) this.changed();
@@ -135,8 +172,12 @@ export class RunFollower extends Tracker {
     const run = this.#run as Run;
     const { category, sequence, append, text } = status;
     this.#applied.set(category, sequence);
-    if (append !== undefined) {
-      this.#appended.set(category, sequence);
+    if (append !== undefined) this.#appended.set(category, sequence);
+    if (append !== undefined && status.replace && run.replace) {
+      if (this.#endIfMixed(!text.startsWith(textOf(run, append)))) return;
+      this.#run = { ...run, parts: { ...run.parts, [append]: text } };
+      this.#tellChange(append, textOf(run, append), text);
+    } else if (append !== undefined) {
       this.#run = { ...run, parts: withText(run.parts, append, text) };
       this.#tellText(append, text);
     } else if (revOf(status) === run.rev + 1) this.#run = afterEvent(run, status.metadata);
@@ -156,6 +197,7 @@ export class RunFollower extends Tracker {
       const tail = ended.replayed ? [] : this.host.client.conversation(this.conversation).history({ after, signal, onTruncated: () => (isComplete = false) });
       for await (const status of tail) {
         if (!isComplete || status.sequence >= ended.sequence) break;
+        if (signal.aborted) return;
         if (status.run === this.#id && this.#isNew(status)) this.#apply(status);
       }
     } catch {
@@ -164,7 +206,21 @@ export class RunFollower extends Tracker {
     if (signal.aborted) return;
     if (!isComplete) return this.#load();
     this.#apply(ended);
-    this.end();
+    this.#settle();
+  }
+
+  /** Ends with an error if the application would be left with a mix of old and new text. */
+  #endIfMixed(isVoid: boolean): boolean {
+    if (!isVoid || this.#canReset) return false;
+    this.end(new RequestError("refused", `the text of run ${JSON.stringify(this.#id)} was replaced: pass onReset with onText to follow it further`, { code: "text_replaced" }));
+    return true;
+  }
+
+  #tellChange(part: string, before: string, after: string): void {
+    if (after.startsWith(before)) return this.#tellText(part, after.slice(before.length));
+    if (!this.#canReset) return;
+    if (!this.session.signal.aborted) callSafely(() => this.#callbacks.onReset?.(part));
+    this.#tellText(part, after);
   }
 
   #tellText(part: string, text: string): void {

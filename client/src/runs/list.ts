@@ -1,8 +1,9 @@
 // Keeps the list of a conversation's runs up to date. It subscribes to `workflow` alone, so it
 // downloads no text. An event is only a hint to get that run: anybody's status may look like one.
 
-import { isConversationId, type Status } from "../status.ts";
+import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
+import { isRunId } from "./ids.ts";
 import { checkList, isNotFound, maxPageSize, RunRequests } from "./requests.ts";
 import { revOf, type RunState, type RunSummary } from "./run.ts";
 import { type Host, Tracker } from "./tracker.ts";
@@ -10,6 +11,8 @@ import { type Host, Tracker } from "./tracker.ts";
 export interface RunsOptions {
   /** Only runs in these states. Default all. */
   readonly states?: readonly RunState[] | undefined;
+  /** Only runs with this label. */
+  readonly exclusive?: string | undefined;
   /** The newest so many, 1 to 1000. Default 50. */
   readonly limit?: number | undefined;
 }
@@ -30,6 +33,7 @@ const maxGets = 10;
 export class RunList extends Tracker {
   readonly #requests: RunRequests;
   readonly #states: readonly RunState[];
+  readonly #exclusive: string | undefined;
   readonly #limit: number;
   #runs: readonly RunSummary[] = [];
   #hasMore = false;
@@ -43,6 +47,7 @@ export class RunList extends Tracker {
     checkList(options, 1_000);
     this.#requests = requests;
     this.#states = [...(options.states ?? [])];
+    this.#exclusive = options.exclusive;
     this.#limit = options.limit ?? 50;
   }
 
@@ -62,7 +67,7 @@ export class RunList extends Tracker {
 
   protected onStatus(status: Status): void {
     const rev = revOf(status);
-    if (status.snapshot || rev === undefined || !isConversationId(status.run)) return;
+    if (status.snapshot || rev === undefined || !isRunId(status.run)) return;
     this.#hints.set(status.run, rev);
     this.#needsList ||= this.#hints.size > maxGets;
     void this.#work();
@@ -87,7 +92,7 @@ export class RunList extends Tracker {
     const runs: RunSummary[] = [];
     let cursor: string | undefined;
     do {
-      const query = { states: this.#states, limit: Math.min(maxPageSize, this.#limit - runs.length), cursor };
+      const query = { states: this.#states, exclusive: this.#exclusive, limit: Math.min(maxPageSize, this.#limit - runs.length), cursor };
       const page = await this.persist(() => this.#requests.list(query), signal);
       runs.push(...page.runs);
       cursor = page.next;
@@ -112,7 +117,7 @@ export class RunList extends Tracker {
   }
 
   #put(run: RunSummary): void {
-    const isWanted = this.#states.length === 0 || this.#states.includes(run.state);
+    const isWanted = (this.#states.length === 0 || this.#states.includes(run.state)) && (this.#exclusive === undefined || this.#exclusive === run.exclusive);
     const known = this.#runs.some(({ id }) => id === run.id) ? this.#runs : [run, ...this.#runs];
     const runs = known.flatMap((other) => (other.id !== run.id ? [other] : isWanted ? [run] : []));
     runs.sort((a, b) => b.startedAt.getTime() - a.startedAt.getTime());

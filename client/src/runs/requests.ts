@@ -4,12 +4,16 @@ import { bad, check, isSequence, shown } from "../checks.ts";
 import type { Client } from "../client.ts";
 import { RequestError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
-import { fieldsOf, isConversationId } from "../status.ts";
+import { fieldsOf } from "../status.ts";
+import { hasCode, runCodeOf } from "./codes.ts";
+import { checkId, isRunId } from "./ids.ts";
 import { invalidReply, readParts, readRun, readSummary, type Run, type RunState, runStates, type RunSummary, withText } from "./run.ts";
 
 export interface ListOptions {
   /** Only runs in these states. Default all. */
   readonly states?: readonly RunState[] | undefined;
+  /** Only runs with this label. */
+  readonly exclusive?: string | undefined;
   /** 1 to 100. Default 50. */
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */
@@ -31,27 +35,31 @@ export interface Snapshot {
 
 export const maxPageSize = 100;
 const maxAnswerBytes = 4_096;
+const badRequest = 20101;
+/** A restart or a replacement between two pages fails a get. */
+const maxGetTries = 3;
 
-/** The server's codes by `err_code`: docs/reference/errors.md. */
-const codes: Readonly<Record<number, string>> = {
-  20301: "run_not_found",
-  20302: "run_ended",
-  20303: "run_not_cancelable",
-  20304: "question_not_found",
-  20305: "question_closed",
-  20307: "bad_answer",
-};
+export const isNotFound = (error: unknown): boolean => hasCode(error, "run_not_found");
 
-export const isNotFound = (error: unknown): boolean => (error as StatuswireError | undefined)?.code === "run_not_found";
-
-/** Returns the id of a run or a question. As for conversations, it may be given as a whole number. */
-export function checkId(what: string, given: string): string {
-  const id = Number.isInteger(given) ? `${given}` : given;
-  if (!isConversationId(id)) bad(`${shown(id)} is not a valid ${what} id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
-  return id;
+export function checkAttempt(attempt: unknown): void {
+  check("attempt", attempt, isSequence(attempt) && attempt >= 1, "an integer from 1");
 }
 
-export function checkList({ states, limit }: ListOptions, maxLimit: number): void {
+export function checkAnswer(value: unknown): void {
+  const json = jsonOf(value);
+  // The server counts the bytes. This check keeps a huge value from closing the connection.
+  if (json === "null" || json.length > maxAnswerBytes) bad(`the answer is ${shown(value)}: expected a JSON value other than null, of at most ${maxAnswerBytes} bytes`);
+}
+
+/** Validates the options and returns the fields of a `list` request. */
+export function listQueryOf(options: ListOptions): Record<string, string | number | undefined> {
+  checkList(options, maxPageSize);
+  const { states, exclusive, limit, cursor } = options;
+  return { state: states?.join() || undefined, exclusive, limit, cursor };
+}
+
+export function checkList({ states, exclusive, limit }: ListOptions, maxLimit: number): void {
+  check("exclusive", exclusive, isRunId(exclusive), "the label of exclusive runs");
   check("states", states, Array.isArray(states) && states.every((state) => runStates.includes(state)), `an array of ${runStates.join(", ")}`);
   check("limit", limit, isSequence(limit) && limit >= 1 && limit <= maxLimit, `an integer from 1 to ${maxLimit}`);
 }
@@ -65,43 +73,58 @@ export class RunRequests {
     this.conversation = client.conversation(conversation).id;
   }
 
-  async get(id: string, withParts: boolean): Promise<Snapshot> {
+  async get(id: string | number, withParts: boolean): Promise<Snapshot> {
     const request = { op: "get", run: checkId("run", id) };
-    const first = await this.#send(withParts ? request : { ...request, parts: false });
-    const run = readRun(first);
-    let { parts } = run;
-    for (let cursor = first.more; typeof cursor === "string"; ) {
+    for (let tries = 1; ; tries++) {
+      const first = await this.#send(withParts ? request : { ...request, parts: false });
+      const run = readRun(first);
+      const place = { epoch: typeof first.epoch === "string" ? first.epoch : undefined, after: isSequence(first.up_to_seq) ? first.up_to_seq : 0, seen: {} };
+      try {
+        return { run: { ...run, parts: await this.#withLaterPages(request, run.parts, first.more) }, place };
+      } catch (error) {
+        if ((error as StatuswireError).kind !== "unavailable" || tries === maxGetTries) throw error;
+      }
+    }
+  }
+
+  async #withLaterPages(request: object, parts: Run["parts"], cursor: unknown): Promise<Run["parts"]> {
+    while (typeof cursor === "string") {
       const page = await this.#send({ ...request, cursor });
       for (const [part, text] of Object.entries(readParts(page))) parts = withText(parts, part, text);
       cursor = page.more;
     }
-    const place = { epoch: typeof first.epoch === "string" ? first.epoch : undefined, after: isSequence(first.up_to_seq) ? first.up_to_seq : 0, seen: {} };
-    return { run: { ...run, parts }, place };
+    return parts;
   }
 
   async list(options: ListOptions): Promise<RunPage> {
-    checkList(options, maxPageSize);
-    const { runs, next } = await this.#send({ op: "list", state: options.states?.join() || undefined, limit: options.limit, cursor: options.cursor });
+    const { runs, next } = await this.#send({ op: "list", ...listQueryOf(options) });
     if (!Array.isArray(runs)) throw invalidReply();
     return { runs: runs.map(readSummary), next: typeof next === "string" ? next : undefined };
   }
 
-  async cancel(id: string): Promise<void> {
+  async cancel(id: string | number): Promise<void> {
     readSummary(await this.#send({ op: "cancel", run: checkId("run", id) }));
   }
 
-  async answer(id: string, question: string, value: unknown): Promise<void> {
-    const json = jsonOf(value);
-    // The server counts the bytes. This check keeps a huge value from closing the connection.
-    if (json === "null" || json.length > maxAnswerBytes) bad(`the answer is ${shown(value)}: expected a JSON value other than null, of at most ${maxAnswerBytes} bytes`);
-    readSummary(await this.#send({ op: "answer", run: checkId("run", id), question: checkId("question", question), value }));
+  /** `attempt` is the one that the user saw. */
+  async answer(id: string | number, question: string | number, value: unknown, attempt: number | undefined): Promise<void> {
+    checkAnswer(value);
+    checkAttempt(attempt);
+    const request = { op: "answer", run: checkId("run", id), question: checkId("question", question), value };
+    try {
+      readSummary(await this.#send({ ...request, attempt }));
+    } catch (error) {
+      // A server without attempts rejects the field.
+      if (attempt !== 1 || (error as StatuswireError).errCode !== badRequest) throw error;
+      readSummary(await this.#send(request));
+    }
   }
 
   async #send(request: object): Promise<Record<string, unknown>> {
     try {
       return fieldsOf(await this.#client.request(`edge.${this.conversation}.run`, JSON.stringify(request)));
     } catch (error) {
-      const code = error instanceof StatuswireError ? codes[error.errCode ?? 0] : undefined;
+      const code = error instanceof StatuswireError ? runCodeOf(error.errCode) : undefined;
       if (code === undefined) throw error;
       const { message, errCode } = error as StatuswireError;
       throw new RequestError("refused", message, { code, errCode });

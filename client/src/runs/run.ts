@@ -3,13 +3,16 @@
 import { UnavailableError } from "../errors.ts";
 import { fieldsOf, isObject, type Metadata, readStatus, type Status } from "../status.ts";
 
-/** `waiting`: for the answer to a question. The last four are final. */
+/** `waiting`: for the answer to a question. The last four are ends; a later attempt can restart a `failed` or `timed_out` run. */
 export type RunState = "running" | "waiting" | "completed" | "failed" | "cancelled" | "timed_out";
 
 export const runStates: readonly RunState[] = ["running", "waiting", "completed", "failed", "cancelled", "timed_out"];
 
-/** Whether the state is final. */
+/** Whether the state is an end. */
 export const hasEnded = (state: RunState): boolean => state !== "running" && state !== "waiting";
+
+/** Whether a later attempt can restart this ended run. */
+export const canRestart = ({ state, cancelRequested }: RunSummary): boolean => (state === "failed" || state === "timed_out") && !cancelRequested;
 
 /** A run in a list. */
 export interface RunSummary {
@@ -17,8 +20,14 @@ export interface RunSummary {
   readonly conversation: string;
   readonly state: RunState;
   readonly title: string;
-  /** The number of events so far. Appended text does not count. */
+  /** Grows with each event. Appended text does not count. */
   readonly rev: number;
+  /** 1 until a worker restarts the run. */
+  readonly attempt: number;
+  /** Only one run with this label is open in the conversation at a time. */
+  readonly exclusive: string | undefined;
+  /** Whether deltas may replace its parts. */
+  readonly replace: boolean;
   readonly cancelable: boolean;
   /** A user has asked to cancel. The run goes on until its worker ends it. */
   readonly cancelRequested: boolean;
@@ -49,6 +58,8 @@ export interface Question {
   readonly metadata: Metadata;
   /** `closed`: the run ended first. */
   readonly state: "open" | "answered" | "expired" | "closed";
+  /** The attempt that asked it. */
+  readonly attempt: number;
   readonly askedAt: Date;
   readonly expiresAt: Date;
   readonly answer: Answer | undefined;
@@ -61,6 +72,7 @@ export interface Answer {
 }
 
 const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
+export const attemptOf = (value: unknown): number => (typeof value === "number" && value > 1 ? value : 1);
 const dateOf = (value: unknown): Date => new Date(textOf(value));
 
 /** A record's own entry: `constructor` is a valid name for a part or a question. */
@@ -82,6 +94,9 @@ export function readSummary(reply: unknown): RunSummary {
     state: run.state as RunState,
     title: textOf(run.title),
     rev: run.rev,
+    attempt: attemptOf(run.attempt),
+    exclusive: textOf(run.exclusive) || undefined,
+    replace: run.replace === true,
     cancelable: run.cancelable === true,
     cancelRequested: run.cancel_requested === true,
     cancelledBy: textOf(run.cancelled_by) || undefined,
@@ -108,14 +123,15 @@ export function readRun(reply: unknown): Run {
   };
 }
 
-function readQuestion(question: unknown, id: string): Question {
-  const { text, options, metadata, state, asked_at, expires_at, answer } = fieldsOf(question);
+export function readQuestion(question: unknown, id: string): Question {
+  const { text, options, metadata, state, attempt, asked_at, expires_at, answer } = fieldsOf(question);
   return {
     id,
     text: textOf(text),
     options: Array.isArray(options) ? options.map(textOf) : [],
     metadata: fieldsOf(metadata),
     state: state as Question["state"],
+    attempt: attemptOf(attempt),
     askedAt: dateOf(asked_at),
     expiresAt: dateOf(expires_at),
     answer: isObject(answer) ? readAnswer(answer) : undefined,
@@ -130,7 +146,7 @@ export const revOf = ({ category, run, metadata }: Status): number | undefined =
 
 const closed = (questions: Run["questions"]): Run["questions"] => mapValues(questions, (question): Question => (question.state === "open" ? { ...question, state: "closed" } : question));
 
-/** The run after its next event, given as the metadata of the event's status. */
+/** The run after its next event, given as the metadata of the event's status. A restart skips a `rev`, so it never is the next. */
 export function afterEvent(before: Run, event: Metadata): Run {
   const run = { ...before, rev: before.rev + 1, state: (event.state as RunState | undefined) ?? before.state };
   const id = textOf(event.question);

@@ -16,20 +16,22 @@ export type Host = Pick<Site, "client" | "lingering">;
 export abstract class Tracker implements Standing {
   protected readonly host: Host;
   protected readonly conversation: string;
-  protected readonly changed: () => void;
+  readonly #changed: () => void;
   /** Aborted at the end. `retry` makes a new one. */
   protected session = new AbortController();
   /** Why a request has to be repeated. */
   protected obstacle: StatuswireError | undefined;
   /** The value is not complete yet. */
   protected isLoading = true;
+  /** It is reported as ended, but stays subscribed because the value may change again. */
+  isDormant = false;
   #following: Following<Status["metadata"]> | undefined;
   #failure: StatuswireError | undefined;
 
   constructor(host: Host, conversation: string, changed: () => void) {
     this.host = host;
     this.conversation = conversation;
-    this.changed = changed;
+    this.#changed = changed;
   }
 
   /** Loads the value and keeps it up to date. Called again by `retry`. */
@@ -39,7 +41,7 @@ export abstract class Tracker implements Standing {
   protected abstract onGap(): void;
 
   get state(): SubscriptionState {
-    if (this.session.signal.aborted) return "ended";
+    if (this.session.signal.aborted || this.isDormant) return "ended";
     if (this.host.client.state !== "connected") return "offline";
     if (this.obstacle) return "waiting";
     const state = this.#following?.state ?? "offline";
@@ -47,7 +49,7 @@ export abstract class Tracker implements Standing {
   }
 
   get reason(): StatuswireError | undefined {
-    return this.session.signal.aborted ? this.#failure : (this.#following?.reason ?? this.obstacle);
+    return this.session.signal.aborted || this.isDormant ? this.#failure : (this.#following?.reason ?? this.obstacle);
   }
 
   readonly retry = (): void => {
@@ -61,16 +63,28 @@ export abstract class Tracker implements Standing {
   /** Ends it for good, without a report. */
   stop(): void {
     this.#failure = undefined;
+    this.isDormant = false;
     this.session.abort();
     this.#following?.stop();
     this.#following = undefined;
   }
 
+  protected changed(): void {
+    if (!this.isDormant) this.#changed();
+  }
+
   protected end(error?: unknown): void {
     if (this.session.signal.aborted) return;
+    const wasDormant = this.isDormant;
     this.stop();
     if (!(error instanceof ClosedError)) this.#failure = error as StatuswireError | undefined;
-    this.changed();
+    if (!wasDormant || this.#failure) this.changed();
+  }
+
+  protected becomeDormant(): void {
+    if (this.isDormant) return;
+    this.isDormant = true;
+    this.#changed();
   }
 
   protected get isSubscribed(): boolean {

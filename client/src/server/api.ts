@@ -6,6 +6,8 @@ import { pause, throwIfAborted } from "../deferred.ts";
 import { ConnectionError, messageOf, RequestError, StatuswireError, UnavailableError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { answerError } from "../refusal.ts";
+import { runCodeOf } from "../runs/codes.ts";
+import { checkId, textOfId } from "../runs/ids.ts";
 import { fieldsOf, isConversationId, isObject, type Metadata, parseJson, type Priority } from "../status.ts";
 
 export interface PublisherOptions {
@@ -34,6 +36,16 @@ export interface Acknowledgement {
   readonly sequence: number;
   /** A status with this id was stored before. */
   readonly duplicate: boolean;
+  /** Present if the status is a delta for a run that does not exist. It was stored as a plain status. */
+  readonly joined?: false;
+}
+
+/** The fields that tie a status to a run. */
+export interface RunFields {
+  readonly run?: string;
+  readonly append?: string;
+  readonly replace?: true;
+  readonly attempt?: number;
 }
 
 interface Call {
@@ -61,11 +73,11 @@ export class Api {
     this.#fetch = (address, init) => (custom ?? fetch)(address, init); // edge runtimes reject a fetch that has a `this`
   }
 
-  async publish(conversation: string, status: OutgoingStatus & { readonly run?: string; readonly append?: string }, signal?: AbortSignal): Promise<Acknowledgement> {
+  async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal): Promise<Acknowledgement> {
     if (!isObject(status as unknown)) bad("a status must be an object with category and text");
     const body = { ...status, id: status.id ?? randomId() };
-    const { seq, duplicate } = await this.call("POST", `${conversationPath(conversation)}/statuses`, { body, signal });
-    return { sequence: Number(seq), duplicate: duplicate === true };
+    const { seq, duplicate, joined } = await this.call("POST", `${conversationPath(conversation)}/statuses`, { body, signal });
+    return { sequence: Number(seq), duplicate: duplicate === true, ...(joined === false && { joined }) };
   }
 
   /** Sends an idempotent request and returns the reply. Retries temporary errors. */
@@ -106,6 +118,8 @@ export class Api {
 
   #errorOf(status: number, reply: unknown): StatuswireError {
     const error = answerError(reply);
+    const code = runCodeOf(error?.errCode);
+    if (error && code) return new RequestError("refused", error.message, { code, errCode: error.errCode });
     if (status !== 408 && status !== 429 && status < 500) {
       return error ?? new RequestError("not_served", `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`);
     }
@@ -118,14 +132,21 @@ export class Api {
   }
 }
 
-export function conversationPath(id: string): string {
-  return `/v1/conversations/${checkId("conversation", Number.isInteger(id) ? `${id}` : id)}`;
+export function conversationPath(given: string | number): string {
+  const id = Number.isInteger(given) ? `${given}` : given;
+  if (!isConversationId(id)) bad(`${shown(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
+  return `/v1/conversations/${id}`;
 }
 
-/** Conversations, runs, parts and questions share one alphabet. */
-export function checkId(what: string, id: string): string {
-  if (!isConversationId(id)) bad(`${shown(id)} is not a valid ${what} id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, what === "conversation" ? "bad_conversation" : "bad_request");
-  return id;
+export const runPath = (conversation: string | number, id: string | number): string => `${conversationPath(conversation)}/runs/${encodeURIComponent(checkId("run", id))}`;
+
+export const questionPath = (run: string, id: string | number): string => `${run}/questions/${encodeURIComponent(checkId("question", id))}`;
+
+/** Returns a user's id as a string. The server checks its length and characters. */
+export function checkUser(name: string, given: string | number): string {
+  const user = textOfId(given);
+  if (typeof user !== "string" || user === "" || /\p{Surrogate}/u.test(user)) bad(`${name} is ${shown(given)}: expected the id of a user, as a string or an integer`);
+  return user;
 }
 
 /** The value is not quoted in the error: it may hold a password, or be the token. */

@@ -3,29 +3,41 @@
 
 import { bad, shown } from "../checks.ts";
 import { deferred } from "../deferred.ts";
-import type { Acknowledgement, OutgoingStatus } from "./api.ts";
+import { RequestError } from "../errors.ts";
+import type { Acknowledgement, OutgoingStatus, RunFields } from "./api.ts";
+import { prefixWithin, wellFormed } from "./text.ts";
 
 export interface PartWriter {
-  /** Queues text of any length. Throws if the run has ended or an earlier write has failed. */
-  write(text: string): void;
+  /** Queues text of any length; empty or missing text is skipped. Throws if the run has ended or an earlier write has failed. */
+  write(text: string | null | undefined): void;
   /** Resolves when everything written to the run so far is stored. */
   flush(): Promise<void>;
 }
 
-type Send = (status: OutgoingStatus & { readonly append?: string }) => Promise<Acknowledgement>;
+type Send = (status: OutgoingStatus & RunFields) => Promise<Acknowledgement>;
 
-/** UTF-16 units in a delta. As JSON each takes at most 6 of a status's 65,536 bytes. */
-const maxDelta = 10_000;
+interface Part {
+  readonly writer: PartWriter;
+  replace(text: string): void;
+  finish(): void;
+}
 
-const loneSurrogates = /\p{Surrogate}/gu;
+interface Delta {
+  text: string;
+  replace: boolean;
+}
+
+/** The rest of a status's 65,536 bytes is left for its other fields. */
+const maxDeltaBytes = 60_000;
+
 const endsInHalfAPair = (text: string): boolean => /[\ud800-\udbff]/.test(text.slice(-1));
 
 export class Outbox {
   readonly #send: Send;
   readonly #onFailure: (error: unknown) => void;
-  readonly #parts = new Map<string, { readonly writer: PartWriter; finish(): void }>();
+  readonly #parts = new Map<string, Part>();
   /** By part, the queued text that has not begun to be sent. */
-  readonly #unsent = new Map<string, { text: string }>();
+  readonly #unsent = new Map<string, Delta>();
   #last: Promise<unknown> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
   #closed: Error | undefined;
@@ -37,20 +49,24 @@ export class Outbox {
   }
 
   /** A part keeps the category of its first writer: order is guaranteed only within one. */
-  part(name: string, category: string): PartWriter {
+  part(name: string, category: string): Part {
     const known = this.#parts.get(name);
-    if (known !== undefined) return known.writer;
+    if (known !== undefined) return known;
     let half = ""; // of a surrogate pair, waiting for the next write
-    const write = (text: string): void => {
+    const take = (text: string, replace: boolean): void => {
       if (typeof text !== "string") bad(`a part takes strings, not ${shown(text)}`);
       this.#throwIfClosed();
-      const all = half + text;
+      const all = replace ? text : half + text;
       half = endsInHalfAPair(all) ? all.slice(-1) : "";
-      this.#append(name, category, all.slice(0, all.length - half.length));
+      this.#queue(name, category, all.slice(0, all.length - half.length), replace);
     };
-    const writer = { write, flush: () => this.flush() };
-    this.#parts.set(name, { writer, finish: () => this.#append(name, category, half) });
-    return writer;
+    const part: Part = {
+      writer: { write: (text) => take(text ?? "", false), flush: () => this.flush() },
+      replace: (text) => take(text, true),
+      finish: () => this.#queue(name, category, half, false),
+    };
+    this.#parts.set(name, part);
+    return part;
   }
 
   /** Sends a status after the text written so far. Its rejection does not affect the parts. */
@@ -79,29 +95,30 @@ export class Outbox {
     if (this.#closed) throw this.#closed;
   }
 
-  #append(part: string, category: string, text: string): void {
-    if (text === "") return;
-    const valid = text.replace(loneSurrogates, "\ufffd");
+  #queue(part: string, category: string, text: string, replace: boolean): void {
+    if (text === "" && !replace) return;
     const queued = this.#unsent.get(part);
     if (queued !== undefined) {
-      queued.text += valid;
+      queued.text = (replace ? "" : queued.text) + wellFormed(text);
+      queued.replace ||= replace;
       return;
     }
-    const entry = { text: valid };
-    this.#unsent.set(part, entry);
+    const delta = { text: wellFormed(text), replace };
+    this.#unsent.set(part, delta);
     this.#last = this.#last.then(() => {
-      if (this.#unsent.get(part) === entry) this.#unsent.delete(part);
-      return this.#sendText(part, category, entry.text);
+      if (this.#unsent.get(part) === delta) this.#unsent.delete(part);
+      return this.#sendText(part, category, delta);
     });
   }
 
-  async #sendText(append: string, category: string, text: string): Promise<void> {
+  /** A long replacement is sent as one replacing delta and then appending ones. */
+  async #sendText(append: string, category: string, { text, replace }: Delta): Promise<void> {
     try {
-      for (let from = 0; from < text.length && !this.#failure; ) {
-        const piece = text.slice(from, from + maxDelta);
-        const whole = endsInHalfAPair(piece) ? piece.slice(0, -1) : piece;
-        await this.#send({ category, append, text: whole });
-        from += whole.length;
+      for (; (text !== "" || replace) && !this.#failure; replace = false) {
+        const piece = prefixWithin(text, maxDeltaBytes);
+        const { joined } = await this.#send({ category, append, text: piece, ...(replace && { replace }) });
+        if (joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
+        text = text.slice(piece.length);
       }
     } catch (error) {
       this.#failure = { error };

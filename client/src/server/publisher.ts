@@ -1,11 +1,12 @@
 import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
 import { type RunOptions, startRun, type WorkerRun } from "./run.ts";
+import { type RunCalls, runCalls } from "./stored.ts";
 
 /** A back end's access to Statuswire. It holds no connection, so there is nothing to close. */
-export interface Publisher {
+export interface Publisher extends RunCalls {
   /** Resolves when the status is stored. */
   publish(conversation: string, status: OutgoingStatus, options?: { readonly signal?: AbortSignal }): Promise<Acknowledgement>;
-  /** Starts a run, which sends heartbeats until you call `end`. */
+  /** Starts a run, which sends heartbeats until you call `end` or `release`. */
   startRun(conversation: string, options?: RunOptions): Promise<WorkerRun>;
 }
 
@@ -15,5 +16,6 @@ export function createPublisher(options: PublisherOptions): Publisher {
   return {
     publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
     startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
+    ...runCalls(api),
   };
 }

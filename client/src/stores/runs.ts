@@ -14,14 +14,14 @@ const noRun: RunView = { ...standing, run: undefined, cancel: refuse, answer: re
 const noRuns: RunsView = { ...standing, runs: [], hasMore: false, isLoading: false };
 const loadingRuns: RunsView = { ...noRuns, isLoading: true };
 
-export const runOf = (site: Site, conversation: string | undefined, id: string | undefined): Store<RunView> =>
+export const runOf = (site: Site, conversation: string | undefined, id: string | number | undefined): Store<RunView> =>
   conversation === undefined || id === undefined ? idle(noRun) : site.shared(["run", conversation, id], () =>
     live(noRun, (changed) => track(noRun, () => new RunFollower(site, conversation, id, changed), changed), site.lingering, conversation),
   );
 
-export function runListOf(site: Site, conversation: string | undefined, { states, limit }: RunsOptions = {}): Store<RunsView> {
+export function runListOf(site: Site, conversation: string | undefined, { states, exclusive, limit }: RunsOptions = {}): Store<RunsView> {
   if (conversation === undefined) return idle(noRuns);
-  const options = { states: Array.isArray(states) ? [...states] : states, limit }; // the caller may change its array later
+  const options = { states: Array.isArray(states) ? [...states] : states, exclusive, limit }; // the caller may change its array later
   return site.shared(["runs", conversation, options], () =>
     live(loadingRuns, (changed) => track(noRuns, () => new RunList(site, conversation, options, changed), changed), site.lingering, conversation),
   );

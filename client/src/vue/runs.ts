@@ -10,7 +10,7 @@ export type { Question, Run, RunState, RunSummary } from "../runs/run.ts";
 export type { RunsOptions, RunsView, RunView };
 
 /** One run, kept up to date, with `cancel` and `answer`. Does nothing while an id is undefined. */
-export function useRun(conversation: MaybeRefOrGetter<string | undefined>, id: MaybeRefOrGetter<string | undefined>): Readonly<ShallowRef<RunView>> {
+export function useRun(conversation: MaybeRefOrGetter<string | undefined>, id: MaybeRefOrGetter<string | number | undefined>): Readonly<ShallowRef<RunView>> {
   const site = useSite();
   return useStore(() => runOf(site.value, toValue(conversation), toValue(id)));
 }

@@ -46,6 +46,7 @@ export function makeRunCard(): RunCard {
   const questionViews = new Map<string, ReturnType<typeof makeQuestion>>();
   let current: RunView | undefined;
   let drawnProgress: Run["progress"];
+  let drawnAttempt = 0;
   let refusal = "";
 
   const act = async (request: Promise<void> | undefined): Promise<void> => {
@@ -65,6 +66,11 @@ export function makeRunCard(): RunCard {
     element.setAttribute("aria-label", `Run: ${name.textContent}`);
     cancel.hidden = !canAct || !run.cancelable || run.cancelRequested;
 
+    if (run.attempt !== drawnAttempt) {
+      drawnAttempt = run.attempt;
+      for (const views of [partViews, questionViews]) views.clear();
+      for (const parent of [parts, questions]) parent.replaceChildren();
+    }
     const texts = Object.entries(run.parts);
     for (const [part, text] of texts) {
       if (!partViews.has(part)) partViews.set(part, makePart(parts, part));
@@ -78,7 +84,7 @@ export function makeRunCard(): RunCard {
     }
     setText(outcome, shorten(outcomeOf(run), lineLimit));
     setText(problem, view.reason && isConnected ? sentence(view.reason.message) : refusal);
-    if (focused?.closest("[hidden]")) title.focus({ preventScroll: true });
+    if (focused && (!focused.isConnected || focused.closest("[hidden]"))) title.focus({ preventScroll: true });
   }
   return { element, draw };
 }
@@ -92,15 +98,15 @@ function makePart(parent: HTMLElement, name: string): (text: string, isNamed: bo
   box.setAttribute("role", "group");
   box.setAttribute("aria-label", `Text of ${name}`);
   parent.append(label, box);
-  let length = 0;
+  let drawn = "";
   return (text, isNamed) => {
     label.hidden = !isNamed;
-    if (text.length === length) return;
+    if (text === drawn) return;
     const isAtEnd = box.scrollHeight - box.scrollTop - box.clientHeight < 8;
     if (text.length > partLimit) content.data = `… ${text.slice(-partLimit).replace(/^[\uDC00-\uDFFF]/, "")}`;
-    else if (text.length > length) content.appendData(text.slice(length));
+    else if (text.startsWith(drawn)) content.appendData(text.slice(drawn.length));
     else content.data = text;
-    length = text.length;
+    drawn = text;
     if (isAtEnd) box.scrollTop = box.scrollHeight;
   };
 }

@@ -1,0 +1,57 @@
+// Requests about runs that need no worker: get, list, and answer or cancel for a user.
+
+import { checkAnswer, checkAttempt, type ListOptions, listQueryOf } from "../runs/requests.ts";
+import { invalidReply, readRun, readSummary, type Run, type RunSummary } from "../runs/run.ts";
+import { type Api, checkUser, conversationPath, questionPath, runPath } from "./api.ts";
+
+/** A run as a back end gets it. */
+export type StoredRun = Omit<Run, "canControl">;
+export type StoredRunSummary = Omit<RunSummary, "canControl">;
+
+export interface StoredRunPage {
+  /** Newest first. */
+  readonly runs: readonly StoredRunSummary[];
+  /** Undefined on the last page. */
+  readonly next: string | undefined;
+}
+
+export interface RunCalls {
+  /** The run with its questions and its whole text, or with `parts: false` without the text. */
+  getRun(conversation: string | number, id: string | number, options?: { readonly parts?: boolean }): Promise<StoredRun>;
+  /** One page of runs. */
+  listRuns(conversation: string | number, options?: ListOptions): Promise<StoredRunPage>;
+  /**
+   * Answers a question for a user, whose access applies. Needs a key that may act for users.
+   * Pass the `attempt` that the user saw, so that the answer cannot count for a later question with the same id.
+   */
+  answerRun(
+    conversation: string | number,
+    id: string | number,
+    answer: { readonly question: string | number; readonly value: unknown; readonly user: string | number; readonly attempt?: number | undefined },
+  ): Promise<void>;
+  /** Asks for a user, whose access applies, that the run be cancelled. Needs a key that may act for users. */
+  cancelRun(conversation: string | number, id: string | number, options: { readonly user: string | number }): Promise<void>;
+}
+
+const forBackEnd = <T extends RunSummary>({ canControl: _canControl, ...run }: T): Omit<T, "canControl"> => run;
+
+export const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> => forBackEnd(readRun(await api.call("GET", withParts ? path : `${path}?parts=false`)));
+
+export const runCalls = (api: Api): RunCalls => ({
+  getRun: async (conversation, id, { parts = true } = {}) => getRun(api, runPath(conversation, id), parts),
+  async listRuns(conversation, options = {}) {
+    const query = Object.entries(listQueryOf(options)).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]));
+    const { runs, next } = await api.call("GET", `${conversationPath(conversation)}/runs?${new URLSearchParams(query)}`);
+    if (!Array.isArray(runs)) throw invalidReply();
+    return { runs: runs.map((run) => forBackEnd(readSummary(run))), next: typeof next === "string" ? next : undefined };
+  },
+  async answerRun(conversation, id, answer) {
+    const { question, value, user, attempt } = { ...answer };
+    checkAnswer(value);
+    checkAttempt(attempt);
+    await api.call("POST", `${questionPath(runPath(conversation, id), question)}/answer`, { body: { value, user: checkUser("user", user), attempt } });
+  },
+  async cancelRun(conversation, id, options) {
+    await api.call("POST", `${runPath(conversation, id)}/cancel`, { body: { user: checkUser("user", options?.user) } });
+  },
+});

@@ -1,0 +1,24 @@
+// Fits UTF-16 text into the server's limits, which count bytes of JSON.
+
+export const wellFormed = (text: string): string => text.replace(/\p{Surrogate}/gu, "\ufffd");
+
+/** The longest beginning of well-formed text whose JSON string has at most `maxBytes`. It ends at a character. */
+export function prefixWithin(text: string, maxBytes: number): string {
+  if (text.length * 6 + 2 <= maxBytes) return text;
+  let [bytes, length] = [2, 0];
+  for (const character of text) {
+    bytes += jsonBytesOf(character);
+    if (bytes > maxBytes) break;
+    length += character.length;
+  }
+  return text.slice(0, length);
+}
+
+function jsonBytesOf(character: string): number {
+  const code = character.codePointAt(0) ?? 0;
+  if (code < 0x20 || character === '"' || character === "\\") return JSON.stringify(character).length - 2;
+  return code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+}
+
+/** Cuts a string; returns any other value as it is. */
+export const shortened = (value: unknown, maxBytes: number): unknown => (typeof value === "string" ? prefixWithin(wellFormed(value.slice(0, maxBytes)), maxBytes) : value);
