@@ -21,11 +21,11 @@ type Normalized struct {
 //
 //   - the payload is one JSON object in valid UTF-8, within MaxMessageBytes and MaxDepth,
 //     and repeats none of the fields below;
-//   - "text" is a non-empty string;
+//   - "text" is a string, which may be empty, null or missing only in a run's delta;
 //   - "category" equals cat, which is also its default;
 //   - "timestamp" is RFC 3339 (see ParseTime), is converted to UTC, and defaults to now;
 //   - "metadata" is an object, "priority" a known Priority, and "id" 1 to MaxIDBytes
-//     printable ASCII characters; all three are optional.
+//     printable ASCII characters or an integer; all three are optional.
 //
 // Except for "text", a field above that is null is removed and treated as missing, as is a
 // "metadata" of []. A byte order mark is removed too. Other fields pass through byte for byte.
@@ -60,7 +60,12 @@ func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byt
 	}
 	payload, env, statusErr := parsePublished(payload)
 	if statusErr == nil {
-		statusErr = env.checkText(payload)
+		if statusErr = env.checkText(payload); statusErr != nil {
+			if delta, ok := asEmptyDelta(payload, env); ok {
+				payload = delta
+				env, statusErr = parseEnvelope(payload)
+			}
+		}
 	}
 	if statusErr == nil {
 		statusErr = env.checkCategory(payload, cat)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf16"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -38,7 +38,8 @@ const EdgeRun = "run"
 // RunState is the state of a run.
 type RunState string
 
-// The states. A run is waiting while it has an open question. The last four are final.
+// The states. A run is waiting while it has an open question. The last four end it; only a later
+// attempt can restart a run that has failed or timed out.
 const (
 	RunRunning   RunState = "running"
 	RunWaiting   RunState = "waiting"
@@ -48,7 +49,7 @@ const (
 	RunTimedOut  RunState = "timed_out"
 )
 
-// Ended reports whether the state is final.
+// Ended reports whether the state ends a run.
 func (s RunState) Ended() bool {
 	return s == RunCompleted || s == RunFailed || s == RunCancelled || s == RunTimedOut
 }
@@ -73,10 +74,45 @@ var (
 	ErrRunLimit         = &Error{400, 20308, "a limit on runs is reached"}
 	ErrRunReserved      = &Error{400, 20309, "only the server reports a run's state"}
 	ErrRunIDReused      = &Error{409, 20310, "another status of the run has this id"}
+	ErrWrongAttempt     = &Error{409, 20311, "attempt is not the run's current one"}
+	ErrAttemptTaken     = &Error{409, 20312, "another worker has started this attempt"}
+	ErrRunExclusive     = &Error{409, 20313, "another run with this label is open"}
+	ErrRunNotNewest     = &Error{409, 20314, "another run with this label is the newest"}
 )
 
+// Attempt is the number of an attempt of a run, from 1. Zero means that none is given.
+type Attempt int
+
+// NextAttempt starts the attempt after the run's current one. In JSON it is "next".
+const NextAttempt Attempt = -1
+
+const maxAttempt = 1<<31 - 1
+
+// MarshalJSON implements json.Marshaler.
+func (a Attempt) MarshalJSON() ([]byte, error) {
+	if a == NextAttempt {
+		return []byte(`"next"`), nil
+	}
+	return strconv.AppendInt(nil, int64(a), 10), nil
+}
+
+// UnmarshalJSON implements json.Unmarshaler. It also accepts a number in a string, as it comes
+// from a header or an environment variable.
+func (a *Attempt) UnmarshalJSON(data []byte) error {
+	switch n, err := strconv.Atoi(strings.Trim(string(data), `"`)); {
+	case string(data) == "null":
+	case string(data) == `"next"`:
+		*a = NextAttempt
+	case err != nil || n < 1 || n > maxAttempt:
+		return ErrBadRequest.Withf("attempt is %s: use a whole number from 1 to %d", Quote(string(data)), maxAttempt)
+	default:
+		*a = Attempt(n)
+	}
+	return nil
+}
+
 // RunRequest is an operation on a run. Op is start, heartbeat, end, ask, cancel, answer, get or
-// list. Durations are in the syntax of time.ParseDuration.
+// list. Durations are in the syntax of time.ParseDuration, and may have days, as in "7d".
 type RunRequest struct {
 	Op          string          `json:"op"`
 	Run         string          `json:"run,omitempty"`
@@ -97,6 +133,13 @@ type RunRequest struct {
 	Rev         *uint64         `json:"rev,omitempty"`
 	Limit       int             `json:"limit,omitempty"`
 	Cursor      string          `json:"cursor,omitempty"`
+	Attempt     Attempt         `json:"attempt,omitempty"`
+	Resume      bool            `json:"resume,omitempty"`
+	Worker      string          `json:"worker,omitempty"` // a random token that claims the attempt
+	Exclusive   string          `json:"exclusive,omitempty"`
+	IfNewest    *string         `json:"if_newest,omitempty"`
+	Replace     bool            `json:"replace,omitempty"`
+	User        UserID          `json:"user,omitempty"` // for whom a key cancels or answers
 }
 
 // Run is the reply to a RunRequest.
@@ -105,7 +148,7 @@ type Run struct {
 	Conversation    ConversationID      `json:"conversation"`
 	State           RunState            `json:"state"`
 	Title           string              `json:"title"`
-	Rev             uint64              `json:"rev"` // number of events so far
+	Rev             uint64              `json:"rev"` // grows with each event
 	Timeout         string              `json:"timeout"`
 	Cancelable      bool                `json:"cancelable"`
 	CancelRequested bool                `json:"cancel_requested"`
@@ -118,6 +161,10 @@ type Run struct {
 	Error           json.RawMessage     `json:"error,omitempty"`
 	Result          json.RawMessage     `json:"result,omitempty"`
 	Questions       map[string]Question `json:"questions,omitzero"`
+	Attempt         Attempt             `json:"attempt,omitempty"` // 0 only from a server without attempts
+	Exclusive       string              `json:"exclusive,omitempty"`
+	Replace         bool                `json:"replace,omitempty"`
+	LastHeartbeat   time.Time           `json:"last_heartbeat,omitzero"` // sent only to operators
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.
@@ -137,6 +184,7 @@ type Question struct {
 	AskedAt   time.Time       `json:"asked_at"`
 	ExpiresAt time.Time       `json:"expires_at"`
 	Answer    *Answer         `json:"answer,omitempty"`
+	Attempt   Attempt         `json:"attempt,omitempty"` // in which it was asked; 0 for the first
 }
 
 // Answer is the first valid answer to a Question.
@@ -146,159 +194,15 @@ type Answer struct {
 	At    time.Time       `json:"at"`
 }
 
-// ValidRunID reports whether s is a valid id for a run, a part or a question.
+// ValidRunID reports whether s is a valid id for a run, a part or a question: 1 to 256 bytes of
+// UTF-8 without control characters. URLs cannot carry "." and "..", and U+FFFD may stand for any
+// invalid byte, so those are invalid too.
 func ValidRunID(s string) bool {
-	_, err := ParseConversationID(s)
-	return err == nil
+	return s != "" && s != "." && s != ".." && len(s) <= maxRunIDBytes &&
+		!strings.ContainsFunc(s, func(r rune) bool { return r == utf8.RuneError || unicode.IsControl(r) })
 }
 
-// RunFields holds the fields of a status that are relevant if it names a started run. They
-// share the payload's bytes.
-type RunFields struct {
-	// Run is empty unless the field "run" is a valid id.
-	Run string
-
-	data, part, text []byte
-	// ambiguous is true if "run" is repeated, or if "run" or "category" appears in a different
-	// letter case.
-	ambiguous bool
-}
-
-// RunFieldsOf extracts the run fields from the result of Normalize. If a field is repeated, the
-// last value wins.
-func RunFieldsOf(data []byte) (f RunFields) {
-	if !mentionsRun(data) {
-		return f
-	}
-	var run []byte
-	forEachMember(data, func(name, value []byte) {
-		switch string(name) {
-		case "run":
-			run, f.ambiguous = value, f.ambiguous || run != nil
-		case "append":
-			f.part = value
-		case "text":
-			f.text = value
-		case "category":
-		default:
-			f.ambiguous = f.ambiguous || isName(name, "run") || isName(name, "category")
-		}
-	})
-	f.data, f.Run = data, runID(run)
-	return f
-}
-
-// mentionsRun reports whether the JSON may contain the string "run", in any letter case or
-// escaped. It avoids a second parse for other statuses.
-func mentionsRun(data []byte) bool {
-	for rest := data; ; {
-		i := bytes.IndexByte(rest, '"')
-		if rest = rest[i+1:]; i < 0 || len(rest) < len(`run"`) {
-			return false
-		}
-		if first := rest[0] | ' '; first != 'r' && rest[0] != '\\' {
-			continue
-		}
-		if isName(rest[:4], `run"`) || bytes.Contains(rest[:min(len(rest), len(`ru\u00`))], []byte(`\u00`)) {
-			return true
-		}
-	}
-}
-
-// isName compares field names case-insensitively, as encoding/json does.
-func isName(name []byte, want string) bool { return bytes.EqualFold(name, []byte(want)) }
-
-func runID(value []byte) string {
-	if len(value) > 0 && value[0] == '"' {
-		if id := unquote(value); ValidRunID(id) {
-			return id
-		}
-	}
-	return ""
-}
-
-// forEachMember calls f with the decoded name and the raw value of each member of a valid
-// object.
-func forEachMember(object []byte, f func(name, value []byte)) {
-	s := scanner{data: object}
-	s.skipSpace()
-	_ = s.object(1, func(key, value span) *Error { // cannot fail: it was parsed before
-		name := object[key.start+1 : key.end-1]
-		if bytes.IndexByte(name, '\\') >= 0 {
-			name = []byte(unquote(object[key.start:key.end]))
-		}
-		f(name, object[value.start:value.end])
-		return nil
-	})
-}
-
-// Impersonates returns the ids of the runs for which a subscriber could mistake this status for
-// a run event. Decoders differ in how they treat repeated fields and letter case, so it
-// considers every interpretation.
-func (f RunFields) Impersonates(cat Category) (runs []string) {
-	workflow, hasEventField := cat == "workflow", false
-	if !f.ambiguous && (!workflow || f.Run == "") {
-		return nil
-	}
-	forEachMember(f.data, func(name, value []byte) {
-		switch {
-		case isName(name, "run") && runID(value) != "":
-			runs = append(runs, runID(value))
-		case isName(name, "category") && value[0] == '"':
-			workflow = workflow || unquote(value) == "workflow"
-		case isName(name, "metadata") && value[0] == '{':
-			forEachMember(value, func(name, _ []byte) {
-				hasEventField = hasEventField || isName(name, "state") || isName(name, "run_event")
-			})
-		}
-	})
-	if !workflow || !hasEventField {
-		return nil
-	}
-	return runs
-}
-
-// Delta returns the part and the text to append to it. Both are empty for a status without
-// "append".
-func (f RunFields) Delta() (part, text string, statusErr *Error) {
-	if f.part == nil || f.part[0] == 'n' {
-		return "", "", nil
-	}
-	if f.part[0] == '"' {
-		part = unquote(f.part)
-	}
-	if !ValidRunID(part) {
-		return "", "", ErrBadRequest.Withf("append is %s: name the part with 1 to 128 characters from A-Z a-z 0-9 _ -", Quote(string(f.part)))
-	}
-	if text = unquote(f.text); strings.ContainsRune(text, utf8.RuneError) && hasLoneSurrogate(f.text) {
-		return "", "", ErrNotUTF8.Withf("text has half of a surrogate pair: send both halves in one status")
-	}
-	return part, text, nil
-}
-
-// hasLoneSurrogate reports whether a valid JSON string has an escaped surrogate that is not
-// part of a pair.
-func hasLoneSurrogate(raw []byte) bool {
-	unit := func(i int) rune {
-		if raw[i] != '\\' || raw[i+1] != 'u' {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(raw[i+2:i+6]), 16, 16)
-		return rune(n)
-	}
-	for i := 0; i < len(raw); i++ {
-		if raw[i] != '\\' {
-			continue
-		}
-		if r := unit(i); utf16.IsSurrogate(r) {
-			if i += len(`\ud83d`); utf16.DecodeRune(r, unit(i)) == utf8.RuneError {
-				return true
-			}
-		}
-		i++
-	}
-	return false
-}
+const maxRunIDBytes = 256
 
 // ErrorOf returns the error in a reply that Error.Response encoded, and nil for other replies.
 func ErrorOf(reply []byte) *Error {

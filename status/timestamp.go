@@ -3,6 +3,7 @@ package status
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"time"
 )
 
@@ -38,8 +39,9 @@ func (e *envelope) timestamp(payload []byte) ([]byte, *Error) {
 }
 
 // ParseTime parses an RFC 3339 timestamp such as "2024-01-19T12:00:00Z" and returns it in UTC.
-// Unlike package time, it rejects text that is not RFC 3339 and accepts lower-case t and z,
-// and leap seconds. A leap second (23:59:60 UTC at the end of a month) becomes the first
+// Unlike package time, it rejects malformed fields, and accepts lower-case t and z, the spellings
+// of databases and standard libraries (a space for T; the zones +01, +0100 and UTC, also after a
+// space), and leap seconds. A leap second (23:59:60 UTC at the end of a month) becomes the first
 // second of the next day, as in POSIX, because few consumers can parse the other form.
 func ParseTime(text string) (time.Time, error) {
 	t, _, ok := parseRFC3339([]byte(text))
@@ -53,11 +55,15 @@ func ParseTime(text string) (time.Time, error) {
 	return t, nil
 }
 
-// parseRFC3339 parses a timestamp. canonical is true if it uses neither lower-case letters nor
-// a leap second, which many parsers reject.
+// parseRFC3339 parses a timestamp. canonical is true if it uses no other spelling, lower-case
+// letters or leap second, which many parsers reject.
 func parseRFC3339(text []byte) (t time.Time, canonical, ok bool) {
 	if !looksLikeRFC3339(text) {
-		return t, false, false
+		if text = respell(text); !looksLikeRFC3339(text) {
+			return t, false, false
+		}
+		t, _, ok = parseRFC3339(text)
+		return t, false, ok
 	}
 	if t.UnmarshalText(text) == nil {
 		return t, true, true
@@ -76,6 +82,20 @@ func parseRFC3339(text []byte) (t time.Time, canonical, ok bool) {
 	}
 	next := t.Add(time.Second)
 	return next, false, startsMonth(next.UTC())
+}
+
+var otherSpelling = regexp.MustCompile(`^([\d-]{10})[Tt ]([\d:.]+) ?(?:[Zz]|UTC|([+-]\d\d)(?::?(\d\d))?)$`)
+
+// respell rewrites a timestamp in a related format as RFC 3339. It returns nil for other text.
+func respell(text []byte) []byte {
+	m := otherSpelling.FindSubmatch(text)
+	switch {
+	case m == nil:
+		return nil
+	case m[3] == nil:
+		return fmt.Appendf(nil, "%sT%sZ", m[1], m[2])
+	}
+	return fmt.Appendf(nil, "%sT%s%s:%02s", m[1], m[2], m[3], m[4])
 }
 
 // startsMonth reports whether t is within the first second of a month. RFC 3339, section 5.7,

@@ -20,6 +20,10 @@ const (
 	List      = "list"
 )
 
+// MaxServiceRequestBytes limits a service's request before its descriptive text is cut. It is the
+// default max_payload of NATS. Other requests are limited to status.MaxMessageBytes.
+const MaxServiceRequestBytes = 1 << 20
+
 // Operation describes one kind of request.
 type Operation struct {
 	Name string
@@ -52,14 +56,14 @@ const (
 
 // All lists every operation. Do not modify it.
 var All = []Operation{
-	{List, "", Reads, http.MethodGet, runsPath, []string{"state", "limit", "cursor"}},
+	{List, "", Reads, http.MethodGet, runsPath, []string{"state", "exclusive", "limit", "cursor"}},
 	{Get, "", Reads, http.MethodGet, runPath, []string{"run", "parts", "wait", "rev", "cursor"}},
-	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata"}},
-	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run"}},
-	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result"}},
-	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata"}},
-	{Cancel, "user", Writes, http.MethodPost, runPath + "/cancel", []string{"run"}},
-	{Answer, "user", Writes, http.MethodPost, questionPath + "/answer", []string{"run", "question", "value"}},
+	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "replace"}},
+	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run", "attempt"}},
+	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt"}},
+	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt"}},
+	{Cancel, "user", Writes, http.MethodPost, runPath + "/cancel", []string{"run", "user"}},
+	{Answer, "user", Writes, http.MethodPost, questionPath + "/answer", []string{"run", "question", "value", "attempt", "user"}},
 }
 
 // Find returns the operation with the name.

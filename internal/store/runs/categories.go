@@ -83,14 +83,25 @@ func (o *owner) redact(ctx context.Context, r *run, c call, v *status.Run) error
 		return nil
 	}
 	all, err := o.partsOf(ctx, r)
+	if o.view(r, c).Attempt != v.Attempt { // these are the parts of another attempt
+		return errTextChanged
+	}
 	maps.DeleteFunc(v.Parts, func(name, _ string) bool { return all[name] == nil || slices.ContainsFunc(all[name], denied) })
 	return err
+}
+
+// textKey identifies the text of an ended run, which a restart can change.
+type textKey struct {
+	*entry
+	generation string
+	rev        uint64
 }
 
 // partsOf returns the run's parts, from RUNS if it has ended. The result must not be modified.
 func (o *owner) partsOf(ctx context.Context, r *run) (parts, error) {
 	o.mu.Lock()
-	all := o.endedParts[r.entry]
+	key := textKey{r.entry, r.generation, r.rec.Rev}
+	all := o.endedParts[key]
 	if !r.state.Ended() {
 		all = maps.Clone(r.parts)
 	}
@@ -99,7 +110,7 @@ func (o *owner) partsOf(ctx context.Context, r *run) (parts, error) {
 		return all, nil
 	}
 	all = parts{}
-	err := o.chunks(ctx, r, 0, func(_ uint64, c chunk, _ int) bool {
+	err := o.chunks(ctx, r, key.generation, 0, func(_ uint64, c chunk, _ int) bool {
 		all.addChunk(c)
 		return true
 	})
@@ -112,8 +123,8 @@ func (o *owner) partsOf(ctx context.Context, r *run) (parts, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.endedParts == nil || len(o.endedParts) >= cachedParts {
-		o.endedParts = map[*entry]parts{}
+		o.endedParts = map[textKey]parts{}
 	}
-	o.endedParts[r.entry] = all
+	o.endedParts[key] = all
 	return all, nil
 }

@@ -25,6 +25,9 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 	if c.Role == RoleUser && !rec.controlledBy(c.User) {
 		return nil, status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(c.Conversation)))
 	}
+	if statusErr := checkAttempt(rec.Run, c.Request.Attempt); statusErr != nil && c.Role == RoleService {
+		return nil, statusErr
+	}
 	switch c.Request.Op {
 	case runop.End:
 		return decideEnd(rec, c.Request)
@@ -50,8 +53,13 @@ func decideEnd(rec record, req status.RunRequest) (*event, error) {
 }
 
 func decideAsk(rec record, req status.RunRequest, maxQuestions int) (*event, error) {
-	switch q, asked := rec.Questions[req.Question]; {
-	case asked && q.Text == req.Text && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata):
+	expires := time.Now().UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
+	e := &event{Kind: eventAsked, Question: req.Question, Text: req.Text, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
+	q, asked := rec.Questions[req.Question]
+	switch same := asked && q.Text == req.Text && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
+	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested: // an earlier attempt ended
+		return e, nil
+	case same:
 		return nil, nil
 	case rec.State.Ended():
 		return nil, runEndedError(rec.ID)
@@ -65,8 +73,7 @@ func decideAsk(rec record, req status.RunRequest, maxQuestions int) (*event, err
 	if n := len(rec.Questions); n >= maxQuestions || len(stored)+n*maxAnswerBytes > maxQuestionBytes {
 		return nil, status.ErrRunLimit.Withf("run %q has %d questions and no room for another (runs.questions)", rec.ID, n)
 	}
-	expires := time.Now().UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
-	return &event{Kind: eventAsked, Question: req.Question, Text: req.Text, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}, nil
+	return e, nil
 }
 
 func decideCancel(rec record, user status.UserID) (*event, error) {
@@ -86,9 +93,13 @@ func decideCancel(rec record, user status.UserID) (*event, error) {
 func decideAnswer(rec record, req status.RunRequest, user status.UserID) (*event, error) {
 	q, asked := rec.Questions[req.Question]
 	choice, isText := strictjson.Text(req.Value)
-	switch {
-	case !asked:
+	if !asked {
 		return nil, status.ErrQuestionNotFound.Withf("run %q has no question %q", rec.ID, req.Question)
+	}
+	if statusErr := rec.checkSeen(req.Question, req.Attempt); statusErr != nil {
+		return nil, statusErr
+	}
+	switch {
 	case q.Answer != nil && q.Answer.User == user && sameJSON(q.Answer.Value, req.Value):
 		return nil, nil
 	case q.State != status.QuestionOpen:
@@ -105,12 +116,11 @@ func (r record) controlledBy(u status.UserID) bool {
 
 // sameJSON compares JSON values, ignoring field order and string escapes, which may differ in a
 // retry.
-func sameJSON(a, b json.RawMessage) bool {
-	decode := func(data []byte) (v any) {
-		d := json.NewDecoder(bytes.NewReader(data))
-		d.UseNumber()
-		_ = d.Decode(&v) // already validated, or empty
-		return v
-	}
-	return reflect.DeepEqual(decode(a), decode(b))
+func sameJSON(a, b json.RawMessage) bool { return reflect.DeepEqual(decodeJSON(a), decodeJSON(b)) }
+
+func decodeJSON(data json.RawMessage) (v any) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	_ = d.Decode(&v) // already validated, or empty
+	return v
 }

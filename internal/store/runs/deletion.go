@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 type sweepState struct {
 	sweeping                            bool
 	nextEviction                        time.Time // delayed after a search that found nothing to evict
+	nextExpiry                          time.Time // delayed while runs are kept longer than the current setting
 	rejectionLoggedAt, evictionLoggedAt time.Time
 }
 
@@ -33,7 +35,7 @@ func (o *owner) startSweep(now time.Time) {
 	}
 	if evicting && now.Sub(o.evictionLoggedAt) > logInterval {
 		o.evictionLoggedAt = now
-		o.deps.Logger.Warn("run storage is nearly full; deleting ended runs before retention.max_age: raise runs.storage to keep them",
+		o.deps.Logger.Warn("run storage is nearly full; deleting ended runs before they expire: raise runs.storage to keep them",
 			"conversation", string(due[0].c), "bytes", o.bytes, "limit", o.limit)
 	}
 	o.sweeping = true
@@ -50,12 +52,31 @@ func (o *owner) startSweep(now time.Time) {
 	}()
 }
 
-// takeExpired removes and returns the runs that ended more than retention.max_age ago. The
-// caller must hold mu.
+// keep returns how long a run is kept after its end. A new runs.max_age never shortens that time
+// for runs that have already ended. The caller must hold mu.
+func (o *owner) keep(e *entry) time.Duration {
+	return max(cmp.Or(e.keepFor, o.maxAge), cmp.Or(o.opts.MaxAge, o.maxAge))
+}
+
+// takeExpired removes and returns the runs that have been kept long enough. The caller must hold
+// mu.
 func (o *owner) takeExpired(now time.Time) (due []*entry) {
-	for len(o.ended) > 0 && o.ended[0].age(now) > o.maxAge {
-		due = append(due, o.ended[0])
-		o.ended[0], o.ended = nil, o.ended[1:]
+	if now.Before(o.nextExpiry) {
+		return nil
+	}
+	var kept []*entry
+	n := 0
+	for ; n < len(o.ended) && o.ended[n].age(now) > cmp.Or(o.opts.MaxAge, o.maxAge); n++ {
+		if e := o.ended[n]; e.age(now) > o.keep(e) {
+			due = append(due, e)
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	clear(o.ended[:len(due)])
+	o.ended = o.ended[len(due):]
+	if copy(o.ended, kept) > 0 {
+		o.nextExpiry = now.Add(time.Second)
 	}
 	return due
 }
@@ -65,9 +86,10 @@ func (o *owner) sweep(e *entry, evicting bool) error {
 	o.deleteMu.Lock()
 	defer o.deleteMu.Unlock()
 	o.mu.Lock()
-	before := *e
+	before, expired := *e, e.age(time.Now()) > o.keep(e)
+	restarted := !e.state.Ended() || !evicting && !expired && slices.Contains(o.ended, e)
 	o.mu.Unlock()
-	if !o.active() || before.deleted {
+	if !o.active() || before.deleted || restarted {
 		return o.ctx.Err()
 	}
 	if evicting && !before.evicted {
@@ -97,7 +119,7 @@ func (o *owner) evictText(e *entry) error {
 	if err := o.writeRecord(r, &rec, nil); err != nil {
 		return err
 	}
-	return purge(o.ctx, o.deps.State, runSubject(e.c, e.id, kindText))
+	return purge(o.ctx, o.deps.State, r.textSubject(r.generation))
 }
 
 func (o *owner) deleteAll(c status.ConversationID) error {
@@ -109,7 +131,7 @@ func (o *owner) deleteAll(c status.ConversationID) error {
 	}
 	inJournal := slices.ContainsFunc(all, func(e *entry) bool { return e.run != nil })
 	o.mu.Unlock()
-	err := o.delete(all, runSubject(c, "*", "*"))
+	err := o.delete(all, subjectsOf(c, "*"))
 	o.deleteMu.Unlock()
 	if err == nil && inJournal {
 		err = o.checkpoint()

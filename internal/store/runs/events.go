@@ -1,6 +1,9 @@
 package runs
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -15,11 +18,14 @@ import (
 // the next owner publishes it if this one cannot. The caller must hold r.writeMu.
 func (o *owner) commit(r *run, e event, authorize permit) error {
 	e.At, e.Rev = time.Now().UTC(), max(e.Rev, r.rec.Rev+1)
+	e.Attempt = cmp.Or(e.Attempt, r.rec.laterAttempt())
 	next := r.rec.apply(e)
-	if next.State != r.rec.State {
+	if next.State != r.rec.State || e.Kind == eventRestarted {
 		e.State = next.State
 	}
-	next.Pending = &e
+	if next.Pending, next.PendingKey = &e, e.key; e.Kind == eventEnded {
+		next.KeepFor = o.opts.MaxAge
+	}
 	if _, err := r.message(e); err != nil { // STATUS would always reject it
 		return err
 	}
@@ -29,7 +35,7 @@ func (o *owner) commit(r *run, e event, authorize permit) error {
 	if statusErr := authorize.check(); statusErr != nil {
 		return statusErr
 	}
-	if e.Kind == eventEnded {
+	if e.Kind == eventEnded || e.Kind == eventRestarted {
 		o.mu.Lock()
 		r.closing = true
 		o.mu.Unlock()
@@ -37,10 +43,13 @@ func (o *owner) commit(r *run, e event, authorize permit) error {
 			return err
 		}
 	}
+	if e.Kind == eventRestarted && !e.Resume {
+		o.emptyText(r)
+	}
 	if err := o.writeRecord(r, &next, authorize); err != nil {
 		return err
 	}
-	o.audit(r, e)
+	o.audit(r, e, e.key)
 	o.counts.count(e)
 	if err := o.publishPending(r, next); err != nil {
 		o.fail(err)
@@ -48,13 +57,43 @@ func (o *owner) commit(r *run, e event, authorize permit) error {
 	return nil
 }
 
-func (o *owner) audit(r *run, e event) {
+func (o *owner) audit(r *run, e event, key string) {
 	switch e.Kind {
 	case eventCancel:
-		o.deps.Audit(audit.Event{Kind: audit.KindRunCancelled, User: e.User, Conversation: r.c, Reason: "requested cancellation of run " + r.id})
+		o.deps.Audit(audit.Event{Kind: audit.KindRunCancelled, User: e.User, Actor: key, Conversation: r.c, Reason: "requested cancellation of run " + r.id})
 	case eventAnswered:
-		o.deps.Audit(audit.Event{Kind: audit.KindRunAnswered, User: e.User, Conversation: r.c, Reason: "answered question " + e.Question + " of run " + r.id})
+		o.deps.Audit(audit.Event{Kind: audit.KindRunAnswered, User: e.User, Actor: key, Conversation: r.c, Reason: "answered question " + e.Question + " of run " + r.id})
 	}
+}
+
+// Event is a change of a run, for Deps.OnEvent.
+type Event struct {
+	// ID is the same each time the event is reported. It consists of hexadecimal digits.
+	ID           string
+	Conversation status.ConversationID
+	Run          string
+	Kind         string // the run_event
+	At           time.Time
+	// Metadata is the metadata of the status that reports the event, a JSON object.
+	Metadata json.RawMessage
+}
+
+// EventKinds returns the values of Event.Kind.
+func EventKinds() []string {
+	return []string{eventStarted, eventRestarted, eventCancel, eventAsked, eventAnswered, eventExpired, eventEnded}
+}
+
+func (o *owner) notify(r *run, e event) error {
+	if o.deps.OnEvent == nil {
+		return nil
+	}
+	metadata, err := strictjson.Encode(e)
+	if err != nil {
+		return err
+	}
+	// The time tells events apart that have the same rev because of a restore.
+	id := sha256.Sum256(fmt.Appendf(nil, "%s%s:%d:%d", r.c, r.scope, e.Rev, e.At.UnixNano()))
+	return o.deps.OnEvent(o.ctx, Event{fmt.Sprintf("%x", id[:16]), r.c, r.id, e.Kind, e.At, metadata})
 }
 
 // message returns the status that reports an event.
@@ -81,7 +120,7 @@ func (o *owner) writeRecord(r *run, rec *record, authorize permit) (err error) {
 		return err
 	}
 	o.mu.Lock()
-	rec.ChunkBytes, rec.Progress = r.chunkBytes, r.progress
+	rec.ChunkBytes, rec.Progress, rec.Generation = r.chunkBytes, r.progress, r.generation
 	o.mu.Unlock()
 	var size int
 	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec, authorize); err != nil {
@@ -99,11 +138,14 @@ func (o *owner) writeRecord(r *run, rec *record, authorize permit) (err error) {
 func (o *owner) publishPending(r *run, rec record) (err error) {
 	var m *nats.Msg
 	if rec.Pending != nil {
-		if m, err = r.message(*rec.Pending); err != nil {
+		if m, err = r.message(*rec.Pending); err == nil {
+			err = o.notify(r, *rec.Pending)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	rec.Pending = nil
+	rec.Pending, rec.PendingKey = nil, ""
 	f := &pendingStatus{sent: time.Now()}
 	o.mu.Lock()
 	o.setRecord(r, rec)
@@ -125,11 +167,14 @@ func (o *owner) publishPending(r *run, rec record) (err error) {
 
 // setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
 func (o *owner) setRecord(r *run, rec record) {
-	before := r.state
+	before, restarted := r.state, rec.attempt() != r.rec.attempt()
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})
-	o.update(r.entry, func() { r.state = rec.State })
-	if r.state != before && o.lastTick.Load() != 0 { // after recovery, every run has a grace period
+	o.update(r.entry, func() { r.state, r.keepFor = rec.State, rec.KeepFor })
+	if restarted {
+		o.beginAttempt(r, before)
+	}
+	if (r.state != before || restarted) && o.lastTick.Load() != 0 { // after recovery, every run has a grace period
 		o.recordActivity(r, time.Now())
 	}
 	if left, e := o.remaining(r); e != nil {

@@ -85,6 +85,9 @@ func (p *pendingStatus) identify(id string, payload []byte) {
 	h := fnv.New64a()
 	h.Write([]byte(id))
 	content := []byte(p.part + " " + p.text)
+	if p.replace {
+		content[len(p.part)] = '='
+	}
 	if p.part == "" {
 		var s struct {
 			Text     string

@@ -30,8 +30,12 @@ type entry struct {
 	textSize        int64           // the part of size that is text, including what is not saved yet
 	run             *run            // nil once archived
 	deleted         bool
-	evicted         bool // see record.Evicted
-	pastRetryWindow bool // it ended more than retryWindow ago
+	evicted         bool          // see record.Evicted
+	pastRetryWindow bool          // it ended more than retryWindow ago
+	keepFor         time.Duration // see record.KeepFor
+	exclusive       string
+	reopeningAs     string // the label that it has reserved for a restart
+	holders         int    // starts in progress, during which it is not archived
 }
 
 // age returns the time since the run ended.
@@ -65,13 +69,16 @@ func (x *index) lookup(c status.ConversationID, id string) *entry {
 
 func newRun(e *entry, rec record) *run {
 	return &run{
-		entry: e, rec: rec, seq: rec.Seq, text: text{parts: parts{}, progress: rec.Progress}, changed: make(chan struct{}),
-		timeout: durationOr(rec.Timeout, defaultTimeout), scope: fmt.Sprintf(":%s:%x", e.id, e.started),
+		entry: e, rec: rec, seq: rec.Seq, text: newText(rec.Generation, rec.Progress), changed: make(chan struct{}),
+		timeout: durationOr(rec.Timeout, defaultTimeout), scope: fmt.Sprintf(":%s:%x", status.SafeToken(e.id), e.started),
 	}
 }
 
 func newEntry(rec record) *entry {
-	return &entry{c: rec.Conversation, id: rec.ID, state: rec.State, started: rec.StartedAt.UnixNano(), ended: rec.EndedAt.UnixNano(), evicted: rec.Evicted}
+	return &entry{
+		c: rec.Conversation, id: rec.ID, state: rec.State, started: rec.StartedAt.UnixNano(), ended: rec.EndedAt.UnixNano(),
+		evicted: rec.Evicted, keepFor: rec.KeepFor, exclusive: rec.Exclusive,
+	}
 }
 
 // add indexes a run that started after all others.
@@ -97,12 +104,22 @@ func (x *index) add(e *entry) {
 func (x *index) retire(r *run) {
 	delete(x.open, r)
 	x.conversations[r.c].open--
-	r.ended, r.parts = r.rec.EndedAt.UnixNano(), nil
+	r.ended, r.parts, r.planned, r.stored = r.rec.EndedAt.UnixNano(), nil, nil, nil
 	x.ended, x.inRetryWindow, x.recent = append(x.ended, r.entry), append(x.inRetryWindow, r.entry), append(x.recent, r.entry)
 }
 
+// reopen undoes retire.
+func (x *index) reopen(r *run) {
+	for _, list := range []*[]*entry{&x.ended, &x.inRetryWindow, &x.recent} {
+		*list = slices.DeleteFunc(*list, func(e *entry) bool { return e == r.entry })
+	}
+	x.update(r.entry, func() { r.evicted, r.pastRetryWindow = false, false })
+	x.open[r] = struct{}{}
+	x.conversations[r.c].open++
+}
+
 func (x *index) archive(now time.Time) {
-	for len(x.recent) > 0 && x.recent[0].age(now) > archiveAfter {
+	for len(x.recent) > 0 && x.recent[0].age(now) > archiveAfter && x.recent[0].holders == 0 {
 		x.recent[0].run = nil
 		x.recent[0], x.recent = nil, x.recent[1:]
 	}
@@ -155,10 +172,43 @@ func (o *owner) load(ctx context.Context, e *entry) (*run, error) {
 		return nil, err
 	}
 	var rec record
-	if json.Unmarshal(m.Data, &rec) != nil || rec.StartedAt.UnixNano() != e.started || !rec.State.Ended() { // deleted concurrently
+	if json.Unmarshal(m.Data, &rec) != nil || rec.StartedAt.UnixNano() != e.started { // deleted concurrently
+		return nil, runNotFoundError(e.id)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if e.run != nil { // it may be restarting
+		return e.run, nil
+	}
+	if !rec.State.Ended() {
 		return nil, runNotFoundError(e.id)
 	}
 	r = newRun(e, rec)
-	r.stateSeq, r.recordBytes = m.Seq, len(m.Data)
+	r.stateSeq, r.recordBytes, r.chunkBytes = m.Seq, len(m.Data), rec.ChunkBytes
 	return r, nil
+}
+
+// hold is like load, but keeps the run in memory until release is called, so that all requests
+// share the copy that a restart changes. The caller must hold deleteMu for reading.
+func (o *owner) hold(ctx context.Context, e *entry) (r *run, release func(), err error) {
+	o.mu.Lock()
+	e.holders++
+	o.mu.Unlock()
+	r, err = o.load(ctx, e)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch {
+	case err != nil:
+		e.holders--
+		return nil, nil, err
+	case e.run != nil:
+		r = e.run
+	case !e.deleted:
+		e.run, o.recent = r, append(o.recent, e)
+	}
+	return r, func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		e.holders--
+	}, nil
 }

@@ -39,13 +39,16 @@ type journalEntry struct {
 	Conversation status.ConversationID `json:"c"`
 	Run          string                `json:"run"`
 	Started      int64                 `json:"started"` // distinguishes runs with the same id
-	Offset       int                   `json:"offset"`  // bytes of the run's text before it
+	Offset       int                   `json:"offset"`  // text.length before it
 	Category     status.Category       `json:"category"`
 	Part         string                `json:"part"`
 	Text         string                `json:"text"`
 	Seq          uint64                `json:"seq"`
 	ID           uint64                `json:"id,omitempty"`
 	Sum          uint32                `json:"sum,omitempty"`
+	Attempt      status.Attempt        `json:"attempt,omitempty"` // only after the first
+	Replace      bool                  `json:"replace,omitempty"`
+	Half         rune                  `json:"half,omitempty"`
 }
 
 // entryOverhead is an upper bound for an entry's size beyond its status's payload.
@@ -129,7 +132,7 @@ func (o *owner) nextBatch() (batch []*pendingStatus, entries []journalEntry, mor
 			return batch[:i], entries, true
 		}
 		if r := f.run; f.appendedAt != 0 && !r.deleted {
-			entries = append(entries, journalEntry{r.c, r.id, r.started, f.offset, f.category, f.part, f.text, f.appendedAt, f.id, f.sum})
+			entries = append(entries, journalEntry{r.c, r.id, r.started, f.offset, f.category, f.part, f.text, f.appendedAt, f.id, f.sum, f.attempt, f.replace, f.half})
 			size += f.size + entryOverhead
 		}
 	}
@@ -182,7 +185,7 @@ func (o *owner) checkpoint() error {
 		saves.Go(func() error {
 			r.writeMu.Lock()
 			defer r.writeMu.Unlock()
-			_, _ = o.save(r) // a failure ends the term, unless the run was deleted
+			_ = o.saveAndCompact(r) // a failure ends the term, unless the run was deleted
 			return nil
 		})
 	}
@@ -213,7 +216,7 @@ func (o *owner) readJournal(ctx context.Context) (map[*run][]journalEntry, error
 		defer o.mu.Unlock()
 		o.journal.last, o.journal.dirty = seq, true
 		for _, delta := range entries {
-			if e := o.lookup(delta.Conversation, delta.Run); e != nil && e.started == delta.Started && !e.state.Ended() {
+			if e := o.lookup(delta.Conversation, delta.Run); e != nil && e.started == delta.Started && !e.state.Ended() && delta.Attempt == e.run.rec.laterAttempt() {
 				all[e.run] = append(all[e.run], delta)
 			}
 		}
@@ -228,9 +231,10 @@ func (o *owner) applyJournal(r *run, entries []journalEntry) (length int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, e := range entries {
-		if length = e.Offset + len(e.Text); e.Offset == r.length {
+		if length = e.Offset + lengthOf(e.Text); e.Offset == r.length {
 			// The size as JSON is not known here. An escape takes at most six bytes.
-			f := &pendingStatus{category: e.Category, part: e.Part, text: e.Text, id: e.ID, sum: e.Sum, size: 6*len(e.Text) + entryOverhead}
+			f := &pendingStatus{category: e.Category, part: e.Part, text: e.Text, id: e.ID, sum: e.Sum, replace: e.Replace, half: e.Half,
+				size: 6*(len(e.Text)+len(e.Part)) + entryOverhead}
 			o.reserve(r, f)
 			r.append(f, e.Seq)
 		}

@@ -29,7 +29,11 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	case err != nil:
 		return nil, err
 	case c.Request.Op == runop.Heartbeat:
-		return o.view(r, c), nil
+		v := o.view(r, c)
+		if statusErr := checkAttempt(v, c.Request.Attempt); statusErr != nil {
+			return nil, statusErr
+		}
+		return v, nil
 	case c.Request.Op == runop.Get:
 		v, err := o.get(ctx, r, c)
 		if err == nil {
@@ -46,6 +50,9 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		return nil, err
 	}
 	e, err := decide(r.rec, c, o.opts.Questions)
+	if e != nil && c.Role == RoleUser && c.Key != nil {
+		e.key = c.Key.Name
+	}
 	if e != nil && e.Kind == eventAsked {
 		o.mu.Lock()
 		statusErr := o.admit(r.c, len(e.Text)+len(e.Metadata))
@@ -60,8 +67,8 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	return o.view(r, c), err
 }
 
-// find returns the run that a request names. A service's request, other than a get, counts as a
-// heartbeat.
+// find returns the run that a request names. A request of the current attempt's worker, other
+// than a get, counts as a heartbeat.
 func (o *owner) find(ctx context.Context, c call) (*run, error) {
 	o.mu.Lock()
 	e := o.lookup(c.Conversation, c.Request.Run)
@@ -69,61 +76,9 @@ func (o *owner) find(ctx context.Context, c call) (*run, error) {
 		o.mu.Unlock()
 		return nil, runNotFoundError(c.Request.Run)
 	}
-	if e.run != nil && c.Role == RoleService && !c.has(runop.Reads) {
-		o.recordActivity(e.run, time.Now())
+	if e.run != nil && c.Role == RoleService && !c.has(runop.Reads) && checkAttempt(e.run.rec.Run, c.Request.Attempt) == nil {
+		o.recordHeartbeat(e.run, time.Now())
 	}
 	o.mu.Unlock()
 	return o.load(ctx, e)
-}
-
-func (o *owner) start(ctx context.Context, c call) (any, error) {
-	o.deleteMu.RLock()
-	defer o.deleteMu.RUnlock()
-	e, statusErr := o.findOrAdd(c)
-	if statusErr != nil {
-		return nil, statusErr
-	}
-	r, err := o.load(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	r.writeMu.Lock()
-	defer r.writeMu.Unlock()
-	if rec := r.rec; rec.Rev == 0 {
-		err = o.commit(r, event{Kind: eventStarted, Title: rec.Title, Cancelable: &rec.Cancelable}, o.permitFor(ctx, c))
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	switch {
-	case r.deleted: // a concurrent start was denied
-		return nil, errUnavailable
-	case r.rec.Rev == 0:
-		o.remove(r.entry)
-	}
-	o.recordActivity(r, time.Now())
-	return r.rec.viewFor(c), err
-}
-
-func (o *owner) findOrAdd(c call) (*entry, *status.Error) {
-	req := c.Request
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if e := o.lookup(c.Conversation, req.Run); e != nil {
-		return e, nil
-	}
-	if in := o.conversations[c.Conversation]; in != nil && in.open >= o.opts.Open {
-		return nil, status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c.Conversation, in.open)
-	}
-	if statusErr := o.admit(c.Conversation, runOverhead); statusErr != nil {
-		return nil, statusErr
-	}
-	rec := record{Seq: o.lastSeq, Run: status.Run{
-		ID: req.Run, Conversation: c.Conversation, Title: req.Title, Timeout: durationOr(req.Timeout, defaultTimeout).String(),
-		Cancelable: req.Cancelable == nil || *req.Cancelable, Controllers: req.Controllers, Metadata: req.Metadata,
-		StartedAt: time.Unix(0, max(time.Now().UnixNano(), o.lastStart+1)).UTC(), // strictly increasing, because it orders lists
-	}}
-	e := newEntry(rec)
-	e.size, e.run = runOverhead, newRun(e, rec)
-	o.add(e)
-	return e, nil
 }

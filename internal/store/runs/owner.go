@@ -41,7 +41,7 @@ type owner struct {
 	token      uint64            // of the last status sent
 	lastSeq    uint64            // highest known sequence of STATUS
 	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
-	endedParts map[*entry]parts  // cached by partsOf
+	endedParts map[textKey]parts // cached by partsOf
 }
 
 // run is an open or recently ended run, or a temporary copy of an older one.
@@ -56,14 +56,16 @@ type run struct {
 	recordBytes       int
 	seq               uint64        // last sequence in STATUS
 	lastActivity      time.Duration // measured on owner.clock
+	lastHeartbeat     time.Time     // zero if there was none in this term
 	changed           chan struct{} // closed by the next event
 	maintenanceQueued bool          // scheduleMaintenance is waiting for writeMu
 	interruption      string        // if set, why it must end as failed
 
 	text
-	queue    []*pendingStatus // sent to STATUS, in order
-	closing  bool             // the end event is being written
-	deferred []*pendingStatus // statuses that arrived while closing
+	awaitingJournal int              // statuses that wait for the journal
+	queue           []*pendingStatus // sent to STATUS, in order
+	closing         bool             // an end or a restart is being written
+	deferred        []*pendingStatus // statuses that arrived while closing
 }
 
 func newOwner(s *Service) *owner {
@@ -176,7 +178,7 @@ func (o *owner) scheduleMaintenance(r *run) {
 		o.mu.Lock()
 		r.maintenanceQueued = false
 		o.mu.Unlock()
-		_, err := o.save(r)
+		err := o.saveAndCompact(r)
 		if err == nil {
 			err = o.failIfInterrupted(r)
 		}

@@ -23,11 +23,37 @@ type record struct {
 	KeptAt time.Time `json:"kept_at,omitzero"`
 	// Evicted means that the text was deleted to free storage. The record only serves retries.
 	Evicted bool `json:"evicted,omitempty"`
+
+	// PendingKey names the key that caused Pending for a user.
+	PendingKey string `json:"pending_key,omitempty"`
+	// Worker is the token of the worker that has claimed the current attempt.
+	Worker string `json:"worker,omitempty"`
+	// Generation selects the subject of the chunks. It changes when the text is emptied or compacted.
+	Generation string `json:"generation,omitempty"`
+	// Interrupted means that the server ended the run because writes may be missing.
+	Interrupted bool `json:"interrupted,omitempty"`
+	// Dropped maps the hash of each question id that a restart removed to the hash of its content,
+	// or to 0 if the id has had several.
+	Dropped map[uint32]uint32 `json:"dropped,omitempty"`
+	// KeepFor is Options.MaxAge at the end of the run.
+	KeepFor time.Duration `json:"keep_for,omitempty"`
+}
+
+// attempt returns the current attempt. Run.Attempt is 0 if no start has given one.
+func (r record) attempt() status.Attempt { return max(r.Attempt, 1) }
+
+// laterAttempt returns the current attempt, or 0 for the first, which is never written.
+func (r record) laterAttempt() status.Attempt {
+	if r.Attempt > 1 {
+		return r.Attempt
+	}
+	return 0
 }
 
 func decodeRecord(data []byte) (rec record, ok bool) {
-	ok = json.Unmarshal(data, &rec) == nil && status.ValidRunID(rec.ID) && status.ValidRunID(string(rec.Conversation))
-	return rec, ok
+	ok = json.Unmarshal(data, &rec) == nil && status.ValidRunID(rec.ID)
+	_, err := status.ParseConversationID(string(rec.Conversation))
+	return rec, ok && err == nil
 }
 
 // chunk is a message on run.<c>.<run>.text: what was appended since the previous one.
@@ -42,16 +68,26 @@ type chunk struct {
 	// have neither Sums nor Categories.
 	Sums       []byte `json:"sums,omitempty"`
 	Categories parts  `json:"categories,omitempty"`
+	// Length is text.length after this chunk. It is 0 if that follows from the lengths of Parts.
+	Length int `json:"length,omitempty"`
+	// Starts holds, for each part that was replaced, the Length of the chunk with its latest
+	// replacement. Its text in earlier chunks is obsolete.
+	Starts map[string]int `json:"starts,omitempty"`
+	// Halves holds the high surrogate with which a part's text ends, if any.
+	Halves map[string]rune `json:"halves,omitempty"`
+	// Forgotten is the highest sequence whose id a compaction has dropped.
+	Forgotten uint64 `json:"forgotten,omitempty"`
 }
 
 // Kinds of event.
 const (
-	eventStarted  = "started"
-	eventCancel   = "cancel_requested"
-	eventAsked    = "asked"
-	eventAnswered = "answered"
-	eventExpired  = "question_expired"
-	eventEnded    = "ended"
+	eventStarted   = "started"
+	eventRestarted = "restarted"
+	eventCancel    = "cancel_requested"
+	eventAsked     = "asked"
+	eventAnswered  = "answered"
+	eventExpired   = "question_expired"
+	eventEnded     = "ended"
 )
 
 // event is a change of a run, and the metadata of the status that reports it.
@@ -71,10 +107,21 @@ type event struct {
 	Value      json.RawMessage `json:"value,omitempty"`
 	Error      json.RawMessage `json:"error,omitempty"`
 	Result     json.RawMessage `json:"result,omitempty"`
+	Attempt    status.Attempt  `json:"attempt,omitempty"` // only after the first
+	Resume     bool            `json:"resume,omitempty"`
+	Exclusive  string          `json:"exclusive,omitempty"`
+
+	// These are not published.
+	key   string             // the key that acts for User
+	start *status.RunRequest // the request that restarts the run
 }
 
 // apply returns the record after the event. It does not modify r's questions.
 func (r record) apply(e event) record {
+	if e.start != nil {
+		r = r.restarted(*e.start, e)
+	}
+	r.Interrupted = e.Rev >= r.Rev+interruptRevGap
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
 	r.Rev, r.Questions, r.State = e.Rev, questions, status.RunRunning
@@ -83,7 +130,7 @@ func (r record) apply(e event) record {
 	case eventCancel:
 		r.CancelRequested, r.CancelledBy = true, e.User
 	case eventAsked:
-		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt}
+		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt}
 	case eventAnswered:
 		q.State, q.Answer = status.QuestionAnswered, &status.Answer{User: e.User, Value: e.Value, At: e.At}
 	case eventExpired:
@@ -112,6 +159,8 @@ func (e event) statusText() string {
 	switch e.Kind {
 	case eventStarted:
 		return "Run started"
+	case eventRestarted:
+		return "Run restarted"
 	case eventCancel:
 		return "Cancellation requested"
 	case eventAsked:

@@ -131,7 +131,7 @@ func (o *owner) recover(first bool) error {
 // loadRecords fills the index. It returns the runs that stay in memory.
 func (o *owner) loadRecords() (map[status.ConversationID]map[string]*run, error) {
 	entries := map[string]*entry{} // a lagging replica, or a backup, may have a record that was replaced
-	err := scan(o.ctx, o.deps.State, streamRuns, runSubject("*", "*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	err := scan(o.ctx, o.deps.State, streamRuns, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		rec, ok := decodeRecord(data)
 		if !ok {
 			o.deps.Logger.Warn("skipping an unreadable run record", "sequence", seq)

@@ -15,11 +15,12 @@ import (
 // or a backup, which copies RUNS first.
 type replay struct {
 	*run
-	record  record
-	changed bool   // the record has to be written again
-	after   uint64 // sequence of STATUS up to which the record and the chunks are complete
-	missing int    // bytes of acknowledged text that were not found so far
-	found   []replayedStatus
+	record   record
+	changed  bool   // the record has to be written again
+	after    uint64 // sequence of STATUS up to which the record and the chunks are complete
+	missing  int    // bytes of acknowledged text that were not found so far
+	found    []replayedStatus
+	outdated bool // STATUS has a restart that the record lacks, which cannot be replayed
 }
 
 // replayedStatus is a run's status read back from STATUS.
@@ -34,9 +35,12 @@ type replayedStatus struct {
 func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal map[*run][]journalEntry, last uint64) error {
 	from, replays := last, map[string]*replay{}
 	for id, r := range runs {
-		if err := o.loadText(r); err != nil {
+		if err := o.loadText(r, !r.state.Ended()); err != nil {
 			return err
 		}
+		o.mu.Lock()
+		o.resizeText(r.entry, r.chunkBytes-r.rec.ChunkBytes)
+		o.mu.Unlock()
 		if r.rec.State.Ended() && r.rec.Pending == nil {
 			continue
 		}
@@ -45,7 +49,7 @@ func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal m
 		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
 		r.seq = min(r.seq, last)
 		if e := r.rec.Pending; e != nil {
-			o.audit(r, *e) // may repeat an earlier audit record
+			o.audit(r, *e, r.rec.PendingKey) // may repeat an earlier audit record
 		}
 		replays[id], from = p, min(from, p.after)
 	}
@@ -74,15 +78,24 @@ func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal m
 func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []byte) {
 	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
 		var m struct{ Metadata *event }
-		if json.Unmarshal(data, &m) == nil {
+		if json.Unmarshal(data, &m) == nil && m.Metadata != nil {
+			p.outdated = p.outdated || m.Metadata.Kind == eventRestarted && m.Metadata.Rev > p.record.Rev
 			p.found = append(p.found, replayedStatus{&pendingStatus{}, seq, m.Metadata})
 		}
 		return
 	}
-	cat, _ := status.CategoryOf(data)
-	if f, _ := newPendingStatus(cat, fields, h.Get(status.HeaderMsgID), data); f.part == "" || seq > p.seq { // otherwise it was in the journal
-		p.found, p.missing = append(p.found, replayedStatus{f, seq, nil}), p.missing-len(f.text)
+	if p.record.checkStatusAttempt(fields) != nil && p.record.attempt() > 1 {
+		return // a deposed owner stored it late
 	}
+	cat, _ := status.CategoryOf(data)
+	f, _ := p.newPendingStatus(cat, fields, h.Get(status.HeaderMsgID), data)
+	if f.part != "" && seq <= p.seq { // it was in the journal
+		return
+	}
+	if f.restoreHalf(h); f.part != "" {
+		p.missing -= lengthOf(f.text)
+	}
+	p.found = append(p.found, replayedStatus{f, seq, nil})
 }
 
 func (o *owner) finishReplay(p *replay) error {
@@ -93,7 +106,7 @@ func (o *owner) finishReplay(p *replay) error {
 	o.mu.Lock()
 	damaged := p.missing > 0 || p.interruption != "" // set by loadText
 	switch {
-	case p.record.Restored:
+	case p.record.Restored, p.outdated:
 		p.interrupt(reasonRestored)
 	case p.record.StartedAt.Before(o.writesLostAt) && p.record.KeptAt.Before(o.writesLostAt):
 		p.interrupt(reasonPowerCut)
@@ -103,7 +116,7 @@ func (o *owner) finishReplay(p *replay) error {
 		p.interrupt(reasonExpired)
 	}
 	for _, m := range p.found {
-		o.applyReplayed(p, m, gap || damaged)
+		o.applyReplayed(p, m, gap || damaged || p.outdated)
 	}
 	o.mu.Unlock()
 	if _, err = o.save(p.run); err == nil && p.changed {

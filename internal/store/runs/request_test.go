@@ -17,8 +17,8 @@ func FuzzRequest(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		request, statusErr := parseRequest(body, RoleService)
-		if statusErr != nil || request.Op != "ask" && request.Op != "end" {
+		request, statusErr := parseRequest(body, Sender{Role: RoleService})
+		if statusErr != nil || request.Op != "ask" && request.Op != "end" || request.Attempt > 1 {
 			return
 		}
 		rec := record{Run: status.Run{ID: request.Run, Conversation: "c", State: status.RunRunning}}

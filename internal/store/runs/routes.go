@@ -22,9 +22,6 @@ const (
 	headerReply   = "Status-Route-Reply"
 )
 
-// relayToken begins the inbox token of a plain status. The rest encodes its reply subject.
-const relayToken = "r"
-
 // lookupTimeout bounds how long a status waits for RUNS while there is no owner.
 const lookupTimeout = 500 * time.Millisecond
 
@@ -136,7 +133,7 @@ func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
 	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) && !s.hadOwner.Load() {
-		return nil
+		return checkOrdinary(sub.fields)
 	}
 	if err != nil {
 		s.skipLookupsUntil.Store(int64(time.Since(s.startedAt) + lookupTimeout))
@@ -168,10 +165,7 @@ func (o *owner) handleForwarded(m *nats.Msg) {
 		o.bursts.fail(reply, statusErr)
 		o.finish(&pendingStatus{reply: reply}, statusErr.Response())
 	case !taken:
-		if reply != "" {
-			out.Reply = o.inbox + relayToken + status.SafeToken(reply)
-		}
-		_ = o.deps.Ingest.PublishMsg(out) // without an acknowledgement, the publisher retries
+		o.storeAndRelay(out, relayToken)
 	}
 }
 

@@ -15,7 +15,7 @@ type Role string
 const (
 	RoleService  Role = "service"
 	RoleUser     Role = "user"
-	RoleOperator Role = "operator" // may only read
+	RoleOperator Role = "operator" // may only read, except through Service.End
 	roleAdmin    Role = "admin"    // deletes a conversation's runs
 )
 
@@ -31,6 +31,9 @@ type Sender struct {
 	PossibleKeys []credential.Key  `json:"possible_keys,omitempty"`
 	// Reader is the name of the key that gets a service's reply. It is empty if that is not known.
 	Reader string `json:"reader,omitempty"`
+	// ActsForUsers allows a service with a Key to cancel and answer for a user. Such a request
+	// continues with RoleUser, and keeps its Key.
+	ActsForUsers bool `json:"-"`
 }
 
 // call is a request with its sender.
@@ -38,6 +41,25 @@ type call struct {
 	Conversation status.ConversationID `json:"conversation"`
 	Sender
 	Request status.RunRequest `json:"request"`
+}
+
+// newCall returns the call for a request that parseRequest has accepted.
+func newCall(c status.ConversationID, sender Sender, request status.RunRequest) call {
+	if request.User != "" {
+		sender = Sender{Role: RoleUser, User: request.User, Key: sender.Key}
+	}
+	return call{c, sender, request}
+}
+
+// subject returns the subject on which the call is forwarded. An owner of release db59649 ignores
+// unknown fields, so it must not get a call that depends on them.
+func (c call) subject() string {
+	r := c.Request
+	if r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != "" || r.Exclusive != "" || r.Replace ||
+		r.Run != status.SafeToken(r.Run) || r.User != "" || c.Conversation == "" || c.Role == RoleOperator && c.has(runop.Writes) {
+		return extendedSubject
+	}
+	return requestSubject
 }
 
 // has reports whether the call is a request with the given effect.

@@ -32,10 +32,11 @@ import (
 
 // Subjects between nodes.
 const (
-	StatusSubject  = "runs.status"  // account STATUS: statuses for the owner
-	requestSubject = "runs.request" // account STATE
-	electedSubject = "runs.elected" // account STATE: there is a new owner
-	resetSubject   = "runs.reset"   // account STATE: the streams were replaced
+	StatusSubject   = "runs.status"   // account STATUS: statuses for the owner
+	requestSubject  = "runs.request"  // account STATE
+	extendedSubject = "runs.extended" // account STATE: requests that release db59649 cannot execute
+	electedSubject  = "runs.elected"  // account STATE: there is a new owner
+	resetSubject    = "runs.reset"    // account STATE: the streams were replaced
 )
 
 const (
@@ -54,6 +55,8 @@ type Options struct {
 	Questions    int   // per run; default 64
 	TextBytes    int   // per run; default 4 MiB
 	StorageBytes int64 // of all runs (see quota.go); default 1 GiB
+	// MaxAge is how long a run is kept after its end. Default: as long as STATUS keeps statuses.
+	MaxAge time.Duration
 }
 
 // DefaultOptions returns the default limits.
@@ -88,8 +91,12 @@ type Deps struct {
 	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
 	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
 	Publishers func(status.ConversationID, status.Category) []credential.Key
-	Audit      func(audit.Event)
-	Logger     *slog.Logger
+	// OnEvent, if set, is called on the owner for each event, after it is stored and before it is
+	// published. It may be repeated after a crash. An error ends the owner's term, and the next
+	// owner calls it again.
+	OnEvent func(context.Context, Event) error
+	Audit   func(audit.Event)
+	Logger  *slog.Logger
 }
 
 // Service serves runs on one node. It is safe for concurrent use.
@@ -195,7 +202,7 @@ func (s *Service) takeOver() {
 		s.owner.Store(o)
 		s.hadOwner.Store(true)
 		if s.deps.Clustered {
-			err = o.subscribe(s.deps.State, requestSubject, o.serve)
+			err = errors.Join(o.subscribe(s.deps.State, extendedSubject, o.serve), o.subscribe(s.deps.State, requestSubject, o.serve))
 		}
 	}
 	if err == nil {
@@ -213,13 +220,24 @@ var (
 	errNotOwner = status.ErrUnavailable.Withf("no node owns the runs at the moment: retry")
 )
 
-// Do executes a status.RunRequest. The caller has checked access to the conversation.
+// Do executes a status.RunRequest. The caller has checked access to the conversation. An
+// operator's list without a conversation covers all of them.
 func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender, body []byte) ([]byte, *status.Error) {
-	request, statusErr := parseRequest(body, sender.Role)
+	request, statusErr := parseRequest(body, sender)
 	if statusErr != nil {
 		return nil, statusErr
 	}
-	return s.do(ctx, call{c, sender, request})
+	return s.do(ctx, newCall(c, sender, request))
+}
+
+// End executes an operator's end request, which applies to whichever attempt is current.
+func (s *Service) End(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
+	request, statusErr := parseRequest(body, Sender{Role: RoleService})
+	if statusErr != nil {
+		return nil, statusErr
+	}
+	request.Op = runop.End
+	return s.do(ctx, call{c, Sender{Role: RoleOperator}, request})
 }
 
 // Request is Do for a service's NATS request. It returns at once and calls reply later.
@@ -258,7 +276,7 @@ func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error))
 func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 	if s.deps.Clustered && !s.deps.HasOwner() { // the leader may be a version without runs
 		// An owner that appears later subscribes before it reads the records.
-		if err := purge(ctx, s.deps.State, runSubject(c, "*", "*")); err != nil || !s.deps.HasOwner() {
+		if err := purge(ctx, s.deps.State, subjectsOf(c, "*")); err != nil || !s.deps.HasOwner() {
 			return err
 		}
 	}
@@ -278,6 +296,9 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 			data, statusErr = forward(ctx, c)
 		}
 		if statusErr != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), tickInterval/2) {
+			if statusErr == errNotOwner && c.subject() == extendedSubject {
+				statusErr = statusErr.Withf("%s; during an upgrade, this request needs an upgraded owner", statusErr.Description)
+			}
 			return data, statusErr
 		}
 	}
@@ -314,7 +335,7 @@ func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 	if err != nil {
 		return nil, errUnavailable
 	}
-	m, err := s.deps.State.RequestWithContext(ctx, requestSubject, body)
+	m, err := s.deps.State.RequestWithContext(ctx, c.subject(), body)
 	if errors.Is(err, nats.ErrNoResponders) {
 		return nil, errNotOwner
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -12,9 +11,6 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
-
-// maxProgressBytes is the size of the largest progress status that a run keeps.
-const maxProgressBytes = 1 << 10
 
 // Header values, shared by all messages.
 var (
@@ -29,27 +25,20 @@ type pendingStatus struct {
 	run        *run
 	token      uint64
 	category   status.Category
+	attempt    status.Attempt // 0 for the first
 	part, text string
+	replace    bool
+	half       rune // a high surrogate after text, which waits for the part's next delta
 	progress   []byte
 	id         uint64 // hash of the message id; 0 for none
 	sum        uint32 // hash of the content, if it has an id
 	appendedAt uint64 // sequence of a delta that was appended
-	offset     int    // position in the run's text
+	offset     int    // text.length before it
 	size       int
 	sent       time.Time
 	reply      string        // the publisher's reply subject
 	response   []byte        // nil until known
 	settled    chan struct{} // closed when it leaves the queue; nil if nobody waits
-}
-
-func newPendingStatus(cat status.Category, fields status.RunFields, id string, data []byte) (f *pendingStatus, statusErr *status.Error) {
-	f = &pendingStatus{category: cat, size: len(data)}
-	f.part, f.text, statusErr = fields.Delta()
-	f.identify(id, data)
-	if cat == "progress" && f.part == "" && len(data) <= maxProgressBytes {
-		f.progress = bytes.Clone(data)
-	}
-	return f, statusErr
 }
 
 // submit is Service.Submit on the owner.
@@ -67,21 +56,24 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	}
 	switch {
 	case e == nil:
-		return false, nil
+		return o.storeWithoutRun(s)
 	case e.state == "" || o.ctx.Err() != nil:
 		return false, errUnavailable
 	case e.run == nil:
 		return false, runEndedError(e.id)
 	}
 	r, m := e.run, s.m
+	if statusErr := r.rec.checkStatusAttempt(s.fields); statusErr != nil {
+		return false, statusErr
+	}
 	id := m.Header.Get(status.HeaderMsgID)
 	if id != "" && m.Header[status.HeaderRun] == nil { // publisher IDs never have a colon at this position
 		prefix := len(s.c) + 1 + len(s.cat)
-		id = id[:prefix] + r.scope + id[prefix:]
+		id = id[:prefix] + r.statusScope() + id[prefix:]
 	}
-	f, statusErr := newPendingStatus(s.cat, s.fields, id, m.Data)
+	f, statusErr := r.newPendingStatus(s.cat, s.fields, id, m.Data)
 	f.reply, f.sent = m.Reply, time.Now()
-	o.recordActivity(r, f.sent)
+	o.recordHeartbeat(r, f.sent)
 	switch seq, reused := r.ids.retryOf(f); {
 	case seq != 0:
 		o.replyAfterJournal(r, f, duplicateAck(seq))
@@ -95,7 +87,11 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	case r.closing:
 		r.deferred = append(r.deferred, f)
 		return true, nil
+	case f.part != "" && f.text == "" && !f.replace:
+		o.replyAfterJournal(r, f, fmt.Appendf(nil, `{"stream":%q,"seq":%d}`, streamStatus, max(r.seq, 1)))
+		return true, nil
 	}
+	m = r.canonical(f, s.fields, m)
 	if statusErr = o.checkPart(r, f, s.key); statusErr != nil {
 		return false, statusErr
 	}
@@ -127,10 +123,19 @@ func (o *owner) checkLimits(r *run, f *pendingStatus) *status.Error {
 		return nil
 	case !known && len(r.parts) >= o.opts.Parts:
 		return status.ErrRunLimit.Withf("run %q has %d parts, which is the limit (runs.parts)", r.id, len(r.parts))
-	case r.textBytes+len(f.text) > o.opts.TextBytes:
+	case r.textBytes-r.planned[f.part].size+r.planned[f.part].after(f).size > o.opts.TextBytes:
 		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.id, o.opts.TextBytes)
 	}
 	return o.admit(r.c, len(f.text))
+}
+
+// statusScope makes the message ids of statuses unique to the attempt. A retried job sends the
+// same ids again.
+func (r *run) statusScope() string {
+	if attempt := r.rec.laterAttempt(); attempt != 0 {
+		return r.scope + "#" + strconv.Itoa(int(attempt))
+	}
+	return r.scope
 }
 
 func duplicateAck(seq uint64) []byte {
@@ -160,10 +165,7 @@ func (o *owner) handleAck(m *inproc.Msg) {
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
-	if encoded, ok := strings.CutPrefix(name, relayToken); ok {
-		if reply, err := status.UserIDFromToken(encoded); err == nil {
-			o.finish(&pendingStatus{reply: string(reply)}, response)
-		}
+	if o.relay(name, response) {
 		return
 	}
 	token, _ := strconv.ParseUint(name, 10, 64)

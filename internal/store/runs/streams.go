@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -27,8 +28,17 @@ const (
 )
 
 func runSubject(c status.ConversationID, run, kind string) string {
-	return "run." + string(c) + "." + run + "." + kind
+	return "run." + string(c) + "." + status.SafeToken(run) + "." + kind
 }
+
+// subjectsOf returns the filter for one kind of message, or "*", of all runs in a conversation,
+// which may also be "*".
+func subjectsOf(c status.ConversationID, kind string) string {
+	return "run." + string(c) + ".*." + kind
+}
+
+// textKind returns the last token of the subject of a run's chunks.
+func textKind(generation string) string { return strings.TrimSuffix(kindText+"-"+generation, "-") }
 
 // api sends a request to a stream's leader and decodes the reply.
 func api(ctx context.Context, nc *nats.Conn, subject string, request, reply any) error {

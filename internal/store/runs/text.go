@@ -1,14 +1,8 @@
 package runs
 
 import (
-	"context"
 	"encoding/binary"
 	"encoding/json"
-	"strconv"
-
-	"github.com/nats-io/nats.go"
-
-	"github.com/statuswire/statuswire/status"
 )
 
 const (
@@ -22,41 +16,97 @@ const (
 
 // text is the state of a run's parts.
 type text struct {
-	parts       parts // including parts of deltas in flight
-	textBytes   int   // including deltas in flight
-	length      int   // bytes of text that STATUS has stored
-	chunkBytes  int   // size of the chunks in RUNS
+	generation string // see record.Generation; changed under writeMu and owner.mu
+	parts      parts  // including parts of deltas in flight
+	// stored is the state of the parts after the deltas that STATUS has stored, and planned also
+	// includes those in flight.
+	stored, planned map[string]partState
+	textBytes       int // the sum of the planned sizes
+	// length counts the bytes of all stored deltas, and one for an empty one. It never shrinks
+	// within an attempt, so it orders the journal and the chunks.
+	length      int
+	chunkBytes  int // size of the chunks in RUNS
 	progress    json.RawMessage
 	newProgress bool // progress is not in any chunk yet
 	ids         recentIDs
+	unsaved     []*unsavedChunk
 
-	unsaved         []*unsavedChunk
-	awaitingJournal int // statuses that wait for the journal
+	// Guarded by writeMu.
+	starts     map[string]int // see chunk.Starts
+	savedBytes int            // bytes of text in the chunks, current or not
+}
+
+func newText(generation string, progress json.RawMessage) text {
+	return text{generation: generation, progress: progress, parts: parts{}, stored: map[string]partState{}, planned: map[string]partState{}}
+}
+
+// partState describes a part's current text.
+type partState struct {
+	size int
+	half rune // see pendingStatus.half
+}
+
+func (s partState) after(f *pendingStatus) partState {
+	if f.replace {
+		s.size = 0
+	}
+	return partState{s.size + len(f.text), f.half}
 }
 
 // unsavedChunk is a chunk that is not stored yet.
 type unsavedChunk struct {
-	parts      map[string][]byte
+	parts      map[string]*unsavedPart
 	categories parts
 	ids, sums  []byte
 	seq        uint64
-	size       int
+	length     int  // text.length after it
+	hasEmpty   bool // one of its deltas is empty
+	size       int  // an upper bound, as JSON
+	reserved   int  // bytes that its deltas have added to the storage in use
+}
+
+type unsavedPart struct {
+	text     []byte
+	size     int // its share of unsavedChunk.size
+	replaces bool
+	half     rune
+}
+
+// idBytes is what an id adds to a chunk, as JSON.
+const idBytes = 28
+
+func (r *run) textSubject(generation string) string {
+	return runSubject(r.c, r.id, textKind(generation))
 }
 
 // reserve counts a delta towards the limits. The caller must hold mu.
 func (o *owner) reserve(r *run, f *pendingStatus) {
 	if f.part != "" {
 		r.parts.add(f.part, f.category)
-		r.textBytes += len(f.text)
+		r.plan(f.part, r.planned[f.part].after(f))
 		o.resizeText(r.entry, len(f.text))
 	}
 }
 
-// release undoes reserve for a status that was not stored. The caller must hold mu.
+// release undoes reserve for a status that has left the queue without being stored. The caller
+// must hold mu.
 func (o *owner) release(r *run, f *pendingStatus) {
-	r.ids.release(f.id)
-	r.textBytes -= len(f.text)
+	if r.ids.release(f.id); f.part == "" {
+		return
+	}
+	state := r.stored[f.part]
+	for _, later := range r.queue {
+		if later.part == f.part {
+			state = state.after(later)
+		}
+	}
+	r.plan(f.part, state)
 	o.resizeText(r.entry, -len(f.text))
+}
+
+func (t *text) plan(part string, state partState) {
+	t.textBytes += state.size - t.planned[part].size
+	t.planned[part] = state
 }
 
 // append applies a status that STATUS has stored. The caller must hold mu.
@@ -70,17 +120,56 @@ func (r *run) append(f *pendingStatus, seq uint64) {
 		return
 	}
 	if n := len(r.unsaved); n == 0 || r.unsaved[n-1].size >= chunkBytes {
-		r.unsaved = append(r.unsaved, &unsavedChunk{parts: map[string][]byte{}, categories: parts{}})
+		r.unsaved = append(r.unsaved, &unsavedChunk{parts: map[string]*unsavedPart{}, categories: parts{}})
 	}
+	f.appendedAt, f.offset, r.length = seq, r.length, r.length+lengthOf(f.text)
+	r.stored[f.part] = r.stored[f.part].after(f)
 	d := r.unsaved[len(r.unsaved)-1]
-	f.appendedAt, f.offset, r.length = seq, r.length, r.length+len(f.text)
-	d.seq, d.size = r.seq, d.size+f.size
+	d.seq, d.length = r.seq, r.length
+	d.add(f)
+}
+
+// lengthOf returns what a delta adds to text.length.
+func lengthOf(text string) int { return max(len(text), 1) }
+
+func (d *unsavedChunk) add(f *pendingStatus) {
+	p := d.parts[f.part]
+	if p == nil {
+		p = &unsavedPart{}
+		d.parts[f.part] = p
+	}
+	if f.replace {
+		d.size -= p.size
+		*p = unsavedPart{text: p.text[:0], replaces: true}
+	}
+	p.text, p.size, p.half = append(p.text, f.text...), p.size+f.size-idBytes, f.half
+	d.size, d.reserved, d.hasEmpty = d.size+f.size, d.reserved+len(f.text), d.hasEmpty || f.text == ""
 	d.categories.add(f.part, f.category)
-	d.parts[f.part] = append(d.parts[f.part], f.text...)
 	if f.id != 0 {
-		d.ids = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.ids, f.id), seq)
+		d.ids = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(d.ids, f.id), f.appendedAt)
 		d.sums = binary.BigEndian.AppendUint32(d.sums, f.sum)
 	}
+}
+
+// finishChunk returns the run's next chunk. The caller must hold r.writeMu.
+func (r *run) finishChunk(d *unsavedChunk) chunk {
+	c := chunk{Parts: map[string]string{}, Halves: map[string]rune{}, Seq: d.seq, IDs: d.ids, Sums: d.sums, Categories: d.categories}
+	for name, p := range d.parts {
+		c.Parts[name], r.savedBytes = string(p.text), r.savedBytes+len(p.text)
+		if p.half != 0 {
+			c.Halves[name] = p.half
+		}
+		if p.replaces {
+			if r.starts == nil {
+				r.starts = map[string]int{}
+			}
+			r.starts[name] = d.length
+		}
+	}
+	if c.Starts = r.starts; d.hasEmpty || r.starts != nil {
+		c.Length = d.length
+	}
+	return c
 }
 
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
@@ -99,12 +188,10 @@ func (o *owner) save(r *run) (seq uint64, err error) {
 	}
 	size, reserved := 0, 0
 	for _, d := range drafts {
-		c := chunk{Parts: map[string]string{}, Seq: d.seq, Progress: progress, IDs: d.ids, Sums: d.sums, Categories: d.categories}
-		for part, text := range d.parts {
-			c.Parts[part], reserved = string(text), reserved+len(text)
-		}
+		c := r.finishChunk(d)
+		c.Progress, reserved = progress, reserved+d.reserved
 		var n int
-		if r.textSeq, n, err = o.write(runSubject(r.c, r.id, kindText), r.textSeq, c, nil); err != nil {
+		if r.textSeq, n, err = o.write(r.textSubject(r.generation), r.textSeq, c, nil); err != nil {
 			break
 		}
 		size, progress = size+n+chunkOverhead, nil
@@ -117,82 +204,4 @@ func (o *owner) save(r *run) (seq uint64, err error) {
 		err = errUnavailable
 	}
 	return seq, err
-}
-
-// chunks visits the run's chunks after a sequence of RUNS. It skips those that are unreadable,
-// and then returns status.ErrInternal.
-func (o *owner) chunks(ctx context.Context, r *run, after uint64, f func(seq uint64, c chunk, size int) bool) error {
-	var corruptErr error
-	err := scan(ctx, o.deps.State, streamRuns, runSubject(r.c, r.id, kindText), after, func(seq uint64, _ nats.Header, data []byte) bool {
-		var c chunk
-		if err := json.Unmarshal(data, &c); err != nil {
-			o.deps.Logger.Error("a run's stored text is unreadable", "conversation", string(r.c), "run", r.id, "sequence", seq)
-			c, corruptErr = chunk{}, status.ErrInternal
-		}
-		return f(seq, c, len(data))
-	})
-	if err != nil {
-		return err
-	}
-	return corruptErr
-}
-
-// loadText rebuilds a run's in-memory state from its chunks. No other goroutine may be using
-// the run yet.
-func (o *owner) loadText(r *run) error {
-	err := o.chunks(o.ctx, r, 0, func(seq uint64, c chunk, size int) bool {
-		r.parts.addChunk(c)
-		for _, text := range c.Parts {
-			r.length += len(text)
-		}
-		r.ids.load(c.IDs, c.Sums)
-		r.textSeq, r.chunkBytes = seq, r.chunkBytes+size+chunkOverhead
-		if seq > r.stateSeq {
-			if r.seq = max(r.seq, c.Seq); c.Progress != nil {
-				r.progress = c.Progress
-			}
-		}
-		return true
-	})
-	if err == nil && !r.state.Ended() {
-		err = o.findCategories(o.ctx, r, r.parts)
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	r.textBytes = r.length
-	o.resizeText(r.entry, r.chunkBytes-r.rec.ChunkBytes)
-	if err == status.ErrInternal || err == nil && r.chunkBytes < r.rec.ChunkBytes {
-		r.interrupt(reasonDamaged)
-		return nil // one corrupt run must not block recovery of the others
-	}
-	return err
-}
-
-// page reads text from the chunks in (after, upTo], until it has read maxBytes. The cursor is
-// empty on the last page.
-func (o *owner) page(ctx context.Context, r *run, after, upTo uint64, maxBytes int) (parts map[string]string, cursor string, err error) {
-	texts, total := map[string][]byte{}, 0
-	if after < upTo && maxBytes > 0 {
-		err = o.chunks(ctx, r, after, func(seq uint64, c chunk, size int) bool {
-			if seq > upTo {
-				return false
-			}
-			for part, text := range c.Parts {
-				texts[part] = append(texts[part], text...)
-			}
-			after, total = seq, total+size-len(c.IDs)-len(c.Sums)-len(c.Progress)
-			return total < maxBytes && seq < upTo
-		})
-	}
-	if err == nil && after < upTo && total < maxBytes { // deleted concurrently
-		err = runNotFoundError(r.id)
-	}
-	if after < upTo {
-		cursor = strconv.FormatUint(after, 10) + "-" + strconv.FormatUint(upTo, 10)
-	}
-	parts = map[string]string{}
-	for part, text := range texts {
-		parts[part] = string(text)
-	}
-	return parts, cursor, err
 }

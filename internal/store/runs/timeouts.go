@@ -80,7 +80,13 @@ func (c *clock) due(r *run) *event {
 	return nil
 }
 
-// recordActivity records that the run's worker is alive.
+// recordHeartbeat records that the run's worker is alive.
+func (c *clock) recordHeartbeat(r *run, now time.Time) {
+	r.lastHeartbeat = now
+	c.recordActivity(r, now)
+}
+
+// recordActivity restarts the run's timeout.
 func (c *clock) recordActivity(r *run, now time.Time) {
 	r.lastActivity = c.at(now) + 1 // +1 orders it after a disruption that ended at the same reading
 	c.nextScan = min(c.nextScan, r.lastActivity+r.timeout)

@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxBodyBytes leaves room in a NATS request for the fields that come from the path.
-const maxBodyBytes = status.MaxMessageBytes - 1<<10
+// pathBytes is the room in a NATS request for the fields that come from the path.
+const pathBytes = 1 << 10
 
 // maxListLimit is the largest page of runs, as in the run service.
 const maxListLimit = 100
@@ -38,7 +38,7 @@ func Read(r *httpapi.Request, op runop.Operation) (Request, error) {
 	}
 	fields, err := queryFields(r, op)
 	if err == nil && op.Method != http.MethodGet {
-		fields, err = bodyFields(r)
+		fields, err = bodyFields(r, op)
 	}
 	if err != nil {
 		return Request{}, err
@@ -90,12 +90,16 @@ func queryFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMes
 }
 
 // bodyFields returns the fields of a JSON object. An empty body has none.
-func bodyFields(r *httpapi.Request) (map[string]json.RawMessage, error) {
-	body, err := r.ReadBody(maxBodyBytes)
+func bodyFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMessage, error) {
+	limit := int64(status.MaxMessageBytes)
+	if op.Effect == runop.Writes && !op.Allows("user") {
+		limit = runop.MaxServiceRequestBytes
+	}
+	body, err := r.ReadBody(limit - pathBytes)
 	if e, ok := err.(*status.Error); ok && e.Code == http.StatusRequestEntityTooLarge { // keep the released err_code, too_large
 		err = httpapi.FromNATS(status.ErrTooLarge.Withf("%s", e.Description))
 	}
-	if body = httpapi.TrimJSON(body); err != nil || len(body) == 0 {
+	if body = httpapi.TrimJSON(body); err != nil || len(body) == 0 || strictjson.IsEmptyList(body) {
 		return nil, err
 	}
 	fields, err := strictjson.Read(body)

@@ -1,0 +1,34 @@
+// Package duration parses the durations that people write in settings, flags and requests.
+package duration
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// leadingUnit matches a number of weeks or days, and the space after it.
+var leadingUnit = regexp.MustCompile(`^(\d+(?:\.\d+)?)([wdWD]) ?`)
+
+// Parse is like time.ParseDuration, but the text may begin with weeks and days, as in "7d" or
+// "1d12h". A day has 24 hours.
+func Parse(text string) (time.Duration, error) {
+	var total time.Duration
+	for rest := text; ; {
+		number, scale := rest, time.Duration(1)
+		if m := leadingUnit.FindStringSubmatch(rest); m == nil {
+			rest = ""
+		} else if number, scale, rest = m[1]+"h", 24, rest[len(m[0]):]; strings.EqualFold(m[2], "w") {
+			scale *= 7
+		}
+		d, err := time.ParseDuration(number)
+		if err != nil || d > (math.MaxInt64-total)/scale || number != text && strings.ContainsAny(number, "+-") {
+			return 0, fmt.Errorf(`%.40q is not a duration such as "30s", "12h" or "7d"`, text)
+		}
+		if total += d * scale; rest == "" {
+			return total, nil
+		}
+	}
+}
