@@ -27,6 +27,7 @@ export type ErrorKind =
   | "token_refused"
   | "token_unavailable"
   | "logged_out"
+  | "webhook_signature"
   // LimitError
   | "limited"
   // RequestError

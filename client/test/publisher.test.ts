@@ -11,7 +11,7 @@ const token = "sw_secret-token";
 const url = "https://status.test/prefix/";
 const mayHang = { timeout: 120_000 };
 
-type Body = { id: string; text: string; append?: string; state?: string; error?: string };
+type Body = { id: string; text: string; append?: string; replace?: true; state?: string; error?: string };
 const refusal = (code: number, errCode: number, description: string): Response => Response.json({ error: { code, err_code: errCode, description } }, { status: code });
 
 /** `reply` may replace the reply to a status. A long poll never returns. */
@@ -23,7 +23,7 @@ function scripted(reply: (status: Body) => Response | undefined = () => undefine
     async fetch(address, { method, body, signal }) {
       assert.match(address, /^https:\/\/status\.test\/prefix\/v1\/conversations\/c1\//);
       if (method === "GET") return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("aborted"))));
-      if (method === "PUT") return Response.json({ state: "running", rev: 1, timeout: "1h0m0s" });
+      if (method === "PUT") return Response.json({ state: "running", rev: 1, timeout: "1h0m0s", ...(JSON.parse(body as string) as { replace?: true }).replace && { replace: true } });
       assert.ok(Buffer.byteLength(body as string) <= 65_536);
       const fields = JSON.parse(body as string) as Body;
       if (address.endsWith("/end")) return Response.json({ state: fields.state, rev: ends.push(fields) + 1 });
@@ -66,6 +66,38 @@ test("no delta splits a surrogate pair or exceeds the size of a status", mayHang
   for (const { text } of sent) assert.doesNotMatch(text, /\p{Surrogate}|^$/u);
 });
 
+test("a replacement supersedes unsent text, and a long one continues as appends", mayHang, async () => {
+  const { publisher, sent } = scripted();
+  const run = await publisher.startRun("c1", { replace: true });
+  run.part("plan").write("never sent\ud83d");
+  for (const text of ["1", "2", "3"]) run.replace("plan", text);
+  for (const text of [null, undefined, "", "+"]) run.part("plan").write(text);
+  await run.part("plan").flush();
+  run.replace("plan", "");
+  await run.part("plan").flush();
+  run.replace("plan", "é".repeat(40_000));
+  await run.end();
+  assert.deepEqual(sent.map(({ text, replace }) => [text.slice(0, 2), replace]), [["3+", true], ["", true], ["éé", true], ["éé", undefined]]);
+  assert.equal(sent.slice(2).map(({ text }) => text).join(""), "é".repeat(40_000));
+  const plain = await publisher.startRun("c1");
+  assert.throws(() => plain.replace("plan", "x"), /replace: true/);
+  assert.equal(await plain.end(), "completed");
+});
+
+test("a long error is cut at a character, within 4 kB of JSON", mayHang, async () => {
+  for (const [character, count] of [["a", 4_094], ["😀", 1_023], ["\n", 2_047], ["\u0001", 682]] as const) {
+    const { publisher, ends } = scripted();
+    assert.equal(await (await publisher.startRun("c1")).end({ error: new Error(character.repeat(5_000)) }), "failed");
+    assert.equal(ends[0]?.error, character.repeat(count));
+  }
+});
+
+test("text for a run that no longer exists is reported as lost", mayHang, async () => {
+  const run = await scripted(() => Response.json({ seq: 1, joined: false })).publisher.startRun("c1");
+  run.part("answer").write("text");
+  await assert.rejects(run.end(), { code: "run_not_found" });
+});
+
 test("rejected text fails the run, and nothing follows the gap; a rejected status does not", mayHang, async () => {
   const { publisher, sent, ends } = scripted(({ text }) => (text === "bad" ? refusal(400, 20308, "too much text") : undefined));
   const run = await publisher.startRun("c1");
@@ -99,6 +131,12 @@ test("invalid ids and timeouts are rejected before a request", async () => {
   await assert.rejects(publisher.publish("../admin", { category: "tool", text: "x" }), { kind: "bad_conversation" });
   await assert.rejects(publisher.startRun("c1", { id: ".." }), /not a valid run id/);
   await assert.rejects(publisher.startRun("c1", { timeoutMillis: NaN }), /timeoutMillis/);
+  for (const id of ["", "a\u0000", "\ud83d", "é".repeat(129), 1.5, 2 ** 53]) await assert.rejects(publisher.startRun("c1", { id }), /not a valid run id/);
+  for (const timeout of ["7 days", "5", 5 as never]) await assert.rejects(publisher.startRun("c1", { timeout }), /timeout is/);
+  for (const attempt of [0, 1.5, "2" as never]) await assert.rejects(publisher.startRun("c1", { attempt }), /an integer from 1/);
+  await assert.rejects(publisher.startRun("c1", { resume: true }), /resume needs an attempt/);
+  await assert.rejects(publisher.startRun("c1", { ifNewest: "r" }), /ifNewest needs exclusive/);
+  for (const user of ["", ".", "..", undefined as never]) await assert.rejects(publisher.removeMember("c1", user), { kind: "bad_request" });
 });
 
 test("chunks survive the run format wherever the text is cut", () => {

@@ -1,9 +1,10 @@
 import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
+import { type ConversationCalls, conversationCalls } from "./conversations.ts";
 import { type RunOptions, startRun, type WorkerRun } from "./run.ts";
 import { type RunCalls, runCalls } from "./stored.ts";
 
 /** A back end's access to Statuswire. It holds no connection, so there is nothing to close. */
-export interface Publisher extends RunCalls {
+export interface Publisher extends RunCalls, ConversationCalls {
   /** Resolves when the status is stored. */
   publish(conversation: string, status: OutgoingStatus, options?: { readonly signal?: AbortSignal }): Promise<Acknowledgement>;
   /** Starts a run, which sends heartbeats until you call `end` or `release`. */
@@ -17,5 +18,6 @@ export function createPublisher(options: PublisherOptions): Publisher {
     publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
     startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
     ...runCalls(api),
+    ...conversationCalls(api),
   };
 }

@@ -9,8 +9,8 @@ import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./
 import { timeoutOf } from "./durations.ts";
 import type { PartWriter } from "./outbox.ts";
 import { getRun, type StoredRun } from "./stored.ts";
-import { shortened } from "./text.ts";
-import { type Answer, type AskOptions, type EndState, maxTextBytes, type Outcome, Worker } from "./worker.ts";
+import { maxTextBytes, shortened } from "./text.ts";
+import { type Answer, type AskOptions, type EndState, type Outcome, Worker } from "./worker.ts";
 
 export type { Answer, AskOptions, EndState, Outcome };
 

@@ -1,5 +1,8 @@
 // Fits UTF-16 text into the server's limits, which count bytes of JSON.
 
+/** The server cuts titles and questions further. This only keeps the request within its size limit. */
+export const maxTextBytes = 32_768;
+
 export const wellFormed = (text: string): string => text.replace(/\p{Surrogate}/gu, "\ufffd");
 
 /** The longest beginning of well-formed text whose JSON string has at most `maxBytes`. It ends at a character. */

@@ -12,7 +12,7 @@ import { fieldsOf, type Metadata } from "../status.ts";
 import { type Api, attemptMillis, questionPath, runPath } from "./api.ts";
 import { millisOf, timeoutOf } from "./durations.ts";
 import { Outbox } from "./outbox.ts";
-import { shortened } from "./text.ts";
+import { maxTextBytes, shortened } from "./text.ts";
 
 export interface AskOptions {
   /** Default: a random one. Asking again with the same id and content, also after a resume, gives the same question. */
@@ -47,8 +47,6 @@ const pollMillis = 25_000;
 const defaultTimeoutMillis = 300_000;
 /** Older servers reject a longer error instead of cutting it. */
 const maxErrorBytes = 4_096;
-/** The server cuts titles and questions further. This only keeps the request within its size limit. */
-export const maxTextBytes = 32_768;
 
 export class Worker {
   readonly aborted = new AbortController();
