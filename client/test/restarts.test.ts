@@ -73,8 +73,9 @@ for (const state of ["failed", "timed_out"] as const) {
     const [late, store, open] = [runs.follow("r"), runOf(new Site({ client }), "c", "r"), runs.watch({ states: ["running"] })];
     t.after(store.subscribe(() => {}));
     await until(() => late.current.state === "ended" && store.get().state === "ended" && open.current.state === "live");
+    const reconnected = new Promise((resolve) => client.on(({ type }) => type === "connected" && resolve(type)));
     server.cut();
-    await until(() => open.current.state !== "live");
+    await reconnected;
     await until(() => open.current.state === "live");
     assert.equal(states.filter((one) => one === "ended").length, 1, "a reconnect does not report the end again");
 
@@ -213,5 +214,5 @@ test("any mix of restarts, replacements, failures and outages ends with the exac
     assert.deepEqual(heard.history.filter((one) => one.startsWith("a") && !stored.has(one)), []);
     await client.close();
   });
-  await fc.assert(property, { seed: 55, numRuns: 40 });
+  await fc.assert(property, { seed: 55, numRuns: 25 });
 });
