@@ -34,6 +34,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/delivery/webhooks"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
@@ -108,6 +109,7 @@ type App struct {
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
 	broadcaster       *broadcaster.Broadcaster
 	runs              *runs.Service
+	webhooks          *webhooks.Service // nil without receivers
 	edge              *edge.Service
 	audit             *audit.Recorder
 	presence          *presence.Tracker
@@ -147,6 +149,9 @@ func New(opts Options) (*App, error) {
 	if opts.ProxyProtocol && len(opts.Gateway.TrustedProxies) == 0 {
 		return nil, errors.New("ProxyProtocol without TrustedProxies: list the proxies that send PROXY headers")
 	}
+	if err := webhooks.Validate(opts.Webhooks); err != nil {
+		return nil, fmt.Errorf("webhooks: %w", err)
+	}
 	requested := opts
 	opts.Token = opts.Token.ApplyDeprecated()
 	opts.Gateway.MaxControlLineBytes = min(opts.Gateway.MaxControlLineBytes, gateway.MaxLineBytes)
@@ -169,6 +174,7 @@ func New(opts Options) (*App, error) {
 	engineOpts.DataDir = opts.DataDir
 	engineOpts.Logger = a.log
 	engineOpts.ExternalCallout = opts.ExternalCallout
+	engineOpts.Webhooks = len(opts.Webhooks) > 0
 	engineOpts.OnBoot = a.rejectStatuses
 	engineOpts.LineBytes = calloutconn.MaxConnectLineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
@@ -234,6 +240,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"metrics listener", a.startMetrics},
 		{"admin API", a.startAdminHTTP},
 		{"HTTP server", a.startHTTP},
+		{"delivery of webhooks", a.startWebhooks},
 		{"endpoints", a.markReady},
 	} {
 		if err := component.start(ctx); err != nil {

@@ -59,6 +59,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			Audit:             func() metrics.AuditStats { return figures.Audit(a.audit) },
 			Checkpoints:       func() metrics.CheckpointStats { return figures.Marks(a.checkpoints, a.checkpointKeeper) },
 			Runs:              func() metrics.RunStats { return metrics.RunStats(a.runs.Stats()) },
+			Webhooks:          a.webhookStats,
 			LogOmitted:        a.logLimiter.Omitted,
 			Storage:           a.storageStats,
 			CertificateExpiry: a.certificateExpiry,

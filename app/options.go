@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/delivery/webhooks"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/runs"
@@ -68,6 +69,9 @@ type Options struct {
 
 	// Directory configures the source that decides which users may see which conversation.
 	Directory external.Options
+
+	// Webhooks lists the receivers of the events of runs. Default: none.
+	Webhooks []webhooks.Receiver
 
 	// DrainTimeout is the timeout for each step of Stop. Default 10 s.
 	DrainTimeout time.Duration

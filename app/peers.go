@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -54,6 +55,11 @@ func (a *App) sharedSettings() map[string]string {
 			issuers = append(append(issuers, is.AudienceClaim), is.Audiences...)
 		}
 	}
+	var receivers []string
+	for _, r := range o.Webhooks {
+		receivers = append(receivers, r.String())
+	}
+	slices.Sort(receivers)
 	return peers.Digests(map[string]any{
 		"limits":         limits,
 		"token":          issuers,
@@ -61,6 +67,7 @@ func (a *App) sharedSettings() map[string]string {
 		"retention":      a.engine.Retention(),
 		"grant_lifetime": o.Callout.GrantLifetime,
 		"callout":        o.ExternalCallout,
+		"webhooks":       receivers,
 		"DIR/keys":       a.engine.CalloutIssuer(),
 	})
 }

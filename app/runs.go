@@ -33,6 +33,9 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	if deps.State, err = a.connect(natsconf.ComponentRuns, nats.NoEcho()); err != nil {
 		return err
 	}
+	if deps.OnEvent, err = a.openWebhooks(); err != nil {
+		return err
+	}
 	a.runs = runs.New(deps, a.opts.Runs)
 	if err = a.runs.Start(ctx); err == nil {
 		a.steps.add("save the runs", a.runs.Stop)

@@ -8,10 +8,10 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
-	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
 // directoryKind lists the settings that are specific to one kind of directory. Settings that no
@@ -49,7 +49,7 @@ func directorySettings() []setting {
 		{"directory.listen_url_file", checkedFile(postgres.CheckListenURLFile, func(o *o) *string { return &o.Directory.Postgres.ListenURLFile })},
 		{"directory.url", directoryURL()},
 		{"directory.secret_file", checkedFile(func(path string) error {
-			_, err := httpsource.ReadSecrets(path)
+			_, err := webhook.ReadSecrets(path)
 			return err
 		}, func(o *o) *string { return &o.Directory.HTTP.SecretFile })},
 		{"directory.ca_file", checkedFile(func(path string) error {

@@ -95,6 +95,9 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 	if err := p.errs.err(); err != nil {
 		return app.Options{}, err
 	}
+	if warnings != nil {
+		p.warnOfReadableWebhookSecrets(warnings)
+	}
 	o.Token = o.Token.FillDeprecated()
 	return o, nil
 }

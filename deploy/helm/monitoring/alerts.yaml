@@ -135,6 +135,22 @@ groups:
           summary: "{{ $labels.instance }} could not store audit records."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireauditrecordslost
 
+      # Every node reports the same backlog.
+      - alert: StatuswireWebhooksDelayed
+        expr: max without (instance, pod) (statuswire_webhook_backlog_age_seconds{job!=""}) > 600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Webhooks have waited over ten minutes for the receiver {{ $labels.receiver }}."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirewebhooksdelayed
+
+      - alert: StatuswireWebhooksDropped
+        expr: sum without (instance, pod, reason) (increase(statuswire_webhook_dropped_total{job!=""}[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Webhooks for the receiver {{ $labels.receiver }} were dropped."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirewebhooksdropped
+
       - alert: StatuswireCertificateExpiring
         expr: statuswire_certificate_end_timestamp_seconds{job!=""} - time() < 14 * 86400
         for: 10m

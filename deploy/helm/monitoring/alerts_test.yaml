@@ -247,3 +247,27 @@ tests:
             exp_annotations:
               summary: The certificate of bad expires within two weeks.
               runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecertificateexpiring
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_webhook_backlog_age_seconds{job="j", instance="a", receiver="bad"}', values: 0+60x30 }
+      - { series: 'statuswire_webhook_backlog_age_seconds{job="j", instance="b", receiver="bad"}', values: 0+60x30 }
+      - { series: 'statuswire_webhook_backlog_age_seconds{job="j", instance="a", receiver="good"}', values: 0+60x12 0x18 }
+      - { series: 'statuswire_webhook_dropped_total{job="j", instance="a", receiver="bad", reason="full"}', values: 0x15 1000x15 }
+      - { series: 'statuswire_webhook_dropped_total{job="j", instance="b", receiver="bad", reason="expired"}', values: 0x15 1x15 }
+      - { series: 'statuswire_webhook_dropped_total{job="j", instance="a", receiver="good", reason="expired"}', values: 3x30 }
+    alert_rule_test:
+      - alertname: StatuswireWebhooksDelayed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, receiver: bad }
+            exp_annotations:
+              summary: Webhooks have waited over ten minutes for the receiver bad.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirewebhooksdelayed
+      - alertname: StatuswireWebhooksDropped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, receiver: bad }
+            exp_annotations:
+              summary: Webhooks for the receiver bad were dropped.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirewebhooksdropped

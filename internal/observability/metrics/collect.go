@@ -59,6 +59,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Runs != nil {
 		to.runs(s.Runs())
 	}
+	if s.Webhooks != nil {
+		for _, receiver := range s.Webhooks() {
+			to.webhooks(receiver)
+		}
+	}
 	if s.LogOmitted != nil {
 		to.counter("statuswire_log_lines_omitted_total", "Log lines suppressed by rate limiting.").set(float64(s.LogOmitted()))
 	}

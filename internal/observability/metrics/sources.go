@@ -14,6 +14,7 @@ type Sources struct {
 	Audit       func() AuditStats
 	Checkpoints func() CheckpointStats
 	Runs        func() RunStats
+	Webhooks    func() []WebhookStats
 	// LogOmitted returns the number of suppressed log lines.
 	LogOmitted func() uint64
 	Storage    func() StorageStats

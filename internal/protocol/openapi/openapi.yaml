@@ -1013,13 +1013,29 @@ paths:
         "404": *notFound
         "409": *conflict
 
+webhooks:
+  runEvent:
+    post:
+      operationId: receiveRunEvent
+      summary: An event of a run
+      description: Sent to each receiver of the setting `webhooks`, at least once and in any order. Signed according to Standard Webhooks.
+      tags: [runs]
+      security: [{webhookSignature: []}]
+      parameters:
+        - {name: webhook-id, in: header, required: true, description: The same each time that the event is sent., schema: *string}
+        - {name: webhook-timestamp, in: header, required: true, description: "The time of this request, in Unix seconds.", schema: *count}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/WebhookEvent"}}}}
+      responses:
+        2XX: {description: Accepted.}
+        default: {description: The event is sent again for a day., headers: *retryAfter}
+
 components:
   securitySchemes:
     keyToken: {type: http, scheme: bearer, description: "A key's token, which starts with `swk_`: DIR/keys/service.token, DIR/keys/operator.token, or one from `statuswire key create --bearer`."}
     userToken: {type: http, scheme: bearer, bearerFormat: JWT, description: A user's JWT.}
     userCookie: {type: apiKey, in: cookie, name: statuswire, description: A user's JWT. The `cookie` setting enables the cookie and sets its name.}
     phoenixToken: {type: apiKey, in: header, name: Sec-WebSocket-Protocol, description: "A user's JWT, as the `authToken` option of phoenix.js sends it."}
-    webhookSignature: {type: apiKey, in: header, name: webhook-signature, description: A Standard Webhooks signature with the directory's secret.}
+    webhookSignature: {type: apiKey, in: header, name: webhook-signature, description: A Standard Webhooks signature with the secret of the directory or of the receiver.}
 
   responses:
     BadRequest: {description: The request is invalid., content: *error}
@@ -1246,6 +1262,24 @@ components:
         name: *string
         role: {$ref: "#/components/schemas/Role"}
         max_payload: {<<: *count, description: "The largest JSON body, in bytes."}
+    WebhookEvent:
+      type: object
+      required: [type, timestamp, data]
+      properties:
+        type: {type: string, description: "`run.` and one of started, restarted, asked, answered, question_expired, cancel_requested and ended. Later versions may add types."}
+        timestamp: *time
+        data:
+          type: object
+          required: [conversation, run, attempt, rev, state]
+          properties:
+            conversation: *conversationID
+            run: *runID
+            attempt: {type: integer, minimum: 1}
+            rev: {<<: *count, description: Orders the events of a run.}
+            state: {$ref: "#/components/schemas/RunState"}
+            question: *runID
+            user: *userID
+
     Conversation:
       type: object
       required: [id]

@@ -1,6 +1,6 @@
 // Package webhook signs and verifies the HTTP messages exchanged with an external
-// directory. It follows Standard Webhooks (standardwebhooks.com), which has libraries for
-// most languages. A message has three headers:
+// directory, and signs the events of runs. It follows Standard Webhooks (standardwebhooks.com),
+// which has libraries for most languages. A message has three headers:
 //
 //	webhook-id         a unique message id that contains no period
 //	webhook-timestamp  the signing time, in Unix seconds

@@ -3,7 +3,6 @@ package webhook
 import (
 	"bytes"
 	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -11,6 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
+
+	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
 // The headers of a message.
@@ -63,27 +66,38 @@ func ParseSecrets(text []byte) (Secrets, error) {
 	return all, nil
 }
 
+// ReadSecrets reads a file in the format of ParseSecrets. The error never includes a secret.
+func ReadSecrets(path string) (Secrets, error) {
+	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from `openssl rand -hex 32`")
+	if err != nil {
+		return nil, err
+	}
+	return ParseSecrets(text)
+}
+
 // Sign sets the signature headers for a message with the given body. id must be unique and must
-// not contain a period.
-func (s Secrets) Sign(h http.Header, id string, now time.Time, body []byte) {
-	timestamp := strconv.FormatInt(now.Unix(), 10)
+// not contain a period. It fails only for an empty secret, which ParseSecrets never returns.
+func (s Secrets) Sign(h http.Header, id string, now time.Time, body []byte) (err error) {
 	signatures := make([]string, len(s))
 	for i, secret := range s {
-		signatures[i] = signature(secret, id, timestamp, body)
+		if signatures[i], err = signature(secret, id, now, body); err != nil {
+			return err
+		}
 	}
 	h.Set(HeaderID, id)
-	h.Set(HeaderTime, timestamp)
+	h.Set(HeaderTime, strconv.FormatInt(now.Unix(), 10))
 	h.Set(HeaderSignature, strings.Join(signatures, " "))
+	return nil
 }
 
 // verify reports whether one of the signatures was made with one of the secrets. It compares in
 // constant time.
-func (s Secrets) verify(signatures, id, timestamp string, body []byte) bool {
+func (s Secrets) verify(signatures, id string, at time.Time, body []byte) bool {
 	found := false
 	for _, secret := range s {
-		want := []byte(signature(secret, id, timestamp, body))
+		want, err := signature(secret, id, at, body)
 		for given := range strings.FieldsSeq(signatures) {
-			if hmac.Equal([]byte(given), want) {
+			if err == nil && hmac.Equal([]byte(given), []byte(want)) {
 				found = true
 			}
 		}
@@ -91,9 +105,10 @@ func (s Secrets) verify(signatures, id, timestamp string, body []byte) bool {
 	return found
 }
 
-func signature(secret []byte, id, timestamp string, body []byte) string {
-	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte(id + "." + timestamp + "."))
-	mac.Write(body)
-	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+func signature(secret []byte, id string, at time.Time, body []byte) (string, error) {
+	signer, err := standardwebhooks.NewWebhookRaw(secret)
+	if err != nil {
+		return "", err
+	}
+	return signer.Sign(id, at, body)
 }

@@ -53,7 +53,8 @@ func (v *Verifier) Verify(now time.Time, secrets Secrets, h http.Header, body []
 	if age := now.Sub(time.Unix(second, 0)); age > Window || age < -Window {
 		return ErrTimestamp
 	}
-	if !secrets.verify(h.Get(HeaderSignature), id, timestamp, body) {
+	// A signature covers the timestamp only in its plain notation.
+	if timestamp != strconv.FormatInt(second, 10) || !secrets.verify(h.Get(HeaderSignature), id, time.Unix(second, 0), body) {
 		return ErrSignature
 	}
 	return v.recordMessage(now, second, sha256.Sum256([]byte(id+"."+timestamp+"."+string(body))))

@@ -39,6 +39,8 @@ type Options struct {
 	// a *streams.ShrinkError. In a cluster, where nodes may have different settings, it instead
 	// keeps the stream's limit and logs that.
 	AllowShrink bool
+	// Webhooks creates the stream WEBHOOKS. Without it, an existing one is left as it is.
+	Webhooks bool
 	// NativeWebSocket allows a websocket block in Config, which enables nats-server's own
 	// listener, where the gateway's limits do not apply. By default such a block is an error.
 	NativeWebSocket bool

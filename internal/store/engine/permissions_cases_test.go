@@ -245,6 +245,19 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		},
 		subscribe: []permissionCase{{"runs.*", "runs.request"}, {"_INBOX_runs.>", "_INBOX_runs.abc.1"}},
 	},
+	"WEBHOOKS_KEY": {
+		publish: []permissionCase{
+			{"webhook.*", "webhook.app"},
+			{"$JS.API.STREAM.INFO.WEBHOOKS", "$JS.API.STREAM.INFO.WEBHOOKS"},
+			{"$JS.API.STREAM.MSG.GET.WEBHOOKS", "$JS.API.STREAM.MSG.GET.WEBHOOKS"},
+			{"$JS.API.STREAM.PURGE.WEBHOOKS", "$JS.API.STREAM.PURGE.WEBHOOKS"},
+			{"$JS.API.CONSUMER.CREATE.WEBHOOKS.>", "$JS.API.CONSUMER.CREATE.WEBHOOKS.app.webhook.app"},
+			{"$JS.API.CONSUMER.INFO.WEBHOOKS.*", "$JS.API.CONSUMER.INFO.WEBHOOKS.app"},
+			{"$JS.API.CONSUMER.MSG.NEXT.WEBHOOKS.*", "$JS.API.CONSUMER.MSG.NEXT.WEBHOOKS.app"},
+			{"$JS.ACK.WEBHOOKS.>", "$JS.ACK.WEBHOOKS.app.1.1.1.1.0"},
+		},
+		subscribe: []permissionCase{{"_INBOX_webhooks.>", "_INBOX_webhooks.abc.1"}},
+	},
 	"PEERS_KEY": {
 		publish:   []permissionCase{{"peers.*.*.*", "peers.tell.hello.n1"}, {"_INBOX_peers.>", "_INBOX_peers.abc.n1"}},
 		subscribe: []permissionCase{{"peers.*.*.*", "peers.ask.sessions.n1"}, {"_INBOX_peers.>", "_INBOX_peers.abc.n1"}},

@@ -365,6 +365,10 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 			publish:   []string{"audit.denied", "marks.node", "$KV.directory.c1", "$JS.API.STREAM.DELETE.RUNS", "$JS.API.STREAM.PURGE.AUDIT", "$JS.API.DIRECT.GET.KV_keys", "_INBOX_directory.abc.1"},
 			subscribe: []string{">", "audit.>", "$KV.>", "_INBOX.>", "_INBOX_directory.>"},
 		},
+		"WEBHOOKS_KEY": {
+			publish:   []string{"audit.denied", "run.c1.r1.state", "$KV.keys.app", "$JS.API.STREAM.DELETE.WEBHOOKS", "$JS.API.STREAM.PURGE.RUNS", "$JS.API.CONSUMER.CREATE.AUDIT.app"},
+			subscribe: []string{">", "audit.>", "$KV.>", "_INBOX.>", "_INBOX_runs.>"},
+		},
 		"PEERS_KEY": {
 			publish:   []string{"status.c1.engine", "audit.denied", "marks.node", "$KV.directory.c1", "$JS.API.INFO", "$JS.API.STREAM.PURGE.AUDIT", "_INBOX.abc.1", "_INBOX_directory.abc.1"},
 			subscribe: []string{">", "peers.>", "audit.>", "$KV.>", "_INBOX.>", "_INBOX_directory.>"},

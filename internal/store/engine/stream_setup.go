@@ -137,7 +137,11 @@ func (e *Engine) streamSetups(c clients, m *streams.Provisioner) (all []streamSe
 	all = append(all, streamSetup{natsconf.AccountStatus, func(ctx context.Context) (streams.Result, error) {
 		return m.EnsureStatusStream(ctx, c.status, c.reads.Conn(), statusStream(), e.opts.Retention)
 	}})
-	for _, config := range []jetstream.StreamConfig{auditStream(), auditAdminStream(), checkpointsStream(), runsStream()} {
+	configs := []jetstream.StreamConfig{auditStream(), auditAdminStream(), checkpointsStream(), runsStream()}
+	if e.opts.Webhooks {
+		configs = append(configs, webhooksStream())
+	}
+	for _, config := range configs {
 		all = append(all, streamSetup{natsconf.AccountState, func(ctx context.Context) (streams.Result, error) {
 			return m.EnsureStream(ctx, c.state, config)
 		}})
@@ -155,7 +159,7 @@ func awaitAll(c clients) []streamSetup {
 		return streams.Await(ctx, c.status, StreamStatus)
 	}}}
 	for _, name := range stateStreams() {
-		if name == StreamRuns { // the data nodes may run a version without this stream
+		if name == StreamRuns || name == StreamWebhooks { // the data nodes may have a version or settings without them
 			continue
 		}
 		all = append(all, streamSetup{natsconf.AccountState, func(ctx context.Context) (streams.Result, error) {

@@ -15,6 +15,7 @@ const (
 	StreamAuditAdmin  = "AUDIT_ADMIN" // admin actions; separate so that other events cannot evict them
 	StreamCheckpoints = "MARKS"       // positions of resumable connections, kept for a few minutes
 	StreamRuns        = "RUNS"        // state and text of runs
+	StreamWebhooks    = "WEBHOOKS"    // events that a receiver has not accepted; only with Options.Webhooks
 	BucketDirectory   = "directory"   // the conversations
 	BucketKeys        = "keys"        // the named keys
 	BucketRevoked     = "revocations" // blocked users and revoked tokens
@@ -35,6 +36,11 @@ const (
 	auditAdminMaxBytes = 1 << 30
 	// An admin record is resent until it is acknowledged, however long that takes.
 	auditAdminDuplicateWindow = time.Hour
+
+	// WebhookBacklog limits the events that wait for one receiver. WebhookMaxAge only removes
+	// those of a receiver that is no longer configured: package webhooks gives up sooner.
+	WebhookBacklog = 100_000
+	WebhookMaxAge  = 7 * 24 * time.Hour
 
 	directoryMaxBytes = 256 << 20
 	keysMaxBytes      = 32 << 20
@@ -104,6 +110,23 @@ func runsStream() jetstream.StreamConfig {
 	}
 }
 
+// webhooksStream returns the configuration of WEBHOOKS, with a subject for each receiver. It has
+// no limit that receivers share, so that a dead one cannot use up the space of the others.
+func webhooksStream() jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:                 StreamWebhooks,
+		Description:          "events that a receiver has not accepted yet",
+		Subjects:             []string{"webhook.*"},
+		Storage:              jetstream.FileStorage,
+		Retention:            jetstream.WorkQueuePolicy,
+		MaxMsgsPerSubject:    WebhookBacklog,
+		Discard:              jetstream.DiscardNew,
+		DiscardNewPerSubject: true,
+		MaxAge:               WebhookMaxAge,
+		Duplicates:           duplicateWindow,
+	}
+}
+
 func bucketConfig(name string, maxBytes int64, description string) jetstream.KeyValueConfig {
 	return jetstream.KeyValueConfig{Bucket: name, Description: description, Storage: jetstream.FileStorage, History: 1, MaxBytes: maxBytes}
 }
@@ -128,7 +151,7 @@ func totalStreamBytes(r streams.Retention) int64 {
 // BucketStream returns the name of the stream that backs a key-value bucket.
 func BucketStream(bucket string) string { return "KV_" + bucket }
 
-// stateStreams returns the names of the streams in account STATE.
+// stateStreams returns the names of the streams that account STATE can have.
 func stateStreams() []string {
-	return []string{StreamAudit, StreamAuditAdmin, StreamCheckpoints, StreamRuns, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
+	return []string{StreamAudit, StreamAuditAdmin, StreamCheckpoints, StreamRuns, StreamWebhooks, BucketStream(BucketDirectory), BucketStream(BucketKeys), BucketStream(BucketRevoked)}
 }

@@ -28,6 +28,7 @@ const (
 	ComponentAudit          Component = "audit"
 	ComponentCheckpoints    Component = "marks"
 	ComponentRuns           Component = "runs"
+	ComponentWebhooks       Component = "webhooks"
 	ComponentPeers          Component = "peers"
 	ComponentStateConsumers Component = "state_consumers"
 	ComponentStateStreams   Component = "state_streams"
@@ -48,7 +49,7 @@ const (
 func Components() []Component {
 	return []Component{
 		ComponentGateway, ComponentFanout, ComponentBroadcaster, ComponentEdge, ComponentAdmin, ComponentPresence, ComponentConsumers, ComponentStreams, ComponentDirectoryClient, ComponentBackup,
-		ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup,
+		ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentWebhooks, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup,
 		ComponentWarmup, ComponentAdminHTTP, ComponentCallout, ComponentMembers,
 	}
 }
@@ -56,7 +57,7 @@ func Components() []Component {
 // account returns the account of the component's user.
 func (c Component) account() string {
 	switch c {
-	case ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup:
+	case ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentWebhooks, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup:
 		return AccountState
 	case ComponentWarmup, ComponentAdminHTTP:
 		return AccountOperators

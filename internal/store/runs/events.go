@@ -74,6 +74,7 @@ type Event struct {
 	Run          string
 	Kind         string // the run_event
 	At           time.Time
+	State        status.RunState // after the event
 	// Metadata is the metadata of the status that reports the event, a JSON object.
 	Metadata json.RawMessage
 }
@@ -83,7 +84,7 @@ func EventKinds() []string {
 	return []string{eventStarted, eventRestarted, eventCancel, eventAsked, eventAnswered, eventExpired, eventEnded}
 }
 
-func (o *owner) notify(r *run, e event) error {
+func (o *owner) notify(r *run, e event, state status.RunState) error {
 	if o.deps.OnEvent == nil {
 		return nil
 	}
@@ -93,7 +94,7 @@ func (o *owner) notify(r *run, e event) error {
 	}
 	// The time tells events apart that have the same rev because of a restore.
 	id := sha256.Sum256(fmt.Appendf(nil, "%s%s:%d:%d", r.c, r.scope, e.Rev, e.At.UnixNano()))
-	return o.deps.OnEvent(o.ctx, Event{fmt.Sprintf("%x", id[:16]), r.c, r.id, e.Kind, e.At, metadata})
+	return o.deps.OnEvent(o.ctx, Event{fmt.Sprintf("%x", id[:16]), r.c, r.id, e.Kind, e.At, state, metadata})
 }
 
 // message returns the status that reports an event.
@@ -139,7 +140,7 @@ func (o *owner) publishPending(r *run, rec record) (err error) {
 	var m *nats.Msg
 	if rec.Pending != nil {
 		if m, err = r.message(*rec.Pending); err == nil {
-			err = o.notify(r, *rec.Pending)
+			err = o.notify(r, *rec.Pending, rec.State)
 		}
 		if err != nil {
 			return err

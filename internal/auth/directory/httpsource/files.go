@@ -7,7 +7,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
@@ -19,17 +18,8 @@ type credentials struct {
 	client  *http.Client   // verifies certificates against roots
 }
 
-// ReadSecrets reads a secrets file. The error never contains a secret.
-func ReadSecrets(path string) (webhook.Secrets, error) {
-	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from `openssl rand -hex 32`")
-	if err != nil {
-		return nil, err
-	}
-	return webhook.ParseSecrets(text)
-}
-
 func (o Options) readCredentials() (credentials, error) {
-	secrets, err := ReadSecrets(o.SecretFile)
+	secrets, err := webhook.ReadSecrets(o.SecretFile)
 	if err != nil {
 		return credentials{}, fmt.Errorf("secret_file %s: %w", o.SecretFile, err)
 	}

@@ -52,7 +52,9 @@ func (s *Source) post(ctx context.Context, body []byte, secrets webhook.Secrets)
 	// Mark the request as idempotent, so that net/http retries it if a reused connection turns
 	// out to be closed. A nil value keeps the header from being sent.
 	req.Header["Idempotency-Key"] = nil
-	secrets.Sign(req.Header, requestIDPrefix+rand.Text(), time.Now(), body)
+	if err := secrets.Sign(req.Header, requestIDPrefix+rand.Text(), time.Now(), body); err != nil {
+		return nil, err
+	}
 	resp, err := s.creds.Load().client.Do(req)
 	if err != nil {
 		return nil, httpclient.Cause(err)

@@ -1,0 +1,8 @@
+package webhooks
+
+const MaxRequests = maxRequests
+
+var (
+	ParseRetryAfter = parseRetryAfter
+	RetryDelay      = Options.retryDelay
+)
