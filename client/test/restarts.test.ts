@@ -160,13 +160,11 @@ test("followers of failed runs that nobody stops do not pile up", mayHang, async
     all.push(live);
     await live.closed;
   }
-  const subscribed = async (): Promise<number> => (await client.subscriptions()).subscriptions.length;
-  while ((await subscribed()) !== 11) await new Promise((resolve) => setTimeout(resolve, 1));
   for (const id of ids) server.startRun(id, "r", { attempt: 2 });
   const kept = [all[0]!, ...all.slice(3)];
   await until(() => kept.every(({ current }) => current.run?.attempt === 2));
   leaving.abort();
-  assert.deepEqual(all.slice(0, 3).map(({ current }) => current.state), ["ended", "ended", "ended"]);
+  assert.deepEqual(all.slice(0, 3).map(({ current }) => [current.state, current.run?.attempt]), [["ended", 2], ["ended", 1], ["ended", 1]]);
 });
 
 test("a list selects runs by their label", mayHang, async (t) => {
