@@ -1,0 +1,22 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// The client of db59649 has runs but no attempts.
+func TestReleasedClientFollowsRestart(t *testing.T) {
+	t.Parallel()
+	client := releasesSince("db59649")[0].client(t)
+	cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "--test-force-exit", "client/compat-restart.mjs")
+	cmd.Dir = filepath.Join(repoRoot(t), "test", "node")
+	cmd.Env = append(os.Environ(), "STATUSWIRE_BIN="+currentBinary(t), "STATUSWIRE_CLIENT="+filepath.Join(client, "dist", "mod.js"))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

@@ -1,0 +1,79 @@
+// The tokens, webhooks and conversations of `@statuswire/client/server`, against the real server
+// and the Standard Webhooks reference library.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { after, before, describe, test } from "node:test";
+import { inspect } from "node:util";
+import { Webhook } from "standardwebhooks";
+import { signToken, verifyWebhook } from "../../../client/dist/server.js";
+import { MAY_HANG } from "../until.mjs";
+import { Server } from "./statuswire.mjs";
+
+const newSecret = () => `whsec_${randomBytes(32).toString("base64")}`;
+
+describe("verifyWebhook", () => {
+  const secret = newSecret();
+  const event = { type: "run.answered", timestamp: "2026-01-19T12:00:00Z", data: { conversation: "c", run: "größer 🙂", question: "q", user: "alice" } };
+  const body = JSON.stringify(event);
+  const headersOf = (at = new Date(), key = secret) => ({ "webhook-id": "msg_1", "webhook-timestamp": `${Math.floor(at / 1_000)}`, "webhook-signature": new Webhook(key).sign("msg_1", at, body) });
+
+  test("accepts what the reference library signs, in every form of a request", async () => {
+    const signed = headersOf();
+    const capitalized = Object.fromEntries(Object.entries(signed).map(([name, value]) => [name.toUpperCase(), [value]]));
+    const rotating = { ...signed, "webhook-signature": `v1a,AAAA v1,*** ${headersOf(new Date(), newSecret())["webhook-signature"]} ${signed["webhook-signature"]}` };
+    for (const more of [
+      {},
+      { headers: new Headers(signed) },
+      { headers: capitalized },
+      { headers: rotating },
+      { body: Buffer.from(body) },
+      { body: await new Response(body).arrayBuffer() },
+      { secret: [newSecret(), `${secret}\n`] },
+    ]) {
+      assert.deepEqual(await verifyWebhook({ secret, headers: signed, body, ...more }), { ...event, id: "msg_1", timestamp: new Date(event.timestamp) });
+    }
+  });
+
+  test("rejects what the reference library rejects", async () => {
+    const signed = headersOf();
+    const changed = Object.keys(signed).flatMap((name) => [undefined, "", "v1,", `1${signed[name]}`].map((value) => ({ headers: { ...signed, [name]: value } })));
+    const untimely = [-600_000, 600_000].map((millis) => ({ headers: headersOf(new Date(Date.now() + millis)) }));
+    for (const more of [{ body: `${body} ` }, { secret: newSecret() }, ...changed, ...untimely]) {
+      const request = { secret, headers: signed, body, ...more };
+      assert.throws(() => new Webhook(request.secret).verify(request.body, request.headers));
+      await assert.rejects(verifyWebhook(request), { name: "AuthenticationError", kind: "webhook_signature" });
+    }
+  });
+
+  test("names a wrong argument without quoting the secret", async () => {
+    for (const more of [{ secret: undefined }, { secret: "whsec_" }, { secret: [] }, { secret: `${secret}*` }, { body: event }, { headers: undefined }]) {
+      const isNamed = (error) => error.kind === "bad_request" && error.message.startsWith(Object.keys(more)[0]) && !inspect(error).includes(secret.slice(6));
+      await assert.rejects(verifyWebhook({ secret, headers: headersOf(), body, ...more }), isNamed);
+    }
+  });
+});
+
+describe("a back end", { concurrency: true }, () => {
+  const secret = `é${randomBytes(32).toString("hex")}`;
+  const claims = { issuer: "app", audience: "statuswire" };
+  let server;
+  before(async () => {
+    process.env.APP_SECRET = secret;
+    server = await Server.start(undefined, 'token { secret: $APP_SECRET, issuer: "app", audience: "statuswire" }');
+  });
+  after(() => server.close());
+
+  test("signs tokens that the server accepts", MAY_HANG, async (t) => {
+    for (const user of ["auth0|zoë", 42]) {
+      const c = await server.newConversation(`${user}`);
+      const token = await signToken({ secret: `${secret}\r\n`, user, expiresIn: "7d", ...claims });
+      const { iat, exp } = JSON.parse(Buffer.from(token.split(".")[1], "base64url"));
+      assert.equal(exp - iat, 7 * 86_400);
+      await (await server.connect(t, { token })).conversation(c).join();
+    }
+    await assert.rejects(server.connect(t, { token: await signToken({ secret: `${secret}x`, user: "alice", ...claims }) }), { kind: "token_signature" });
+    for (const more of [{ secret: "short" }, { secret: undefined }, { user: undefined }, { expiresIn: 3_600 }, { expiresIn: "0s" }]) {
+      await assert.rejects(signToken({ secret, user: "alice", ...more }), { kind: "bad_request", message: new RegExp(`^${Object.keys(more)[0]} `) });
+    }
+  });
+});
