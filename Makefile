@@ -70,7 +70,7 @@ REQUIRE       := test/prerequisites.sh
 UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
 E2E_NEEDS     := node namespaces chromium chromium-headless-shell python3 curl openssl strace
 TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
-RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish systemd uidmap conda
+RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish redis-server systemd uidmap conda
 
 .PHONY: help
 help: ## list the targets
@@ -185,7 +185,7 @@ test-bench: postgresql ## test the benchmark programs
 
 SLOW_FILES = $(shell grep -lE '^//go:build (.* )?slow( |$$)' $(GO_SOURCE) </dev/null)
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells ## run the tests with the build tag slow: shell completion and the manual's Elixir code
+test-slow: e2e-deps elixir shells redis $(STAMP)/test-queue ## run the tests with the build tag slow: shell completion, the manual's Elixir code, retries with BullMQ
 	@names=$$(grep -hoE '^func Test\w+' $(SLOW_FILES) </dev/null | cut -c6- | paste -sd'|' -) && set -x && \
 		$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG),slow -v -timeout 25m -run "^($$names)$$" $(addprefix ./,$(sort $(dir $(SLOW_FILES))))
 

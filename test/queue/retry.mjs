@@ -1,0 +1,149 @@
+// docs/how-to/retry-and-wait.md as it is printed, with BullMQ on Redis and the page in Chromium.
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { Queue } from "bullmq";
+import { runsOf } from "../../client/dist/runs.js";
+import { createPublisher } from "../../client/dist/server.js";
+import { freePort } from "../node/client/port.mjs";
+import { Server } from "../node/client/statuswire.mjs";
+import { MAY_HANG, until } from "../node/until.mjs";
+import { launch, openPage, shows, watchWith } from "../page/chromium.mjs";
+
+const root = fileURLToPath(new URL("../../", import.meta.url));
+const slow = { timeout: 3 * MAY_HANG.timeout };
+const howTo = await readFile(join(root, "docs", "how-to", "retry-and-wait.md"), "utf8");
+const printed = Object.fromEntries([...howTo.matchAll(/<!-- file: (\S+) -->\n```\w*\n([^]*?)```/g)].map(([, name, text]) => [name, text]));
+const connection = { host: "127.0.0.1", port: await freePort() };
+
+/** The modules that the how-to leaves to the application. */
+const application = {
+  "queue.mjs": `
+    import { Queue } from "bullmq";
+    export const queueOptions = { connection: ${JSON.stringify(connection)}, lockDuration: 5000, stalledInterval: 1000 };
+    export const refunds = new Queue("refunds", queueOptions);`,
+  "model.mjs": `
+    export async function* generate() {
+      yield* process.env.SAYS.split(/(?= )/);
+      if (process.env.HANGS) await new Promise(() => {});
+    }`,
+  "payments.mjs": `export const payOnce = async (id) => console.log("paid " + id);`,
+  "ask.mjs": `
+    import { refund } from "./refund.mjs";
+    await refund({ conversation: "agent", run: "refund-1017" });`,
+  "resume.mjs": `
+    import { Worker } from "bullmq";
+    import { queueOptions } from "./queue.mjs";
+    import { refund } from "./refund.mjs";
+    new Worker("refunds", (job) => refund(job.data), queueOptions);`,
+};
+
+let folder;
+let redis;
+let server;
+let publisher;
+
+/** Passes webhooks to the how-to's handler. */
+const receiver = createServer(async (request, response) => {
+  const { POST } = await import(pathToFileURL(join(folder, "webhook.mjs")));
+  const { status } = await POST(new Request("http://receiver", { method: "POST", headers: request.headers, body: await textOf(request) }));
+  response.writeHead(status).end();
+});
+
+function start(command, args, env) {
+  const child = spawn(command, args, { cwd: folder, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "inherit"] });
+  const program = { output: "", exited: once(child, "exit"), kill: () => (child.kill("SIGKILL"), program.exited) };
+  child.stdout.on("data", (text) => (program.output += text));
+  return program;
+}
+
+function startNode(t, file, env) {
+  const program = start(process.execPath, [file], env);
+  t.after(program.kill);
+  return program;
+}
+
+before(async () => {
+  folder = await mkdtemp(join(tmpdir(), "statuswire-queue-"));
+  redis = start("redis-server", ["--bind", connection.host, "--port", `${connection.port}`, "--save", ""]);
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  process.env.WEBHOOK_SECRET = `whsec_${randomBytes(32).toString("base64")}`;
+  server = await Server.start(undefined, printed["statuswire.conf"].replace("https://app.example.com", `http://127.0.0.1:${receiver.address().port}`));
+  await server.run(.../`bin\/statuswire (conversation create [^`]*)`/.exec(howTo)[1].split(" "));
+  process.env.TOKEN = (await readFile(join(server.data, "keys", "service.token"), "utf8")).trim();
+  publisher = createPublisher({ url: server.http, token: process.env.TOKEN });
+  for (const [name, target] of [["@statuswire/client", "client"], ["bullmq", "test/queue/node_modules/bullmq"]]) {
+    await mkdir(dirname(join(folder, "node_modules", name)), { recursive: true });
+    await symlink(join(root, target), join(folder, "node_modules", name));
+  }
+  for (const [name, text] of Object.entries({ ...printed, ...application })) await writeFile(join(folder, name), text.replaceAll("http://127.0.0.1:8080", server.http));
+  await until(() => redis.output.includes("Ready to accept connections"), () => `Redis; it printed ${redis.output}`);
+}, slow);
+
+after(async () => {
+  receiver.close();
+  await Promise.all([server?.close(), redis?.kill()]);
+  await rm(folder, { recursive: true });
+});
+
+test("a worker that is killed in mid-sentence is retried, and Chromium shows only the second text", slow, async (t) => {
+  const browser = await launch();
+  const page = await openPage(t, browser, { url: server.http });
+  const queue = new Queue("answers", { connection });
+  t.after(() => Promise.all([queue.close(), browser.close()]));
+  await watchWith(page, await server.sign("alice", 3_600), "agent");
+  await page.evaluate(() => {
+    window.shown = new Set();
+    const record = () => window.shown.add([...document.querySelectorAll(".run-text")].map(({ textContent }) => textContent).join(""));
+    new MutationObserver(record).observe(document.body, { subtree: true, childList: true, characterData: true });
+  });
+  const card = page.getByRole("article", { name: "Run: Answer" });
+  const [first, second] = ["The capital of", "It is Paris, on the Seine."];
+
+  const doomed = startNode(t, "worker.mjs", { SAYS: first, HANGS: "1" });
+  const job = await queue.add("answer", { conversation: "agent", id: "answer:1", prompt: "What is the capital of France?" });
+  await shows(card.locator(".run-text"), /^The capital of$/);
+  await doomed.kill();
+  startNode(t, "worker.mjs", { SAYS: second });
+  await shows(card.locator(".run-state"), /^Completed$/);
+
+  assert.deepEqual(await card.locator(".run-text").allTextContents(), [second]);
+  const shown = await page.evaluate(() => [...window.shown]);
+  assert.ok(shown.includes(first), "the page was not reloaded");
+  assert.deepEqual(shown.filter((text) => !first.startsWith(text) && !second.startsWith(text)), []);
+  const { attempt, parts } = await publisher.getRun("agent", "answer:1");
+  assert.deepEqual([attempt, parts], [2, { answer: second }]);
+  await until(() => job.isCompleted(), "the job to complete");
+});
+
+test("the curl example prints what the how-to says", slow, async () => {
+  const [, script, expected] = /<!-- run -->\n```sh\n([^]*?)```[^]*?```text\n([^]*?)\n```/.exec(howTo);
+  const { stdout } = await promisify(execFile)("bash", ["-ec", script.replaceAll("http://127.0.0.1:8080", server.http)]);
+  for (const line of expected.split("\n")) assert.ok(stdout.includes(line.replaceAll("…", "")), `${line} is not in ${stdout}`);
+});
+
+test("a worker asks and exits, and the webhook of the answer resumes the run", slow, async (t) => {
+  const asking = startNode(t, "ask.mjs");
+  assert.deepEqual(await asking.exited, [0, null]);
+  assert.equal((await publisher.getRun("agent", "refund-1017")).state, "waiting");
+  const resuming = startNode(t, "resume.mjs");
+  const { refunds } = await import(pathToFileURL(join(folder, "queue.mjs")));
+  t.after(() => refunds.close());
+
+  const alice = await server.connect(t, { token: await server.sign("alice", 3_600) });
+  await runsOf(alice, "agent").answer("refund-1017", "approval", "yes");
+  await until(async () => (await publisher.getRun("agent", "refund-1017")).state === "completed", "the run to complete");
+  const { attempt, parts } = await publisher.getRun("agent", "refund-1017");
+  assert.deepEqual([attempt, parts], [2, { plan: "Refund 40 EUR for order 1017.", outcome: "Approved by alice." }]);
+  await until(() => resuming.output !== "", "the payment");
+  assert.equal(asking.output + resuming.output, "paid refund-1017\n");
+});
