@@ -82,6 +82,16 @@ describe("runs across releases", () => {
       await assert.rejects(backEnd.createPublisher({ ...service, token: "wrong" }).publish(id, status), { name: "AuthenticationError" });
     });
 
+    test(`the ${version} back end writes long text, and fails a run with a long error`, MAY_HANG, async (t) => {
+      const { id, runs } = await openPage(t);
+      const long = "<é\u2028\n🙂".repeat(20_000);
+      const run = await backEnd.createPublisher(service).startRun(id);
+      run.part("answer").write(long);
+      assert.equal(await run.end({ error: new Error(long) }), "failed");
+      const { parts, error } = await runs.get(run.id);
+      assert.ok(parts.answer === long && error.startsWith(long.slice(0, 600)));
+    });
+
     for (const [transport, socket] of Object.entries(sockets)) {
       test(`a run of the ${version} back end is followed, answered and cancelled over ${transport}`, MAY_HANG, async (t) => {
         const { id, runs } = await openPage(t, socket());
