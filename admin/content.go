@@ -53,45 +53,6 @@ func (s *Service) listPresence(ctx context.Context, r presenceRequest) (any, err
 	return reply, err
 }
 
-type runsRequest struct {
-	ID     status.ConversationID `json:"id"`
-	State  status.RunState       `json:"state"`
-	Limit  int                   `json:"limit"`
-	Cursor string                `json:"cursor"`
-}
-
-func (s *Service) listRuns(ctx context.Context, r runsRequest) (any, error) {
-	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Limit: r.Limit, Cursor: r.Cursor})
-}
-
-type showRunRequest struct {
-	ID     status.ConversationID `json:"id"`
-	Run    string                `json:"run"`
-	Parts  *bool                 `json:"parts"`
-	Cursor string                `json:"cursor"`
-}
-
-func (s *Service) showRun(ctx context.Context, r showRunRequest) (any, error) {
-	return s.readRuns(ctx, r.ID, "run "+r.Run, status.RunRequest{Op: "get", Run: r.Run, Parts: r.Parts, Cursor: r.Cursor})
-}
-
-// readRuns passes a request to the run service and audits the read.
-func (s *Service) readRuns(ctx context.Context, id status.ConversationID, detail string, r status.RunRequest) (any, error) {
-	if err := s.checkExists(ctx, id); err != nil {
-		return nil, err
-	}
-	request, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
-	reply, err := s.opts.ReadRuns(ctx, id, request)
-	if err != nil {
-		return nil, err
-	}
-	s.reads.Record(actorOf(ctx), id, detail)
-	return encoded(reply), nil
-}
-
 type publishRequest struct {
 	ID     status.ConversationID `json:"id"`
 	Status json.RawMessage       `json:"status"`
@@ -129,8 +90,13 @@ func (s *Service) publish(ctx context.Context, r publishRequest) (any, error) {
 	if !ack.Duplicate {
 		s.recordChange(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, sequence %d", category, ack.Sequence))
 	}
-	return struct {
+	reply := struct {
 		Sequence  uint64 `json:"seq"`
 		Duplicate bool   `json:"duplicate,omitempty"`
-	}(ack), nil
+		Joined    *bool  `json:"joined,omitempty"`
+	}{Sequence: ack.Sequence, Duplicate: ack.Duplicate}
+	if ack.Unjoined {
+		reply.Joined = new(false)
+	}
+	return reply, nil
 }

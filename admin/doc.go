@@ -50,6 +50,7 @@
 //	                           "since"}],"total","more"}; "after" is the last user.
 //	admin.run.list             {"id","state","limit","cursor"} → {"runs":[…],"next"}
 //	admin.run.show             {"id","run","parts","cursor"} → a status.Run
+//	admin.run.end              {"id","run","state","reason"} → a status.Run
 //	                           Both are audited as reads of the conversation.
 //	admin.status.publish       {"id","status":{"category","text",…}} → {"seq","duplicate"}
 //	admin.node.overview        {} → a clusteradmin.Overview

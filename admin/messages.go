@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -140,7 +141,7 @@ func (e LineError) Unwrap() error { return e.Err }
 // ErrBadRequest.
 func parse(data []byte, v any) error {
 	data = bytes.TrimPrefix(data, []byte(textenc.BOM))
-	if len(bytes.TrimSpace(data)) == 0 {
+	if trimmed := bytes.TrimSpace(data); len(trimmed) == 0 || strictjson.IsEmptyList(trimmed) {
 		return nil
 	}
 	if encodingErr := textenc.Check(data); encodingErr != nil {
@@ -151,7 +152,7 @@ func parse(data []byte, v any) error {
 		}
 		return ErrBadRequest.Withf("invalid request: %s%v: write it as UTF-8", at, encodingErr)
 	}
-	d := json.NewDecoder(bytes.NewReader(data))
+	d := json.NewDecoder(bytes.NewReader(quoteIDs(data)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
 		return ErrBadRequest.Withf("invalid request: %s", describeJSONError(err))
@@ -160,6 +161,26 @@ func parse(data []byte, v any) error {
 		return ErrBadRequest.Withf("invalid request: unexpected data after the JSON object")
 	}
 	return nil
+}
+
+// idFields are the fields of requests that accept an integer for a string.
+var idFields = []string{"id", "owner", "member", "members", "user", "conversation", "conversations", "run", "jti"}
+
+// quoteIDs returns a request with its numeric ids as strings.
+func quoteIDs(data []byte) []byte {
+	fields, err := strictjson.Read(data)
+	changed := false
+	for _, name := range idFields {
+		if raw := fields[name]; raw != nil {
+			fields[name] = strictjson.QuoteIntegers(raw)
+			changed = changed || !bytes.Equal(raw, fields[name])
+		}
+	}
+	if err != nil || !changed {
+		return data
+	}
+	quoted, _ := strictjson.WithFields([]byte("{}"), fields) // the names were decoded from JSON
+	return quoted
 }
 
 // embeddedType matches the name of an embedded struct, which encoding/json puts in a field's path.

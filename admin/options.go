@@ -62,6 +62,9 @@ type Options struct {
 	Presence func(status.ConversationID) []presence.Member
 	// ReadRuns executes a read-only status.RunRequest. If nil, the run endpoints are disabled.
 	ReadRuns func(ctx context.Context, id status.ConversationID, request []byte) ([]byte, error)
+	// EndRun executes a status.RunRequest that ends a run, whatever its attempt. If nil, run.end
+	// is disabled.
+	EndRun func(ctx context.Context, id status.ConversationID, request []byte) ([]byte, error)
 	// Statuses validates and stores statuses published by operators. If nil, status.publish is
 	// disabled.
 	Statuses ingest.Sink

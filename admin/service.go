@@ -156,6 +156,9 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"run", "list", withRequest(s.listRuns), `{"id","state","limit","cursor"}`, `{"runs":[],"next"}`},
 			endpoint{"run", "show", withRequest(s.showRun), `{"id","run","parts","cursor"}`, `{"id","state","title","questions","parts","more",…}`})
 	}
+	if s.opts.EndRun != nil {
+		list = append(list, endpoint{"run", "end", withRequest(s.endRun), `{"id","run","state","reason"}`, `{"id","state",…}`})
+	}
 	if s.opts.Statuses != nil {
 		list = append(list, endpoint{"status", "publish", withRequest(s.publish), `{"id","status"}`, `{"seq","duplicate"}`})
 	}

@@ -361,6 +361,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		SyncPurges: a.syncPurges,
 		DeleteRuns: a.runs.Delete,
 		ReadRuns:   a.readRuns,
+		EndRun:     a.endRun,
 		Presence:   a.presence.List,
 		Statuses:   a.broadcaster.Local(),
 		Audit:      a.audit,

@@ -35,3 +35,11 @@ func (a *App) observeLatency(m *fanout.Message, receivers int) {
 func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
 	return a.doRunRequest(ctx, c, "", request)
 }
+
+func (a *App) endRun(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
+	reply, refusal := a.runs.End(ctx, c, request)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return reply, nil
+}

@@ -21,13 +21,14 @@ import (
 // runsServer is a server with a conversation "c" that alice and bob can access.
 type runsServer struct {
 	app                                *app.App
+	dataDir                            string
 	operator, service, alice, bob, eve adminCaller
 }
 
 func startRunsServer(t *testing.T, opts app.Options) runsServer {
 	t.Helper()
 	opts.DataDir = t.TempDir()
-	var s runsServer
+	s := runsServer{dataDir: opts.DataDir}
 	s.app, s.operator = startAdminAPI(t, opts)
 	s.operator.want(t, "POST /conversations", `{"id":"c","owner":"alice","members":["bob"]}`, 201, "")
 	s.service = s.public(s.operator.withNewKey(t, "worker", "service").token)

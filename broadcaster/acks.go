@@ -159,7 +159,7 @@ func parseOutcome(reply []byte) outcome {
 	case err != nil || r.Sequence == 0:
 		return outcome{err: errUnacknowledged}
 	}
-	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate}}
+	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.unjoined()}}
 }
 
 // pubAck is JetStream's reply to a publish, or a rejection by the broadcaster.
@@ -168,4 +168,8 @@ type pubAck struct {
 	Stream    string        `json:"stream"`
 	Sequence  uint64        `json:"seq"`
 	Duplicate bool          `json:"duplicate"`
+	Joined    *bool         `json:"joined"`
 }
+
+// unjoined reports whether the status is a delta whose run does not exist.
+func (a pubAck) unjoined() bool { return a.Joined != nil && !*a.Joined }

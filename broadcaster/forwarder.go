@@ -43,7 +43,8 @@ func (f *forwarder) tryForward(r *rawSubmission) bool {
 		return false
 	}
 	data, valid := f.normalize(r)
-	r.needsSlowPath = !valid || b.opts.Runs != nil && b.opts.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
+	r.needsSlowPath = !valid || b.opts.Runs == nil && isEmptyDelta(data) ||
+		b.opts.Runs != nil && b.opts.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
 	if r.needsSlowPath {
 		return false
 	}

@@ -155,6 +155,11 @@ type preparedMessage struct {
 // prepare validates the message with the broadcaster's rules and generates an id if it has
 // none.
 func prepare(c status.ConversationID, m status.Message) (*preparedMessage, error) {
+	return prepareForRun(c, m, nil)
+}
+
+// prepareForRun is like prepare, and adds the run's fields unless they are nil.
+func prepareForRun(c status.ConversationID, m status.Message, run *runFields) (*preparedMessage, error) {
 	if _, err := status.ParseConversationID(string(c)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
@@ -164,6 +169,10 @@ func prepare(c status.ConversationID, m status.Message) (*preparedMessage, error
 	data, err := encode(m)
 	if err != nil {
 		return nil, err
+	}
+	if run != nil {
+		fields, _ := strictjson.Encode(run) // strings and numbers always encode
+		data = append(append(fields[:len(fields)-1], ','), data[1:]...)
 	}
 	if _, err := status.Normalize(data, m.Category, time.Time{}); err != nil {
 		return nil, err
@@ -207,6 +216,9 @@ func (m *preparedMessage) parseAck(reply []byte) (Ack, error) {
 	}
 	if a.Error != nil {
 		return Ack{}, fmt.Errorf("publish %s: %w", m.subject, a.Error)
+	}
+	if a.unjoined() {
+		return Ack{}, fmt.Errorf("publish %s: %w", m.subject, status.ErrRunNotFound)
 	}
 	if a.Stream == "" {
 		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: it names no stream", m.subject)

@@ -10,17 +10,41 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
 // maxDeltaBytes is small enough to fit in a status even if every byte needs a six-byte escape.
 const maxDeltaBytes = 10 << 10
 
+// maxReplacementBytes is the longest text, as JSON, that leaves room for a status's other fields.
+const maxReplacementBytes = 6 * maxDeltaBytes
+
 // Part returns the writer for the named part of the run's output. Write returns once the text
 // is stored, and retries as Publish does. It buffers an incomplete rune, and replaces invalid
 // UTF-8 with U+FFFD. After an error every later Write fails too, so that the text has no gap.
 // Writing still works after a cancel request.
-func (r *Run) Part(name string) io.Writer {
+func (r *Run) Part(name string) io.Writer { return r.part(name) }
+
+// Replace replaces the text of a part, in a run that was started with RunOptions.Replace. Text
+// that does not fit into one status reaches viewers in several steps. Errors are as for Part.
+func (r *Run) Replace(name, text string) error {
+	w := r.part(name)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first := text
+	if encoded, _ := strictjson.Encode(text); len(encoded) > maxReplacementBytes {
+		first = shorten.Text(text, maxDeltaBytes)
+	}
+	if w.partialRune = nil; w.err == nil {
+		w.err = w.send(r.lifetimeCtx, []byte(first), true)
+	}
+	_, err := w.write([]byte(text[len(first):]))
+	return err
+}
+
+func (r *Run) part(name string) *partWriter {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.parts[name] == nil {
@@ -38,7 +62,7 @@ func (r *Run) flush(ctx context.Context) (err error) {
 	for _, w := range writers {
 		w.mu.Lock()
 		if w.err == nil && len(w.partialRune) > 0 {
-			w.err, w.partialRune = w.send(ctx, w.partialRune), nil
+			w.err, w.partialRune = w.send(ctx, w.partialRune, false), nil
 		}
 		if w.err != nil {
 			err = w.err
@@ -60,6 +84,10 @@ type partWriter struct {
 func (w *partWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	return w.write(p)
+}
+
+func (w *partWriter) write(p []byte) (int, error) {
 	data := p
 	if len(w.partialRune) > 0 {
 		data = slices.Concat(w.partialRune, p)
@@ -74,7 +102,7 @@ func (w *partWriter) Write(p []byte) (int, error) {
 			w.partialRune = slices.Clone(data)
 			return len(p), nil
 		}
-		if w.err = w.send(w.run.lifetimeCtx, data[:n]); w.err == nil {
+		if w.err = w.send(w.run.lifetimeCtx, data[:n], false); w.err == nil {
 			data = data[n:]
 		} else if cause := context.Cause(w.run.lifetimeCtx); cause != nil {
 			w.err = fmt.Errorf("run %q: %w", w.run.id, cause)
@@ -83,11 +111,11 @@ func (w *partWriter) Write(p []byte) (int, error) {
 	return max(0, len(p)-len(data)), w.err
 }
 
-func (w *partWriter) send(ctx context.Context, text []byte) error {
+func (w *partWriter) send(ctx context.Context, text []byte, replace bool) error {
 	if !status.ValidRunID(w.name) {
-		return status.ErrBadRequest.Withf("part %s: use 1 to 128 characters from A-Z a-z 0-9 _ -", status.Quote(w.name))
+		return status.ErrBadRequest.Withf("part %s: use 1 to 256 bytes of text without control characters", status.Quote(w.name))
 	}
 	m := status.Message{Category: w.run.category, Text: strings.ToValidUTF8(string(text), string(utf8.RuneError))}
-	_, err := w.run.publish(ctx, m, fmt.Sprintf(`{"run":%q,"append":%q,`, w.run.id, w.name))
+	_, err := w.run.publish(ctx, m, runFields{Append: w.name, Replace: replace})
 	return err
 }

@@ -3,6 +3,7 @@ package broadcaster
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,15 +12,22 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
 // ErrRunCancelled is the cause of a Run's context after a user has requested cancellation.
 var ErrRunCancelled = errors.New("a user cancelled the run")
+
+// ErrRunDone is the error of StartRun with an Attempt for a run that is completed or cancelled, so that a retried
+// job can skip its work. The error also matches status.ErrRunEnded.
+var ErrRunDone = errors.New("the run needs no more work")
+
+// errDetached is the cause of a Run's context after Detach.
+var errDetached = errors.New("the worker has detached from the run")
 
 const longPollDuration = 55 * time.Second
 
@@ -37,28 +45,32 @@ type RunOptions struct {
 	Metadata json.RawMessage
 	// Category is the category of the statuses that Part publishes. Default "engine".
 	Category status.Category
+
+	// Attempt is the job's attempt, from 1, or status.NextAttempt for a queue that does not count.
+	// A higher attempt restarts a run that is open, failed or timed out, and stops its previous
+	// worker. Only one worker can start each attempt; others get status.ErrAttemptTaken. Without
+	// Attempt, any number of workers can continue the first one.
+	Attempt status.Attempt
+	// Resume keeps the text, questions and answers of earlier attempts. See Run.Get.
+	Resume bool
+	// Exclusive is a label. While another run with it is open in the conversation, the error is
+	// status.ErrRunExclusive.
+	Exclusive string
+	// IfNewest, if set, is the id of the run that must be the newest with that label, or "" for
+	// none. Otherwise the error is status.ErrRunNotNewest.
+	IfNewest *string
+	// Replace allows Run.Replace.
+	Replace bool
 }
 
-// Question is a question for Run.AskQuestion. A zero field other than Text selects its default.
-type Question struct {
-	// ID lets a restarted worker wait for the same question again. Default: a random one.
-	ID   string
-	Text string
-	// Options are the valid answers. Without any, every JSON value but null is valid.
-	Options []string
-	// Timeout is how long users have to answer. Default 24 hours.
-	Timeout time.Duration
-	// Metadata is a JSON object.
-	Metadata json.RawMessage
-}
-
-// Run is a run in progress. It sends heartbeats until End is called or the context of StartRun
+// Run is a run in progress. It sends heartbeats until End or Detach is called, or the context of StartRun
 // ends. It is safe for concurrent use.
 type Run struct {
 	p           *Publisher
 	c           status.ConversationID
 	id          string
 	category    status.Category
+	attempt     status.Attempt  // 0 if RunOptions has none
 	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
 	stop        context.CancelCauseFunc
 	ctx         context.Context
@@ -69,7 +81,8 @@ type Run struct {
 }
 
 // StartRun starts the run id in conversation c, or continues it if it is open already. The error
-// is status.ErrRunEnded if a run with that id has ended. Call End when the work is done.
+// is status.ErrRunEnded if a run with that id has ended and opts.Attempt does not restart it.
+// Call End when the work is done.
 func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (*Run, error) {
 	if _, err := status.ParseConversationID(string(c)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
@@ -78,14 +91,19 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	if _, err := status.ParseCategory(string(r.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
-	cancelable := !opts.NotCancelable
-	request := status.RunRequest{Op: "start", Title: opts.Title, Cancelable: &cancelable, Controllers: opts.Controllers, Metadata: opts.Metadata, Timeout: durationOrNone(opts.Timeout)}
-	state, err := r.call(ctx, request, 0)
-	if err != nil {
+	state, err := r.call(ctx, opts.startRequest(), 0)
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	if state.State.Ended() {
+	case opts.Attempt == 0 && state.State.Ended(): // not wrapped, because released callers may assert its type
 		return nil, status.ErrRunEnded.Withf("run %q has ended: use a new id", id)
+	case opts.Attempt == 0:
+	case state.State == status.RunCompleted, state.State == status.RunCancelled, state.CancelRequested:
+		return nil, fmt.Errorf("%w: %w", ErrRunDone, status.ErrRunEnded.Withf("run %q is completed or cancelled", id))
+	case state.State.Ended():
+		return nil, status.ErrRunEnded.Withf("attempt %d of run %q has ended: start a higher one", state.Attempt, id)
+	default:
+		r.attempt = state.Attempt
 	}
 	timeout, err := time.ParseDuration(state.Timeout)
 	if err != nil {
@@ -99,6 +117,51 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	return r, nil
 }
 
+func (o RunOptions) startRequest() status.RunRequest {
+	request := status.RunRequest{
+		Op: "start", Title: o.Title, Controllers: o.Controllers, Metadata: o.Metadata, Timeout: durationOrNone(o.Timeout),
+		Attempt: o.Attempt, Resume: o.Resume, Exclusive: o.Exclusive, IfNewest: o.IfNewest, Replace: o.Replace,
+	}
+	if o.NotCancelable {
+		request.Cancelable = new(false)
+	}
+	if o.Attempt != 0 {
+		request.Worker = rand.Text()
+	}
+	return request
+}
+
+// Attempt returns the number of this worker's attempt.
+func (r *Run) Attempt() status.Attempt { return max(r.attempt, 1) }
+
+// Get returns the run with its whole text, questions and answers.
+func (r *Run) Get(ctx context.Context) (status.Run, error) {
+	for retries := 2; ; retries-- {
+		state, err := r.call(ctx, status.RunRequest{Op: "get"}, 0)
+		if err != nil {
+			return state, err
+		}
+		for err == nil && state.More != "" {
+			var page status.Run
+			page, err = r.call(ctx, status.RunRequest{Op: "get", Cursor: state.More}, 0)
+			for part, text := range page.Parts {
+				state.Parts[part] += text
+			}
+			state.More = page.More
+		}
+		if err == nil || retries == 0 || !retryable(err) {
+			return state, err
+		}
+	}
+}
+
+// Detach stops the heartbeats and ends Context, but leaves the run open. A run does not time out
+// while it waits for an answer. The error tells whether a part has lost text.
+func (r *Run) Detach(ctx context.Context) error {
+	defer r.stop(errDetached)
+	return r.flush(ctx)
+}
+
 func durationOrNone(d time.Duration) string {
 	if d == 0 {
 		return ""
@@ -109,7 +172,7 @@ func durationOrNone(d time.Duration) string {
 func (r *Run) sendHeartbeats(interval time.Duration) {
 	for range pause.Ticks(r.lifetimeCtx.Done(), interval) {
 		ctx, cancel := context.WithTimeout(r.lifetimeCtx, interval)
-		r.applyState(r.call(ctx, status.RunRequest{Op: "heartbeat"}, 0))
+		r.applyState(r.call(ctx, status.RunRequest{Op: "heartbeat", Attempt: r.attempt}, 0))
 		cancel()
 	}
 }
@@ -128,8 +191,11 @@ func (r *Run) watch(rev uint64) {
 
 func (r *Run) applyState(state status.Run, err error) {
 	switch {
-	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), errors.Is(err, nats.ErrConnectionClosed):
+	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), errors.Is(err, nats.ErrConnectionClosed),
+		errors.Is(err, status.ErrWrongAttempt):
 		r.stop(err)
+	case state.Attempt > r.Attempt():
+		r.stop(status.ErrWrongAttempt.Withf("attempt %d of run %q has replaced attempt %d", state.Attempt, r.id, r.Attempt()))
 	case state.State.Ended():
 		r.stop(status.ErrRunEnded)
 	case state.CancelRequested:
@@ -137,9 +203,9 @@ func (r *Run) applyState(state status.Run, err error) {
 	}
 }
 
-// Context returns a context that is canceled when a user cancels the run, the run ends, or the
-// context of StartRun ends. context.Cause is ErrRunCancelled in the first case and
-// status.ErrRunEnded in the second.
+// Context returns a context that is canceled when a user cancels the run, the run ends, a later
+// attempt starts, or the context of StartRun ends. In the first three cases, context.Cause matches
+// ErrRunCancelled, status.ErrRunEnded and status.ErrWrongAttempt.
 func (r *Run) Context() context.Context { return r.ctx }
 
 // poll waits for an event after rev. It returns nats.ErrTimeout if the connection reconnects,
@@ -166,6 +232,7 @@ func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
 // call sends a request, and retries it as Publish does.
 func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Duration) (state status.Run, err error) {
 	request.Run = r.id
+	shorten.Request(&request)
 	body, err := strictjson.Encode(request)
 	if err != nil {
 		return state, status.ErrNotJSON.Withf("run %q: %s: %v", r.id, request.Op, err)
@@ -188,62 +255,36 @@ func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Dur
 			}
 			err = refusal
 		}
-		if !retryable(err) || !backoff.Wait(ctx.Done()) {
+		if !retryable(err) || request.Cursor != "" || !backoff.Wait(ctx.Done()) {
 			return state, fmt.Errorf("run %q: %s: %w", r.id, request.Op, err)
 		}
 	}
 }
 
-// Ask asks the users a question and waits for the first answer. With options, the answer is one
-// of them. The error is status.ErrQuestionClosed if the question expires, and the cause of
-// Context if that ends first.
-func (r *Run) Ask(ctx context.Context, text string, options ...string) (status.Answer, error) {
-	return r.AskQuestion(ctx, Question{Text: text, Options: options})
-}
-
-// AskQuestion is like Ask, but accepts all of a question's settings.
-func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error) {
-	if r.ctx.Err() != nil {
-		return status.Answer{}, context.Cause(r.ctx)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(r.ctx, cancel)()
-	id := cmp.Or(q.ID, nuid.Next())
-	state, err := r.call(ctx, status.RunRequest{Op: "ask", Question: id, Text: q.Text, Options: q.Options, Timeout: durationOrNone(q.Timeout), Metadata: q.Metadata}, 0)
-	for err == nil && state.Questions[id].State == status.QuestionOpen {
-		next, pollErr := r.poll(ctx, state.Rev)
-		if pollErr == nil {
-			state = next
-		} else if ctx.Err() != nil || !retryable(pollErr) {
-			err = pollErr
-		}
-	}
-	r.applyState(state, err)
-	switch q := state.Questions[id]; {
-	case q.Answer != nil:
-		return *q.Answer, nil
-	case r.ctx.Err() != nil:
-		return status.Answer{}, context.Cause(r.ctx)
-	case err != nil:
-		return status.Answer{}, err
-	default:
-		return status.Answer{}, status.ErrQuestionClosed.Withf("the question is %s", q.State)
-	}
-}
-
 // Publish sends a status that belongs to the run.
 func (r *Run) Publish(ctx context.Context, m status.Message) (Ack, error) {
-	return r.publish(ctx, m, fmt.Sprintf(`{"run":%q,`, r.id))
+	return r.publish(ctx, m, runFields{})
 }
 
-func (r *Run) publish(ctx context.Context, m status.Message, fields string) (Ack, error) {
-	out, err := prepare(r.c, m)
+// runFields are the fields that a status of a run has in addition to a status.Message.
+type runFields struct {
+	Run     string         `json:"run"`
+	Attempt status.Attempt `json:"attempt,omitempty"`
+	Append  string         `json:"append,omitempty"`
+	Replace bool           `json:"replace,omitempty"`
+}
+
+func (r *Run) publish(ctx context.Context, m status.Message, fields runFields) (Ack, error) {
+	fields.Run, fields.Attempt = r.id, r.attempt
+	out, err := prepareForRun(r.c, m, &fields)
 	if err != nil {
 		return Ack{}, err
 	}
-	out.data = append([]byte(fields), out.data[1:]...)
-	return r.p.send(ctx, out)
+	ack, err := r.p.send(ctx, out)
+	if errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrRunNotFound) {
+		r.stop(err)
+	}
+	return ack, err
 }
 
 // End ends the run: as completed with result, if cause is nil; as cancelled, if cause comes
@@ -280,12 +321,12 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 }
 
 func (r *Run) fail(ctx context.Context, cause error) error {
-	text, _ := strictjson.Encode(fmt.Sprintf("%.600s", cause.Error())) // at most 4 kB, even if every character is escaped
+	text, _ := strictjson.Encode(cause.Error()) // a string always encodes
 	return r.end(ctx, status.RunRequest{State: status.RunFailed, Error: text})
 }
 
 func (r *Run) end(ctx context.Context, request status.RunRequest) error {
-	request.Op = "end"
+	request.Op, request.Attempt = "end", r.attempt
 	_, err := r.call(ctx, request, 0)
 	return err
 }

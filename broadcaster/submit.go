@@ -67,6 +67,9 @@ func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Ms
 	if err != nil {
 		return nil, wireError(err)
 	}
+	if b.opts.Runs == nil && isEmptyDelta(stored.Data) {
+		return nil, status.ErrNoText.Withf(`text is empty: put what happened into "text"`)
+	}
 	published := s.Header
 	if stored.ID == "" && s.DefaultID != "" {
 		published = nats.Header{status.HeaderMsgID: {s.DefaultID}}
@@ -81,6 +84,9 @@ func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Ms
 	}
 	return &nats.Msg{Subject: status.IngestSubject(c, cat), Header: header, Data: stored.Data}, nil
 }
+
+// isEmptyDelta reports whether a normalized payload is valid only as part of a run.
+func isEmptyDelta(data []byte) bool { return string(status.RunFieldsOf(data).Raw("text")) == `""` }
 
 // checkCategory returns an error unless the conversation exists and has the category.
 func (b *Broadcaster) checkCategory(lookup lookupFunc, c status.ConversationID, cat status.Category) *status.Error {

@@ -9,7 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
 	"unicode/utf8"
+
+	durations "github.com/statuswire/statuswire/internal/platform/duration"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/platform/redact"
@@ -143,7 +146,7 @@ func readDuration(v any) (time.Duration, error) {
 		}
 		return time.Duration(v) * time.Second, nil
 	case string:
-		d, err := time.ParseDuration(v)
+		d, err := durations.Parse(v)
 		if err != nil {
 			return 0, errNotDuration
 		}

@@ -78,6 +78,7 @@ func settings() []setting {
 		{"runs.parts", number(1, 4096, func(o *o) *int { return &o.Runs.Parts })},
 		{"runs.questions", number(1, 100, func(o *o) *int { return &o.Runs.Questions })},
 		{"runs.text", size(kb, 64*mb, func(o *o) *int { return &o.Runs.TextBytes })},
+		{"runs.max_age", duration(0, 3650*day, func(o *o) *time.Duration { return &o.Runs.MaxAge })},
 		{"runs.storage", size(mb, 1024*gb, func(o *o) *int64 { return &o.Runs.StorageBytes })},
 
 		{"webhooks", receivers()},

@@ -121,6 +121,8 @@ var routeRows = []routeRow{
 	{route: "GET " + adminC + "/{id}/presence", allowed: forViewers, want: 200, url: adminC + "/c1/presence"},
 	{route: "GET " + adminC + "/{id}/runs", allowed: forViewers, want: 200, url: adminC + "/c1/runs?limit=1"},
 	{route: "GET " + adminC + "/{id}/runs/{run}", allowed: forViewers, want: 404, url: adminC + "/c1/runs/missing"},
+	{route: "POST " + adminC + "/{id}/runs/{run}/end", allowed: forOperator, want: 409, url: adminC + "/c1/runs/r1/end", body: `{"state":"failed","reason":"stuck"}`},
+	{route: "GET /v1/admin/runs", allowed: forViewers, want: 200, url: "/v1/admin/runs?state=cancelled&limit=1"},
 	{route: "GET " + adminC + "/{id}/members", allowed: forAdmins, want: 200, url: adminC + "/c1/members"},
 	{route: "POST " + adminC + "/{id}/members", allowed: forManagers, want: 200, url: adminC + "/of-WHO/members", body: `{"members":["dan","eve"]}`},
 	{route: "PUT " + adminC + "/{id}/members/{user}", allowed: forManagers, want: 200, url: adminC + "/of-WHO/members/fay@example.com"},

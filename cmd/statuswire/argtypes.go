@@ -3,11 +3,15 @@ package main
 import (
 	"encoding"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/platform/duration"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -77,6 +81,9 @@ func (k *keyName) UnmarshalText(text []byte) error {
 func (f *timeFlag) UnmarshalText(text []byte) error {
 	at, err := time.Parse(time.RFC3339, string(text))
 	if err != nil {
+		at, err = status.ParseTime(string(text))
+	}
+	if err != nil {
 		return fmt.Errorf("%s is not a valid time: use the format 2024-01-19T12:00:00Z", status.Quote(string(text)))
 	}
 	*f = timeFlag(at)
@@ -87,6 +94,17 @@ func (f *timeFlag) UnmarshalText(text []byte) error {
 func (p *idPrefix) UnmarshalText(text []byte) error {
 	prefix, err := keyring.ParsePrefix(string(text))
 	*p = idPrefix(prefix)
+	return err
+}
+
+// decodeDuration parses a duration flag, which may have days.
+func decodeDuration(ctx *kong.DecodeContext, target reflect.Value) error {
+	var text string
+	if err := ctx.Scan.PopValueInto("duration", &text); err != nil {
+		return err
+	}
+	d, err := duration.Parse(text)
+	target.SetInt(int64(d))
 	return err
 }
 

@@ -48,6 +48,7 @@ const (
 	KindRestored            Kind = "restored" // a backup was restored
 	KindRunCancelled        Kind = "run_cancel_requested"
 	KindRunAnswered         Kind = "run_answered"
+	KindRunEnded            Kind = "run_ended"         // by an operator
 	KindConversationRead    Kind = "conversation_read" // history or runs were read
 	KindStatusPublished     Kind = "status_published"  // by an operator
 	KindStorage             Kind = "storage"           // a stream failed or recovered
@@ -64,7 +65,7 @@ func AdminKinds() []Kind {
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded,
 		KindConversationRead, KindStatusPublished, KindStorage,
 	}
 }
@@ -77,7 +78,7 @@ func (k Kind) classify() (known, isAction bool) {
 	case KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded,
 		KindConversationRead, KindStatusPublished, KindStorage:
 		return true, true
 	}

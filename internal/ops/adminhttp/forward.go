@@ -88,7 +88,7 @@ func (c *call) bodyFields() (fields, error) {
 
 func mergeBody(data []byte, path map[string]string) (fields, error) {
 	var object map[string]json.RawMessage
-	if data = httpapi.TrimJSON(data); len(data) > 0 {
+	if data = httpapi.TrimJSON(data); len(data) > 0 && !strictjson.IsEmptyList(data) {
 		if fault := textenc.Check(data); fault != nil {
 			return nil, status.ErrBadRequest.Withf("invalid request: %v: write it as UTF-8", fault)
 		}
@@ -111,7 +111,7 @@ func mergeBody(data []byte, path map[string]string) (fields, error) {
 			if !strings.EqualFold(written, name) { // encoding/json ignores case in field names
 				continue
 			}
-			if same := ""; json.Unmarshal(raw, &same) != nil || same != value {
+			if same := ""; json.Unmarshal(strictjson.QuoteIntegers(raw), &same) != nil || same != value {
 				return nil, status.ErrBadRequest.Withf("field %q differs from %s in the path: omit it", name, status.Quote(value))
 			}
 			delete(f, written)

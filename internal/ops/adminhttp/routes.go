@@ -55,6 +55,7 @@ func routes() []route {
 		on(get, "/conversations/{id}/presence?limit cursor", "session.presence", paged("members", afterField("user"))),
 		on(get, "/conversations/{id}/runs?state limit cursor", "run.list", listRuns),
 		on(get, "/conversations/{id}/runs/{run}?parts", "run.show", showRun),
+		on(post, "/conversations/{id}/runs/{run}/end", "run.end", withBody(http.StatusOK)),
 		on(get, "/conversations/{id}/members", "conversation.show", listMembers),
 		on(post, "/conversations/{id}/members", "conversation.add", withBody(http.StatusOK)),
 		on(put, "/conversations/{id}/members/{user}", "conversation.add", changeMember),
@@ -64,6 +65,7 @@ func routes() []route {
 		on(put, "/conversations/{id}/categories/{category}", "category.add", forward),
 		on(del, "/conversations/{id}/categories/{category}", "category.retire", forward),
 		on(post, "/imports", "conversation.import", importFile),
+		on(get, "/runs?state limit cursor", "run.list", listRuns),
 
 		on(get, "/sessions?user q conversation limit cursor", "session.list", paged("sessions", afterSessions)),
 		on(get, "/users?limit cursor", "user.list", paged("revocations", afterEntry)),

@@ -100,7 +100,8 @@ func (q Query) Time(name string) (time.Time, error) {
 	if !ok {
 		return time.Time{}, nil
 	}
-	t, err := status.ParseTime(strings.Replace(text, " ", "+", 1)) // restore an unescaped + in the zone offset
+	zone := strings.LastIndexByte(text, ' ') + 1
+	t, err := status.ParseTime(strings.TrimSuffix(text[:zone], " ") + "+" + text[zone:]) // restore an unescaped + in the zone offset
 	if err != nil {
 		if t, err = status.ParseTime(text); err != nil {
 			return t, status.ErrBadRequest.Withf("parameter %s: %v", name, err)

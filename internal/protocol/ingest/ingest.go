@@ -32,6 +32,8 @@ type Submission struct {
 type Ack struct {
 	Sequence  uint64
 	Duplicate bool
+	// Unjoined means that the status is a delta, and its run does not exist.
+	Unjoined bool
 }
 
 // Sink validates and stores statuses. It is safe for concurrent use.

@@ -59,7 +59,8 @@ x-anchors:
   - &runID {$ref: "#/components/schemas/RunID"}
   - &inRun {name: run, in: path, required: true, schema: *runID}
   - &inQuestion {name: question, in: path, required: true, schema: *runID}
-  - &duration {type: string, description: "A duration such as `1500ms`, `2s` or `5m`."}
+  - &duration {type: string, description: "A duration such as `1500ms`, `5m` or `7d`."}
+  - &attempt {type: integer, minimum: 1, maximum: 2147483647, description: "The attempt that the start returned. Default: 1."}
   - &anyObject {type: object, additionalProperties: true}
   - &anyValue {type: [string, number, boolean, array, object], items: {}, additionalProperties: true}
   - &run {description: The run., content: {application/json: {schema: {$ref: "#/components/schemas/Run"}}}}
@@ -107,7 +108,7 @@ paths:
         "200": {description: Stored., content: {application/json: {schema: {$ref: "#/components/schemas/Published"}}}}
         "404": *notFound
         "408": {description: The body arrived too slowly., content: *error}
-        "409": {description: A status belongs to a run that has ended., content: *error}
+        "409": {description: "A status belongs to a run that has ended, or to another attempt.", content: *error}
         "413": {description: A status or the array is too large., content: *error}
         "415": {description: The body has a Content-Encoding., content: *error}
 
@@ -183,6 +184,7 @@ paths:
       parameters:
         - *inConversation
         - {name: state, in: query, explode: false, description: "Comma-separated. Default: all.", schema: {type: array, items: {$ref: "#/components/schemas/RunState"}}}
+        - {name: exclusive, in: query, description: Only runs with this label., schema: *runID}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
@@ -194,7 +196,9 @@ paths:
     put:
       operationId: startRun
       summary: Start a run
-      description: If the id exists, the reply is that run, unchanged.
+      description: |
+        A higher `attempt` restarts a run that is open, `failed` or `timed_out`, unless a user has
+        cancelled it. Otherwise an existing run is returned unchanged.
       tags: [runs]
       security: [{keyToken: []}]
       x-roles: [service]
@@ -204,6 +208,7 @@ paths:
         <<: *errors
         "200": *run
         "404": *notFound
+        "409": *conflict
     get:
       operationId: getRun
       summary: Get a run with its whole text
@@ -231,10 +236,12 @@ paths:
       security: [{keyToken: []}]
       x-roles: [service]
       parameters: [*inConversation, *inRun]
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {attempt: *attempt}}}}}
       responses:
         <<: *errors
         "200": *run
         "404": *notFound
+        "409": *conflict
 
   /v1/conversations/{conversation}/runs/{run}/end:
     post:
@@ -611,6 +618,42 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Run"}}}}
         "404": *notFound
+
+  /v1/admin/conversations/{id}/runs/{run}/end:
+    post:
+      <<: *asAdmin
+      operationId: terminateRun
+      summary: End a run, whatever its attempt
+      x-roles: [operator]
+      parameters: [*inID, *inRun]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                state: {type: string, enum: [cancelled, failed], default: cancelled, description: A retry can restart a failed run.}
+                reason: {type: string, description: "The run's error, which its users can see."}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
+
+  /v1/admin/runs:
+    get:
+      <<: *asAdmin
+      operationId: inspectAllRuns
+      summary: List the runs of all conversations, newest first
+      x-roles: [operator, viewer]
+      parameters:
+        - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *string}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
+        - *cursor
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RunPage"}}}}
 
   /v1/admin/conversations/{id}/members:
     get:
@@ -1078,13 +1121,15 @@ components:
       additionalProperties: true
       properties: &statusFields
         category: *category
-        text: {type: string, minLength: 1}
+        text: {type: string, description: Empty only in a delta.}
         metadata: {type: object, additionalProperties: true}
         timestamp: {<<: *time, description: "Default: the arrival time."}
         priority: {$ref: "#/components/schemas/Priority"}
         id: {type: string, minLength: 1, maxLength: 128, description: "Within two minutes, a status with the same id and category is stored once."}
         run: {description: "If it is the id of a started run, the status belongs to that run."}
         append: {description: "In a status of a run: the part to which `text` is appended."}
+        replace: {description: "In a delta: `true` replaces the part, if the run was started with `replace`."}
+        attempt: {description: "In a status of a run: the attempt that the start returned."}
     Status:
       type: object
       required: [category, text, timestamp]
@@ -1099,6 +1144,7 @@ components:
         duplicate: {type: boolean, description: An earlier request had already stored all of it.}
         stored: {<<: *count, description: "For an array or NDJSON: how many statuses are stored, including duplicates."}
         duplicates: {<<: *count, description: "For an array or NDJSON: how many an earlier request had stored."}
+        joined: {type: boolean, description: "Present, as false, if a delta names a run that does not exist. It is stored as an ordinary status."}
     StoredStatus:
       type: object
       required: [seq, subject, status]
@@ -1175,33 +1221,41 @@ components:
           properties: {type: {type: string, enum: [ready]}, conversation: {type: "null"}, truncated: *boolean, limit: *count}
         - $ref: "#/components/schemas/ErrorReply"
 
-    RunID: {type: string, pattern: "^[A-Za-z0-9_-]{1,128}$"}
+    RunID: {type: string, minLength: 1, maxLength: 256, description: "At most 256 bytes, without control characters."}
     RunState: {type: string, enum: [running, waiting, completed, failed, cancelled, timed_out]}
     NewRun:
       type: object
       additionalProperties: false
       properties:
-        title: {type: string, description: At most 512 bytes.}
-        timeout: {type: string, default: 5m, description: "The longest silence, from `100ms` to `168h`."}
+        title: {type: string, description: Cut to 512 bytes.}
+        timeout: {type: string, default: 5m, description: "The longest silence, from `100ms` to `7d`."}
         cancelable: {type: boolean, default: true}
         controllers: {<<: *users, maxItems: 100, description: "Who may cancel and answer. Default: all who see the conversation."}
         metadata: {<<: *anyObject, description: At most 1 KiB.}
+        attempt: {type: [integer, string], description: "A number from 1, or `next`. Default: 1."}
+        resume: {type: boolean, description: "Keep the text, questions and answers of earlier attempts."}
+        worker: {type: string, description: "A random token. Another worker that starts the same attempt gets 409."}
+        exclusive: {type: string, description: "A label. The reply is 409 while another run with it is open in the conversation."}
+        if_newest: {type: string, description: "The id of the run that must be the newest with that label, or empty for none."}
+        replace: {type: boolean, description: Allow deltas that replace their part.}
     RunEnd:
       type: object
       required: [state]
       additionalProperties: false
       properties:
         state: {type: string, enum: [completed, failed, cancelled]}
-        error: {<<: *anyValue, description: At most 4 KiB.}
+        error: {<<: *anyValue, description: Cut to 4 KiB.}
+        attempt: *attempt
         result: {<<: *anyValue, description: At most 32 KiB.}
     NewQuestion:
       type: object
       required: [text]
       additionalProperties: false
       properties:
-        text: {type: string, minLength: 1, description: At most 4 KiB.}
+        text: {type: string, minLength: 1, description: Cut to 4 KiB.}
         options: {<<: *strings, maxItems: 32, description: "The valid answers. Default: any."}
-        timeout: {type: string, default: 24h, description: "When the question expires, from `100ms` to `168h`."}
+        timeout: {type: string, default: 24h, description: "When the question expires, from `100ms` to `30d`."}
+        attempt: *attempt
         metadata: {<<: *anyObject, description: At most 16 KiB together with the options.}
     NewAnswer:
       type: object
@@ -1209,6 +1263,7 @@ components:
       additionalProperties: false
       properties:
         value: {<<: *anyValue, description: "One of the options, if there are any. At most 4 KiB."}
+        attempt: {<<: *attempt, description: The run's attempt when the user saw the question.}
     RunQuestion:
       type: object
       required: [text, state, asked_at, expires_at]
@@ -1220,6 +1275,7 @@ components:
         asked_at: *time
         expires_at: *time
         answer: {type: object, required: [user, value, at], properties: {user: *userID, value: *anyValue, at: *time}}
+        attempt: {<<: *attempt, description: "In which it was asked, if not the first."}
     Run:
       type: object
       required: [id, conversation, state, title, rev, timeout, cancelable, cancel_requested, started_at]
@@ -1228,7 +1284,11 @@ components:
         conversation: *conversationID
         state: {$ref: "#/components/schemas/RunState"}
         title: *string
-        rev: {<<: *count, description: The number of events so far.}
+        rev: {<<: *count, description: Grows with each event.}
+        attempt: {<<: *attempt, description: The current attempt.}
+        exclusive: *runID
+        replace: *boolean
+        last_heartbeat: {<<: *time, description: "Shown to operators: the worker's last write or heartbeat since the last restart or election."}
         timeout: *duration
         cancelable: *boolean
         cancel_requested: *boolean
@@ -1350,7 +1410,7 @@ components:
     TestPublished:
       type: object
       required: [seq]
-      properties: {seq: *count, duplicate: *boolean}
+      properties: {seq: *count, duplicate: *boolean, joined: *boolean}
     PresencePage:
       type: object
       required: [members, total]

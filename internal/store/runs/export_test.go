@@ -114,3 +114,11 @@ func (s *Service) LoseAcknowledgements() {
 	defer o.mu.Unlock()
 	clear(o.pending)
 }
+
+// AssumeRetention replaces the owner's copy of the age limit of STATUS, until it reads it again.
+func (s *Service) AssumeRetention(maxAge time.Duration) {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.maxAge = maxAge
+}

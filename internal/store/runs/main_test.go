@@ -191,10 +191,12 @@ func (s *server) append(want *status.Error, run, part, id, text string) {
 type storedStatus struct {
 	seq               uint64
 	Run, Append, Text string
+	Replace           bool
 	Metadata          struct {
-		Event string `json:"run_event"`
-		Rev   int
-		State status.RunState
+		Resume bool
+		Event  string `json:"run_event"`
+		Rev    int
+		State  status.RunState
 	}
 }
 

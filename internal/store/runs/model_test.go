@@ -26,6 +26,9 @@ type modelRun struct {
 	rev          uint64
 	restored     bool                     // a restore has ended it
 	questions    map[string]status.UserID // who answered; empty while open
+	closed       map[string]bool          // questions that an earlier attempt left open at its end
+	attempt      int                      // 0 until it has started
+	label        string
 
 	// Expected contents of STATUS.
 	retained map[string]string
@@ -33,13 +36,27 @@ type modelRun struct {
 	events   []string // kind of each event, plus the state if it changed
 }
 
-type modelDelta struct{ part, text string }
+type modelDelta struct {
+	part, text string
+	replace    bool
+}
+
+func (d modelDelta) applyTo(parts map[string]string) {
+	if d.replace {
+		parts[d.part] = ""
+	}
+	parts[d.part] += d.text
+}
 
 func (m *modelRun) event(kind string, state status.RunState) {
-	if !state.Ended() && m.cancelled == "" && slices.Contains(slices.Collect(maps.Values(m.questions)), "") {
-		state = status.RunWaiting
+	for id, winner := range m.questions {
+		if winner == "" && state.Ended() {
+			m.closed[id] = true
+		} else if winner == "" && m.cancelled == "" && !m.closed[id] {
+			state = status.RunWaiting
+		}
 	}
-	if state != m.state {
+	if state != m.state || kind == "restarted" {
 		kind += " " + string(state)
 	}
 	m.state, m.rev, m.events = state, m.rev+1, append(m.events, kind)
@@ -103,12 +120,13 @@ func (x *modelTest) step() {
 	q := "q" + strconv.Itoa(x.random.IntN(3))
 	winner, asked := m.questions[q]
 	want := m.openRunError()
-	switch n := x.random.IntN(108); {
+	switch n := x.random.IntN(128); {
+	case n >= 120:
+		x.writeAsOldWorker(m)
+	case n >= 108:
+		x.start(m, m.attempt+1)
 	case n < 12:
-		x.request("", nil, `{"op":"start","run":%q,"timeout":%q}`, m.id, map[bool]string{true: "30m", false: "168h"}[m.shortTimeout])
-		if m.state == "" {
-			m.event("started", status.RunRunning)
-		}
+		x.start(m, max(m.attempt, 1))
 	case n < 58:
 		x.appendTo(m)
 	case n < 62:
@@ -127,9 +145,9 @@ func (x *modelTest) step() {
 		if asked {
 			want = nil
 		}
-		x.request("", want, `{"op":"ask","run":%q,"question":%q,"text":"Go?"}`, m.id, q)
-		if want == nil && !asked {
-			m.questions[q] = ""
+		x.request("", want, `{"op":"ask","run":%q,"attempt":%d,"question":%q,"text":"Go?"}`, m.id, max(m.attempt, 1), q)
+		if want == nil && (!asked || m.closed[q] && !m.state.Ended() && m.cancelled == "") {
+			m.questions[q], m.closed[q] = "", false
 			m.event("asked", status.RunRunning)
 		}
 	case n < 84:
@@ -139,7 +157,7 @@ func (x *modelTest) step() {
 			want = status.ErrQuestionNotFound
 		case winner == user:
 			want = nil
-		case winner != "" || m.state.Ended() || m.cancelled != "":
+		case winner != "" || m.closed[q] || m.cancelled != "":
 			want = status.ErrQuestionClosed
 		default:
 			want = x.permitted(user, nil)
@@ -151,10 +169,13 @@ func (x *modelTest) step() {
 		}
 	case n < 88:
 		state := []status.RunState{status.RunCompleted, status.RunFailed, status.RunCancelled}[x.random.IntN(3)]
+		if x.random.IntN(2) == 0 {
+			state = status.RunFailed // leaves more to restart
+		}
 		if state == m.state && !m.restored {
 			want = nil
 		}
-		x.request("", want, `{"op":"end","run":%q,"state":%q}`, m.id, state)
+		x.request("", want, `{"op":"end","run":%q,"attempt":%d,"state":%q}`, m.id, max(m.attempt, 1), state)
 		if m.openRunError() == nil {
 			m.event("ended", state)
 		}
@@ -175,6 +196,52 @@ func (x *modelTest) step() {
 	}
 }
 
+// start starts the run, repeats its start, or restarts it.
+func (x *modelTest) start(m *modelRun, attempt int) {
+	resume := x.random.IntN(2) == 0
+	begins := attempt > m.attempt && m.state != status.RunCompleted && m.state != status.RunCancelled && m.cancelled == ""
+	var want *status.Error
+	switch {
+	case !begins:
+	case resume && m.restored:
+		want = status.ErrRunEnded
+	case m.label != "" && slices.ContainsFunc(x.runs, func(other *modelRun) bool {
+		return other != m && other.label == m.label && other.openRunError() == nil
+	}):
+		want = status.ErrRunExclusive
+	}
+	timeout := map[bool]string{true: "30m", false: "7d"}[m.shortTimeout]
+	x.request("", want, `{"op":"start","run":%q,"timeout":%q,"attempt":%d,"worker":"w%[3]d","resume":%t,"exclusive":%q,"replace":true}`,
+		m.id, timeout, attempt, resume, m.label)
+	if !begins || want != nil {
+		return
+	}
+	kind := "restarted"
+	if m.state == "" {
+		kind = "started"
+	} else if m.rev++; !resume {
+		m.parts, m.retained, m.questions, m.closed = map[string]string{}, map[string]string{}, map[string]status.UserID{}, map[string]bool{}
+	}
+	m.attempt, m.restored, m.ids = attempt, false, map[string]modelDelta{}
+	m.event(kind, status.RunRunning)
+}
+
+// writeAsOldWorker sends what a worker of an earlier attempt might. None of it has an effect.
+func (x *modelTest) writeAsOldWorker(m *modelRun) {
+	if m.attempt < 2 {
+		return
+	}
+	fields := fmt.Sprintf(`"run":%q`, m.id)
+	if old := x.random.IntN(m.attempt); old > 0 {
+		fields += fmt.Sprintf(`,"attempt":%d`, old)
+	}
+	if n := x.random.IntN(6); n < 3 {
+		x.request("", status.ErrWrongAttempt, `{%s,%s}`, fields, []string{`"op":"heartbeat"`, `"op":"end","state":"completed"`, `"op":"ask","question":"q0","text":"Go?"`}[n])
+	} else if statusErr := x.publish("engine", `{`+fields+`,"append":"p0","text":"old"}`); !m.state.Ended() || statusErr == nil || !statusErr.Is(status.ErrRunEnded) {
+		x.check("an old worker's delta", statusErr, status.ErrWrongAttempt)
+	}
+}
+
 // permitted returns the expected error for a user's write: want if it is set, and otherwise the
 // result of the access check.
 func (x *modelTest) permitted(user status.UserID, want *status.Error) *status.Error {
@@ -185,7 +252,10 @@ func (x *modelTest) permitted(user status.UserID, want *status.Error) *status.Er
 }
 
 func (x *modelTest) appendTo(m *modelRun) {
-	d := modelDelta{"p" + strconv.Itoa(x.random.IntN(2)), []string{" ", "\n", "é😀", `"<\`, "word"}[x.random.IntN(5)]}
+	d := modelDelta{"p" + strconv.Itoa(x.random.IntN(2)), []string{" ", "\n", "é😀", `"<\`, "word"}[x.random.IntN(5)], x.random.IntN(5) == 0}
+	if d.replace && m.state != "" && x.random.IntN(3) == 0 {
+		d.text = ""
+	}
 	id := strconv.Itoa(x.random.IntN(20))
 	earlier, used := m.ids[id]
 	if used && x.random.IntN(3) > 0 {
@@ -194,7 +264,9 @@ func (x *modelTest) appendTo(m *modelRun) {
 	if m.state == "" {
 		id = m.id + id // not part of a run, so the ID must be unique by itself
 	}
-	publish := func() *status.Error { return x.publish("engine", delta(m.id, d.part, id, d.text)) }
+	publish := func() *status.Error {
+		return x.publish("engine", fmt.Sprintf(`{"attempt":%d,"replace":%t,`, max(m.attempt, 1), d.replace)+delta(m.id, d.part, id, d.text)[1:])
+	}
 	var statusErr *status.Error
 	if m.behind { // a crash now would fail the run, as in TestRunWithTextGapFails
 		statusErr = publish()
@@ -213,8 +285,8 @@ func (x *modelTest) appendTo(m *modelRun) {
 	}
 	if m.openRunError() == nil && !used {
 		m.ids[id], m.behind = d, false
-		m.parts[d.part] += d.text
-		m.retained[d.part] += d.text
+		d.applyTo(m.parts)
+		d.applyTo(m.retained)
 	}
 }
 
@@ -248,7 +320,7 @@ func (x *modelTest) backUpOrRestore() {
 	for _, m := range x.runs {
 		saved := *m
 		saved.parts, saved.retained, saved.ids = maps.Clone(m.parts), maps.Clone(m.retained), maps.Clone(m.ids)
-		saved.questions, saved.events = maps.Clone(m.questions), slices.Clone(m.events)
+		saved.questions, saved.closed, saved.events = maps.Clone(m.questions), maps.Clone(m.closed), slices.Clone(m.events)
 		x.saved = append(x.saved, &saved)
 	}
 	if x.random.IntN(2) == 0 { // as in a planned migration
@@ -286,17 +358,20 @@ func (x *modelTest) compare(m *modelRun) {
 			winners[id] = q.Answer.User
 		}
 	}
-	if got.State != m.state || got.CancelledBy != m.cancelled || !maps.Equal(got.Parts, m.parts) || !maps.Equal(winners, m.questions) || got.Rev != m.rev {
+	if got.State != m.state || got.CancelledBy != m.cancelled || !maps.Equal(got.Parts, m.parts) || !maps.Equal(winners, m.questions) || got.Rev != m.rev || int(got.Attempt) != m.attempt {
 		x.t.Fatalf("%s:\n got %+v\nwant %+v", x.c, got, m)
 	}
 	var events []string
 	parts := map[string]string{}
 	for _, s := range x.stored(m.id) {
+		if s.Metadata.Event == "restarted" && !s.Metadata.Resume {
+			clear(parts)
+		}
 		switch {
 		case s.seq > got.UpToSeq:
 			x.t.Fatalf("%s: %+v is after up_to_seq %d", x.c, s, got.UpToSeq)
 		case s.Append != "":
-			parts[s.Append] += s.Text
+			modelDelta{s.Append, s.Text, s.Replace}.applyTo(parts)
 		case s.Metadata.State != "":
 			events = append(events, s.Metadata.Event+" "+string(s.Metadata.State))
 		default:
@@ -316,11 +391,11 @@ func TestRandomOperationsMatchModel(t *testing.T) {
 		x := &modelTest{server: s, backups: backups, random: rand.New(rand.NewPCG(seed, 0))}
 		for i := range 4 {
 			x.runs = append(x.runs, &modelRun{
-				id: fmt.Sprint("r", i), shortTimeout: i%2 == 0,
+				id: fmt.Sprint("job.r:", i), shortTimeout: i%2 == 0, label: []string{"", "chat"}[i/2], closed: map[string]bool{},
 				parts: map[string]string{}, retained: map[string]string{}, ids: map[string]modelDelta{}, questions: map[string]status.UserID{},
 			})
 		}
-		for range 150 {
+		for range 180 {
 			x.step()
 		}
 		for _, m := range x.runs {

@@ -2,57 +2,55 @@ package runs
 
 import (
 	"bytes"
-	"strings"
+	"slices"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
 
-// The owner also stores statuses that belong to no run, and relays their acknowledgements. The
-// inbox token of such a status is one of these prefixes and the encoded reply subject.
+// The service also stores statuses that belong to no run, and relays their acknowledgements, which
+// must not depend on a term. The inbox token of such a status is one of these prefixes and the
+// encoded reply subject.
 const (
-	relayToken    = "r"
-	unjoinedToken = "u" // a delta for a run that does not exist
+	relayToken    = 'r'
+	unjoinedToken = 'u' // a delta for a run that does not exist
 )
 
 // storeAndRelay stores a status outside any run.
-func (o *owner) storeAndRelay(m *nats.Msg, token string) {
+func (s *Service) storeAndRelay(m *nats.Msg, token byte) {
 	out := &nats.Msg{Subject: m.Subject, Header: m.Header, Data: m.Data}
 	if m.Reply != "" {
-		out.Reply = o.inbox + token + status.SafeToken(m.Reply)
+		out.Reply = s.relayInbox + string(token) + status.SafeToken(m.Reply)
 	}
-	_ = o.deps.Ingest.PublishMsg(out) // without an acknowledgement, the publisher retries
+	_ = s.deps.Ingest.PublishMsg(out) // without an acknowledgement, the publisher retries
 }
 
-// relay passes an acknowledgement on, if the inbox token is one of storeAndRelay.
-func (o *owner) relay(token string, response []byte) bool {
-	encoded, unjoined := strings.CutPrefix(token, unjoinedToken)
-	if !unjoined {
-		var ok bool
-		if encoded, ok = strings.CutPrefix(token, relayToken); !ok {
-			return false
-		}
+// relay passes an acknowledgement on to the publisher.
+func (s *Service) relay(m *inproc.Msg) {
+	token, response := string(m.Subject[len(s.relayInbox):]), m.Data
+	switch {
+	case len(response) == 0: // no responders
+		response = errUnavailable.Response()
+	case token[0] == unjoinedToken && parseAck(response).Error == nil:
+		response = slices.Concat(bytes.TrimSuffix(response, []byte("}")), []byte(`,"joined":false}`))
 	}
-	if unjoined && parseAck(response).Error == nil {
-		response = append(bytes.TrimSuffix(response, []byte("}")), `,"joined":false}`...)
+	if reply, err := status.UserIDFromToken(token[1:]); err == nil {
+		_ = s.deps.Ingest.Publish(string(reply), response) // without it, the publisher retries
 	}
-	if reply, err := status.UserIDFromToken(encoded); err == nil {
-		o.finish(&pendingStatus{reply: string(reply)}, response)
-	}
-	return true
 }
 
-// storeWithoutRun is submit for a status whose run does not exist. It is an ordinary status, but
+// storeWithoutRun is Submit for a status whose run does not exist. It is an ordinary status, but
 // the publisher of a delta is told, because the id may be misspelled.
-func (o *owner) storeWithoutRun(s *submission) (bool, *status.Error) {
-	if statusErr := checkOrdinary(s.fields); statusErr != nil {
+func (s *Service) storeWithoutRun(sub *submission) (bool, *status.Error) {
+	if statusErr := checkOrdinary(sub.fields); statusErr != nil {
 		return false, statusErr
 	}
-	if _, err := status.ParseUserID(s.m.Reply); err != nil || s.fields.Run == "" || s.fields.Raw("append") == nil {
+	if _, err := status.ParseUserID(sub.m.Reply); err != nil || sub.fields.Run == "" || sub.fields.Raw("append") == nil {
 		return false, nil // there is nothing to tell, or relay could not decode the reply subject
 	}
-	o.storeAndRelay(s.m, unjoinedToken)
+	s.storeAndRelay(sub.m, unjoinedToken)
 	return true, nil
 }
 

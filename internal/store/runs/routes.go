@@ -101,7 +101,7 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 		return o.submit(&sub)
 	}
 	if !s.deps.Clustered || !s.deps.HasOwner() {
-		return false, s.checkWithoutOwner(&sub)
+		return s.submitWithoutOwner(&sub)
 	}
 	s.routes.forwardsToOwner(c, sub.namesRun())
 	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
@@ -115,14 +115,14 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 	return true, nil
 }
 
-// checkWithoutOwner accepts a status unless it may belong to a started run. The lookup delays
+// submitWithoutOwner accepts a status unless it may belong to a started run. The lookup delays
 // later statuses, so lookups are suspended briefly after one fails.
-func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
+func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	if !sub.namesRun() {
-		return nil
+		return false, nil
 	}
 	if len(sub.claims) > 1 || time.Since(s.startedAt) < time.Duration(s.skipLookupsUntil.Load()) {
-		return errUnavailable
+		return false, errUnavailable
 	}
 	run := sub.fields.Run
 	if sub.claims != nil {
@@ -133,12 +133,12 @@ func (s *Service) checkWithoutOwner(sub *submission) *status.Error {
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
 	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) && !s.hadOwner.Load() {
-		return checkOrdinary(sub.fields)
+		return s.storeWithoutRun(sub)
 	}
 	if err != nil {
 		s.skipLookupsUntil.Store(int64(time.Since(s.startedAt) + lookupTimeout))
 	}
-	return errUnavailable
+	return false, errUnavailable
 }
 
 // handleForwarded handles a status forwarded by another node.
@@ -158,7 +158,7 @@ func (o *owner) handleForwarded(m *nats.Msg) {
 	case o.owner.Load() == o && o.ctx.Err() == nil:
 		taken, statusErr = o.submit(&sub)
 	default:
-		statusErr = o.checkWithoutOwner(&sub)
+		taken, statusErr = o.submitWithoutOwner(&sub)
 	}
 	switch {
 	case statusErr != nil:

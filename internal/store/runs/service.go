@@ -25,6 +25,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -107,12 +108,13 @@ type Service struct {
 	tasks            lifecycle.Group
 	owner            atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
 	latest           atomic.Pointer[owner] // the newest owner, even during recovery
-	skipLookupsUntil atomic.Int64          // checkWithoutOwner skips lookups until then, in nanoseconds since startedAt
+	skipLookupsUntil atomic.Int64          // submitWithoutOwner skips lookups until then, in nanoseconds since startedAt
 	hadOwner         atomic.Bool           // some node has owned the runs
 	counts           counts
 	startedAt        time.Time
 	slots            chan struct{} // semaphore for requests in progress
 	routes           routes
+	relayInbox       string // subject prefix for the acknowledgements of storeAndRelay
 
 	mu      sync.Mutex // guards the fields below
 	term    context.Context
@@ -131,6 +133,10 @@ func New(deps Deps, o Options) *Service {
 // the connections close.
 func (s *Service) Start(context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
+		return err
+	}
+	s.relayInbox = s.deps.Ingest.NewInbox() + "."
+	if _, err := inproc.Subscribe(s.deps.Ingest, s.relayInbox+"*", "", inproc.Handler{Message: s.relay}); err != nil {
 		return err
 	}
 	if !s.deps.Clustered {

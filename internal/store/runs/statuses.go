@@ -165,9 +165,6 @@ func (o *owner) handleAck(m *inproc.Msg) {
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
-	if o.relay(name, response) {
-		return
-	}
 	token, _ := strconv.ParseUint(name, 10, 64)
 	active := o.active()
 	o.mu.Lock()

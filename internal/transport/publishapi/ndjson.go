@@ -23,10 +23,8 @@ var errStatusTooLarge = status.ErrTooLarge.Withf("status has more than %d bytes:
 
 // readStream publishes the lines of the body as they arrive.
 func (p *publication) readStream() *failure {
-	earlier, refusal := p.findProgress()
-	if refusal != nil {
-		return p.reject(refusal, noPosition)
-	}
+	var earlier progress
+	var refusal *status.Error
 	buf := make([]byte, 0, minBufferBytes) // holds an incomplete line between reads
 	line := 1
 	p.request.SetReadTimeout(p.api.opts.IdleTimeout)
@@ -41,7 +39,7 @@ func (p *publication) readStream() *failure {
 			complete = carried + i + 1
 		}
 		for text := range bytes.Lines(buf[:complete]) {
-			if refusal = p.addLine(text, line, earlier); refusal != nil {
+			if refusal = p.addLine(text, line, &earlier); refusal != nil {
 				break
 			}
 			line++
@@ -71,9 +69,16 @@ func (p *publication) readStream() *failure {
 	}
 }
 
-func (p *publication) addLine(text []byte, line int, earlier progress) *status.Error {
+func (p *publication) addLine(text []byte, line int, earlier *progress) *status.Error {
 	if text = httpapi.TrimJSON(text); len(text) == 0 {
 		return nil
+	}
+	if !p.keyScoped && status.WellFormed(text) {
+		p.scopeKey(text)
+		var refusal *status.Error
+		if *earlier, refusal = p.findProgress(); refusal != nil {
+			return refusal
+		}
 	}
 	if p.stored >= earlier.stored {
 		return p.improveError(p.add(text, line), text)
@@ -83,7 +88,7 @@ func (p *publication) addLine(text []byte, line int, earlier progress) *status.E
 		return p.improveError(asStatusError(err), text)
 	}
 	p.statusesRead++
-	return p.skip(earlier, p.runSumOf(text, category))
+	return p.skip(*earlier, p.runSumOf(text, category))
 }
 
 // improveError replaces the error for a payload that holds several statuses with one that names

@@ -3,6 +3,7 @@ package publishapi
 import (
 	"context"
 	"mime"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -36,6 +37,7 @@ type publication struct {
 	conversation status.ConversationID
 	header       nats.Header     // added to every status
 	key          string          // hash of the Idempotency-Key; empty without one
+	keyScoped    bool            // scopeKey has seen the first status
 	permitted    status.Category // the last category that passed the permission check
 	epoch        string
 
@@ -47,6 +49,7 @@ type publication struct {
 	stored     int    // number of leading statuses that are stored
 	duplicates int    // how many of those were duplicates
 	sequence   uint64 // sequence of the last stored status
+	unjoined   bool   // one of them is a delta whose run does not exist
 }
 
 func (p *publication) run() *failure {
@@ -78,7 +81,8 @@ func isNDJSON(contentType string) bool {
 	}
 	name, _, _ := strings.Cut(contentType, ";")
 	name, _, _ = mime.ParseMediaType(name)
-	return name == "application/x-ndjson" || name == "application/ndjson"
+	_, subtype, _ := strings.Cut(name, "/")
+	return slices.Contains([]string{"ndjson", "jsonl", "jsonlines", "json-lines"}, strings.TrimPrefix(subtype, "x-"))
 }
 
 // validateRequest checks everything except the body.
@@ -131,6 +135,7 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 	if err != nil {
 		return asStatusError(err)
 	}
+	p.scopeKey(payload)
 	if category != p.permitted {
 		key := p.identity.Key
 		if !key.MayPublish(p.conversation, category) || !p.api.opts.Permits(key, p.conversation, category) {
@@ -183,7 +188,7 @@ func (p *publication) flush() *failure {
 		p.setProgressHeaders(pending[:n])
 		acks, err := p.api.sink.StoreIf(pending[:n], p.authorize)
 		for _, ack := range acks {
-			p.stored, p.sequence = p.stored+1, ack.Sequence
+			p.stored, p.sequence, p.unjoined = p.stored+1, ack.Sequence, p.unjoined || ack.Unjoined
 			if ack.Duplicate {
 				p.duplicates++
 			}

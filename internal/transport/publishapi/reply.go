@@ -38,6 +38,9 @@ func (p *publication) result() []byte {
 	if p.format != formatSingle {
 		out = fmt.Appendf(out, `,"stored":%d,"duplicates":%d`, p.stored, p.duplicates)
 	}
+	if p.unjoined {
+		out = append(out, `,"joined":false`...)
+	}
 	return append(out, '}')
 }
 

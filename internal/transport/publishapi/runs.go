@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -17,6 +18,25 @@ import (
 const headerRunSum = "Status-Progress-Sum"
 
 var errContentMismatch = status.ErrRunIDReused.Withf("the Idempotency-Key belongs to a request with other content: use a new key for a new body")
+
+// scopeKey makes the Idempotency-Key specific to the attempt that the body's first status names. A
+// retried job often sends the same key, and its statuses must not be skipped as already stored.
+// The payload's syntax must be valid.
+func (p *publication) scopeKey(payload []byte) {
+	if p.key != "" && !p.keyScoped && p.format != formatSingle {
+		p.key += laterAttempt(status.RunFieldsOf(httpapi.TrimJSON(payload)))
+	}
+	p.keyScoped = true
+}
+
+// laterAttempt returns a suffix for a run's status that names an attempt after the first.
+func laterAttempt(fields status.RunFields) string {
+	var attempt status.Attempt
+	if raw := fields.Raw("attempt"); fields.Run == "" || raw == nil || attempt.UnmarshalJSON(raw) != nil || attempt < 2 {
+		return ""
+	}
+	return "#" + strconv.Itoa(int(attempt))
+}
 
 // setRunHeaders adds the run headers to a validated status that names a run.
 func (p *publication) setRunHeaders(m *nats.Msg) {
@@ -35,6 +55,7 @@ func (p *publication) setRunHeaders(m *nats.Msg) {
 
 func (p *publication) addToRunSum(fields status.RunFields) string {
 	part, text, _ := fields.Delta() // the run service rejects invalid deltas
+	text += laterAttempt(fields)
 	p.runSum = crc32.Update(p.runSum, crc32.IEEETable, []byte(fields.Run+" "+part+" "+text+"\n"))
 	return strconv.FormatUint(uint64(p.runSum), 36)
 }

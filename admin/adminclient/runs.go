@@ -1,0 +1,51 @@
+package adminclient
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/status"
+)
+
+// runsPerRequest is the largest page of runs.
+const runsPerRequest = 100
+
+// Runs returns up to limit runs, newest first, and reports whether there are more. An empty id
+// selects all conversations. states is a comma-separated selection, or empty for all.
+func (c *Client) Runs(ctx context.Context, id status.ConversationID, states string, limit int) (runs []status.Run, more bool, err error) {
+	for cursor := ""; ; {
+		var page struct {
+			Runs []status.Run
+			Next string
+		}
+		request := map[string]any{"id": id, "state": states, "limit": min(limit-len(runs), runsPerRequest), "cursor": cursor}
+		if err := c.caller.Call(ctx, "run.list", request, &page); err != nil {
+			return nil, false, err
+		}
+		if runs, cursor = append(runs, page.Runs...), page.Next; cursor == "" || len(runs) >= limit {
+			return runs, cursor != "", nil
+		}
+	}
+}
+
+// Run returns a run with its questions and its whole text.
+func (c *Client) Run(ctx context.Context, id status.ConversationID, run string) (status.Run, error) {
+	request := map[string]any{"id": id, "run": run}
+	whole, err := adminrpc.Request[status.Run](ctx, c.caller, "run.show", request)
+	for err == nil && whole.More != "" {
+		var page status.Run
+		request["cursor"] = whole.More
+		page, err = adminrpc.Request[status.Run](ctx, c.caller, "run.show", request)
+		for part, text := range page.Parts {
+			whole.Parts[part] += text
+		}
+		whole.More = page.More
+	}
+	return whole, err
+}
+
+// EndRun ends a run as status.RunCancelled, or as status.RunFailed, which a later attempt can
+// restart. reason becomes the run's error, and may be empty.
+func (c *Client) EndRun(ctx context.Context, id status.ConversationID, run string, state status.RunState, reason string) (status.Run, error) {
+	return adminrpc.Request[status.Run](ctx, c.caller, "run.end", map[string]any{"id": id, "run": run, "state": state, "reason": reason})
+}

@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/permit"
+	"github.com/statuswire/statuswire/status"
+)
+
+type runsRequest struct {
+	ID     status.ConversationID `json:"id"`
+	State  status.RunState       `json:"state"`
+	Limit  int                   `json:"limit"`
+	Cursor string                `json:"cursor"`
+}
+
+// listRuns lists the runs of one conversation, or of all if the request names none.
+func (s *Service) listRuns(ctx context.Context, r runsRequest) (any, error) {
+	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Limit: r.Limit, Cursor: r.Cursor})
+}
+
+type showRunRequest struct {
+	ID     status.ConversationID `json:"id"`
+	Run    string                `json:"run"`
+	Parts  *bool                 `json:"parts"`
+	Cursor string                `json:"cursor"`
+}
+
+func (s *Service) showRun(ctx context.Context, r showRunRequest) (any, error) {
+	return s.readRuns(ctx, r.ID, "run "+r.Run, status.RunRequest{Op: "get", Run: r.Run, Parts: r.Parts, Cursor: r.Cursor})
+}
+
+// readRuns passes a request to the run service and audits the read.
+func (s *Service) readRuns(ctx context.Context, id status.ConversationID, detail string, r status.RunRequest) (any, error) {
+	if id != "" || r.Op != "list" {
+		if err := s.checkExists(ctx, id); err != nil {
+			return nil, err
+		}
+	}
+	request, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.opts.ReadRuns(ctx, id, request)
+	if err != nil {
+		return nil, err
+	}
+	s.reads.Record(actorOf(ctx), id, detail)
+	return encoded(reply), nil
+}
+
+type endRunRequest struct {
+	ID     status.ConversationID `json:"id"`
+	Run    string                `json:"run"`
+	State  status.RunState       `json:"state"`
+	Reason string                `json:"reason"`
+}
+
+// endRun ends a run as cancelled, which is final, or as failed, which a retry can restart.
+func (s *Service) endRun(ctx context.Context, r endRunRequest) (any, error) {
+	state := cmp.Or(r.State, status.RunCancelled)
+	if state != status.RunCancelled && state != status.RunFailed {
+		return nil, ErrInvalid.Withf("state is %s: use cancelled or failed", status.Quote(string(state)))
+	}
+	if err := s.checkExists(ctx, r.ID); err != nil {
+		return nil, err
+	}
+	reason, _ := json.Marshal(cmp.Or(r.Reason, "ended by an operator")) // strings always encode
+	request, err := json.Marshal(status.RunRequest{Op: "end", Run: r.Run, State: state, Error: reason})
+	if err == nil {
+		err = permit.Check(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.opts.EndRun(ctx, r.ID, request)
+	if err != nil {
+		if refusal, _ := toReplyError(err); refusal.Code >= 500 {
+			s.recordChange(ctx, audit.KindRunEnded, r.ID, "", "run "+r.Run+", not acknowledged: it may have ended")
+		}
+		return nil, err
+	}
+	s.recordChange(ctx, audit.KindRunEnded, r.ID, "", "ended run "+r.Run+" as "+string(state))
+	return encoded(reply), nil
+}

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/admin/adminclient"
+	"github.com/statuswire/statuswire/status"
+)
+
+// runsCommand groups the commands for runs.
+type runsCommand struct {
+	List runListCommand `cmd:"" help:"List runs, newest first."`
+	Show runShowCommand `cmd:"" help:"Show a run with its questions and text."`
+	End  runEndCommand  `cmd:"" help:"End a run. Its worker can no longer write to it."`
+}
+
+type runListCommand struct {
+	adminFlags
+	Conversation conversationID `placeholder:"ID" help:"List only this conversation's runs."`
+	State        []string       `enum:"running,waiting,completed,failed,cancelled,timed_out" placeholder:"STATE" help:"List only runs in these states: ${enum}."`
+	Limit        int            `default:"100" placeholder:"100" help:"Most runs to list. Default: ${default}."`
+}
+
+// Run lists the runs.
+func (c *runListCommand) Run(ctx context.Context, std streams) error {
+	if c.Limit < 1 {
+		return &usageError{"--limit must be at least 1"}
+	}
+	return c.withClient(func(client *adminclient.Client) error {
+		list, more, err := client.Runs(ctx, status.ConversationID(c.Conversation), strings.Join(c.State, ","), c.Limit)
+		if err != nil {
+			return err
+		}
+		if more {
+			fmt.Fprintln(std.err, "statuswire: there are older runs: raise --limit to list them")
+		}
+		if c.JSON {
+			return printJSON(std.out, list...)
+		}
+		now := time.Now()
+		return printRows(std.out, list, "no runs", "CONVERSATION\tRUN\tSTATE\tATTEMPT\tAGE\tLAST HEARTBEAT\tTITLE", func(r status.Run) string {
+			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s\t%s", r.Conversation, quoteIfNeeded(r.ID), r.State, max(r.Attempt, 1),
+				age(now, r.StartedAt), age(now, r.LastHeartbeat), printable(r.Title))
+		})
+	})
+}
+
+// runArgs names a run.
+type runArgs struct {
+	idArg
+	RunID string `arg:"" name:"run" help:"Run id."`
+}
+
+type runShowCommand struct {
+	adminFlags
+	runArgs
+}
+
+// Run shows the run.
+func (c *runShowCommand) Run(ctx context.Context, std streams) error {
+	return c.withClient(func(client *adminclient.Client) error {
+		r, err := client.Run(ctx, status.ConversationID(c.ID), c.RunID)
+		if err != nil {
+			return err
+		}
+		if c.JSON {
+			return printJSON(std.out, r)
+		}
+		return printRun(std.out, r)
+	})
+}
+
+func printRun(w io.Writer, r status.Run) error {
+	var b strings.Builder
+	field := func(name, value string) {
+		if value != "" {
+			fmt.Fprintf(&b, "%-15s %s\n", name, printable(value))
+		}
+	}
+	timeField := func(name string, t time.Time) {
+		if !t.IsZero() {
+			field(name, t.Format(time.RFC3339))
+		}
+	}
+	field("run", r.ID)
+	field("conversation", string(r.Conversation))
+	field("title", r.Title)
+	field("state", string(r.State))
+	field("attempt", fmt.Sprint(max(r.Attempt, 1)))
+	field("exclusive", r.Exclusive)
+	timeField("started", r.StartedAt)
+	timeField("last heartbeat", r.LastHeartbeat)
+	timeField("ended", r.EndedAt)
+	field("cancelled by", string(r.CancelledBy))
+	field("error", string(r.Error))
+	field("result", string(r.Result))
+	for _, id := range slices.Sorted(maps.Keys(r.Questions)) {
+		q := r.Questions[id]
+		field("question", fmt.Sprintf("%s (%s): %s", id, q.State, q.Text))
+		if q.Answer != nil {
+			field("answer", fmt.Sprintf("%s, by %s", q.Answer.Value, q.Answer.User))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Parts)) {
+		field("part", name)
+		for line := range strings.Lines(r.Parts[name]) {
+			fmt.Fprintf(&b, "  %s\n", printable(strings.TrimRight(line, "\r\n")))
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+type runEndCommand struct {
+	adminFlags
+	runArgs
+	State  string `enum:"cancelled,failed" default:"cancelled" placeholder:"STATE" help:"cancelled, or failed, which a retry can restart. Default: ${default}."`
+	Reason string `placeholder:"TEXT" help:"The run's error, which its users can see."`
+}
+
+// Run ends the run.
+func (c *runEndCommand) Run(ctx context.Context, std streams) error {
+	return c.withClient(func(client *adminclient.Client) error {
+		r, err := client.EndRun(ctx, status.ConversationID(c.ID), c.RunID, status.RunState(c.State), c.Reason)
+		if err != nil {
+			return err
+		}
+		return c.printResult(std.out, r, "ended run %s as %s\n", quoteIfNeeded(r.ID), r.State)
+	})
+}
