@@ -148,14 +148,14 @@ func TestRunsOverHTTP(t *testing.T) {
 			part          string
 		}{
 			{service, "PUT /missing/runs/r", "", 404, "20002"},
-			{service, "PUT /c/runs/a.b", "", 400, "1 to 128 characters"},
+			{service, "PUT /c/runs/a%09b", "", 400, "1 to 256 bytes"},
 			{service, "PUT /a.b/runs/r", "", 400, "conversation"},
 			{service, "PUT /c/runs/x", "title=a", 400, "JSON object"},
 			{service, "PUT /c/runs/x", `{"titel":"a"}`, 400, "titel"},
 			{service, "PUT /c/runs/x", `{"op":"end"}`, 400, "the path names"},
 			{service, "PUT /c/runs/x", `{"timeout":2}`, 400, "timeout"},
 			{service, "PUT /c/runs/x?title=a", "", 400, "no parameters"},
-			{service, "PUT /c/runs/x", strings.Repeat(" ", 70_000), 413, "shorten"},
+			{service, "POST /c/runs/x/heartbeat", strings.Repeat(" ", 70_000), 413, "shorten"},
 			{service, "PUT /c/runs/x", strings.Repeat(" ", 20<<20), 413, "shorten"},
 			{service, "GET /c/runs/x", "", 404, "20301"},
 			{service, "GET /c/runs/r?wait=soon", "", 400, "wait"},

@@ -72,7 +72,7 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 		want["a"] += fmt.Sprint(i, strings.Repeat("é", 500))
 	}
 	send("status.c.workflow", `{"text":"x","run":"r","metadata":{"state":"completed"}}`, status.ErrRunReserved)
-	send(engine, `{"text":"\ud83d","run":"r","append":"a"}`, status.ErrNotUTF8)
+	send(engine, `{"text":"x","run":"r","append":"a","replace":true}`, status.ErrBadRequest)
 	send(worker, `{"op":"ask","run":"r","question":"q","text":"Go?","options":["yes"]}`, nil)
 
 	stop(t, a)

@@ -155,3 +155,17 @@ func checkPartCategories(t *testing.T, n *node) {
 		n.cli(t, "key", "revoke", category)
 	}
 }
+
+// checkRetries starts a second attempt of the fixture's runs.
+func checkRetries(t *testing.T, w worker) {
+	for id, tt := range map[string]struct {
+		resume bool
+		want   string
+	}{"failed": {true, "größer 🙂\nagain"}, "open": {false, "again"}, "silent": {false, "again"}} {
+		w.do("PUT", id, fmt.Sprintf(`{"attempt":2,"resume":%t,"timeout":"1h"}`, tt.resume))
+		w.node.call(t, 200, w.token, "POST "+jobsPath+"/statuses", `{"category":"engine","attempt":2,"append":"answer","text":"again","run":"`+id+`"}`)
+		if got := w.get(id); got[".state"] != "running" || got[".parts.answer"] != tt.want {
+			t.Errorf("the second attempt of %s is %v", id, got)
+		}
+	}
+}

@@ -70,6 +70,9 @@ func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
 				empty.copyKeys(t, n)
 				empty.start(t, currentBinary(t)).cli(t, "restore", f.backup, "--keep-runs-open")
 				backedUp.checkContents(t, empty)
+				if f.runs != nil {
+					checkRetries(t, worker{t, empty, f.bearer["service"]})
+				}
 			})
 		}
 	})
