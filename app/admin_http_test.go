@@ -172,7 +172,7 @@ func TestAdminAPI(t *testing.T) {
 			{"PUT /conversations/c2", `{"owner":` + strings.Repeat("[", 100_000), 400, "depth"},
 			{"PUT /conversations/c2", `{"owner":"a","owner":"b"}`, 400, "more than once"},
 			{"PUT /conversations/c2", `{"owner":"a","Owner":"b"}`, 400, "more than once"},
-			{"PUT /conversations/c2", `{"owner":7}`, 400, `field \"owner\" cannot be`},
+			{"PUT /conversations/c2", `{"owner":true}`, 400, `field \"owner\" cannot be`},
 			{"POST /keys", `{"name":"r","role":"responder"}`, 400, "connects over NATS"},
 			{"POST /rpc/key.create", `{"name":"r","role":"responder","bearer":true}`, 400, "connects over NATS"},
 			{"PUT /conversations/c.*", `{"owner":"a"}`, 400, "conversation_invalid"},

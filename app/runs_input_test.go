@@ -75,7 +75,7 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 	})
 
 	t.Run("other systems' ids", func(t *testing.T) {
-		for _, id := range []string{"functions.deploy:0", "gid://app/Job/1?x=%20#é", "a b*>", "=2E", strings.Repeat("é", 128)} {
+		for _, id := range []string{"functions.deploy:0", "gid://app/Job/1?x=%20#é", "a b*", "=2E", strings.Repeat("é", 128)} {
 			quoted, run := strconv.Quote(id), "/c/runs/"+url.PathEscape(id)
 			service.want(t, "PUT "+run, `{"controllers":["alice",7],"metadata":[]}`, 200, `"id":`+quoted)
 			service.want(t, "POST /c/statuses", fmt.Sprintf(`{"category":"engine","run":%s,"append":%[1]s,"id":1,"text":"x"}`, quoted), 200, `"duplicate":false}`)

@@ -153,7 +153,7 @@ func Errors() []ErrorInfo {
 		{"limited", ErrLimited, "wait for `Retry-After`, or release something; the description names the limit"},
 		{"kicked", ErrKicked, "reconnect, unless the operator's reason says otherwise"},
 		{"cannot_list", ErrCannotList, "configure the directory as the description says"},
-		{"run_not_found", ErrRunNotFound, "check the id; ended runs expire with the retention period"},
+		{"run_not_found", ErrRunNotFound, "check the id; ended runs expire after `runs.max_age`"},
 		{"run_ended", ErrRunEnded, "stop working on the run"},
 		{"run_not_cancelable", ErrRunNotCancelable, "wait for the run to end"},
 		{"question_not_found", ErrQuestionNotFound, "check the id"},
@@ -163,6 +163,10 @@ func Errors() []ErrorInfo {
 		{"run_limit", ErrRunLimit, "end runs, or start another; the description names the limit"},
 		{"run_reserved", ErrRunReserved, "rename `metadata.state` and `metadata.run_event`"},
 		{"run_id_reused", ErrRunIDReused, "use a new id, or a new `Idempotency-Key`, for new content"},
+		{"stale_attempt", ErrWrongAttempt, "stop the work if a later attempt has started; otherwise send the `attempt` that the start returned"},
+		{"attempt_taken", ErrAttemptTaken, "stop, or start a higher attempt"},
+		{"run_exclusive", ErrRunExclusive, "wait for the end of the run that the description names"},
+		{"run_not_newest", ErrRunNotNewest, "read the newer run that the description names"},
 	}
 }
 
