@@ -15,7 +15,7 @@ import (
 const maxPageSize = 1000
 
 func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
-	c := directory.Conversation{ID: r.ID, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
+	c := directory.Conversation{ID: r.ID, Title: r.Title, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}

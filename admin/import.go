@@ -24,6 +24,7 @@ const (
 // show", and ignores the subscribers.
 type importLine struct {
 	ID          importfile.ID     `json:"id"`
+	Title       string            `json:"title"`
 	Owner       importfile.ID     `json:"owner"`
 	Members     []importfile.ID   `json:"members"`
 	Categories  []status.Category `json:"categories"`
@@ -32,7 +33,7 @@ type importLine struct {
 }
 
 func (l importLine) conversation() directory.Conversation {
-	c := directory.Conversation{ID: status.ConversationID(l.ID), Owner: status.UserID(l.Owner), Categories: l.Categories, Created: l.Created.Time}
+	c := directory.Conversation{ID: status.ConversationID(l.ID), Title: l.Title, Owner: status.UserID(l.Owner), Categories: l.Categories, Created: l.Created.Time}
 	for _, member := range l.Members {
 		if member != "" { // null, from an outer join on a conversation without members
 			c.Members = append(c.Members, status.UserID(member))

@@ -41,7 +41,10 @@ type KeyInfo struct {
 	// Conversations restricts a service key to conversation ids with these prefixes. Empty
 	// means all.
 	Conversations []keyring.Prefix `json:"conversations,omitempty"`
-	Public        string           `json:"public"`
+	// ActForUsers and ManageConversations are as in CreateKeyRequest.
+	ActForUsers         bool   `json:"act_for_users,omitempty"`
+	ManageConversations bool   `json:"manage_conversations,omitempty"`
+	Public              string `json:"public"`
 	// Bearer is true for a named key that has a bearer token instead of a public key.
 	Bearer bool `json:"bearer,omitempty"`
 	// Created is zero for a built-in key.
@@ -57,6 +60,7 @@ func (b BuiltInKey) info() KeyInfo {
 func infoOf(k keyring.Key) KeyInfo {
 	return KeyInfo{
 		Name: string(k.Name), Role: string(k.Role), Categories: k.Categories, Conversations: k.Conversations,
+		ActForUsers: k.ActForUsers, ManageConversations: k.ManageConversations,
 		Public: k.Public, Bearer: k.TokenHash != "", Created: k.Created,
 	}
 }
@@ -70,6 +74,11 @@ type CreateKeyRequest struct {
 	Public        string            `json:"public"`
 	// Bearer asks for a bearer token instead; Public must then be empty.
 	Bearer bool `json:"bearer,omitempty"`
+	// ActForUsers lets a service key cancel runs and answer questions in the name of a user.
+	ActForUsers bool `json:"act_for_users,omitempty"`
+	// ManageConversations lets a service key with a bearer token manage its conversations and
+	// their members on the public HTTP listener.
+	ManageConversations bool `json:"manage_conversations,omitempty"`
 }
 
 // RotateKeyRequest replaces the bearer token of a key.
@@ -117,7 +126,10 @@ func (s *Service) createKey(ctx context.Context, r CreateKeyRequest) (any, error
 			return nil, ErrKeyExists.Withf("the public key belongs to the built-in key %s: generate a new key pair", b.Name)
 		}
 	}
-	k := keyring.Key{Name: keyring.Name(r.Name), Role: role, Categories: r.Categories, Conversations: r.Conversations, Public: r.Public}
+	k := keyring.Key{
+		Name: keyring.Name(r.Name), Role: role, Categories: r.Categories, Conversations: r.Conversations, Public: r.Public,
+		ActForUsers: r.ActForUsers, ManageConversations: r.ManageConversations,
+	}
 	var token string
 	if r.Bearer {
 		if r.Public != "" {

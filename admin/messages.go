@@ -23,6 +23,7 @@ type CreateRequest struct {
 	Owner      status.UserID         `json:"owner"`
 	Members    []status.UserID       `json:"members,omitempty"`
 	Categories []status.Category     `json:"categories,omitempty"` // in addition to the default categories
+	Title      string                `json:"title,omitempty"`      // cut to 512 bytes
 }
 
 // ShowRequest asks for one conversation.

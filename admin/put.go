@@ -20,7 +20,7 @@ type putRequest struct {
 	Created json.RawMessage `json:"created"` // ignored, so that a shown conversation can be sent back
 }
 
-// put creates a conversation, or replaces its owner, members and categories in one write.
+// put creates a conversation, or replaces its title, owner, members and categories in one write.
 func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
 		return nil, ErrInvalid.Withf("%s", err)
@@ -28,7 +28,7 @@ func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	if err := s.purgeLeftovers(ctx, r.ID); err != nil {
 		return nil, err
 	}
-	c := directory.Conversation{ID: r.ID, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
+	c := directory.Conversation{ID: r.ID, Title: r.Title, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
 	var reply putResponse
 	switch outcome := s.dir.Import(ctx, []directory.Conversation{c})[0]; outcome.Result {
 	case directory.Created:

@@ -103,16 +103,16 @@ func (e endpoint) name() string {
 func (e endpoint) subject() string { return strings.TrimSuffix(e.noun+"."+e.verb, ".") }
 
 func (s *Service) endpoints() []endpoint {
-	const one = `{"conversation":{"id","owner","members","categories","created"}}`
+	const one = `{"conversation":{"id","title","owner","members","categories","created"}}`
 	list := []endpoint{
-		{"conversation", "create", withRequest(s.create), `{"id","owner","members","categories"}`, one},
-		{"conversation", "put", withRequest(s.put), `{"id","owner","members","categories"}`, `{"conversation":{…},"result"}`},
+		{"conversation", "create", withRequest(s.create), `{"id","title","owner","members","categories"}`, one},
+		{"conversation", "put", withRequest(s.put), `{"id","title","owner","members","categories"}`, `{"conversation":{…},"result"}`},
 		{"conversation", "show", withRequest(s.show), `{"id","brief"}`, `{"conversation":{…},"subscribers":{"connections","users","categories"},"silent"}`},
 		{"conversation", "add", s.add, `{"id","member","members"}`, one},
 		{"conversation", "remove", s.remove, `{"id","member","members"}`, one},
 		{"conversation", "list", withRequest(s.list), `{"owner","member","q","after","limit"}`, `{"conversations":[],"more"}`},
 		{"conversation", "delete", withRequest(s.delete), `{"id"}`, `{"id","purged"}`},
-		{"conversation", "import", s.importLines, `JSON lines of {"id","owner","members","categories","created"}`, `{"lines","created","updated","unchanged","failed","errors":[{"line","error"}]}`},
+		{"conversation", "import", s.importLines, `JSON lines of {"id","title","owner","members","categories","created"}`, `{"lines","created","updated","unchanged","failed","errors":[{"line","error"}]}`},
 		{"category", "add", s.addCategory, `{"id","category","categories"}`, one},
 		{"category", "retire", s.retireCategory, `{"id","category","categories"}`, one},
 	}
@@ -125,10 +125,10 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
-		const key = `"key":{"name","role","categories","conversations","public","bearer","created"}`
+		const key = `"key":{"name","role","categories","conversations","act_for_users","manage_conversations","public","bearer","created"}`
 		const one, withToken = `{` + key + `}`, `{` + key + `,"token"}`
 		list = append(list,
-			endpoint{"key", "create", withRequest(s.createKey), `{"name","role","categories","conversations","public","bearer"}`, withToken},
+			endpoint{"key", "create", withRequest(s.createKey), `{"name","role","categories","conversations","act_for_users","manage_conversations","public","bearer"}`, withToken},
 			endpoint{"key", "list", withRequest(s.listKeys), `{"after","limit"}`, `{"keys":[],"more"}`},
 			endpoint{"key", "end", withRequest(s.revokeKey), `{"name"}`, one})
 		if s.opts.KeyTokens != nil {

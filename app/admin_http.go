@@ -68,6 +68,16 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	return nil
 }
 
+// newConversationsAPI returns the routes with which service keys manage conversations. They do
+// not depend on Options.AdminHTTP.
+func (a *App) newConversationsAPI() (*adminhttp.Public, error) {
+	nc, err := a.connect(natsconf.ComponentAdminHTTP)
+	if err != nil {
+		return nil, err
+	}
+	return adminhttp.NewPublic(adminhttp.Deps{Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern}, adminhttp.Options{Logger: a.log}), nil
+}
+
 // serveAdmin serves the admin listener. It uses no http.ServeMux, which would redirect paths
 // that contain ids such as "a//b".
 func (a *App) serveAdmin(w http.ResponseWriter, r *http.Request) {

@@ -229,6 +229,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"presence", a.startPresence},
 		{"broadcaster", a.startBroadcaster},
 		{"recovery of runs after lost writes", a.reloadRunsAfterPowerLoss},
+		{"service for keys that act for users", a.startActing},
 		{"edge", a.startEdge},
 		{"checkpoint store", a.startCheckpoints},
 		{"gateway", a.startGateway},

@@ -7,10 +7,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/openapi"
@@ -42,13 +44,19 @@ func (a *App) startHTTP(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	conversations, err := a.newConversationsAPI()
+	if err != nil {
+		return err
+	}
 	listener, err := a.startup.handOver(ctx)
 	if err != nil {
 		return err
 	}
 	runs := a.newRunsAPI(a.gateway.API())
-	a.gateway.Connections().ExemptRequests(func(r *http.Request) bool { return publish.Authenticated(r) || runs.Authenticated(r) })
-	stop := a.serveHTTP(listener, a.gateway.Connections(), a.routes(publish, runs))
+	a.gateway.Connections().ExemptRequests(func(r *http.Request) bool {
+		return publish.Authenticated(r) || runs.Authenticated(r) || conversations.Authenticated(r)
+	})
+	stop := a.serveHTTP(listener, a.gateway.Connections(), a.routes(publish, runs, conversations))
 	a.steps.add("close the HTTP listener", func(ctx context.Context) error {
 		publish.Stop()
 		runs.Stop()
@@ -85,10 +93,11 @@ func (a *App) isTrustedProxy(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }
 
-func (a *App) routes(publish *publishapi.API, runs *runsapi.API) http.Handler {
+func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *adminhttp.Public) http.Handler {
 	api := &httpapi.Router{NotFound: a.gateway.API()}
 	publish.Mount(api)
 	runs.Mount(api)
+	conversations.Mount(api, a.gateway.API())
 	page := web.Handler()
 	mux := a.healthRoutes()
 	mux.Handle("/metrics", httpapi.GetOnly(a.metricsOnHTTP()))
@@ -107,7 +116,14 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API) http.Handler {
 		}
 		page.ServeHTTP(w, r)
 	})
-	return mux
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// mux would redirect the removal of the member ".." to the deletion of its conversation.
+		if r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/v1/conversations/") {
+			api.ServeHTTP(w, r)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})
 }
 
 // healthRoutes returns a mux with the routes that are also served during startup.

@@ -438,6 +438,8 @@ func payloads(subject, reply string) []string {
 		all = append(all, `{"seq":1}`, `{"seq":99999999}`, `{"last_by_subj":"status.c1.engine"}`, `{"multi_last":["status.>","audit.>"]}`, `{"next_by_subj":">","batch":5}`)
 	case strings.HasPrefix(subject, "edge."):
 		all = append(all, `{"after":0}`, `{"after":99999999}`)
+	case strings.HasPrefix(subject, "admin.run.list."): // a list of all runs is audited, which is a legitimate write
+		return []string{"no JSON", `{"id":"nobody"}`}
 	case strings.HasPrefix(subject, "admin.backup."):
 		all = append(all, `{"restore":true,"replace":true,"bytes":9}`)
 	case strings.HasPrefix(subject, "admin."):

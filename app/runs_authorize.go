@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,7 +10,9 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/keyguard"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
@@ -35,10 +38,13 @@ func (a *App) authorizeRun(ctx context.Context, c status.ConversationID, sender 
 			break
 		}
 	}
-	if sender.Role == runs.RoleUser {
-		return a.authorizeUser(ctx, c, sender)
+	switch {
+	case sender.Role == runs.RoleService:
+		return a.authorizeService(ctx, c, sender)
+	case sender.Key != nil:
+		return a.authorizeKeyForUser(ctx, c, sender)
 	}
-	return a.authorizeService(ctx, c, sender)
+	return a.authorizeUser(ctx, c, sender)
 }
 
 // confirmAccessCaches updates this node's cached access data for the conversation and the
@@ -50,6 +56,8 @@ func (a *App) confirmAccessCaches(ctx context.Context, c status.ConversationID, 
 		}
 	}
 	switch {
+	case sender.Key != nil && sender.Role == runs.RoleUser:
+		return cmp.Or(a.keyGuard.Confirm(ctx, *sender.Key), a.revocations.Confirm(ctx, sender.User, ""))
 	case sender.Key != nil:
 		return a.keyGuard.Confirm(ctx, *sender.Key)
 	case sender.Role == runs.RoleService:
@@ -74,6 +82,23 @@ func (a *App) authorizeUser(ctx context.Context, c status.ConversationID, sender
 		return status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(c)))
 	}
 	return nil
+}
+
+// authorizeKeyForUser checks both the key and the user for whom it acts.
+func (a *App) authorizeKeyForUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
+	refusal := a.authorizeUser(ctx, c, sender) // do this first, because it may block
+	switch {
+	case !a.keyGuard.Valid(*sender.Key) || !a.actsForUsers(sender.Key):
+		return bearer.ErrRevoked
+	case refusal != nil && refusal.Is(status.ErrUnauthorized): // a 401 would blame the key's token
+		return status.ErrNotGranted.Withf("the user %s is blocked", status.Quote(string(sender.User)))
+	}
+	return refusal
+}
+
+func (a *App) actsForUsers(key *credential.Key) bool {
+	k, _ := a.keyring.Get(keyring.Name(key.Name))
+	return k.ActForUsers
 }
 
 func (a *App) hasAccessNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {

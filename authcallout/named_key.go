@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -195,6 +196,11 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 		p.Pub.Allow = limitedPublishSubjects(p.Pub.Allow, key)
 		p.Sub.Allow = limitedSubscribeSubjects(p.Sub.Allow, key)
 		p.Resp = nil
+	}
+	// This subject only proves who sent a request. Every service gets it, so that one that may not
+	// act for users is told so instead of timing out.
+	if key.Role == keyring.RoleService && len(p.Pub.Allow) > 0 {
+		p.Pub.Allow = append(p.Pub.Allow, runop.MappedActSubject("*", "*", string(key.Name)))
 	}
 	p.Sub.Allow = append(p.Sub.Allow, key.Name.InboxPrefix()+".>")
 	if len(p.Pub.Allow) == 0 { // an empty list would allow everything

@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -230,35 +229,9 @@ func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
 }
 
 // call sends a request, and retries it as Publish does.
-func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Duration) (state status.Run, err error) {
+func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Duration) (status.Run, error) {
 	request.Run = r.id
-	shorten.Request(&request)
-	body, err := strictjson.Encode(request)
-	if err != nil {
-		return state, status.ErrNotJSON.Withf("run %q: %s: %v", r.id, request.Op, err)
-	}
-	if len(body) > status.MaxMessageBytes {
-		return state, status.ErrTooLarge.Withf("run %q: %s: request has %d bytes, at most %d are allowed", r.id, request.Op, len(body), status.MaxMessageBytes)
-	}
-	ctx, cancel := context.WithTimeout(ctx, r.p.opts.Timeout+wait)
-	defer cancel()
-	backoff := r.p.backoff()
-	for {
-		attempt, cancel := context.WithTimeout(ctx, r.p.opts.AttemptTimeout+wait)
-		m, err := r.p.nc.RequestWithContext(attempt, status.Subject(r.c, status.RunRequests), body)
-		cancel()
-		if err == nil {
-			refusal := status.ErrorOf(m.Data)
-			if refusal == nil {
-				err = json.Unmarshal(m.Data, &state)
-				return state, err
-			}
-			err = refusal
-		}
-		if !retryable(err) || request.Cursor != "" || !backoff.Wait(ctx.Done()) {
-			return state, fmt.Errorf("run %q: %s: %w", r.id, request.Op, err)
-		}
-	}
+	return r.p.runRequest(ctx, status.Subject(r.c, status.RunRequests), request, wait)
 }
 
 // Publish sends a status that belongs to the run.

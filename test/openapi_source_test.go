@@ -33,7 +33,7 @@ var (
 func serverRoutes(t *testing.T) map[string]string {
 	t.Helper()
 	routes := map[string]string{}
-	for _, r := range adminhttp.Routes() {
+	for _, r := range append(adminhttp.Routes(), adminhttp.PublicRoutes()...) {
 		routes[r.Method+" "+r.Path] = "adminhttp.Routes"
 	}
 	for _, op := range runop.All {

@@ -26,15 +26,16 @@ import (
 )
 
 // The callers allowed on a route, as space-separated names. A name is a key role, "user",
-// "revoked" or "nobody".
+// "revoked", "nobody", or "backend" for a service key with every optional permission.
 const (
 	forOperator = "operator"
 	forViewers  = "viewer operator"
 	forManagers = "manager operator"
 	forAdmins   = "viewer manager operator"
-	forService  = "service"
+	forService  = "service backend"
+	forBackEnd  = "backend"
 	forUser     = "user"
-	forBoth     = "user service"
+	forBoth     = "user service backend"
 	forAnybody  = "*"
 )
 
@@ -51,14 +52,15 @@ type routeRow struct {
 }
 
 const (
-	publishRoute = "POST /v1/conversations/{conversation}/statuses"
-	publishURL   = "/v1/conversations/c1/statuses"
-	sampleStatus = `{"category":"tool","text":"a","priority":"high","metadata":{"step":1},"extra":[1]}`
-	adminC       = "/v1/admin/conversations"
-	runsRoute    = "/v1/conversations/{conversation}/runs"
-	runRoute     = runsRoute + "/{run}"
-	runURL       = "/v1/conversations/c1/runs/r1"
-	lastBackup   = "the body of GET /v1/admin/backup"
+	publishRoute      = "POST /v1/conversations/{conversation}/statuses"
+	publishURL        = "/v1/conversations/c1/statuses"
+	sampleStatus      = `{"category":"tool","text":"a","priority":"high","metadata":{"step":1},"extra":[1]}`
+	adminC            = "/v1/admin/conversations"
+	conversationRoute = "/v1/conversations/{conversation}"
+	runsRoute         = "/v1/conversations/{conversation}/runs"
+	runRoute          = runsRoute + "/{run}"
+	runURL            = "/v1/conversations/c1/runs/r1"
+	lastBackup        = "the body of GET /v1/admin/backup"
 )
 
 // routeRows run in order; later rows use what earlier ones created.
@@ -81,8 +83,12 @@ var routeRows = []routeRow{
 	{route: publishRoute, allowed: forService, want: 404, url: "/v1/conversations/missing/statuses", body: sampleStatus},
 	{route: publishRoute, allowed: forService, want: 413, url: publishURL, body: `{"category":"tool","text":"` + strings.Repeat("a", 1<<16) + `"}`},
 
-	{route: "GET /v1/conversations/{conversation}", allowed: forUser, want: 200, url: "/v1/conversations/c1"},
-	{route: "GET /v1/conversations/{conversation}", allowed: forUser, want: 404, url: "/v1/conversations/missing"},
+	{route: "PUT " + conversationRoute, allowed: forBackEnd, want: 201, url: "/v1/conversations/own", body: `{"title":"Trip","owner":"bob","members":["carol"]}`},
+	{route: "PUT " + conversationRoute + "/members/{user}", allowed: forBackEnd, want: 200, url: "/v1/conversations/own/members/dan"},
+	{route: "DELETE " + conversationRoute + "/members/{user}", allowed: forBackEnd, want: 200, url: "/v1/conversations/own/members/dan"},
+	{route: "DELETE " + conversationRoute, allowed: forBackEnd, want: 200, url: "/v1/conversations/own"},
+	{route: "GET " + conversationRoute, allowed: "user backend", want: 200, url: "/v1/conversations/c1"},
+	{route: "GET " + conversationRoute, allowed: "user backend", want: 404, url: "/v1/conversations/missing"},
 	{route: "GET /v1/conversations/{conversation}/events", allowed: forUser, want: 200, url: "/v1/conversations/c1/events?categories=tool,error&snapshot=true&min_priority=normal&conflate_ms=250"},
 	{route: "GET /v1/conversations/{conversation}/events", allowed: forUser, want: 200, url: "/v1/conversations/c1/events?position=true&last_event_id=0"},
 	{route: "GET /v1/conversations/{conversation}/history", allowed: forUser, want: 200, url: "/v1/conversations/c1/history?categories=tool&limit=2&since=2020-01-01T00:00:00Z&max_age_ms=600000"},
@@ -93,8 +99,10 @@ var routeRows = []routeRow{
 	{route: publishRoute, allowed: forService, want: 200, url: publishURL, body: `[{"category":"engine","text":" ","run":"r1","append":"a"},{"category":"progress","text":"half","run":"r1"}]`},
 	{route: "POST " + runRoute + "/heartbeat", allowed: forService, want: 200, url: runURL + "/heartbeat"},
 	{route: "PUT " + runRoute + "/questions/{question}", allowed: forService, want: 200, url: runURL + "/questions/q1", body: `{"text":"Go?","options":["yes"],"metadata":{"a":1}}`},
+	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forBackEnd, want: 200, url: runURL + "/questions/q1/answer", body: `{"value":"yes","user":"alice"}`},
 	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 200, url: runURL + "/questions/q1/answer", body: `{"value":"yes"}`},
 	{route: "POST " + runRoute + "/questions/{question}/answer", allowed: forUser, want: 409, url: runURL + "/questions/q1/answer", body: `{"value":"no"}`},
+	{route: "POST " + runRoute + "/cancel", allowed: forBackEnd, want: 200, url: runURL + "/cancel", body: `{"user":"alice"}`},
 	{route: "POST " + runRoute + "/cancel", allowed: forUser, want: 200, url: runURL + "/cancel"},
 	{route: "GET " + runRoute, allowed: forBoth, want: 200, url: runURL},
 	{route: "POST " + runRoute + "/end", allowed: forService, want: 200, url: runURL + "/end", body: `{"state":"cancelled","error":"stopped","result":{"steps":[1]}}`},
@@ -201,7 +209,8 @@ func routeCallers(t *testing.T, s *statuswire, c contract) []routeCaller {
 			callers = append(callers, routeCaller{string(role), create("a-"+string(role), role), true})
 		}
 	}
-	return append(callers, operator)
+	backEnd := s.run(t, "key", "create", "backend", "--role", "service", "--bearer", "--act-for-users", "--manage-conversations")
+	return append(callers, routeCaller{forBackEnd, backEnd, true}, operator)
 }
 
 // status returns the HTTP status that the caller must get.
@@ -209,6 +218,10 @@ func (row routeRow) status(caller routeCaller) int {
 	switch {
 	case row.allowed == forAnybody || slices.Contains(strings.Fields(row.allowed), caller.name):
 		return row.want
+	case caller.name == forBackEnd && row.allowed == forUser && strings.Contains(row.route, runsRoute): // it names no user
+		return http.StatusBadRequest
+	case caller.name == forUser && row.allowed == forBackEnd && strings.Contains(row.route, runsRoute): // a user may not name one
+		return http.StatusBadRequest
 	case row.want == http.StatusSwitchingProtocols: // Phoenix rejects a socket with 403
 		return http.StatusForbidden
 	case caller.isKey && (row.allowed != forUser || strings.Contains(row.route, runsRoute)):
@@ -332,11 +345,11 @@ func testEveryRouteHasRow(t *testing.T, c contract) {
 			documented = append(documented, role.(string))
 		}
 		if allowed := routeRows[i].allowed; allowed != forAnybody {
-			tested = slices.DeleteFunc(strings.Fields(allowed), func(name string) bool { return name == forUser })
+			tested = slices.DeleteFunc(strings.Fields(strings.ReplaceAll(allowed, forBackEnd, "service")), func(name string) bool { return name == forUser })
 		}
 		slices.Sort(documented)
 		slices.Sort(tested)
-		if !slices.Equal(documented, tested) {
+		if !slices.Equal(documented, slices.Compact(tested)) {
 			t.Errorf("%s: x-roles is %v, but the row allows %v", route, documented, tested)
 		}
 	}

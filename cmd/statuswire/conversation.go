@@ -24,7 +24,7 @@ type conversationCommand struct {
 	Add      addCommand      `cmd:"" help:"Add members to a conversation."`
 	Remove   removeCommand   `cmd:"" help:"Remove members from a conversation."`
 	Category categoryCommand `cmd:"" help:"Add and retire categories of a conversation."`
-	Import   importCommand   `cmd:"" help:"Create or update conversations from CSV, JSON lines or a JSON array with the fields id, owner, members and categories."`
+	Import   importCommand   `cmd:"" help:"Create or update conversations from CSV, JSON lines or a JSON array with the fields id, owner, members, categories and title."`
 }
 
 // adminFlags are the flags shared by commands that call the admin service.
@@ -77,6 +77,7 @@ type createCommand struct {
 	adminFlags
 	idArg
 	Owner    userID     `required:"" placeholder:"USER" help:"User who owns the conversation."`
+	Title    string     `placeholder:"TEXT" help:"Title for people, cut to 512 bytes."`
 	Member   []userID   `sep:"none" placeholder:"USER" help:"Another user who has access. May be repeated."`
 	Category []category `sep:"none" placeholder:"NAME" help:"Custom category, in addition to engine, tool, workflow, progress, error and info. May be repeated."`
 }
@@ -87,6 +88,7 @@ func (c *createCommand) Run(ctx context.Context, std streams) error {
 		created, err := client.Create(ctx, admin.CreateRequest{
 			ID:         status.ConversationID(c.ID),
 			Owner:      status.UserID(c.Owner),
+			Title:      c.Title,
 			Members:    users(c.Member),
 			Categories: categories(c.Category),
 		})

@@ -30,16 +30,19 @@ type keyCommand struct {
 
 type keyCreateCommand struct {
 	adminFlags
-	Name         keyName    `arg:"" help:"Key name, also used in the audit log: 1 to 32 characters from a-z 0-9 _ -, starting with a letter."`
-	Role         string     `required:"" enum:"operator,viewer,manager,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), manager (manages conversations and their members), service (publishes statuses) or responder (serves an external directory)."`
-	Category     []category `sep:"none" placeholder:"NAME" help:"Restrict a service key to publishing in this category. May be repeated."`
-	Conversation []idPrefix `sep:"none" placeholder:"PREFIX" help:"Restrict a service key to publishing to conversation ids with this prefix. Such a key cannot subscribe. May be repeated."`
-	Bearer       bool       `help:"Print a bearer token for the HTTP API, once, instead of writing an nkey for NATS."`
+	Name                keyName    `arg:"" help:"Key name, also used in the audit log: 1 to 32 characters from a-z 0-9 _ -, starting with a letter."`
+	Role                string     `required:"" enum:"operator,viewer,manager,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), manager (manages conversations and their members), service (publishes statuses) or responder (serves an external directory)."`
+	Category            []category `sep:"none" placeholder:"NAME" help:"Restrict a service key to publishing in this category. May be repeated."`
+	Conversation        []idPrefix `sep:"none" placeholder:"PREFIX" help:"Restrict a service key to publishing to conversation ids with this prefix. Such a key cannot subscribe. May be repeated."`
+	ActForUsers         bool       `help:"Let a service key cancel runs and answer questions in the name of any user who has access."`
+	ManageConversations bool       `help:"Let a service key create, change and delete its conversations on the public HTTP port. Needs --bearer."`
+	Bearer              bool       `help:"Print a bearer token for the HTTP API, once, instead of writing an nkey for NATS."`
 }
 
 func (c *keyCreateCommand) request(public string) admin.CreateKeyRequest {
 	return admin.CreateKeyRequest{
 		Name: string(c.Name), Role: c.Role, Categories: categories(c.Category), Conversations: prefixes(c.Conversation), Public: public,
+		ActForUsers: c.ActForUsers, ManageConversations: c.ManageConversations,
 	}
 }
 
@@ -48,6 +51,12 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	name := keyring.Name(c.Name)
 	if len(c.Category)+len(c.Conversation) > 0 && c.Role != string(keyring.RoleService) {
 		return &usageError{"--category and --conversation require --role service: other roles do not publish statuses"}
+	}
+	if (c.ActForUsers || c.ManageConversations) && c.Role != string(keyring.RoleService) {
+		return &usageError{"--act-for-users and --manage-conversations require --role service"}
+	}
+	if c.ManageConversations && !c.Bearer {
+		return &usageError{"--manage-conversations requires --bearer: over NATS, use --role manager"}
 	}
 	if c.Bearer {
 		return c.createBearer(ctx, std)
@@ -152,7 +161,22 @@ func roleText(k admin.KeyInfo) string {
 	if len(k.Conversations) > 0 {
 		text += " for conversations " + formatPrefixes(k.Conversations)
 	}
+	if extra := extraPermissions(k); extra != "" {
+		text += " (" + extra + ")"
+	}
 	return text
+}
+
+// extraPermissions names the flags that widen a key's role.
+func extraPermissions(k admin.KeyInfo) string {
+	var flags []string
+	if k.ActForUsers {
+		flags = append(flags, "act-for-users")
+	}
+	if k.ManageConversations {
+		flags = append(flags, "manage-conversations")
+	}
+	return strings.Join(flags, ",")
 }
 
 // formatPrefixes formats id prefixes with an ellipsis, as in "acme-…".
@@ -192,7 +216,11 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 			if k.Bearer {
 				public = "(bearer token)"
 			}
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", quoteIfNeeded(k.Name), quoteIfNeeded(k.Role), categoryText, prefixText, created, public)
+			role := quoteIfNeeded(k.Role)
+			if extra := extraPermissions(k); extra != "" {
+				role += "+" + extra
+			}
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", quoteIfNeeded(k.Name), role, categoryText, prefixText, created, public)
 		}
 		return table.Flush()
 	})

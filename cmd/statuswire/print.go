@@ -83,8 +83,17 @@ func printTable(w io.Writer, list []directory.Conversation) error {
 	if len(list) > 0 && isExternal(list[0]) {
 		return printRows(w, list, "", "ID", func(c directory.Conversation) string { return string(c.ID) })
 	}
-	return printRows(w, list, "no conversations", "ID\tOWNER\tMEMBERS\tCREATED", func(c directory.Conversation) string {
-		return fmt.Sprintf("%s\t%s\t%s\t%s", c.ID, quoteIfNeeded(c.Owner), formatList(c.Members), c.Created.Format(time.RFC3339))
+	header := "ID\tOWNER\tMEMBERS\tCREATED"
+	titled := slices.ContainsFunc(list, func(c directory.Conversation) bool { return c.Title != "" })
+	if titled {
+		header += "\tTITLE"
+	}
+	return printRows(w, list, "no conversations", header, func(c directory.Conversation) string {
+		row := fmt.Sprintf("%s\t%s\t%s\t%s", c.ID, quoteIfNeeded(c.Owner), formatList(c.Members), c.Created.Format(time.RFC3339))
+		if titled {
+			row += "\t" + printable(c.Title)
+		}
+		return row
 	})
 }
 
@@ -95,6 +104,9 @@ func isExternal(c directory.Conversation) bool { return c.Created.IsZero() }
 func printConversation(w io.Writer, c directory.Conversation, use *session.Usage) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "id\t%s\n", c.ID)
+	if c.Title != "" {
+		fmt.Fprintf(table, "title\t%s\n", printable(c.Title))
+	}
 	if !isExternal(c) {
 		fmt.Fprintf(table, "owner\t%s\n", quoteIfNeeded(c.Owner))
 		fmt.Fprintf(table, "members\t%s\n", formatList(c.Members))

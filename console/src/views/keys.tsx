@@ -78,7 +78,7 @@ export function Keys(): VNode {
               rowKey={({ name }) => name}
               columns={[
                 { name: "Name", render: ({ name }) => <><strong><a href={href("audit", { actor: name })}>{name}</a></strong> {name === own.name && <Tag tone="good">you</Tag>}</> },
-                { name: "Role", kind: "short", render: ({ role }) => role },
+                { name: "Role", kind: "short", render: (key) => <>{key.role} {key.act_for_users && <Tag>acts for users</Tag>} {key.manage_conversations && <Tag>manages conversations</Tag>}</> },
                 { name: "Type", kind: "short", render: ({ built_in, bearer }) => (built_in ? "built-in" : bearer ? "bearer token" : "nkey") },
                 { name: "Limited to", render: ({ categories = [], conversations = [] }) => [...categories, ...conversations.map((prefix) => `${prefix}*`)].join(", ") },
                 { name: "Created", kind: "short", render: ({ created }) => <Time at={created} /> },

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -12,12 +13,15 @@ import (
 const (
 	MaxMembers          = 1000
 	MaxCustomCategories = 32
+	MaxTitleBytes       = 512
 )
 
 // Conversation holds a conversation's users and categories. Values returned by a directory are
 // shared between callers, so treat the slices as read-only.
 type Conversation struct {
 	ID status.ConversationID `json:"id"`
+	// Title is optional text for people. A directory cuts it to MaxTitleBytes.
+	Title string `json:"title,omitempty"`
 	// Owner is empty, and Created is zero, only with an external directory.
 	Owner status.UserID `json:"owner,omitempty"`
 	// Members have the same access as the owner. There are at most MaxMembers, without
@@ -47,12 +51,13 @@ func (c Conversation) HasCategory(cat status.Category) bool {
 
 // Equal compares everything but Created.
 func (c Conversation) Equal(d Conversation) bool {
-	return c.ID == d.ID && c.Owner == d.Owner && slices.Equal(c.Members, d.Members) && slices.Equal(c.Categories, d.Categories)
+	return c.ID == d.ID && c.Title == d.Title && c.Owner == d.Owner && slices.Equal(c.Members, d.Members) && slices.Equal(c.Categories, d.Categories)
 }
 
-// Normalized returns a copy in canonical form: members in ascending order, and Created in UTC
-// and whole milliseconds.
+// Normalized returns a copy in canonical form: Title cut to its limit, members in ascending
+// order, and Created in UTC and whole milliseconds.
 func (c Conversation) Normalized() Conversation {
+	c.Title = shorten.Text(c.Title, MaxTitleBytes)
 	c.Members = slices.Clip(slices.Clone(c.Members)) // clip so that append cannot modify shared memory
 	slices.Sort(c.Members)
 	c.Categories = slices.Clip(slices.Clone(c.Categories))

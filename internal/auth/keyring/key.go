@@ -81,7 +81,11 @@ type Key struct {
 	// If set, the service may not subscribe to statuses. If empty, all conversations are
 	// allowed. A Ring returns them sorted.
 	Conversations []Prefix `json:"conversations,omitempty"`
-	Public        string   `json:"public,omitempty"` // the nkey, "U…"; empty for a bearer key
+	// ActForUsers lets a service cancel runs and answer questions in the name of a user.
+	ActForUsers bool `json:"act_for_users,omitempty"`
+	// ManageConversations lets a service manage its conversations on the public HTTP listener.
+	ManageConversations bool   `json:"manage_conversations,omitempty"`
+	Public              string `json:"public,omitempty"` // the nkey, "U…"; empty for a bearer key
 	// TokenHash is keys.HashToken of a bearer key's token. A key has this or Public.
 	TokenHash string `json:"token_sha256,omitempty"`
 	// Generation is set only in the entries of built-in keys: see HasBuiltInToken.
@@ -121,6 +125,12 @@ func (k Key) Rights() string {
 	if len(k.Conversations) > 0 {
 		text += ", for conversations that begin with " + joinComma(k.Conversations)
 	}
+	if k.ActForUsers {
+		text += ", acts for users"
+	}
+	if k.ManageConversations {
+		text += ", manages conversations"
+	}
 	return text
 }
 
@@ -148,6 +158,12 @@ func (k Key) Validate() error {
 	if err := k.validateCategories(); err != nil {
 		return err
 	}
+	if k.ActForUsers && len(k.Categories) > 0 && !slices.Contains(k.Categories, "workflow") {
+		return fmt.Errorf("%w: %q cannot act for users, because it may not use runs: add the category workflow", ErrInvalid, k.Name)
+	}
+	if k.ManageConversations && k.TokenHash == "" {
+		return fmt.Errorf("%w: %q cannot manage conversations, because that needs HTTP: make it a bearer key, or use the role manager over NATS", ErrInvalid, k.Name)
+	}
 	return k.validateConversations()
 }
 
@@ -172,6 +188,9 @@ func (k Key) validateStored() error {
 	}
 	if len(k.Categories)+len(k.Conversations) > 0 && k.Role != RoleService {
 		return fmt.Errorf("%w: %q has the role %s, but only service keys take categories and conversations", ErrInvalid, k.Name, k.Role)
+	}
+	if (k.ActForUsers || k.ManageConversations) && k.Role != RoleService {
+		return fmt.Errorf("%w: %q has the role %s, but only service keys take act_for_users and manage_conversations", ErrInvalid, k.Name, k.Role)
 	}
 	for _, c := range k.Categories {
 		if _, err := status.ParseCategory(string(c)); err != nil {
@@ -201,6 +220,7 @@ func (k Key) validateCategories() error {
 // Equal compares everything but Created.
 func (k Key) Equal(l Key) bool {
 	return k.Name == l.Name && k.Role == l.Role && k.Public == l.Public && k.TokenHash == l.TokenHash && k.Generation == l.Generation &&
+		k.ActForUsers == l.ActForUsers && k.ManageConversations == l.ManageConversations &&
 		slices.Equal(k.Categories, l.Categories) && slices.Equal(k.Conversations, l.Conversations)
 }
 

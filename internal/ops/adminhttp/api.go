@@ -2,6 +2,7 @@
 // package bearer, checks the key's role against the permissions in nats.conf, and forwards the
 // request to the admin or backup service under the key's name, so that validation and audit
 // records are those of a NATS request. History and audit records are read from their streams.
+// Public serves some of the operations to service keys, below /v1/conversations.
 package adminhttp
 
 import (
@@ -80,7 +81,7 @@ func New(deps Deps, opts Options) *API {
 	for _, rt := range routes() {
 		a.router.Handle(rt.Method+" "+rt.Path, func(r *httpapi.Request) error {
 			c := &call{api: a, r: r, route: rt, operation: rt.Operation}
-			return c.clientError(c.serve())
+			return c.clientError(c.serve((*call).authorize))
 		})
 	}
 	return a
@@ -105,11 +106,11 @@ func (c *call) authenticate() error {
 	return nil
 }
 
-func (c *call) serve() (err error) {
+func (c *call) serve(authorize func(c *call, operation string) error) (err error) {
 	if err := c.authenticate(); err != nil {
 		return err
 	}
-	if err := c.authorize(c.operation); err != nil {
+	if err := authorize(c, c.operation); err != nil {
 		return err
 	}
 	if c.query, err = httpapi.ParseQuery(c.r.URL.RawQuery, c.route.query...); err != nil {
@@ -134,12 +135,17 @@ func (c *call) authorize(operation string) error {
 	if stream, reads := strings.CutPrefix(operation, directGet); reads {
 		subject, what = operation, "read the stream "+stream
 	}
-	covers := func(pattern string) bool { return natsproto.Matches(pattern, subject) }
-	_, p, err := c.api.deps.Pattern(string(role))
-	if err != nil || !slices.ContainsFunc(p.Pub.Allow, covers) || slices.ContainsFunc(p.Pub.Deny, covers) {
+	if !c.api.permits(role, subject) {
 		return c.forbid(what)
 	}
 	return nil
+}
+
+// permits reports whether nats.conf lets a role publish to the subject.
+func (a *API) permits(role keyring.Role, subject string) bool {
+	covers := func(pattern string) bool { return natsproto.Matches(pattern, subject) }
+	_, p, err := a.deps.Pattern(string(role))
+	return err == nil && slices.ContainsFunc(p.Pub.Allow, covers) && !slices.ContainsFunc(p.Pub.Deny, covers)
 }
 
 func (c *call) forbid(what string) error {

@@ -17,6 +17,7 @@ const (
 	columnMember  // one user id, taken literally
 	columnMembers // a list of user IDs
 	columnCategories
+	columnTitle
 )
 
 // columnNames are the accepted headings, in lower case and without spaces, _ and -.
@@ -26,6 +27,7 @@ var columnNames = map[string]column{
 	"member": columnMember, "memberid": columnMember,
 	"members": columnMembers, "memberids": columnMembers,
 	"category": columnCategories, "categories": columnCategories,
+	"title": columnTitle,
 }
 
 var withoutWordBreaks = strings.NewReplacer(" ", "", "_", "", "-", "")

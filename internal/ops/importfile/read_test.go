@@ -99,9 +99,9 @@ func TestRecordsAndWarningsHaveLineNumbers(t *testing.T) {
 			records: []string{"2 1,23457E+17 is a number that a spreadsheet has rounded", "3 column members: the list", "4 column members: the list"},
 		},
 		"doubtful cells": {
-			file:     "id,owner,title,members\na,zoe,Hi,bob carol\n",
+			file:     "id,owner,topic,members\na,zoe,Hi,bob carol\n",
 			records:  []string{`2 {"id":"a","owner":"zoe","members":["bob carol"]}`},
-			warnings: []string{`line 1: column "title" is ignored`, `line 2: "bob carol" is read as one member`},
+			warnings: []string{`line 1: column "topic" is ignored`, `line 2: "bob carol" is read as one member`},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

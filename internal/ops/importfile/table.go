@@ -1,6 +1,7 @@
 package importfile
 
 import (
+	"cmp"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ type conversation struct {
 	Owner      string   `json:"owner"`
 	Members    []string `json:"members,omitempty"`
 	Categories []string `json:"categories,omitempty"`
+	Title      string   `json:"title,omitempty"`
 
 	line      int // line of the first row, or of err
 	ownerLine int
@@ -83,7 +85,7 @@ func (r *reader) checkColumns(h header) error {
 		name := strings.TrimSpace(h.names[i])
 		switch first := slices.Index(h.columns, c); {
 		case c == columnIgnored && name != "":
-			r.warnings.addf("line %d: column %.80q is ignored: the known columns are id, owner, member, members and categories", h.line, name)
+			r.warnings.addf("line %d: column %.80q is ignored: the known columns are id, owner, member, members, categories and title", h.line, name)
 		case (c == columnID || c == columnOwner) && first < i:
 			return fmt.Errorf("%w: line %d: columns %q and %q mean the same: remove one", ErrFormat, h.line, strings.TrimSpace(h.names[first]), name)
 		}
@@ -132,6 +134,10 @@ func (r *reader) addRow(c *conversation, h header, cells []string, line int) err
 	}
 	for i, cell := range cells {
 		if cell == "" || h.columns[i] == columnIgnored {
+			continue
+		}
+		if h.columns[i] == columnTitle {
+			c.Title = cmp.Or(c.Title, cell)
 			continue
 		}
 		if roundedNumber.MatchString(cell) {

@@ -42,6 +42,9 @@ x-anchors:
   - &asUser {tags: [read], security: [{userToken: []}, {userCookie: []}]}
   - &open {tags: [server], security: []}
   - &asAdmin {tags: [admin], security: [{keyToken: []}]}
+  - &asBackEnd {tags: [conversations], security: [{keyToken: []}], x-roles: [service]}
+  - &forUser {type: [string, integer], description: "Only from a key with `act_for_users`: the user in whose name it acts."}
+  - &conversationTitle {type: string, description: For people. It is cut to 512 bytes.}
   - &strings {type: array, items: *string}
   - &counts {type: [object, "null"], additionalProperties: *count}
   - &action {type: string, enum: [subscribe, publish]}
@@ -72,6 +75,7 @@ tags:
   - {name: publish, description: "For services, with a key's token."}
   - {name: read, description: "For users, with a JWT."}
   - {name: runs, description: "Services start and end runs; users cancel them and answer their questions."}
+  - {name: conversations, description: "For service keys with `manage_conversations`, within their prefixes."}
   - {name: admin, description: "On the admin listener, with a key's token."}
   - {name: server, description: "Health, metrics and the built-in page."}
 
@@ -114,14 +118,61 @@ paths:
 
   /v1/conversations/{conversation}:
     get:
-      <<: *asUser
       operationId: getState
       summary: Get a conversation's categories, presence and last statuses
+      description: A key with `manage_conversations` gets the stored conversation instead, as a ConversationReply.
+      tags: [read, conversations]
+      security: [{userToken: []}, {userCookie: []}, {keyToken: []}]
+      x-roles: [service]
       parameters: [*inConversation]
       responses:
         <<: *errors
-        "200": {description: The state., content: {application/json: {schema: {$ref: "#/components/schemas/State"}}}}
+        "200":
+          description: The state for a user, or the conversation for a key.
+          content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/State"}, {$ref: "#/components/schemas/ConversationReply"}]}}}
         "404": *notFound
+    put:
+      <<: *asBackEnd
+      operationId: putOwnConversation
+      summary: Create or replace a conversation
+      description: "Idempotent. A title, members and custom categories that the body omits are removed."
+      parameters: [*inConversation]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ConversationSettings"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/PutResult"}}}}
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/PutResult"}}}}
+        "409": *conflict
+    delete:
+      <<: *asBackEnd
+      operationId: deleteOwnConversation
+      summary: Delete a conversation with its statuses and runs
+      parameters: [*inConversation]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}}
+        "404": *notFound
+
+  /v1/conversations/{conversation}/members/{user}:
+    put:
+      <<: *asBackEnd
+      operationId: addOwnMember
+      summary: Add a member
+      parameters: [*inConversation, *inUser]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+    delete:
+      <<: *asBackEnd
+      operationId: removeOwnMember
+      summary: Remove a member
+      parameters: [*inConversation, *inUser]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
+        "404": *notFound
+        "409": *conflict
 
   /v1/conversations/{conversation}/events:
     get:
@@ -263,10 +314,12 @@ paths:
     post:
       operationId: cancelRun
       summary: Ask the worker to cancel a run
-      description: Closes its questions. With the cookie, the request needs an allowed `Origin`.
+      description: Closes its questions. With the cookie, the request needs an allowed `Origin`. A key needs `act_for_users`, and names the `user`.
       tags: [runs]
-      security: [{userToken: []}, {userCookie: []}]
+      security: [{userToken: []}, {userCookie: []}, {keyToken: []}]
+      x-roles: [service]
       parameters: [*inConversation, *inRun]
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {user: *forUser}}}}}
       responses:
         <<: *errors
         "200": *run
@@ -293,9 +346,10 @@ paths:
     post:
       operationId: answerQuestion
       summary: Answer a question
-      description: The first valid answer wins, and its user may repeat it. With the cookie, the request needs an allowed `Origin`.
+      description: The first valid answer wins, and its user may repeat it. With the cookie, the request needs an allowed `Origin`. A key needs `act_for_users`, and names the `user`.
       tags: [runs]
-      security: [{userToken: []}, {userCookie: []}]
+      security: [{userToken: []}, {userCookie: []}, {keyToken: []}]
+      x-roles: [service]
       parameters: [*inConversation, *inRun, *inQuestion]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewAnswer"}}}}
       responses:
@@ -512,7 +566,7 @@ paths:
       <<: *asAdmin
       operationId: putConversation
       summary: Create or replace a conversation
-      description: "Idempotent. Members and custom categories that the body omits are removed."
+      description: "Idempotent. A title, members and custom categories that the body omits are removed."
       x-roles: [operator, manager]
       parameters: [*inID]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ConversationSettings"}}}}
@@ -1264,6 +1318,7 @@ components:
       properties:
         value: {<<: *anyValue, description: "One of the options, if there are any. At most 4 KiB."}
         attempt: {<<: *attempt, description: The run's attempt when the user saw the question.}
+        user: *forUser
     RunQuestion:
       type: object
       required: [text, state, asked_at, expires_at]
@@ -1343,16 +1398,16 @@ components:
     Conversation:
       type: object
       required: [id]
-      properties: {id: *conversationID, owner: *userID, members: *users, categories: *customCategories, created: *time}
+      properties: {id: *conversationID, title: *conversationTitle, owner: *userID, members: *users, categories: *customCategories, created: *time}
     NewConversation:
       type: object
       required: [id, owner]
       additionalProperties: false
-      properties: {id: *conversationID, owner: *userID, members: *users, categories: *customCategories}
+      properties: {id: *conversationID, title: *conversationTitle, owner: *userID, members: *users, categories: *customCategories}
     ConversationSettings:
       type: object
       required: [owner]
-      properties: {owner: *userID, members: *users, categories: *customCategories}
+      properties: {title: *conversationTitle, owner: *userID, members: *users, categories: *customCategories}
     ConversationReply:
       type: object
       required: [conversation]
@@ -1513,6 +1568,8 @@ components:
         role: {$ref: "#/components/schemas/Role"}
         categories: {<<: *categories, description: Limits a service key to these categories.}
         conversations: {<<: *strings, description: Limits a service key to conversation ids with these prefixes.}
+        act_for_users: {type: boolean, description: Lets a service key answer and cancel in the name of a user.}
+        manage_conversations: {type: boolean, description: Lets a service key with a bearer token manage its conversations on the public listener.}
         public: {type: string, description: "A public nkey. Without one, the key has a bearer token."}
     Key:
       type: object

@@ -171,6 +171,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 		},
 		subscribe: []permissionCase{
+			{"act.*.*.*", "act.n1.c1.key"},
 			{"submit.>", "status.c1.engine"}, // through the subject mapping
 			{"runs.status", "runs.status"},
 			{"_INBOX_broadcaster.>", "_INBOX_broadcaster.abc.1"},

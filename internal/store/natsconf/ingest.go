@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,7 +29,10 @@ const (
 // submitMappings returns the values of the mapping variables for a node.
 func submitMappings(node string) map[string]string {
 	submitted := "submit." + node + ".$1.$2"
-	return map[string]string{submitVariable: submitted, submitLettersVariable: submitted + ".{{slicefromleft(1,1)}}"}
+	return map[string]string{
+		submitVariable: submitted, submitLettersVariable: submitted + ".{{slicefromleft(1,1)}}",
+		actVariable: runop.MappedActSubject(node, "$1", "$2"),
+	}
 }
 
 // checkIngestion checks the mappings and permissions that take a status to the broadcaster.

@@ -51,6 +51,7 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 	if err := checkConfig(o, raw, opts, public); err != nil {
 		return nil, err
 	}
+	reserveActSubjects(o, public, opts.Logger)
 	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: nodeToken(o.ServerName), raw: raw, public: public}, nil
 }
 

@@ -64,7 +64,7 @@ func temporaryKeys() []string {
 // variableNames lists every variable that the program defines.
 func variableNames() []string {
 	return slices.Concat(temporaryKeys(),
-		[]string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "ISSUER_KEY", "SEAL_KEY", hostVariable, submitVariable, submitLettersVariable})
+		[]string{"SERVICE_KEY", "OPERATOR_KEY", "SYSTEM_KEY", "ISSUER_KEY", "SEAL_KEY", hostVariable, submitVariable, submitLettersVariable, actVariable})
 }
 
 // hostName is the value of $HOSTNAME, which shells set but do not export.

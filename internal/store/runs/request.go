@@ -116,7 +116,7 @@ func checkSender(sender Sender, op runop.Operation, r status.RunRequest) *status
 			return status.ErrBadRequest.Withf("user must name the user for whom the key acts: %v", err)
 		}
 	case forUser && sender.Role == RoleService:
-		return status.ErrNotGranted.Withf("only a user may send %s, or a key created with --act-for-users", r.Op)
+		return status.ErrNotGranted.Withf("only a user may send %s, or a key created with --act-for-users, which over NATS uses the subject act.<conversation>.<key>", r.Op)
 	case !op.Allows(string(sender.Role)):
 		return status.ErrNotGranted.Withf("only a %s may send %s", op.Role, r.Op)
 	case forUser && r.User != "":

@@ -43,12 +43,31 @@ type call struct {
 	Request status.RunRequest `json:"request"`
 }
 
-// newCall returns the call for a request that parseRequest has accepted.
-func newCall(c status.ConversationID, sender Sender, request status.RunRequest) call {
-	if request.User != "" {
-		sender = Sender{Role: RoleUser, User: request.User, Key: sender.Key}
+// doForUser executes a key's request as that of the user whom it names. Nobody has checked that
+// user's access yet, and the owner checks it only if the request changes the run.
+func (s *Service) doForUser(ctx context.Context, c status.ConversationID, key *credential.Key, request status.RunRequest) ([]byte, *status.Error) {
+	sender := Sender{Role: RoleUser, User: request.User, Key: key}
+	checkCtx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if statusErr := s.deps.Authorize(checkCtx, c, sender); statusErr != nil {
+		return nil, statusErr
 	}
-	return call{c, sender, request}
+	return s.do(ctx, call{c, sender, request})
+}
+
+// RequestForUser is like Request, for a cancel or an answer from a key that may act for users.
+// It keeps body.
+func (s *Service) RequestForUser(c status.ConversationID, key credential.Key, body []byte, reply func([]byte)) {
+	s.spawn(reply, func() ([]byte, *status.Error) {
+		request, statusErr := parseRequest(body, Sender{Role: RoleService, Key: &key, ActsForUsers: true})
+		switch {
+		case statusErr != nil:
+			return nil, statusErr
+		case request.User == "":
+			return nil, status.ErrBadRequest.Withf("this subject takes only cancel and answer: send %s to %s", request.Op, status.Subject(c, status.RunRequests))
+		}
+		return s.doForUser(s.tasks.Context(), c, &key, request)
+	})
 }
 
 // subject returns the subject on which the call is forwarded. An owner of release db59649 ignores

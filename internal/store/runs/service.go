@@ -233,7 +233,10 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender
 	if statusErr != nil {
 		return nil, statusErr
 	}
-	return s.do(ctx, newCall(c, sender, request))
+	if request.User != "" {
+		return s.doForUser(ctx, c, sender.Key, request)
+	}
+	return s.do(ctx, call{c, sender, request})
 }
 
 // End executes an operator's end request, which applies to whichever attempt is current.

@@ -100,8 +100,8 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
 func (a *API) forbiddenReason(r *httpapi.Request, op runop.Operation, key keyring.Key) string {
 	c, err := r.Conversation() // Read reports an invalid one
 	switch {
-	case !op.Allows("service"):
-		return "only a user may " + op.Name + ": send the user's token"
+	case !op.Allows("service") && !key.ActForUsers:
+		return "only a user may " + op.Name + ": send the user's token, or use a key that was created with --act-for-users"
 	case key.Role != keyring.RoleService:
 		return "a key with the role " + string(key.Role) + " may not use runs: use a key with the role service"
 	case err == nil && (!key.MayPublish(c, "workflow") || !a.deps.Permits(key, c, status.RunRequests)):

@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
 
-// Import creates missing conversations and replaces the owner, members and categories of
-// existing ones. An existing Created is kept unless the import sets one. Writes are pipelined,
+// Import creates missing conversations and replaces the title, owner, members and categories
+// of existing ones. An existing Created is kept unless the import sets one. Writes are pipelined,
 // and the later of two entries with the same id wins. Import returns one outcome per entry, in
 // order, once the cache reflects all writes.
 func (d *Directory) Import(ctx context.Context, list []directory.Conversation) []directory.Outcome {

@@ -1,0 +1,53 @@
+package app
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/status"
+)
+
+// startActing serves the cancels and answers that this node's NATS clients send for users.
+func (a *App) startActing(ctx context.Context) error {
+	nc, err := a.connect(natsconf.ComponentBroadcaster)
+	if err != nil {
+		return err
+	}
+	permits := a.publishPermissions()
+	_, err = nc.Subscribe(runop.MappedActSubject(a.engine.Node(), "*", "*"), func(m *nats.Msg) {
+		if !status.CanReply(m.Reply, status.ReplyKey, status.ReplyImport) { // this connection may also write to the stream
+			return
+		}
+		reply := func(data []byte) { _ = nc.Publish(m.Reply, data) } // if this fails, the service retries
+		id, name := runop.ParseMappedActSubject(m.Subject)
+		c, err := status.ParseConversationID(id)
+		if err != nil {
+			reply(status.ErrBadRequest.Withf("%v", err).Response())
+			return
+		}
+		key, _ := a.keyring.Get(keyring.Name(name))
+		login, loggedIn := a.keyGuard.Login(name)
+		var reason string
+		switch {
+		case !loggedIn || !key.ActForUsers:
+			reason = "the key may not act for users: use one that was created with --act-for-users"
+		case !key.MayPublish(c, "workflow") || !permits(key, c, status.RunRequests):
+			reason = "the key may not use the runs of conversation " + status.Quote(id)
+		default:
+			a.runs.RequestForUser(c, login, m.Data, reply)
+			return
+		}
+		a.audit.Record(audit.Event{Kind: audit.KindRefused, Actor: name, Conversation: c, Reason: reason})
+		reply(status.ErrNotGranted.Withf("%s", reason).Response())
+	})
+	if err != nil {
+		return err
+	}
+	return natsconn.Flush(ctx, nc, a.opts.DrainTimeout)
+}

@@ -1,0 +1,44 @@
+package broadcaster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// runRequest sends a request about a run, and retries it as Publish does. wait is the duration of
+// its long poll.
+func (p *Publisher) runRequest(ctx context.Context, subject string, request status.RunRequest, wait time.Duration) (state status.Run, err error) {
+	shorten.Request(&request)
+	body, err := strictjson.Encode(request)
+	if err != nil {
+		return state, status.ErrNotJSON.Withf("run %q: %s: %v", request.Run, request.Op, err)
+	}
+	if len(body) > status.MaxMessageBytes {
+		return state, status.ErrTooLarge.Withf("run %q: %s: request has %d bytes, at most %d are allowed", request.Run, request.Op, len(body), status.MaxMessageBytes)
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout+wait)
+	defer cancel()
+	backoff := p.backoff()
+	for {
+		attempt, cancel := context.WithTimeout(ctx, p.opts.AttemptTimeout+wait)
+		m, err := p.nc.RequestWithContext(attempt, subject, body)
+		cancel()
+		if err == nil {
+			refusal := status.ErrorOf(m.Data)
+			if refusal == nil {
+				err = json.Unmarshal(m.Data, &state)
+				return state, err
+			}
+			err = refusal
+		}
+		if !retryable(err) || request.Cursor != "" || !backoff.Wait(ctx.Done()) {
+			return state, fmt.Errorf("run %q: %s: %w", request.Run, request.Op, err)
+		}
+	}
+}
