@@ -24,7 +24,7 @@ export interface StoredConversation {
   readonly categories: readonly string[];
 }
 
-/** These calls need a key that may manage conversations. */
+/** These calls need a key that was created with `--manage-conversations`. */
 export interface ConversationCalls {
   /** Creates a conversation, or replaces its settings: members and categories that are left out are removed. */
   putConversation(id: string | number, settings: ConversationSettings): Promise<StoredConversation>;

@@ -5,7 +5,8 @@ import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import { inspect } from "node:util";
 import { Webhook } from "standardwebhooks";
-import { signToken, verifyWebhook } from "../../../client/dist/server.js";
+import { runsOf } from "../../../client/dist/runs.js";
+import { createPublisher, signToken, verifyWebhook } from "../../../client/dist/server.js";
 import { MAY_HANG } from "../until.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -62,6 +63,53 @@ describe("a back end", { concurrency: true }, () => {
     server = await Server.start(undefined, 'token { secret: $APP_SECRET, issuer: "app", audience: "statuswire" }');
   });
   after(() => server.close());
+
+  async function publisherWith(name, ...flags) {
+    const token = await server.run("key", "create", name, "--role", "service", "--bearer", ...flags);
+    return createPublisher({ url: server.http, token });
+  }
+
+  test("manages the conversations under its prefix", MAY_HANG, async (t) => {
+    const publisher = await publisherWith("shop", "--conversation", "shop-", "--manage-conversations");
+    assert.equal(await publisher.getConversation("shop-1"), undefined);
+    const stored = { id: "shop-1", owner: "alice", members: ["42"], title: "Refund 🙂", categories: ["billing"] };
+    assert.deepEqual(await publisher.putConversation("shop-1", { ...stored, members: [42] }), stored);
+    assert.deepEqual(await publisher.getConversation("shop-1"), stored);
+
+    const user = "auth0|a/b?c#%zoë";
+    assert.deepEqual((await publisher.addMember("shop-1", user)).members, ["42", user]);
+    const client = await server.connect(t, { token: await signToken({ secret, user, ...claims }) });
+    const subscription = await client.conversation("shop-1").subscribe();
+    for (let i = 0; i < 2; i++) assert.deepEqual(await publisher.removeMember("shop-1", user), stored);
+    assert.equal((await subscription.closed).kind, "access_ended");
+    await assert.rejects(publisher.removeMember("shop-1", "alice"), { errCode: 20105 });
+
+    assert.deepEqual(await publisher.putConversation("shop-1", { owner: "bob" }), { id: "shop-1", owner: "bob", members: [], title: undefined, categories: [] });
+    for (let i = 0; i < 2; i++) await publisher.deleteConversation("shop-1");
+    assert.equal(await publisher.getConversation("shop-1"), undefined);
+
+    const plain = await publisherWith("plain");
+    for (const [by, id] of [[publisher, "other-1"], [plain, "shop-1"]]) {
+      for (const act of [by.putConversation, by.getConversation, by.deleteConversation]) await assert.rejects(act(id, { owner: "alice" }), { retryable: false });
+    }
+  });
+
+  test("answers and cancels for a user", MAY_HANG, async (t) => {
+    const c = await server.newConversation("7");
+    const [acting, worker] = [await publisherWith("approvals", "--act-for-users"), await publisherWith("worker")];
+    const run = await worker.startRun(c, { id: "jobs/1", attempt: 2, controllers: [7] });
+    t.after(() => run.release());
+    await run.askWithoutWaiting("Refund?", { id: "q:0" });
+    const answer = { question: "q:0", value: "yes", user: 7, attempt: 2 };
+    await assert.rejects(worker.answerRun(c, run.id, answer), { retryable: false });
+    await assert.rejects(acting.answerRun(c, run.id, { ...answer, user: "bob" }), { kind: "not_theirs" });
+    await assert.rejects(acting.answerRun(c, run.id, { ...answer, attempt: 1 }), { code: "question_closed" });
+    await acting.answerRun(c, run.id, answer);
+    assert.deepEqual(await run.ask("Refund?", { id: "q:0" }), { user: "7", value: "yes" });
+    await acting.cancelRun(c, run.id, { user: 7 });
+    const client = await server.connect(t, { token: await signToken({ secret, user: 7, ...claims }) });
+    assert.equal((await runsOf(client, c).get(run.id)).cancelledBy, "7");
+  });
 
   test("signs tokens that the server accepts", MAY_HANG, async (t) => {
     for (const user of ["auth0|zoë", 42]) {
