@@ -346,7 +346,7 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 	@cd client && npm pack --silent --pack-destination $(CURDIR)/$(dir $(BIN))
 
 .PHONY: node-deps
-node-deps: $(STAMP)/web $(STAMP)/console $(STAMP)/test-node $(STAMP)/test-page $(BACK_ENDS:%=$(STAMP)/example-%) client/dist/mod.js ## install the npm dependencies of the page, console, tests and example back ends, and build the client
+node-deps: $(STAMP)/web $(STAMP)/console $(STAMP)/test-node $(STAMP)/test-page $(STAMP)/test-peers $(BACK_ENDS:%=$(STAMP)/example-%) client/dist/mod.js ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build

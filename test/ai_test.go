@@ -4,18 +4,38 @@ package test
 
 import "testing"
 
+// aiSDKVersions are the major versions of the AI SDK in the client's peer range.
+var aiSDKVersions = []string{"6", "7"}
+
+// runWithEachSDK runs Node.js tests once for each of them.
+func runWithEachSDK(t *testing.T, dir string, files ...string) {
+	t.Helper()
+	needClient(t)
+	needNodeModules(t, "peers")
+	for _, version := range aiSDKVersions {
+		t.Run("sdk"+version, func(t *testing.T) {
+			runNodeTests(t, dir, []string{"STATUSWIRE_BIN=" + binary(t), "AI_SDK=" + version}, files...)
+		})
+	}
+}
+
 // TestChatTransport runs node/client/ai.mjs, which tests the JavaScript server library and the
 // AI SDK transport, with and without runs.
 func TestChatTransport(t *testing.T) {
 	t.Parallel() // mostly idle
-	needClient(t)
-	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/ai.mjs")
+	runWithEachSDK(t, "node", "client/ai.mjs")
+}
+
+// TestChatTurns runs node/client/turns.mjs, which tests chats with several tabs and users:
+// turns, approvals, retries and snapshots.
+func TestChatTurns(t *testing.T) {
+	t.Parallel() // mostly idle
+	runWithEachSDK(t, "node", "client/turns.mjs")
 }
 
 // TestAgentsInChromium runs page/configured/ai.mjs, which tests the AI SDK examples of the
 // client's README and the agent guide verbatim.
 func TestAgentsInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
-	needClient(t)
-	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/ai.mjs")
+	runWithEachSDK(t, "page", "configured/ai.mjs")
 }

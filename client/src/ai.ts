@@ -3,10 +3,15 @@
 // another tab and on another device. Back ends that publish each chunk as a status work too.
 
 import type { ChatTransport, UIMessage } from "ai";
+import { withDecisions } from "./ai/parts.ts";
 import { resume } from "./ai/resume.ts";
+import { isChatRun } from "./ai/run.ts";
 import { Sender } from "./ai/send.ts";
+import { abortIsStop, Ending } from "./ai/stop.ts";
 import { check } from "./checks.ts";
 import type { Client } from "./client.ts";
+import { runsOf } from "./runs.ts";
+import { cancelRun } from "./turns/cancel.ts";
 
 /** What the SDK hands to a transport to send. */
 export type ChatRequest<M extends UIMessage = UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0] & {
@@ -24,26 +29,57 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
   readonly longestRunMillis?: number;
   /** The chat fails when no run starts, or an answer without a run is silent, for so long. Default an hour. */
   readonly silenceMillis?: number;
+  /**
+   * Whether the SDK's `stop()` cancels the answer. By default it does, except in a page with SDK 7, whose
+   * `useChat` also calls it on leaving. Set it there if your own `Chat` is stopped only by its user.
+   */
+  readonly stopCancels?: boolean;
+}
+
+export interface StatuswireChatTransport<M extends UIMessage = UIMessage> extends ChatTransport<M> {
+  /**
+   * Cancels the chat's answer, whoever asked for it, and also one that has not started yet. Call it
+   * beside the SDK's `stop()`. Rejects if this user may not cancel it.
+   */
+  cancel(chatId: string): Promise<void>;
 }
 
 /** The conversation has the chat's id. */
-export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTransportOptions<M>): ChatTransport<M> {
-  const { client, send, category = "engine", longestRunMillis = 3_600_000, silenceMillis = 3_600_000 } = options;
+export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTransportOptions<M>): StatuswireChatTransport<M> {
+  const { client, send, category = "engine", longestRunMillis = 3_600_000, silenceMillis = 3_600_000, stopCancels } = options;
   check("silenceMillis", silenceMillis, silenceMillis > 0, "a positive number");
+  check("stopCancels", stopCancels, typeof stopCancels === "boolean", "true or false");
   const settings = { client, category, longestRunMillis, silenceMillis };
   const sender = new Sender(settings);
-  const resumes = new Map<string, object>(); // by chat, the newest call
+  const sends = new Map<string, Ending>(); // by chat, the newest call
+  const resumes = new Map<string, object>(); // the same
+  const isStop = async (): Promise<boolean> => stopCancels ?? abortIsStop();
   return {
     resumeStreamIsReplay: true,
 
-    sendMessages: (request) => sender.send(request, (runId) => send({ ...request, runId })),
+    async sendMessages(request) {
+      void isStop(); // so that a Stop does not wait for the import
+      const ending = new Ending(request.abortSignal, isStop);
+      sends.set(request.chatId, ending);
+      return sender.send({ ...request, ending }, (runId) => send({ ...request, messages: request.messages.map(withDecisions), runId: (ending.runId = runId) }));
+    },
 
     async reconnectToStream({ chatId, abortSignal }) {
       const call = {};
       resumes.set(chatId, call);
       if (longestRunMillis <= 0) return null;
       // The SDK also aborts a resume just before it begins another. That is not a stop.
-      return resume(settings, chatId, abortSignal, () => resumes.get(chatId) !== call);
+      return resume(settings, chatId, new Ending(abortSignal, async () => (await isStop()) && resumes.get(chatId) === call));
+    },
+
+    async cancel(chatId) {
+      const own = sends.get(chatId)?.stop();
+      sends.delete(chatId);
+      const { runs } = await runsOf(client, chatId).list({ states: ["running", "waiting"], limit: 100 });
+      // What this page sends after the Stop may have started by now.
+      const open = runs.filter((run) => isChatRun(run) && run.id !== sends.get(chatId)?.runId);
+      const refusal = (await Promise.all([own, ...open.map(({ id }) => cancelRun(client, chatId, id))])).flat().find(Boolean);
+      if (refusal !== undefined) throw refusal;
     },
   };
 }

@@ -14,3 +14,4 @@ export type { Answer, AskOptions, EndState, Outcome, RunOptions, WorkerRun } fro
 export type { StoredRun, StoredRunPage, StoredRunSummary } from "./server/stored.ts";
 export { signToken, type TokenOptions } from "./server/token.ts";
 export { verifyWebhook, type WebhookEvent, type WebhookRequest } from "./server/webhook.ts";
+export { isTurnRefusal } from "./turns/turn.ts";

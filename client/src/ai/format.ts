@@ -1,78 +1,46 @@
-// How a run holds an AI SDK message stream, in about the size of its text.
-//
-// The part is text with records in it. A record is U+001E, one chunk as JSON, and a line
-// feed. Text between records continues the delta chunk of the record before it. Text
-// before any record is a text part, so a worker can also write plain text.
+// The records of an AI SDK message stream: docs/reference/chat-format.md. Text that follows no
+// delta is a text part, so a worker can also write plain text.
 
-import { fieldsOf, parseJson } from "../status.ts";
+import { fieldsOf } from "../status.ts";
+import { type DeltaField, RecordDecoder, RecordEncoder } from "../turns/records.ts";
 
 /** A UIMessageChunk, without a dependency on the SDK's types. */
 export interface Chunk {
   readonly type: string;
 }
 
-export const chatPart = "chat";
 /** `metadata.format` of a chat's run. */
 export const chatFormat = "ai-sdk";
+/** The parts that each hold the latest version of one chunk are named with this and a number. */
+export const snapshotPrefix = "snapshot-";
 
-const separator = "\u001e";
 const plainId = "plain-text";
 const deltaFields = new Map([["text-delta", "delta"], ["reasoning-delta", "delta"], ["tool-input-delta", "inputTextDelta"]]);
+const deltaField: DeltaField = ({ type }) => deltaFields.get(type);
 
-const record = (chunk: object): string => `${separator}${JSON.stringify(chunk)}\n`;
-
-export class ChunkEncoder {
-  #current = ""; // the record that plain text continues
-
-  encode(chunk: Chunk): string {
-    const field = deltaFields.get(chunk.type) ?? "";
-    const text = fieldsOf(chunk)[field];
-    // JSON escapes a separator and half a surrogate pair.
-    if (typeof text !== "string" || text.includes(separator) || /\p{Surrogate}/u.test(text)) {
-      this.#current = "";
-      return record(chunk);
-    }
-    const before = this.#current;
-    this.#current = record({ ...chunk, [field]: "" });
-    return this.#current === before ? text : this.#current + text;
+export class ChunkEncoder extends RecordEncoder {
+  constructor() {
+    super(deltaField);
   }
 }
 
-export class ChunkDecoder {
-  #current: Chunk | undefined;
-  #incomplete = ""; // a record whose end has not arrived
-
-  /** Takes the next piece of the part, cut anywhere. Throws for an invalid record. */
-  decode(piece: string): Chunk[] {
-    const text = this.#incomplete + piece;
-    const chunks: Chunk[] = [];
-    let at = 0;
-    while (at < text.length) {
-      const isRecord = text[at] === separator;
-      const end = text.indexOf(isRecord ? "\n" : separator, at);
-      if (isRecord && end < 0) break;
-      chunks.push(...(isRecord ? this.#record(text.slice(at + 1, end)) : this.#text(text.slice(at, end < 0 ? undefined : end))));
-      at = end < 0 ? text.length : isRecord ? end + 1 : end;
-    }
-    this.#incomplete = text.slice(at);
-    return chunks;
+export class ChunkDecoder extends RecordDecoder {
+  constructor() {
+    super(deltaField, () => ["text-start", "text-delta"].map((type) => ({ type, id: plainId })));
   }
 
   /** Closes a plain text. */
   end(): Chunk[] {
-    return fieldsOf(this.#current).id === plainId ? [{ type: "text-end", id: plainId } as Chunk] : [];
-  }
-
-  #record(json: string): Chunk[] {
-    const chunk = parseJson(json) as Chunk;
-    if (typeof fieldsOf(chunk).type !== "string") throw new Error(`the run's part "${chatPart}" has an invalid record`);
-    this.#current = deltaFields.has(chunk.type) ? chunk : undefined;
-    return [chunk];
-  }
-
-  #text(text: string): Chunk[] {
-    const opening = this.#current === undefined ? [{ type: "text-start", id: plainId }] : [];
-    const current = (this.#current ??= { type: "text-delta", id: plainId } as Chunk);
-    return [...opening, { ...current, [deltaFields.get(current.type) as string]: text }];
+    return fieldsOf(this.current).id === plainId ? [{ type: "text-end", id: plainId } as Chunk] : [];
   }
 }
+
+/** Names what a chunk is a version of: a data part with an id, or a tool's output. Undefined for other chunks. */
+export function subjectOf(chunk: Chunk): string | undefined {
+  const { id, toolCallId, transient } = fieldsOf(chunk);
+  if (chunk.type.startsWith("tool-output-")) return JSON.stringify([toolCallId]);
+  return chunk.type.startsWith("data-") && id != null ? JSON.stringify([chunk.type, id, transient === true]) : undefined;
+}
+
+/** Whether this is a tool's last output. */
+export const isFinalOutput = (chunk: Chunk): boolean => chunk.type.startsWith("tool-output-") && fieldsOf(chunk).preliminary !== true;

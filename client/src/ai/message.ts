@@ -35,7 +35,7 @@ export class Parts {
     const { type } = chunk;
     const { id, toolCallId } = fieldsOf(chunk);
     if (type === "finish-step") this.#open.clear();
-    if (type.startsWith("tool-")) {
+    if (type.startsWith("tool-") && toolCallId !== undefined) {
       if (type === "tool-input-start") this.#begun.add(`input ${toolCallId}`);
       if (type === "tool-input-start" || type === "tool-input-available" || type === "tool-input-error") this.#begun.add(`tool ${toolCallId}`);
       return this.#begun.has(`${type === "tool-input-delta" ? "input" : "tool"} ${toolCallId}`) ? [chunk] : [];

@@ -7,10 +7,12 @@ import { StatuswireError } from "../errors.ts";
 import type { Welcome } from "../join.ts";
 import { runsOf } from "../runs.ts";
 import type { Status } from "../status.ts";
+import { cancelRun } from "../turns/cancel.ts";
 import { isData, isLast, replayStart, withoutId } from "./message.ts";
-import { onAbort, Output, type Settings, signalOf } from "./output.ts";
-import { cancelRun, followRun, isChatRun } from "./run.ts";
+import { Output, type Settings, signalOf } from "./output.ts";
+import { followRun, isChatRun } from "./run.ts";
 import { chunkOf, StatusAnswer } from "./statuses.ts";
+import type { Ending } from "./stop.ts";
 
 /** The most statuses that the server selects with `last`. */
 const maxLast = 10_000;
@@ -18,8 +20,9 @@ const maxLast = 10_000;
 const isNotTheirs = (error: unknown): boolean => error instanceof StatuswireError && error.kind === "not_theirs";
 
 /** Null if there is none, which includes a chat whose conversation does not exist yet. */
-export async function resume(settings: Settings, chatId: string, stop: AbortSignal | undefined, isReplaced: () => boolean): Promise<ReadableStream<UIMessageChunk> | null> {
+export async function resume(settings: Settings, chatId: string, ending: Ending): Promise<ReadableStream<UIMessageChunk> | null> {
   const { client } = settings;
+  const stop = ending.left;
   let failure: unknown;
   try {
     const { runs } = await runsOf(client, chatId).list({ states: ["running", "waiting"], limit: 100 });
@@ -28,7 +31,7 @@ export async function resume(settings: Settings, chatId: string, stop: AbortSign
     if (run !== undefined) {
       const output = new Output(stop);
       followRun(client, chatId, run.id, output, "replay");
-      onAbort(stop, () => void Promise.resolve().then(() => (isReplaced() ? undefined : cancelRun(client, chatId, run.id))));
+      ending.onStop(() => cancelRun(client, chatId, run.id));
       return output.stream;
     }
   } catch (error) {

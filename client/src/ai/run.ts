@@ -1,72 +1,78 @@
 // An answer that is a run.
 
 import type { UIMessageChunk } from "ai";
-import { againOf, retryMillis } from "../context.ts";
-import { pause } from "../deferred.ts";
-import { type StatuswireError, UnavailableError } from "../errors.ts";
-import { randomId } from "../id.ts";
 import type { Client } from "../client.ts";
-import { type Run, type RunSummary, runsOf } from "../runs.ts";
-import { ChunkDecoder, chatFormat, chatPart } from "./format.ts";
-import { Parts, replayStart, withoutId } from "./message.ts";
+import { RequestError } from "../errors.ts";
+import { hasEnded, type Run, type RunSummary, type Runs, runsOf, type RunView } from "../runs.ts";
+import { isNotFound } from "../runs/requests.ts";
+import { errorOf, inputOf, isRequested } from "../turns/turn.ts";
+import { chatFormat } from "./format.ts";
+import { Parts, withoutId } from "./message.ts";
 import type { Output } from "./output.ts";
+import { ChunkReader } from "./reader.ts";
+import { beginningOf, isTelling, messageIdOf, type Previous } from "./replay.ts";
 
-export const newRunId = (): string => `chat-${randomId()}`;
-
-/** Whether a transport chose this id, so that it is the answer to one particular request. */
-export const isRequested = (id: string): boolean => /^chat-[0-9a-f]{32}$/.test(id);
-
-export const isChatRun = ({ id, metadata }: RunSummary): boolean => isRequested(id) || metadata.format === chatFormat;
+export const isChatRun = ({ id, metadata }: RunSummary): boolean => metadata.format === chatFormat || (isRequested(id) && metadata.worker === undefined);
 
 /** `continuation`: the answer extends an assistant message that the chat has. */
-type Mode = "new message" | "continuation" | "replay";
+export type Mode = "new message" | "continuation" | "replay";
 
 /** Writes the run's chunks to the output, from the first one, and ends it with the run. */
 export function followRun(client: Client, chatId: string, id: string, output: Output, mode: Mode): void {
-  const decoder = new ChunkDecoder();
-  const parts = new Parts();
-  let isFirst = true;
-  const take = (chunks: UIMessageChunk[]): void => {
-    const [first] = chunks;
-    if (first === undefined) return;
-    // The run's id names the message unless the back end does, so all tabs and replays agree.
-    if (isFirst && mode === "replay") output.push(replayStart(chunks, id));
-    if (isFirst && mode === "new message" && first.type === "start") first.messageId ??= id;
-    isFirst = false;
-    for (const chunk of mode === "replay" ? chunks.flatMap((one) => parts.accept(withoutId(one))) : chunks) output.push(chunk);
-  };
-  const follower = runsOf(client, chatId).follow(id, {
-    signal: output.ended,
-    onText(part, text) {
-      try {
-        if (part === chatPart) take(decoder.decode(text) as UIMessageChunk[]);
-      } catch (error) {
-        output.end(error);
-      }
-    },
-  });
-  void follower.closed.then((error) => {
-    const { run } = follower.current;
-    if (run?.state === "completed") take(decoder.end() as UIMessageChunk[]);
+  const runs = runsOf(client, chatId);
+  const reader = new ChunkReader();
+  const write = mode === "replay" ? replayTo(output, previousIn(runs)) : sendTo(output, mode);
+  const take = async ({ run, state, reason }: RunView): Promise<void> => {
+    if (output.ended.aborted) return;
+    // The SDK cannot take back what it has shown.
+    if (run && reader.isVoid(run)) throw new RequestError("refused", "the answer was started again: resume the chat to see it", { code: "text_replaced" });
+    if (run) await write(reader.read(run), run);
+    if (state !== "ended") return;
     if (run?.state === "cancelled") output.push({ type: "abort" });
-    return output.end(error ?? (run && errorOf(run)));
-  });
+    output.end(reason ?? (run && errorOf(run)));
+  };
+  let last = Promise.resolve();
+  runs.follow(id, { signal: output.ended, onChange: (view) => void (last = last.then(() => take(view)).catch((error: unknown) => output.end(error))) });
 }
 
-function errorOf({ state, error }: Run): Error | undefined {
-  if (state === "timed_out") return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");
-  if (state !== "failed") return undefined;
-  return new Error(typeof error === "string" ? error : (JSON.stringify(error) ?? "the run failed"));
+type Write = (chunks: UIMessageChunk[], run: Run) => Promise<void> | void;
+
+/** Writes an answer that the chat has asked for. Its message gets the id that it has in every other tab. */
+export function sendTo(output: Output, mode: Mode): (chunks: UIMessageChunk[], run: Run) => void {
+  let isFirst = true;
+  return (chunks, run) => {
+    for (const chunk of chunks) {
+      if (chunk.type !== "start") output.push(chunk);
+      else if (mode === "continuation") output.push(inputOf(run) === undefined ? chunk : withoutId(chunk));
+      else output.push(isFirst ? { ...chunk, messageId: chunk.messageId ?? run.id } : chunk);
+      isFirst = false;
+    }
+  };
 }
 
-/** Retries through an outage. A refusal is ignored: the run has ended, or this user may not cancel it. */
-export async function cancelRun(client: Client, chatId: string, id: string): Promise<void> {
-  const closing = new AbortController();
-  const leave = client.on(({ type }) => type === "closed" && closing.abort());
-  for (let attempt = 0; !closing.signal.aborted; attempt++) {
-    const error = await runsOf(client, chatId).cancel(id).catch((failure: StatuswireError) => failure);
-    if (!error || againOf(error) !== "always" || client.state === "refused") break;
-    await pause(retryMillis(attempt, error.retryAfterMillis), closing.signal);
-  }
-  leave();
+/** In a replay the SDK clears the message. So nothing is written until it is known whether the run continues one. */
+function replayTo(output: Output, previous: Previous): Write {
+  const parts = new Parts();
+  let held: UIMessageChunk[] | undefined = [];
+  return async (chunks, run) => {
+    if (held !== undefined) {
+      held.push(...chunks);
+      if (held.length === 0) return;
+      const beginning = await beginningOf(run, held, previous);
+      if (beginning === undefined && inputOf(run) === undefined && !isTelling(held) && !hasEnded(run.state) && (await previous(run, false))) return;
+      output.push({ type: "start", messageId: beginning?.id ?? messageIdOf(run, held) });
+      chunks = [...(beginning?.chunks ?? []), ...held];
+      held = undefined;
+    }
+    for (const chunk of chunks.flatMap((one) => parts.accept(withoutId(one)))) output.push(chunk);
+  };
+}
+
+function previousIn(runs: Runs): Previous {
+  let listing: ReturnType<Runs["list"]> | undefined;
+  return async ({ id }, parts) => {
+    const all = (await (listing ??= runs.list({ limit: 20 }))).runs.filter((run) => isChatRun(run) && run.metadata.refused === undefined);
+    const before = all.find((_, index) => all[index - 1]?.id === id);
+    return before && runs.get(before.id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
+  };
 }

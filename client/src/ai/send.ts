@@ -7,25 +7,28 @@ import { deferred, pause, throwIfAborted } from "../deferred.ts";
 import { AccessError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
 import { runsOf } from "../runs.ts";
+import { isNotFound } from "../runs/requests.ts";
 import type { Status } from "../status.ts";
 import type { Subscription } from "../subscription.ts";
+import { cancelRun, lateStartMillis } from "../turns/cancel.ts";
+import { isRequested, newRunId } from "../turns/turn.ts";
+import { answerApprovals } from "./decide.ts";
 import { isData, isLast, Parts } from "./message.ts";
 import { onAbort, Output, type Settings } from "./output.ts";
-import { cancelRun, followRun, isChatRun, isRequested, newRunId } from "./run.ts";
+import { followRun, isChatRun } from "./run.ts";
 import { chunkOf, lingerMillis, StatusAnswer } from "./statuses.ts";
+import type { Ending } from "./stop.ts";
 
 interface Request {
   readonly chatId: string;
   readonly messages: readonly UIMessage[];
   readonly messageId?: string | undefined;
-  readonly abortSignal: AbortSignal | undefined;
+  readonly ending: Ending;
 }
 
 /** An unfinished answer without a run is waited for while it keeps arriving, but only so long. */
 const rivalQuietMillis = 1_000;
 const rivalLimitMillis = 10_000;
-/** After a stop, how long a run that has not started is waited for, to cancel it. */
-const lateStartMillis = 60_000;
 /** A conversation that `send` creates may take a moment to be visible. The pauses add up to about 10 s. */
 const joinAttempts = 6;
 
@@ -42,7 +45,7 @@ export class Sender {
     const { chatId } = request;
     const exchange = new Exchange(this.#settings, request, this.#unanswered.has(chatId));
     this.#unanswered.delete(chatId);
-    onAbort(request.abortSignal, () => {
+    onAbort(request.ending.left, () => {
       if (!exchange.isUnanswered) return;
       this.#unanswered.set(chatId, exchange);
       onAbort(exchange.watchEnded, () => this.#unanswered.get(chatId) === exchange && this.#unanswered.delete(chatId));
@@ -56,7 +59,7 @@ class Exchange {
   readonly #settings: Settings;
   readonly #request: Request;
   readonly #conversation: Conversation;
-  readonly #runId = newRunId();
+  #runId = newRunId();
   readonly #output: Output;
   readonly #watch = new AbortController(); // ends the subscription
   #subscription: Subscription | undefined;
@@ -64,13 +67,14 @@ class Exchange {
   #hasRival: boolean;
   #onRivalChunk = (): void => {};
   #hasRun = false;
+  #hasSeenStart = false; // of #runId, before the request was sent
 
   constructor(settings: Settings, request: Request, hasRival: boolean) {
     this.#settings = settings;
     this.#request = request;
     this.#conversation = settings.client.conversation(request.chatId);
     this.#hasRival = hasRival;
-    this.#output = new Output(request.abortSignal);
+    this.#output = new Output(request.ending.left);
     onAbort(this.#output.ended, () => this.#stopWatching());
   }
 
@@ -83,13 +87,18 @@ class Exchange {
   }
 
   async begin(start: (runId: string) => Promise<unknown>): Promise<ReadableStream<UIMessageChunk>> {
-    const { abortSignal, messages } = this.#request;
+    const { ending, messages } = this.#request;
     try {
       const exists = await this.#subscribe({ snapshot: true }).then(() => true, falseIfNotTheirs);
       if (exists && this.#hasRival) await this.#awaitRival();
-      throwIfAborted(abortSignal);
+      const isStarted = exists && (await this.#decide());
+      throwIfAborted(ending.left);
       this.#answer = new StatusAnswer(this.#output, this.#settings.silenceMillis, new Parts(messages), this.#hasRival);
       this.#answer.isLive = () => this.#subscription?.state === "live";
+      if (isStarted) {
+        this.#adopt(this.#runId);
+        return this.#output.stream;
+      }
       const sentAt = Date.now();
       await start(this.#runId).finally(() => {
         // Also if it throws: an aborted request may have reached the back end.
@@ -100,6 +109,22 @@ class Exchange {
       this.#output.end();
       throw error;
     }
+  }
+
+  get #continued(): UIMessage | undefined {
+    const { messages, messageId } = this.#request;
+    return messages.find((message) => message.id === messageId) ?? messages.at(-1);
+  }
+
+  /** Stores the request's approvals. True if another tab has decided the same, and its run has started. */
+  async #decide(): Promise<boolean> {
+    const { client } = this.#settings;
+    const { chatId } = this.#request;
+    const id = await answerApprovals(client, chatId, this.#continued);
+    if (id === undefined) return false;
+    this.#runId = id;
+    const run = await runsOf(client, chatId).get(id, { parts: false }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
+    return run !== undefined || this.#hasSeenStart;
   }
 
   async #subscribe(position: { snapshot: true } | { from: Place }): Promise<void> {
@@ -155,6 +180,7 @@ class Exchange {
   #take(status: Status): void {
     const chunk = status.category === this.#settings.category ? chunkOf(status) : undefined;
     if (this.#answer === undefined || status.snapshot) {
+      this.#hasSeenStart ||= status.run === this.#runId;
       if (chunk === undefined) return;
       if (!isData(chunk)) this.#hasRival = !isLast(chunk) || (status.snapshot && this.#hasRival);
       this.#onRivalChunk();
@@ -184,13 +210,12 @@ class Exchange {
   #adopt(id: string): void {
     if (!this.isUnanswered && (this.#hasRun || id !== this.#runId)) return;
     const { client } = this.#settings;
-    const { chatId, messages, messageId, abortSignal } = this.#request;
+    const { chatId, ending } = this.#request;
     this.#hasRun = true;
     this.#answer?.dispose();
     this.#watch.abort();
-    onAbort(abortSignal, () => void cancelRun(client, chatId, id));
-    const continued = messages.find((message) => message.id === messageId) ?? messages.at(-1);
-    if (!this.#output.ended.aborted) followRun(client, chatId, id, this.#output, continued?.role === "assistant" ? "continuation" : "new message");
+    ending.onStop(() => cancelRun(client, chatId, id));
+    if (!this.#output.ended.aborted) followRun(client, chatId, id, this.#output, this.#continued?.role === "assistant" ? "continuation" : "new message");
   }
 
   #close(error: unknown): void {
@@ -200,7 +225,7 @@ class Exchange {
   }
 
   #stopWatching(): void {
-    if (this.#request.abortSignal?.aborted !== true || !this.isUnanswered) return this.#watch.abort();
+    if (!this.#request.ending.left.aborted || !this.isUnanswered) return this.#watch.abort();
     const timer = setTimeout(() => this.#watch.abort(), lateStartMillis);
     onAbort(this.#watch.signal, () => clearTimeout(timer));
   }

@@ -1,19 +1,36 @@
-// The back end of `chatTransport`: writes an AI SDK message stream to a run.
+// The back end of the AI SDK's chats: writes a message stream to a run, as the next turn.
 
-import { type Chunk, ChunkEncoder, chatFormat, chatPart } from "../ai/format.ts";
-import { unlessAborted } from "../deferred.ts";
+import { decisionsOf, OpenApprovals } from "../ai/approvals.ts";
+import { type Chunk, chatFormat } from "../ai/format.ts";
+import { bad, check } from "../checks.ts";
+import { StatuswireError } from "../errors.ts";
 import { randomId } from "../id.ts";
+import { fieldsOf } from "../status.ts";
+import { isRequested, isTurnRefusal } from "../turns/turn.ts";
+import { closeApprovals, newestApprovals } from "./approvals.ts";
+import { ChunkWriter } from "./chunks.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
+import { logError, report, untilAborted } from "./source.ts";
+import { endTurn, startTurn, type Turn } from "./turn.ts";
 
 /** What `toUIMessageStream` or `createUIMessageStream` returns. */
 export type ChatChunks = ReadableStream<Chunk> | AsyncIterable<Chunk>;
 
-export interface StreamChatOptions extends Omit<RunOptions, "id"> {
+export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" | "ifNewest" | "resume" | "replace"> {
   /** The conversation. */
   readonly chatId: string;
-  /** From the transport's `send`. Without it, a chat takes the next run that starts. */
+  /** From the page's request. Without it, a chat takes the next run that starts. */
   readonly runId?: string | undefined;
+  /**
+   * From the page's request. The last one is stored with the turn, for every member to see, unless it
+   * is a system message. Its approvals are checked against the stored answers.
+   */
+  readonly messages?: readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
+  /** From a shared chat's request: the newest turn that the user saw. */
+  readonly after?: string | null | undefined;
+  /** Lets this answer run beside others. It is then no turn: nothing is refused, and approvals do not show as waiting. */
+  readonly parallel?: boolean | undefined;
   /** The chat shows an error when the worker is silent for so long. Default 30 s. */
   readonly timeoutMillis?: number | undefined;
   /** Of the deltas. Default `engine`. */
@@ -28,64 +45,85 @@ export interface ChatRun {
   readonly finished: Promise<void>;
 }
 
+type Produce = (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>;
+
+/** `isOldServer`: it has neither labels nor replacing deltas. */
+type Started = Turn & { readonly isOldServer?: boolean };
+
+const badRequest = 20101;
+const isBadRequest = (error: unknown): boolean => error instanceof StatuswireError && error.errCode === badRequest;
+
 /**
  * Starts a run and resolves; the answer continues in the background. The run fails if the
- * stream throws or has an `error` chunk. A repeated `runId` does not call `produce` again.
+ * stream throws or has an `error` chunk. A repeated `runId` does not call `produce` again,
+ * unless `attempt` is higher.
+ *
+ * If another turn came first, `produce` is not called. With `messages` or `after`, this then rejects
+ * with an error that `isTurnRefusal` recognizes. Without them, the run fails with that error's text.
  */
-export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>): Promise<ChatRun> {
-  const { chatId, runId, category, onError = logError, metadata, timeoutMillis = 30_000, ...rest } = options;
-  const worker = randomId();
-  const run = await publisher.startRun(chatId, { ...rest, id: runId, timeoutMillis, metadata: { ...metadata, format: chatFormat, worker } });
-  return { id: run.id, finished: run.metadata.worker === worker ? answer(run, produce, category, onError) : run.release() };
+export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
+  const { messages, after, parallel } = options;
+  check("messages", messages, Array.isArray(messages), "the messages of the page's request");
+  if (parallel && (messages !== undefined || after !== undefined)) bad("a parallel answer is no turn, so it takes neither messages nor after");
+  if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
+  const started = await start(publisher, options);
+  return { id: started.run.id, finished: started.isNew ? answer(publisher, started, options, produce) : Promise.resolve() };
 }
 
-async function answer(run: WorkerRun, produce: (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>, category: string | undefined, onError: (error: unknown) => string): Promise<void> {
-  const part = run.part(chatPart, { category });
-  const encoder = new ChunkEncoder();
-  let error: string | undefined;
+async function start(publisher: Publisher, options: StreamChatOptions): Promise<Started> {
+  const { chatId, runId, messages, after, parallel, category, onError = logError, timeoutMillis = 30_000, ...rest } = options;
+  const run = { ...rest, id: runId, timeoutMillis };
+  const last: unknown = messages?.at(-1);
+  const { id, role, parts } = fieldsOf(last);
+  if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) bad("the last of messages is no UIMessage: it needs an id and parts");
+  const input = messages && { messages: role === "user" || role === "assistant" ? [last] : [] };
+  const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, decisions: decisionsOf(last), category });
+  if (messages !== undefined || after !== undefined) return asTurn();
+
+  // The caller was written before turns. It expects no refusal, and its server or its own Publisher may be as old.
+  if (typeof publisher.listRuns !== "function") return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
   try {
-    for await (const chunk of untilAborted(Promise.resolve(produce(run)), run.signal)) {
-      part.write(encoder.encode(chunk));
-      if (chunk.type === "error") error ??= String((chunk as { errorText?: unknown }).errorText);
+    if (!parallel && runId !== undefined && isRequested(runId)) return await asTurn();
+    const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
+    if (started.isNew && !parallel) await newestApprovals(publisher, chatId).then((asked) => closeApprovals(publisher, asked)).catch((error: unknown) => report(onError, error));
+    return started;
+  } catch (error) {
+    if (isBadRequest(error)) return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
+    if (!isTurnRefusal(error) || (run.attempt ?? 1) !== 1) throw error;
+    const refused = await startUnlabelled(publisher, chatId, { ...run, metadata: { ...run.metadata, refused: error.code } });
+    if (refused.isNew) await refused.run.end({ error });
+    return { run: refused.run, isNew: false };
+  }
+}
+
+async function startUnlabelled(publisher: Publisher, chatId: string, options: RunOptions): Promise<Turn> {
+  const worker = randomId();
+  const run = await publisher.startRun(chatId, { ...options, metadata: { ...options.metadata, format: chatFormat, worker } });
+  const isNew = !run.alreadyEnded && run.metadata.worker === worker;
+  if (!isNew) await run.release();
+  return { run, isNew };
+}
+
+async function answer(publisher: Publisher, { run, isOldServer }: Started, options: StreamChatOptions, produce: Produce): Promise<void> {
+  const { category, messages, parallel, onError = logError } = options;
+  const writer = new ChunkWriter(run, category, !isOldServer);
+  const approvals = new OpenApprovals(messages?.at(-1));
+  let error: string | undefined;
+  let messageId: unknown;
+  try {
+    try {
+      for await (const chunk of untilAborted(Promise.resolve(produce(run)), run.signal)) {
+        writer.write(chunk);
+        approvals.take(chunk);
+        if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
+        if (chunk.type === "error") error ??= String(fieldsOf(chunk).errorText);
+      }
+    } finally {
+      writer.flush();
     }
   } catch (thrown) {
     if (!run.signal.aborted) error = report(onError, thrown);
   }
-  await run.end({ error }).catch((failure: unknown) => report(onError, failure));
-}
-
-/** Stops at the signal even if the stream ignores it. */
-async function* untilAborted(pending: Promise<ChatChunks>, signal: AbortSignal): AsyncGenerator<Chunk, void, void> {
-  const opening = pending.then(iteratorOf);
-  try {
-    const iterator = await unlessAborted(opening, signal);
-    while (!signal.aborted) {
-      const next = await unlessAborted(iterator.next(), signal);
-      if (next.done === true) return;
-      yield next.value;
-    }
-  } finally {
-    opening.then((iterator) => iterator.return?.()).catch(() => {});
-  }
-}
-
-function iteratorOf(chunks: ChatChunks): AsyncIterator<Chunk, unknown> {
-  if (!("getReader" in chunks)) return chunks[Symbol.asyncIterator]();
-  const reader = chunks.getReader();
-  return { next: () => reader.read() as Promise<IteratorResult<Chunk, unknown>>, return: async () => ({ done: true, value: await reader.cancel() }) };
-}
-
-const hidden = "An error occurred.";
-
-function logError(error: unknown): string {
-  console.error(error);
-  return hidden;
-}
-
-function report(onError: (error: unknown) => string, error: unknown): string {
-  try {
-    return onError(error) || hidden;
-  } catch (thrown) {
-    return logError(thrown);
-  }
+  const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
+  await endTurn(publisher, run, { error, result, approvals: parallel || isOldServer ? [] : approvals.all }, options, (failure) => void report(onError, failure));
 }

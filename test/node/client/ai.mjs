@@ -9,9 +9,12 @@ import { WebSocket } from "ws";
 import { chatTransport } from "../../../client/dist/ai.js";
 import { runsOf } from "../../../client/dist/runs.js";
 import { createPublisher, streamChat } from "../../../client/dist/server.js";
-import { AbstractChat } from "../../../client/node_modules/ai/dist/index.mjs";
 import { MAY_HANG, until } from "../until.mjs";
+import { newProject, sdkVersion } from "./peers.mjs";
 import { Server } from "./statuswire.mjs";
+
+const project = await newProject(sdkVersion);
+const { AbstractChat } = await project.load("ai");
 
 const eventually = (holds, what = String(holds)) => until(holds, what, MAY_HANG.timeout);
 
@@ -25,7 +28,7 @@ before(async () => {
   publisher = createPublisher(service);
   publish = await server.publisher(MAY_HANG.timeout);
 }, MAY_HANG);
-after(() => server.close());
+after(() => Promise.all([server.close(), project.remove()]));
 
 let count = 0;
 

@@ -7,7 +7,9 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { WebSocket } from "ws";
+import { shareChat } from "../../../client/dist/ai/shared.js";
 import * as currentBackEnd from "../../../client/dist/server.js";
+import { AbstractChat } from "../../../client/node_modules/ai/dist/index.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { collect, Server } from "./statuswire.mjs";
 
@@ -127,6 +129,27 @@ describe("runs across releases", () => {
       }
       await finished;
       assert.equal((await page.runs.get(run.id)).state, "completed");
+    });
+
+    test(`an approval and its continuation by the ${version} back end reach the page, and load in a shared chat`, MAY_HANG, async (t) => {
+      const { id, client } = await openPage(t);
+      const call = { toolCallId: "t" };
+      const versions = Array.from({ length: 200 }, (_, n) => ({ ...call, type: "tool-output-available", output: `${n}`.repeat(400), preliminary: true }));
+      const answers = [
+        [{ ...call, type: "tool-input-available", toolName: "refund", input: {} }, { ...call, type: "tool-approval-request", approvalId: "a" }],
+        [...versions, { ...call, type: "tool-output-available", output: "refunded" }],
+      ];
+      for (const answer of answers) {
+        const send = ({ chatId, runId }) => backEnd.streamChat(backEnd.createPublisher(service), { chatId, runId }, () => ReadableStream.from([{ type: "start" }, ...answer, { type: "finish" }]));
+        const { chunks, end } = read(await chatTransport({ client, send }).sendMessages({ chatId: id, trigger: "submit-message", messages: [] }));
+        assert.ifError(await end);
+        assert.deepEqual([chunks[1], chunks.at(-2)], [answer[0], answer.at(-1)]);
+      }
+      const state = { status: "ready", messages: [] };
+      const { close } = shareChat(AbstractChat, { client, id, send: assert.fail, state });
+      t.after(close);
+      await until(() => state.messages.length > 0, "the transcript");
+      assert.deepEqual(state.messages.map(({ parts }) => parts.map(({ type, output, approval }) => [type, output, approval])), [[["tool-refund", "refunded", { id: "a", approved: true }]]]);
     });
 
     test(`stopping a chat reaches the ${version} back end`, MAY_HANG, async (t) => {

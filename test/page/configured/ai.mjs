@@ -2,18 +2,16 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { build, preview } from "../../../client/node_modules/vite/dist/node/index.js";
+import { newProject, root, sdkVersion } from "../../node/client/peers.mjs";
 import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
 import { MAY_HANG, until } from "../../node/until.mjs";
 import { launch, openPage, shows } from "../chromium.mjs";
 
-const root = fileURLToPath(new URL("../../../", import.meta.url));
 const slow = { timeout: 5 * MAY_HANG.timeout };
 
 let browser;
@@ -26,16 +24,11 @@ before(async () => {
 }, slow);
 after(() => Promise.all([browser?.close(), server?.close()]));
 
-/** Builds and serves a Vite project that has the client and its development dependencies. */
+/** Builds and serves a Vite project that has the client, the AI SDK and React. */
 async function project(t, files) {
-  const folder = await mkdtemp(join(tmpdir(), "statuswire-ai-"));
-  t.after(() => rm(folder, { recursive: true, maxRetries: 20, retryDelay: 100 }));
-  const packages = ["ai", "@ai-sdk/react", "react", "react-dom"].map((name) => [name, join("client", "node_modules", name)]);
-  for (const [name, target] of [...packages, ["@statuswire/client", "client"]]) {
-    await mkdir(dirname(join(folder, "node_modules", name)), { recursive: true });
-    await symlink(join(root, target), join(folder, "node_modules", name));
-  }
-  for (const [name, text] of Object.entries({ ...files, "package.json": '{"type":"module"}' })) await writeFile(join(folder, name), text.replaceAll("http://127.0.0.1:8080", server.http));
+  const { folder, remove } = await newProject(sdkVersion);
+  t.after(remove);
+  for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text.replaceAll("http://127.0.0.1:8080", server.http));
   await build({ root: folder, logLevel: "error", build: { minify: false } });
   const site = await preview({ root: folder, logLevel: "error", preview: { host: "127.0.0.1", port: await freePort() } });
   t.after(() => void site.close());
@@ -55,15 +48,15 @@ const tab = (t, url) => openPage(t, browser, { url, before: (page) => page.setDe
 const sees = (page, selector, pattern) => shows(page.locator(selector), pattern, MAY_HANG.timeout);
 
 const chatPage = `
-  import { createElement as h, StrictMode } from "react";
+  import { createElement as h, StrictMode, useState } from "react";
   import { createRoot } from "react-dom/client";
   import { StatuswireProvider } from "@statuswire/client/react";
   import { useRun, useRuns } from "@statuswire/client/react/runs";
   import { useAgent } from "./chat.js";
   import { client } from "./client.js";
 
-  function Chat() {
-    const { messages, status, error, sendMessage, stop } = useAgent("chat");
+  function Chat({ id }) {
+    const { messages, status, error, sendMessage, stop } = useAgent(id);
     const { run, answer } = useRun("chat", useRuns("chat", { states: ["waiting"] }).runs[0]?.id);
     const open = Object.values(run?.questions ?? {}).filter(({ state }) => state === "open");
     return h("main", null,
@@ -71,9 +64,13 @@ const chatPage = `
       h("p", { id: "messages" }, messages.map(({ parts }) => parts.map((part) => part.text ?? part.output ?? "").join("")).join("|")),
       ["count", "deploy"].map((text) => h("button", { key: text, id: text, onClick: () => sendMessage({ text }) }, text)),
       h("button", { id: "stop", onClick: stop }, "stop"),
-      open.map(({ id, text }) => h("button", { key: id, id: "approve", onClick: () => answer(id, "yes") }, text)));
+      open.map((one) => h("button", { key: one.id, id: "approve", onClick: () => answer(one.id, "yes") }, one.text)));
   }
-  createRoot(document.getElementById("root")).render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Chat))));`;
+  function Page() {
+    const [id, setId] = useState("chat");
+    return h("div", null, id && h(Chat, { id }), ["chat", "other", ""].map((to) => h("button", { key: to, id: "to-" + to, onClick: () => setId(to) }, "go")));
+  }
+  createRoot(document.getElementById("root")).render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Page))));`;
 
 // To "count" the model says a word, and then what the test writes to its standard input.
 const mockModel = `
@@ -112,10 +109,10 @@ const routeServer = `
     response.writeHead(status, { Connection: "close" }).end();
   }).listen(process.env.PORT, "127.0.0.1", () => console.log("listening"));`;
 
-test("the README's chat: send, reload, stop, send again, approve from a second tab, kill the worker", slow, async (t) => {
+test("the README's chat: send, leave, reload, stop, send again, approve from a second tab, kill the worker", slow, async (t) => {
   const snippets = [...(await readFile(join(root, "client", "README.md"), "utf8")).matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text);
   const [chat, route] = ["chatTransport(", "streamChat("].map((call) => snippets.find((text) => text.includes(call)));
-  const withTimeout = (millis) => route.replace("publisher, { chatId, runId }", `publisher, { chatId, runId, timeoutMillis: ${millis} }`);
+  const withTimeout = (millis) => route.replace("publisher, { chatId, runId", `publisher, { timeoutMillis: ${millis}, chatId, runId`);
   assert.notEqual(withTimeout(1), route);
   const port = await freePort();
   await server.run("conversation", "create", "chat", "--owner", "alice");
@@ -124,7 +121,8 @@ test("the README's chat: send, reload, stop, send again, approve from a second t
     "vite.config.js": `export default { server: { proxy: { "/api": "http://127.0.0.1:${port}", "/ws": { target: "${server.http}", ws: true, changeOrigin: true, rewriteWsOrigin: true } } } };`,
     "client.js": 'import { createClient } from "@statuswire/client";\nexport const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });',
     "page.js": chatPage,
-    "chat.js": chat,
+    // Pages for SDK 6 were written without `cancel`.
+    "chat.js": sdkVersion === 6 ? chat.replace("transport.cancel(id)", "null") : chat,
     "model.js": mockModel,
     "worker.js": routeServer,
     // The timeout is the only change: too long for a slow machine to reach, or short enough to wait for.
@@ -141,6 +139,14 @@ test("the README's chat: send, reload, stop, send again, approve from a second t
   await page.click("#count");
   await sees(page, "#messages", /^count\|one$/);
   await sees(page, "#status", /^streaming$/);
+
+  // SDK 7 calls stop() when the id changes and when the component unmounts: in the tab that asked, then in one that resumed.
+  for (const away of ["#to-other", "#to-"]) {
+    await page.click(away);
+    await sees(page, "#messages", /^$/);
+    await page.click("#to-chat");
+    await sees(page, "#messages", /^one$/);
+  }
 
   await page.reload();
   worker.child.stdin.write(" two");

@@ -1,0 +1,100 @@
+// A run may continue a message, after an approval or a tool that ran in the page. Its chunks then
+// make sense only after those of the message so far, which this file provides.
+
+import type { UIMessage, UIMessageChunk } from "ai";
+import type { Run } from "../runs/run.ts";
+import { fieldsOf } from "../status.ts";
+import { approvalRunOf, continuationIdOf, inputOf } from "../turns/turn.ts";
+import { ChunkReader } from "./reader.ts";
+
+/** The chat run before another one. Its text is needed only with `parts`. */
+export type Previous = (run: Run, parts: boolean) => Promise<Run | undefined>;
+
+export interface Beginning {
+  readonly id: string;
+  readonly chunks: readonly UIMessageChunk[];
+}
+
+/** The message that a turn's request ended with, if the back end stored it. */
+export function sentMessageOf(run: Run): UIMessage | undefined {
+  const { messages } = fieldsOf(inputOf(run));
+  const message: unknown = Array.isArray(messages) ? messages.at(-1) : undefined;
+  const { id, role, parts } = fieldsOf(message);
+  if (typeof id !== "string" || (role !== "user" && role !== "assistant") || !Array.isArray(parts)) return undefined;
+  return { ...(message as UIMessage), parts: parts.filter((part) => typeof fieldsOf(part).type === "string") };
+}
+
+/** The run's id names the message unless the back end does, so all tabs and replays agree. */
+export const messageIdOf = (run: Run, chunks: readonly UIMessageChunk[]): string => chunks.find((chunk) => chunk.type === "start")?.messageId ?? run.id;
+
+/** Whether these first chunks of a run show if it continues a message. */
+export const isTelling = (chunks: readonly UIMessageChunk[]): boolean => chunks.some(({ type }) => type !== "start" && type !== "message-metadata" && !type.startsWith("data-"));
+
+/** The message that a run continues, as chunks. Without a stored input, that is inferred from the runs before. */
+export async function beginningOf(run: Run, chunks: readonly UIMessageChunk[], previous: Previous): Promise<Beginning | undefined> {
+  if (inputOf(run) !== undefined) {
+    const message = sentMessageOf(run);
+    return message?.role === "assistant" ? { id: message.id, chunks: chunksOf(message) } : undefined;
+  }
+  const summary = await previous(run, false);
+  const named = chunks.find((chunk) => chunk.type === "start")?.messageId;
+  const foreign = foreignCallsOf(chunks);
+  if (summary === undefined) return undefined;
+  const isLinked = run.id === continuationIdOf(approvalRunOf(summary) ?? "") || (named !== undefined && (named === summary.id || named === fieldsOf(summary.result).message));
+  const before = isLinked || foreign.size > 0 ? await previous(run, true) : undefined;
+  if (before === undefined) return undefined;
+  const own = new ChunkReader().read(before);
+  const earlier = await beginningOf(before, own, previous);
+  const all = [...(earlier?.chunks ?? []), ...own.filter(({ type }) => type !== "error" && type !== "abort")];
+  const denied = new Set(chunks.flatMap((chunk) => (chunk.type === "tool-output-denied" ? [chunk.toolCallId] : [])));
+  const restored = all.flatMap((chunk): UIMessageChunk[] => {
+    if (chunk.type.startsWith("data-") && fieldsOf(chunk).transient === true) return [];
+    if (chunk.type === "tool-input-available" && all.some((other) => other.type === "tool-output-available" && other.toolCallId === chunk.toolCallId)) return quietCall(fieldsOf(chunk));
+    if (chunk.type !== "tool-approval-request" || !foreign.has(chunk.toolCallId)) return [chunk];
+    return [chunk, as({ type: "tool-approval-response", approvalId: chunk.approvalId, approved: !denied.has(chunk.toolCallId) })];
+  });
+  return { id: named ?? earlier?.id ?? messageIdOf(before, own), chunks: restored };
+}
+
+/** The tool calls that get an output in these chunks without having begun in them. */
+function foreignCallsOf(chunks: readonly UIMessageChunk[]): Set<unknown> {
+  const callsOf = (prefix: string): unknown[] => chunks.filter(({ type }) => type.startsWith(prefix)).map((chunk) => fieldsOf(chunk).toolCallId);
+  const begun = new Set(callsOf("tool-input-"));
+  return new Set(callsOf("tool-output-").filter((call) => !begun.has(call)));
+}
+
+/** Some of these chunks exist only in version 7 of the SDK. Version 6 skips them. */
+const as = (chunk: object): UIMessageChunk => Object.fromEntries(Object.entries(chunk).filter(([, value]) => value !== undefined)) as UIMessageChunk;
+
+/** A call that has its result. At `tool-input-available`, the SDK would have the page run the tool again. */
+const quietCall = ({ input, ...call }: Record<string, unknown>): UIMessageChunk[] => [
+  as({ ...call, type: "tool-input-start" }),
+  as({ type: "tool-input-delta", toolCallId: call.toolCallId, inputTextDelta: JSON.stringify(input) ?? "" }),
+];
+
+function chunksOf({ parts, metadata }: UIMessage): UIMessageChunk[] {
+  const chunks = parts.flatMap((part, index): UIMessageChunk[] => {
+    const { text, providerMetadata, citations, id = `restored-${index}` } = fieldsOf(part);
+    if (part.type === "step-start") return [{ type: "start-step" }];
+    if ("toolCallId" in part) return toolChunksOf(fieldsOf(part));
+    if (part.type !== "text" && part.type !== "reasoning") return [as(part)];
+    return [as({ type: `${part.type}-start`, id, providerMetadata }), as({ type: `${part.type}-delta`, id, delta: text }), as({ type: `${part.type}-end`, id, citations })];
+  });
+  return metadata === undefined ? chunks : [{ type: "message-metadata", messageMetadata: metadata }, ...chunks];
+}
+
+function toolChunksOf(part: Record<string, unknown>): UIMessageChunk[] {
+  const { type, state, toolCallId, input, output, errorText, preliminary, title, toolMetadata, providerExecuted } = part;
+  const dynamic = type === "dynamic-tool" || undefined;
+  const toolName = dynamic ? part.toolName : String(type).slice("tool-".length);
+  const call = { toolCallId, toolName, input, dynamic, title, toolMetadata, providerExecuted, providerMetadata: part.callProviderMetadata };
+  const chunks = state === "output-available" || state === "output-error" || state === "input-streaming" ? quietCall(call) : [as({ ...call, type: "tool-input-available" })];
+  const { id: approvalId, approved, reason, requestReason, descriptor, ...request } = fieldsOf(part.approval);
+  if (approvalId !== undefined) chunks.push(as({ ...request, type: "tool-approval-request", toolCallId, approvalId, reason: requestReason, approvalDescriptor: descriptor }));
+  if (approved !== undefined) chunks.push(as({ type: "tool-approval-response", approvalId, approved, reason }));
+  const result = { toolCallId, providerMetadata: part.resultProviderMetadata };
+  if (state === "output-available") chunks.push(as({ ...result, type: "tool-output-available", output, preliminary }));
+  if (state === "output-error") chunks.push(as({ ...result, type: "tool-output-error", errorText }));
+  if (state === "output-denied") chunks.push(as({ toolCallId, type: "tool-output-denied" }));
+  return chunks;
+}

@@ -1,0 +1,309 @@
+// Keeps one of the SDK's chats equal to a conversation's transcript.
+//
+// While the chat has a request of its own, the SDK writes its messages. At all other times this
+// does, along with its status and error.
+
+import type { AbstractChat, ChatInit, ChatStatus, ChatTransport, UIMessage, UIMessageChunk } from "ai";
+import { retryMillis } from "../context.ts";
+import { throwIfAborted } from "../deferred.ts";
+import type { StatuswireError } from "../errors.ts";
+import { hasCode } from "../runs/codes.ts";
+import { entryOf, hasEnded } from "../runs/run.ts";
+import type { Host } from "../runs/tracker.ts";
+import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
+import { TurnFollower, type TurnsView } from "../turns/follower.ts";
+import { requestTurn } from "../turns/request.ts";
+import { approvalRunOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
+import { answerOf, type ToolPart, toolPartsOf } from "./approvals.ts";
+import { chatFormat } from "./format.ts";
+import { onAbort } from "./output.ts";
+import { approvalIdOf, concluded, responded, withAnswers, withToolParts } from "./parts.ts";
+import { quietEnd, streamTurn } from "./stream.ts";
+import { Transcript } from "./transcript.ts";
+
+type SdkRequest<M extends UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0];
+
+/** What a shared chat hands to `send`. Pass `chatId`, `runId`, `after` and `messages` on to `streamChat`. */
+export type SharedChatRequest<M extends UIMessage = UIMessage> = SdkRequest<M> & { readonly runId: string; readonly after: string | null };
+
+export interface SharedChatOptions<M extends UIMessage = UIMessage> extends Omit<ChatInit<M>, "id" | "transport"> {
+  /** The conversation. It may be created by the first `send`. */
+  readonly id: string;
+  /** Asks the application's back end for the next turn, and returns when it has agreed. What it throws is the chat's error. */
+  readonly send: (request: SharedChatRequest<M>) => Promise<unknown>;
+  /** How many stored turns to load, 1 to 100. Default 50. Earlier messages must come from `messages`. */
+  readonly turns?: number;
+  /** The chat fails when a run does not start for so long after `send`. Default an hour. */
+  readonly silenceMillis?: number;
+}
+
+/** What a shared chat knows beyond the SDK's state. */
+export interface SharedChatView<M extends UIMessage = UIMessage> {
+  /** The stored turns have not arrived yet. */
+  readonly isLoading: boolean;
+  /** The user's message that the last send could not add to the chat, for offering it again. */
+  readonly unsent: M | undefined;
+}
+
+/** How long a tab leaves it to the one that gave the last answer to ask for the continuation. */
+const patienceMillis = 3_000;
+const maxContinuations = 5;
+const frameMillis = 16;
+
+export class Session<M extends UIMessage> {
+  readonly #host: Host;
+  readonly #chat: AbstractChat<M>;
+  readonly #options: () => SharedChatOptions<M>;
+  readonly #onChange: (view: SharedChatView<M>) => void;
+  readonly #turns: TurnFollower;
+  readonly #transcript: Transcript<M>;
+  readonly #closed = new AbortController();
+  #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
+  #after: string | null | undefined; // the newest turn in the chat's messages; undefined before the first
+  #requests = 0; // that the SDK has not finished
+  #own: { readonly runId: string; isSent: boolean } | undefined; // the newest of them
+  #error: Error | undefined; // of what this tab did last
+  #attempt: string | undefined; // the newest that was shown
+  #dismissed: string | undefined; // the attempt whose error was cleared
+  readonly #stopped = new Set<string>(); // runs
+  #cancelling: Promise<unknown> = Promise.resolve();
+  /** What this tab knows about the last message, until the next turn stores it. */
+  readonly #local = { outputs: new Map<unknown, object>(), reasons: new Map<string, string>(), hasDecided: false, continuations: 0 };
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #continuing: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(host: Host, chat: AbstractChat<M>, options: () => SharedChatOptions<M>, onChange: (view: SharedChatView<M>) => void) {
+    const { id, turns = 50, messages = [] } = options();
+    this.#host = host;
+    this.#chat = chat;
+    this.#options = options;
+    this.#onChange = onChange;
+    this.#transcript = new Transcript(messages);
+    this.#turns = new TurnFollower(host, id, { format: chatFormat, limit: turns });
+    onAbort(this.#closed.signal, this.#turns.listen(() => this.#changed()));
+    this.#turns.start();
+  }
+
+  /** Leaves the chat. That cancels nothing. */
+  close(): void {
+    this.#closed.abort(quietEnd());
+    this.#turns.stop();
+    clearTimeout(this.#timer);
+    clearTimeout(this.#continuing);
+  }
+
+  async send(request: SdkRequest<M>): Promise<ReadableStream<UIMessageChunk>> {
+    const left = new AbortController();
+    for (const signal of [request.abortSignal, this.#closed.signal]) onAbort(signal, () => left.abort(quietEnd()));
+    const last = request.messages.at(-1);
+    const isSecond = this.#requests++ > 0 && this.#own !== undefined && !this.#stopped.has(this.#own.runId);
+    const own = { runId: newRunId(), isSent: false };
+    const wasDecided = this.#isDecided(request.messages.at(-2)) && this.#local.continuations < maxContinuations && this.#turns.view.approvals?.canControl === true;
+    this.#forgetError();
+    try {
+      if (isSecond || (wasDecided && last?.role === "user")) throw refusalOf("turn_in_progress");
+      this.#own = own;
+      const messages = await this.#prepare(request.messages, left.signal);
+      const { send, silenceMillis = 3_600_000 } = this.#options();
+      const { runId } = own;
+      const after = this.#after ?? null;
+      const start = async (): Promise<unknown> => ((own.isSent = true), send({ ...request, messages, runId, after }));
+      await requestTurn(this.#turns, { runId, after, send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: left.signal, stopped: this.#stopped });
+      this.#moveTo(runId);
+      this.#attempt = attemptKeyOf(this.#turns.view);
+      return streamTurn(this.#turns, runId, last?.role === "assistant" ? "continuation" : "new message", left.signal);
+    } catch (error) {
+      // Another tab has asked for the same continuation.
+      if (left.signal.aborted || (isTurnRefusal(error) && last?.role === "assistant")) throw quietEnd();
+      if (last?.role === "user" && request.trigger === "submit-message") this.#tell({ unsent: last });
+      throw error;
+    }
+  }
+
+  /** Makes it the chat's error. */
+  fail(error: Error): void {
+    this.#error = error;
+    this.#changed();
+    this.#options().onError?.(error);
+  }
+
+  /** The SDK has finished a request, in whatever way. */
+  finished(): void {
+    this.#requests = Math.max(this.#requests - 1, 0);
+    this.#changed();
+  }
+
+  /** Cancels the open turn, whoever asked for it; otherwise this tab's request, or the open approvals. */
+  async stop(): Promise<void> {
+    const { client } = this.#host;
+    const { conversation } = this.#turns.requests;
+    const { turns, approvals } = this.#turns.view;
+    const own = this.#requests > 0 ? this.#own : undefined;
+    if (own !== undefined) this.#stopped.add(own.runId);
+    if (own?.isSent && this.#turns.get(own.runId) === undefined) cancelOnceStarted(client, conversation, own.runId);
+    const open = [...turns, ...(approvals ? [approvals] : [])].filter(({ state, cancelRequested }) => !hasEnded(state) && !cancelRequested);
+    const cancel = async (id: string): Promise<void> => {
+      this.#stopped.add(id);
+      const refusal = await cancelRun(client, conversation, id);
+      if (refusal === undefined) return;
+      this.#stopped.delete(id);
+      this.fail(refusal);
+    };
+    this.#cancelling = Promise.all([this.#cancelling, ...open.map(({ id }) => cancel(id))]);
+    this.#changed();
+    await this.#cancelling;
+  }
+
+  /** Stores the decision as an answer, which every tab then shows. */
+  async decide(id: string, approved: boolean, reason: string | undefined): Promise<void> {
+    const isAsked = ({ turns, approvals, state }: TurnsView): boolean => {
+      const last = turns.at(-1);
+      const asked = last && approvalRunOf(last);
+      const isHere = asked === undefined || (approvals?.id === asked && Object.keys(approvals.questions).length > 0) || approvals?.state === "failed";
+      return state === "ended" || (approvals !== undefined && entryOf(approvals.questions, id) !== undefined) || last === undefined || (hasEnded(last.state) && isHere);
+    };
+    // The request is shown a moment before its question is stored.
+    const { approvals } = await this.#turns.until(isAsked, this.#closed.signal).catch(() => this.#turns.view);
+    const part = toolPartsOf(this.#chat.lastMessage).find((one) => one.state === "approval-requested" && approvalIdOf(one) === id);
+    if (part === undefined) return;
+    if (reason !== undefined) this.#local.reasons.set(id, reason);
+    const after = this.#after;
+    try {
+      if (approvals === undefined || approvals.state === "failed" || !entryOf(approvals.questions, id)) this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
+      else await this.#turns.requests.answer(approvals.id, id, answerOf(approved), approvals.attempt);
+      this.#local.hasDecided = after === this.#after;
+      this.#error = undefined;
+      this.#cancelContinuation();
+      this.#changed();
+    } catch (error) {
+      this.#local.reasons.delete(id);
+      // Another answer came first, and the message shows it.
+      if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended")) this.fail(error as StatuswireError);
+    }
+  }
+
+  /** The result of a tool that ran in this page. */
+  keepOutput(toolCallId: string, fields: object): void {
+    this.#local.outputs.set(toolCallId, fields);
+    this.#changed();
+  }
+
+  clearError(): void {
+    const { view } = this.#turns;
+    this.#forgetError();
+    if (view.turns.every(({ state }) => hasEnded(state))) this.#dismissed = attemptKeyOf(view);
+    this.#changed();
+  }
+
+  async refresh(): Promise<void> {
+    await this.#turns.refresh(this.#closed.signal).catch(() => {});
+  }
+
+  /** The messages to send. A message that was written before the chat had loaded follows what is stored. */
+  async #prepare(given: M[], signal: AbortSignal): Promise<M[]> {
+    let messages = given;
+    if (this.#after === undefined) {
+      const view = await this.#turns.until(({ isLoading }) => !isLoading, signal);
+      const stored = (await this.#transcript.of(view)).messages;
+      const last = given.at(-1);
+      const index = stored.findIndex(({ id }) => id === last?.id);
+      this.#chat.messages = messages = last === undefined ? stored : [...(index < 0 ? stored : stored.slice(0, index)), last];
+      this.#moveTo(view.newest?.id ?? null);
+      this.#tell({ isLoading: false });
+    }
+    await this.#cancelling;
+    throwIfAborted(signal);
+    return messages.map((message, index) => (index < messages.length - 1 ? concluded(message) : message));
+  }
+
+  #moveTo(after: string | null): void {
+    if (after === this.#after) return;
+    this.#after = after;
+    this.#local.outputs.clear();
+    this.#local.reasons.clear();
+    Object.assign(this.#local, { hasDecided: false, continuations: 0 });
+    this.#cancelContinuation();
+  }
+
+  #forgetError(): void {
+    this.#error = undefined;
+    this.#tell({ unsent: undefined });
+  }
+
+  #tell(change: Partial<SharedChatView<M>>): void {
+    const view = { ...this.#view, ...change };
+    if (view.isLoading !== this.#view.isLoading || view.unsent !== this.#view.unsent) this.#onChange((this.#view = view));
+  }
+
+  #changed(): void {
+    if (!this.#closed.signal.aborted) this.#timer ??= setTimeout(() => void this.#show(), frameMillis);
+  }
+
+  async #show(): Promise<void> {
+    this.#timer = undefined;
+    const { view } = this.#turns;
+    const own = this.#own;
+    if (this.#requests > 0 || view.isLoading) return;
+    const { messages, error: turnError } = await this.#transcript.of(view);
+    if (this.#requests > 0 || own !== this.#own || this.#closed.signal.aborted) return;
+    const turn = view.turns.at(-1);
+    // A request whose reply was lost has arrived after all.
+    if (own !== undefined && view.newest?.id === own.runId && this.#after !== own.runId) this.#forgetError();
+    // An error ends with the next turn or attempt, unless that is why the user's request failed.
+    if (this.#attempt !== attemptKeyOf(view) && this.#view.unsent === undefined && !isTurnRefusal(this.#error)) this.#error = undefined;
+    this.#attempt = attemptKeyOf(view);
+    this.#moveTo(view.newest?.id ?? null);
+    const isOpen = turn !== undefined && !hasEnded(turn.state) && !turn.cancelRequested && !this.#stopped.has(turn.id);
+    const last = messages.at(-1);
+    if (last?.role === "assistant" && !isOpen) messages[messages.length - 1] = this.#withLocal(last, view);
+    const shown = this.#chat.messages;
+    if (messages.length !== shown.length || messages.some((message, index) => message !== shown[index])) this.#chat.messages = messages;
+
+    const willContinue = !isOpen && this.#isDecided(messages.at(-1)) && this.#planContinuation(view);
+    const error = this.#error ?? (view.state === "ended" ? view.reason : undefined) ?? (this.#dismissed === attemptKeyOf(view) ? undefined : turnError);
+    const status: ChatStatus = isOpen ? (last?.role === "assistant" ? "streaming" : "submitted") : willContinue ? "submitted" : error ? "error" : "ready";
+    setStatus(this.#chat, status, error);
+    this.#tell({ isLoading: false });
+  }
+
+  #withLocal(message: M, { approvals }: TurnsView): M {
+    const { outputs, reasons } = this.#local;
+    const answered = approvals === undefined ? message : this.#stopped.has(approvals.id) ? concluded(message) : withAnswers(message, approvals, reasons);
+    return withToolParts(answered, ({ toolCallId, state }) => (state === "input-available" || state === "approval-requested" ? outputs.get(toolCallId) : undefined));
+  }
+
+  /** Whether a message has decisions, and waits for nothing else. */
+  #isDecided(message: M | undefined): boolean {
+    const parts = toolPartsOf(message);
+    const isWaiting = ({ state, providerExecuted }: ToolPart): boolean => state === "approval-requested" || (state === "input-available" && !providerExecuted);
+    return parts.some(({ state }) => state === "approval-responded") && !parts.some(isWaiting);
+  }
+
+  /** An answer may come from a tab that has closed since, or from outside any page. So every tab that may decide would ask. */
+  #planContinuation({ approvals }: TurnsView): boolean {
+    const local = this.#local;
+    if (local.continuations >= maxContinuations || !(local.hasDecided || approvals?.canControl)) return false;
+    const millis = local.continuations > 0 ? retryMillis(local.continuations, undefined) : local.hasDecided ? 0 : patienceMillis;
+    this.#continuing ??= setTimeout(() => {
+      this.#continuing = undefined;
+      if (this.#requests > 0 || !this.#isDecided(this.#chat.lastMessage)) return;
+      local.continuations++;
+      void this.#chat.sendMessage();
+    }, millis);
+    return true;
+  }
+
+  #cancelContinuation(): void {
+    clearTimeout(this.#continuing);
+    this.#continuing = undefined;
+  }
+}
+
+const attemptKeyOf = ({ turns }: TurnsView): string => `${turns.at(-1)?.attempt} ${turns.at(-1)?.id}`;
+
+/** The SDK lets only subclasses write the state, and each framework has its own. */
+function setStatus(chat: object, status: ChatStatus, error: Error | undefined): void {
+  const { state } = chat as { state: { status: ChatStatus; error: Error | undefined } };
+  if (state.error?.message !== error?.message) state.error = error;
+  if (state.status !== status) state.status = status;
+}

@@ -1,0 +1,72 @@
+// Makes one of the SDK's chats, and routes what the user does with it to the current session.
+
+import type { AbstractChat, ChatInit, UIMessage } from "ai";
+import { check } from "../checks.ts";
+import { ClosedError } from "../errors.ts";
+import type { Host } from "../runs/tracker.ts";
+import { Session, type SharedChatOptions, type SharedChatView } from "./session.ts";
+
+export type ChatClass<M extends UIMessage, C extends AbstractChat<M>> = new (init: ChatInit<M>) => C;
+
+export interface Share<M extends UIMessage, C> {
+  readonly chat: C;
+  /** Follows the conversation until the result is called. */
+  open(host: Host, onChange: (view: SharedChatView<M>) => void): () => void;
+}
+
+/** Connects to nothing yet. Callbacks are taken from the options each time they are needed. */
+export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: ChatClass<M, C>, options: () => SharedChatOptions<M>): Share<M, C> {
+  const { send, turns, silenceMillis, ...init } = options();
+  check("id", init.id ?? null, typeof init.id === "string", "the id of a conversation");
+  check("send", send ?? null, typeof send === "function", "a function that calls your back end");
+  check("turns", turns, Number.isInteger(turns) && Number(turns) >= 1 && Number(turns) <= 100, "an integer from 1 to 100");
+  check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
+  let session: Session<M> | undefined;
+  const senders: (Session<M> | undefined)[] = []; // of the requests that have not finished
+  const chat = new Chat({
+    ...init,
+    transport: {
+      async sendMessages(request) {
+        // React runs the effects of children first, and in development every effect twice.
+        await Promise.resolve();
+        senders.push(session);
+        if (session === undefined) throw new ClosedError("the chat is closed");
+        return session.send(request);
+      },
+      reconnectToStream: async () => null,
+    },
+    onToolCall: (call) => options().onToolCall?.(call),
+    onData: (part) => options().onData?.(part),
+    onError: (error) => (session ? session.fail(error) : options().onError?.(error)),
+    sendAutomaticallyWhen: (state) => options().sendAutomaticallyWhen?.(state) ?? false,
+    onFinish(outcome) {
+      senders.shift()?.finished();
+      options().onFinish?.(outcome);
+    },
+  });
+  const { stop, addToolOutput, clearError } = chat;
+  chat.stop = async () => void (await Promise.all([session?.stop(), stop()]));
+  chat.resumeStream = async () => session?.refresh();
+  chat.addToolApprovalResponse = async ({ id, approved, reason }) => session?.decide(id, approved, reason);
+  chat.addToolOutput = chat.addToolResult = (result) => {
+    const { toolCallId, state = "output-available", output, errorText } = result;
+    session?.keepOutput(toolCallId, { state, output, errorText });
+    return addToolOutput(result);
+  };
+  chat.clearError = () => {
+    clearError();
+    session?.clearError();
+  };
+  // SDK 7 adds this, and it calls `stop`.
+  if ("dispose" in chat) chat.dispose = async () => session?.close();
+  return {
+    chat,
+    open(host, onChange) {
+      const opened = (session = new Session(host, chat, options, onChange));
+      return () => {
+        opened.close();
+        if (session === opened) session = undefined;
+      };
+    },
+  };
+}

@@ -1,0 +1,74 @@
+// A chat's messages as a function of its turns, so that every tab computes the same ones.
+
+import type { UIMessage } from "ai";
+import { hasEnded, type Run } from "../runs/run.ts";
+import type { TurnsView } from "../turns/follower.ts";
+import { errorOf, inputPart } from "../turns/turn.ts";
+import { Answer } from "./answer.ts";
+import { concluded, withDecisions } from "./parts.ts";
+import { sentMessageOf } from "./replay.ts";
+
+export interface Messages<M> {
+  readonly messages: M[];
+  /** Why the last turn has no whole answer. */
+  readonly error: Error | undefined;
+}
+
+interface Entry {
+  answer: Answer;
+  input?: string | undefined;
+  sent?: UIMessage | undefined;
+}
+
+export class Transcript<M extends UIMessage> {
+  readonly #history: readonly M[];
+  readonly #entries = new Map<string, Entry>(); // by run
+  #turns: readonly Run[] = [];
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** `history` is what the application has stored. Turns replace it from the first message that they have too. */
+  constructor(history: readonly M[]) {
+    this.#history = history;
+  }
+
+  /** A message is the same object for as long as it does not change. */
+  of(view: TurnsView): Promise<Messages<M>> {
+    const computed = this.#last.then(() => this.#compute(view));
+    this.#last = computed;
+    return computed;
+  }
+
+  async #compute({ turns, approvals }: TurnsView): Promise<Messages<M>> {
+    this.#turns = turns;
+    const last = turns.at(-1);
+    const messages: UIMessage[] = [...this.#history];
+    const indexOf = ({ id, role }: UIMessage): number => messages.findLastIndex((message) => message.id === id && message.role === role);
+    for (const run of turns) {
+      const { sent, answer: { message } } = await this.#update(run);
+      // An edit, a regeneration and a continuation each send a message that is there already.
+      if (sent !== undefined) messages.splice(indexOf(sent) < 0 ? messages.length : indexOf(sent), Infinity, sent);
+      if (message === undefined || message.parts.every(({ type }) => type === "step-start")) continue;
+      // Without an input, an old answer may be in the history under another id.
+      const isMissing = sent !== undefined || this.#history.length === 0 || (run === last && (!hasEnded(run.state) || messages.at(-1)?.role === "user"));
+      const index = indexOf(message);
+      if (index >= 0 && (sent === undefined || index === messages.length - 1)) messages[index] = withDecisions(message);
+      else if (isMissing) messages.push(withDecisions(message));
+    }
+    const mayContinue = last === undefined || approvals !== undefined || last.state === "completed" || (!hasEnded(last.state) && !last.cancelRequested);
+    return {
+      messages: messages.map((message, index) => (mayContinue && index === messages.length - 1 ? message : concluded(message))) as M[],
+      error: last && (errorOf(last) ?? this.#entries.get(last.id)?.answer.error),
+    };
+  }
+
+  async #update(run: Run): Promise<Entry> {
+    const previous = async ({ id }: Run): Promise<Run | undefined> => this.#turns.find((_, index) => this.#turns[index + 1]?.id === id);
+    const entry = this.#entries.get(run.id) ?? { answer: new Answer(previous) };
+    this.#entries.set(run.id, entry);
+    if (entry.answer.isVoid(run)) entry.answer = new Answer(previous);
+    // A restart empties the input for a moment.
+    if (entry.input !== run.parts[inputPart]) [entry.input, entry.sent] = [run.parts[inputPart], sentMessageOf(run) ?? entry.sent];
+    await entry.answer.update(run);
+    return entry;
+  }
+}

@@ -1,0 +1,100 @@
+// Writes an AI SDK message stream to a run's parts.
+//
+// A tool may yield its whole output again and again, and a data part may be sent again with the
+// same id. The first versions are appended like any chunk. Once they have used up a budget,
+// each subject gets a part of its own that is replaced, and only its last version is appended.
+
+import { type Chunk, ChunkEncoder, isFinalOutput, snapshotPrefix, subjectOf } from "../ai/format.ts";
+import { recordOf } from "../turns/records.ts";
+import { chatPart } from "../turns/turn.ts";
+import type { WorkerRun } from "./run.ts";
+
+/** The characters of later versions that are appended. Pages of the previous release see only those, and the last. */
+const appendedBudget = 65_536;
+/** A part is replaced no more often, because every version goes to every viewer whole. */
+const replaceMillis = 100;
+/** Of the 256 parts that a run may have by default. */
+const maxSnapshots = 200;
+/** After these, a snapshot would come too late or revive what they removed. */
+const boundaries = new Set(["finish", "abort", "error", "reset-step"]);
+
+interface Snapshot {
+  readonly part: string;
+  record: string;
+  isSent: boolean;
+}
+
+export class ChunkWriter {
+  readonly #run: WorkerRun;
+  readonly #options: { readonly category: string | undefined };
+  readonly #encoder = new ChunkEncoder();
+  readonly #seen = new Set<string>();
+  readonly #snapshots = new Map<string, Snapshot>(); // by subject
+  readonly #freeParts: string[] = [];
+  #budget: number;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(run: WorkerRun, category: string | undefined, canReplace: boolean) {
+    this.#run = run;
+    this.#options = { category };
+    this.#budget = canReplace ? appendedBudget : Infinity;
+  }
+
+  write(chunk: Chunk): void {
+    if (boundaries.has(chunk.type)) this.flush();
+    if (chunk.type === "reset-step") this.#seen.clear();
+    const subject = subjectOf(chunk);
+    if (subject === undefined) return this.#append(chunk);
+    if (isFinalOutput(chunk)) {
+      this.#seen.delete(subject);
+      this.#release(subject);
+    } else if (!this.#seen.has(subject)) this.#seen.add(subject); // the first version fixes the position in the message
+    else if (this.#replace(subject, recordOf(chunk))) return;
+    this.#append(chunk);
+  }
+
+  /** Appends the last version of each snapshot. Call it before the run ends. */
+  flush(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    for (const [subject, { record }] of this.#snapshots) {
+      this.#release(subject);
+      this.#append(JSON.parse(record.slice(1)) as Chunk);
+    }
+  }
+
+  #append(chunk: Chunk): void {
+    this.#run.part(chatPart, this.#options).write(this.#encoder.encode(chunk));
+  }
+
+  /** False if the version is to be appended. */
+  #replace(subject: string, record: string): boolean {
+    this.#budget -= record.length;
+    const known = this.#snapshots.get(subject);
+    if (this.#budget >= 0 || (known === undefined && this.#snapshots.size >= maxSnapshots)) return false;
+    const part = known?.part ?? this.#freeParts.pop() ?? `${snapshotPrefix}${this.#snapshots.size}`;
+    this.#snapshots.set(subject, { part, record, isSent: false });
+    this.#timer ??= setTimeout(() => this.#send(), replaceMillis);
+    return true;
+  }
+
+  #send(): void {
+    this.#timer = undefined;
+    try {
+      for (const snapshot of this.#snapshots.values()) {
+        if (!snapshot.isSent) this.#run.replace(snapshot.part, snapshot.record, this.#options);
+        snapshot.isSent = true;
+      }
+    } catch {
+      // The run takes no more text. Its signal or its end reports why.
+    }
+  }
+
+  #release(subject: string): void {
+    const snapshot = this.#snapshots.get(subject);
+    if (snapshot === undefined) return;
+    this.#snapshots.delete(subject);
+    this.#freeParts.push(snapshot.part);
+    this.#run.replace(snapshot.part, "", this.#options);
+  }
+}

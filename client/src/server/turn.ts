@@ -1,0 +1,127 @@
+// Starts a turn of a chat, whatever its event format: one at a time, only after the turn that
+// the user saw, with the user's input, and with decisions that count once.
+
+import { bad, check } from "../checks.ts";
+import { pause } from "../deferred.ts";
+import { randomId } from "../id.ts";
+import { hasCode } from "../runs/codes.ts";
+import { checkId } from "../runs/ids.ts";
+import { hasEnded } from "../runs/run.ts";
+import { recordOf } from "../turns/records.ts";
+import { inputPart, isCurrent, isTurnRefusal, newRunId, refusalOf, turnLabel } from "../turns/turn.ts";
+import { type Approval, askApprovals, closeApprovals, type Decision, hasAnswer, isValid, newestApprovals } from "./approvals.ts";
+import type { Publisher } from "./publisher.ts";
+import type { RunOptions, WorkerRun } from "./run.ts";
+import type { StoredRun } from "./stored.ts";
+
+export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" | "resume"> {
+  /** Stored as `metadata.format`. */
+  readonly format: string;
+  /** The newest turn that the user saw; null if there was none. Without it, the turn follows whichever is the newest. */
+  readonly after?: string | null | undefined;
+  /** The fields of the record in the part `input`. Every member of the conversation can read them. */
+  readonly input?: object | undefined;
+  readonly decisions?: readonly Decision[] | undefined;
+  /** Of the deltas. Default `engine`. */
+  readonly category?: string | undefined;
+}
+
+export interface Turn {
+  readonly run: WorkerRun;
+  /** False if the id had been started before. Then do nothing: the run is already released. */
+  readonly isNew: boolean;
+}
+
+export interface TurnOutcome {
+  readonly error?: string | undefined;
+  /** What the turn leaves for users to decide. Ignored if it failed or was cancelled. */
+  readonly approvals?: readonly Approval[];
+  readonly result?: object;
+}
+
+/** A Stop and the next message travel separately, and the stopped worker needs a moment to end its turn. */
+const stopMillis = 1_500;
+const pollMillis = 100;
+
+/** Rejects with the code `turn_in_progress` or `turn_outdated`. Resolves once the input is stored. */
+export async function startTurn(publisher: Publisher, conversation: string, options: TurnOptions): Promise<Turn> {
+  const { format, after, input, decisions: _decisions, category, metadata, ...rest } = options;
+  check("after", after, after === null || typeof after === "string", "the id of a run, or null");
+  if ("resume" in options && options.resume) bad("a turn cannot resume: each attempt writes the whole answer");
+  const id = checkId("run", options.id ?? newRunId());
+  const record = input && recordOf({ ...input, type: "input" });
+  const worker = randomId();
+  const start = (ifNewest: string | null): Promise<WorkerRun> =>
+    publisher.startRun(conversation, { ...rest, id, exclusive: turnLabel, ifNewest, metadata: { ...metadata, format, worker } }).catch((error: unknown) => {
+      throw hasCode(error, "run_exclusive") ? refusalOf("turn_in_progress") : hasCode(error, "run_not_newest") ? refusalOf("turn_outdated") : error;
+    });
+  const exists = async (): Promise<boolean> => (await find(publisher, conversation, id)) !== undefined;
+  // A request that comes again was checked the first time. A restart only needs its turn to be the newest.
+  const run = options.attempt !== undefined && (await exists())
+    ? await start(id)
+    : await admit(publisher, conversation, options).then(start).catch(async (error: unknown) => (isTurnRefusal(error) && (await exists()) ? start(id) : Promise.reject(error)));
+  if (run.alreadyEnded || run.metadata.worker !== worker) {
+    await run.release();
+    return { run, isNew: false };
+  }
+  try {
+    if (record) run.part(inputPart, { category }).write(record);
+    await Promise.all([run.part(inputPart, { category }).flush(), newestApprovals(publisher, conversation).then((asked) => closeApprovals(publisher, asked))]);
+  } catch (error) {
+    await run.end({ error: "The message could not be stored." }).catch(() => {});
+    throw error;
+  }
+  return { run, isNew: true };
+}
+
+/**
+ * Asks for the approvals before it ends the turn, so the conversation is never idle in between.
+ * If they cannot be asked, `onError` learns why, and pages decide without a question.
+ */
+export async function endTurn(publisher: Publisher, run: WorkerRun, { error, approvals = [], result }: TurnOutcome, options: RunOptions, onError: (error: unknown) => void): Promise<void> {
+  let asked = {};
+  if (approvals.length > 0 && error === undefined && !run.signal.aborted) {
+    const id = await run.get({ parts: false }).then(() => askApprovals(publisher, run, approvals, options)).catch(onError);
+    asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
+  }
+  const all = { ...result, ...asked };
+  await run.end({ error, result: Object.keys(all).length > 0 ? all : undefined }).catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
+}
+
+async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
+  return publisher.getRun(conversation, id, { parts: false }).catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
+}
+
+/** Returns the turn to follow, or throws a refusal. The start checks again that it is the newest and has ended. */
+async function admit(publisher: Publisher, conversation: string, { id, after, decisions = [] }: TurnOptions): Promise<string | null> {
+  const [listed] = (await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 1 })).runs;
+  if (listed !== undefined && listed.id === id) return listed.id;
+  if (listed !== undefined && after !== undefined && listed.id !== after) throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
+  const newest = listed && (await ended(publisher, conversation, listed.id));
+  if (decisions.length === 0 && after === undefined) return newest?.id ?? null;
+  const asked = await newestApprovals(publisher, conversation);
+  const approvals = asked && isCurrent(asked, newest) ? asked : undefined;
+  if (!decisions.every((decision) => isValid(decision, approvals, newest))) throw refusalOf("turn_outdated");
+  if (decisions.length === 0 && approvals !== undefined && !hasEnded(approvals.state)) {
+    // A new message withdraws the questions, unless an answer comes first: that one must be acted on.
+    if (!hasAnswer(approvals)) await closeApprovals(publisher, approvals);
+    if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false }))) throw refusalOf("turn_in_progress");
+  }
+  return newest?.id ?? null;
+}
+
+/** The turn once it has ended. One that is open is waited for only if a user stops it. */
+async function ended(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
+  const deadline = Date.now() + stopMillis;
+  let run = await find(publisher, conversation, id);
+  if (run === undefined || hasEnded(run.state)) return run;
+  while (run !== undefined && !hasEnded(run.state) && Date.now() < deadline) {
+    await pause(pollMillis, new AbortController().signal);
+    run = await find(publisher, conversation, id);
+  }
+  if (run === undefined) return run;
+  if (!run.cancelRequested) throw refusalOf(hasEnded(run.state) ? "turn_outdated" : "turn_in_progress");
+  // Its worker is gone. A later attempt can be ended only by its own worker, or by its timeout.
+  if (!hasEnded(run.state) && run.attempt === 1) await (await publisher.startRun(conversation, { id })).end();
+  return run;
+}

@@ -1,0 +1,259 @@
+// Keeps the turns of a conversation up to date, in order and with their text. Every page that
+// follows a conversation arrives at the same view, whatever it missed on the way.
+
+import type { Client } from "../client.ts";
+import { deferred, throwIfAborted, unlessAborted } from "../deferred.ts";
+import { ClosedError } from "../errors.ts";
+import { RunFollower } from "../runs/follower.ts";
+import { isRunId } from "../runs/ids.ts";
+import { isNotFound, maxPageSize, RunRequests } from "../runs/requests.ts";
+import { hasEnded, revOf, type Run, type RunSummary } from "../runs/run.ts";
+import { type Host, Tracker } from "../runs/tracker.ts";
+import type { Status } from "../status.ts";
+import type { Standing } from "../stores/following.ts";
+import { approvalLabel, isCurrent, isRequested, turnLabel } from "./turn.ts";
+
+export interface TurnsOptions {
+  /** `metadata.format` of the turns to show. */
+  readonly format: string;
+  /** How many turns to load, 1 to 100. Later ones are added. */
+  readonly limit: number;
+}
+
+export interface TurnsView extends Standing {
+  /** The turns in the wanted format, oldest first. */
+  readonly turns: readonly Run[];
+  /** The newest turn of any format. Its id is the `after` of the next one. */
+  readonly newest: Run | undefined;
+  /** The run with the questions that the newest turn has left. It may have ended. */
+  readonly approvals: Run | undefined;
+  /** False once the stored turns are there, and for a conversation that does not exist yet. */
+  readonly isLoading: boolean;
+}
+
+const concurrentGets = 8;
+const cachedConversations = 20;
+/** The runs of the conversations that a client followed last, so that going back costs one list. */
+const caches = new WeakMap<Client, Map<string, Map<string, Run>>>();
+
+const withoutText = (summary: RunSummary): Run => ({ parts: {}, questions: {}, progress: undefined, error: undefined, result: undefined, ...summary });
+const oldestFirst = (a: RunSummary, b: RunSummary): number => a.startedAt.getTime() - b.startedAt.getTime();
+
+export class TurnFollower extends Tracker {
+  readonly requests: RunRequests;
+  readonly #options: TurnsOptions;
+  readonly #listeners: Set<() => void>;
+  readonly #runs = new Map<string, Run>();
+  readonly #followers = new Map<string, RunFollower>(); // of the open runs
+  readonly #hints = new Map<string, number>(); // the rev of the last event, by run
+  readonly #others = new Set<string>(); // runs that are no part of the chat
+  #needsList = false;
+  #working: AbortSignal | undefined; // of the session that has a loop running
+  #hasLoaded = false;
+
+  constructor(host: Host, conversation: string, options: TurnsOptions) {
+    const requests = new RunRequests(host.client, conversation);
+    const listeners = new Set<() => void>();
+    super(host, requests.conversation, () => listeners.forEach((listener) => listener()));
+    this.requests = requests;
+    this.#options = options;
+    this.#listeners = listeners;
+  }
+
+  get view(): TurnsView {
+    const { state, reason, retry } = this;
+    const runs = [...this.#runs.values()].toSorted(oldestFirst);
+    const turns = runs.filter((run) => this.#isShown(run));
+    const newest = runs.findLast(({ exclusive }) => exclusive === turnLabel);
+    const asked = runs.findLast(({ exclusive }) => exclusive === approvalLabel);
+    const approvals = asked && isCurrent(asked, newest) && isCurrent(asked, turns.at(-1)) ? asked : undefined;
+    this.#hasLoaded ||= !this.isLoading && [...this.#followers.values()].every(({ view }) => view.run !== undefined);
+    return { turns, newest, approvals, isLoading: !this.#hasLoaded && state !== "ended" && reason?.kind !== "not_theirs", state, reason, retry };
+  }
+
+  /** Any run of the chat that is known, by its id. */
+  get(id: string): Run | undefined {
+    return this.#runs.get(id);
+  }
+
+  /** Calls the listener after each change, until the result is called. */
+  listen(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Resolves with the first view for which the condition holds. Rejects with the signal's reason. */
+  async until(holds: (view: TurnsView) => unknown, signal?: AbortSignal): Promise<TurnsView> {
+    const { promise, resolve } = deferred<TurnsView>();
+    const test = (): void => {
+      const { view } = this;
+      if (holds(view)) resolve(view);
+    };
+    const leave = this.listen(test);
+    test();
+    return unlessAborted(promise, signal).finally(leave);
+  }
+
+  /** All categories, so that following a turn is no further change of subscriptions. Stored text does not wait for it. */
+  start(): void {
+    this.subscribe(undefined);
+    this.onGap();
+  }
+
+  /** Lists the runs again now, also if access was refused before. Resolves when that is done or has failed. */
+  async refresh(signal?: AbortSignal): Promise<void> {
+    if (this.state === "ended" || this.reason?.kind === "not_theirs") {
+      this.stop();
+      this.session = new AbortController();
+      this.obstacle = undefined;
+      this.start();
+    } else this.onGap();
+    await this.until(({ state }) => this.#working === undefined || this.obstacle !== undefined || state === "ended" || state === "offline", signal);
+  }
+
+  override stop(): void {
+    super.stop();
+    for (const follower of this.#followers.values()) follower.stop();
+    this.#followers.clear();
+  }
+
+  protected onGap(): void {
+    this.#needsList = true;
+    void this.#work();
+  }
+
+  protected onStatus(status: Status): void {
+    const rev = revOf(status);
+    if (status.snapshot || rev === undefined || !isRunId(status.run) || this.#others.has(status.run)) return;
+    this.#hints.set(status.run, rev);
+    void this.#work();
+  }
+
+  /** A run from before turns had a label counts too. */
+  #isShown({ id, exclusive, metadata }: RunSummary): boolean {
+    const { format = isRequested(id) ? "ai-sdk" : undefined, refused } = metadata;
+    return format === this.#options.format && refused === undefined && exclusive !== approvalLabel;
+  }
+
+  #isWanted(run: RunSummary): boolean {
+    return run.exclusive === turnLabel || run.exclusive === approvalLabel || this.#isShown(run);
+  }
+
+  /** The hint of a run that is being followed waits: the run may end and restart before its follower notices. */
+  get #nextHint(): [string, number] | undefined {
+    return [...this.#hints].find(([id]) => !this.#followers.has(id));
+  }
+
+  /** Does one thing at a time, so that a later reply is never the older one. */
+  async #work(): Promise<void> {
+    const { signal } = this.session;
+    if (this.#working === signal || signal.aborted) return;
+    this.#working = signal;
+    try {
+      for (let hint = this.#nextHint; this.#needsList || hint; hint = this.#nextHint) await (this.#needsList || !hint ? this.#list(signal) : this.#check(...hint, signal));
+    } catch (error) {
+      if (!signal.aborted) this.end(error);
+    }
+    if (this.#working !== signal) return;
+    this.#working = undefined;
+    this.changed();
+  }
+
+  async #list(signal: AbortSignal): Promise<void> {
+    this.#needsList = false;
+    const { limit } = this.#options;
+    const list = (exclusive: string | undefined, count: number) => this.persist(() => this.requests.list({ exclusive, limit: count }), signal);
+    const page = await list(undefined, maxPageSize);
+    // Other runs, such as background jobs, may have pushed the chat off that page.
+    const further = page.next === undefined ? [] : await Promise.all([list(turnLabel, limit), list(approvalLabel, 1)]);
+    const listed = new Map([page, ...further].flatMap(({ runs }) => runs).map((run) => [run.id, run]));
+    const all = [...listed.values()].toReversed().toSorted(oldestFirst);
+    const wanted = new Set([
+      ...all.filter((run) => this.#isShown(run)).slice(-limit),
+      ...[turnLabel, approvalLabel].flatMap((label) => all.filter(({ exclusive }) => exclusive === label).slice(-1)),
+      ...all.filter(({ id }) => this.#runs.has(id)),
+    ]);
+    const loaded: Run[] = [];
+    for (const queue = [...wanted]; queue.length > 0; ) loaded.push(...(await Promise.all(queue.splice(0, concurrentGets).map((run) => this.#load(run, signal)))));
+    throwIfAborted(signal);
+    // An old run that is missing has expired, and stays on the page. A newer one was lost in a restore.
+    const oldest = page.runs.at(-1);
+    for (const run of this.#runs.values()) if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
+    for (const run of loaded) this.#put(run);
+    this.isLoading = false;
+    this.changed();
+  }
+
+  /** An event is only a hint: anybody's status may look like one. */
+  async #check(id: string, rev: number, signal: AbortSignal): Promise<void> {
+    this.#hints.delete(id);
+    if ((this.#runs.get(id)?.rev ?? 0) >= rev) return;
+    const summary = await this.#get(id, false, signal);
+    if (summary === undefined) return;
+    if (this.#isWanted(summary)) this.#put(await this.#load(summary, signal));
+    else this.#others.add(id);
+    this.changed();
+  }
+
+  /** An ended run with its text. An open one gets it from its follower. */
+  async #load(summary: RunSummary, signal: AbortSignal): Promise<Run> {
+    const known = this.#runs.get(summary.id);
+    if (!hasEnded(summary.state)) return known && !hasEnded(known.state) ? known : withoutText(summary);
+    const kept = [known, this.#cache.get(summary.id)].find((run) => run?.rev === summary.rev && oldestFirst(run, summary) === 0);
+    // When storage is short, an ended run loses its text first.
+    return kept ?? (await this.#get(summary.id, true, signal)) ?? withoutText(summary);
+  }
+
+  async #get(id: string, withParts: boolean, signal: AbortSignal): Promise<Run | undefined> {
+    try {
+      return (await this.persist(() => this.requests.get(id, withParts), signal)).run;
+    } catch (error) {
+      if (isNotFound(error)) return undefined;
+      throw error;
+    }
+  }
+
+  #put(run: Run): void {
+    const { id } = run;
+    if (this.#followers.has(id)) {
+      this.#hints.set(id, Math.max(run.rev, this.#hints.get(id) ?? 0));
+      return;
+    }
+    const known = this.#runs.get(id);
+    // A follower may have got further since this was loaded. After a restart, the old text stays until the new one is there.
+    if (known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev)) this.#set(run);
+    if (hasEnded(run.state) || this.session.signal.aborted || (known && hasEnded(known.state) && known.rev > run.rev)) return;
+    const follower = new RunFollower(this.host, this.conversation, id, () => this.#onChange(id, follower));
+    this.#followers.set(id, follower);
+    follower.start();
+  }
+
+  #onChange(id: string, follower: RunFollower): void {
+    const { run, state, reason } = follower.view;
+    if (this.#followers.get(id) !== follower) return;
+    if (run !== undefined) this.#set(run);
+    if (state === "ended" || isNotFound(reason)) {
+      follower.stop();
+      this.#followers.delete(id);
+      if (isNotFound(reason)) this.#runs.delete(id);
+      else if (reason !== undefined || run === undefined || !hasEnded(run.state)) return this.end(reason ?? new ClosedError("the client was closed"));
+      void this.#work();
+    }
+    this.changed();
+  }
+
+  #set(run: Run): void {
+    this.#runs.set(run.id, run);
+    if (hasEnded(run.state)) this.#cache.set(run.id, run);
+  }
+
+  get #cache(): Map<string, Run> {
+    const all = caches.get(this.host.client) ?? new Map<string, Map<string, Run>>();
+    const own = all.get(this.conversation) ?? new Map<string, Run>();
+    all.delete(this.conversation);
+    caches.set(this.host.client, all.set(this.conversation, own));
+    for (const oldest of [...all.keys()].slice(0, -cachedConversations)) all.delete(oldest);
+    for (const oldest of own.size > 2 * maxPageSize ? [...own.keys()].slice(0, -maxPageSize) : []) own.delete(oldest);
+    return own;
+  }
+}

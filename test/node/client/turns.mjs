@@ -1,0 +1,572 @@
+// Chats with several tabs and users, with the AI SDK's own chat, `streamText` and a real server.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { WebSocket } from "ws";
+import { MAY_HANG, until } from "../until.mjs";
+import { newProject, sdkVersion } from "./peers.mjs";
+import { Server } from "./statuswire.mjs";
+
+const project = await newProject(sdkVersion);
+const { AbstractChat, convertToModelMessages, jsonSchema, lastAssistantMessageIsCompleteWithToolCalls, streamText, tool, validateUIMessages } = await project.load("ai");
+const { MockLanguageModelV3 } = await project.load("ai/test");
+const { connect } = await project.load("@statuswire/client");
+const { chatTransport } = await project.load("@statuswire/client/ai");
+const { shareChat } = await project.load("@statuswire/client/ai/shared");
+const { runsOf } = await project.load("@statuswire/client/runs");
+const { createPublisher, isTurnRefusal, streamChat } = await project.load("@statuswire/client/server");
+globalThis.AI_SDK_LOG_WARNINGS = false;
+
+const eventually = (holds, what = String(holds)) => until(holds, what, MAY_HANG.timeout / 2);
+const plain = (value) => JSON.parse(JSON.stringify(value));
+
+let server;
+let service;
+let publisher;
+before(async () => {
+  server = await Server.start();
+  service = { url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") };
+  publisher = createPublisher(service);
+}, MAY_HANG);
+after(() => Promise.all([server.close(), project.remove()]));
+
+class Chat extends AbstractChat {
+  constructor({ messages = [], ...init }) {
+    const state = {
+      status: "ready",
+      messages,
+      pushMessage: (message) => (state.messages = [...state.messages, structuredClone(message)]),
+      popMessage: () => (state.messages = state.messages.slice(0, -1)),
+      replaceMessage: (index, message) => (state.messages = state.messages.with(index, structuredClone(message))),
+      snapshot: structuredClone,
+    };
+    super({ ...init, state });
+  }
+}
+
+/** A message in one line: its texts, and each tool with its state. */
+const lineOf = ({ parts }) => parts.flatMap((part) => part.text ?? (part.toolCallId ? `[${part.type.slice(5)} ${part.state}]` : [])).join("");
+
+let count = 0;
+
+/**
+ * A conversation of Alice and Bob, and its back end. The model echoes the user. It calls a tool for each word that names
+ * one. After the word "slowly" it, and after "refund" the tool, waits for `release`, if `hold` was called.
+ */
+class Room {
+  id = `room-${++count}`;
+  refunds = 0;
+  prompts = [];
+  #gate;
+  #open;
+
+  /** `stores`: the back end passes the messages on, which programs from before turns do not. */
+  static async create(t, { stores = true, exists = true, run = {} } = {}) {
+    const room = Object.assign(new Room(), { t, stores, run });
+    if (exists) await room.create();
+    t.after(() => room.release());
+    return room;
+  }
+
+  user(name) {
+    return `${name}-${this.id}`;
+  }
+
+  async create() {
+    const operator = (await readFile(join(server.data, "keys", "operator.token"), "utf8")).trim();
+    const { admin } = JSON.parse(await readFile(join(server.data, "endpoints.json"), "utf8"));
+    const body = JSON.stringify({ owner: this.user("alice"), members: [this.user("bob")] });
+    const response = await fetch(`${admin}/v1/admin/conversations/${this.id}`, { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body });
+    assert.ok(response.ok, await response.text());
+  }
+
+  hold() {
+    this.#gate = new Promise((resolve) => (this.#open = resolve));
+  }
+
+  release() {
+    this.#open?.();
+  }
+
+  async *#speak(prompt) {
+    const last = prompt.at(-1);
+    const words = last.role === "user" ? last.content[0].text.split(" ") : ["done"];
+    const calls = words.filter((word) => word === "refund" || word === "locate");
+    yield { type: "text-start", id: "0" };
+    for (const word of words) {
+      yield { type: "text-delta", id: "0", delta: `${word}.` };
+      if (word === "slowly") await this.#gate;
+    }
+    yield { type: "text-end", id: "0" };
+    for (const toolName of calls) yield { type: "tool-call", toolCallId: `call-${++count}`, toolName, input: '{"order":7}' };
+    yield { type: "finish", finishReason: { unified: calls.length > 0 ? "tool-calls" : "stop" }, usage: { inputTokens: {}, outputTokens: {} } };
+  }
+
+  send = async (request, options = {}) => {
+    const { chatId, runId, messages, after: seen } = plain(request);
+    const model = new MockLanguageModelV3({ doStream: async ({ prompt }) => (this.prompts.push(prompt), { stream: ReadableStream.from(this.#speak(prompt)) }) });
+    const inputSchema = jsonSchema({ type: "object" });
+    const execute = async () => (this.refunds++, await this.#gate, "refunded");
+    const tools = { refund: tool({ inputSchema, needsApproval: true, execute }), locate: tool({ inputSchema }) };
+    const prompt = await convertToModelMessages(await validateUIMessages({ messages }));
+    return streamChat(options.publisher ?? publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen }), ...this.run, ...options.run }, (run) =>
+      streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream());
+  };
+
+  async #connect(name) {
+    const client = await connect({ servers: server.ws, token: await server.sign(this.user(name), 3_600), WebSocket, timeoutMillis: MAY_HANG.timeout });
+    this.t.after(() => client.close());
+    return client;
+  }
+
+  async shared(name = "alice", options = {}) {
+    const client = await this.#connect(name);
+    const shared = shareChat(Chat, { client, id: this.id, send: this.send, ...options });
+    this.t.after(() => shared.close());
+    return this.#tab(client, shared.chat, { shared, loaded: () => eventually(() => !shared.current.isLoading) });
+  }
+
+  async plain(name = "alice", { messages, onToolCall, ...options } = {}) {
+    const client = await this.#connect(name);
+    const transport = chatTransport({ client, send: this.send, ...options });
+    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, transport }), { transport });
+  }
+
+  #tab(client, chat, more) {
+    const lines = () => chat.messages.map(lineOf);
+    return {
+      chat,
+      runs: runsOf(client, this.id),
+      shows: (wanted, status = "ready") => eventually(() => isDeepStrictEqual([lines(), chat.status], [wanted, status]), () => `${wanted} (${status}); it shows ${lines()} (${chat.status}, ${chat.error})`),
+      decide: (approved, index = 0) => chat.addToolApprovalResponse({ id: chat.lastMessage.parts.filter((part) => part.approval)[index].approval.id, approved }),
+      ...more,
+    };
+  }
+
+  async states() {
+    return (await publisher.listRuns(this.id)).runs.map(({ state }) => state).toReversed();
+  }
+
+  /** Waits until the tabs, and one that opens now, have the same valid messages. */
+  async converges(tabs, wanted, status) {
+    const all = [...tabs, await this.shared("bob")];
+    for (const tab of all) await tab.shows(wanted, status);
+    const messages = () => all.map(({ chat }) => plain(chat.messages));
+    await eventually(() => messages().every((one, _, [first]) => isDeepStrictEqual(one, first)), () => JSON.stringify(messages(), null, 1));
+    await validateUIMessages({ messages: all[0].chat.messages });
+  }
+}
+
+/** A publisher whose turns stay open until `resume` is called. */
+function holdEnds() {
+  let resume;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  const hold = async (url, init) => {
+    if (/chat-\w+\/end$/.test(url)) await resumed;
+    return fetch(url, init);
+  };
+  return { holding: createPublisher({ ...service, fetch: hold }), resume };
+}
+
+const asked = ["refund", "refund.[refund approval-requested]"];
+const refunded = ["refund", "refund.[refund output-available]done."];
+const denied = ["refund", "refund.[refund output-denied]done."];
+
+describe("a shared chat", { concurrency: 4 }, () => {
+  test("shows every member's turns, edits and regenerations in every tab", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tabs = [await room.shared("alice"), await room.shared("bob")];
+    const [alice, bob] = tabs;
+    room.hold();
+    void alice.chat.sendMessage({ text: "slowly now" });
+    await bob.shows(["slowly now", "slowly."], "streaming");
+    room.release();
+    await bob.shows(["slowly now", "slowly.now."]);
+    await bob.chat.sendMessage({ text: "two" });
+    await room.converges(tabs, ["slowly now", "slowly.now.", "two", "two."]);
+    await alice.chat.regenerate();
+    await room.converges(tabs, ["slowly now", "slowly.now.", "two", "two."]);
+    await bob.chat.sendMessage({ text: "edited", messageId: bob.chat.messages[0].id });
+    await room.converges(tabs, ["edited", "edited."]);
+    assert.deepEqual(room.prompts.map(({ length }) => length), [1, 3, 3, 1]);
+  });
+
+  test("adds an answer that ended after the application read its history, and sends early messages after it", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const old = [{ id: "s", role: "system", parts: [{ type: "text", text: "secret" }] }];
+    const first = await room.shared("alice", { messages: old });
+    await first.chat.sendMessage({ text: "one" });
+    const second = await room.shared("bob", { messages: first.chat.messages.slice(0, 2) });
+    await second.chat.sendMessage({ text: "two" });
+    await first.shows(["secret", "one", "one.", "two", "two."]);
+    assert.equal(room.prompts[1].length, 4);
+    await room.converges([], ["one", "one.", "two", "two."]);
+  });
+
+  for (const isQueued of [false, true]) {
+    test(`refuses one of two simultaneous messages${isQueued ? " that a queue has accepted" : ""}`, MAY_HANG, async (t) => {
+      const room = await Room.create(t);
+      const requests = [];
+      const errors = [];
+      const send = async (request) => {
+        requests.push(request);
+        await eventually(() => requests.length === 2);
+        const job = room.send(request);
+        job.catch((error) => errors.push(error));
+        if (!isQueued) await job.catch(() => assert.fail("HTTP 500"));
+      };
+      const tabs = [await room.shared("alice", { send }), await room.shared("bob", { send })];
+      room.hold();
+      const sent = tabs.map((tab, n) => tab.chat.sendMessage({ text: `slowly ${n}` }).then(() => n));
+      const loser = await Promise.race(sent);
+      const { chat, shared, shows } = tabs[loser];
+      await shows([`slowly ${1 - loser}`, "slowly."], "streaming");
+      await eventually(() => errors.length > 0);
+      assert.deepEqual([chat.error.code, lineOf(shared.current.unsent), errors.map(isTurnRefusal), room.prompts.length], ["turn_in_progress", `slowly ${loser}`, [true], 1]);
+      await chat.sendMessage({ text: "again" });
+      assert.deepEqual([chat.error.code, requests.length], ["turn_in_progress", 2]);
+      room.release();
+      chat.clearError();
+      await room.converges(tabs, [`slowly ${1 - loser}`, `slowly.${1 - loser}.`]);
+    });
+  }
+
+  test("the back end refuses a message that does not follow the newest turn, and repeats no request", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const request = (runId, seen) => ({ chatId: room.id, runId, after: seen, messages: [{ id: runId, role: "user", parts: [{ type: "text", text: runId }] }] });
+    await (await room.send(request("a", null))).finished;
+    await assert.rejects(room.send(request("b", null)), { code: "turn_outdated" });
+    await (await room.send(request("c", "a"))).finished;
+    await (await room.send(request("a", null))).finished;
+    await assert.rejects(room.send(request("d", 7)), /after is 7/);
+    await assert.rejects(streamChat(publisher, { chatId: room.id, messages: [{ role: "user", content: "old" }] }, assert.fail), /no UIMessage/);
+    await room.converges([], ["a", "a.", "c", "c."]);
+    assert.equal(room.prompts.length, 2);
+  });
+
+  test("leaving cancels nothing, and any member's Stop does", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const [alice, bob] = [await room.shared("alice"), await room.shared("bob")];
+    room.hold();
+    const sent = alice.chat.sendMessage({ text: "slowly now" });
+    await bob.shows(["slowly now", "slowly."], "streaming");
+    alice.shared.close();
+    await sent;
+    assert.deepEqual((await bob.runs.list()).runs.map((run) => [run.state, run.cancelRequested]), [["running", false]]);
+    void bob.chat.stop();
+    await bob.chat.sendMessage({ text: "next" });
+    await room.converges([bob], ["slowly now", "slowly.", "next", "next."]);
+    assert.deepEqual(await room.states(), ["cancelled", "completed"]);
+  });
+
+  test("a Stop before the run has started cancels it, also after leaving", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    let queued;
+    const { chat, shared } = await room.shared("alice", { send: async (request) => (queued = request) });
+    room.hold();
+    void chat.sendMessage({ text: "slowly" });
+    await eventually(() => queued);
+    await chat.stop();
+    shared.close();
+    await (await room.send(queued)).finished;
+    assert.deepEqual(await room.states(), ["cancelled"]);
+  });
+
+  test("a stopped turn whose worker is gone does not block the next", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    await (await publisher.startRun(room.id, { exclusive: "chat", timeout: "1h", metadata: { format: "ai-sdk" } })).release();
+    const tab = await room.shared();
+    await tab.shows([], "submitted");
+    await tab.chat.stop();
+    await tab.chat.sendMessage({ text: "next" });
+    assert.deepEqual(await room.states(), ["cancelled", "completed"]);
+  });
+
+  test("the first message may create the conversation", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { exists: false });
+    const tab = await room.shared("alice", { send: (request) => room.create().then(() => room.send(request)) });
+    await tab.loaded();
+    await tab.chat.sendMessage({ text: "one" });
+    await room.converges([tab], ["one", "one."]);
+  });
+
+  test("a retried job replaces its text, after a timeout too", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const silent = createPublisher({ ...service, fetch: (url, init) => (url.endsWith("/heartbeat") ? Promise.reject(new Error("lost")) : fetch(url, init)) });
+    const jobs = [];
+    const attempt = (number, text, { using = publisher, timeoutMillis = 600_000 } = {}) =>
+      streamChat(using, { ...jobs[0], attempt: number, timeoutMillis }, () => new ReadableStream({
+        start(controller) {
+          for (const chunk of [{ type: "start" }, { type: "text-start", id: "0" }, { type: "text-delta", id: "0", delta: text }]) controller.enqueue(chunk);
+          if (number === 3) controller.close();
+        },
+      }));
+    const send = async ({ chatId, runId, messages, after: seen }) => jobs.push({ chatId, runId, messages, after: seen }) && attempt(1, "The capital of");
+    const tabs = [await room.shared("alice", { send }), await room.shared("bob")];
+    void tabs[0].chat.sendMessage({ text: "Where?" });
+    const old = await room.plain();
+    for (const tab of tabs) await tab.shows(["Where?", "The capital of"], "streaming");
+    const resumed = old.chat.resumeStream();
+    await old.shows(["The capital of"], "streaming");
+    await attempt(2, "It is", { using: silent, timeoutMillis: 1_500 });
+    await resumed;
+    assert.deepEqual([old.chat.messages.map(lineOf), old.chat.error.code], [["The capital of"], "text_replaced"]);
+    for (const tab of tabs) await eventually(() => tab.chat.error?.kind === "timeout");
+    await attempt(3, "Paris.");
+    await room.converges(tabs, ["Where?", "Paris."]);
+    await tabs[1].chat.sendMessage({ text: "next" });
+    await (await attempt(4, "Late")).finished;
+    await room.converges(tabs, ["Where?", "Paris.", "next", "next."]);
+  });
+
+  test("a tool of the page runs in the tab that asked, and every tab gets its result", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    let calls = 0;
+    const options = (self) => ({
+      sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithToolCalls,
+      onToolCall: ({ toolCall }) => void (calls++, self().chat.addToolOutput({ tool: "locate", toolCallId: toolCall.toolCallId, output: "here" })),
+    });
+    const tabs = [await room.shared("alice", options(() => tabs[0])), await room.shared("bob", options(() => tabs[1]))];
+    await tabs[0].chat.sendMessage({ text: "locate" });
+    await room.converges(tabs, ["locate", "locate.[locate output-available]done."]);
+    assert.equal(calls, 1);
+  });
+
+  test("finds its turns behind more than a page of other runs", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    await (await room.shared()).chat.sendMessage({ text: "one" });
+    for (let batch = 0; batch < 3; batch++) await Promise.all(Array.from({ length: 35 }, async () => (await publisher.startRun(room.id)).end()));
+    const tab = await room.shared("bob");
+    await tab.chat.sendMessage({ text: "two" });
+    await tab.shows(["one", "one.", "two", "two."]);
+  });
+
+  test("says so if the back end does not store the messages", MAY_HANG, async (t) => {
+    const { chat } = await (await Room.create(t, { stores: false })).shared();
+    await chat.sendMessage({ text: "one" });
+    assert.match(chat.error.message, /pass `messages` and `after`/);
+  });
+});
+
+describe("an approval in a shared chat", { concurrency: 4 }, () => {
+  async function ask(t, options) {
+    const room = await Room.create(t, options);
+    const tabs = [await room.shared("alice"), await room.shared("alice"), await room.shared("bob")];
+    await tabs[0].chat.sendMessage({ text: "refund" });
+    for (const tab of tabs) await tab.shows(asked);
+    return { room, tabs, question: (await tabs[0].runs.list({ states: ["waiting"] })).runs[0] };
+  }
+
+  test("waits, counts once in three tabs, and is there after a reload", MAY_HANG, async (t) => {
+    const { room, tabs } = await ask(t);
+    assert.deepEqual(await room.states(), ["completed", "waiting"]);
+    room.hold();
+    await Promise.all(tabs.map((tab) => tab.decide(true)));
+    await eventually(() => room.refunds > 0);
+    await (await room.shared()).shows(["refund", "refund.[refund approval-responded]"], "streaming");
+    room.release();
+    await room.converges(tabs, refunded);
+    assert.deepEqual([room.refunds, await room.states()], [1, ["completed", "completed", "completed"]]);
+  });
+
+  test("the first of two contrary decisions counts", MAY_HANG, async (t) => {
+    const { room, tabs, question } = await ask(t);
+    await Promise.all([tabs[0].decide(false), tabs[2].decide(true)]);
+    const isApproved = Object.values((await tabs[0].runs.get(question.id)).questions)[0].answer.value === "yes";
+    await room.converges(tabs, isApproved ? refunded : denied);
+    assert.equal(room.refunds, Number(isApproved));
+  });
+
+  test("an answer from outside the chat is acted on, and a new message does not discard it", MAY_HANG, async (t) => {
+    const { room, tabs, question } = await ask(t);
+    const seen = question.metadata.turn;
+    await tabs[2].runs.answer(question.id, question.metadata.approvals[0], "yes");
+    await assert.rejects(room.send({ chatId: room.id, after: seen, messages: [tabs[0].chat.messages[0]] }), isTurnRefusal);
+    await room.converges(tabs, refunded);
+    assert.equal(room.refunds, 1);
+  });
+
+  test("two approvals may be decided by different users", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tabs = [await room.shared("alice"), await room.shared("bob")];
+    await tabs[0].chat.sendMessage({ text: "refund refund" });
+    await tabs[0].decide(true, 0);
+    await tabs[1].shows(["refund refund", "refund.refund.[refund approval-responded][refund approval-requested]"]);
+    await tabs[1].decide(false, 1);
+    await room.converges(tabs, ["refund refund", "refund.refund.[refund output-available][refund output-denied]done."]);
+    assert.equal(room.refunds, 1);
+  });
+
+  for (const [how, withdraw, rest] of [["a new message", (chat) => chat.sendMessage({ text: "no" }), ["no", "no."]], ["Stop", (chat) => chat.stop(), []]]) {
+    test(`${how} withdraws it`, MAY_HANG, async (t) => {
+      const { room, tabs } = await ask(t);
+      const stale = await room.plain("bob", { messages: tabs[0].chat.messages });
+      await withdraw(tabs[2].chat);
+      await room.converges(tabs, ["refund", "refund.[refund output-denied]", ...rest]);
+      await stale.decide(true);
+      await assert.rejects(room.send({ chatId: room.id, messages: stale.chat.messages }), { code: "turn_outdated" });
+      assert.deepEqual([room.refunds, (await room.states()).includes("waiting")], [0, false]);
+    });
+  }
+
+  test("only a controller decides, even by a direct request", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    room.run = { controllers: [room.user("alice")] };
+    const tabs = [await room.shared("alice"), await room.shared("bob")];
+    await tabs[1].chat.sendMessage({ text: "refund" });
+    await tabs[1].decide(true);
+    await tabs[1].shows(asked, "error");
+    const direct = await room.plain("bob", { messages: tabs[1].chat.messages });
+    await direct.decide(true);
+    await assert.rejects(room.send({ chatId: room.id, messages: direct.chat.messages }), isTurnRefusal);
+    await tabs[0].shows(asked);
+    await tabs[0].decide(true);
+    await room.converges(tabs, refunded);
+    assert.equal(room.refunds, 1);
+  });
+
+  test("a tool that was stopped is not run again, and the chat goes on", MAY_HANG, async (t) => {
+    const { room, tabs } = await ask(t);
+    room.hold();
+    await tabs[0].decide(true);
+    await eventually(() => room.refunds > 0);
+    await tabs[0].chat.stop();
+    await tabs[0].chat.sendMessage({ text: "next" });
+    await room.converges(tabs, ["refund", "refund.[refund output-error]", "next", "next."]);
+    assert.equal(room.refunds, 1);
+  });
+});
+
+for (const stores of [true, false]) {
+  describe(`chatTransport with a back end that ${stores ? "stores messages" : "was written before turns"}`, { concurrency: 4 }, () => {
+    async function ask(t) {
+      const room = await Room.create(t, { stores });
+      const first = await room.plain();
+      await first.chat.sendMessage({ text: "refund" });
+      return { room, first, history: structuredClone(first.chat.messages) };
+    }
+    const decide = (tab, approved) => tab.decide(approved).then(() => tab.chat.sendMessage());
+
+    for (const approved of [true, false]) {
+      test(`a reload after ${approved ? "an approved" : "a denied"} tool keeps the call`, MAY_HANG, async (t) => {
+        const { room, first, history } = await ask(t);
+        const { holding, resume } = holdEnds();
+        const decider = await room.plain("alice", { messages: history, send: (request) => room.send(request, { publisher: holding }) });
+        const done = decide(decider, approved);
+        const wanted = approved ? refunded : denied;
+        await decider.shows(wanted, "streaming");
+        const tabs = [await room.plain("bob", { messages: history }), await room.plain("bob", { messages: history.slice(0, 1) })];
+        const resumed = tabs.map(({ chat }) => chat.resumeStream());
+        for (const tab of tabs) await tab.shows(wanted, "streaming");
+        resume();
+        await Promise.all([done, ...resumed]);
+        // SDK 6 has no chunk for a decision.
+        const comparable = ({ chat }) => plain(chat.messages).map(({ id, parts }) => [id, parts.map((part) => (sdkVersion === 6 ? { ...part, approval: part.approval?.id } : part))]);
+        for (const tab of tabs) assert.deepEqual(comparable(tab), comparable(decider));
+        await tabs[1].chat.sendMessage({ text: "next" });
+        assert.deepEqual([room.prompts.at(-1).some(({ role }) => role === "tool"), first.chat.lastMessage.id], [true, decider.chat.lastMessage.id]);
+        await (await room.shared()).shows(stores ? [...wanted, "next", "next."] : [wanted[1], "next."]);
+      });
+    }
+
+    test("an approval waits, and runs the tool once for simultaneous, late and contrary tabs", MAY_HANG, async (t) => {
+      const { room, first, history } = await ask(t);
+      const [second, late, contrary] = await Promise.all(["bob", "alice", "bob"].map((name) => room.plain(name, { messages: history })));
+      assert.deepEqual(await room.states(), ["completed", "waiting"]);
+      await Promise.all([decide(first, true), decide(second, true)]);
+      await Promise.all([decide(late, true), decide(contrary, false)]);
+      for (const tab of [first, second, late]) await tab.shows(refunded);
+      assert.deepEqual([room.refunds, contrary.chat.error.code, await room.states()], [1, "turn_outdated", ["completed", "completed", "completed"]]);
+    });
+
+    test("a second message is refused, and a reload shows the first answer", MAY_HANG, async (t) => {
+      const room = await Room.create(t, { stores });
+      const [alice, bob, reloaded] = [await room.plain("alice"), await room.plain("bob"), await room.plain("bob")];
+      room.hold();
+      void alice.chat.sendMessage({ text: "slowly" });
+      await alice.shows(["slowly", "slowly."], "streaming");
+      await bob.chat.sendMessage({ text: "two" });
+      assert.deepEqual([bob.chat.error.code, room.prompts.length], ["turn_in_progress", 1]);
+      void reloaded.chat.resumeStream();
+      await reloaded.shows(["slowly."], "streaming");
+    });
+  });
+}
+
+describe("chatTransport", { concurrency: true }, () => {
+  test("without stopCancels, stop only leaves, and cancel reaches the back end", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const [alice, bob] = [await room.plain("alice", { stopCancels: false }), await room.plain("bob", { stopCancels: false })];
+    room.hold();
+    void alice.chat.sendMessage({ text: "slowly" });
+    await alice.shows(["slowly", "slowly."], "streaming");
+    await alice.chat.stop();
+    const resumed = bob.chat.resumeStream();
+    await bob.shows(["slowly."], "streaming");
+    await bob.transport.cancel(room.id);
+    await resumed;
+    assert.deepEqual((await bob.runs.list()).runs.map((run) => [run.state, run.cancelledBy]), [["cancelled", room.user("bob")]]);
+  });
+
+  test("a reload keeps the result of a tool of the page, and does not run it again", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const first = await room.plain();
+    await first.chat.sendMessage({ text: "locate" });
+    await first.chat.addToolOutput({ tool: "locate", toolCallId: first.chat.lastMessage.parts.at(-1).toolCallId, output: "here" });
+    const { holding, resume } = holdEnds();
+    await room.send({ chatId: room.id, messages: first.chat.messages }, { publisher: holding });
+    const reloaded = await room.plain("alice", { onToolCall: assert.fail });
+    void reloaded.chat.resumeStream();
+    await reloaded.shows(["locate.[locate output-available]done."], "streaming");
+    resume();
+    assert.deepEqual(plain(reloaded.chat.lastMessage.parts.slice(0, 3)), plain(first.chat.lastMessage.parts));
+  });
+
+  test("answers may run in parallel if the back end says so", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { stores: false, run: { parallel: true } });
+    room.hold();
+    for (const tab of [await room.plain("alice"), await room.plain("bob")]) {
+      void tab.chat.sendMessage({ text: "slowly" });
+      await tab.shows(["slowly", "slowly."], "streaming");
+    }
+  });
+});
+
+describe("snapshots that replace each other", { concurrency: true }, () => {
+  const call = { toolCallId: "t" };
+  const kinds = {
+    "a tool's preliminary output": { version: (text) => ({ ...call, type: "tool-output-available", output: text, preliminary: true }), last: (output) => [{ ...call, type: "tool-output-available", output }] },
+    "a data part": { version: (data) => ({ type: "data-plan", id: "p", data }), last: () => [] },
+  };
+  for (const [name, { version, last }] of Object.entries(kinds)) {
+    test(`do not add up: ${name}`, MAY_HANG, async (t) => {
+      const room = await Room.create(t);
+      const sizes = Array.from({ length: 1_500 }, (_, n) => 4 * (n + 1));
+      const textOf = (size) => `${size}`.padEnd(size, "é");
+      let stream;
+      const send = ({ chatId, runId, messages }) => streamChat(publisher, { chatId, runId, messages, timeoutMillis: 600_000 }, () => new ReadableStream({ start: (controller) => (stream = controller) }));
+      const write = (...chunks) => chunks.forEach((chunk) => stream.enqueue(chunk));
+      const tabs = [await room.plain("alice", { send }), await room.shared("bob")];
+      const answered = tabs[0].chat.sendMessage({ text: "go" });
+      const show = (text) => Promise.all(tabs.map(({ chat }) => eventually(() => chat.lastMessage?.parts.filter((part) => (part.output ?? part.data) === text).length === 1)));
+      await eventually(() => stream);
+      write({ type: "start" }, { ...call, type: "tool-input-available", toolName: "research", input: {} }, ...sizes.map((size) => version(textOf(size))));
+      await show(textOf(6_000));
+      tabs.push(await room.plain("bob"));
+      void tabs[2].chat.resumeStream();
+      await show(textOf(6_000));
+      write({ type: "text-start", id: "0" }, version(textOf(100_000)));
+      await show(textOf(100_000));
+      write(version("last"), ...last("last"), { type: "text-end", id: "0" }, { type: "finish" });
+      stream.close();
+      await answered;
+      tabs.push(await room.shared());
+      await show("last");
+      const { parts, state } = await publisher.getRun(room.id, (await publisher.listRuns(room.id)).runs[0].id);
+      assert.deepEqual([state, tabs[0].chat.status, Object.values(parts).join("").length < 70_000], ["completed", "ready", true]);
+      for (const { chat } of tabs) await eventually(() => isDeepStrictEqual(plain(chat.lastMessage), plain(tabs[0].chat.lastMessage)));
+    });
+  }
+});
