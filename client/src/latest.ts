@@ -6,9 +6,30 @@ import type { Message } from "./nats/message.ts";
 import { fieldsOf, type Metadata, parseJson, readStatus, type Status } from "./status.ts";
 import { type Watched, Watcher, type WatchOptions } from "./watcher.ts";
 
+/** A run that has not ended. */
+export interface OpenRun {
+  readonly id: string;
+  /** `waiting`: for the answer to a question. */
+  readonly state: "running" | "waiting";
+  readonly title: string;
+  /** This user may cancel it and answer its questions. */
+  readonly canControl: boolean;
+}
+
+/** What a sidebar shows of a conversation, whatever the feed's categories. An older server leaves all of it empty. */
+export interface ConversationSummary {
+  readonly title: string | undefined;
+  /** One readable line: the open question, or else the newest status or text of a run. */
+  readonly preview: string | undefined;
+  /** The waiting ones first. */
+  readonly runs: readonly OpenRun[];
+}
+
 export interface LatestState<M = Metadata> {
   /** By conversation id: the latest status, or undefined if there is none. A change makes a new map. */
   readonly conversations: ReadonlyMap<string, Status<M> | undefined>;
+  /** By the same ids. A summary can change while the status stays. */
+  readonly summaries: ReadonlyMap<string, ConversationSummary>;
   /** The user has more conversations than the server's `limits.latest`. */
   readonly truncated: boolean;
 }
@@ -28,11 +49,22 @@ export interface LatestOptions<M = Metadata> extends WatchOptions<LatestChange<M
 /** Iterating yields the current state at once, then each change. A slow consumer gets several changes as one. */
 export interface LatestFeed<M = Metadata> extends LatestState<M>, Watched<LatestChange<M>> {}
 
+interface FeedEvent extends Omit<ConversationSummary, "runs"> {
+  readonly type: string;
+  readonly conversation: string;
+  readonly subject: string;
+  readonly seq: number;
+  readonly status: unknown;
+  readonly truncated: unknown;
+  readonly runs?: readonly (Omit<OpenRun, "canControl"> & { readonly can_control: boolean })[];
+}
+
 export class LatestWatch extends Watcher<LatestChange, LatestState> {
   readonly #categories: readonly string[] | undefined;
   #received = new Map<string, Status | undefined>();
+  #summaries = new Map<string, ConversationSummary>();
   #truncated: boolean | undefined; // undefined until this subscription's initial state is complete
-  readonly #state = { conversations: this.#received, truncated: false }; // the application holds this object
+  readonly #state = { conversations: this.#received, summaries: this.#summaries, truncated: false }; // the application holds this object
 
   constructor(context: Context, options: LatestOptions) {
     super(context, options);
@@ -44,10 +76,11 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
   }
 
   protected since(before: LatestChange | undefined): LatestChange {
-    const { conversations, truncated } = this.#state;
+    const { conversations, summaries, truncated } = this.#state;
     const old = before?.conversations;
     return {
       conversations,
+      summaries,
       truncated,
       updated: [...conversations.keys()].filter((id) => !old?.has(id) || old.get(id) !== conversations.get(id)),
       removed: [...(old?.keys() ?? [])].filter((id) => !conversations.has(id)),
@@ -59,6 +92,7 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
     this.context.feeds.leave(this.subject, this);
     this.subject = `latest.@${Math.random().toString(36).slice(2)}${this.#categories ? `.${this.#categories}` : ""}`;
     this.#received = new Map();
+    this.#summaries = new Map();
     this.#truncated = undefined;
     this.context.feeds.listen(this.subject, this);
   }
@@ -68,15 +102,17 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
   ready(): void {}
 
   message(message: Message): void {
-    const { type, conversation, subject, seq, status, truncated } = fieldsOf(parseJson(message.string()));
-    const id = conversation as string;
-    if (type === "status") this.#received.set(id, readStatus(subject as string, seq as number, status, {}, { snapshot: this.#truncated === undefined }));
+    const { type, conversation: id, subject, seq, status, truncated, title, preview, runs = [] } = fieldsOf(parseJson(message.string())) as unknown as FeedEvent;
+    if (type === "status") this.#received.set(id, readStatus(subject, seq, status, {}, { snapshot: this.#truncated === undefined }));
     if (type === "empty") this.#received.set(id, undefined);
     if (type === "removed") this.#received.delete(id);
+    if (!this.#received.has(id)) this.#summaries.delete(id);
+    else if (/^(status|empty|changed)$/.test(type)) this.#summaries.set(id, { title, preview, runs: runs.map(({ can_control: canControl, ...run }) => ({ ...run, canControl })) });
     if (type === "ready") this.#truncated = truncated === true;
     if (this.#truncated === undefined) return;
     this.attempt = 0;
     this.#state.conversations = new Map(this.#received);
+    this.#state.summaries = new Map(this.#summaries);
     this.#state.truncated = this.#truncated;
     this.tell();
   }

@@ -17,7 +17,7 @@ export {
 export type { ClientEvent, ClientState, Truncation } from "./events.ts";
 export type { HistoryOptions } from "./history.ts";
 export type { Welcome } from "./join.ts";
-export type { LatestChange, LatestFeed, LatestOptions, LatestState } from "./latest.ts";
+export type { ConversationSummary, LatestChange, LatestFeed, LatestOptions, LatestState, OpenRun } from "./latest.ts";
 export type { ClientOptions, ConnectOptions, WebSocketConstructor } from "./options.ts";
 export type { Member } from "./presence.ts";
 export type { Place, TruncationReason } from "./recovery.ts";

@@ -50,7 +50,7 @@ export const useProgress = <M = Metadata>(conversation: string | undefined, cate
 /** As `useProgress`, with `state`, `reason` and `retry`: it shows when access was lost. */
 export const useProgressState: <M = Metadata>(conversation: string | undefined, categories?: readonly string[]) => ProgressState<M> = useLatest;
 
-/** The user's conversations, each with its latest status in these categories or in any. */
+/** The user's conversations, each with its title, preview and open runs, and its latest status in these categories or in any. */
 export const useConversations = <M = Metadata>(categories?: readonly string[]): Conversations<M> => useStore(conversationsOf<M>(useSite(), categories));
 
 /** Who is present in a conversation. */

@@ -22,6 +22,8 @@ export interface TestServer {
   optionsFor(user: string): ClientOptions;
   /** Makes a conversation that these users may follow. Categories: as the real server's, unless some are named. */
   createConversation(id: string, users: readonly string[], categories?: readonly string[]): void;
+  /** Sets the title that the latest feed reports. An empty one removes it. */
+  setTitle(conversation: string, title: string): void;
   addMember(conversation: string, user: string): void;
   /** Takes a user's access; subscriptions end with an AccessError. */
   removeMember(conversation: string, user: string): void;
@@ -55,6 +57,7 @@ export function createTestServer(): TestServer {
   return {
     optionsFor: (user) => ({ servers: address, token: user, WebSocket: server.WebSocket, reconnect: { firstMillis: 10, lastMillis: 100 } }),
     createConversation: (id, users, categories = standard) => server.createConversation(id, users, categories),
+    setTitle: (conversation, title) => server.setTitle(conversation, title),
     addMember: (conversation, user) => server.addMember(conversation, user),
     removeMember: (conversation, user) => server.removeMember(conversation, user),
     publish: (conversation, category, text, options = {}) => server.publish(conversation, category, text, options),
@@ -119,16 +122,21 @@ class MemoryServer implements House {
     if (!isConversationId(id)) throw new Error(`${JSON.stringify(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
     if (this.rooms.has(id)) throw new Error(`conversation ${JSON.stringify(id)} already exists`);
     checkCategories(categories);
-    this.rooms.set(id, { users: new Set(users), categories: [...categories], crowd: new Crowd() });
-    this.#updateFeeds();
+    this.rooms.set(id, { users: new Set(users), categories: [...categories], crowd: new Crowd(), title: "" });
+    this.updateFeeds();
+  }
+
+  setTitle(conversation: string, title: string): void {
+    this.roomOf(conversation).title = title;
+    this.updateFeeds();
   }
 
   addMember(conversation: string, user: string): void {
     this.roomOf(conversation).users.add(user);
-    this.#updateFeeds();
+    this.updateFeeds();
   }
 
-  #updateFeeds(): void {
+  updateFeeds(): void {
     for (const session of this.#sessions) session.updateFeeds();
   }
 
@@ -142,7 +150,7 @@ class MemoryServer implements House {
     this.roomOf(conversation).users.delete(user);
     const reason = (): string => `your access to conversation ${JSON.stringify(conversation)} has ended [access_ended]: the subscription has ended`;
     for (const session of this.#sessions) if (session.user === user) session.revoke(conversation, reason);
-    this.#updateFeeds();
+    this.updateFeeds();
   }
 
   publish(conversation: string, category: string, text: string, { metadata, priority, id, timestamp = new Date(), headers = {} }: PublishOptions, ofRun: object = {}): number {
@@ -166,7 +174,7 @@ class MemoryServer implements House {
     });
     const last = this.stream.newest(conversation, category, stored.sequence)?.sequence ?? 0;
     this.#send({ subject: `status.${conversation}.${category}`, headers: { ...stored.headers, "Nats-Last-Sequence": `${last}` }, payload: JSON.stringify(stored.body) });
-    this.#updateFeeds();
+    this.updateFeeds();
     return stored.sequence;
   }
 
@@ -197,6 +205,6 @@ class MemoryServer implements House {
     this.runs = new MemoryRuns(this);
     const reason = (subject: string): string => `statuses of ${JSON.stringify(subject)} are missing, as the server's data was reset: subscribe again and read the history`;
     for (const session of this.#sessions) for (const conversation of this.rooms.keys()) session.revoke(conversation, reason, /^status/);
-    this.#updateFeeds();
+    this.updateFeeds();
   }
 }

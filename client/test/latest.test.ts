@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { type Client, createClient, type LatestChange, type LatestState, RequestError } from "../src/mod.ts";
+import { isDeepStrictEqual } from "node:util";
+import { type Client, type ConversationSummary, createClient, type LatestChange, type LatestState, RequestError } from "../src/mod.ts";
+import { FeedChanges } from "../src/peer/latest.ts";
 import { conversationsOf } from "../src/stores/conversations.ts";
 import { Site } from "../src/stores/site.ts";
 import { createTestServer, type TestServer } from "../src/testing.ts";
@@ -75,4 +77,40 @@ test("the store lists the newest first, and empties with the reason when the fee
   server.block("alice");
   await until(() => store.get().reason !== undefined);
   assert.deepEqual([ids(), store.get().reason?.kind, store.get().isLoading], ["", "user_blocked", false]);
+});
+
+test("an entry has its title, a readable preview and the open runs, whatever the categories", patience, async (t) => {
+  const { server, client } = begin(t);
+  const store = conversationsOf(new Site({ client }), ["error"]);
+  t.after(store.subscribe(() => {}));
+  const updated: string[] = [];
+  const feed = await client.latest(["error"], { onChange: (change) => updated.push(...change.updated) });
+  const shows = async (expected: ConversationSummary): Promise<void> => {
+    await until(() => isDeepStrictEqual(store.get().conversations[0], { id: "a", status: undefined, ...expected }));
+    await until(() => isDeepStrictEqual(feed.summaries.get("a"), expected));
+  };
+  await shows({ title: undefined, preview: "engine", runs: [] });
+  server.setTitle("a", "Refund");
+  const job = server.startRun("a", "job", { title: "Export", controllers: ["bob"] });
+  const running = { id: "job", state: "running", title: "Export", canControl: false } as const;
+  for (const text of ["Dear", " customer,\n"]) job.append("answer", text);
+  job.append("call", '{"order":7}');
+  await shows({ title: "Refund", preview: "Dear customer,", runs: [running] });
+  job.ask("q", "Send it?");
+  const later = server.startRun("a", "later");
+  server.publish("a", "tool", "after the question");
+  await shows({ title: "Refund", preview: "Send it?", runs: [{ ...running, state: "waiting" }, { id: "later", state: "running", title: "", canControl: true }] });
+  for (const run of [job, later]) run.end("completed");
+  await shows({ title: "Refund", preview: "after the question", runs: [] });
+  assert.deepEqual(updated, ["a", "b"]);
+  server.removeMember("a", "alice");
+  await until(() => !feed.summaries.has("a"));
+});
+
+test("reading the state again sends a changed summary without its unchanged status", () => {
+  const sent: unknown[] = [];
+  const changes = new FeedChanges((payload) => sent.push(JSON.parse(payload)));
+  const [status, changed] = [{ type: "status", conversation: "a", seq: 1 }, { type: "changed", conversation: "a" }];
+  for (const event of [{ ...status, preview: "1" }, { ...changed, preview: "2" }, { ...status, preview: "2" }, status]) changes.take(JSON.stringify(event));
+  assert.deepEqual(sent, [{ ...status, preview: "1" }, { ...changed, preview: "2" }, changed]);
 });

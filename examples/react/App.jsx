@@ -10,7 +10,11 @@ function Page() {
   return (
     <>
       <nav aria-label="Conversations">
-        {conversations.map(({ id, status }) => <button key={id} aria-current={id === open} onClick={() => setOpen(id)}><b>{id}</b> {status?.text}</button>)}
+        {conversations.map(({ id, title, preview, runs }) => (
+          <button key={id} aria-current={id === open} onClick={() => setOpen(id)}>
+            <b>{title ?? id}</b> {runs[0] && <mark>{runs[0].state}</mark>} {preview}
+          </button>
+        ))}
         {reason?.message}
       </nav>
       <section><Timeline key={open} conversation={open} /></section>

@@ -5,6 +5,15 @@
 interface FeedEvent {
   readonly type: string;
   readonly conversation: string | null;
+  readonly title?: unknown;
+  readonly preview?: unknown;
+  readonly runs?: unknown;
+}
+
+/** What the client has of one conversation, as JSON. */
+interface Entry {
+  readonly status: string | undefined;
+  readonly summary: string;
 }
 
 /** The categories in `latest.<user>.<a,b>`; empty for all. */
@@ -12,7 +21,7 @@ export const feedCategories = (subject: string): string[] => subject.split(".")[
 
 export class FeedChanges {
   readonly #send: (payload: string) => void;
-  readonly #sent = new Map<string | null, string>(); // the last event by conversation; `ready` under null
+  readonly #sent = new Map<string | null, Entry>(); // by conversation; `ready` under null
   #unconfirmed = new Set<string | null>(); // not yet seen in this reading of the state
 
   constructor(send: (payload: string) => void) {
@@ -25,12 +34,16 @@ export class FeedChanges {
   }
 
   take(payload: string): void {
-    const { type, conversation = null } = JSON.parse(payload) as FeedEvent;
+    const { title, preview, runs, ...event } = JSON.parse(payload) as FeedEvent;
+    const { type, conversation = null } = event;
     this.#unconfirmed.delete(conversation);
     if (type === "ready") for (const gone of this.#unconfirmed) this.take(JSON.stringify({ type: "removed", conversation: gone }));
-    if (this.#sent.get(conversation) === payload) return;
+    const before = this.#sent.get(conversation);
+    const status = type === "changed" ? before?.status : JSON.stringify(event);
+    const summary = JSON.stringify({ type: "changed", conversation, title, preview, runs });
     if (type === "removed") this.#sent.delete(conversation);
-    else this.#sent.set(conversation, payload);
-    this.#send(payload);
+    else this.#sent.set(conversation, { status, summary });
+    if (status !== before?.status) this.#send(payload);
+    else if (summary !== before?.summary) this.#send(summary);
   }
 }

@@ -1,14 +1,19 @@
 // The user's conversations with the latest status of each, for a sidebar or a dashboard.
 
 import type { StatuswireError } from "../errors.ts";
-import type { LatestState } from "../latest.ts";
+import type { ConversationSummary, LatestState } from "../latest.ts";
 import type { Status } from "../status.ts";
 import type { Site } from "./site.ts";
 import { live, type Store } from "./store.ts";
 
+interface Entry<M> extends ConversationSummary {
+  readonly id: string;
+  readonly status: Status<M> | undefined;
+}
+
 export interface Conversations<M> {
   /** The most recent status first; those without one last, by id. */
-  readonly conversations: readonly { readonly id: string; readonly status: Status<M> | undefined }[];
+  readonly conversations: readonly Entry<M>[];
   /** The user has more conversations than the server's `limits.latest`. */
   readonly truncated: boolean;
   /** True until the first list or an error has arrived. */
@@ -57,7 +62,7 @@ export const conversationsOf = <M>(site: Site, categories?: readonly string[]): 
   );
 
 function newestFirst<M>(state: LatestState<M> | undefined): Conversations<M>["conversations"] {
-  const list = Array.from(state?.conversations ?? [], ([id, status]) => ({ id, status }));
+  const list = Array.from(state?.conversations ?? [], ([id, status]) => ({ id, status, title: undefined, preview: undefined, runs: [], ...state?.summaries.get(id) }));
   // oxlint-disable-next-line unicorn/no-array-sort -- the array is new, and React Native lacks toSorted
   return list.sort((a, b) => (b.status?.sequence ?? 0) - (a.status?.sequence ?? 0) || (a.id < b.id ? -1 : 1));
 }

@@ -7,6 +7,7 @@ import type { RunState } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import type { PublishOptions } from "./options.ts";
 import type { Stream } from "./stream.ts";
+import { isReadable, type Outline } from "./summary.ts";
 
 export interface TestRunOptions {
   readonly title?: string;
@@ -46,9 +47,11 @@ export interface TestRun {
 interface Publisher {
   readonly stream: Stream;
   publish(conversation: string, category: string, text: string, options: PublishOptions, ofRun: object): number;
+  updateFeeds(): void;
 }
 
 interface StoredQuestion {
+  readonly text: string;
   readonly options: readonly string[] | undefined;
   readonly attempt: number;
   state: string;
@@ -80,7 +83,13 @@ export class MemoryRuns {
     known?.restart(attempt, options);
     const run = known ?? new MemoryRun(this.#publisher, conversation, id, attempt, options);
     if (!known) this.#runs.unshift(run);
+    this.#publisher.updateFeeds();
     return workerOf(run);
+  }
+
+  /** The runs of a conversation for a user's latest feed, newest first. */
+  outlines(conversation: string, user: string): Outline[] {
+    return this.#runs.filter((run) => run.conversation === conversation).map((run) => run.outline(user));
   }
 
   #checkExclusive(conversation: string, id: string, label: string | undefined, ifNewest: string | null | undefined): void {
@@ -148,6 +157,7 @@ class MemoryRun {
   #rev = 0;
   #cancelledBy: string | undefined;
   #progress: unknown;
+  #written: { readonly part: string; readonly sequence: number } | undefined; // the last readable part
   #outcome: { readonly ended_at: Date; readonly error?: unknown; readonly result?: unknown } | undefined;
   state: RunState = "running";
   attempt: number;
@@ -172,7 +182,7 @@ class MemoryRun {
     if (!options.resume) {
       this.#parts.clear();
       this.#questions.clear();
-      this.#progress = undefined;
+      this.#progress = this.#written = undefined;
     }
     this.state = this.#isWaiting ? "waiting" : "running";
     this.#rev++; // the skipped rev makes clients get the run again
@@ -188,8 +198,11 @@ class MemoryRun {
     this.#checkOpen();
     if (replace && !this.#options.replace) throw new Error(`run ${JSON.stringify(this.id)} does not allow replacing: start it with \`replace: true\``);
     if (text === "" && !replace) return;
-    this.#publisher.publish(this.conversation, category, text, {}, { run: this.id, append: part, replace: replace || undefined, ...this.#laterAttempt });
-    this.#parts.set(part, (replace ? "" : (this.#parts.get(part) ?? "")) + text);
+    const sequence = this.#publisher.publish(this.conversation, category, text, {}, { run: this.id, append: part, replace: replace || undefined, ...this.#laterAttempt });
+    const whole = (replace ? "" : (this.#parts.get(part) ?? "")) + text;
+    this.#parts.set(part, whole);
+    if (isReadable(whole)) this.#written = { part, sequence };
+    this.#publisher.updateFeeds();
   }
 
   publish(category: string, text: string, options: PublishOptions = {}): void {
@@ -254,6 +267,13 @@ class MemoryRun {
     const { title, cancelable, metadata, exclusive, replace } = this.#options;
     const control = { cancelable, cancel_requested: this.cancelRequested, cancelled_by: this.#cancelledBy, can_control: this.isControlledBy(user) };
     return { id: this.id, conversation: this.conversation, state: this.state, title, rev: this.#rev, attempt: this.attempt, exclusive, replace, metadata, started_at: this.#startedAt, ended_at: this.#outcome?.ended_at, ...control };
+  }
+
+  outline(user: string): Outline {
+    const question = [...this.#questions.values()].filter(({ state }) => state === "open").at(-1)?.text;
+    const text = this.#written && this.#parts.get(this.#written.part);
+    const run = { id: this.id, state: this.state, title: this.#options.title ?? "", can_control: this.isControlledBy(user) };
+    return { run, question, text, sequence: this.#written?.sequence ?? 0 };
   }
 
   snapshot(user: string, withParts: boolean): object {

@@ -11,11 +11,13 @@ import type { Crowd } from "./crowd.ts";
 import type { MemoryRuns } from "./runs.ts";
 import type { MemorySocket, Peer } from "./socket.ts";
 import type { Query, Stored, Stream } from "./stream.ts";
+import { summaryOf } from "./summary.ts";
 
 export interface Room {
   readonly users: Set<string>;
   readonly categories: readonly string[];
   readonly crowd: Crowd;
+  title: string;
 }
 
 /** What all connections share. */
@@ -104,12 +106,14 @@ export class Session implements Peer {
     for (const { subject, changes } of this.#subscriptions.values()) {
       if (changes === undefined) continue;
       changes.restart();
-      for (const [conversation, { categories }] of this.#house.rooms) {
+      for (const [conversation, { categories, title }] of this.#house.rooms) {
         if (!this.#mayEnter(conversation)) continue;
         const wanted = feedCategories(subject);
         const stored = (wanted.length > 0 ? wanted : categories).flatMap((category) => this.#house.stream.newest(conversation, category) ?? []);
         const [last] = stored.sort((a, b) => b.sequence - a.sequence);
-        changes.take(JSON.stringify(last ? { type: "status", conversation, seq: last.sequence, subject: subjectOf(last), status: last.body } : { type: "empty", conversation }));
+        const event = last ? { type: "status", conversation, seq: last.sequence, subject: subjectOf(last), status: last.body } : { type: "empty", conversation };
+        const summary = summaryOf(this.#house.stream.of(conversation), this.#house.runs.outlines(conversation, this.user as string));
+        changes.take(JSON.stringify({ ...event, title: title || undefined, ...summary }));
       }
       changes.take(JSON.stringify({ type: "ready", conversation: null, truncated: false, limit: 200 }));
     }

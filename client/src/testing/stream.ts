@@ -59,6 +59,11 @@ export class Stream {
     return this.#stored.filter((one) => one.conversation === conversation && one.category === category && one.sequence < before).at(-1);
   }
 
+  /** All that are kept of a conversation, oldest first. */
+  of(conversation: string): readonly Stored[] {
+    return this.#stored.filter((one) => one.conversation === conversation);
+  }
+
   /** The one with this name; a second one would not be stored. */
   named(name: string): Stored | undefined {
     return this.#stored.find(({ headers }) => headers["Nats-Msg-Id"] === name);
