@@ -33,6 +33,15 @@ func TestChatTurns(t *testing.T) {
 	runWithEachSDK(t, "node", "client/turns.mjs")
 }
 
+// TestPeerRangesInChromium runs page/configured/ranges.mjs, which checks that every major version in the
+// client's peer ranges is installed for tests, and tests the hooks with each React and Svelte.
+func TestPeerRangesInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	needNodeModules(t, "peers")
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/ranges.mjs")
+}
+
 // TestAgentsInChromium runs page/configured/ai.mjs, which tests the AI SDK examples of the
 // client's README and the agent guide verbatim.
 func TestAgentsInChromium(t *testing.T) {

@@ -12,7 +12,7 @@ import { ChunkWriter } from "./chunks.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import { logError, report, untilAborted } from "./source.ts";
-import { endTurn, startTurn, type Turn } from "./turn.ts";
+import { endTurn, lineOf, previewLength, startTurn, type Turn } from "./turn.ts";
 
 /** What `toUIMessageStream` or `createUIMessageStream` returns. */
 export type ChatChunks = ReadableStream<Chunk> | AsyncIterable<Chunk>;
@@ -24,7 +24,7 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly runId?: string | undefined;
   /**
    * From the page's request. The last one is stored with the turn, for every member to see, unless it
-   * is a system message. Its approvals are checked against the stored answers.
+   * is a system message. Its approvals are checked against the stored answers. The user's last text is the default `title`.
    */
   readonly messages?: readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
   /** From a shared chat's request: the newest turn that the user saw. */
@@ -66,8 +66,16 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
   check("messages", messages, Array.isArray(messages), "the messages of the page's request");
   if (parallel && (messages !== undefined || after !== undefined)) bad("a parallel answer is no turn, so it takes neither messages nor after");
   if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
-  const started = await start(publisher, options);
-  return { id: started.run.id, finished: started.isNew ? answer(publisher, started, options, produce) : Promise.resolve() };
+  const titled = { ...options, title: options.title ?? titleOf(messages) };
+  const started = await start(publisher, titled);
+  return { id: started.run.id, finished: started.isNew ? answer(publisher, started, titled, produce) : Promise.resolve() };
+}
+
+/** The user's last message, which the latest feed shows while the answer is under way. */
+function titleOf(messages: StreamChatOptions["messages"]): string | undefined {
+  const { parts } = fieldsOf(messages?.findLast((message) => fieldsOf(message).role === "user"));
+  const texts = Array.isArray(parts) ? parts.map(fieldsOf).filter(({ type }) => type === "text") : [];
+  return lineOf(texts.map(({ text }) => text).join(" ")) || undefined;
 }
 
 async function start(publisher: Publisher, options: StreamChatOptions): Promise<Started> {
@@ -110,12 +118,14 @@ async function answer(publisher: Publisher, { run, isOldServer }: Started, optio
   const approvals = new OpenApprovals(messages?.at(-1));
   let error: string | undefined;
   let messageId: unknown;
+  let text = "";
   try {
     try {
       for await (const chunk of untilAborted(Promise.resolve(produce(run)), run.signal)) {
         writer.write(chunk);
         approvals.take(chunk);
         if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
+        if (text.length < 4 * previewLength) text += chunk.type === "text-delta" ? (fieldsOf(chunk).delta ?? "") : chunk.type === "text-end" ? " " : "";
         if (chunk.type === "error") error ??= String(fieldsOf(chunk).errorText);
       }
     } finally {
@@ -125,5 +135,5 @@ async function answer(publisher: Publisher, { run, isOldServer }: Started, optio
     if (!run.signal.aborted) error = report(onError, thrown);
   }
   const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
-  await endTurn(publisher, run, { error, result, approvals: parallel || isOldServer ? [] : approvals.all }, options, (failure) => void report(onError, failure));
+  await endTurn(publisher, run, { error, result, text, approvals: parallel || isOldServer ? [] : approvals.all }, options, (failure) => void report(onError, failure));
 }

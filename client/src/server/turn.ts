@@ -8,7 +8,7 @@ import { hasCode } from "../runs/codes.ts";
 import { checkId } from "../runs/ids.ts";
 import { hasEnded } from "../runs/run.ts";
 import { recordOf } from "../turns/records.ts";
-import { inputPart, isCurrent, isTurnRefusal, newRunId, refusalOf, turnLabel } from "../turns/turn.ts";
+import { inputPart, isCurrent, isTurnRefusal, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
 import { type Approval, askApprovals, closeApprovals, type Decision, hasAnswer, isValid, newestApprovals } from "./approvals.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
@@ -37,6 +37,16 @@ export interface TurnOutcome {
   /** What the turn leaves for users to decide. Ignored if it failed or was cancelled. */
   readonly approvals?: readonly Approval[];
   readonly result?: object;
+  /** The answer's text, or at least its first `previewLength` characters. */
+  readonly text?: string;
+}
+
+export const previewLength = 160;
+
+/** The beginning of a text as one line, for a title or a preview. */
+export function lineOf(text: string): string {
+  const characters = [...text.slice(0, 4 * previewLength).replace(/\s+/g, " ").trim()];
+  return characters.length > previewLength ? `${characters.slice(0, previewLength - 1).join("")}…` : characters.join("");
 }
 
 /** A Stop and the next message travel separately, and the stopped worker needs a moment to end its turn. */
@@ -78,7 +88,18 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
  * Asks for the approvals before it ends the turn, so the conversation is never idle in between.
  * If they cannot be asked, `onError` learns why, and pages decide without a question.
  */
-export async function endTurn(publisher: Publisher, run: WorkerRun, { error, approvals = [], result }: TurnOutcome, options: RunOptions, onError: (error: unknown) => void): Promise<void> {
+export async function endTurn(
+  publisher: Publisher,
+  run: WorkerRun,
+  { error, approvals = [], result, text = "" }: TurnOutcome,
+  options: RunOptions & Pick<TurnOptions, "category">,
+  onError: (error: unknown) => void,
+): Promise<void> {
+  try {
+    run.part(previewPart, options).write(lineOf(text));
+  } catch {
+    // The run takes no more text. Its end reports why.
+  }
   let asked = {};
   if (approvals.length > 0 && error === undefined && !run.signal.aborted) {
     const id = await run.get({ parts: false }).then(() => askApprovals(publisher, run, approvals, options)).catch(onError);

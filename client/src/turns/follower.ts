@@ -38,6 +38,8 @@ const caches = new WeakMap<Client, Map<string, Map<string, Run>>>();
 
 const withoutText = (summary: RunSummary): Run => ({ parts: {}, questions: {}, progress: undefined, error: undefined, result: undefined, ...summary });
 const oldestFirst = (a: RunSummary, b: RunSummary): number => a.startedAt.getTime() - b.startedAt.getTime();
+// oxlint-disable-next-line unicorn/no-array-sort -- the array is new, and React Native lacks toSorted
+const inOrder = <T extends RunSummary>(runs: Iterable<T>): T[] => [...runs].sort(oldestFirst);
 
 export class TurnFollower extends Tracker {
   readonly requests: RunRequests;
@@ -62,7 +64,7 @@ export class TurnFollower extends Tracker {
 
   get view(): TurnsView {
     const { state, reason, retry } = this;
-    const runs = [...this.#runs.values()].toSorted(oldestFirst);
+    const runs = inOrder(this.#runs.values());
     const turns = runs.filter((run) => this.#isShown(run));
     const newest = runs.findLast(({ exclusive }) => exclusive === turnLabel);
     const asked = runs.findLast(({ exclusive }) => exclusive === approvalLabel);
@@ -167,7 +169,7 @@ export class TurnFollower extends Tracker {
     // Other runs, such as background jobs, may have pushed the chat off that page.
     const further = page.next === undefined ? [] : await Promise.all([list(turnLabel, limit), list(approvalLabel, 1)]);
     const listed = new Map([page, ...further].flatMap(({ runs }) => runs).map((run) => [run.id, run]));
-    const all = [...listed.values()].toReversed().toSorted(oldestFirst);
+    const all = inOrder(listed.values());
     const wanted = new Set([
       ...all.filter((run) => this.#isShown(run)).slice(-limit),
       ...[turnLabel, approvalLabel].flatMap((label) => all.filter(({ exclusive }) => exclusive === label).slice(-1)),

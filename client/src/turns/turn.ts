@@ -16,6 +16,9 @@ export const chatPart = "chat";
 /** What the user sent. */
 export const inputPart = "input";
 
+/** The beginning of the answer as plain text, which the latest feed can show. */
+export const previewPart = "preview";
+
 export const newRunId = (): string => `chat-${randomId()}`;
 
 /** Whether a page chose this id, so that it is the answer to one particular request. */

@@ -193,6 +193,14 @@ describe("a shared chat", { concurrency: 4 }, () => {
     assert.deepEqual(room.prompts.map(({ length }) => length), [1, 3, 3, 1]);
   });
 
+  test("gives a turn a readable title and preview", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const { chat, runs } = await room.shared();
+    await chat.sendMessage({ text: `a\nb ${"😀".repeat(200)}` });
+    const { title, parts } = await runs.get(chat.lastMessage.id);
+    assert.deepEqual([title, parts.preview], [`a b ${"😀".repeat(155)}…`, `a b.${"😀".repeat(155)}…`]);
+  });
+
   test("adds an answer that ended after the application read its history, and sends early messages after it", MAY_HANG, async (t) => {
     const room = await Room.create(t);
     const old = [{ id: "s", role: "system", parts: [{ type: "text", text: "secret" }] }];

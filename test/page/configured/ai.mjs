@@ -109,22 +109,29 @@ const routeServer = `
     response.writeHead(status, { Connection: "close" }).end();
   }).listen(process.env.PORT, "127.0.0.1", () => console.log("listening"));`;
 
+const snippetsOf = async (...path) => [...(await readFile(join(root, ...path), "utf8")).matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text);
+
+/** For a page whose back end listens on this port. */
+const siteFiles = (port) => ({
+  "index.html": '<div id="root"></div><script type="module" src="./page.js"></script>',
+  "vite.config.js": `export default { server: { proxy: { "/api": "http://127.0.0.1:${port}", "/ws": { target: "${server.http}", ws: true, changeOrigin: true, rewriteWsOrigin: true } } } };`,
+  "model.js": mockModel,
+  "worker.js": routeServer,
+});
+
 test("the README's chat: send, leave, reload, stop, send again, approve from a second tab, kill the worker", slow, async (t) => {
-  const snippets = [...(await readFile(join(root, "client", "README.md"), "utf8")).matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text);
+  const snippets = await snippetsOf("client", "README.md");
   const [chat, route] = ["chatTransport(", "streamChat("].map((call) => snippets.find((text) => text.includes(call)));
   const withTimeout = (millis) => route.replace("publisher, { chatId, runId", `publisher, { timeoutMillis: ${millis}, chatId, runId`);
   assert.notEqual(withTimeout(1), route);
   const port = await freePort();
   await server.run("conversation", "create", "chat", "--owner", "alice");
   const { folder, url } = await project(t, {
-    "index.html": '<div id="root"></div><script type="module" src="./page.js"></script>',
-    "vite.config.js": `export default { server: { proxy: { "/api": "http://127.0.0.1:${port}", "/ws": { target: "${server.http}", ws: true, changeOrigin: true, rewriteWsOrigin: true } } } };`,
+    ...siteFiles(port),
     "client.js": 'import { createClient } from "@statuswire/client";\nexport const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });',
     "page.js": chatPage,
     // Pages for SDK 6 were written without `cancel`.
     "chat.js": sdkVersion === 6 ? chat.replace("transport.cancel(id)", "null") : chat,
-    "model.js": mockModel,
-    "worker.js": routeServer,
     // The timeout is the only change: too long for a slow machine to reach, or short enough to wait for.
     "route.js": withTimeout(3_600_000),
     "impatient.js": withTimeout(2_000),
@@ -179,6 +186,50 @@ test("the README's chat: send, leave, reload, stop, send again, approve from a s
   await sees(page, "main", /\|count\|one|^error/); // a starved worker times out before it is killed
   doomed.child.kill("SIGKILL");
   await sees(page, "#status", /^error: the run timed out/);
+});
+
+const sharedPage = `
+  import { createElement as h, StrictMode, useState } from "react";
+  import { createRoot } from "react-dom/client";
+  import { StatuswireProvider } from "@statuswire/client/react";
+  import { useAgent } from "./chat.js";
+
+  function Chat({ id }) {
+    const { messages, status, error, sendMessage, stop } = useAgent(id);
+    return h("main", null,
+      h("p", { id: "messages" }, messages.map(({ parts }) => parts.map((part) => part.text ?? "").join("")).join("|"), " (", status, error && ": " + error.code, ")"),
+      h("button", { id: "count", onClick: () => sendMessage({ text: "count" }) }, "count"),
+      h("button", { id: "stop", onClick: stop }, "stop"));
+  }
+  function Page() {
+    const [id, setId] = useState("shared");
+    return h("div", null, id && h(Chat, { id }), ["shared", "other", ""].map((to) => h("button", { key: to, id: "to-" + to, onClick: () => setId(to) }, "go")));
+  }
+  createRoot(document.getElementById("root")).render(h(StrictMode, null, h(StatuswireProvider, { servers: "/ws", token: import.meta.env.VITE_TOKEN }, h(Page))));`;
+
+test("the how-to's shared chat: a second tab sees the turn, is refused, leaves, and stops it", slow, async (t) => {
+  const snippets = await snippetsOf("docs", "how-to", "build-a-chat.md");
+  const [chat, route] = ["useSharedChat(", "streamChat("].map((call) => snippets.find((text) => text.includes(call)));
+  const port = await freePort();
+  await server.run("conversation", "create", "shared", "--owner", "alice");
+  const { folder, url } = await project(t, { ...siteFiles(port), "page.js": sharedPage, "chat.js": chat, "route.js": route.replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId") });
+  const worker = start(t, folder, ["worker.js", "./route.js"], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
+  const [first, second] = await Promise.all([tab(t, url), tab(t, url), worker.prints("listening")]);
+
+  await first.click("#count");
+  await sees(second, "#messages", /^count\|one \(streaming\)$/);
+  await second.click("#count");
+  await sees(second, "#messages", /^count\|one \(streaming: turn_in_progress\)$/);
+  for (const [page, away] of [[first, "#to-other"], [second, "#to-"]]) {
+    await page.click(away);
+    await sees(page, "#messages", /^( \(ready\))?$/);
+    await page.click("#to-shared");
+  }
+  worker.child.stdin.write(" two");
+  for (const page of [first, second]) await sees(page, "#messages", /^count\|one two \(streaming\)$/);
+  await second.click("#stop");
+  await worker.prints("model aborted");
+  for (const page of [first, second]) await sees(page, "#messages", /^count\|one two \(ready\)$/);
 });
 
 test("the how-to has streaming, approval and cancel in at most 40 lines", slow, async (t) => {
