@@ -32,8 +32,8 @@ func TestExplicitDefaultsAreNotSettingsMismatch(t *testing.T) {
 	if strings.Contains(first.Log(), "another node has a different version or settings") {
 		t.Error("an explicit default was reported as a mismatch")
 	}
-	join("other", "grant_lifetime: \"2h\"\n")
-	if !strings.Contains(first.Log(), "node=other differ=grant_lifetime") {
+	join("other", "grant_lifetime: \"2h\"\nwebhooks: [{ url: \"http://"+freeAddress(t)+"\", secret: \""+webhookSecret+"\" }]\n")
+	if !strings.Contains(first.Log(), `node=other differ="grant_lifetime, webhooks"`) {
 		t.Error("a different setting was not reported")
 	}
 }

@@ -108,7 +108,7 @@ func (b *backlog) deliver(m jetstream.Msg) {
 		return
 	}
 	if b.requests.Context().Err() != nil {
-		_ = m.Nak()
+		_ = m.NakWithDelay(time.Millisecond) // one without a delay is forgotten at a restart (nats-server 2.15.3)
 		return
 	}
 	var retryAfter time.Duration
