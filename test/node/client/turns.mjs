@@ -196,9 +196,9 @@ describe("a shared chat", { concurrency: 4 }, () => {
   test("gives a turn a readable title and preview", MAY_HANG, async (t) => {
     const room = await Room.create(t);
     const { chat, runs } = await room.shared();
-    await chat.sendMessage({ text: `a\nb ${"😀".repeat(200)}` });
+    await chat.sendMessage({ text: `a\nb ${"é😀".repeat(100)}` });
     const { title, parts } = await runs.get(chat.lastMessage.id);
-    assert.deepEqual([title, parts.preview], [`a b ${"😀".repeat(155)}…`, `a b.${"😀".repeat(155)}…`]);
+    assert.deepEqual([title, parts.preview], [`a b ${"é😀".repeat(77)}é…`, `a b.${"é😀".repeat(77)}é…`]);
   });
 
   test("adds an answer that ended after the application read its history, and sends early messages after it", MAY_HANG, async (t) => {
