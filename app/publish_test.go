@@ -13,7 +13,7 @@ func TestPublishingOverHTTP(t *testing.T) {
 	t.Run("an array with an invalid status of a run stores nothing", func(t *testing.T) {
 		invalid := []string{
 			`{"category":"engine","text":"x","run":"r","append":"a\nb"}`,
-			`{"category":"engine","text":"x","run":"r","append":"a","replace":true}`,
+			`{"category":"engine","text":"x","run":"r","append":true}`,
 			`{"category":"workflow","text":"x","run":"r","metadata":{"state":"completed"}}`,
 		}
 		for _, last := range invalid { // until the run starts, these are ordinary fields
