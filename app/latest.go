@@ -9,9 +9,9 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
-	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -19,21 +19,18 @@ import (
 func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(context.Context) error) {
 	reader := history.NewReader(reads...)
 	deps := latest.Deps{Conn: live, Stream: reader, Await: await, Logger: a.log}
+	deps.Summaries = func(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error) {
+		return a.runs.Summaries(ctx, ids, previews) // the service starts later, but before any feed
+	}
 	if a.conversations != nil {
-		deps.Directory, deps.Cached = builtInLister{a.conversations}, a.conversations.CachedUsers
+		deps.Directory, deps.Cached = a.conversations, a.conversations.CachedUsers
+		deps.Recent, deps.Title = a.conversations.RecentOfUser, a.conversations.CachedTitle
 	} else {
 		deps.Directory, deps.Key = externalLister{a.externalDirectory, a.opts.Directory.Kind}, directory.SpellingKey
 	}
 	a.latest = latest.New(deps)
 	reader.UseSeenSequence(a.latest.Heard)
 	a.steps.add("stop the latest feeds", a.latest.Stop)
-}
-
-// builtInLister adapts the built-in directory to latest.Directory.
-type builtInLister struct{ *kv.Directory }
-
-func (l builtInLister) OfUser(_ context.Context, u status.UserID, limit int) ([]status.ConversationID, error) {
-	return l.RecentOfUser(u, limit), nil
 }
 
 // externalLister adapts an external directory to latest.Directory.

@@ -1,6 +1,10 @@
 package directory
 
-import "github.com/statuswire/statuswire/status"
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
 
 // Change identifies what may have changed: one conversation, all conversations of a user or, if
 // both fields are empty, everything (for example after notifications were missed). When a
@@ -13,6 +17,12 @@ type Change struct {
 // Everything reports whether the change names neither a conversation nor a user, and so affects
 // all of them.
 func (c Change) Everything() bool { return c.Conversation == "" && c.User == "" }
+
+// Changed is a conversation with a time at or before its last change.
+type Changed struct {
+	ID status.ConversationID
+	At time.Time
+}
 
 // ChangeListener receives the changes that a source detects. It is safe for concurrent use.
 type ChangeListener interface {

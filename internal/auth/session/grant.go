@@ -131,10 +131,23 @@ func (g *Grant) Filters() bool { return g.sub.deny != nil }
 
 // ReceivesAll reports whether the grant covers every category of the conversation.
 func (g *Grant) ReceivesAll(c status.ConversationID) bool {
-	return g.CanSubscribe(status.ConversationSubjects(c), "") && !slices.ContainsFunc(g.denied, func(category string) bool {
+	return g.CanSubscribe(status.ConversationSubjects(c), "") && !g.deniesCategory(c)
+}
+
+func (g *Grant) deniesCategory(c status.ConversationID) bool {
+	return slices.ContainsFunc(g.denied, func(category string) bool {
 		return !g.CanReceive(status.Subject(c, status.Category(category)), "")
 	})
 }
+
+// HidesRuns reports whether a deny rule would keep the user from reading the conversation's runs,
+// even if the grant covered the conversation.
+func (g *Grant) HidesRuns(c status.ConversationID) bool {
+	return g.deniesCategory(c) || !g.pub.receive(status.EdgeSubject(c, status.EdgeHistory), "")
+}
+
+// HasDenyRules reports whether the grant denies any subject, for subscribing or publishing.
+func (g *Grant) HasDenyRules() bool { return g.sub.deny != nil || g.pub.deny != nil }
 
 // CanReceive reports whether a message on subject may be delivered to a subscription, in the
 // given queue group unless that is "". It matches nats-server's decision for the same JWT.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -14,6 +16,7 @@ import (
 const (
 	TypeStatus  = "status"  // the last status of a conversation
 	TypeEmpty   = "empty"   // a conversation without a matching status
+	TypeChanged = "changed" // the title, preview or runs have changed, and no status is sent
 	TypeRemoved = "removed" // a conversation that has left the feed
 	TypeReady   = "ready"   // every conversation was sent; repeated when "truncated" changes
 )
@@ -24,8 +27,9 @@ type Event struct {
 	JSON []byte // shared between feeds: do not modify
 }
 
-func conversationEvent(kind string, c status.ConversationID) Event {
-	return Event{kind, fmt.Appendf(nil, `{"type":%q,"conversation":%q}`, kind, c)}
+// conversationEvent returns an event without a status. details are further fields, each after a comma.
+func conversationEvent(kind string, c status.ConversationID, details string) Event {
+	return Event{kind, fmt.Appendf(nil, `{"type":%q,"conversation":%q%s}`, kind, c, details)}
 }
 
 func readyEvent(truncated bool, limit int) Event {
@@ -40,9 +44,13 @@ type update struct {
 	sequence     uint64
 	immediate    bool // never conflated
 	partial      bool // a delta: the feed omits the rest of its text
+	isEvent      bool // a run's event
 
-	encode sync.Once
-	data   []byte // the payload, replaced by the event when that is first needed
+	mu      sync.Mutex // guards the fields below
+	data    []byte
+	encoded []byte // the event that was last sent, with details
+	details string
+	line    *string // nil until preview is called
 }
 
 // newUpdate returns nil if the subject is not a status subject.
@@ -56,20 +64,42 @@ func newUpdate(subject string, sequence uint64, header nats.Header, data []byte)
 	return &update{
 		conversation: c, category: category, subject: subject, sequence: sequence,
 		immediate: urgent || category == "error" || kind == status.RunHeaderEvent,
-		partial:   kind == status.RunHeaderDelta, data: data,
+		partial:   kind == status.RunHeaderDelta, isEvent: kind == status.RunHeaderEvent, data: data,
 	}
 }
 
-func (u *update) event() Event {
-	u.encode.Do(func() {
-		b := make([]byte, 0, len(u.data)+2*len(u.subject)+96)
+// isPlain reports whether a publisher wrote the status's text as a whole.
+func (u *update) isPlain() bool { return !u.partial && !u.isEvent }
+
+// preview returns the beginning of the status's text, or "" if it is not readable.
+func (u *update) preview() string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.line == nil {
+		fields, _ := strictjson.Select(u.data, "text") // it was validated
+		if u.line = new(""); fields["text"] != nil {
+			if text, _ := strictjson.Text(fields["text"]); shorten.Readable(text) {
+				*u.line = shorten.Beginning(text)
+			}
+		}
+	}
+	return *u.line
+}
+
+// event returns the status's event. Feeds with the same details share its bytes.
+func (u *update) event(details string) Event {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.encoded == nil || u.details != details {
+		b := make([]byte, 0, len(u.data)+len(details)+2*len(u.subject)+96)
 		b = strconv.AppendQuote(append(b, `{"type":"status","conversation":`...), string(u.conversation))
 		b = strconv.AppendUint(append(b, `,"seq":`...), u.sequence, 10)
 		b = strconv.AppendQuote(append(b, `,"subject":`...), u.subject)
 		if u.partial {
 			b = append(b, `,"partial":true`...)
 		}
-		u.data = append(append(append(b, `,"status":`...), u.data...), '}')
-	})
-	return Event{TypeStatus, u.data}
+		b = append(append(b, `,"status":`...), u.data...)
+		u.encoded, u.details = append(append(b, details...), '}'), details
+	}
+	return Event{TypeStatus, u.encoded}
 }

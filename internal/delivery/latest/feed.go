@@ -32,6 +32,8 @@ type Sink interface {
 	HasRoom() bool
 	// MayReceive reports whether the client's grant allows the subject.
 	MayReceive(subject string) bool
+	// MaySeeRuns reports whether the grant hides nothing of the conversation.
+	MaySeeRuns(status.ConversationID) bool
 }
 
 // Feed is one subscriber's latest feed. It is safe for concurrent use.
@@ -42,13 +44,15 @@ type Feed struct {
 	ctx     context.Context // canceled by Close
 	cancel  context.CancelFunc
 	started chan struct{}
-	wake    chan struct{} // signals work for refresh
+	wake    chan struct{}                  // signals work for refresh
+	watched map[status.ConversationID]bool // see watch; used only by the feed's goroutine
 
 	mu          sync.Mutex // guards the fields below and those of the entries
 	entries     map[status.ConversationID]*entry
-	waiting     map[*entry]struct{} // entries with a status to send when the timer fires
-	unannounced int                 // entries for which no event has been sent yet
-	relist      bool                // the list of conversations may have changed
+	waiting     map[*entry]struct{}                 // entries with a status to send when the timer fires
+	activity    map[status.ConversationID]*activity // nil unless the feed is ranked
+	unannounced int                                 // entries for which no event has been sent yet
+	relist      bool                                // the list of conversations may have changed
 	truncated   bool
 	ready       bool // the client has a ready event with the current value of truncated
 	resets      int
@@ -71,6 +75,7 @@ type entry struct {
 	loaded     bool      // the last stored status was read
 	announced  bool      // an event has been sent for the conversation
 	removed    bool
+	details
 }
 
 func newFeed(h *Hub, req Request, to Sink) *Feed {
@@ -125,7 +130,7 @@ func (f *Feed) hold(e *entry) {
 
 func (e *entry) requestCheck(hold bool) {
 	e.changes++
-	e.unchecked, e.held = true, e.held || hold
+	e.unchecked, e.held, e.outdated = true, e.held || hold, true // the title or the grant may have changed
 }
 
 func (f *Feed) relistSoon() {
@@ -141,7 +146,12 @@ func (f *Feed) reset() {
 	f.resets++
 	for _, e := range f.entries {
 		e.queue, e.sequence, e.loaded = nil, 0, false
+		e.plain, e.plainLine, e.plainSeq = nil, "", 0
+		f.hub.requestSummary(e.id, true)
 		e.unchecked = e.unchecked || e.held
+	}
+	for _, a := range f.activity {
+		a.historyRead, a.runsRead, f.relist = false, false, true
 	}
 	f.signal()
 }
@@ -174,6 +184,7 @@ func (e *entry) push(u *update) {
 	e.sequence = u.sequence
 	switch n := len(e.queue); {
 	case n > 0 && !e.queue[n-1].immediate:
+		e.notePlain(e.queue[n-1])
 		e.queue = e.queue[:n-1]
 	case n == maxQueued:
 		e.queue = slices.Delete(e.queue, 0, 1)
@@ -184,11 +195,11 @@ func (e *entry) push(u *update) {
 // sendLocked sends the entry's statuses that are due, and schedules the rest.
 func (f *Feed) sendLocked(e *entry) {
 	delete(f.waiting, e)
-	if e.held && !e.unchecked && len(e.queue) > 0 { // see holdAll
+	if e.held && !e.unchecked && (len(e.queue) > 0 || e.outdated) { // see holdAll
 		e.unchecked = true
 		f.signal()
 	}
-	if e.held || e.removed || f.ctx.Err() != nil {
+	if e.held || !e.summarized || e.removed || f.ctx.Err() != nil {
 		return
 	}
 	if !f.admittedByCache(e.id) { // the directory is about to report a change
@@ -209,10 +220,24 @@ func (f *Feed) sendLocked(e *entry) {
 		}
 		e.queue = slices.Delete(e.queue, 0, 1)
 		e.nextSendAt = now.Add(Interval)
-		f.announceLocked(e, u.event())
+		e.notePlain(u)
+		details, _ := f.takeDetailsLocked(e)
+		f.announceLocked(e, u.event(details))
 	}
-	if e.loaded && !e.announced {
-		f.announceLocked(e, conversationEvent(TypeEmpty, e.id))
+	switch {
+	case !e.loaded || e.announced && !e.outdated:
+	case !e.announced:
+		details, _ := f.takeDetailsLocked(e)
+		f.announceLocked(e, conversationEvent(TypeEmpty, e.id, details))
+	case !e.urgent && now.Before(e.nextSendAt):
+		f.sendAtLocked(e, e.nextSendAt)
+	case !f.sink.HasRoom():
+		f.sendAtLocked(e, now.Add(backpressureRetry))
+	default:
+		if details, changed := f.takeDetailsLocked(e); changed {
+			e.nextSendAt = now.Add(Interval)
+			f.sink.Send(conversationEvent(TypeChanged, e.id, details))
+		}
 	}
 }
 
@@ -269,11 +294,11 @@ func (f *Feed) flush() {
 
 // removeLocked drops the entry with its unsent statuses. The caller unlinks it.
 func (f *Feed) removeLocked(e *entry) {
-	e.removed, e.queue = true, nil
+	e.removed, e.queue, e.plain = true, nil, nil
 	delete(f.entries, e.id)
 	delete(f.waiting, e)
 	if e.announced {
-		f.sink.Send(conversationEvent(TypeRemoved, e.id))
+		f.sink.Send(conversationEvent(TypeRemoved, e.id, ""))
 	} else {
 		f.unannounced--
 	}

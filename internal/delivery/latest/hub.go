@@ -11,8 +11,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -46,6 +48,13 @@ type Deps struct {
 	// Cached returns a conversation's owner and members from memory. It is nil for an
 	// external directory, where any change may add a conversation to any feed.
 	Cached func(status.ConversationID) (owner status.UserID, members []status.UserID)
+	// Recent returns all conversations of a user from memory, the most recently changed first. It
+	// replaces Directory.OfUser, and is nil for an external directory.
+	Recent func(status.UserID) []directory.Changed
+	// Title returns a conversation's title from memory. It may be nil.
+	Title func(status.ConversationID) string
+	// Summaries is runs.Service.Summaries. It may be nil.
+	Summaries func(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error)
 	// Key maps all spellings of an id that the directory treats as equal to one key. Nil
 	// means that ids have one spelling.
 	Key func(id string) string
@@ -64,6 +73,7 @@ type Hub struct {
 	deps          Deps
 	lists, checks *semaphore.Weighted
 	lastSequence  atomic.Uint64
+	summaries     summaries
 
 	upstreamLock *semaphore.Weighted // guards upstream and upstreamRefs; held during stream requests
 	upstream     *upstream
@@ -72,7 +82,8 @@ type Hub struct {
 	mu      sync.RWMutex // guards the fields below
 	feeds   index[string, *Feed]
 	entries index[status.ConversationID, *entry]
-	byKey   index[string, *entry] // empty without Deps.Key
+	byKey   index[string, *entry]               // empty without Deps.Key
+	ranking index[status.ConversationID, *Feed] // see Feed.watch
 
 	tasks lifecycle.Group
 }
@@ -86,6 +97,7 @@ func New(deps Deps) *Hub {
 		deps: deps, upstreamLock: semaphore.NewWeighted(1),
 		lists: semaphore.NewWeighted(maxDirectoryCalls), checks: semaphore.NewWeighted(maxDirectoryCalls),
 		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
+		ranking: index[status.ConversationID, *Feed]{}, summaries: summaries{wake: make(chan struct{}, 1)},
 	}
 }
 
@@ -166,6 +178,7 @@ func (h *Hub) conversationChangedLocked(c status.ConversationID) {
 	owner, members := h.deps.Cached(c)
 	for _, u := range append([]status.UserID{owner}, members...) {
 		for _, f := range h.feeds[h.key(string(u))] {
+			f.noteActivity(c, false)
 			f.relistSoon()
 		}
 	}
@@ -186,13 +199,27 @@ func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	entries := h.entries[c]
-	if len(entries) == 0 {
+	if len(entries) == 0 && len(h.ranking[c]) == 0 {
 		return
 	}
-	if u := newUpdate(subject, sequence, header, data); u != nil {
-		for _, e := range entries {
-			e.feed.offer(e, u)
-		}
+	u := newUpdate(subject, sequence, header, data)
+	if u == nil {
+		return
+	}
+	for _, f := range h.ranking[c] {
+		f.noteActivity(c, u.isEvent)
+	}
+	if !u.isPlain() && len(entries) > 0 {
+		h.requestSummary(c, u.isEvent)
+	}
+	for _, e := range entries {
+		e.feed.offer(e, u)
+	}
+}
+
+func (h *Hub) requestSummary(c status.ConversationID, urgent bool) {
+	if h.deps.Summaries != nil {
+		h.summaries.request(c, urgent)
 	}
 }
 
@@ -219,6 +246,7 @@ func (h *Hub) link(entries []*entry) {
 	defer h.mu.Unlock()
 	for _, e := range entries {
 		h.entries.add(e.id, e)
+		h.requestSummary(e.id, true)
 		if h.deps.Key != nil {
 			h.byKey.add(e.key, e)
 		}
@@ -244,6 +272,7 @@ func (h *Hub) removeFeed(f *Feed) {
 	h.feeds.remove(h.key(string(f.req.User)), f)
 	if len(h.feeds) == 0 { // maps never shrink
 		h.feeds, h.entries, h.byKey = index[string, *Feed]{}, index[status.ConversationID, *entry]{}, index[string, *entry]{}
+		h.ranking = index[status.ConversationID, *Feed]{}
 	}
 }
 

@@ -148,7 +148,9 @@ func (w *fixture) open(user status.UserID, limit int) *client {
 	return c
 }
 
-func (c *client) HasRoom() bool                { return !c.full.Load() }
+func (c *client) HasRoom() bool                       { return !c.full.Load() }
+func (*client) MaySeeRuns(status.ConversationID) bool { return true }
+
 func (*client) MayReceive(subject string) bool { return !strings.HasSuffix(subject, ".secret") }
 
 func (c *client) Send(e latest.Event) {

@@ -57,6 +57,7 @@ func (f *Feed) clear() {
 	}
 	f.mu.Unlock()
 	f.hub.unlink(entries...)
+	f.watch(nil)
 }
 
 // refresh lists, checks and loads conversations as needed, until the feed is closed.
@@ -108,15 +109,23 @@ func (f *Feed) timeUntilList(listedAt time.Time) time.Duration {
 // list synchronizes the entries with the directory's list. New entries are paused until their
 // access is checked.
 func (f *Feed) list() error {
-	if err := f.hub.lists.Acquire(f.ctx, 1); err != nil {
-		return err
+	if f.hub.deps.Recent == nil {
+		if err := f.hub.lists.Acquire(f.ctx, 1); err != nil {
+			return err
+		}
+		defer f.hub.lists.Release(1)
 	}
 	f.mu.Lock()
 	f.relist = false
 	f.mu.Unlock()
 	fetchLimit := 2*f.req.Limit + 1 // a query may return a conversation twice, for owner and member
-	ids, err := f.hub.deps.Directory.OfUser(f.ctx, f.req.User, fetchLimit)
-	f.hub.lists.Release(1)
+	var ids []status.ConversationID
+	var err error
+	if recent := f.hub.deps.Recent; recent != nil {
+		ids, err = f.rank(recent(f.req.User))
+	} else {
+		ids, err = f.hub.deps.Directory.OfUser(f.ctx, f.req.User, fetchLimit)
+	}
 	if err != nil {
 		f.mu.Lock()
 		f.relist = true
@@ -148,6 +157,7 @@ func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (a
 	for id := range wanted {
 		if f.entries[id] == nil {
 			e := &entry{feed: f, id: id, key: f.hub.key(string(id)), unchecked: true, held: true}
+			e.summarized = f.hub.deps.Summaries == nil || f.hub.summaries.failing.Load()
 			f.entries[id] = e
 			f.unannounced++
 			added = append(added, e)
@@ -248,12 +258,16 @@ func (f *Feed) load() (more bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	last := map[status.ConversationID]*update{}
+	last, plain := map[status.ConversationID]*update{}, map[status.ConversationID][]*update{}
 	for _, m := range stored {
 		u := newUpdate(m.Subject, m.Sequence, m.Header, m.Data)
-		if u != nil && f.wants(u) && (last[u.conversation] == nil || last[u.conversation].sequence < u.sequence) {
-			last[u.conversation] = u
+		if u == nil || !f.wants(u) {
+			continue
 		}
+		if c := u.conversation; last[c] == nil || last[c].sequence < u.sequence {
+			last[c] = u
+		}
+		plain[u.conversation] = append(plain[u.conversation], u)
 	}
 
 	f.mu.Lock()
@@ -264,10 +278,14 @@ func (f *Feed) load() (more bool, err error) {
 	for _, id := range batch {
 		e := f.entries[id] // only this goroutine and its checks remove entries
 		e.loaded = true
+		for _, u := range plain[id] {
+			e.notePlain(u)
+		}
 		if u := last[id]; u != nil {
 			e.push(u)
 		} else if e.announced && e.sequence == 0 { // its status was in the old stream
-			f.sink.Send(conversationEvent(TypeEmpty, id))
+			details, _ := f.takeDetailsLocked(e)
+			f.sink.Send(conversationEvent(TypeEmpty, id, details))
 		}
 		f.sendLocked(e)
 	}

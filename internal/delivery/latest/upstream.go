@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -93,9 +94,10 @@ func (u *upstream) run(ctx context.Context, live <-chan *nats.Msg) {
 	// Poll the state in a separate goroutine, so that a stream without a leader does not delay
 	// live statuses.
 	states := make(chan history.State)
-	polled := make(chan struct{})
-	go func() { defer close(polled); u.poll(ctx, states) }()
-	defer func() { <-polled }()
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { u.poll(ctx, states) })
+	background.Go(func() { u.hub.fetchSummaries(ctx) })
 	for {
 		select {
 		case m := <-live:

@@ -1266,10 +1266,24 @@ components:
       oneOf:
         - type: object
           required: [type, conversation, seq, subject, status]
-          properties: {type: {type: string, enum: [status]}, conversation: *conversationID, seq: *count, subject: *string, status: {$ref: "#/components/schemas/Status"}}
+          properties:
+            type: {type: string, enum: [status]}
+            conversation: *conversationID
+            seq: *count
+            subject: *string
+            status: {$ref: "#/components/schemas/Status"}
+            title: *string
+            preview: &preview {type: string, description: One readable line about the conversation.}
+            runs: &openRuns
+              type: array
+              description: "Up to 20 open runs, the waiting ones first."
+              items:
+                type: object
+                required: [id, state, title, can_control]
+                properties: {id: *runID, state: {type: string, enum: [running, waiting]}, title: *string, can_control: *boolean}
         - type: object
           required: [type, conversation]
-          properties: {type: {type: string, enum: [empty, removed]}, conversation: *conversationID}
+          properties: {type: {type: string, enum: [empty, changed, removed]}, conversation: *conversationID, title: *string, preview: *preview, runs: *openRuns}
         - type: object
           required: [type, truncated, limit]
           properties: {type: {type: string, enum: [ready]}, conversation: {type: "null"}, truncated: *boolean, limit: *count}

@@ -1,4 +1,4 @@
-// Package shorten cuts descriptive text to its limit. Rejecting it would let a report harm the
+// Package shorten makes previews, and cuts descriptive text to its limit. Rejecting such text would let a report harm the
 // work: a run whose stack trace is too long could not even fail. The run service uses it, and
 // so does the Go library, whose requests must fit into a NATS message.
 package shorten

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/nats-io/nats.go"
@@ -39,7 +40,9 @@ func (c chunk) replaces(part string) bool { return c.Length != 0 && c.Starts[par
 func (o *owner) loadText(r *run, open bool) error {
 	err := o.chunks(o.ctx, r, r.generation, 0, func(seq uint64, c chunk, size int) bool {
 		r.parts.addChunk(c)
-		for part, text := range c.Parts {
+		for _, part := range slices.Backward(slices.Sorted(maps.Keys(c.Parts))) { // the order within a chunk is not stored
+			text := c.Parts[part]
+			r.previewer.add(part, text, c.replaces(part), c.Seq)
 			r.stored[part] = r.stored[part].after(&pendingStatus{text: text, replace: c.replaces(part), half: c.Halves[part]})
 			r.length, r.savedBytes = r.length+len(text), r.savedBytes+len(text)
 		}

@@ -111,7 +111,7 @@ func decideAnswer(rec record, req status.RunRequest, user status.UserID) (*event
 }
 
 func (r record) controlledBy(u status.UserID) bool {
-	return r.Controllers == nil || slices.Contains(r.Controllers, u)
+	return OpenRun{Controllers: r.Controllers}.ControlledBy(u)
 }
 
 // sameJSON compares JSON values, ignoring field order and string escapes, which may differ in a

@@ -103,3 +103,24 @@ func TestTextCutAtAnyUTF16Unit(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryOutlastsStatusesAndRestart(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r","title":"Report"}`)
+	s.append(nil, "r", "a", "1", "It is")
+	s.append(nil, "r", "a", "2", " Paris.")
+	s.append(nil, "r", "data", "3", `[{"a":1}]`)
+	want := func(open int) {
+		t.Helper()
+		s.Crash()
+		s.dropHistory()
+		s.restart()
+		got, err := s.Summaries(t.Context(), []status.ConversationID{"none", s.c}, true)
+		if err != nil || got[0].Preview != "" || got[1].Preview != "It is Paris." || len(got[1].Open) != open {
+			t.Fatalf("%+v, %v", got, err)
+		}
+	}
+	want(1)
+	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+	want(0)
+}

@@ -146,8 +146,8 @@ func (o *owner) publishPending(r *run, rec record) (err error) {
 			return err
 		}
 	}
+	f := &pendingStatus{sent: time.Now(), begins: m != nil && (rec.Pending.Kind == eventStarted || rec.Pending.Kind == eventRestarted)}
 	rec.Pending, rec.PendingKey = nil, ""
-	f := &pendingStatus{sent: time.Now()}
 	o.mu.Lock()
 	o.setRecord(r, rec)
 	if m != nil && o.ctx.Err() == nil {

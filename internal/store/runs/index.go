@@ -33,6 +33,7 @@ type entry struct {
 	evicted         bool          // see record.Evicted
 	pastRetryWindow bool          // it ended more than retryWindow ago
 	keepFor         time.Duration // see record.KeepFor
+	preview         *preview      // once it has ended; nil until it is loaded
 	exclusive       string
 	reopeningAs     string // the label that it has reserved for a restart
 	holders         int    // starts in progress, during which it is not archived
@@ -42,9 +43,10 @@ type entry struct {
 func (e *entry) age(now time.Time) time.Duration { return now.Sub(time.Unix(0, e.ended)) }
 
 type conversation struct {
-	runs  map[string]*entry
-	order []*entry // by start time
-	open  int
+	runs      map[string]*entry
+	order     []*entry // by start time
+	open      int
+	lastEnded *entry // it may have been deleted or restarted since
 	usage
 }
 
@@ -93,6 +95,9 @@ func (x *index) add(e *entry) {
 	x.usage.add(e.usage(), 1)
 	in.add(e.usage(), 1)
 	if e.state.Ended() {
+		if in.lastEnded == nil || e.ended > in.lastEnded.ended {
+			in.lastEnded = e
+		}
 		x.ended, x.inRetryWindow = append(x.ended, e), append(x.inRetryWindow, e)
 		return
 	}
@@ -103,7 +108,9 @@ func (x *index) add(e *entry) {
 // retire moves an open run to the ended ones.
 func (x *index) retire(r *run) {
 	delete(x.open, r)
-	x.conversations[r.c].open--
+	in := x.conversations[r.c]
+	in.open, in.lastEnded = in.open-1, r.entry
+	r.preview, r.previewer = new(r.previewer.preview(r.rec.Title)), previewer{}
 	r.ended, r.parts, r.planned, r.stored = r.rec.EndedAt.UnixNano(), nil, nil, nil
 	x.ended, x.inRetryWindow, x.recent = append(x.ended, r.entry), append(x.inRetryWindow, r.entry), append(x.recent, r.entry)
 }

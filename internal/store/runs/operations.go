@@ -19,6 +19,8 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	switch {
 	case c.Role == roleAdmin:
 		return struct{}{}, o.deleteAll(c.Conversation)
+	case c.Role == roleFeed:
+		return o.summaries(ctx, c)
 	case c.Request.Op == runop.List:
 		return o.list(ctx, c)
 	case c.Request.Op == runop.Start:

@@ -16,6 +16,7 @@ const (
 	RoleService  Role = "service"
 	RoleUser     Role = "user"
 	RoleOperator Role = "operator" // may only read, except through Service.End
+	roleFeed     Role = "feed"     // reads summaries
 	roleAdmin    Role = "admin"    // deletes a conversation's runs
 )
 
@@ -41,6 +42,8 @@ type call struct {
 	Conversation status.ConversationID `json:"conversation"`
 	Sender
 	Request status.RunRequest `json:"request"`
+	// Conversations replaces Conversation for roleFeed.
+	Conversations []status.ConversationID `json:"conversations,omitempty"`
 }
 
 // doForUser executes a key's request as that of the user whom it names. Nobody has checked that
@@ -52,7 +55,7 @@ func (s *Service) doForUser(ctx context.Context, c status.ConversationID, key *c
 	if statusErr := s.deps.Authorize(checkCtx, c, sender); statusErr != nil {
 		return nil, statusErr
 	}
-	return s.do(ctx, call{c, sender, request})
+	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request})
 }
 
 // RequestForUser is like Request, for a cancel or an answer from a key that may act for users.

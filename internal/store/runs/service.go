@@ -236,7 +236,7 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender
 	if request.User != "" {
 		return s.doForUser(ctx, c, sender.Key, request)
 	}
-	return s.do(ctx, call{c, sender, request})
+	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request})
 }
 
 // End executes an operator's end request, which applies to whichever attempt is current.
@@ -246,7 +246,7 @@ func (s *Service) End(ctx context.Context, c status.ConversationID, body []byte)
 		return nil, statusErr
 	}
 	request.Op = runop.End
-	return s.do(ctx, call{c, Sender{Role: RoleOperator}, request})
+	return s.do(ctx, call{Conversation: c, Sender: Sender{Role: RoleOperator}, Request: request})
 }
 
 // Request is Do for a service's NATS request. It returns at once and calls reply later.

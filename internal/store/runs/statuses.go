@@ -30,6 +30,7 @@ type pendingStatus struct {
 	replace    bool
 	half       rune // a high surrogate after text, which waits for the part's next delta
 	progress   []byte
+	begins     bool   // it reports the start of an attempt
 	id         uint64 // hash of the message id; 0 for none
 	sum        uint32 // hash of the content, if it has an id
 	appendedAt uint64 // sequence of a delta that was appended

@@ -30,6 +30,7 @@ type text struct {
 	newProgress bool // progress is not in any chunk yet
 	ids         recentIDs
 	unsaved     []*unsavedChunk
+	previewer   previewer
 
 	// Guarded by writeMu.
 	starts     map[string]int // see chunk.Starts
@@ -111,7 +112,9 @@ func (t *text) plan(part string, state partState) {
 
 // append applies a status that STATUS has stored. The caller must hold mu.
 func (r *run) append(f *pendingStatus, seq uint64) {
-	r.seq = max(r.seq, seq)
+	if r.seq = max(r.seq, seq); f.begins {
+		r.previewer.seq = seq
+	}
 	if f.progress != nil {
 		r.progress, r.newProgress = f.progress, true
 	}
@@ -124,6 +127,7 @@ func (r *run) append(f *pendingStatus, seq uint64) {
 	}
 	f.appendedAt, f.offset, r.length = seq, r.length, r.length+lengthOf(f.text)
 	r.stored[f.part] = r.stored[f.part].after(f)
+	r.previewer.add(f.part, f.text, f.replace, seq)
 	d := r.unsaved[len(r.unsaved)-1]
 	d.seq, d.length = r.seq, r.length
 	d.add(f)

@@ -32,6 +32,11 @@ func (s *Session) ApplyGrant() bool {
 			s.checkpointLocked(sub.subject)
 		}
 	}
+	if g.HasDenyRules() {
+		s.denying.Store(g)
+	} else {
+		s.denying.Store(nil)
+	}
 	if before != g {
 		s.recheckFeedsLocked()
 	}

@@ -26,7 +26,9 @@ type Session struct {
 	//
 	// filter is the grant if it denies some of the subjects it allows, and nil otherwise.
 	filter atomic.Pointer[session.Grant]
-	out    sendqueue.Outbox
+	// denying is the grant if it has any deny rule, and otherwise nil.
+	denying atomic.Pointer[session.Grant]
+	out     sendqueue.Outbox
 
 	hub       *Hub
 	transport Transport

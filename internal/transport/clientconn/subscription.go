@@ -90,6 +90,12 @@ func (sub *Subscription) MayReceive(subject string) bool {
 	return g == nil || cmp.Or(sub.lastGrant.Load(), g).CanReceive(subject, sub.queue)
 }
 
+// MaySeeRuns reports whether no deny rule of the grant hides the conversation's runs.
+func (sub *Subscription) MaySeeRuns(c status.ConversationID) bool {
+	g := sub.session.denying.Load()
+	return g == nil || !cmp.Or(sub.lastGrant.Load(), g).HidesRuns(c)
+}
+
 // Filtered reports whether MayReceive can return false.
 func (sub *Subscription) Filtered() bool { return sub.session.filter.Load() != nil }
 

@@ -3,15 +3,16 @@ package kv
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
 
-// RecentOfUser returns up to limit conversations that the user owns or is a member of, the
+// RecentOfUser returns the conversations that the user owns or is a member of, the
 // most recently created or changed first.
-func (d *Directory) RecentOfUser(user status.UserID, limit int) []status.ConversationID {
+func (d *Directory) RecentOfUser(user status.UserID) []directory.Changed {
 	var all []*entry
 	d.bucket.Read(func(get func(string) *entry, index kvcache.Index[directory.Conversation]) {
 		for _, id := range index.(userIndex)[user] {
@@ -19,11 +20,21 @@ func (d *Directory) RecentOfUser(user status.UserID, limit int) []status.Convers
 		}
 	})
 	slices.SortFunc(all, func(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) })
-	ids := make([]status.ConversationID, min(limit, len(all)))
-	for i := range ids {
-		ids[i] = all[i].Value.ID
+	// The time of a change is not stored. It is after the creation of all that have a lower revision.
+	recent, now := make([]directory.Changed, len(all)), time.Now()
+	at := time.Unix(0, 0)
+	for i, e := range slices.Backward(all) {
+		if created := e.Value.Created; created.After(at) && created.Before(now) {
+			at = created
+		}
+		recent[i] = directory.Changed{ID: e.Value.ID, At: at}
 	}
-	return ids
+	return recent
+}
+
+// CachedTitle returns the conversation's title as this node last saw it.
+func (d *Directory) CachedTitle(id status.ConversationID) string {
+	return d.bucket.Get(string(id)).Value.Title
 }
 
 // CachedUsers returns the conversation's owner and members as this node last saw them, without

@@ -1,0 +1,83 @@
+package latest
+
+import (
+	"cmp"
+	"hash/maphash"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/status"
+)
+
+// details is what an entry shows besides its status.
+type details struct {
+	summary    *runs.Summary // nil if the conversation has no runs, or they are not known
+	summarized bool          // the first summary has arrived or failed
+	// plain is the last plain status until its preview is needed. Only the line is kept after that.
+	plain     *update
+	plainLine string
+	plainSeq  uint64
+
+	outdated bool   // the client may have other details
+	urgent   bool   // because of a run's event
+	sent     uint64 // hash of the details that the client has
+}
+
+var detailsSeed = maphash.MakeSeed()
+
+// notePlain remembers a status for the preview, if it is the newest plain one.
+func (d *details) notePlain(u *update) {
+	if u.isPlain() && u.sequence > d.plainSeq {
+		d.plain, d.plainSeq = u, u.sequence
+	}
+}
+
+type openRun struct {
+	ID         string          `json:"id"`
+	State      status.RunState `json:"state"`
+	Title      string          `json:"title"`
+	CanControl bool            `json:"can_control"`
+}
+
+// takeDetailsLocked returns the entry's details as JSON fields, each after a comma, and whether
+// they differ from those of the previous call.
+func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
+	var v struct {
+		Title   string    `json:"title,omitempty"`
+		Preview string    `json:"preview,omitempty"`
+		Runs    []openRun `json:"runs,omitempty"`
+	}
+	if title := f.hub.deps.Title; title != nil {
+		v.Title = title(e.id)
+	}
+	if e.plain != nil {
+		e.plain, e.plainLine = nil, cmp.Or(e.plain.preview(), e.plainLine)
+	}
+	v.Preview = e.plainLine
+	if s := e.summary; s != nil && f.sink.MaySeeRuns(e.id) {
+		if v.Preview == "" || s.PreviewSeq > e.plainSeq {
+			v.Preview = cmp.Or(s.Preview, v.Preview)
+		}
+		v.Preview = cmp.Or(s.Question, v.Preview)
+		for _, r := range s.Open {
+			v.Runs = append(v.Runs, openRun{r.ID, r.State, r.Title, r.ControlledBy(f.req.User)})
+		}
+	}
+	if object, _ := strictjson.Encode(v); len(object) > len("{}") { // strings always encode
+		fields = "," + string(object[1:len(object)-1])
+	}
+	before := e.sent
+	e.sent, e.outdated, e.urgent = maphash.String(detailsSeed, fields), false, false
+	return fields, e.sent != before
+}
+
+// setSummary gives the entry the result of a request for its summary, which is nil after a failure.
+func (f *Feed) setSummary(e *entry, s *runs.Summary, urgent bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if e.summarized = true; s != nil && (e.summary != nil || !s.ActiveAt.IsZero()) {
+		e.summary, e.outdated, e.urgent = s, true, e.urgent || urgent
+	}
+	f.sendLocked(e)
+	f.sendReadyLocked()
+}

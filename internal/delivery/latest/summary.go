@@ -1,0 +1,118 @@
+package latest
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/status"
+)
+
+// summaryTimeout is how long a new entry waits for its runs. It is then sent without them.
+const summaryTimeout = 2 * time.Second
+
+// summaryBatch is how many conversations share one timeout.
+const summaryBatch = 500
+
+// summaries tracks the conversations whose summary must be fetched again. The owner changes a run
+// before it publishes the status, so a summary is never older than the status that caused its
+// request. One request serves all feeds of the node.
+type summaries struct {
+	wake    chan struct{}
+	failing atomic.Bool // the last request failed
+
+	mu       sync.Mutex                     // guards outdated
+	outdated map[status.ConversationID]bool // true if it must be fetched at once
+}
+
+// request schedules a fetch: at once, or within Interval.
+func (s *summaries) request(c status.ConversationID, urgent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.outdated == nil {
+		s.outdated = map[status.ConversationID]bool{}
+	}
+	if s.outdated[c] = s.outdated[c] || urgent; urgent {
+		pause.Wake(s.wake)
+	}
+}
+
+// take removes and returns the urgent requests, or all of them.
+func (s *summaries) take(all bool) map[status.ConversationID]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	due := s.outdated
+	if s.outdated = nil; all {
+		return due
+	}
+	for c, urgent := range due {
+		if !urgent {
+			if s.outdated == nil {
+				s.outdated = map[status.ConversationID]bool{}
+			}
+			s.outdated[c] = false
+			delete(due, c)
+		}
+	}
+	return due
+}
+
+// fetchSummaries serves the requests until ctx ends.
+func (h *Hub) fetchSummaries(ctx context.Context) {
+	ticker := time.NewTicker(Interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-h.summaries.wake:
+			h.updateSummaries(ctx, h.summaries.take(false))
+		case <-ticker.C:
+			h.updateSummaries(ctx, h.summaries.take(true))
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (h *Hub) updateSummaries(ctx context.Context, due map[status.ConversationID]bool) {
+	// Entries that are linked from now on make their own request.
+	entries := map[status.ConversationID][]*entry{}
+	h.mu.RLock()
+	for c := range due {
+		if len(h.entries[c]) > 0 {
+			entries[c] = slices.Clone(h.entries[c])
+		}
+	}
+	h.mu.RUnlock()
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(entries)), summaryBatch) {
+		found, err := h.readSummaries(ctx, ids, true)
+		if h.deps.Await(ctx) != nil {
+			return
+		}
+		for i, c := range ids {
+			var s *runs.Summary
+			if err == nil {
+				s = new(found[i])
+			} else {
+				h.summaries.request(c, false)
+			}
+			for _, e := range entries[c] {
+				e.feed.setSummary(e, s, due[c])
+			}
+		}
+	}
+}
+
+func (h *Hub) readSummaries(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error) {
+	timed, cancel := context.WithTimeout(ctx, summaryTimeout)
+	defer cancel()
+	found, err := h.deps.Summaries(timed, ids, previews)
+	if ctx.Err() == nil && !h.summaries.failing.Swap(err != nil) && err != nil {
+		h.deps.Logger.Warn("latest feeds cannot read the state of runs; retrying", "error", err)
+	}
+	return found, err
+}

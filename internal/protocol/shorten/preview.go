@@ -1,0 +1,45 @@
+package shorten
+
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// previewLength is the most characters in a preview, apart from the ellipsis.
+const previewLength = 160
+
+// PreviewBytes is how much of a text Beginning and End look at.
+const PreviewBytes = previewLength * utf8.UTFMax
+
+// dataStart matches the beginning of JSON and of server-sent events, but not of "[1/3] build".
+var dataStart = regexp.MustCompile(`^\s*(\{|\[\s*([\[\]{"]|$)|data: ?[\[{])`)
+
+// Readable reports whether text that begins like this is meant for people.
+func Readable(beginning string) bool {
+	return strings.TrimSpace(beginning) != "" && !dataStart.MatchString(beginning)
+}
+
+// Beginning returns the beginning of a text as one short line.
+func Beginning(text string) string {
+	line := []rune(oneLine(Text(text, PreviewBytes)))
+	if len(line) <= previewLength && len(text) <= PreviewBytes {
+		return string(line)
+	}
+	return string(line[:min(len(line), previewLength)]) + ellipsis
+}
+
+// End returns the end of a text as one short line. The text may begin within a character.
+func End(text string) string {
+	line := []rune(oneLine(strings.ToValidUTF8(text[max(len(text)-PreviewBytes, 0):], "")))
+	if len(line) <= previewLength && len(text) <= PreviewBytes {
+		return string(line)
+	}
+	end := string(line[max(len(line)-previewLength, 0):])
+	if word, rest, ok := strings.Cut(end, " "); ok && len(word) < 20 { // it may be incomplete
+		end = rest
+	}
+	return ellipsis + end
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
