@@ -1,8 +1,6 @@
 package directory
 
 import (
-	"time"
-
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -17,12 +15,6 @@ type Change struct {
 // Everything reports whether the change names neither a conversation nor a user, and so affects
 // all of them.
 func (c Change) Everything() bool { return c.Conversation == "" && c.User == "" }
-
-// Changed is a conversation with a time at or before its last change.
-type Changed struct {
-	ID status.ConversationID
-	At time.Time
-}
 
 // ChangeListener receives the changes that a source detects. It is safe for concurrent use.
 type ChangeListener interface {

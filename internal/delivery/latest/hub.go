@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/runs"
@@ -48,9 +48,9 @@ type Deps struct {
 	// Cached returns a conversation's owner and members from memory. It is nil for an
 	// external directory, where any change may add a conversation to any feed.
 	Cached func(status.ConversationID) (owner status.UserID, members []status.UserID)
-	// Recent returns all conversations of a user from memory, the most recently changed first. It
-	// replaces Directory.OfUser, and is nil for an external directory.
-	Recent func(status.UserID) []directory.Changed
+	// Recent returns all conversations of a user from memory, the most recently changed first, and
+	// the times of those changes. It replaces Directory.OfUser, and is nil for an external directory.
+	Recent func(status.UserID) ([]status.ConversationID, []time.Time)
 	// Title returns a conversation's title from memory. It may be nil.
 	Title func(status.ConversationID) string
 	// Summaries is runs.Service.Summaries. It may be nil.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -45,18 +44,14 @@ func (f *Feed) noteActivity(c status.ConversationID, isEvent bool) {
 	}
 }
 
-// rank returns the user's conversations. If they do not fit into the feed, those that wait for an
+// rank orders the user's conversations. If they do not fit into the feed, those that wait for an
 // answer come first, and then the most recently active.
-func (f *Feed) rank(all []directory.Changed) ([]status.ConversationID, error) {
-	ids := make([]status.ConversationID, len(all))
-	for i, c := range all {
-		ids[i] = c.ID
-	}
-	if len(all) <= f.req.Limit {
-		f.watch(nil)
+func (f *Feed) rank(ids []status.ConversationID, changed []time.Time) ([]status.ConversationID, error) {
+	if len(ids) <= f.req.Limit {
+		f.watch(nil, nil)
 		return ids, nil
 	}
-	f.watch(all) // before the reads, so that no status falls in between
+	f.watch(ids, changed) // before the reads, so that no status falls in between
 	if err := f.readHistoryTimes(ids[:min(len(ids), maxHistoryRanked)]); err != nil {
 		return nil, err
 	}
@@ -80,7 +75,7 @@ func (f *Feed) rank(all []directory.Changed) ([]status.ConversationID, error) {
 }
 
 // watch makes the hub report the statuses of exactly these conversations to noteActivity.
-func (f *Feed) watch(all []directory.Changed) {
+func (f *Feed) watch(all []status.ConversationID, changed []time.Time) {
 	if len(all) == 0 && f.watched == nil {
 		return
 	}
@@ -90,9 +85,9 @@ func (f *Feed) watch(all []directory.Changed) {
 		watched, activities = map[status.ConversationID]bool{}, map[status.ConversationID]*activity{}
 	}
 	f.mu.Lock()
-	for _, c := range all {
-		a := cmp.Or(f.activity[c.ID], &activity{})
-		a.at, activities[c.ID], watched[c.ID] = max(a.at, c.At.UnixNano()), a, true
+	for i, c := range all {
+		a := cmp.Or(f.activity[c], &activity{})
+		a.at, activities[c], watched[c] = max(a.at, changed[i].UnixNano()), a, true
 	}
 	f.activity = activities
 	f.mu.Unlock()

@@ -57,7 +57,7 @@ func (f *Feed) clear() {
 	}
 	f.mu.Unlock()
 	f.hub.unlink(entries...)
-	f.watch(nil)
+	f.watch(nil, nil)
 }
 
 // refresh lists, checks and loads conversations as needed, until the feed is closed.

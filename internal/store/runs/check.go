@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -13,32 +14,31 @@ import (
 func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status.Category, payload []byte) *status.Error {
 	fields := status.RunFieldsOf(payload)
 	for _, run := range fields.Impersonates(cat) {
-		if statusErr := s.errorFor(ctx, c, run, errReserved, nil); statusErr != nil {
-			return statusErr
+		if _, started, statusErr := s.readRecord(ctx, c, run); statusErr != nil || started {
+			return cmp.Or(statusErr, errReserved)
 		}
-	}
-	if fields.Run == "" {
-		return nil
 	}
 	_, _, invalid := fields.Delta()
 	empty := checkOrdinary(fields)
-	if invalid == nil && empty == nil {
+	if fields.Run == "" || invalid == nil && empty == nil && fields.Raw("replace") == nil {
 		return nil
 	}
-	return s.errorFor(ctx, c, fields.Run, invalid, empty)
+	rec, started, statusErr := s.readRecord(ctx, c, fields.Run)
+	if statusErr != nil || !started { // without a run, its fields have no special meaning
+		return cmp.Or(statusErr, empty)
+	}
+	_, statusErr = newRun(newEntry(rec), rec).newPendingStatus(cat, fields, "", payload)
+	return statusErr
 }
 
-// errorFor returns ifStarted if the run has started, and otherwise ifMissing, because a status's
-// run fields then have no special meaning.
-func (s *Service) errorFor(ctx context.Context, c status.ConversationID, run string, ifStarted, ifMissing *status.Error) *status.Error {
+// readRecord reads a run's record from storage, on any node.
+func (s *Service) readRecord(ctx context.Context, c status.ConversationID, run string) (rec record, started bool, statusErr *status.Error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(c, run, kindState)})
-	switch {
-	case err == nil && m.Seq == 0, hasCode(err, jetstream.JSErrCodeStreamNotFound):
-		return ifMissing
-	case err != nil:
-		return errUnavailable
+	if err != nil && !hasCode(err, jetstream.JSErrCodeStreamNotFound) {
+		return rec, false, errUnavailable
 	}
-	return ifStarted
+	rec, started = decodeRecord(m.Data)
+	return rec, started, nil
 }

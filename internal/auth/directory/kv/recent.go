@@ -10,9 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// RecentOfUser returns the conversations that the user owns or is a member of, the
-// most recently created or changed first.
-func (d *Directory) RecentOfUser(user status.UserID) []directory.Changed {
+// RecentOfUser returns the conversations that the user owns or is a member of, the most recently
+// created or changed first, and for each a time at or before that change.
+func (d *Directory) RecentOfUser(user status.UserID) (ids []status.ConversationID, changed []time.Time) {
 	var all []*entry
 	d.bucket.Read(func(get func(string) *entry, index kvcache.Index[directory.Conversation]) {
 		for _, id := range index.(userIndex)[user] {
@@ -21,15 +21,15 @@ func (d *Directory) RecentOfUser(user status.UserID) []directory.Changed {
 	})
 	slices.SortFunc(all, func(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) })
 	// The time of a change is not stored. It is after the creation of all that have a lower revision.
-	recent, now := make([]directory.Changed, len(all)), time.Now()
-	at := time.Unix(0, 0)
+	ids, changed = make([]status.ConversationID, len(all)), make([]time.Time, len(all))
+	at, now := time.Unix(0, 0), time.Now()
 	for i, e := range slices.Backward(all) {
 		if created := e.Value.Created; created.After(at) && created.Before(now) {
 			at = created
 		}
-		recent[i] = directory.Changed{ID: e.Value.ID, At: at}
+		ids[i], changed[i] = e.Value.ID, at
 	}
-	return recent
+	return ids, changed
 }
 
 // CachedTitle returns the conversation's title as this node last saw it.
