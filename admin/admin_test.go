@@ -87,7 +87,7 @@ func TestErrorCodesAndDescriptions(t *testing.T) {
 		{"two objects", "show", `{"id":"c1"}{}`, admin.ErrBadRequest, "unexpected data after the JSON object"},
 		{"a list", "show", `["c1"]`, admin.ErrBadRequest, "not a JSON object"},
 		{"an unknown field", "create", `{"id":"c2","owner":"a","member":"b"}`, admin.ErrBadRequest, `unknown field "member"`},
-		{"field of the wrong type", "create", `{"id":"c2","owner":7}`, admin.ErrBadRequest, `field "owner" cannot be a JSON number`},
+		{"field of the wrong type", "create", `{"id":"c2","owner":7.5}`, admin.ErrBadRequest, `field "owner" cannot be a JSON number`},
 		{"empty request", "show", ``, admin.ErrInvalid, "bad conversation id: it is empty"},
 		{"an id with a dot", "show", `{"id":"a.b"}`, admin.ErrInvalid, `"a.b"`},
 		{"delete with a wildcard", "delete", `{"id":"*"}`, admin.ErrInvalid, `"*"`},

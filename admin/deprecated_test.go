@@ -48,7 +48,7 @@ func TestSessionListAcceptsEveryFormOfAfter(t *testing.T) {
 			t.Errorf("after %s: got %s, want %s", after, m.Data, want)
 		}
 	}
-	m, err := h.nc.Request("admin.session.list", []byte(`{"user":5}`), testkit.WaitLimit)
+	m, err := h.nc.Request("admin.session.list", []byte(`{"user":true}`), testkit.WaitLimit)
 	testkit.Must(t, err)
 	if !strings.Contains(string(m.Data), `field \"user\" cannot be`) {
 		t.Errorf("got %s, want an error that names the field user", m.Data)

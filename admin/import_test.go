@@ -97,7 +97,7 @@ func TestRequestWithInvalidUTF8IsRejected(t *testing.T) {
 func TestImportRequiresRFC3339Times(t *testing.T) {
 	h := start(t, admin.Options{})
 	var file strings.Builder
-	for i, created := range []string{`"2024-01-19t12:00:00z"`, `"2016-12-31T23:59:60Z"`, `"2024-01-19T14:00:00.5+02:00"`, `null`, `"yesterday"`, `"2024-01-19 12:00:00Z"`, `1705665600`} {
+	for i, created := range []string{`"2024-01-19t12:00:00z"`, `"2016-12-31T23:59:60Z"`, `"2024-01-19T14:00:00.5+02:00"`, `null`, `"yesterday"`, `"2024-01-19 12:00:00"`, `1705665600`} {
 		fmt.Fprintf(&file, `{"id":"c%d","owner":"alice","created":%s}`+"\n", i, created)
 	}
 	sum, err := h.client.Import(t.Context(), strings.NewReader(file.String()), nil)

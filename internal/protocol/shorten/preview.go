@@ -12,8 +12,9 @@ const previewLength = 160
 // PreviewBytes is how much of a text Beginning and End look at.
 const PreviewBytes = previewLength * utf8.UTFMax
 
-// dataStart matches the beginning of JSON and of server-sent events, but not of "[1/3] build".
-var dataStart = regexp.MustCompile(`^\s*(\{|\[\s*([\[\]{"]|$)|data: ?[\[{])`)
+// dataStart matches the beginning of JSON, a JSON text sequence (RFC 7464) or server-sent
+// events, but not of "[1/3] build".
+var dataStart = regexp.MustCompile(`^\s*([{\x1e]|\[\s*([\[\]{"]|$)|data: ?[\[{])`)
 
 // Readable reports whether text that begins like this is meant for people.
 func Readable(beginning string) bool {

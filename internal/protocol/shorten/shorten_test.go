@@ -47,3 +47,14 @@ func FuzzRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestReadable(t *testing.T) {
+	for text, want := range map[string]bool{
+		"Hi": true, "[1/3] build": true, "data: 3 rows": true,
+		" \n": false, "[": false, ` {"a`: false, `[ "a"`: false, "\x1e{": false, "data: {": false,
+	} {
+		if got := shorten.Readable(text); got != want {
+			t.Errorf("%q: %t", text, got)
+		}
+	}
+}
