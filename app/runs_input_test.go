@@ -102,6 +102,12 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 		service.want(t, "PUT /c/runs/huge", `{"title":"`+strings.Repeat(trace, 11)+`"}`, 413, "")
 	})
 
+	t.Run("states", func(t *testing.T) {
+		service.want(t, "PUT /c/runs/us", "", 200, "")
+		service.want(t, "POST /c/runs/us/end", `{"state":"Canceled"}`, 200, `"state":"cancelled"`)
+		s.alice.want(t, "GET /c/runs?state=CANCELED", "", 200, `"id":"us"`)
+	})
+
 	t.Run("timestamps", func(t *testing.T) {
 		for i, text := range []string{"2026-01-19 12:00:00Z", "2026-01-19 13:00:00.000+01:00", "2026-01-19 13:00:00+01", "2026-01-19 07:00:00 -0500", "2026-01-19 12:00:00 UTC"} {
 			run := fmt.Sprint("time", i)

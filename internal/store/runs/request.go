@@ -77,6 +77,7 @@ func parseRequest(body []byte, sender Sender) (r status.RunRequest, statusErr *s
 			return r, status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
 		}
 	}
+	r.State = status.RunState(strings.ReplaceAll(strings.ToLower(string(r.State)), "canceled", "cancelled"))
 	shorten.Request(&r)
 	return r, checkValues(r, len(fields["options"]))
 }
