@@ -7,7 +7,7 @@ import { withDecisions } from "./ai/parts.ts";
 import { resume } from "./ai/resume.ts";
 import { isChatRun } from "./ai/run.ts";
 import { Sender } from "./ai/send.ts";
-import { abortIsStop, Ending } from "./ai/stop.ts";
+import { Ending, stopTest } from "./ai/stop.ts";
 import { check } from "./checks.ts";
 import type { Client } from "./client.ts";
 import { runsOf } from "./runs.ts";
@@ -30,8 +30,8 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
   /** The chat fails when no run starts, or an answer without a run is silent, for so long. Default an hour. */
   readonly silenceMillis?: number;
   /**
-   * Whether the SDK's `stop()` cancels the answer. By default it does, except in a page with SDK 7, whose
-   * `useChat` also calls it on leaving. Set it there if your own `Chat` is stopped only by its user.
+   * Whether the SDK's `stop()` cancels the answer. By default it does wherever it can be told from
+   * leaving, for which React's `useChat` of SDK 7 also calls it. Set it if only users stop your chat.
    */
   readonly stopCancels?: boolean;
 }
@@ -53,13 +53,12 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
   const sender = new Sender(settings);
   const sends = new Map<string, Ending>(); // by chat, the newest call
   const resumes = new Map<string, object>(); // the same
-  const isStop = async (): Promise<boolean> => stopCancels ?? abortIsStop();
+  const isStopIn = (method: string): (() => Promise<boolean>) => (stopCancels === undefined ? stopTest(method) : async () => stopCancels);
   return {
     resumeStreamIsReplay: true,
 
     async sendMessages(request) {
-      void isStop(); // so that a Stop does not wait for the import
-      const ending = new Ending(request.abortSignal, isStop);
+      const ending = new Ending(request.abortSignal, isStopIn("sendMessages"));
       sends.set(request.chatId, ending);
       return sender.send({ ...request, ending }, (runId) => send({ ...request, messages: request.messages.map(withDecisions), runId: (ending.runId = runId) }));
     },
@@ -68,6 +67,7 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
       const call = {};
       resumes.set(chatId, call);
       if (longestRunMillis <= 0) return null;
+      const isStop = isStopIn("reconnectToStream");
       // The SDK also aborts a resume just before it begins another. That is not a stop.
       return resume(settings, chatId, new Ending(abortSignal, async () => (await isStop()) && resumes.get(chatId) === call));
     },

@@ -1,13 +1,32 @@
 // Tells a user's Stop from leaving the chat. Both reach a transport as the same aborted signal,
-// because `useChat` of SDK 7 calls `stop()` when its component unmounts or its id changes.
+// because React's `useChat` of SDK 7 calls `stop()` when its component unmounts or its id changes.
+// It does so only for a chat that it has made itself, whose transport it wraps.
 
 import { onAbort } from "./output.ts";
 
 let detected: Promise<boolean> | undefined;
 
-/** Whether an abort can only be a Stop: outside a page, where no component unmounts, and with SDK 6. */
-export function abortIsStop(): Promise<boolean> | boolean {
-  return typeof window === "undefined" || (detected ??= isVersion6());
+/**
+ * Call it from a method of the transport, before any `await`. The result says, at an abort, whether that can
+ * only be a Stop: outside a page, with SDK 6, or if the SDK's chat called the transport without a wrapper.
+ */
+export function stopTest(method: string): () => Promise<boolean> {
+  const isCertain = typeof window === "undefined" || isCalledByChat(method);
+  if (!isCertain) detected ??= isVersion6(); // so that a Stop does not wait for it
+  // SDK 7's `dispose` is for leaving, and calls `stop`.
+  return async () => (isCertain && !/\bdispose\b/.test(callerOf("stop"))) || (detected ??= isVersion6());
+}
+
+/** The frame that called the innermost function of this name; "" if the stack does not show it. */
+function callerOf(name: string): string {
+  const frames = (new Error().stack ?? "").split("\n").map((frame) => frame.replace(/[(@].*/, ""));
+  return frames.find((_, index) => new RegExp(`\\b${name}\\b`).test(frames[index - 1] ?? "")) ?? "";
+}
+
+/** Safari drops the frames of tail calls, and so the wrapper's. There, the stack proves nothing. */
+function isCalledByChat(method: string): boolean {
+  const probe = { wrapper: (): boolean => probe.wrapped(), wrapped: (): boolean => callerOf("wrapped").indexOf("wrapper") >= 0 };
+  return probe.wrapper() && /\bmakeRequest(Impl)?\b/.test(callerOf(method));
 }
 
 /** The SDK is an optional peer, so it is not imported statically. Version 7.0.0 added this export. */

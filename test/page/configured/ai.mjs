@@ -25,11 +25,11 @@ before(async () => {
 after(() => Promise.all([browser?.close(), server?.close()]));
 
 /** Builds and serves a Vite project that has the client, the AI SDK and React. */
-async function project(t, files) {
+async function project(t, files, { minify = false } = {}) {
   const { folder, remove } = await newProject(sdkVersion);
   t.after(remove);
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text.replaceAll("http://127.0.0.1:8080", server.http));
-  await build({ root: folder, logLevel: "error", build: { minify: false } });
+  await build({ root: folder, logLevel: "error", build: { minify } });
   const site = await preview({ root: folder, logLevel: "error", preview: { host: "127.0.0.1", port: await freePort() } });
   t.after(() => void site.close());
   return { folder, url: site.resolvedUrls.local[0] };
@@ -186,6 +186,31 @@ test("the README's chat: send, leave, reload, stop, send again, approve from a s
   await sees(page, "main", /\|count\|one|^error/); // a starved worker times out before it is killed
   doomed.child.kill("SIGKILL");
   await sees(page, "#status", /^error: the run timed out/);
+});
+
+test("stop() alone cancels the answer of a page's own Chat, and dispose() does not", slow, async (t) => {
+  const port = await freePort();
+  await server.run("conversation", "create", "own", "--owner", "alice");
+  const page = `
+    import { Chat } from "@ai-sdk/react";
+    import { createClient } from "@statuswire/client";
+    import { chatTransport } from "@statuswire/client/ai";
+    const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });
+    const send = ({ chatId, runId, messages }) => fetch("/api/chat", { method: "POST", body: JSON.stringify({ chatId, runId, messages }) });
+    window.newChat = () => (window.chat = new Chat({ id: "own", transport: chatTransport({ client, send }) }));`;
+  const route = (await snippetsOf("client", "README.md")).find((text) => text.includes("streamChat(")).replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId");
+  const { folder, url } = await project(t, { ...siteFiles(port), "page.js": page, "route.js": route }, { minify: true });
+  const worker = start(t, folder, ["worker.js", "./route.js"], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
+  const [one] = await Promise.all([tab(t, url), worker.prints("listening")]);
+  const has = (wanted) => one.waitForFunction((text) => window.chat.lastMessage?.parts.at(-1)?.text === text, wanted);
+  await one.evaluate(() => void window.newChat().sendMessage({ text: "count" }));
+  await has("one");
+  await one.evaluate(async () => void (await window.chat.dispose?.(), window.newChat().resumeStream()));
+  await has("one");
+  worker.child.stdin.write(" two");
+  await has("one two");
+  await one.evaluate(() => window.chat.stop());
+  await worker.prints("model aborted");
 });
 
 const sharedPage = `
