@@ -90,12 +90,17 @@ func (m *Meter) Sub(op SubOp) Result {
 }
 
 // countInConversation returns the number of subscribed categories in op's conversation.
-func (m *Meter) countInConversation(op SubOp) (n int) {
+func (m *Meter) countInConversation(op SubOp) int {
 	if op.Category == "" {
 		return 0
 	}
+	return m.CategoriesIn(op.Conversation)
+}
+
+// CategoriesIn returns the number of subscribed categories in a conversation.
+func (m *Meter) CategoriesIn(conversation string) (n int) {
 	for p := range m.pairs {
-		if p.conversation == op.Conversation {
+		if p.conversation == conversation {
 			n++
 		}
 	}

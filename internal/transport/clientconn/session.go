@@ -49,6 +49,7 @@ type Session struct {
 	closing            bool
 	meter              *limit.Meter                  // nil before the login
 	subsByConversation map[status.ConversationID]int // subscription counts, for presence
+	away               []status.ConversationID       // subscribed, but not present; see SetAway
 	filters            *filters                      // nil until SetFilter
 	resumption         *resumption                   // set at login; nil unless resumable
 

@@ -33,7 +33,9 @@ func (s *Socket) doPub(op *natsproto.Operation) error {
 	case status.GatewayToken:
 		s.handleTokenRefresh(reply, string(body))
 	case status.GatewaySubscriptions:
-		s.listSubscriptions(reply)
+		if !s.setAway(reply, body) {
+			s.listSubscriptions(reply)
+		}
 	case status.GatewayOptions:
 		s.setOptions(reply, body)
 	default:
