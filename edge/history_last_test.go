@@ -2,6 +2,7 @@ package edge_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/statuswire/statuswire/status"
@@ -46,5 +47,24 @@ func TestHistoryReturnsLastNStatuses(t *testing.T) {
 		if tries == 1000 {
 			t.Fatal("max_age_ms did not exclude any status")
 		}
+	}
+}
+
+func TestHistoryLeavesOutDeltas(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fixtureOptions{})
+	plain := r.fill(t, 3, `{"text":"append","run":"r"}`)
+	end := r.fill(t, 1300, `{"text":"x","run":"r","append":"answer"}`)
+	for body, want := range map[string][]uint64{
+		`{"deltas":false}`:          {plain - 2, plain - 1, plain},
+		`{"deltas":false,"last":2}`: {plain - 1, plain},
+		`{"deltas":true,"last":2}`:  {end - 1, end},
+	} {
+		if got := fetchHistory(t, r.gateway, aliceHistorySubject, body); got.err != nil || !slices.Equal(got.sequences(), want) {
+			t.Errorf("%s: got %v, %v; want %v", body, got.sequences(), got.err, want)
+		}
+	}
+	if got := fetchHistory(t, r.gateway, aliceHistorySubject, `{"deltas":"no"}`).err; got == nil || got.ErrCode != status.ErrBadRequest.ErrCode {
+		t.Errorf("a string is refused with %v", got)
 	}
 }

@@ -46,12 +46,13 @@ type historyRequest struct {
 	last        int           // 0 means all
 	limit       int
 	minPriority status.Priority
+	deltas      bool
 }
 
 // parseHistoryRequest parses the payload. The error is a *status.Error that names the invalid
 // field.
 func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
-	r := historyRequest{limit: min(defaultHistoryLimit, maxLimit)}
+	r := historyRequest{limit: min(defaultHistoryLimit, maxLimit), deltas: true}
 	if len(body) > maxHistoryRequestBytes {
 		return r, status.ErrBadRequest.Withf("the request has %d bytes, at most %d are allowed", len(body), maxHistoryRequestBytes)
 	}
@@ -131,8 +132,12 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 		if json.Unmarshal(value, &r.minPriority) != nil || !r.minPriority.Known() {
 			return status.ErrBadRequest.Withf("min_priority is %s: it must be low, normal, high or urgent", quoteText(value))
 		}
+	case "deltas":
+		if json.Unmarshal(value, &r.deltas) != nil {
+			return status.ErrBadRequest.Withf("deltas is %s: it must be true or false", status.Quote(string(value)))
+		}
 	default:
-		return status.ErrBadRequest.Withf("unknown field %s: valid fields are categories, epoch, after, seen, since, limit, min_priority, last, max_age_ms", status.Quote(name))
+		return status.ErrBadRequest.Withf("unknown field %s: valid fields are categories, epoch, after, seen, since, limit, min_priority, last, max_age_ms, deltas", status.Quote(name))
 	}
 	return nil
 }
@@ -206,12 +211,13 @@ func quoteText(value json.RawMessage) string {
 // query converts the request to a history.Query for conversation c.
 func (r historyRequest) query(c status.ConversationID) history.Query {
 	q := history.Query{
-		Conversation: c,
-		Categories:   r.categories,
-		Place:        streampos.Position{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
-		Since:        r.since,
-		MinPriority:  r.minPriority,
-		Last:         r.last,
+		Conversation:  c,
+		Categories:    r.categories,
+		Place:         streampos.Position{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
+		Since:         r.since,
+		MinPriority:   r.minPriority,
+		WithoutDeltas: !r.deltas,
+		Last:          r.last,
 	}
 	if oldest := time.Now().Add(-r.maxAge); r.maxAge > 0 && oldest.After(q.Since) {
 		q.Since = oldest

@@ -91,7 +91,7 @@ var routeRows = []routeRow{
 	{route: "GET " + conversationRoute, allowed: "user backend", want: 404, url: "/v1/conversations/missing"},
 	{route: "GET /v1/conversations/{conversation}/events", allowed: forUser, want: 200, url: "/v1/conversations/c1/events?categories=tool,error&snapshot=true&min_priority=normal&conflate_ms=250"},
 	{route: "GET /v1/conversations/{conversation}/events", allowed: forUser, want: 200, url: "/v1/conversations/c1/events?position=true&last_event_id=0"},
-	{route: "GET /v1/conversations/{conversation}/history", allowed: forUser, want: 200, url: "/v1/conversations/c1/history?categories=tool&limit=2&since=2020-01-01T00:00:00Z&max_age_ms=600000"},
+	{route: "GET /v1/conversations/{conversation}/history", allowed: forUser, want: 200, url: "/v1/conversations/c1/history?categories=tool&limit=2&since=2020-01-01T00:00:00Z&max_age_ms=600000&deltas=false"},
 	{route: "GET /v1/conversations/{conversation}/history", allowed: forUser, want: 409, url: "/v1/conversations/c1/history?after=99999999"},
 	{route: "GET /v1/latest", allowed: forUser, want: 200, url: "/v1/latest?follow=false&categories=tool"},
 

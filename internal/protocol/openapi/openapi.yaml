@@ -212,6 +212,7 @@ paths:
         - {name: epoch, in: query, description: The epoch of `after`., schema: *string}
         - {name: since, in: query, description: Only statuses stored from this time on., schema: *time}
         - {name: max_age_ms, in: query, description: Only statuses stored within so many milliseconds., schema: *count}
+        - {name: deltas, in: query, description: "`false` leaves out the deltas of runs.", schema: {type: boolean, default: true}}
         - {name: last, in: query, description: Only the newest of the selected statuses., schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: limit, in: query, description: "Statuses per response. Default: 1000, or all that `last` selects.", schema: {type: integer, minimum: 1, maximum: 10000}}
       responses:

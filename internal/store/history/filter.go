@@ -14,6 +14,7 @@ type filter struct {
 	coveringSubject string          // one subject that matches them all
 	since           time.Time
 	priority        status.Priority
+	withoutDeltas   bool
 }
 
 // The range of times that nats-server 2.15.2 can search for, in Unix seconds. It uses 64-bit
@@ -24,7 +25,7 @@ const (
 )
 
 func newFilter(q Query) filter {
-	f := filter{conversation: q.Conversation, coveringSubject: status.ConversationSubjects(q.Conversation), priority: q.MinPriority}
+	f := filter{conversation: q.Conversation, coveringSubject: status.ConversationSubjects(q.Conversation), priority: q.MinPriority, withoutDeltas: q.WithoutDeltas}
 	switch since := q.Since.Unix(); {
 	case since > maxUnixTime:
 		f.since = time.Unix(maxUnixTime, 0)
@@ -52,8 +53,18 @@ func newFilter(q Query) filter {
 // matches reports whether a message of the conversation passes the filter, ignoring its
 // position.
 func (f filter) matches(m Message) bool {
-	if f.categories != nil && !f.categories[m.Subject] || m.Time.Before(f.since) {
+	if f.categories != nil && !f.categories[m.Subject] || m.Time.Before(f.since) || f.withoutDeltas && isDelta(m) {
 		return false
 	}
 	return f.priority == "" || status.MustDeliver(m.Header) || status.Priority(m.Header.Get(status.HeaderPriority)).AtLeast(f.priority)
+}
+
+// isDelta is also true for a delta whose run does not exist, which is stored without the header.
+// Subscribers cannot tell the two apart.
+func isDelta(m Message) bool {
+	if kind := m.Header.Get(status.HeaderRun); kind != "" {
+		return kind == status.RunHeaderDelta
+	}
+	f := status.RunFieldsOf(m.Data)
+	return f.Run != "" && f.Raw("append") != nil
 }

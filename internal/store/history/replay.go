@@ -21,6 +21,8 @@ type Query struct {
 	Since time.Time
 	// MinPriority excludes statuses of lower priority. Empty excludes none.
 	MinPriority status.Priority
+	// WithoutDeltas excludes statuses that append to a part of a run, or replace it.
+	WithoutDeltas bool
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
 }

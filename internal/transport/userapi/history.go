@@ -64,10 +64,11 @@ type historyQuery struct {
 	Last         *int64            `json:"last,omitempty"`
 	MaxAgeMillis *int64            `json:"max_age_ms,omitempty"`
 	MinPriority  string            `json:"min_priority,omitempty"`
+	Deltas       *bool             `json:"deltas,omitempty"`
 }
 
 func parseHistoryQuery(raw string) (historyQuery, error) {
-	q, err := httpapi.ParseQuery(raw, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms")
+	q, err := httpapi.ParseQuery(raw, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms", "deltas")
 	if err != nil {
 		return historyQuery{}, err
 	}
@@ -77,12 +78,16 @@ func parseHistoryQuery(raw string) (historyQuery, error) {
 		}
 	}
 	h := historyQuery{Epoch: q["epoch"], Since: q["since"], MinPriority: q["min_priority"]}
-	var errs [5]error
+	var errs [6]error
 	h.Categories, errs[0] = q.Categories()
 	h.After, errs[1] = q.Sequence("after")
 	h.Limit, errs[2] = q.Int("limit")
 	h.Last, errs[3] = q.Int("last")
 	h.MaxAgeMillis, errs[4] = q.Int("max_age_ms")
+	deltas, err := q.Bool("deltas", true)
+	if errs[5] = err; !deltas {
+		h.Deltas = &deltas // only then, because an older node's edge rejects the field
+	}
 	return h, cmp.Or(errs[:]...)
 }
 
