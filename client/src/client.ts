@@ -57,7 +57,7 @@ export interface Client extends AsyncDisposable {
    */
   probe(): Promise<boolean>;
   /** @internal Sends a request and returns the JSON reply, for the package's other entry points. */
-  request(subject: string, payload: string): Promise<unknown>;
+  request(subject: string, payload: string, signal?: AbortSignal): Promise<unknown>;
   /** Ends it and all that lives on it. Twice is fine. */
   close(): Promise<void>;
 }
@@ -90,8 +90,8 @@ export function createClient(options: ClientOptions): Client {
   if (options.onEvent) events.add(options.onEvent);
   const pacer = new Pacer();
   const link = new Link(events);
-  const feeds = new Feeds(pacer);
   const requests = new Requests(pacer, settings.timeoutMillis);
+  const feeds = new Feeds(pacer, options.connection ? undefined : requests); // an application's connection has subscriptions of its own
   const participants = new Set<Participant>();
   link.attach(crowd(feeds, participants));
   const context = { settings, link, feeds, requests, events, participants };
@@ -155,7 +155,7 @@ function begin(context: Context, source: Source): Client {
       return begun(() => new LatestWatch(context, options), options);
     }) as Client["latest"],
     subscriptions: () => usage(context),
-    request: (subject, payload) => ask(context, subject, payload),
+    request: (subject, payload, signal) => ask(context, subject, payload, signal),
     probe: () => source.probe(),
     close,
     [Symbol.asyncDispose]: close,

@@ -49,8 +49,8 @@ export async function connection({ link, settings }: Context, signal?: AbortSign
 }
 
 /** Asks once, and answers the JSON. */
-export function ask(context: Context, subject: string, payload?: string): Promise<unknown> {
-  return whileOpen(context, (wire) => context.requests.json(wire, subject, payload));
+export function ask(context: Context, subject: string, payload?: string, signal?: AbortSignal): Promise<unknown> {
+  return whileOpen(context, (wire) => context.requests.json(wire, subject, payload, signal));
 }
 
 /** Does it on the connection. What the end of the client has ended fails with its reason. */

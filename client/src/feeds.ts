@@ -8,11 +8,17 @@
 //
 //   listened to    status.c.*   ──▶ status.c.tool   ──▶ status.c.tool
 //   on the wire    status.c.*       status.c.*          status.c.tool   (after a while)
+//
+// People also return to conversations. Before those that they have left are ended, the
+// server is told of them: it no longer counts the user as present there, and says which
+// ones to keep (docs/reference/protocol.md, gateway.subscriptions).
 
 import { LimitError, type StatuswireError } from "./errors.ts";
 import type { Message } from "./nats/message.ts";
 import type { Wire } from "./nats/wire.ts";
 import type { Pacer } from "./pacer.ts";
+import type { Requests } from "./request.ts";
+import { fieldsOf } from "./status.ts";
 
 export interface Listener {
   /** The SUB has taken effect: everything that is published from now on arrives. */
@@ -39,19 +45,28 @@ const roomy = 10;
 /** When a SUB that the wildcard stands in for is tried again, unless the server says it. */
 const patienceMillis = 60_000;
 
+/** How often the server is asked whether kept conversations can be ended. */
+const keepMillis = 10_000;
+
 const conversationOf = (subject: string): string | undefined => subject.split(".")[1];
 
 export class Feeds {
   readonly #pacer: Pacer;
+  readonly #requests: Requests | undefined;
   readonly #feeds = new Map<string, Feed>();
+  /** The conversations that were last reported as left, oldest first. Undefined if this connection keeps none. */
+  #away: readonly unknown[] | undefined;
   #wire: Wire | undefined;
   #working = false;
   #again = false; // somebody has come, or another connection, while it works
   #isTidying = false; // what lingers is to end
+  #isFull = false; // the kept conversations too
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(pacer: Pacer) {
+  /** Without `requests` no conversation is kept. */
+  constructor(pacer: Pacer, requests?: Requests) {
     this.#pacer = pacer;
+    this.#requests = requests;
   }
 
   /** Listens to a subject; `ready` follows, also when somebody listens already. */
@@ -60,10 +75,8 @@ export class Feeds {
     this.#feeds.set(subject, feed);
     feed.listeners.add(listener);
     if (this.#timer) this.#tidyLater();
-    if (!this.#isHeard(subject)) {
-      void this.#work();
-      return;
-    }
+    void this.#work();
+    if (!this.#isHeard(subject)) return;
     const wire = this.#wire;
     queueMicrotask(() => {
       if (wire === this.#wire && this.#isHeard(subject) && feed.listeners.has(listener)) listener.ready(subject);
@@ -80,12 +93,13 @@ export class Feeds {
 
   connected(wire: Wire): void {
     this.#wire = wire;
+    this.#away = this.#requests && [];
     void this.#work();
   }
 
   disconnected(): void {
     this.#wire = undefined;
-    this.#isTidying = false;
+    this.#isTidying = this.#isFull = false;
     this.#stopTimer();
     for (const [subject, feed] of this.#feeds) {
       feed.unsubscribe = undefined;
@@ -105,7 +119,7 @@ export class Feeds {
         this.#again = false;
         const wire = this.#wire;
         if (!wire) return;
-        if (this.#isTidying || this.#isCrowded()) await this.#tidy(wire);
+        if (this.#isTidying || this.#isCrowded() || this.#away?.some((conversation) => this.#isUsed(conversation))) await this.#tidy(wire);
         await this.#subscribe(wire, (subject) => !this.#isHeard(subject));
       }
     } finally {
@@ -163,7 +177,7 @@ export class Feeds {
       return;
     }
     if (error instanceof LimitError && error.retryAfterMillis === undefined && this.#lingering().length > 0) {
-      this.#isTidying = true; // that makes room
+      this.#isTidying = this.#isFull = true; // that makes room
       void this.#work();
       return;
     }
@@ -216,16 +230,34 @@ export class Feeds {
     this.#timer = undefined;
   }
 
-  /** Ends what lingers; who was served by it has a SUB of its own before. */
+  #isUsed(conversation: unknown): boolean {
+    return [...this.#feeds].some(([subject, feed]) => feed.listeners.size > 0 && conversationOf(subject) === conversation);
+  }
+
+  /** Ends what lingers and is not kept; who was served by it has a SUB of its own before. */
   async #tidy(wire: Wire): Promise<void> {
-    this.#isTidying = false;
-    await this.#subscribe(wire, (subject) => this.#wildcardOf(subject)?.listeners.size === 0);
+    const isFull = this.#isFull;
+    // The other parts of a page may be about to use what lingers in an open conversation, or to leave it too.
+    const isDue = this.#isTidying || !this.#away;
+    this.#isTidying = this.#isFull = false;
+    if (isDue) await this.#subscribe(wire, (subject) => this.#wildcardOf(subject)?.listeners.size === 0);
+    const lingering = this.#lingering();
+    const left: unknown[] = lingering.map(([subject]) => conversationOf(subject));
+    const away = [...new Set([...(this.#away ?? []), ...left])].filter((conversation) => left.includes(conversation) && !this.#isUsed(conversation));
+    const isAsked = this.#away && this.#away.length + away.length > 0;
+    const reply = isAsked && (await this.#requests?.json(wire, "gateway.subscriptions", JSON.stringify({ away })).catch(() => {}));
     if (wire !== this.#wire) return;
-    for (const [subject, feed] of this.#lingering()) {
+    const { keep } = fieldsOf(reply) as { keep?: readonly unknown[] };
+    if (isAsked) this.#away = keep && away;
+    for (const [subject, feed] of lingering) {
+      const conversation = conversationOf(subject);
+      const isKept = away.includes(conversation) ? !isFull && keep?.includes(conversation) : !isDue;
+      if (isKept || feed.listeners.size > 0 || this.#feeds.get(subject) !== feed) continue;
       if (this.#servedBy(subject).length > 0) continue; // since a moment ago, or refused
       this.#feeds.delete(subject);
       this.#pacer.spend();
       feed.unsubscribe?.();
     }
+    if (keep?.length && !this.#timer) this.#tidyLater(keepMillis);
   }
 }

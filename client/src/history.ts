@@ -26,6 +26,8 @@ export interface HistoryOptions {
   readonly last?: number;
   /** What has at least this priority; a status without one has `normal`. */
   readonly minPriority?: Priority;
+  /** False leaves out the deltas of runs, which have `append`. They then do not count for `last` and `limit`. Default true. */
+  readonly deltas?: boolean;
   /** At most so many. Default: all. */
   readonly limit?: number;
   /** Called before the first status after a gap that retention has left. */
@@ -46,12 +48,12 @@ export function readHistory(context: Context, conversation: string, options: His
 
 async function* readPages(context: Context, conversation: string, options: HistoryOptions, gone: AbortSignal): AsyncGenerator<Status, void, void> {
   const categories = checkCategories(options.categories);
-  const { after = 0, since, maxAgeMillis, minPriority, limit = Infinity, onTruncated, signal } = options;
+  const { after = 0, since, maxAgeMillis, minPriority, deltas, limit = Infinity, onTruncated, signal } = options;
   let { last } = options;
   checkOptions(options);
   let place: Place = typeof after === "number" ? { after, seen: {} } : after;
   for (let left = Math.min(limit, last ?? limit); left > 0; last = undefined) {
-    const query: PageQuery = { conversation, categories, place, since, maxAgeMillis, last, minPriority, limit: Math.min(pageSize, left) };
+    const query: PageQuery = { conversation, categories, place, since, maxAgeMillis, last, minPriority, deltas, limit: Math.min(pageSize, left) };
     const reading = unlessAborted(readPage(context, query, signal, gone), signal);
     const page = await unlessAborted(reading, gone).catch((error: unknown) => {
       if (!gone.aborted) throw error;
@@ -72,10 +74,11 @@ async function* readPages(context: Context, conversation: string, options: Histo
   }
 }
 
-function checkOptions({ after, since, maxAgeMillis, last, minPriority, limit, onTruncated, signal }: HistoryOptions): void {
+function checkOptions({ after, since, maxAgeMillis, last, minPriority, deltas, limit, onTruncated, signal }: HistoryOptions): void {
   if (!isSequence(after)) checkPlace("after", after);
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
   checkPriority(minPriority);
+  check("deltas", deltas, typeof deltas === "boolean", "a boolean");
   check("limit", limit, limit === Infinity || isSequence(limit), "a non-negative integer");
   check("last", last, isSequence(last), "a non-negative integer");
   check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a positive integer");
@@ -86,11 +89,11 @@ function checkOptions({ after, since, maxAgeMillis, last, minPriority, limit, on
 async function readPage(context: Context, query: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
   for (let attempt = 0; ; attempt++) {
     try {
-      return await context.requests.page(await connection(context, signal), query);
+      return await context.requests.page(await connection(context, signal), query, signal);
     } catch (error) {
       throwIfAborted(signal);
       throwIfAborted(gone);
-      if ((error as StatuswireError).kind === "bad_request" && (query.last ?? query.maxAgeMillis) !== undefined) return emulatePage(context, query, signal, gone);
+      if ((error as StatuswireError).kind === "bad_request" && (query.last ?? query.maxAgeMillis ?? query.deltas) !== undefined) return emulatePage(context, query, signal, gone);
       const again = error instanceof StatuswireError && againOf(error) !== "never";
       if (!again || attempt + 1 >= attempts) throw error;
       await pause(retryMillis(attempt, error.retryAfterMillis), context.link.ending);
@@ -98,15 +101,14 @@ async function readPage(context: Context, query: PageQuery, signal: AbortSignal 
   }
 }
 
-/** For a server that refuses `last` or `max_age_ms`: reads everything and keeps the end, and uses this device's clock. */
-async function emulatePage(context: Context, { last, maxAgeMillis, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
+/** For a server that refuses `last`, `max_age_ms` or `deltas`: reads everything and keeps the end, and uses this device's clock. */
+async function emulatePage(context: Context, { last, maxAgeMillis, deltas = true, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
   if (maxAgeMillis !== undefined) query.since = new Date(Math.max(Date.now() - maxAgeMillis, query.since?.getTime() ?? 0));
-  if (last === undefined) return readPage(context, query, signal, gone);
   let parts: Page["parts"] = [];
   for (;;) {
     const page = await readPage(context, { ...query, limit: pageSize }, signal, gone);
-    parts = [...parts, ...page.parts].slice(-last);
-    if (!page.more) return { ...page, parts, truncated: parts.length < last ? page.truncated : undefined };
+    parts = [...parts, ...page.parts.filter(({ status }) => deltas || !status.append)].slice(-(last ?? 0));
+    if (!last || !page.more) return { ...page, parts, truncated: parts.length === last ? undefined : page.truncated };
     query.place = { ...query.place, epoch: page.epoch, after: page.nextAfter };
   }
 }

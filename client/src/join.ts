@@ -47,8 +47,8 @@ export interface Joined extends Welcome {
  * there are none. Fails when the conversation does not have one of them: nothing
  * would ever come of it.
  */
-export async function join(requests: Requests, wire: Wire, conversation: string, categories: readonly string[] = []): Promise<Welcome> {
-  const { leftOut, ...welcome } = readJoined(await requests.json(wire, `edge.${conversation}.join`));
+export async function join(requests: Requests, wire: Wire, conversation: string, categories: readonly string[] = [], signal?: AbortSignal): Promise<Welcome> {
+  const { leftOut, ...welcome } = readJoined(await requests.json(wire, `edge.${conversation}.join`, "", signal));
   const unknown = categories.find((name) => !welcome.categories.includes(name));
   if (unknown) bad(`conversation ${JSON.stringify(conversation)} has no category ${JSON.stringify(unknown)}: it has ${welcome.categories.join(", ")}`, "bad_category");
   const missing = leftOut.filter(({ category }) => categories.length === 0 || categories.includes(category));

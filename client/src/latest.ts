@@ -64,7 +64,8 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
   #received = new Map<string, Status | undefined>();
   #summaries = new Map<string, ConversationSummary>();
   #truncated: boolean | undefined; // undefined until this subscription's initial state is complete
-  readonly #state = { conversations: this.#received, summaries: this.#summaries, truncated: false }; // the application holds this object
+  #state!: LatestState; // set before the first change is reported
+  readonly #view = {} as LatestState; // the application holds this object
 
   constructor(context: Context, options: LatestOptions) {
     super(context, options);
@@ -72,16 +73,14 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
   }
 
   protected view(): LatestState {
-    return this.#state;
+    return this.#view;
   }
 
   protected since(before: LatestChange | undefined): LatestChange {
-    const { conversations, summaries, truncated } = this.#state;
+    const { conversations } = this.#state;
     const old = before?.conversations;
     return {
-      conversations,
-      summaries,
-      truncated,
+      ...this.#state,
       updated: [...conversations.keys()].filter((id) => !old?.has(id) || old.get(id) !== conversations.get(id)),
       removed: [...(old?.keys() ?? [])].filter((id) => !conversations.has(id)),
     };
@@ -105,15 +104,15 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
     const { type, conversation: id, subject, seq, status, truncated, title, preview, runs = [] } = fieldsOf(parseJson(message.string())) as unknown as FeedEvent;
     if (type === "status") this.#received.set(id, readStatus(subject, seq, status, {}, { snapshot: this.#truncated === undefined }));
     if (type === "empty") this.#received.set(id, undefined);
-    if (type === "removed") this.#received.delete(id);
-    if (!this.#received.has(id)) this.#summaries.delete(id);
-    else if (/^(status|empty|changed)$/.test(type)) this.#summaries.set(id, { title, preview, runs: runs.map(({ can_control: canControl, ...run }) => ({ ...run, canControl })) });
+    if (type === "status" || type === "empty" || type === "changed") {
+      this.#summaries.set(id, { title, preview, runs: runs.map(({ can_control: canControl, ...run }) => ({ ...run, canControl })) });
+    }
+    if (type === "removed") for (const map of [this.#received, this.#summaries]) map.delete(id);
     if (type === "ready") this.#truncated = truncated === true;
     if (this.#truncated === undefined) return;
     this.attempt = 0;
-    this.#state.conversations = new Map(this.#received);
-    this.#state.summaries = new Map(this.#summaries);
-    this.#state.truncated = this.#truncated;
+    this.#state = { conversations: new Map(this.#received), summaries: new Map(this.#summaries), truncated: this.#truncated };
+    Object.assign(this.#view, this.#state);
     this.tell();
   }
 }

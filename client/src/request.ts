@@ -1,6 +1,7 @@
 // Requests to the server: asked one connection at a time, paced, bounded in
 // number and in time, answered with JSON or a typed error.
 
+import { throwIfAborted } from "./deferred.ts";
 import { ConnectionError, RequestError, type StatuswireError, UnavailableError } from "./errors.ts";
 import type { Message } from "./nats/message.ts";
 import type { Wire } from "./nats/wire.ts";
@@ -42,6 +43,7 @@ export interface PageQuery {
   readonly limit: number;
   readonly last?: number | undefined;
   readonly maxAgeMillis?: number | undefined;
+  readonly deltas?: boolean | undefined;
 }
 
 export class Requests {
@@ -56,9 +58,9 @@ export class Requests {
   }
 
   /** Asks and answers the JSON; rejects with a StatuswireError. */
-  json(wire: Wire, subject: string, payload = ""): Promise<unknown> {
-    return this.#turn(this.#all, wire, async () => {
-      const { answer } = await ask(wire, subject, payload, this.#timeoutMillis, (message) => ({ answer: parseJson(message.string()) }));
+  json(wire: Wire, subject: string, payload = "", signal?: AbortSignal): Promise<unknown> {
+    return this.#turn(this.#all, wire, signal, async () => {
+      const answer = parseJson((await ask(wire, subject, payload, this.#timeoutMillis, (message) => message)).string());
       const error = answerError(answer);
       if (error) throw error;
       return answer;
@@ -66,20 +68,18 @@ export class Requests {
   }
 
   /** Asks for one page of the history. */
-  page(wire: Wire, query: PageQuery): Promise<Page> {
-    const { conversation, categories, place, since, minPriority, limit, last, maxAgeMillis } = query;
+  page(wire: Wire, query: PageQuery, signal?: AbortSignal): Promise<Page> {
+    const { conversation, place, since, minPriority, maxAgeMillis, ...others } = query;
     const payload = {
-      categories, // JSON leaves out what is undefined
+      ...others, // JSON leaves out what is undefined
       epoch: place.epoch,
       after: place.after,
       seen: Object.keys(place.seen).length ? place.seen : undefined,
       since: since?.toISOString(),
       min_priority: minPriority,
-      limit,
-      last,
       max_age_ms: maxAgeMillis,
     };
-    return this.#turn(this.#pages, wire, () => this.#readPage(wire, `edge.${conversation}.history`, JSON.stringify(payload)));
+    return this.#turn(this.#pages, wire, signal, () => this.#readPage(wire, `edge.${conversation}.history`, JSON.stringify(payload)));
   }
 
   #readPage(wire: Wire, subject: string, payload: string): Promise<Page> {
@@ -92,10 +92,11 @@ export class Requests {
     });
   }
 
-  /** Waits until it may ask. */
-  async #turn<T>(lanes: Lanes, wire: Wire, act: () => Promise<T>): Promise<T> {
+  /** Waits until it may ask. What is no longer wanted by then is not sent, so that it delays nothing. */
+  async #turn<T>(lanes: Lanes, wire: Wire, signal: AbortSignal | undefined, act: () => Promise<T>): Promise<T> {
     await lanes.enter();
     try {
+      throwIfAborted(signal);
       await this.#pacer.take();
       if (wire.isClosed) throw new ConnectionError("connection_lost", "the connection was lost before the request was sent");
       return await act();

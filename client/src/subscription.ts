@@ -329,13 +329,13 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   async #join(id: number, wire: Wire): Promise<Event<Status>> {
-    const { epoch, snapshot, categories } = await join(this.#context.requests, wire, this.conversation, this.#categories);
+    const { epoch, snapshot, categories } = await join(this.#context.requests, wire, this.conversation, this.#categories, this.#options.signal);
     this.#existing = categories;
     return { type: "joined", id, epoch, ...snapshot, statuses: snapshot.statuses.map(itemOf) };
   }
 
   async #page({ id, place, limit }: Extract<Action<Status>, { type: "history" }>, wire: Wire): Promise<Event<Status>> {
-    const { parts, ...page } = await this.#context.requests.page(wire, { conversation: this.conversation, categories: this.#categories, place, limit });
+    const { parts, ...page } = await this.#context.requests.page(wire, { conversation: this.conversation, categories: this.#categories, place, limit }, this.#options.signal);
     return { type: "page", id, items: parts.map(({ status, truncated }) => ({ ...itemOf(status), truncated })), ...page };
   }
 

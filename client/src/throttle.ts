@@ -42,13 +42,15 @@ export class Throttle {
       if (!this.#held.has(category)) this.#handover.skipped(status);
       return true;
     }
-    const replaces = this.#held.delete(category);
+    const held = this.#held.get(category);
+    this.#held.delete(category);
+    if (held && isOfRun) this.#handover.status(held); // a delta does not supersede it
     if (!isOfRun && this.#timer && category !== "error" && priority !== "urgent") this.#held.set(category, status);
     else {
       this.#startInterval();
       this.#handover.status(status);
     }
-    return replaces;
+    return !!held && !isOfRun;
   }
 
   /** Delivers what is held. */

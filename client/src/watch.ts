@@ -124,7 +124,7 @@ export class PresenceWatch extends Watcher<PresenceChange, PresenceView> {
     if (!wire) return;
     this.#roster.asked();
     try {
-      const answer = await requests.json(wire, `edge.${this.conversation}.presence`);
+      const answer = await requests.json(wire, `edge.${this.conversation}.presence`, "", this.options.signal);
       if (wire !== link.wire || this.ended !== undefined) return;
       const { members, truncated } = fieldsOf(answer);
       this.#roster.answered(readMembers(members), truncated === true);

@@ -33,7 +33,7 @@ export abstract class Watcher<Change, View extends object> implements Participan
   /** Failures in a row. */
   protected attempt = 0;
   protected ended: { readonly error: StatuswireError | undefined } | undefined;
-  readonly #options: WatchOptions<Change>;
+  protected readonly options: WatchOptions<Change>;
   readonly #started = deferred<void>();
   readonly #closed = deferred<StatuswireError | undefined>();
   #changed = deferred<void>();
@@ -44,7 +44,7 @@ export abstract class Watcher<Change, View extends object> implements Participan
     checkCallbacks({ onChange, onEnd });
     checkSignal(signal);
     this.context = context;
-    this.#options = options;
+    this.options = options;
   }
 
   /** The application's getters for the list. */
@@ -58,7 +58,7 @@ export abstract class Watcher<Change, View extends object> implements Participan
 
   /** Resolves when there is a list; rejects if it ends before. */
   async start(): Promise<View & Watched<Change>> {
-    const { signal } = this.#options;
+    const { signal } = this.options;
     throwIfAborted(signal);
     signal?.addEventListener("abort", this.#abort, { once: true });
     this.context.participants.add(this);
@@ -107,14 +107,14 @@ export abstract class Watcher<Change, View extends object> implements Participan
     this.#started.resolve();
     this.#changed.resolve();
     this.#changed = deferred();
-    callSafely(() => this.#options.onChange?.(change));
+    callSafely(() => this.options.onChange?.(change));
   }
 
   shut(error?: StatuswireError): void {
     if (this.ended) return;
     this.ended = { error };
     clearTimeout(this.#timer);
-    const { signal, onEnd } = this.#options;
+    const { signal, onEnd } = this.options;
     signal?.removeEventListener("abort", this.#abort);
     this.context.participants.delete(this);
     this.context.feeds.leave(this.subject, this);

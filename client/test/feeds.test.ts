@@ -5,6 +5,7 @@ import { Feeds, type Listener } from "../src/feeds.ts";
 import type { Message } from "../src/nats/message.ts";
 import { Pacer } from "../src/pacer.ts";
 import { permissionError } from "../src/refusal.ts";
+import type { Requests } from "../src/request.ts";
 import { FakeWire, settle } from "./wire.ts";
 
 class Ear implements Listener {
@@ -196,6 +197,66 @@ test("what lingers makes room for another conversation", async (t) => {
   feeds.listen("status.d.*", ear);
   await settle();
   assert.deepEqual(wire.sent.slice(2), ["UNSUB status.c.*", "SUB status.d.*", "PING"]);
+});
+
+/** Feeds on a server that replies to each report of left conversations as `reply` does. */
+function keeping(reply: (away: string[]) => object): { feeds: Feeds; wire: FakeWire; go(from: string, to: string): Promise<string[]> } {
+  const wire = new FakeWire();
+  const json = async (_wire: unknown, _subject: string, payload: string): Promise<object> => {
+    const { away } = JSON.parse(payload) as { away: string[] };
+    wire.sent.push(`away ${away.join()}`);
+    return reply(away);
+  };
+  const feeds = new Feeds(new Pacer(), { json } as unknown as Requests);
+  feeds.connected(wire);
+  const ear = new Ear();
+  const go = async (from: string, to: string): Promise<string[]> => {
+    feeds.leave(`status.${from}.*`, ear);
+    feeds.listen(`status.${to}.*`, ear);
+    await settle();
+    wire.pong();
+    await settle();
+    return wire.sent.splice(0).filter((line) => line !== "PING");
+  };
+  return { feeds, wire, go };
+}
+
+test("a conversation that was left stays subscribed as long as the server advises it", async (t) => {
+  const { pass } = clock(t);
+  let most = 2;
+  const { wire, go } = keeping((away) => ({ keep: away.slice(Math.max(0, away.length - most)) }));
+  assert.deepEqual(await go("", "a"), ["SUB status.a.*"]);
+  assert.deepEqual(await go("a", "b"), ["away a", "SUB status.b.*"]);
+  assert.deepEqual(await go("b", "a"), ["away b"]);
+  assert.deepEqual(await go("a", "c"), ["away b,a", "SUB status.c.*"]);
+  assert.deepEqual(await go("c", "d"), ["away b,a,c", "UNSUB status.b.*", "SUB status.d.*"]);
+  most = 1;
+  await pass(2_500);
+  most = 0;
+  await pass(10_000);
+  await pass(60_000);
+  assert.deepEqual(wire.sent, ["away a,c", "UNSUB status.a.*", "away c", "UNSUB status.c.*"]);
+});
+
+test("kept conversations give way when a subscription is refused for room", async (t) => {
+  clock(t);
+  const { feeds, wire, go } = keeping((keep) => ({ keep }));
+  await go("", "a");
+  await go("a", "b");
+  feeds.listen("status.c.a", new Ear());
+  await settle();
+  wire.refuse("status.c.a", tooMany);
+  wire.pong();
+  await settle();
+  assert.deepEqual(wire.sent.slice(-3), ["UNSUB status.a.*", "SUB status.c.a", "PING"]);
+});
+
+test("with a server that would show the user as present, nothing is kept, and it is asked once", async (t) => {
+  clock(t);
+  const { go } = keeping(() => ({ subscriptions: [], limits: {} }));
+  await go("", "a");
+  assert.deepEqual(await go("a", "b"), ["away a", "UNSUB status.a.*", "SUB status.b.*"]);
+  assert.deepEqual(await go("b", "a"), ["UNSUB status.b.*", "SUB status.a.*"]);
 });
 
 test("a limit on how many there are is met only when nothing lingers", async (t) => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { mock, test, type TestContext } from "node:test";
-import { type Client, createClient, type HistoryOptions } from "../src/mod.ts";
+import { type Client, createClient, type HistoryOptions, RequestError, type WebSocketConstructor } from "../src/mod.ts";
 import { latestOf } from "../src/stores/latest.ts";
 import { membersOf } from "../src/stores/members.ts";
 import { pagesOf } from "../src/stores/pages.ts";
@@ -27,7 +27,7 @@ const older = (Base: new (url: string) => Socket) =>
     #sid = "";
     override send(text: string): void {
       this.#sid = /SUB _INBOX\S+ (\d+)/.exec(text)?.[1] ?? this.#sid;
-      const request = /PUB \S+\.history (\S+) \d+\r\n.*"(?:last|max_age_ms)".*\r\n/;
+      const request = /PUB \S+\.history (\S+) \d+\r\n.*"(?:last|max_age_ms|deltas)".*\r\n/;
       const [, reply] = request.exec(text) ?? [];
       super.send(text.replace(request, ""));
       if (reply === undefined) return;
@@ -75,6 +75,21 @@ for (const isOlder of [false, true]) {
       assert.deepEqual(texts, wanted);
     }
     await assert.rejects(client.conversation("demo").history({ last: -1 }).next(), { kind: "bad_request" });
+  });
+
+  test(`deltas of ${of} can be left out of a history, and do not empty a timeline`, options, async (t) => {
+    const { server, client, site } = begin(t, 3, isOlder);
+    const run = server.startRun("demo", "r");
+    for (const text of range(0, 1_100)) run.append("answer", text, "error");
+    server.publish("demo", "tool", "after");
+    const plain = [...range(0, 3), "Run started", "after"];
+    for (const [query, wanted] of [[{}, plain], [{ last: 3 }, plain.slice(-3)], [{ limit: 2 }, plain.slice(0, 2)]] as const) {
+      const texts = [];
+      for await (const { text } of client.conversation("demo").history({ ...query, deltas: false })) texts.push(text);
+      assert.deepEqual(texts, wanted);
+    }
+    await assert.rejects(client.conversation("demo").history({ deltas: "no" as never }).next(), { kind: "bad_request" });
+    assert.deepEqual(textsOf((await when(new TimelineStore(site, "demo"), isLive)).statuses), [...plain.slice(0, -1), ...range(1_001, 1_100), "after"]);
   });
 
   test(`a timeline is live with the newest statuses of ${of}, for each filter and limit`, options, async (t) => {
@@ -135,27 +150,46 @@ test("every store retries a conversation that is created late", options, async (
   assert.deepEqual(textsOf((await when(pages, ({ isLoading }) => !isLoading)).statuses), ["created"]);
 });
 
-test("retries end, and retry() starts them again", options, async (t) => {
-  mock.timers.enable({ apis: ["setTimeout"] });
-  t.after(() => mock.timers.reset());
-  const { server, site } = begin(t);
-  const [timeline, members] = [new TimelineStore(site, "late"), membersOf(site, "late")];
-  for (const store of [timeline, members]) store.subscribe(() => {});
-  const run = async (seconds: number): Promise<void> => {
-    for (let i = 0; i < seconds * 20; i++) {
-      await settle();
-      mock.timers.tick(50);
+for (const feed of ["a feed", "no feed"]) {
+  test(`with ${feed}, stores wait an hour for access with few requests, and then resume at once`, options, async (t) => {
+    mock.timers.enable({ apis: ["setTimeout"] });
+    t.after(() => mock.timers.reset());
+    let now = performance.now();
+    t.mock.method(performance, "now", () => now);
+    const server = createTestServer();
+    const base = server.optionsFor("alice");
+    let requests = 0;
+    class Socket extends (base.WebSocket as new (url: string) => { send(text: string): void }) {
+      override send(text: string): void {
+        if (text.includes("late") && !text.includes("latest")) requests++;
+        super.send(text);
+      }
     }
-  };
-  await run(15);
-  server.createConversation("late", ["alice"]);
-  await run(15);
-  assert.deepEqual([timeline.get().state, timeline.get().reason?.kind, members.get().reason?.kind], ["ended", "not_theirs", "not_theirs"]);
-  timeline.get().retry();
-  members.get().retry();
-  await run(5);
-  assert.deepEqual([timeline.get().state, members.get().members.length], ["live", 1]);
-});
+    const client = createClient({ ...base, WebSocket: Socket as WebSocketConstructor });
+    t.after(() => client.close());
+    if (feed === "no feed") t.mock.method(client, "latest", () => Promise.reject(new RequestError("refused", "cannot list")));
+    const site = new Site({ client });
+    const [timeline, members, other] = [new TimelineStore(site, "late"), membersOf(site, "late"), new TimelineStore(site, "later")];
+    for (const store of [timeline, members, other]) store.subscribe(() => {});
+    const run = async (seconds: number, stepMillis: number): Promise<void> => {
+      for (const end = now + seconds * 1_000; now < end; now += stepMillis) {
+        await settle();
+        mock.timers.tick(stepMillis);
+      }
+    };
+    await run(10, 50);
+    requests = 0;
+    await run(3_600, 1_000);
+    assert.ok(requests <= 60 * (feed === "a feed" ? 2 : 15), `${requests} requests`);
+    assert.deepEqual([timeline.get().state, timeline.get().reason?.kind, members.get().reason?.kind], ["waiting", "not_theirs", "not_theirs"]);
+    server.createConversation("late", ["alice"]);
+    await run(feed === "a feed" ? 0.5 : 9, 50);
+    assert.deepEqual([timeline.get().state, members.get().members.length, other.get().state], ["live", 1, "waiting"]);
+    await client.close();
+    await run(0.5, 50);
+    assert.equal(other.get().state, "ended");
+  });
+}
 
 test("another client, server or token string needs another site, and another token function does not", () => {
   const site = new Site({ servers: ["/ws"], token: () => "a" });

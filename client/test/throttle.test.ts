@@ -120,6 +120,16 @@ test("a run's held progress arrives before the run's end", patience, async (t) =
   assert.deepEqual(categories, ["engine", "progress", "workflow"]);
 });
 
+test("a delta does not replace the held status of its category", patience, async (t) => {
+  const { server, client } = begin(t);
+  const run = server.startRun("demo", "r1");
+  const { texts } = await follow(client, { conflateMillis: never });
+  for (const text of ["first", "replaced", "held"]) server.publish("demo", "engine", text);
+  run.append("answer", "delta");
+  await until(() => texts.includes("delta"));
+  assert.deepEqual(texts, ["first", "held", "delta"]);
+});
+
 const endings: Record<string, readonly [(server: TestServer, client: Client) => unknown, string[]]> = {
   "delivered before lost access ends the subscription": [(server) => server.removeMember("demo", "alice"), ["held", "end"]],
   "delivered before a gap": [(server) => server.reset(), ["held", "gap"]],

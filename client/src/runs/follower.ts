@@ -97,7 +97,7 @@ export class RunFollower extends Tracker {
   async #load(): Promise<void> {
     const { signal } = this.#beginLoading();
     try {
-      this.#replace(await this.persist(() => this.#requests.get(this.#id, true), signal));
+      this.#replace(await this.persist(() => this.#requests.get(this.#id, true, signal), signal));
     } catch (error) {
       if (signal.aborted) return;
       // A run that was there has been deleted, or the server's data was reset.

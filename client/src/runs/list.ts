@@ -93,7 +93,7 @@ export class RunList extends Tracker {
     let cursor: string | undefined;
     do {
       const query = { states: this.#states, exclusive: this.#exclusive, limit: Math.min(maxPageSize, this.#limit - runs.length), cursor };
-      const page = await this.persist(() => this.#requests.list(query), signal);
+      const page = await this.persist(() => this.#requests.list(query, signal), signal);
       runs.push(...page.runs);
       cursor = page.next;
     } while (cursor !== undefined && runs.length < this.#limit);
@@ -108,7 +108,7 @@ export class RunList extends Tracker {
     this.#hints.delete(id);
     if (this.#runs.some((run) => run.id === id && run.rev >= rev)) return;
     try {
-      const { run } = await this.persist(() => this.#requests.get(id, false), signal);
+      const { run } = await this.persist(() => this.#requests.get(id, false, signal), signal);
       const { parts: _parts, questions: _questions, progress: _progress, error: _error, result: _result, ...summary } = run;
       this.#put(summary);
     } catch (error) {

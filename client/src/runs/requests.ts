@@ -73,10 +73,10 @@ export class RunRequests {
     this.conversation = client.conversation(conversation).id;
   }
 
-  async get(id: string | number, withParts: boolean): Promise<Snapshot> {
+  async get(id: string | number, withParts: boolean, signal?: AbortSignal): Promise<Snapshot> {
     const request = { op: "get", run: checkId("run", id) };
     for (let tries = 1; ; tries++) {
-      const first = await this.#send(withParts ? request : { ...request, parts: false });
+      const first = await this.#send(withParts ? request : { ...request, parts: false }, signal);
       const run = readRun(first);
       const place = { epoch: typeof first.epoch === "string" ? first.epoch : undefined, after: isSequence(first.up_to_seq) ? first.up_to_seq : 0, seen: {} };
       try {
@@ -96,8 +96,8 @@ export class RunRequests {
     return parts;
   }
 
-  async list(options: ListOptions): Promise<RunPage> {
-    const { runs, next } = await this.#send({ op: "list", ...listQueryOf(options) });
+  async list(options: ListOptions, signal?: AbortSignal): Promise<RunPage> {
+    const { runs, next } = await this.#send({ op: "list", ...listQueryOf(options) }, signal);
     if (!Array.isArray(runs)) throw invalidReply();
     return { runs: runs.map(readSummary), next: typeof next === "string" ? next : undefined };
   }
@@ -120,9 +120,9 @@ export class RunRequests {
     }
   }
 
-  async #send(request: object): Promise<Record<string, unknown>> {
+  async #send(request: object, signal?: AbortSignal): Promise<Record<string, unknown>> {
     try {
-      return fieldsOf(await this.#client.request(`edge.${this.conversation}.run`, JSON.stringify(request)));
+      return fieldsOf(await this.#client.request(`edge.${this.conversation}.run`, JSON.stringify(request), signal));
     } catch (error) {
       const code = error instanceof StatuswireError ? runCodeOf(error.errCode) : undefined;
       if (code === undefined) throw error;

@@ -6,7 +6,7 @@ import { pause, throwIfAborted, unlessAborted } from "../deferred.ts";
 import { ClosedError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
-import { accessRetryMillis } from "../stores/access.ts";
+import { accessOf, isNotTheirs } from "../stores/access.ts";
 import { Following, type Standing } from "../stores/following.ts";
 import type { Site } from "../stores/site.ts";
 import type { SubscriptionState } from "../subscription.ts";
@@ -37,7 +37,7 @@ export abstract class Tracker implements Standing {
   /** Loads the value and keeps it up to date. Called again by `retry`. */
   abstract start(): void;
   protected abstract onStatus(status: Status): void;
-  /** The subscription has begun, or has missed statuses for good. */
+  /** The subscription has begun, waits for a limit, or has missed statuses for good. */
   protected abstract onGap(): void;
 
   get state(): SubscriptionState {
@@ -99,12 +99,12 @@ export abstract class Tracker implements Standing {
       else this.end(reason);
     };
     const onReady = (): void => (from ? undefined : this.onGap());
-    this.#following = new Following(this.host, this.conversation, categories, { onStatus: (status) => this.onStatus(status), onTruncated: () => this.onGap(), onReady, changed }, from);
+    this.#following = new Following(this.host, this.conversation, categories, { onStatus: (status) => this.onStatus(status), onTruncated: () => this.onGap(), onReady, onLimited: onReady, changed }, from);
   }
 
   /** Repeats a request until it succeeds or fails for good. Rejects once the signal is aborted. */
   protected async persist<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    for (let attempt = 0, refusals = 0; ; attempt++) {
+    for (let attempt = 0, refusals = 0; ; ) {
       try {
         await unlessAborted(this.host.client.connected, signal);
         const reply = await request();
@@ -115,11 +115,11 @@ export abstract class Tracker implements Standing {
         throwIfAborted(signal);
         const { state } = this.host.client;
         if (!(error instanceof StatuswireError) || state === "closed" || state === "refused") throw error;
-        const millis = againOf(error) === "never" ? accessRetryMillis(error, refusals++) : retryMillis(attempt, error.retryAfterMillis);
-        if (millis === undefined) throw error;
+        if (againOf(error) === "never" && !isNotTheirs(error)) throw error;
         this.obstacle = error;
         this.changed();
-        await pause(millis, signal);
+        if (isNotTheirs(error)) await accessOf(this.host.client).wait(this.conversation, refusals++, signal);
+        else await pause(retryMillis(attempt++, error.retryAfterMillis), signal);
       }
     }
   }

@@ -78,7 +78,7 @@ export class Hub implements Outlet {
     if (this.#ports.has(socket)) return;
     this.#ports.set(socket, { trunk: undefined, unread: 0 });
     whenFree(socket, this.#ending.signal, () => this.#left(socket));
-    this.#say({ type: "welcome", hub: this.#name, socket });
+    this.#say({ type: "welcome", hub: this.#name, socket, mergesAway: true });
   }
 
   #take(socket: string, port: Port, lines: string[]): void {

@@ -2,6 +2,7 @@
 
 import { Pacer } from "../pacer.ts";
 import { refusedSubject } from "../refusal.ts";
+import { Away, awayOf, awaySubject } from "./away.ts";
 import { unitsOf, type Unit } from "./units.ts";
 
 /** How a trunk speaks to its sockets. */
@@ -27,6 +28,7 @@ export class Trunk {
   readonly #subjects = new Map<string, string>(); // by sid
   readonly #pings: string[][] = []; // who has asked, in order
   readonly #pacer = new Pacer(); // those of the tabs know nothing of each other
+  readonly #away = new Away();
   readonly #queue: string[]; // to be sent
   #isSending = true; // not before the server has greeted
   #lastSid = 0;
@@ -54,16 +56,31 @@ export class Trunk {
       const [operation, subject = ""] = line.split(" ");
       if (operation === "SUB") this.#subscribe(socket, subject);
       else if (operation === "UNSUB") this.#unsubscribe(socket, subject);
-      else if (operation === "PUB") this.#send(`${line}\r\n${lines.shift()}`);
+      else if (operation === "PUB") this.#publish(socket, line, lines.shift() ?? "");
       else if (operation === "PING") this.#ping(socket);
     }
+    this.#sendAway();
+  }
+
+  #publish(socket: string, line: string, payload: string): void {
+    const [, subject, reply] = line.split(" ");
+    const away = subject === awaySubject && awayOf(payload);
+    if (!away) return this.#send(`${line}\r\n${payload}`);
+    this.#away.report(socket, away);
+    this.#sendAway(reply);
+  }
+
+  #sendAway(reply?: string): void {
+    const publication = this.#away.publication(this.#feeds, reply);
+    if (publication !== undefined) this.#send(publication);
   }
 
   /** A socket has gone. */
   leave(socket: string): void {
     if (!this.sockets.delete(socket)) return;
     for (const subject of [...this.#feeds.keys()]) this.#unsubscribe(socket, subject);
-    if (this.sockets.size > 0) return;
+    this.#away.report(socket, []);
+    if (this.sockets.size > 0) return this.#sendAway();
     this.#connection.onmessage = this.#connection.onclose = null;
     this.#connection.close();
     this.#ended();
@@ -82,6 +99,7 @@ export class Trunk {
   #subscribe(socket: string, subject: string): void {
     const feed = this.#feeds.get(subject) ?? { sid: ++this.#lastSid, sockets: new Set() };
     feed.sockets.add(socket);
+    this.#away.returned(socket, subject);
     if (this.#feeds.has(subject)) return;
     this.#feeds.set(subject, feed);
     this.#subjects.set(`${feed.sid}`, subject);

@@ -4,6 +4,7 @@ import { retryMillis } from "../context.ts";
 import { pause } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
 import type { Status } from "../status.ts";
+import { isDelta } from "./list.ts";
 import type { Site } from "./site.ts";
 
 /**
@@ -13,11 +14,11 @@ import type { Site } from "./site.ts";
 export async function readNewest<M>(
   site: Site,
   conversation: string,
-  { categories, last }: { readonly categories: readonly string[] | undefined; readonly last: number },
+  { categories, last, deltas = true }: { readonly categories: readonly string[] | undefined; readonly last: number; readonly deltas?: boolean },
   signal: AbortSignal,
   onWait?: (error: StatuswireError) => void,
 ): Promise<Status<M>[]> {
-  const options = { signal, ...(categories === undefined ? {} : { categories }), ...(last === Infinity ? {} : { last }) };
+  const options = { signal, ...(categories === undefined ? {} : { categories }), ...(last === Infinity ? {} : { last }), ...(deltas ? {} : { deltas }) };
   for (let attempt = 0; ; attempt++) {
     try {
       const statuses: Status<M>[] = [];
@@ -68,6 +69,14 @@ export class Backfill<M> {
     this.#changed();
   }
 
+  /** Reads while there is no subscription yet. A later `load` reads again. */
+  preview(categories: readonly string[] | undefined, limit: number): void {
+    this.stop();
+    this.#limit = limit;
+    this.#loaded.clear();
+    void this.#read(unsubscribed, categories);
+  }
+
   stop(): void {
     this.#loading?.abort.abort();
     this.#loading = this.reason = undefined;
@@ -85,8 +94,12 @@ export class Backfill<M> {
     try {
       const statuses = await readNewest<M>(this.#site, this.#conversation, { categories, last }, abort.signal, report);
       if (abort.signal.aborted) return;
+      // Deltas do not count toward the limit.
+      const isShort = statuses.length === last && statuses.some(isDelta);
+      const earlier = isShort ? await readNewest<M>(this.#site, this.#conversation, { categories, last, deltas: false }, abort.signal, report) : [];
+      if (abort.signal.aborted) return;
       this.#loaded.add(filter === all && statuses.length < last ? everything : filter);
-      this.#take(statuses);
+      this.#take([...earlier, ...statuses]);
     } catch (error) {
       if (abort.signal.aborted) return;
       failure = error as StatuswireError;
@@ -99,3 +112,5 @@ export class Backfill<M> {
 /** The filter without categories, and the mark that the whole conversation was read. */
 const all = "";
 const everything = "*";
+/** In place of the filter of a read that no subscription keeps complete. */
+const unsubscribed = "?";

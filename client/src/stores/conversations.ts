@@ -3,6 +3,7 @@
 import type { StatuswireError } from "../errors.ts";
 import type { ConversationSummary, LatestState } from "../latest.ts";
 import type { Status } from "../status.ts";
+import { accessOf } from "./access.ts";
 import type { Site } from "./site.ts";
 import { live, type Store } from "./store.ts";
 
@@ -36,15 +37,20 @@ export const conversationsOf = <M>(site: Site, categories?: readonly string[]): 
       let isEnded = false;
       const onChange = (now: LatestState<M>): void => {
         state = now;
+        accessOf(site.client).update(leaving, now);
         changed();
       };
       const follow = async (): Promise<void> => {
         [reason, isEnded] = [undefined, false];
+        let access: ReturnType<typeof accessOf> | undefined;
         try {
+          access = accessOf(site.client);
+          access.update(leaving, undefined);
           reason = await (await site.client.latest<M>({ categories, signal, onChange })).closed;
         } catch (error) {
           reason = error as StatuswireError;
         }
+        access?.remove(leaving);
         [state, isEnded] = [undefined, true];
         if (!signal.aborted) changed();
       };

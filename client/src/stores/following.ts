@@ -7,8 +7,9 @@ import type { Truncation } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Subscription, SubscriptionState } from "../subscription.ts";
-import { accessRetryMillis } from "./access.ts";
+import { accessArrived, accessOf, isNotTheirs } from "./access.ts";
 import type { Site } from "./site.ts";
+import { endOthers } from "./store.ts";
 
 /** How a subscription stands. */
 export interface Standing {
@@ -24,6 +25,8 @@ export interface Followed<M> {
   onTruncated(truncation: Truncation): void;
   /** The subscription has begun, or begun again, or has other categories now. */
   onReady?(): void;
+  /** A limit keeps the subscription from beginning. What is stored can be read meanwhile. */
+  onLimited?(): void;
   /** Something has changed. */
   changed(): void;
 }
@@ -36,6 +39,7 @@ export class Following<M> implements Standing {
   #from: Place | undefined;
   #categories: readonly string[] | undefined;
   #subscription: Subscription<M> | undefined;
+  #wasLimited = false;
   state: SubscriptionState = "offline";
   reason: StatuswireError | undefined;
 
@@ -80,6 +84,7 @@ export class Following<M> implements Standing {
         return this.#subscribe(categories);
       });
       this.#subscription = subscription;
+      accessArrived(this.#site.client, this.#conversation);
       if (subscription.state === "ended") this.#stands("ended", await subscription.closed);
       else if (categories !== this.#categories) await this.#filter(subscription);
       else this.#ready();
@@ -123,19 +128,19 @@ export class Following<M> implements Standing {
   /**
    * Does it, and once more as long as the connection has no room for it: people go from one
    * conversation to the next, and for a while both are there. A conversation that is not there
-   * yet is retried too.
+   * yet is waited for.
    */
   async #whenThereIsRoom<T>(act: () => Promise<T>): Promise<T> {
     const { signal } = this.#leaving;
-    for (let attempt = 0, refusals = 0; ; attempt++) {
-      for (const [end, conversation] of [...this.#site.lingering]) if (conversation !== this.#conversation) end();
+    for (let attempt = 0, refusals = 0; ; ) {
+      endOthers(this.#site.lingering, this.#conversation);
       try {
         return await act();
       } catch (error) {
-        const millis = error instanceof LimitError ? retryMillis(attempt, error.retryAfterMillis) : accessRetryMillis(error, refusals++);
-        if (millis === undefined || this.state === "ended") throw error;
+        if (!(error instanceof LimitError || isNotTheirs(error)) || this.state === "ended") throw error;
         this.#stands(this.#subscription?.state ?? "waiting", error as StatuswireError);
-        await pause(millis, signal);
+        if (error instanceof LimitError) await pause(retryMillis(attempt++, error.retryAfterMillis), signal);
+        else await accessOf(this.#site.client).wait(this.#conversation, refusals++, signal);
         throwIfAborted(signal);
       }
     }
@@ -150,5 +155,8 @@ export class Following<M> implements Standing {
     this.state = state;
     this.reason = reason;
     this.#followed.changed();
+    if (this.#wasLimited || this.#subscription || state !== "waiting" || !(reason instanceof LimitError)) return;
+    this.#wasLimited = true;
+    this.#followed.onLimited?.();
   }
 }

@@ -40,17 +40,30 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
       };
       const search = async ({ signal }: AbortController): Promise<void> => {
         // An error that matters ends the subscription too, which reports it.
-        const stored = await readNewest<M>(site, conversation, { categories, last: searchedStatuses }, signal).catch(() => []);
+        const stored = await readNewest<M>(site, conversation, { categories, last: searchedStatuses, deltas: false }, signal).catch(() => []);
         if (signal.aborted) return;
         stored.forEach(note);
         changed();
       };
+      const take = (status: Status<M>): void => {
+        latest = { ...latest, [status.category]: status };
+        note(status);
+        changed();
+      };
+      const searchIfNeeded = (): void => {
+        if (Object.values(latest).some(({ sequence }) => sequence > (progress?.status.sequence ?? 0))) void search(searching);
+      };
+      const preview = async ({ signal }: AbortController): Promise<void> => {
+        const welcome = await site.client.conversation(conversation).join().catch(() => undefined);
+        if (signal.aborted) return;
+        for (const status of (welcome?.snapshot.statuses ?? []) as readonly Status<M>[]) {
+          const isWanted = !categories?.length || categories.includes(status.category);
+          if (isWanted && !Object.hasOwn(latest, status.category)) take(status);
+        }
+        searchIfNeeded();
+      };
       const following = new Following<M>(site, conversation, categories, {
-        onStatus(status) {
-          latest = { ...latest, [status.category]: status };
-          note(status);
-          changed();
-        },
+        onStatus: take,
         onTruncated({ reason }) {
           if (reason === "reset") {
             searching.abort();
@@ -58,9 +71,8 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
           }
           changed();
         },
-        onReady() {
-          if (Object.values(latest).some(({ sequence }) => sequence > (progress?.status.sequence ?? 0))) void search(searching);
-        },
+        onReady: searchIfNeeded,
+        onLimited: () => void preview(searching),
         changed,
       });
       return {

@@ -1,19 +1,21 @@
 // Statuses as a list that is looked at: bounded, filtered, and held still while
-// somebody reads it.
+// somebody reads it. The deltas of runs are bounded apart, because most pages hide them.
 
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
+
+export const isDelta = ({ append }: Status<unknown>): boolean => append !== undefined;
 
 export class StatusList<M> {
   #all: Status<M>[] = []; // in the order of the stream
   #held: Status<M>[] | undefined; // what was there when it was held
   #unseen: Status<M>[] = [];
 
-  /** Takes one more, and keeps so many of each category. A category that was left out for a while brings older ones. */
+  /** Takes one more, and keeps so many of each category, and as many deltas. A category that was left out for a while brings older ones. */
   add(status: Status<M>, limit: number): void {
     if (!insert(this.#all, status)) return;
     if (this.#held !== undefined) insert(status.snapshot ? this.#held : this.#unseen, status);
-    for (const list of [this.#all, this.#unseen]) drop(list, status.category, limit);
+    for (const list of [this.#all, this.#unseen]) drop(list, status, limit);
   }
 
   /** Takes statuses from the history. While it is held, those from before that are shown, and are not unseen. */
@@ -22,7 +24,7 @@ export class StatusList<M> {
     const heldUpTo = held?.at(-1)?.sequence ?? 0;
     for (const status of statuses) {
       if (held === undefined || status.sequence > heldUpTo) this.add(status, limit);
-      else for (const list of [held, this.#all]) if (insert(list, status)) drop(list, status.category, limit);
+      else for (const list of [held, this.#all]) if (insert(list, status)) drop(list, status, limit);
     }
   }
 
@@ -40,16 +42,23 @@ export class StatusList<M> {
     this.#unseen = [];
   }
 
-  /** The newest of these categories, the last one at the end. */
+  /** The newest of these categories, the last one at the end, and the earlier ones that deltas would displace. */
   shown(categories: readonly string[] | undefined, limit: number): readonly Status<M>[] {
-    return only(this.#held ?? this.#all, categories).slice(-limit);
+    const all = only(this.#held ?? this.#all, categories);
+    const wanted = new Set([...all.slice(-limit), ...all.filter((status) => !isDelta(status)).slice(-limit)]);
+    return all.filter((status) => wanted.has(status));
   }
 
-  /** Where to begin to have the same again. */
-  place(epoch: string | undefined): Place | undefined {
-    const seen = Object.fromEntries([...this.#all].reverse().map(({ category, sequence }) => [category, sequence - 1]));
-    const [first] = this.#all;
-    return first && { epoch, after: first.sequence - 1, seen };
+  /** Where to begin to have the newest of each category again. What lies before dropped deltas is read from the history without them. */
+  place(epoch: string | undefined, limit: number): Place | undefined {
+    const counts = new Map<string, number>();
+    const seen = new Map<string, number>();
+    for (const { category, sequence } of [...this.#all].reverse()) {
+      const count = (counts.get(category) ?? 0) + 1;
+      counts.set(category, count);
+      if (count <= limit) seen.set(category, sequence - 1);
+    }
+    return seen.size === 0 ? undefined : { epoch, after: Math.min(...seen.values()), seen: Object.fromEntries(seen) };
   }
 
   /** How many have come of these categories since it is held still. */
@@ -70,8 +79,8 @@ function insert<M>(list: Status<M>[], status: Status<M>): boolean {
   return true;
 }
 
-/** The oldest of a category, when there are more than so many. */
-function drop<M>(list: Status<M>[], name: string, limit: number): void {
-  const isOne = ({ category }: Status<M>): boolean => category === name;
+/** The oldest of the added one's category and kind, when there are more than so many. */
+function drop<M>(list: Status<M>[], added: Status<M>, limit: number): void {
+  const isOne = (status: Status<M>): boolean => status.category === added.category && isDelta(status) === isDelta(added);
   if (list.filter(isOne).length > limit) list.splice(list.findIndex(isOne), 1);
 }

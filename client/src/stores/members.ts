@@ -1,16 +1,15 @@
 // Who is present in a conversation.
 
-import { pause } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
 import type { Member } from "../presence.ts";
-import { accessRetryMillis } from "./access.ts";
+import { accessOf, isNotTheirs } from "./access.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
 export interface Members {
   /** In the order of arrival. */
   readonly members: readonly Member[];
-  /** Why the list has ended, if it has: the conversation is not the user's, for instance. */
+  /** Why the list waits or has ended: the conversation is not the user's, for instance. */
   readonly reason: StatuswireError | undefined;
   /** Starts again when the list has ended. Does nothing otherwise. */
   retry(): void;
@@ -42,10 +41,9 @@ export const membersOf = (site: Site, conversation: string | undefined): Store<M
           reason = await presence.closed;
         } catch (error) {
           reason = error as StatuswireError;
-          const millis = accessRetryMillis(error, retries);
-          if (millis !== undefined) {
+          if (isNotTheirs(error)) {
             set([], reason);
-            await pause(millis, signal);
+            await accessOf(site.client).wait(conversation, retries, signal);
             return signal.aborted ? undefined : watch(retries + 1);
           }
         }

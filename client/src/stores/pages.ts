@@ -1,15 +1,14 @@
 // What was published, a page at a time.
 
 import type { Client } from "../client.ts";
-import { pause } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
 import type { HistoryOptions } from "../history.ts";
 import type { Status } from "../status.ts";
-import { accessRetryMillis } from "./access.ts";
+import { accessOf, isNotTheirs } from "./access.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
-export interface PagesOptions extends Pick<HistoryOptions, "categories" | "after" | "since" | "maxAgeMillis" | "last" | "minPriority"> {
+export interface PagesOptions extends Pick<HistoryOptions, "categories" | "after" | "since" | "maxAgeMillis" | "last" | "minPriority" | "deltas"> {
   /** How many statuses are one page. Default 50. */
   readonly pageSize?: number;
 }
@@ -108,10 +107,9 @@ class Reader<M> {
     } catch (error) {
       this.#rest = undefined;
       this.#reason = error as StatuswireError;
-      const millis = this.#statuses.length + page.length === 0 ? accessRetryMillis(error, retries) : undefined;
-      if (millis !== undefined) {
+      if (this.#statuses.length + page.length === 0 && isNotTheirs(error)) {
         this.#changed();
-        await pause(millis, this.#leaving.signal);
+        await accessOf(this.#client()).wait(this.#conversation, retries, this.#leaving.signal);
         return this.#leaving.signal.aborted ? undefined : this.#read(retries + 1);
       }
     }

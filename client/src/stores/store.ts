@@ -30,6 +30,11 @@ const frameMillis = 16;
 /** What nobody listens to any more and goes on for a moment: by what ends it at once, the conversation that it is of. */
 export type Lingering = Map<() => void, string>;
 
+/** Ends what lingers of all other conversations. */
+export function endOthers(lingering: Lingering, conversation: string): void {
+  for (const [end, other] of [...lingering]) if (other !== conversation) end();
+}
+
 /**
  * A store that is started when somebody listens. `changed` is to be called when the value is another one.
  * One that takes up room of the connection is among those that linger when nobody does.
@@ -80,6 +85,8 @@ export function live<T>(initial: T, start: (changed: () => void) => Running<T>, 
       const listener = { tell };
       listeners.add(listener);
       stay();
+      // The hooks of a page leave a conversation one after another, and the server counts that once if it is at once.
+      if (!running && conversation) queueMicrotask(() => endOthers(lingering, conversation));
       running ??= start(changed);
       return () => {
         if (!listeners.delete(listener) || listeners.size > 0) return;

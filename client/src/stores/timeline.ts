@@ -13,7 +13,7 @@ import { idle, live, type Running, type Store } from "./store.ts";
 export interface TimelineOptions {
   /** Only these; default all. A category that comes in brings what it had meanwhile. */
   readonly categories?: readonly string[] | undefined;
-  /** So many at most, and the newest. Default 100. */
+  /** The newest so many. Default 100. Deltas of runs do not count: those among the newest `limit` statuses come in addition. */
   readonly limit?: number | undefined;
   /** Holds the list still, for who reads it. What comes meanwhile is counted. */
   readonly paused?: boolean | undefined;
@@ -88,6 +88,7 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         isReady = true;
         fill();
       },
+      onLimited: () => backfill.preview(categories, limit()),
       changed,
     }, this.#place ?? keptPlace(key));
     this.#redraw = () => {
@@ -104,7 +105,7 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
     if (this.#place !== undefined) changed();
     const keep = (): void => {
       const { place } = following;
-      if (key) keepPlace(key, list.place(place?.epoch) ?? place);
+      if (key) keepPlace(key, list.place(place?.epoch, limit()) ?? place);
     };
     return {
       value: () => {

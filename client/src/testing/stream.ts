@@ -23,6 +23,7 @@ export interface Query {
   readonly min_priority?: string;
   readonly last?: number;
   readonly max_age_ms?: number;
+  readonly deltas?: boolean;
 }
 
 export interface Found {
@@ -74,11 +75,12 @@ export class Stream {
     return epoch === this.epoch && Math.max(after, ...Object.values(seen)) <= this.last;
   }
 
-  find(conversation: string, { categories = [], after = 0, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low" }: Query): Found {
+  find(conversation: string, { categories = [], after = 0, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low", deltas = true }: Query): Found {
     const isWanted = (one: Stored): boolean =>
       one.conversation === conversation &&
       (categories.length === 0 || categories.includes(one.category)) &&
       one.sequence > Math.max(after, seen[one.category] ?? 0) &&
+      (deltas || one.body.append === undefined) &&
       (since === undefined || one.storedAt >= new Date(since)) &&
       Date.now() - one.storedAt.getTime() <= max_age_ms &&
       priorities.indexOf(`${one.body.priority ?? "normal"}`) >= priorities.indexOf(min_priority);

@@ -164,7 +164,7 @@ export class TurnFollower extends Tracker {
   async #list(signal: AbortSignal): Promise<void> {
     this.#needsList = false;
     const { limit } = this.#options;
-    const list = (exclusive: string | undefined, count: number) => this.persist(() => this.requests.list({ exclusive, limit: count }), signal);
+    const list = (exclusive: string | undefined, count: number) => this.persist(() => this.requests.list({ exclusive, limit: count }, signal), signal);
     const page = await list(undefined, maxPageSize);
     // Other runs, such as background jobs, may have pushed the chat off that page.
     const further = page.next === undefined ? [] : await Promise.all([list(turnLabel, limit), list(approvalLabel, 1)]);
@@ -208,7 +208,7 @@ export class TurnFollower extends Tracker {
 
   async #get(id: string, withParts: boolean, signal: AbortSignal): Promise<Run | undefined> {
     try {
-      return (await this.persist(() => this.requests.get(id, withParts), signal)).run;
+      return (await this.persist(() => this.requests.get(id, withParts, signal), signal)).run;
     } catch (error) {
       if (isNotFound(error)) return undefined;
       throw error;

@@ -1,0 +1,176 @@
+// A page with a sidebar, against the real server with its default limits: navigation, conversations
+// that come later, and timelines among deltas.
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { WebSocket } from "ws";
+import { httpFallback } from "../../../client/dist/http.js";
+import { conversationsOf } from "../../../client/dist/stores/conversations.js";
+import { latestOf } from "../../../client/dist/stores/latest.js";
+import { membersOf } from "../../../client/dist/stores/members.js";
+import { pagesOf } from "../../../client/dist/stores/pages.js";
+import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
+import { Site } from "../../../client/dist/stores/site.js";
+import { TimelineStore } from "../../../client/dist/stores/timeline.js";
+import { TurnFollower } from "../../../client/dist/turns/follower.js";
+import { until } from "../until.mjs";
+import { startRun } from "../worker.mjs";
+import { Server } from "./statuswire.mjs";
+
+const patience = { timeout: 300_000 };
+/** CLICK_MILLIS=1000 gives a person's pace. The default spends the same changes in less time. */
+const clickMillis = Number(process.env.CLICK_MILLIS ?? 0);
+
+/** A WebSocket that never opens. */
+class Blocked {
+  constructor() {
+    setTimeout(() => this.onclose?.({ code: 1006, reason: "" }));
+  }
+
+  close() {}
+}
+
+const transports = { "a WebSocket": WebSocket, HTTP: httpFallback({ WebSocket: Blocked }) };
+const textsOf = (store) => store.get().statuses.flatMap(({ append, text }) => (append === undefined ? [text] : []));
+
+/** Mounts what a page has for one conversation. */
+function show(site, c) {
+  const stores = { timeline: new TimelineStore(site, c), latest: latestOf(site, c), runs: runListOf(site, c), run: runOf(site, c, "r"), history: pagesOf(site, c), members: membersOf(site, c) };
+  const leaves = Object.values(stores).map((store) => store.subscribe(() => {}));
+  const turns = new TurnFollower(site, c, { format: "ai-sdk", limit: 50 });
+  turns.start();
+  const values = () => ({ ...Object.fromEntries(Object.entries(stores).map(([name, store]) => [name, store.get()])), turns: turns.view });
+  const reaches = (holds) => until(() => holds(values()), () => `${holds} in ${c}; there is ${JSON.stringify(values())}`);
+  const leave = () => {
+    for (const one of leaves) one();
+    turns.stop();
+  };
+  return { ...stores, reaches, leave };
+}
+
+const hasText = (c) => ({ timeline, latest, runs, run, turns }) =>
+  timeline.statuses.some(({ text }) => text === `in ${c}`) && latest.latest.tool?.text === `in ${c}` && runs.runs.length === 1 && run.run?.parts.answer?.startsWith(c) && !turns.isLoading;
+const isLive = (values) => ["timeline", "latest", "runs", "run", "turns"].every((name) => values[name].state === "live");
+
+describe("an inbox", { concurrency: true }, () => {
+  let server;
+  let service;
+  let publish;
+  before(async () => {
+    server = await Server.start();
+    [service, publish] = [await server.service(), await server.publisher()];
+  });
+  after(() => server.close());
+
+  /** A page of a new user. `limited` has the limits that the server refused it for. */
+  async function open(t, Socket = WebSocket) {
+    const { user, token } = await server.newUser();
+    const limited = [];
+    class Watched extends WebSocket {
+      constructor(url) {
+        super(url);
+        this.on("message", (data) => limited.push(...(Buffer.from(data).toString().match(/\[too_many_\w+/g) ?? [])));
+      }
+    }
+    const site = new Site({ servers: server.ws, token, WebSocket: Socket === WebSocket ? Watched : Socket });
+    t.after(() => site.client.close());
+    return { user, token, site, limited };
+  }
+
+  async function fill(c) {
+    await publish(c, "tool", `in ${c}`);
+    const run = await startRun(service, c, "r");
+    await run.append("answer", c);
+    return run;
+  }
+
+  for (const [pace, isPatient] of [["reading each", true], ["without waiting", false]]) {
+    test(`100 clicks through 20 conversations, ${pace}, meet no limit and leave no presence behind`, patience, async (t) => {
+      const { user, token, site, limited } = await open(t);
+      const ids = await server.newConversations(user, 20);
+      const workers = await Promise.all(ids.map(fill));
+      t.after(conversationsOf(site).subscribe(() => {}));
+      let page;
+      for (let click = 0; click < 100; click++) {
+        const c = ids[(click * 7) % 20];
+        page?.leave();
+        page = show(site, c);
+        await Promise.all([sleep(isPatient ? clickMillis : 100), isPatient && page.reaches((values) => limited.length > 0 || (hasText(c)(values) && isLive(values)))]);
+        assert.deepEqual(limited, [], `at click ${click + 1}`);
+      }
+      const last = (99 * 7) % 20;
+      await page.reaches(isLive);
+      await workers[last].append("answer", " live");
+      await page.reaches(({ run, members }) => run.run.parts.answer === `${ids[last]} live` && members.members.length === 1);
+      const other = await server.connect(t, { token });
+      const present = async () => (await Promise.all(ids.map(async (c) => ((await other.conversation(c).join()).members.length > 0 ? [c] : [])))).flat();
+      await until(async () => `${await present()}` === ids[last], "the user to be present in the last conversation only");
+      assert.deepEqual(limited, []);
+    });
+  }
+
+  test("stored text loads while the subscriptions are refused", patience, async (t) => {
+    const { user, site } = await open(t);
+    const c = await server.newConversation(user);
+    await fill(c);
+    await site.client.connected;
+    const raw = new WebSocket(server.ws);
+    t.after(() => raw.close());
+    await new Promise((resolve) => raw.once("message", resolve));
+    const first = await site.client.conversation(c).subscribe(["info"]); // the first change is free
+    const others = await server.newConversations(user, 32);
+    raw.send(`CONNECT {"auth_token":"${await server.sign(user, 600)}"}\r\n${others.map((id, i) => `SUB presence.${id} ${i}\r\n`).join("")}PING\r\n`);
+    await until(async () => (await site.client.conversation(others.at(-1)).join()).members.length > 0, "the other connection to subscribe");
+    await sleep(300); // a later change is not part of the first one
+    raw.send(others.map((_, i) => `UNSUB ${i}\r\n`).join(""));
+    await until(async () => (await site.client.subscriptions()).limits.subscription_changes.left === 0, "the limit to be used up");
+    await show(site, c).reaches((values) => hasText(c)(values) && values.timeline.reason?.limit === "subscription_changes" && values.runs.state === "waiting");
+    first.unsubscribe();
+  });
+
+  for (const [name, Socket] of Object.entries(transports)) {
+    test(`over ${name}, hooks wait for a conversation that comes much later`, patience, async (t) => {
+      const { user, site } = await open(t, Socket);
+      const [created, shared] = [`of-${user}`, await server.newConversation("other")];
+      const pages = [show(site, created), show(site, shared)];
+      const isRefused = (values) => Object.values(values).every(({ reason, state = "waiting" }) => reason?.kind === "not_theirs" && state === "waiting");
+      for (const page of pages) await page.reaches(isRefused);
+      await sleep(9_000); // longer than the quick retries
+      for (const page of pages) await page.reaches(isRefused);
+      const used = (await site.client.subscriptions()).limits.grant_changes?.used ?? 0;
+      assert.ok(used <= 30, `${used} grant changes`);
+      await server.run("conversation", "create", created, "--owner", user);
+      await server.run("conversation", "add", shared, "--member", user);
+      for (const [i, c] of [created, shared].entries()) {
+        await (await fill(c)).ask("q", "Allow it?");
+        await pages[i].reaches((values) => hasText(c)(values) && isLive(values) && values.run.run.state === "waiting" && values.members.members.length === 1 && !values.history.isLoading);
+      }
+    });
+
+    test(`over ${name}, deltas do not displace the statuses of a timeline`, patience, async (t) => {
+      const { user, site } = await open(t, Socket);
+      const c = await server.newConversation(user);
+      const run = await startRun(service, c, "r");
+      const live = show(site, c);
+      await live.reaches(isLive);
+      await publish(c, "progress", "half", { metadata: { step: 1, total_steps: 2 } });
+      await publish(c, "progress", "no step");
+      for (const text of ["one", "two", "three"]) await publish(c, "tool", text);
+      const expected = ["Run started", "half", "no step", "one", "two", "three"];
+      let sent = 0;
+      for (const count of [120, 5_000]) {
+        for (; sent < count; sent += 40) {
+          const batch = Array.from({ length: 40 }, (_, i) => sent + i + 1);
+          await Promise.all(batch.map((n) => run.publish(n % 2 ? "tool" : "engine", `${n} `, { append: "answer" })));
+        }
+        const reloaded = show(new Site({ client: site.client }), c);
+        for (const page of [live, reloaded]) {
+          await page.reaches(({ timeline, latest }) => timeline.state === "live" && timeline.statuses.at(-1)?.text === `${count} ` && latest.progress?.step === 1);
+          assert.deepEqual(textsOf(page.timeline), expected);
+          assert.equal(page.timeline.get().statuses.length, expected.length + 100); // and the newest deltas
+        }
+        reloaded.leave();
+      }
+    });
+  }
+});
