@@ -150,6 +150,14 @@ func TestReceivesAllIgnoresUnrelatedDenyRules(t *testing.T) {
 		if got := grantOf(t, claims).ReceivesAll("0"); got != want {
 			t.Errorf("with %q denied: %v, want %v", deny, got, want)
 		}
+		if grantOf(t, claims).HidesRuns("0") == want {
+			t.Errorf("with %q denied, HidesRuns is %v", deny, want)
+		}
+	}
+	claims := builtInClaims(3, 1)
+	claims.Pub.Deny.Add("edge.*.history")
+	if g := grantOf(t, claims); !g.HasDenyRules() || !g.HidesRuns("0") {
+		t.Error("runs are visible without the history")
 	}
 }
 

@@ -54,7 +54,8 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 		e.plain, e.plainLine = nil, cmp.Or(e.plain.preview(), e.plainLine)
 	}
 	v.Preview = e.plainLine
-	if s := e.summary; s != nil && f.sink.MaySeeRuns(e.id) {
+	viewer, isViewer := f.sink.(runViewer)
+	if s := e.summary; s != nil && isViewer && viewer.MaySeeRuns(e.id) {
 		if v.Preview == "" || s.PreviewSeq > e.plainSeq {
 			v.Preview = cmp.Or(s.Preview, v.Preview)
 		}

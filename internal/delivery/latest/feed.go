@@ -32,6 +32,10 @@ type Sink interface {
 	HasRoom() bool
 	// MayReceive reports whether the client's grant allows the subject.
 	MayReceive(subject string) bool
+}
+
+// runViewer is an optional interface of a Sink. A feed without it shows no runs.
+type runViewer interface {
 	// MaySeeRuns reports whether the grant hides nothing of the conversation.
 	MaySeeRuns(status.ConversationID) bool
 }

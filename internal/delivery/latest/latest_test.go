@@ -148,14 +148,15 @@ func (w *fixture) open(user status.UserID, limit int) *client {
 	return c
 }
 
-func (c *client) HasRoom() bool                       { return !c.full.Load() }
-func (*client) MaySeeRuns(status.ConversationID) bool { return true }
+func (c *client) HasRoom() bool                         { return !c.full.Load() }
+func (*client) MaySeeRuns(c status.ConversationID) bool { return c != "a-hidden" }
 
 func (*client) MayReceive(subject string) bool { return !strings.HasSuffix(subject, ".secret") }
 
 func (c *client) Send(e latest.Event) {
 	var v struct {
 		Type, Conversation string
+		Runs               []struct{ State string }
 		Truncated, Partial bool
 		Status             struct{ Text string }
 	}
@@ -164,6 +165,9 @@ func (c *client) Send(e latest.Event) {
 	}
 	if v.Truncated {
 		v.Type += " truncated"
+	}
+	for _, r := range v.Runs {
+		v.Type += " " + r.State
 	}
 	if v.Partial {
 		v.Type += " partial"

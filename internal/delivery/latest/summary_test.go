@@ -1,0 +1,39 @@
+package latest_test
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestFeedStartsWithoutRunsAndShowsOnlyPermittedOnes(t *testing.T) {
+	t.Parallel()
+	w := newFixture(t, "a-hidden", "a1")
+	var available atomic.Bool
+	summaries := func(_ context.Context, ids []status.ConversationID, _ bool) ([]runs.Summary, error) {
+		if !available.Load() {
+			return nil, status.ErrUnavailable
+		}
+		waiting := runs.Summary{Open: []runs.OpenRun{{ID: "r", State: status.RunWaiting}}, Question: "Go?", ActiveAt: time.Now()}
+		return slices.Repeat([]runs.Summary{waiting}, len(ids)), nil
+	}
+	w.hub = latest.New(latest.Deps{Conn: w.nc, Stream: w, Directory: w, Summaries: summaries, Logger: slog.New(slog.DiscardHandler)})
+	c := w.open("a", 10)
+	initial := []string{<-c.events, <-c.events}
+	if slices.Sort(initial); !slices.Equal(initial, []string{"empty a-hidden", "empty a1"}) {
+		t.Fatal(initial)
+	}
+	c.expect("ready")
+	available.Store(true)
+	c.expect("changed waiting a1")
+	w.publish("a-hidden.error", "plain")
+	w.publish("a1.error", "plain")
+	c.expect("status a-hidden plain", "status waiting a1 plain")
+}
