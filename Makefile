@@ -84,6 +84,10 @@ run: build ## start the server with its page and a demo conversation
 run-cluster: build ## start a local cluster of three nodes and two edges; a key press kills a node
 	go run ./examples/cluster -statuswire $(BIN)
 
+.PHONY: run-assistant
+run-assistant: build $(STAMP)/assistant-client ## start the example application on http://127.0.0.1:3000/: an inbox and a shared AI chat
+	cd examples/assistant && npm start --silent
+
 .PHONY: build
 build: $(BIN) ## build bin/statuswire with the page embedded
 
@@ -139,11 +143,12 @@ test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 secon
 lint: lint-js lint-go lint-systems ## run all linters
 
 .PHONY: lint-js
-lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client ## run oxlint and the TypeScript compiler
+lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client $(STAMP)/assistant-client ## run oxlint and the TypeScript compiler
 	test/lint/run.sh
 	cd web && npm run --silent check
 	cd console && npm run --silent check
 	cd client && npm run --silent check
+	cd examples/assistant && npm run --silent check
 
 .PHONY: lint-go
 lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck
@@ -244,8 +249,8 @@ test-frameworks: build node-deps $(FRAMEWORKS:%=$(STAMP)/example-%) client chrom
 	cd test/page && STATUSWIRE_BIN=$(CURDIR)/$(BIN) node --test --test-force-exit --test-reporter=spec packed.mjs
 
 .PHONY: pictures
-pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^TestPage' ./test
+pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, and of the example application to bin/pictures
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^Test(Page|AssistantInChromium)' ./test
 
 .PHONY: test-console
 test-console: build node-deps chromium ## check every view of the console in light, dark and phone size; saves screenshots to bin/pictures
@@ -346,10 +351,17 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 	@cd client && npm pack --silent --pack-destination $(CURDIR)/$(dir $(BIN))
 
 .PHONY: node-deps
-node-deps: $(STAMP)/web $(STAMP)/console $(STAMP)/test-node $(STAMP)/test-page $(STAMP)/test-peers $(BACK_ENDS:%=$(STAMP)/example-%) client/dist/mod.js ## install the npm dependencies of the page, console, tests and example back ends, and build the client
+node-deps: $(STAMP)/web $(STAMP)/console $(STAMP)/test-node $(STAMP)/test-page $(STAMP)/test-peers $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client client/dist/mod.js ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build
+
+# The example application uses the client as it is packed, without the client's own node_modules.
+$(STAMP)/assistant-client: client/dist/mod.js $(STAMP)/example-assistant
+	@to=$(CURDIR)/examples/assistant/node_modules/@statuswire/client && rm -rf "$$to" && mkdir -p "$$to" && \
+		packed=$$(cd client && npm pack --silent --ignore-scripts --pack-destination "$$to") && \
+		tar -xzf "$$to/$$packed" -C "$$to" --strip-components=1 && rm "$$to/$$packed"
+	@touch $@
 
 $(STAMP)/client: client/package-lock.json
 	cd client && $(NPM_CI)

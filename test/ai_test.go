@@ -48,3 +48,12 @@ func TestAgentsInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	runWithEachSDK(t, "page", "configured/ai.mjs")
 }
+
+// TestAssistantInChromium runs page/configured/assistant.mjs, which drives examples/assistant: a
+// random walk with faults, and many clicks under the default limits. STATUSWIRE_SEED chooses the
+// walk, and with STATUSWIRE_SHOTS=DIR it saves screenshots there.
+func TestAssistantInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	needNodeModules(t, "../examples/assistant")
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/assistant.mjs")
+}

@@ -1,0 +1,28 @@
+// Everything that the back end does with Statuswire.
+import { createPublisher, isTurnRefusal, signToken, streamChat } from "@statuswire/client/server";
+
+const { STATUSWIRE_URL: url = "", STATUSWIRE_TOKEN: token = "", STATUSWIRE_SECRET: secret = "" } = process.env;
+const publisher = createPublisher({ url, token });
+const timeout = "10s"; // after which pages learn that this process has died
+
+export const servers = url.replace(/^http/, "ws");
+/** @param {string} user */
+export const tokenFor = (user) => signToken({ secret, user });
+/** @param {string} id @param {{ owner: string, members: string[], title: string }} settings */
+export const createConversation = (id, settings) => publisher.putConversation(id, settings);
+
+/**
+ * Starts the next turn. Returns why not, if another one came first.
+ * @param {import("@statuswire/client/server").StreamChatOptions} request @param {Parameters<typeof streamChat>[2]} produce
+ */
+export const startAnswer = ({ chatId, runId, after, messages }, produce) =>
+  streamChat(publisher, { chatId, runId, after, messages, timeout }, produce).then(() => undefined, (error) => (isTurnRefusal(error) ? error.message : Promise.reject(error)));
+
+/** @param {string} id @param {string} title @param {(signal: AbortSignal, report: (text: string, step: number, total: number) => Promise<unknown>) => Promise<string>} work */
+export async function startJob(id, title, work) {
+  const run = await publisher.startRun(id, { title, timeout, exclusive: "job" });
+  work(run.signal, (text, step, total) => run.publish({ category: "progress", text, metadata: { step, total_steps: total } }))
+    .then((text) => run.publish({ category: "info", text }))
+    .then(() => run.end(), (error) => run.end({ error }))
+    .catch(console.error);
+}

@@ -1,0 +1,63 @@
+import { type FormEvent, useState } from "react";
+import type { Message } from "./api.ts";
+import { useCaseChat } from "./statuswire.tsx";
+
+type Part = Message["parts"][number];
+type Decide = (decision: { id: string; approved: boolean }) => unknown;
+
+const suggestions = ["Where is order 1042?", "Refund order 1042", "Audit order 1042"];
+const textOf = ({ parts }: Message) => parts.map((part) => (part.type === "text" ? part.text : "")).join("");
+
+export function Chat({ id, user, history }: { id: string; user: string; history: Message[] }) {
+  const { messages, status, error, isLoading, unsent, sendMessage, stop, clearError, addToolApprovalResponse } = useCaseChat(id, history);
+  const [draft, setDraft] = useState<string>();
+  const text = draft ?? (unsent ? textOf(unsent) : "");
+  const isBusy = status === "submitted" || status === "streaming";
+  const send = (message: string) => {
+    setDraft(undefined);
+    void sendMessage({ text: message, metadata: { author: user } });
+  };
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    if (text.trim() !== "") send(text);
+  };
+  return (
+    <>
+      <div className="scroll" tabIndex={0} role="log" aria-label="Messages" aria-busy={isLoading || isBusy}>
+        <ol className="messages">
+          {messages.map((message) => (
+            <li key={message.id} className={message.role}>
+              <span className="author">{message.role === "user" ? message.metadata?.author : "Assistant"}</span>
+              {[...message.parts.entries()].map(([position, part]) => <MessagePart key={position} part={part} decide={addToolApprovalResponse} />)}
+            </li>
+          ))}
+        </ol>
+      </div>
+      {messages.length === 0 && !isLoading && <div className="suggestions">{suggestions.map((one) => <button key={one} onClick={() => send(one)}>{one}</button>)}</div>}
+      {error && <p role="alert" className="error">{error.message} <button onClick={clearError}>Dismiss</button></p>}
+      <form onSubmit={submit}>
+        <input aria-label="Message" placeholder="Ask about an order" value={text} onChange={(event) => setDraft(event.target.value)} />
+        {isBusy && <button type="button" onClick={stop}>Stop</button>}
+        <button className="primary">Send</button>
+      </form>
+    </>
+  );
+}
+
+const outcomes: Record<string, string> = { "approval-responded": "Decided", "output-available": "Refunded", "output-denied": "Not refunded", "output-error": "Interrupted" };
+
+function MessagePart({ part, decide }: { part: Part; decide: Decide }) {
+  if (part.type === "text") return <p>{part.text}</p>;
+  if (part.type !== "tool-refund") return null;
+  return (
+    <div className="tool" data-call={part.toolCallId} data-state={part.state}>
+      <span><b>Refund €{part.input?.amount?.toFixed(2)}</b>Order {part.input?.order}</span>
+      {part.state === "approval-requested" ? (
+        <>
+          <button onClick={() => decide({ id: part.approval.id, approved: false })}>Deny</button>
+          <button className="primary" onClick={() => decide({ id: part.approval.id, approved: true })}>Approve</button>
+        </>
+      ) : <span className="badge">{outcomes[part.state] ?? "Preparing"}</span>}
+    </div>
+  );
+}

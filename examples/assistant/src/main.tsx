@@ -1,0 +1,11 @@
+import { StrictMode } from "react";
+import { createRoot } from "react-dom/client";
+import { load, type Session } from "./api.ts";
+import { App } from "./App.tsx";
+import { Login } from "./Login.tsx";
+import { Live } from "./statuswire.tsx";
+
+const { user, team, servers } = await load<Session>("session");
+createRoot(document.getElementById("root") as HTMLElement).render(
+  <StrictMode>{user ? <Live servers={servers}><App user={user} /></Live> : <Login team={team} />}</StrictMode>,
+);

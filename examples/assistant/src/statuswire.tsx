@@ -1,0 +1,24 @@
+// Everything that the page does with Statuswire.
+import { StatuswireProvider, useConnection, useConversations } from "@statuswire/client/react";
+import { useSharedChat } from "@statuswire/client/react/ai";
+import { useRun, useRuns } from "@statuswire/client/react/runs";
+import type { ReactNode } from "react";
+import { api, type Message } from "./api.ts";
+
+const token = async () => (await api("GET", "token")).text();
+
+export const Live = ({ servers, children }: { servers: string; children: ReactNode }) => <StatuswireProvider servers={servers} token={token}>{children}</StatuswireProvider>;
+
+export const useIsOnline = () => useConnection().state === "connected";
+
+/** The first of a conversation's open runs is a waiting one, if there is any. */
+export const useCases = () => useConversations().conversations.map(({ id, title, preview, runs }) => ({ id, title, preview, state: runs[0]?.state }));
+
+export const useCaseChat = (id: string, history: Message[]) =>
+  useSharedChat<Message>({ id, messages: history, send: ({ runId, after, messages }) => api("POST", `cases/${id}/messages`, { runId, after, messages }) });
+
+export function useJob(id: string) {
+  const { run, cancel } = useRun(id, useRuns(id, { exclusive: "job", states: ["running"] }).runs[0]?.id);
+  const { step = 0, total_steps: total = 1 } = run?.progress?.metadata ?? {};
+  return run?.state === "running" && !run.cancelRequested ? { text: run.progress?.text ?? run.title, fraction: Number(step) / Number(total), cancel } : undefined;
+}
