@@ -15,7 +15,12 @@ function show({ category, text, metadata, append }) {
 }
 
 const conversation = client.conversation("demo");
-const statuses = await conversation.subscribe({ snapshot: true, onStatus: show });
+let after = 0;
+for await (const status of conversation.history({ last: 100, deltas: false })) {
+  show(status);
+  after = status.sequence;
+}
+const statuses = await conversation.subscribe({ from: { after, seen: {} }, onStatus: show });
 await conversation.presence({ onChange: ({ members }) => (here.textContent = members.map(({ user }) => user).join(", ")) });
 
 select.onchange = () => {

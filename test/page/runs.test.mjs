@@ -77,3 +77,24 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
   assert.equal(await card.getByRole("button").count(), 0);
   await takeShot(page, "runs-ended");
 });
+
+test("statuses stay in the timeline behind many deltas, also after a reload", { timeout: 600_000 }, async (t) => {
+  const [browser, service, c] = await Promise.all([launch(), connectAs("service"), newConversation("alice")]);
+  const page = await openPage(t, browser);
+  t.after(() => Promise.all([service.close(), browser.close()]));
+  await shows(link(page), /^Live$/, patienceMillis);
+  await watchAs(page, "alice", c);
+  const worker = await startRun(service, c, "r");
+  await shows(entries(page), /Run started/, patienceMillis);
+  for (const text of ["first tool", "second tool", "third tool"]) await worker.publish("tool", text);
+  for (let i = 1; i <= 250; i++) await worker.publish("tool", `delta${i} `, { append: "answer" });
+  const showsAll = async (shown, pattern) => {
+    await shows(shown.getByRole("group", { name: "Text of answer" }), /delta250/, patienceMillis);
+    await shows(entries(shown), pattern, patienceMillis);
+    assert.doesNotMatch((await entries(shown).allTextContents()).join(), /delta/);
+  };
+  await showsAll(page, /third tool[^]*second tool[^]*first tool/);
+  await page.reload();
+  await showsAll(page, /third tool[^]*second tool[^]*first tool/);
+  await showsAll(await openPage(t, browser, { url: page.url() }), /third tool/); // a new tab begins with the last of each category
+});

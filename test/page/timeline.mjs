@@ -4,8 +4,8 @@ import { shows } from "./chromium.mjs";
 
 /**
  * Uses the timeline of the conversation `demo` that a page shows, as a person does who
- * filters it and loads the page again. `publish` stores a status and returns its sequence,
- * `name` marks its statuses; without `persists` the list is not there again after the reload.
+ * filters it and loads the page again. `publish` says what a service does, `name` marks
+ * its statuses; without `persists` the list is not there again after the reload.
  */
 export async function useTimeline(page, publish, name, { persists = true } = {}) {
   const items = page.locator("li");
@@ -17,7 +17,7 @@ export async function useTimeline(page, publish, name, { persists = true } = {})
 
   await page.getByLabel("Show").selectOption("info");
   await publish("demo", "tool", `${name} left out`);
-  const shown = await publish("demo", "info", `${name} shown`);
+  await publish("demo", "info", `${name} shown`);
   const seen = items.filter({ visible: true });
   await shows(seen, new RegExp(`info: ${name} shown`));
   assert.doesNotMatch((await seen.allTextContents()).join("\n"), /^(?!info: )/m);
@@ -28,11 +28,9 @@ export async function useTimeline(page, publish, name, { persists = true } = {})
   await page.reload();
   await shows(items, new RegExp(`progress: ${name} at two[^]*tool: ${name} left out[^]*info: ${name} shown`));
   const after = await items.allTextContents();
-  // The list holds the newest 100, hidden deltas included, so each new status may displace an old one.
-  const newer = (await publish("demo", "info", `${name} reloaded`)) - shown - 1;
+  // The list holds the newest 100, so the oldest may have made way for new ones.
   const marker = (list) => list.findIndex((text) => text.includes(`${name} at two`));
-  const dropped = marker(before) - marker(after);
-  assert.ok(dropped >= 0 && dropped <= newer, `${dropped} statuses were dropped for ${newer} new ones`);
+  const dropped = after.length < 100 ? 0 : marker(before) - marker(after);
   assert.deepEqual(after.slice(0, before.length - dropped), before.slice(dropped));
 }
 

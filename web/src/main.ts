@@ -4,7 +4,7 @@
 import { addressOf, type Watched, readWatched, webSocketUrl } from "./address.ts";
 import { Connection } from "./connection.ts";
 import { loadDemo } from "./demo.ts";
-import { keepToken, keptToken } from "./kept.ts";
+import { keepStart, keepToken, keptToken, takeStart } from "./kept.ts";
 import { emptyModel, type Event, type Model, update } from "./model.ts";
 import { noticesOf } from "./notices.ts";
 import { makeBoardView } from "./view/board.ts";
@@ -78,7 +78,7 @@ function watch(wish: Wish): void {
   emit({ type: "opening", conversation, isOtherUser });
   const { categories } = model;
   const on = categories.filter(({ state }) => state === "on").map(({ name }) => name);
-  connection.watch(conversation, { place, on: categories.length === 0 ? undefined : on });
+  connection.watch(conversation, { place, start: takeStart(conversation), on: categories.length === 0 ? undefined : on });
 }
 
 /** Null when the server has no such user any more. */
@@ -131,4 +131,8 @@ async function start(): Promise<void> {
 scheduleDraw();
 setInterval(scheduleDraw, 1_000);
 addEventListener("popstate", go);
+addEventListener("pagehide", () => {
+  const sequences = model.timeline.entries.map(({ status }) => status.sequence);
+  if (model.conversation !== null && sequences.length > 0) keepStart(model.conversation, Math.min(...sequences));
+});
 void start();

@@ -1,7 +1,7 @@
 // Follows one conversation: asks what it has, and holds one subscription for all
 // categories that are on, so that what was missed comes in the order of the stream.
 
-import { type Client, type Conversation, ConnectionError, type Place, type Status, StatuswireError, type Subscription, UnavailableError } from "@statuswire/client";
+import { type Client, type Conversation, ConnectionError, type HistoryOptions, type Place, type Status, StatuswireError, type Subscription, UnavailableError, type Welcome } from "@statuswire/client";
 import type { Event } from "./model.ts";
 import { RunsWatch } from "./runs.ts";
 import { timelineLimit } from "./timeline.ts";
@@ -13,6 +13,8 @@ export interface Left {
   readonly on?: readonly string[] | undefined;
   /** Everything up to there is known. */
   readonly place?: Place | undefined;
+  /** Without a place: the sequence at which the timeline began before a reload. */
+  readonly start?: number | undefined;
 }
 
 /** A subscription, from before it has begun on. */
@@ -37,13 +39,13 @@ export class Watch {
    */
   readonly #held = new Map<string, readonly Status[]>();
 
-  constructor(client: Client, conversation: string, emit: (event: Event) => void, { on, place }: Left) {
+  constructor(client: Client, conversation: string, emit: (event: Event) => void, { on, place, start }: Left) {
     this.#client = client;
     this.#conversation = client.conversation(conversation);
     this.#emit = (event) => this.#ending.signal.aborted || emit(event);
     this.#on = on ?? [];
     this.#place = place;
-    void this.#begin(on).catch((error: unknown) => this.#failed(error));
+    void this.#begin(on, start).catch((error: unknown) => this.#failed(error));
   }
 
   get conversation(): string {
@@ -69,18 +71,35 @@ export class Watch {
     this.#feed?.end();
   }
 
-  async #begin(wanted: readonly string[] | undefined): Promise<void> {
+  async #begin(wanted: readonly string[] | undefined, start: number | undefined): Promise<void> {
     const { categories, limits, epoch, snapshot } = await this.#join();
     this.#ending.signal.throwIfAborted(); // left meanwhile: a subscription that begins now would never end
     this.#on = wanted === undefined ? categories.slice(0, Math.min(limits["categories"] ?? Infinity, limits["categories_per_conversation"] ?? Infinity)) : this.#on.filter((name) => categories.includes(name));
     this.#emit({ type: "joined", categories, on: this.#on });
     this.#runs = new RunsWatch(this.#client, this.conversation, this.#emit, this.#ending.signal);
     if (this.#place === undefined) {
+      const statuses = await this.#withEarlier(snapshot, start);
+      this.#ending.signal.throwIfAborted();
       this.#place = { epoch, after: snapshot.upTo, seen: {} };
       if (snapshot.truncated) this.#emit({ type: "truncated", reason: "snapshot" });
-      for (const status of snapshot.statuses) this.#take(status);
+      for (const status of statuses) this.#take(status);
     }
     await this.#follow();
+  }
+
+  /** Adds what the timeline showed before a reload, and the last other status of a category that ends with a delta. */
+  async #withEarlier({ statuses, upTo }: Welcome["snapshot"], start: number | undefined): Promise<Status[]> {
+    const queries: HistoryOptions[] = statuses.filter(({ append }) => append !== undefined).map(({ category }) => ({ categories: [category], last: 1 }));
+    if (start !== undefined && start <= upTo) queries.push({ after: start - 1, last: timelineLimit });
+    const all = [...statuses];
+    try {
+      for (const query of queries) {
+        for await (const status of this.#conversation.history({ ...query, deltas: false, signal: this.#ending.signal })) if (status.sequence <= upTo) all.push(status);
+      }
+    } catch {
+      // The snapshot is enough to begin with, and the subscription reports an error that lasts.
+    }
+    return [...new Map(all.map((status) => [status.sequence, status])).values()].sort((a, b) => a.sequence - b.sequence);
   }
 
   /** Asks until there is an answer, or never can be one. */

@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../node/client/port.mjs";
-import { newConversation, startService, statuswire } from "../../node/server.mjs";
+import { connectAs, newConversation, startService, statuswire } from "../../node/server.mjs";
 import { MAY_HANG } from "../../node/until.mjs";
+import { startRun } from "../../node/worker.mjs";
 import { http, launch, openPage, shows, takeShot } from "../chromium.mjs";
 import { refusals, useTimeline } from "../timeline.mjs";
 
@@ -58,7 +59,7 @@ describe("a timeline", () => {
   for (const [name, source] of Object.entries(sources)) {
     test(`in ${name} has a filter, progress, who is present, and the connection`, { timeout }, async (t) => {
       const { page } = await open(t, name);
-      await useTimeline(page, async (...status) => (await service.publish(...status)).seq, name, { persists: name !== "plain" });
+      await useTimeline(page, service.publish, name, { persists: name !== "plain" });
       assert.deepEqual(await refused(), []);
 
       const shown = (await readFile(join(root, "client", "README.md"), "utf8")).includes(await readFile(join(root, "examples", name, source), "utf8"));
@@ -66,15 +67,39 @@ describe("a timeline", () => {
     });
   }
 
+  test("in each example keeps its statuses behind 120 deltas, also after a reload", { timeout: 2 * timeout }, async (t) => {
+    const worker = await connectAs("service");
+    t.after(() => worker.close());
+    for (const name of Object.keys(sources)) {
+      const { page, items } = await open(t, name);
+      const run = await startRun(worker, "demo", `deltas-${name}`);
+      for (const n of [1, 2, 3]) await run.publish("tool", `${name} tool ${n}`);
+      for (let i = 0; i < 120; i++) await run.append("answer", "x");
+      await run.publish("info", `${name} has streamed`);
+      await run.end("completed");
+      const all = new RegExp(`${name} tool 1[^]*${name} tool 2[^]*${name} tool 3[^]*${name} has streamed`);
+      await shows(items, all);
+      await page.reload();
+      await shows(items, all);
+      await page.close();
+    }
+  });
+
   test("in react has a sidebar that follows the user's conversations", { timeout }, async (t) => {
     const { page, items } = await open(t, "react");
     const sidebar = page.getByRole("navigation", { name: "Conversations" });
     await shows(sidebar, /demo/);
     const id = await newConversation("alice");
     await service.publish(id, "engine", "in a new conversation");
-    await shows(sidebar, new RegExp(`${id} in a new conversation`));
+    await shows(sidebar, new RegExp(`${id} +in a new conversation`));
     await sidebar.getByRole("button", { name: id }).click();
     await shows(items, /engine: in a new conversation/);
+    const worker = await connectAs("service");
+    t.after(() => worker.close());
+    await (await startRun(worker, id, "r")).ask("q", "Allow the refund?");
+    await service.publish(id, "tool", "after the question");
+    await shows(items, /after the question/);
+    await shows(sidebar, new RegExp(`${id} waiting Allow the refund\\?`));
     await takeShot(page, "sidebar");
     await sidebar.getByRole("button", { name: /^demo/ }).click();
     assert.deepEqual(await refused(), []);
