@@ -1,51 +1,13 @@
 // `@statuswire/client/http` behind a proxy that lets no WebSocket through.
 import assert from "node:assert/strict";
-import { createServer, request } from "node:http";
-import { buffer } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
-import WebSocket, { WebSocketServer } from "ws";
+import WebSocket from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { httpFallback } from "../../../client/dist/http.js";
 import { MAY_HANG, sleep, until } from "../until.mjs";
+import { startProxy } from "./http-proxy.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Events, Server } from "./statuswire.mjs";
-
-/**
- * A proxy of a company: requests pass, and an upgrade is a word that it does not know. One
- * that looks into every answer holds it back until it has ended; another one opens a
- * WebSocket, and lets nothing through.
- */
-async function startProxy(t, port, { holdsBack = false, isMute = false } = {}) {
-  const open = new Set();
-  const web = createServer((asked, answer) => {
-    const { method, url, headers } = asked;
-    const onward = request({ host: "127.0.0.1", port, method, path: url, headers }, (response) => {
-      const pass = (body) => answer.writeHead(response.statusCode, response.headers).end(body);
-      if (holdsBack) void buffer(response).then(pass, () => answer.destroy());
-      else response.pipe(answer.writeHead(response.statusCode, response.headers));
-    });
-    onward.on("error", () => answer.destroy());
-    answer.on("close", () => onward.destroy());
-    asked.pipe(onward);
-  });
-  const proxy = { upgrades: 0, cut: () => open.forEach((socket) => socket.destroy()) };
-  web.on("upgrade", (asked, socket, head) => {
-    proxy.upgrades++;
-    if (isMute) new WebSocketServer({ noServer: true }).handleUpgrade(asked, socket, head, () => {});
-    else socket.end("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n");
-  });
-  web.on("connection", (socket) => {
-    open.add(socket);
-    socket.on("close", () => open.delete(socket));
-  });
-  await new Promise((resolve) => web.listen(0, "127.0.0.1", resolve));
-  t.after(() => {
-    proxy.cut();
-    web.close();
-  });
-  proxy.ws = `ws://127.0.0.1:${web.address().port}`;
-  return proxy;
-}
 
 describe("where no WebSocket passes", () => {
   let server;

@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { WebSocket } from "ws";
 import { httpFallback } from "../../../client/dist/http.js";
+import { sharedWebSocket } from "../../../client/dist/shared.js";
 import { conversationsOf } from "../../../client/dist/stores/conversations.js";
 import { latestOf } from "../../../client/dist/stores/latest.js";
 import { membersOf } from "../../../client/dist/stores/members.js";
@@ -15,6 +17,7 @@ import { TimelineStore } from "../../../client/dist/stores/timeline.js";
 import { TurnFollower } from "../../../client/dist/turns/follower.js";
 import { until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
+import { startProxy } from "./http-proxy.mjs";
 import { Server } from "./statuswire.mjs";
 
 const patience = { timeout: 300_000 };
@@ -32,6 +35,20 @@ class Blocked {
 
 const transports = { "a WebSocket": WebSocket, HTTP: httpFallback({ WebSocket: Blocked }) };
 const textsOf = (store) => store.get().statuses.flatMap(({ append, text }) => (append === undefined ? [text] : []));
+
+const presentIn = async (client, ids) => (await Promise.all(ids.map(async (c) => ((await client.conversation(c).join()).members.length > 0 ? [c] : [])))).flat();
+
+/** Exclusive Web Locks, which Node lacks. */
+class Locks {
+  #last = new Map();
+
+  request(name, ...rest) {
+    const [act, { signal } = {}] = rest.toReversed();
+    const done = Promise.resolve(this.#last.get(name)).then(() => (signal?.aborted ? undefined : act()));
+    this.#last.set(name, done.catch(() => {}));
+    return done;
+  }
+}
 
 /** Mounts what a page has for one conversation. */
 function show(site, c) {
@@ -63,7 +80,7 @@ describe("an inbox", { concurrency: true }, () => {
   after(() => server.close());
 
   /** A page of a new user. `limited` has the limits that the server refused it for. */
-  async function open(t, Socket = WebSocket) {
+  async function open(t, Socket = WebSocket, servers = server.ws) {
     const { user, token } = await server.newUser();
     const limited = [];
     class Watched extends WebSocket {
@@ -72,7 +89,7 @@ describe("an inbox", { concurrency: true }, () => {
         this.on("message", (data) => limited.push(...(Buffer.from(data).toString().match(/\[too_many_\w+/g) ?? [])));
       }
     }
-    const site = new Site({ servers: server.ws, token, WebSocket: Socket === WebSocket ? Watched : Socket });
+    const site = new Site({ servers, token, WebSocket: Socket === WebSocket ? Watched : Socket });
     t.after(() => site.client.close());
     return { user, token, site, limited };
   }
@@ -103,11 +120,41 @@ describe("an inbox", { concurrency: true }, () => {
       await workers[last].append("answer", " live");
       await page.reaches(({ run, members }) => run.run.parts.answer === `${ids[last]} live` && members.members.length === 1);
       const other = await server.connect(t, { token });
-      const present = async () => (await Promise.all(ids.map(async (c) => ((await other.conversation(c).join()).members.length > 0 ? [c] : [])))).flat();
-      await until(async () => `${await present()}` === ids[last], "the user to be present in the last conversation only");
+      await until(async () => `${await presentIn(other, ids)}` === ids[last], "the user to be present in the last conversation only");
       assert.deepEqual(limited, []);
     });
   }
+
+  test("tabs on one connection navigate within the limit, and each keeps the user present", patience, async (t) => {
+    Object.defineProperty(globalThis, "navigator", { value: { locks: new Locks() }, configurable: true });
+    const { user, token } = await server.newUser();
+    const ids = await server.newConversations(user, 10);
+    const [staying, moving] = [0, 1].map(() => new Site({ servers: server.ws, token, WebSocket: sharedWebSocket({ WebSocket, patienceMillis: 60_000 }) }));
+    t.after(() => Promise.all([staying.client.close(), moving.client.close()]));
+    const visit = async (site, c) => {
+      const timeline = new TimelineStore(site, c);
+      const leave = timeline.subscribe(() => {});
+      await until(() => timeline.get().state === "live" || timeline.get().reason, `${c} to be live`);
+      assert.equal(timeline.get().reason, undefined);
+      return leave;
+    };
+    const other = await server.connect(t, { token });
+    const isPresentIn = (...wanted) => until(async () => `${await presentIn(other, ids)}` === `${wanted}`, () => `presence in ${wanted} only`);
+    const leaveStaying = await visit(staying, ids[0]);
+    for (let click = 0; click < 39; click++) {
+      const leave = await visit(moving, ids[click % 10]);
+      await sleep(260); // so that leaving is another change
+      leave();
+    }
+    await visit(moving, ids[9]);
+    assert.ok((await moving.client.subscriptions()).subscriptions.some(({ subject }) => subject === `status.${ids[0]}.*`));
+    await isPresentIn(ids[0], ids[9]);
+    leaveStaying();
+    await visit(staying, ids[8]); // the other tab has kept it
+    await isPresentIn(ids[8], ids[9]);
+    await staying.client.close();
+    await isPresentIn(ids[9]);
+  });
 
   test("stored text loads while the subscriptions are refused", patience, async (t) => {
     const { user, site } = await open(t);
@@ -127,6 +174,32 @@ describe("an inbox", { concurrency: true }, () => {
     await show(site, c).reaches((values) => hasText(c)(values) && values.timeline.reason?.limit === "subscription_changes" && values.runs.state === "waiting");
     first.unsubscribe();
   });
+
+  for (const [name, Socket] of Object.entries({ ...transports, polling: httpFallback({ WebSocket: Blocked, patienceMillis: 2_000 }) })) {
+    test(`over ${name}, the sidebar has titles, previews and open runs`, patience, async (t) => {
+      const { user, site } = await open(t, Socket, name === "polling" ? (await startProxy(t, server.port, { holdsBack: true })).ws : server.ws);
+      const c = await server.newConversation(user, "--title", "Refund");
+      await publish(c, "error", "an old error");
+      const sidebar = conversationsOf(site, ["error"]);
+      t.after(sidebar.subscribe(() => {}));
+      const shows = (preview, runs) => {
+        const isThere = () => isDeepStrictEqual({ ...sidebar.get().conversations[0], status: undefined }, { id: c, status: undefined, title: "Refund", preview, runs });
+        return until(isThere, () => `${preview}; there is ${JSON.stringify(sidebar.get())}`);
+      };
+      await shows("an old error", []);
+      const [{ status }] = sidebar.get().conversations;
+      const worker = await startRun(service, c, "r", { title: "Reply" });
+      const run = { id: "r", state: "running", title: "Reply", canControl: true };
+      for (const text of ["Dear", " customer"]) await worker.append("answer", text);
+      await shows("Dear customer", [run]);
+      await worker.ask("q", "Send it?");
+      await publish(c, "tool", "after the question");
+      await shows("Send it?", [{ ...run, state: "waiting" }]);
+      await worker.end("cancelled");
+      await shows("Dear customer", []); // the later status is not of the feed's categories
+      assert.equal(sidebar.get().conversations[0].status, status);
+    });
+  }
 
   for (const [name, Socket] of Object.entries(transports)) {
     test(`over ${name}, hooks wait for a conversation that comes much later`, patience, async (t) => {
