@@ -161,7 +161,7 @@ func TestRunFieldValidationAndProgressStatuses(t *testing.T) {
 		`"run":null,"append":"a"`:                        nil,
 		`"Run":"r","append":"a"`:                         nil,
 		`"run":"r","append":null,"metadata":{"step":1}`:  nil,
-		`"run":"r","append":7.5`:                           status.ErrBadRequest,
+		`"run":"r","append":7.5`:                         status.ErrBadRequest,
 		`"run":"r","metadata":{"state":"completed"}`:     status.ErrRunReserved,
 		`"RUN":"r","Metadata":{"State":"completed"}`:     status.ErrRunReserved,
 		`"run":"r","run":"x","metadata":{"run_event":1}`: status.ErrRunReserved,
