@@ -190,7 +190,7 @@ test-bench: postgresql ## test the benchmark programs
 
 SLOW_FILES = $(shell grep -lE '^//go:build (.* )?slow( |$$)' $(GO_SOURCE) </dev/null)
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis $(STAMP)/test-queue ## run the tests with the build tag slow: shell completion, the manual's Elixir code, retries with BullMQ
+test-slow: e2e-deps elixir shells redis $(STAMP)/test-queue $(STAMP)/test-copilotkit ## run the tests with the build tag slow: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit
 	@names=$$(grep -hoE '^func Test\w+' $(SLOW_FILES) </dev/null | cut -c6- | paste -sd'|' -) && set -x && \
 		$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG),slow -v -timeout 25m -run "^($$names)$$" $(addprefix ./,$(sort $(dir $(SLOW_FILES))))
 

@@ -11,6 +11,8 @@ import { extname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { streamAgUi } from "../../../client/dist/ag-ui/server.js";
+import { createPublisher } from "../../../client/dist/server.js";
 import { inJest } from "./application.mjs";
 import { Chromium } from "./chromium.mjs";
 import { freePort } from "./port.mjs";
@@ -128,6 +130,22 @@ export const inVue = () => computed(() => vue.useStatuses<Step>("demo", () => ({
 export const inSvelte = () => svelte.useStatuses<Step>("demo").subscribe(({ statuses }) => console.log(statuses[0]?.metadata.step));
 `;
 
+/** An AG-UI agent in a page, and its back end. */
+const agUi = `
+import { type AbstractAgent, HttpAgent } from "@ag-ui/client";
+import type { Client } from "@statuswire/client";
+import { type AgUiRequest, StatuswireAgent } from "@statuswire/client/ag-ui";
+import { streamAgUi } from "@statuswire/client/ag-ui/server";
+import type { Publisher } from "@statuswire/client/server";
+
+export function open(client: Client, publisher: Publisher): AbstractAgent {
+  const send = (request: AgUiRequest) => streamAgUi(publisher, request, () => new HttpAgent({ url: "/agent" }).run(request.input));
+  return new StatuswireAgent({ client, threadId: "t", send }).clone();
+}
+// @ts-expect-error it needs a conversation
+export const wrong = (client: Client) => new StatuswireAgent({ client, send: async () => {} });
+`;
+
 describe("the package in an application", { concurrency: false }, () => {
   let project;
   before(async () => {
@@ -194,6 +212,31 @@ describe("the package in an application", { concurrency: false }, () => {
     }
   });
 
+  test("AG-UI's back end needs no peer, and its agent and runner work once theirs are installed", async (t) => {
+    const typesOf = async (how, names) => {
+      const code = `Promise.all(${JSON.stringify(names)}.map(async ([entry, name]) => typeof (await ${how}("@statuswire/client/" + entry))[name])).then((all) => console.log(all.join()))`;
+      return (await run("node", ["--input-type=commonjs", "-e", code], project)).stdout;
+    };
+    const needingPeers = [["ag-ui", "StatuswireAgent"], ["ag-ui/copilotkit", "StatuswireRunner"]];
+    const app = join(project, "ag-ui");
+    const typeCheck = async (source, options) => {
+      await mkdir(join(app, "src"), { recursive: true });
+      await writeFile(join(app, "src", "main.ts"), source);
+      await writeFile(join(app, "tsconfig.json"), JSON.stringify(tsconfig({ ...bundler, ...options })));
+      await run("node", [join(client, "node_modules", "typescript", "bin", "tsc"), "-p", app], project).catch((error) => assert.fail(error.stdout || error.message));
+    };
+    for (const how of ["import", "require"]) assert.equal(await typesOf(how, [["ag-ui/server", "streamAgUi"]]), "function\n", how);
+    await assert.rejects(typesOf("import", needingPeers), /Cannot find package '(@ag-ui\/client|rxjs)'/);
+    await typeCheck('export { streamAgUi } from "@statuswire/client/ag-ui/server";', {});
+
+    for (const peer of ["@ag-ui", "rxjs"]) {
+      await symlink(join(client, "node_modules", peer), join(project, "node_modules", peer));
+      t.after(() => rmSync(join(project, "node_modules", peer)));
+    }
+    for (const how of ["import", "require"]) assert.equal(await typesOf(how, needingPeers), "function,function\n", how);
+    await typeCheck(agUi, { skipLibCheck: true });
+  });
+
   test("Jest runs an application's tests with it, as it comes", async () => {
     const app = join(project, "jest");
     await mkdir(app);
@@ -232,6 +275,36 @@ describe("the package in an application", { concurrency: false }, () => {
       await build({ root: folder, configFile: false, logLevel: "error", build: { target: "es2022" } });
       return chromium.open(t, await serve(t, join(folder, "dist"), endpoints));
     }
+
+    test("an AG-UI agent restores a thread, and its page has no code of a back end", MAY_HANG, async (t) => {
+      const origin = await freePort();
+      const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${origin}"]\n`);
+      const { user, token } = await server.newUser();
+      const threadId = await server.newConversation(user);
+      for (const peer of ["@ag-ui", "rxjs"]) {
+        await symlink(join(client, "node_modules", peer), join(project, "node_modules", peer));
+        t.after(() => rmSync(join(project, "node_modules", peer)));
+      }
+      const source = `
+        import { createClient } from "@statuswire/client";
+        import { StatuswireAgent } from "@statuswire/client/ag-ui";
+        const agent = new StatuswireAgent({ client: createClient(${JSON.stringify({ servers: server.ws, token })}), threadId: "${threadId}", send: async () => {} });
+        agent.subscribe({ onMessagesChanged: ({ messages }) => console.log(messages.map(({ content }) => content).join("|")) });
+        void agent.connectAgent();`;
+      const tab = await openApp(t, source, { port: origin });
+      const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
+      const input = { threadId, runId: "r", messages: [{ id: "u", role: "user", content: "Hi" }] };
+      await streamAgUi(publisher, { input }, async function* () {
+        yield* [{ type: "TEXT_MESSAGE_CHUNK", messageId: "a", delta: "Hello" }, { type: "RUN_FINISHED" }];
+      });
+      await until(async () => (await tab.value("lines"))?.at(-1) === "Hi|Hello", async () => `the answer; there is ${await tab.value("lines")}`);
+      assert.deepEqual(await tab.value("errors"), []);
+
+      const reached = new Set([join(project, "node_modules", "@statuswire", "client", "dist", "ag-ui.js")]);
+      for (const file of reached) for (const [, path] of (await readFile(file, "utf8")).matchAll(/ from "(\.[^"]+)"/g)) reached.add(join(file, "..", path));
+      assert.ok(reached.size > 10);
+      assert.deepEqual([...reached].filter((file) => /\/dist\/(ag-ui\/)?server\b/.test(file)), []);
+    });
 
     test("what the README says works as pasted", MAY_HANG, async (t) => {
       const origin = await freePort();

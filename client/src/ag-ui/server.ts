@@ -1,0 +1,132 @@
+// The back end of AG-UI chats: writes an agent's events to a run, as the next turn. It needs
+// none of the AG-UI packages.
+
+import { bad, check } from "../checks.ts";
+import { isRunId } from "../runs/ids.ts";
+import { canRestart } from "../runs/run.ts";
+import type { ChatRun } from "../server/chat.ts";
+import type { Publisher } from "../server/publisher.ts";
+import type { RunOptions, WorkerRun } from "../server/run.ts";
+import { logError, report, untilAborted } from "../server/source.ts";
+import { endTurn, lineOf, previewLength, startTurn, type TurnOptions, type TurnOutcome } from "../server/turn.ts";
+import { fieldsOf, isObject } from "../status.ts";
+import { inputOf, turnLabel } from "../turns/turn.ts";
+import { EventFilter, storable } from "./filter.ts";
+import { type AgentEvent, agUiFormat, answerOf, interruptsOf, listOf, type ResumeEntry } from "./format.ts";
+import { type AgUiEvents, sourceOf } from "./sources.ts";
+import { EventWriter } from "./writer.ts";
+
+export { isTurnRefusal } from "../turns/turn.ts";
+export type { AgUiEvents };
+
+/** The fields of AG-UI's `RunAgentInput` that are used. No others are stored. */
+export interface AgUiInput {
+  /** The conversation. */
+  readonly threadId: string;
+  readonly runId: string;
+  readonly messages: readonly { readonly id: string; readonly role: string }[];
+  readonly state?: unknown;
+  readonly resume?: readonly ResumeEntry[] | undefined;
+}
+
+export interface StreamAgUiOptions extends Omit<RunOptions, "id" | "exclusive" | "ifNewest" | "resume" | "replace"> {
+  /** From the page's request. Every member of the conversation sees its messages, except prompts, and its state. */
+  readonly input: AgUiInput;
+  /** From the page's request: the id of the turn's run. Default `input.runId`. */
+  readonly runId?: string | undefined;
+  /** From the page's request: the newest turn that the user saw. */
+  readonly after?: string | null | undefined;
+  /** The chat shows an error when the worker is silent for so long. Default 30 s. */
+  readonly timeoutMillis?: number | undefined;
+  /** Of the deltas. Default `engine`. */
+  readonly category?: string | undefined;
+  /** Receives what the agent throws or reports in `RUN_ERROR`, and returns the text for users. By default the error is logged and hidden from them. */
+  readonly onError?: (error: unknown) => string;
+}
+
+type Produce = (run: WorkerRun) => AgUiEvents | PromiseLike<AgUiEvents>;
+
+/**
+ * Starts a turn and resolves; the agent continues in the background. The run fails unless the
+ * events reach `RUN_FINISHED`. A repeated `runId` does not call `produce` again, unless `attempt` is higher.
+ *
+ * If another turn came first, this rejects with an error that `isTurnRefusal` recognizes.
+ */
+export async function streamAgUi(publisher: Publisher, options: StreamAgUiOptions, produce: Produce): Promise<ChatRun> {
+  const { input, runId, after, onError: _onError, timeoutMillis = 30_000, ...rest } = options;
+  checkInput(input);
+  check("produce", produce ?? null, typeof produce === "function", "a function that returns the agent's events");
+  const filter = new EventFilter();
+  const title = options.title ?? titleOf(input.messages);
+  const { run, isNew } = await startTurn(publisher, input.threadId, {
+    ...rest,
+    ...(await conditionsOf(publisher, input, after)),
+    id: runId ?? input.runId,
+    format: agUiFormat,
+    input: filter.input(input),
+    metadata: { ...options.metadata, run_id: input.runId },
+    replace: true,
+    timeoutMillis,
+    title,
+  });
+  return { id: run.id, finished: isNew ? answer(publisher, run, filter, { ...options, title }, produce) : Promise.resolve() };
+}
+
+/** The errors do not quote the input, which may have a prompt. */
+function checkInput(input: unknown): void {
+  const { threadId, runId, messages, resume } = fieldsOf(input);
+  const isMessage = ({ id, role }: Record<string, unknown>): boolean => typeof id === "string" && typeof role === "string";
+  const isEntry = ({ interruptId, status }: Record<string, unknown>): boolean => typeof interruptId === "string" && (status === "resolved" || status === "cancelled");
+  if (!isObject(input) || typeof threadId !== "string" || !isRunId(runId)) bad("input must be AG-UI's RunAgentInput, with a threadId and a runId");
+  if (!Array.isArray(messages) || !listOf(messages).every(isMessage)) bad("input.messages must be an array of messages, each with an id and a role");
+  if (resume != null && !(Array.isArray(resume) && listOf(resume).every(isEntry))) bad(`input.resume must be an array of entries, each with an interruptId and the status "resolved" or "cancelled"`);
+}
+
+function titleOf(messages: AgUiInput["messages"]): string | undefined {
+  const { content } = fieldsOf(messages.findLast(({ role }) => role === "user"));
+  return lineOf(typeof content === "string" ? content : listOf(content).map(({ text }) => text).join(" ")) || undefined;
+}
+
+/** The answers of a turn that failed were checked then. They may be repeated or taken back, but not changed. */
+async function conditionsOf(publisher: Publisher, { threadId, resume }: AgUiInput, after: TurnOptions["after"]): Promise<Pick<TurnOptions, "after" | "decisions">> {
+  const decisions = resume?.map((entry) => ({ id: entry.interruptId, value: answerOf(entry) })) ?? [];
+  const [newest] = decisions.length === 0 ? [] : (await publisher.listRuns(threadId, { exclusive: turnLabel, limit: 1 })).runs;
+  if (newest === undefined || !canRestart({ ...newest, canControl: false })) return { after, decisions };
+  const earlier = listOf(inputOf(await publisher.getRun(threadId, newest.id))?.resume);
+  const isRepeat = ({ id, value }: (typeof decisions)[number]): boolean =>
+    earlier.some((entry) => entry.interruptId === id && (value === "no" || JSON.stringify(answerOf(entry)) === JSON.stringify(storable(value))));
+  return { after: after === undefined ? newest.id : after, decisions: decisions.filter((decision) => !isRepeat(decision)) };
+}
+
+async function answer(publisher: Publisher, run: WorkerRun, filter: EventFilter, options: StreamAgUiOptions, produce: Produce): Promise<void> {
+  const { category, onError = logError } = options;
+  const writer = new EventWriter(run, category);
+  const done = new AbortController();
+  let outcome: TurnOutcome = {};
+  let text = "";
+  try {
+    let last: AgentEvent | undefined;
+    for await (const given of untilAborted(Promise.resolve(produce(run)).then((events) => sourceOf(events, done.signal)), run.signal)) {
+      const event = filter.event(given);
+      if (event === undefined) continue;
+      if (event.type === "RUN_ERROR") throw Object.assign(new Error(String(event.message)), { code: event.code });
+      if (!interruptsOf(event).every(({ id }) => typeof id === "string")) bad("the agent reported an interrupt without an id");
+      writer.write((last = event));
+      if (text.length < 4 * previewLength && event.type.startsWith("TEXT_MESSAGE_")) text += event.delta ?? " ";
+      if (event.type === "RUN_FINISHED") break;
+    }
+    if (last?.type !== "RUN_FINISHED") throw new Error("the agent's events ended without RUN_FINISHED");
+    outcome = { approvals: interruptsOf(last).map(approvalOf) };
+  } catch (thrown) {
+    if (!run.signal.aborted) outcome = { error: report(onError, thrown) };
+  }
+  done.abort();
+  writer.flush();
+  await endTurn(publisher, run, { ...outcome, text }, options, (failure) => void report(onError, failure));
+}
+
+const approvalOf = ({ id, reason, message, toolCallId }: Record<string, unknown>) => ({
+  id: String(id),
+  text: String(message || reason || "Continue?"),
+  metadata: { reason: lineOf(String(reason ?? "")), tool_call: toolCallId ?? undefined },
+});

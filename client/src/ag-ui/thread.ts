@@ -1,0 +1,152 @@
+// One agent's side of a conversation: which turn it shows, its own request, and Stop.
+
+import type { BaseEvent, Message, RunAgentInput } from "@ag-ui/client";
+import { concatMap, defer, fromEvent, type Observable, takeUntil } from "rxjs";
+import type { Client } from "../client.ts";
+import { throwIfAborted } from "../deferred.ts";
+import { hasEnded, type Run } from "../runs/run.ts";
+import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
+import { TurnFollower, type TurnsView } from "../turns/follower.ts";
+import { requestTurn } from "../turns/request.ts";
+import { approvalRunOf, newRunId, previewPart, refusalOf } from "../turns/turn.ts";
+import { agUiFormat } from "./format.ts";
+import { answerInterrupts, isWithdrawn } from "./interrupts.ts";
+import { defaultTurns, play } from "./playback.ts";
+import { isOver } from "./reader.ts";
+
+/** What an agent hands to `send`. Pass all three on to `streamAgUi`. */
+export interface AgUiRequest {
+  readonly input: RunAgentInput;
+  /** The id for the turn's run. */
+  readonly runId: string;
+  /** The newest turn that the user has seen. */
+  readonly after: string | null;
+}
+
+export interface ThreadOptions {
+  readonly client: Client;
+  /** Asks the application's back end for the next turn, and returns when it has agreed. `runAgent` rejects with what it throws. */
+  readonly send: (request: AgUiRequest) => Promise<unknown>;
+  /** How many stored turns to load, 1 to 100. Default 10. Only activity messages need more than the newest. */
+  readonly turns?: number | undefined;
+  /** `runAgent` rejects when the run does not start for so long after `send`. Default an hour. */
+  readonly silenceMillis?: number | undefined;
+}
+
+/** The id of the turn that an agent's messages show, and how much of it. */
+export interface Shown {
+  id?: string;
+  version?: string;
+  /** They also have a message that was refused. */
+  hasUnsent?: boolean | undefined;
+}
+
+const quietEnd = (): Error => Object.assign(new Error("the request has ended"), { name: "AbortError" });
+
+/** Changes whenever a turn that was played to its end must be played again. A stopped one may still grow. */
+function versionOf(turn: Run, view: TurnsView): string {
+  const length = Object.entries(turn.parts).reduce((sum, [part, text]) => sum + (part === previewPart ? 0 : text.length), 0);
+  return JSON.stringify([turn.id, turn.attempt, isOver(turn) && [length, isWithdrawn(view)]]);
+}
+
+export class Thread {
+  readonly turns: TurnFollower;
+  readonly shown: Shown;
+  readonly #options: ThreadOptions;
+  readonly #closed = new AbortController();
+  readonly #stopped = new Set<string>(); // runs
+  #own: { readonly runId: string; readonly left: AbortController; isSent: boolean } | undefined; // until its turn has started
+  #cancelling: Promise<unknown> = Promise.resolve();
+
+  constructor(options: ThreadOptions, conversation: string, shown: Shown) {
+    this.#options = options;
+    this.shown = shown;
+    this.turns = new TurnFollower({ client: options.client, lingering: new Map() }, conversation, { format: agUiFormat, limit: options.turns ?? defaultTurns });
+    this.turns.start();
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  /** Of the stored thread. Undefined while there is none to play. */
+  get version(): string | undefined {
+    const { view } = this.turns;
+    const turn = view.turns.at(-1);
+    return view.isLoading || view.state === "ended" ? undefined : turn && versionOf(turn, view);
+  }
+
+  /** Whether the stored thread differs from what has been played. */
+  get isBehind(): boolean {
+    return (this.version ?? this.shown.version) !== this.shown.version;
+  }
+
+  /** Ends the streams. That cancels nothing. */
+  close(): void {
+    this.#closed.abort(quietEnd());
+    this.#own?.left.abort(quietEnd());
+    this.turns.stop();
+  }
+
+  /** Resolves when the stored turns are there and a Stop has arrived. Rejects while a turn is open. */
+  async admit(): Promise<void> {
+    await this.#cancelling;
+    await this.turns.until(({ isLoading }) => !isLoading, this.#closed.signal);
+    throwIfAborted(this.#closed.signal);
+    const { newest } = this.turns.view;
+    if (newest !== undefined && !isOver(newest) && !this.#stopped.has(newest.id)) throw refusalOf("turn_in_progress");
+  }
+
+  connect(messages: readonly Message[], own?: string): Observable<BaseEvent> {
+    this.shown.hasUnsent &&= own !== undefined;
+    const onPlayed = (turn: Run, view: TurnsView): void => void Object.assign(this.shown, { id: turn.id, version: versionOf(turn, view) });
+    return defer(() => (this.isClosed ? [] : play(this.turns, { own, messages, onPlayed }))).pipe(takeUntil(fromEvent(this.#closed.signal, "abort")));
+  }
+
+  /** Asks for the next turn, and plays it. An `AbortError` ends the run of an AG-UI agent without an error. */
+  run(input: RunAgentInput): Observable<BaseEvent> {
+    return defer(() => this.#request(input)).pipe(concatMap((runId) => this.connect(input.messages, runId)));
+  }
+
+  /** Cancels the open turn, whoever asked for it; otherwise this agent's request, or the open interrupts. */
+  async cancel(): Promise<void> {
+    const own = this.#own;
+    if (own?.isSent) cancelOnceStarted(this.#options.client, this.turns.requests.conversation, own.runId);
+    own?.left.abort(quietEnd());
+    const cancelling = this.#cancelOpen();
+    this.#cancelling = cancelling.catch(() => {});
+    await cancelling;
+  }
+
+  async #cancelOpen(): Promise<void> {
+    if (this.turns.view.isLoading) await this.turns.until(({ isLoading }) => !isLoading, this.#closed.signal);
+    const { turns, approvals } = this.turns.view;
+    const turn = turns.at(-1);
+    // The follower may not have the questions yet.
+    const asked = approvals === undefined ? turn && approvalRunOf(turn) : hasEnded(approvals.state) ? undefined : approvals.id;
+    const id = turn !== undefined && !hasEnded(turn.state) ? turn.id : asked;
+    if (id === undefined) return;
+    const refusal = await cancelRun(this.#options.client, this.turns.requests.conversation, id);
+    if (refusal !== undefined) throw refusal;
+    this.#stopped.add(id);
+  }
+
+  async #request(input: RunAgentInput): Promise<string> {
+    const { send, silenceMillis = 3_600_000 } = this.#options;
+    const own = (this.#own = { runId: newRunId(), left: new AbortController(), isSent: false as boolean });
+    const { runId } = own;
+    try {
+      await this.admit();
+      const { turns, newest } = this.turns.view;
+      // The newest turn may have another format, and the one that is shown may have expired.
+      if (turns.length > 0 && turns.at(-1)?.id !== this.shown.id) throw refusalOf("turn_outdated");
+      const after = newest?.id ?? null;
+      await answerInterrupts(this.turns, input.resume ?? []);
+      const start = async (): Promise<unknown> => ((own.isSent = true), send({ input, runId, after }));
+      await requestTurn(this.turns, { runId, after, send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: own.left.signal, stopped: this.#stopped });
+      return runId;
+    } finally {
+      if (this.#own === own) this.#own = undefined;
+    }
+  }
+}

@@ -1,0 +1,62 @@
+// Writes AG-UI events to a run's parts.
+//
+// The first snapshots are appended like any event. Once they have used up a budget, each subject
+// gets a part that is replaced, and only a short reference is appended, which keeps the order.
+
+import type { WorkerRun } from "../server/run.ts";
+import { RecordEncoder, recordOf } from "../turns/records.ts";
+import { chatPart } from "../turns/turn.ts";
+import { type AgentEvent, deltaField, snapshotType, subjectOf } from "./format.ts";
+
+/** The characters of snapshots that are appended. */
+const appendedBudget = 65_536;
+/** A part is replaced no more often, because every version goes to every viewer whole. */
+const replaceMillis = 100;
+/** Of the 256 parts that a run may have by default. */
+const maxSnapshots = 200;
+
+export class EventWriter {
+  readonly #run: Pick<WorkerRun, "part" | "replace">;
+  readonly #options: { readonly category: string | undefined };
+  readonly #encoder = new RecordEncoder(deltaField);
+  readonly #parts = new Map<string, string>(); // by subject
+  readonly #unsent = new Map<string, AgentEvent>(); // by part
+  #budget = appendedBudget;
+  #version = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(run: Pick<WorkerRun, "part" | "replace">, category: string | undefined) {
+    this.#run = run;
+    this.#options = { category };
+  }
+
+  write(event: AgentEvent): void {
+    this.#run.part(chatPart, this.#options).write(this.#encoder.encode(this.#reference(event) ?? event));
+  }
+
+  /** Queues the waiting snapshots. Call it before the run ends. */
+  flush(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    try {
+      for (const [part, snapshot] of this.#unsent) this.#run.replace(part, recordOf(snapshot), this.#options);
+    } catch {
+      // The run takes no more text. Its signal or its end reports why.
+    }
+    this.#unsent.clear();
+  }
+
+  /** Undefined if the event itself is to be appended. */
+  #reference(event: AgentEvent): AgentEvent | undefined {
+    const subject = event.type.endsWith("_SNAPSHOT") && event.replace !== false ? subjectOf(event) : undefined;
+    if (subject === undefined) return undefined;
+    if (this.#budget >= 0) this.#budget -= recordOf(event).length;
+    if (this.#budget >= 0 || (!this.#parts.has(subject) && this.#parts.size >= maxSnapshots)) return undefined;
+    const part = this.#parts.get(subject) ?? `snapshot-${this.#parts.size}`;
+    const version = ++this.#version;
+    this.#parts.set(subject, part);
+    this.#unsent.set(part, { type: snapshotType, version, event });
+    this.#timer ??= setTimeout(() => this.flush(), replaceMillis);
+    return { type: snapshotType, part, version, count: Array.isArray(event.messages) ? event.messages.length : undefined };
+  }
+}
