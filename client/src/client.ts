@@ -210,3 +210,13 @@ function crowd(feeds: Feeds, participants: ReadonlySet<Participant>): Attached {
     },
   };
 }
+
+// TypeScript has these since 5.2, and where its `lib` names them.
+declare global {
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+  interface AsyncDisposable {
+    [Symbol.asyncDispose](): PromiseLike<void>;
+  }
+}

@@ -24,13 +24,3 @@ export type { Place, TruncationReason } from "./recovery.ts";
 export type { Metadata, Priority, Status } from "./status.ts";
 export type { SubscribeOptions, Subscription, SubscriptionState } from "./subscription.ts";
 export type { Presence, PresenceChange, PresenceOptions } from "./watch.ts";
-
-// TypeScript has these since 5.2, and where its `lib` names them.
-declare global {
-  interface SymbolConstructor {
-    readonly asyncDispose: unique symbol;
-  }
-  interface AsyncDisposable {
-    [Symbol.asyncDispose](): PromiseLike<void>;
-  }
-}
