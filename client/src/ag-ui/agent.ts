@@ -4,7 +4,7 @@ import {
   AbstractAgent, type AgentConfig, type AgentStateMutation, type AgentSubscriber, type ApplyEventsOptions, type BaseEvent, type Interrupt, type RunAgentInput,
   type RunAgentParameters, type RunAgentResult,
 } from "@ag-ui/client";
-import { type Observable, tap } from "rxjs";
+import { EMPTY, type Observable, tap } from "rxjs";
 import { check, isSequence } from "../checks.ts";
 import { maxPageSize } from "../runs/requests.ts";
 import { isTurnRefusal, refusalOf } from "../turns/turn.ts";
@@ -33,6 +33,8 @@ export class StatuswireAgent extends AbstractAgent {
   private playing: Promise<unknown> | undefined;
   /** The `runAgent` that has been neither finished nor stopped. */
   private request: object | undefined;
+  /** The `runAgent` that the base class is working on. */
+  private starting: object | undefined;
   /** The version of the thread that the AG-UI client has rejected. */
   private unplayable: string | undefined;
   private resuming: { readonly run: string; readonly timer: ReturnType<typeof setTimeout> } | undefined;
@@ -57,7 +59,10 @@ export class StatuswireAgent extends AbstractAgent {
       if ((this.request ??= request) !== request) throw refusalOf("turn_in_progress");
       await this.prepare(thread);
       if (this.request !== request) return { result: undefined, newMessages: [] };
-      return await this.alone(() => super.runAgent(parameters, subscriber));
+      return await this.alone(() => {
+        this.starting = request;
+        return super.runAgent(parameters, subscriber).finally(() => (this.starting = undefined));
+      });
     } catch (error) {
       if (thread.isClosed) return { result: undefined, newMessages: [] };
       if (isTurnRefusal(error)) thread.shown.hasUnsent = true;
@@ -80,6 +85,8 @@ export class StatuswireAgent extends AbstractAgent {
 
   run(input: RunAgentInput): Observable<BaseEvent> {
     const { request } = this;
+    // Stop came while the subscribers were being initialized.
+    if (this.starting !== undefined && this.starting !== request) return EMPTY;
     // A subscriber may send the next message as soon as it sees the last event.
     const complete = (): void => {
       if (this.request === request) this.request = undefined;

@@ -110,12 +110,12 @@ export class EventFilter {
     return clean(value, "", emptied);
   }
 
-  /** Drops the operations that would fill an emptied prompt. */
+  /** Drops the operations that would fill an emptied prompt or a removed field. */
   #patch(subject: string, operations: unknown): unknown[] {
     const emptied = this.#emptied.get(subject) ?? new Set<string>();
     return listOf(operations).flatMap((operation) => {
       const path = String(operation.path);
-      if ([...emptied].some((prompt) => `${path}/`.startsWith(`${prompt}/`))) return [];
+      if (/\/(rawEvent|raw_event)(\/|$)/.test(path) || [...emptied].some((prompt) => `${path}/`.startsWith(`${prompt}/`))) return [];
       return [{ ...operation, value: clean(operation.value, path, emptied) }];
     });
   }

@@ -28,14 +28,15 @@ interface Snapshot {
 
 export class EventReader {
   readonly #decoder: RecordDecoder;
-  readonly #unfinished = new Unfinished();
+  readonly #unfinished: Unfinished;
   readonly #snapshots = new Map<string, Snapshot>(); // by part
   readonly #ahead = new Set<string | undefined>(); // subjects whose snapshot came from later in the turn
   #waiting: AgentEvent[] = []; // behind a reference to a snapshot that has not arrived
   #length = 0;
 
-  constructor({ id }: Run) {
-    this.#decoder = new RecordDecoder(deltaField, () => [{ type: "TEXT_MESSAGE_CHUNK", messageId: id }]);
+  constructor(run: Run) {
+    this.#unfinished = new Unfinished(inputOf(run)?.messages);
+    this.#decoder = new RecordDecoder(deltaField, () => [{ type: "TEXT_MESSAGE_CHUNK", messageId: run.id }]);
   }
 
   /** The first events, which restore the thread as the user sent it. */
@@ -64,7 +65,7 @@ export class EventReader {
     if (run.state === "completed" && !run.cancelRequested && !isWithdrawn) return [...ends, { ...(!isPast && finishOf(run)), ...finished }];
     const error = run.cancelRequested ? undefined : errorOf(run);
     const last = error ? { type: "RUN_ERROR", message: error.message, code: run.state } : { ...finished, outcome: { type: "cancelled" } };
-    return [...ends, ...this.#unfinished.results(), isPast ? finished : last];
+    return [...ends, ...this.#unfinished.results(error !== undefined), isPast ? finished : last];
   }
 
   #plain(event: AgentEvent): AgentEvent[] {

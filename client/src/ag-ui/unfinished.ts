@@ -16,9 +16,22 @@ const idFields = new Map(pairs.values());
 
 const keyOf = (type: string, event: AgentEvent): string => JSON.stringify([type, event[idFields.get(type) ?? ""], type === "STEP_FINISHED" ? event.subagentRunId : undefined]);
 
+/** The tool calls in these messages that have no result. */
+export function openCallsOf(given: unknown): Set<unknown> {
+  const messages = listOf(given);
+  const calls = new Set(messages.flatMap(({ toolCalls }) => listOf(toolCalls).map(({ id }) => id)));
+  for (const { toolCallId } of messages) calls.delete(toolCallId);
+  return calls;
+}
+
 export class Unfinished {
   readonly #ends = new Map<string, AgentEvent>();
   readonly #calls = new Set<unknown>(); // without a result
+  readonly #inherited: Set<unknown>; // the same, from the turn before
+
+  constructor(messages: unknown) {
+    this.#inherited = openCallsOf(messages);
+  }
 
   take(event: AgentEvent): void {
     const { type, toolCallId, subagentRunId } = event;
@@ -27,12 +40,11 @@ export class Unfinished {
     if (end !== undefined) this.#ends.set(keyOf(end, event), { type: end, [field]: event[field], ...(subagentRunId !== undefined && { subagentRunId }) });
     else if (idFields.has(closing)) this.#ends.delete(keyOf(closing, event));
     if (event.toolCallName !== undefined && toolCallId !== undefined) this.#calls.add(toolCallId);
-    if (type === "TOOL_CALL_RESULT") this.#calls.delete(toolCallId);
-    if (type !== "MESSAGES_SNAPSHOT") return;
-    const messages = listOf(event.messages);
-    const kept = new Set(messages.flatMap(({ toolCalls }) => listOf(toolCalls).map(({ id }) => id)));
-    for (const message of messages) kept.delete(message.toolCallId);
-    for (const id of this.#calls) if (!kept.has(id)) this.#calls.delete(id);
+    const kept = type === "MESSAGES_SNAPSHOT" ? openCallsOf(event.messages) : undefined;
+    for (const calls of [this.#calls, this.#inherited]) {
+      if (type === "TOOL_CALL_RESULT") calls.delete(toolCallId);
+      if (kept) for (const id of calls) if (!kept.has(id)) calls.delete(id);
+    }
   }
 
   /** The events that close everything, innermost first. */
@@ -41,9 +53,9 @@ export class Unfinished {
     return [...this.#ends.values()].reverse();
   }
 
-  /** For a turn that nothing will continue. */
-  results(): AgentEvent[] {
+  /** For a turn that nothing will continue. One that has failed leaves the calls that it inherited to the next try. */
+  results(hasFailed: boolean): AgentEvent[] {
     const content = "The answer ended before this tool returned. It may or may not have run.";
-    return [...this.#calls].map((toolCallId) => ({ type: "TOOL_CALL_RESULT", messageId: `${String(toolCallId)}-result`, toolCallId, content }));
+    return [...new Set([...(hasFailed ? [] : this.#inherited), ...this.#calls])].map((toolCallId) => ({ type: "TOOL_CALL_RESULT", messageId: `${String(toolCallId)}-result`, toolCallId, content }));
   }
 }

@@ -57,8 +57,12 @@ class Room {
 
   static async create(t) {
     const room = Object.assign(new Room(), { t });
-    await server.run("conversation", "create", room.id, "--owner", "alice", "--member", "bob");
+    await room.create();
     return room;
+  }
+
+  async create() {
+    await server.run("conversation", "create", this.id, "--owner", "alice", "--member", "bob");
   }
 
   send = (request, more) => {
@@ -189,6 +193,9 @@ describe("turns", { concurrency: 4 }, () => {
     own.abortRun();
     await Promise.all([first, room.turn(own, "next", text("b", "ok"), finished)]);
     await room.agree([own], "go|half|next|ok");
+    const stopping = own.subscribe({ onRunInitialized: () => own.cancel() });
+    await say(own, "never sent");
+    stopping.unsubscribe();
     let queued;
     const slow = await room.connected("bob", { send: async (request) => (queued = request) });
     const waiting = say(slow, "late");
@@ -274,6 +281,24 @@ describe("turns", { concurrency: 4 }, () => {
     assert.deepEqual((await room.connected("carol")).messages, []);
   });
 
+  test("a Stop of a resumed turn gives the approved call a result", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tab = await room.tab();
+    await room.turn(tab, "refund", asking);
+    const done = tab.runAgent(resume(true));
+    await room.call(2);
+    await Promise.all([tab.cancel(), done]);
+    assert.deepEqual((await room.agree([tab], "refund|[call]|[result]")).pendingInterrupts, []);
+  });
+
+  test("the first send may create the conversation", MAY_HANG, async (t) => {
+    const room = Object.assign(new Room(), { t });
+    const send = async (request) => (await room.create(), room.send(request));
+    const [own, other] = await Promise.all([room.connected("alice", { send }), room.connected("bob")]);
+    await room.turn(own, "go", text("a", "ok"), finished);
+    await room.agree([own, other], "go|ok");
+  });
+
   test("a retried job shows only its last attempt", MAY_HANG, async (t) => {
     const room = await Room.create(t);
     room.options = { attempt: 1 };
@@ -343,7 +368,7 @@ describe("turns", { concurrency: 4 }, () => {
       [{ ...start("s2"), role: "system" }, content("s2", "SECRET"), end("s2")],
       [{ type: "TEXT_MESSAGE_CHUNK", messageId: "d2", role: "developer", delta: "SECRET" }, { type: "TEXT_MESSAGE_CHUNK", delta: "SECRET" }],
       [{ type: "MESSAGES_SNAPSHOT", messages: request.input.messages }, { type: "STATE_SNAPSHOT", snapshot: { kept, team } }],
-      { type: "STATE_DELTA", delta: [{ op: "replace", path: "/kept/0/content", value: "SECRET" }, { op: "add", path: "/kept/3", value: prompts[0] }] },
+      { type: "STATE_DELTA", delta: [{ op: "replace", path: "/kept/0/content", value: "SECRET" }, { op: "add", path: "/rawEvent", value: "SECRET" }, { op: "add", path: "/kept/3", value: prompts[0] }] },
       text("a", "ok").map((event) => ({ ...event, rawEvent: { prompt: "SECRET" }, metadata: null })),
       { ...finished, result: prompts },
     );
@@ -391,9 +416,11 @@ describe("turns", { concurrency: 4 }, () => {
 
 test("the how-to, with an agent that sends server-sent events", MAY_HANG, async (t) => {
   const room = await Room.create(t);
+  let closed = 0;
   const agentServer = createServer(async (request, response) => {
     const { resume: answers } = await json(request);
     const events = answers ? [...text("a", `approved: ${answers[0].payload.approved}`), finished] : asking;
+    response.on("close", () => closed++);
     response.writeHead(200, { "Content-Type": "text/event-stream; charset=utf-8" });
     response.write(`: ping\r\n\r\n${events.map((event) => `event: message\r\ndata:${JSON.stringify(event)}\r\n\r\n`).join("")}`); // it stays open
   }).listen(0, "127.0.0.1");
@@ -411,5 +438,6 @@ test("the how-to, with an agent that sends server-sent events", MAY_HANG, async 
   await page.say(agent, "refund");
   await page.approve(agent);
   assert.equal(shown({ messages }), "refund|[call]|approved: true");
+  await eventually(() => closed === 2);
   assert.deepEqual(warnings, []);
 });
