@@ -13,7 +13,7 @@ import type { Host } from "../runs/tracker.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalRunOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
+import { approvalRunOf, inputOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
 import { answerOf, type ToolPart, toolPartsOf } from "./approvals.ts";
 import { chatFormat } from "./format.ts";
 import { onAbort } from "./output.ts";
@@ -61,7 +61,7 @@ export class Session<M extends UIMessage> {
   #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
   #after: string | null | undefined; // the newest turn in the chat's messages; undefined before the first
   #requests = 0; // that the SDK has not finished
-  #own: { readonly runId: string; isSent: boolean } | undefined; // the newest of them
+  #own: { readonly runId: string; isSent: boolean; message: M | undefined } | undefined; // the newest of them
   #error: Error | undefined; // of what this tab did last
   #attempt: string | undefined; // the newest that was shown
   #dismissed: string | undefined; // the attempt whose error was cleared
@@ -97,7 +97,7 @@ export class Session<M extends UIMessage> {
     for (const signal of [request.abortSignal, this.#closed.signal]) onAbort(signal, () => left.abort(quietEnd()));
     const last = request.messages.at(-1);
     const isSecond = this.#requests++ > 0 && this.#own !== undefined && !this.#stopped.has(this.#own.runId);
-    const own = { runId: newRunId(), isSent: false };
+    const own = { runId: newRunId(), isSent: false, message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined };
     const wasDecided = this.#isDecided(request.messages.at(-2)) && this.#local.continuations < maxContinuations && this.#turns.view.approvals?.canControl === true;
     this.#forgetError();
     try {
@@ -115,7 +115,7 @@ export class Session<M extends UIMessage> {
     } catch (error) {
       // Another tab has asked for the same continuation.
       if (left.signal.aborted || (isTurnRefusal(error) && last?.role === "assistant")) throw quietEnd();
-      if (last?.role === "user" && request.trigger === "submit-message") this.#tell({ unsent: last });
+      this.#tell({ unsent: own.message });
       throw error;
     }
   }
@@ -247,8 +247,13 @@ export class Session<M extends UIMessage> {
     const { messages, error: turnError } = await this.#transcript.of(view);
     if (this.#requests > 0 || own !== this.#own || this.#closed.signal.aborted) return;
     const turn = view.turns.at(-1);
-    // A request whose reply was lost has arrived after all.
-    if (own !== undefined && view.newest?.id === own.runId && this.#after !== own.runId) this.#forgetError();
+    // A request whose reply was lost has arrived after all, or its job was retried.
+    if (own !== undefined && turn?.id === own.runId && this.#attempt !== attemptKeyOf(view)) this.#forgetError();
+    // A worker may die between starting its turn and storing the message.
+    if (own?.message !== undefined && turn?.id === own.runId && hasEnded(turn.state)) {
+      if (inputOf(turn) === undefined) this.#tell({ unsent: own.message });
+      own.message = undefined;
+    }
     // An error ends with the next turn or attempt, unless that is why the user's request failed.
     if (this.#attempt !== attemptKeyOf(view) && this.#view.unsent === undefined && !isTurnRefusal(this.#error)) this.#error = undefined;
     this.#attempt = attemptKeyOf(view);
@@ -302,7 +307,7 @@ export class Session<M extends UIMessage> {
 const attemptKeyOf = ({ turns }: TurnsView): string => `${turns.at(-1)?.attempt} ${turns.at(-1)?.id}`;
 
 /** The SDK lets only subclasses write the state, and each framework has its own. */
-function setStatus(chat: object, status: ChatStatus, error: Error | undefined): void {
+export function setStatus(chat: object, status: ChatStatus, error: Error | undefined): void {
   const { state } = chat as { state: { status: ChatStatus; error: Error | undefined } };
   if (state.error?.message !== error?.message) state.error = error;
   if (state.status !== status) state.status = status;

@@ -4,7 +4,7 @@ import type { AbstractChat, ChatInit, UIMessage } from "ai";
 import { check } from "../checks.ts";
 import { ClosedError } from "../errors.ts";
 import type { Host } from "../runs/tracker.ts";
-import { Session, type SharedChatOptions, type SharedChatView } from "./session.ts";
+import { Session, setStatus, type SharedChatOptions, type SharedChatView } from "./session.ts";
 
 export type ChatClass<M extends UIMessage, C extends AbstractChat<M>> = new (init: ChatInit<M>) => C;
 
@@ -22,6 +22,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
   check("turns", turns, Number.isInteger(turns) && Number(turns) >= 1 && Number(turns) <= 100, "an integer from 1 to 100");
   check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
   let session: Session<M> | undefined;
+  let failure: Error | undefined; // why there can be none
   const senders: (Session<M> | undefined)[] = []; // of the requests that have not finished
   const chat = new Chat({
     ...init,
@@ -30,7 +31,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
         // React runs the effects of children first, and in development every effect twice.
         await Promise.resolve();
         senders.push(session);
-        if (session === undefined) throw new ClosedError("the chat is closed");
+        if (session === undefined) throw failure ?? new ClosedError("the chat is closed");
         return session.send(request);
       },
       reconnectToStream: async () => null,
@@ -62,7 +63,15 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
   return {
     chat,
     open(host, onChange) {
-      const opened = (session = new Session(host, chat, options, onChange));
+      try {
+        session = new Session(host, chat, options, onChange);
+      } catch (error) {
+        // An invalid id often comes from the page's address. As with the hooks, it is shown and not thrown.
+        setStatus(chat, "error", (failure = error as Error));
+        onChange({ isLoading: false, unsent: undefined });
+        return () => {};
+      }
+      const opened = session;
       return () => {
         opened.close();
         if (session === opened) session = undefined;

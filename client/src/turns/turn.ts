@@ -65,9 +65,9 @@ const isRefusalCode = (code: unknown): code is TurnRefusal => typeof code === "s
 /** Whether a turn was refused because another one came first. */
 export const isTurnRefusal = (error: unknown): error is RequestError & { readonly code: TurnRefusal } => isRefusalCode(fieldsOf(error).code);
 
-/** Why a turn has failed or timed out. */
-export function errorOf({ state, error, metadata }: Run): Error | undefined {
-  if (state === "timed_out") return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");
+/** Why a turn has failed or timed out. A stopped turn times out if its worker is gone, which is no error to its users. */
+export function errorOf({ state, error, metadata, cancelRequested }: Run): Error | undefined {
+  if (state === "timed_out" && !cancelRequested) return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");
   if (state !== "failed") return undefined;
   if (isRefusalCode(metadata.refused)) return refusalOf(metadata.refused);
   return new Error(typeof error === "string" ? error : (JSON.stringify(error) ?? "the run failed"));

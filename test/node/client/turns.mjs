@@ -15,6 +15,7 @@ const { MockLanguageModelV3 } = await project.load("ai/test");
 const { connect } = await project.load("@statuswire/client");
 const { chatTransport } = await project.load("@statuswire/client/ai");
 const { shareChat } = await project.load("@statuswire/client/ai/shared");
+const { httpFallback } = await project.load("@statuswire/client/http");
 const { runsOf } = await project.load("@statuswire/client/runs");
 const { createPublisher, isTurnRefusal, streamChat } = await project.load("@statuswire/client/server");
 globalThis.AI_SDK_LOG_WARNINGS = false;
@@ -74,10 +75,10 @@ class Room {
     return `${name}-${this.id}`;
   }
 
-  async create() {
+  async create(members = [this.user("bob")]) {
     const operator = (await readFile(join(server.data, "keys", "operator.token"), "utf8")).trim();
     const { admin } = JSON.parse(await readFile(join(server.data, "endpoints.json"), "utf8"));
-    const body = JSON.stringify({ owner: this.user("alice"), members: [this.user("bob")] });
+    const body = JSON.stringify({ owner: this.user("alice"), members });
     const response = await fetch(`${admin}/v1/admin/conversations/${this.id}`, { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body });
     assert.ok(response.ok, await response.text());
   }
@@ -115,14 +116,14 @@ class Room {
       streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream());
   };
 
-  async #connect(name) {
-    const client = await connect({ servers: server.ws, token: await server.sign(this.user(name), 3_600), WebSocket, timeoutMillis: MAY_HANG.timeout });
+  async #connect(name, socket = WebSocket) {
+    const client = await connect({ servers: server.ws, token: await server.sign(this.user(name), 3_600), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
     this.t.after(() => client.close());
     return client;
   }
 
-  async shared(name = "alice", options = {}) {
-    const client = await this.#connect(name);
+  async shared(name = "alice", { socket, ...options } = {}) {
+    const client = await this.#connect(name, socket);
     const shared = shareChat(Chat, { client, id: this.id, send: this.send, ...options });
     this.t.after(() => shared.close());
     return this.#tab(client, shared.chat, { shared, loaded: () => eventually(() => !shared.current.isLoading) });
@@ -349,6 +350,57 @@ describe("a shared chat", { concurrency: 4 }, () => {
     const tab = await room.shared("bob");
     await tab.chat.sendMessage({ text: "two" });
     await tab.shows(["one", "one.", "two", "two."]);
+  });
+
+  test("a stopped turn that then times out shows no error", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const run = await publisher.startRun(room.id, { exclusive: "chat", timeout: "3s", metadata: { format: "ai-sdk" } });
+    run.part("chat").write("Half");
+    await run.askWithoutWaiting("Go on?"); // a waiting run does not time out
+    await run.release();
+    const tab = await room.shared();
+    await tab.shows(["Half"], "streaming");
+    await tab.chat.stop();
+    await eventually(async () => (await publisher.getRun(room.id, run.id)).endedAt);
+    await room.converges([tab], ["Half"]);
+  });
+
+  test("a message is offered again if its worker dies before storing it", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const send = async ({ runId }) => {
+      await (await publisher.startRun(room.id, { id: runId, exclusive: "chat", timeout: "300ms", metadata: { format: "ai-sdk" } })).release();
+      throw new Error("connection reset");
+    };
+    const { chat, shared, shows } = await room.shared("alice", { send });
+    await chat.sendMessage({ text: "one" });
+    await shows([], "error");
+    assert.deepEqual([chat.error.kind, shared.current.unsent?.parts], ["timeout", [{ type: "text", text: "one" }]]);
+  });
+
+  test("works where WebSockets are blocked", MAY_HANG, async (t) => {
+    class Blocked {
+      constructor() {
+        setTimeout(() => this.onclose?.({ code: 1006, reason: "" }));
+      }
+
+      close() {}
+    }
+    const room = await Room.create(t);
+    const tabs = [await room.shared("alice", { socket: httpFallback({ WebSocket: Blocked, patienceMillis: MAY_HANG.timeout }) })];
+    await tabs[0].chat.sendMessage({ text: "refund" });
+    await tabs[0].decide(true);
+    await room.converges(tabs, refunded);
+  });
+
+  test("an invalid id and lost access are the chat's error", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const invalid = await room.shared("alice", { id: "no/such" });
+    await invalid.chat.sendMessage({ text: "one" });
+    assert.deepEqual([invalid.chat.error.kind, invalid.shared.current.isLoading], ["bad_conversation", false]);
+    const bob = await room.shared("bob");
+    await bob.chat.sendMessage({ text: "one" });
+    await room.create([]);
+    await eventually(() => bob.chat.error?.name === "AccessError");
   });
 
   test("says so if the back end does not store the messages", MAY_HANG, async (t) => {

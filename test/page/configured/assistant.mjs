@@ -146,7 +146,7 @@ test("at most 80 lines concern Statuswire", async () => {
 
 describe("the assistant", { concurrency: true }, () => {
   test("three tabs of two users agree after a random walk", slow, async (t) => {
-    const seed = Number(process.env.STATUSWIRE_SEED ?? 1);
+    const seed = Number(process.env.STATUSWIRE_SEED ?? 4);
     const random = randomOf(seed);
     const pick = (list) => list[random(list.length)];
     const port = await freePort();
@@ -228,7 +228,7 @@ describe("the assistant", { concurrency: true }, () => {
 
     // Each tab first shows the case that it is in, as the walk has left it.
     await Promise.all(tabs.map(online));
-    const runsOf = async (id) => Promise.all((await stored.listRuns(id, { limit: 100 })).runs.map((run) => stored.getRun(id, run.id, { parts: false })));
+    const runsOf = async (id) => Promise.all((await stored.listRuns(id, { limit: 100 })).runs.map((run) => stored.getRun(id, run.id)));
     for (const id of cases) await eventually(async () => (await stored.listRuns(id, { states: ["running"] })).runs.length === 0, `the runs of ${id} to end`);
     const fresh = await Tab.open(t, application, "bob");
     const agree = async (some, read) => {
@@ -247,12 +247,15 @@ describe("the assistant", { concurrency: true }, () => {
       const own = questions.filter(({ answer }) => answer?.value === "yes").map(({ metadata }) => metadata.tool_call);
       approved.push(...own);
       cancels.push(...runs.filter((run) => run.exclusive === "chat" && (run.cancelRequested || run.state === "cancelled")).map((run) => `${run.cancelledBy} ${id}`));
-      const sent = new Set(runs.filter((run) => run.exclusive === "chat").map(({ title }) => title).toReversed());
+      const turns = runs.filter((run) => run.exclusive === "chat").toReversed();
+      // A worker that is killed before it has stored the message has not accepted it either.
+      for (const { parts, state, cancelRequested } of turns) assert.ok(parts.input || state === "timed_out" || cancelRequested);
+      const sent = new Set(turns.filter(({ parts }) => parts.input).map(({ title }) => title));
       assert.deepEqual(transcript.filter((line) => !line.startsWith("Assistant")).map((line) => line.replace(/^(alice|bob)/, "")), [...sent]);
       const isWaiting = questions.some(({ state }) => state === "open");
       assert.equal(await fresh.page.getByRole("button", { name: "Approve" }).count(), Number(isWaiting));
       await eventually(async () => (await fresh.sidebar())[id][1] === (isWaiting ? "Needs approval" : ""), async () => JSON.stringify(await fresh.sidebar()));
-      t.diagnostic(`${transcript.length} messages; turns: ${runs.filter((run) => run.exclusive === "chat").map(({ state }) => state)}`);
+      t.diagnostic(`${transcript.length} messages; turns: ${turns.map(({ state, parts }) => (parts.input ? state : `${state} without input`))}`);
     }
     const sidebar = await agree([fresh, ...tabs], (tab) => tab.sidebar());
     for (const [title, , preview] of Object.values(sidebar)) assert.match(`${title} ${preview}`, /^Where is order \d\? [A-Z…][^{}]*$/);
