@@ -84,6 +84,16 @@ test("a replacement supersedes unsent text, and a long one continues as appends"
   assert.equal(await plain.end(), "completed");
 });
 
+test("text that is written after a replacement does not overtake it", mayHang, async () => {
+  const { publisher, sent } = scripted();
+  const run = await publisher.startRun("c1", { replace: true });
+  run.part("log").write("before");
+  run.replace("plan", "");
+  run.part("log").write("after");
+  await run.end();
+  assert.deepEqual(sent.map(({ append, text }) => [append, text]), [["log", "before"], ["plan", ""], ["log", "after"]]);
+});
+
 test("a long error is cut at a character, within 4 kB of JSON", mayHang, async () => {
   for (const [character, count] of [["a", 4_094], ["😀", 1_023], ["\n", 2_047], ["\u0001", 682]] as const) {
     const { publisher, ends } = scripted();

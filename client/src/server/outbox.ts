@@ -103,6 +103,8 @@ export class Outbox {
       queued.replace ||= replace;
       return;
     }
+    // Later text must not overtake a replacement by joining text that was queued before it.
+    if (replace) for (const [other, unsent] of this.#unsent) if (!unsent.replace) this.#unsent.delete(other);
     const delta = { text: wellFormed(text), replace };
     this.#unsent.set(part, delta);
     this.#last = this.#last.then(() => {
