@@ -129,7 +129,7 @@ func TestLatestFeedShowsOpenRunsAndReadablePreview(t *testing.T) {
 	want("Trip|Pay?|[{r waiting Book it true} {later running  false}]")
 	s.alice.want(t, "POST /c/runs/r/questions/q/answer", `{"value":true}`, 200, "")
 	s.service.want(t, "POST /c/runs/later/end", `{"state":"completed"}`, 200, "")
-	all.wantLine(t, "Trip|Checking seats|[{r running Book it true}]")
+	want("Trip|Checking seats|[{r running Book it true}]")
 
 	delta("answer", strings.Repeat(" wörd", 200)+" Booked.")
 	s.service.want(t, "POST /c/runs/r/end", `{"state":"completed"}`, 200, "")

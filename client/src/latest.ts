@@ -16,12 +16,12 @@ export interface OpenRun {
   readonly canControl: boolean;
 }
 
-/** What a sidebar shows of a conversation. An older server leaves all of it empty. */
+/** What a sidebar shows of a conversation, whatever the feed's categories. An older server leaves all of it empty. */
 export interface ConversationSummary {
   readonly title: string | undefined;
-  /** One readable line: the open question, or else the newer of a run's text and the last status of the feed's categories. */
+  /** One readable line: the open question, or else the newest status or text of a run. */
   readonly preview: string | undefined;
-  /** The waiting ones first, whatever the feed's categories. */
+  /** The waiting ones first. */
   readonly runs: readonly OpenRun[];
 }
 

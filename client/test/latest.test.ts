@@ -79,7 +79,7 @@ test("the store lists the newest first, and empties with the reason when the fee
   assert.deepEqual([ids(), store.get().reason?.kind, store.get().isLoading], ["", "user_blocked", false]);
 });
 
-test("an entry has its title, a readable preview and the open runs, also outside the categories", patience, async (t) => {
+test("an entry has its title, a readable preview and the open runs, whatever the categories", patience, async (t) => {
   const { server, client } = begin(t);
   const store = conversationsOf(new Site({ client }), ["error"]);
   t.after(store.subscribe(() => {}));
@@ -89,7 +89,7 @@ test("an entry has its title, a readable preview and the open runs, also outside
     await until(() => isDeepStrictEqual(store.get().conversations[0], { id: "a", status: undefined, ...expected }));
     await until(() => isDeepStrictEqual(feed.summaries.get("a"), expected));
   };
-  await shows({ title: undefined, preview: undefined, runs: [] });
+  await shows({ title: undefined, preview: "engine", runs: [] });
   server.setTitle("a", "Refund");
   const job = server.startRun("a", "job", { title: "Export", controllers: ["bob"] });
   const running = { id: "job", state: "running", title: "Export", canControl: false } as const;
@@ -101,8 +101,7 @@ test("an entry has its title, a readable preview and the open runs, also outside
   server.publish("a", "tool", "after the question");
   await shows({ title: "Refund", preview: "Send it?", runs: [{ ...running, state: "waiting" }, { id: "later", state: "running", title: "", canControl: true }] });
   for (const run of [job, later]) run.end("completed");
-  await until(() => feed.summaries.get("a")?.runs.length === 0);
-  assert.equal((await client.latest()).summaries.get("a")?.preview, "after the question");
+  await shows({ title: "Refund", preview: "after the question", runs: [] });
   assert.deepEqual(updated, ["a", "b"]);
   server.removeMember("a", "alice");
   await until(() => !feed.summaries.has("a"));

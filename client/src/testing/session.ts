@@ -112,8 +112,7 @@ export class Session implements Peer {
         const stored = (wanted.length > 0 ? wanted : categories).flatMap((category) => this.#house.stream.newest(conversation, category) ?? []);
         const [last] = stored.sort((a, b) => b.sequence - a.sequence);
         const event = last ? { type: "status", conversation, seq: last.sequence, subject: subjectOf(last), status: last.body } : { type: "empty", conversation };
-        const selected = this.#house.stream.of(conversation).filter(({ category }) => wanted.length === 0 || wanted.includes(category));
-        const summary = summaryOf(selected, this.#house.runs.outlines(conversation, this.user as string));
+        const summary = summaryOf(this.#house.stream.of(conversation), this.#house.runs.outlines(conversation, this.user as string));
         changes.take(JSON.stringify({ ...event, title: title || undefined, ...summary }));
       }
       changes.take(JSON.stringify({ type: "ready", conversation: null, truncated: false, limit: 200 }));

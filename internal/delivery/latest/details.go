@@ -3,6 +3,7 @@ package latest
 import (
 	"cmp"
 	"hash/maphash"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/store/runs"
@@ -18,9 +19,10 @@ type details struct {
 	plainLine string
 	plainSeq  uint64
 
-	outdated bool   // the client may have other details
-	urgent   bool   // because of a run's event
-	sent     uint64 // hash of the details that the client has
+	nextChangeAt time.Time // when the next changed event may be sent, unless it is urgent
+	outdated     bool      // the client may have other details
+	urgent       bool      // because of a run's event
+	sent         uint64    // hash of the details that the client has
 }
 
 var detailsSeed = maphash.MakeSeed()

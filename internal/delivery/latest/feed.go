@@ -164,18 +164,24 @@ func (f *Feed) signal() {
 	pause.Wake(f.wake)
 }
 
-func (f *Feed) wants(u *update) bool {
-	return (len(f.req.Categories) == 0 || slices.Contains(f.req.Categories, u.category)) && f.sink.MayReceive(u.subject)
+func (f *Feed) selects(u *update) bool {
+	return len(f.req.Categories) == 0 || slices.Contains(f.req.Categories, u.category)
 }
 
-// offer queues a live status and sends it if it is due.
+// offer queues a live status and sends it if it is due. One of another category can only change
+// the preview.
 func (f *Feed) offer(e *entry, u *update) {
-	if !f.wants(u) {
+	if !f.selects(u) && !u.isPlain() || !f.sink.MayReceive(u.subject) {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	e.push(u)
+	if f.selects(u) {
+		e.push(u)
+	} else {
+		e.notePlain(u)
+		e.outdated = true
+	}
 	f.sendLocked(e)
 	f.sendReadyLocked()
 }
@@ -224,6 +230,7 @@ func (f *Feed) sendLocked(e *entry) {
 		}
 		e.queue = slices.Delete(e.queue, 0, 1)
 		e.nextSendAt = now.Add(Interval)
+		e.nextChangeAt = e.nextSendAt
 		e.notePlain(u)
 		details, _ := f.takeDetailsLocked(e)
 		f.announceLocked(e, u.event(details))
@@ -233,13 +240,13 @@ func (f *Feed) sendLocked(e *entry) {
 	case !e.announced:
 		details, _ := f.takeDetailsLocked(e)
 		f.announceLocked(e, conversationEvent(TypeEmpty, e.id, details))
-	case !e.urgent && now.Before(e.nextSendAt):
-		f.sendAtLocked(e, e.nextSendAt)
+	case !e.urgent && now.Before(e.nextChangeAt):
+		f.sendAtLocked(e, e.nextChangeAt)
 	case !f.sink.HasRoom():
 		f.sendAtLocked(e, now.Add(backpressureRetry))
 	default:
 		if details, changed := f.takeDetailsLocked(e); changed {
-			e.nextSendAt = now.Add(Interval)
+			e.nextChangeAt = now.Add(Interval)
 			f.sink.Send(conversationEvent(TypeChanged, e.id, details))
 		}
 	}

@@ -261,10 +261,10 @@ func (f *Feed) load() (more bool, err error) {
 	last, plain := map[status.ConversationID]*update{}, map[status.ConversationID][]*update{}
 	for _, m := range stored {
 		u := newUpdate(m.Subject, m.Sequence, m.Header, m.Data)
-		if u == nil || !f.wants(u) {
+		if u == nil || !f.sink.MayReceive(u.subject) {
 			continue
 		}
-		if c := u.conversation; last[c] == nil || last[c].sequence < u.sequence {
+		if c := u.conversation; f.selects(u) && (last[c] == nil || last[c].sequence < u.sequence) {
 			last[c] = u
 		}
 		plain[u.conversation] = append(plain[u.conversation], u)

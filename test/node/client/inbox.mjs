@@ -196,7 +196,7 @@ describe("an inbox", { concurrency: true }, () => {
       await publish(c, "tool", "after the question");
       await shows("Send it?", [{ ...run, state: "waiting" }]);
       await worker.end("cancelled");
-      await shows("Dear customer", []); // the later status is not of the feed's categories
+      await shows("after the question", []);
       assert.equal(sidebar.get().conversations[0].status, status);
     });
   }
