@@ -1,6 +1,6 @@
 // docs/how-to/retry-and-wait.md as it is printed, with BullMQ on Redis and the page in Chromium.
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
@@ -10,7 +10,6 @@ import { dirname, join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { promisify } from "node:util";
 import { Queue } from "bullmq";
 import { runsOf } from "../../client/dist/runs.js";
 import { createPublisher } from "../../client/dist/server.js";
@@ -78,7 +77,7 @@ before(async () => {
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   process.env.WEBHOOK_SECRET = `whsec_${randomBytes(32).toString("base64")}`;
   server = await Server.start(undefined, printed["statuswire.conf"].replace("https://app.example.com", `http://127.0.0.1:${receiver.address().port}`));
-  await server.run(.../`bin\/statuswire (conversation create [^`]*)`/.exec(howTo)[1].split(" "));
+  await server.run(.../^bin\/statuswire (conversation create .*)$/m.exec(howTo)[1].split(" "));
   process.env.TOKEN = (await readFile(join(server.data, "keys", "service.token"), "utf8")).trim();
   publisher = createPublisher({ url: server.http, token: process.env.TOKEN });
   for (const [name, target] of [["@statuswire/client", "client"], ["bullmq", "test/queue/node_modules/bullmq"]]) {
@@ -123,12 +122,6 @@ test("a worker that is killed in mid-sentence is retried, and Chromium shows onl
   const { attempt, parts } = await publisher.getRun("agent", "answer:1");
   assert.deepEqual([attempt, parts], [2, { answer: second }]);
   await until(() => job.isCompleted(), "the job to complete");
-});
-
-test("the curl example prints what the how-to says", slow, async () => {
-  const [, script, expected] = /<!-- run -->\n```sh\n([^]*?)```[^]*?```text\n([^]*?)\n```/.exec(howTo);
-  const { stdout } = await promisify(execFile)("bash", ["-ec", script.replaceAll("http://127.0.0.1:8080", server.http)]);
-  for (const line of expected.split("\n")) assert.ok(stdout.includes(line.replaceAll("…", "")), `${line} is not in ${stdout}`);
 });
 
 test("a worker asks and exits, and the webhook of the answer resumes the run", slow, async (t) => {

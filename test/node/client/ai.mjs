@@ -261,24 +261,26 @@ describe("a chat on runs", { concurrency: true }, () => {
     await chat.sendMessage({ text: "one" });
     assert.deepEqual([chat.status, chat.error.message, logged], ["error", "An error occurred.", ["secret"]]);
   });
+});
 
-  test("after 12,000 chunks and three earlier runs, a reload downloads little more than the text", MAY_HANG, async (t) => {
-    const place = await newChat();
-    const deltas = Array.from({ length: 12_000 }, (_, n) => delta(`w${n % 100} `));
-    const text = deltas.map((one) => one.delta).join("");
-    for (let n = 0; n < 3; n++) await (await answering(...opening(), ...deltas, ...closing())({ chatId: place.id })).finished;
-    const { answers, send } = onRuns(() => [...opening(), ...deltas]);
-    await send({ chatId: place.id });
-    const page = await open(t, place);
-    await eventually(async () => (await page.runs.get(answers[0].run.id)).parts.chat?.endsWith(text));
-    page.bytes = 0;
-    const resumed = page.chat.resumeStream();
-    await page.shows(text);
-    answers[0].end(...closing());
-    await resumed;
-    t.diagnostic(`a reload downloaded ${(page.bytes / text.length).toFixed(2)} times the text`);
-    assert.ok(page.bytes < 2 * text.length + 4_096, `${page.bytes} bytes for ${text.length}`);
-  });
+// It blocks the event loop for seconds. Beside it, the server would close another test's new
+// connection before the request is written.
+test("after 12,000 chunks and three earlier runs, a reload downloads little more than the text", MAY_HANG, async (t) => {
+  const place = await newChat();
+  const deltas = Array.from({ length: 12_000 }, (_, n) => delta(`w${n % 100} `));
+  const text = deltas.map((one) => one.delta).join("");
+  for (let n = 0; n < 3; n++) await (await answering(...opening(), ...deltas, ...closing())({ chatId: place.id })).finished;
+  const { answers, send } = onRuns(() => [...opening(), ...deltas]);
+  await send({ chatId: place.id });
+  const page = await open(t, place);
+  await eventually(async () => (await page.runs.get(answers[0].run.id)).parts.chat?.endsWith(text));
+  page.bytes = 0;
+  const resumed = page.chat.resumeStream();
+  await page.shows(text);
+  answers[0].end(...closing());
+  await resumed;
+  t.diagnostic(`a reload downloaded ${(page.bytes / text.length).toFixed(2)} times the text`);
+  assert.ok(page.bytes < 2 * text.length + 4_096, `${page.bytes} bytes for ${text.length}`);
 });
 
 const backEnds = {
