@@ -158,6 +158,15 @@ func TestAPI(t *testing.T) {
 		"a trickling line is cut off": {
 			Options{BodyTimeout: 100 * time.Millisecond}, ndjson, pacing{append([]string{line}, strings.Split(line, "")...), 50 * time.Millisecond}, []string{"408", `"line":2,"stored":1`},
 		},
+		"the server's own slowness does not cut an array off": {
+			Options{BodyTimeout: 100 * time.Millisecond, CheckRun: func(context.Context, status.ConversationID, status.Category, []byte) *status.Error {
+				time.Sleep(time.Second) // on the fake clock
+				return nil
+			}}, http.Header{}, pacing{[]string{"[" + line + ",", line + ",", line + "]"}, 10 * time.Millisecond}, []string{"200 OK", `"stored":3`},
+		},
+		"a trickling array is cut off": {
+			Options{BodyTimeout: 100 * time.Millisecond}, http.Header{}, pacing{[]string{"[" + line + ",", line + ",", line + ",", line + "]"}, 60 * time.Millisecond}, []string{"408"},
+		},
 		"a trickling JSON body is cut off": {
 			Options{BodyTimeout: 100 * time.Millisecond}, http.Header{}, pacing{strings.Split(line, ""), 50 * time.Millisecond}, []string{"408"},
 		},

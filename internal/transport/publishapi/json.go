@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -31,6 +32,7 @@ func (p *publication) readJSON() *failure {
 	if p.request.ContentLength > maxArrayBytes {
 		return p.reject(errBodyTooLarge, noPosition)
 	}
+	deadline := time.Now().Add(p.api.opts.BodyTimeout)
 	p.request.SetReadTimeout(p.api.opts.BodyTimeout)
 	r := readers.Get().(*bufio.Reader)
 	r.Reset(&limitedReader{p.request, maxArrayBytes})
@@ -51,7 +53,7 @@ func (p *publication) readJSON() *failure {
 		return p.reject(asStatusError(err), noPosition)
 	case first == '[':
 		p.format = formatArray
-		return p.readArray(r)
+		return p.readArray(r, deadline)
 	}
 	payload, err := io.ReadAll(io.LimitReader(r, maxLineBytes+1))
 	if err != nil {
@@ -66,9 +68,17 @@ func (p *publication) readJSON() *failure {
 	return p.flush()
 }
 
-// readArray validates every element before it stores the first.
-func (p *publication) readArray(r *bufio.Reader) *failure {
-	if index, refusal := splitArray(r, p.add); refusal != nil {
+// readArray validates every element before it stores the first. The time that this takes does not
+// count against the deadline for sending the body.
+func (p *publication) readArray(r *bufio.Reader, deadline time.Time) *failure {
+	add := func(element []byte, index int) *status.Error {
+		left := time.Until(deadline)
+		refusal := p.add(element, index)
+		deadline = time.Now().Add(left)
+		p.request.SetReadTimeout(left)
+		return refusal
+	}
+	if index, refusal := splitArray(r, add); refusal != nil {
 		return p.reject(refusal, index)
 	}
 	if len(p.pending) > p.api.burst {
