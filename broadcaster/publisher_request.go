@@ -14,13 +14,22 @@ import (
 // runRequest sends a request about a run, and retries it as Publish does. wait is the duration of
 // its long poll.
 func (p *Publisher) runRequest(ctx context.Context, subject string, request status.RunRequest, wait time.Duration) (state status.Run, err error) {
+	reply, err := p.rawRunRequest(ctx, subject, request, wait)
+	if err == nil {
+		err = json.Unmarshal(reply, &state)
+	}
+	return state, err
+}
+
+// rawRunRequest is like runRequest, but does not decode the reply.
+func (p *Publisher) rawRunRequest(ctx context.Context, subject string, request status.RunRequest, wait time.Duration) ([]byte, error) {
 	shorten.Request(&request)
 	body, err := strictjson.Encode(request)
 	if err != nil {
-		return state, status.ErrNotJSON.Withf("run %q: %s: %v", request.Run, request.Op, err)
+		return nil, status.ErrNotJSON.Withf("run %q: %s: %v", request.Run, request.Op, err)
 	}
 	if len(body) > status.MaxMessageBytes {
-		return state, status.ErrTooLarge.Withf("run %q: %s: request has %d bytes, at most %d are allowed", request.Run, request.Op, len(body), status.MaxMessageBytes)
+		return nil, status.ErrTooLarge.Withf("run %q: %s: request has %d bytes, at most %d are allowed", request.Run, request.Op, len(body), status.MaxMessageBytes)
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout+wait)
 	defer cancel()
@@ -32,13 +41,12 @@ func (p *Publisher) runRequest(ctx context.Context, subject string, request stat
 		if err == nil {
 			refusal := status.ErrorOf(m.Data)
 			if refusal == nil {
-				err = json.Unmarshal(m.Data, &state)
-				return state, err
+				return m.Data, nil
 			}
 			err = refusal
 		}
 		if !retryable(err) || request.Cursor != "" || !backoff.Wait(ctx.Done()) {
-			return state, fmt.Errorf("run %q: %s: %w", request.Run, request.Op, err)
+			return nil, fmt.Errorf("run %q: %s: %w", request.Run, request.Op, err)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -134,19 +135,17 @@ func (o RunOptions) startRequest() status.RunRequest {
 func (r *Run) Attempt() status.Attempt { return max(r.attempt, 1) }
 
 // Get returns the run with its whole text, questions and answers.
-func (r *Run) Get(ctx context.Context) (status.Run, error) {
+func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
+	page := func(cursor string) ([]byte, error) {
+		return r.p.rawRunRequest(ctx, status.Subject(r.c, status.RunRequests), status.RunRequest{Op: "get", Run: r.id, Cursor: cursor}, 0)
+	}
 	for retries := 2; ; retries-- {
-		state, err := r.call(ctx, status.RunRequest{Op: "get"}, 0)
+		reply, err := page("")
 		if err != nil {
 			return state, err
 		}
-		for err == nil && state.More != "" {
-			var page status.Run
-			page, err = r.call(ctx, status.RunRequest{Op: "get", Cursor: state.More}, 0)
-			for part, text := range page.Parts {
-				state.Parts[part] += text
-			}
-			state.More = page.More
+		if reply, err = runop.JoinPages(reply, page); err == nil {
+			err = json.Unmarshal(reply, &state)
 		}
 		if err == nil || retries == 0 || !retryable(err) {
 			return state, err

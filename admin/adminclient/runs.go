@@ -2,8 +2,10 @@ package adminclient
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,17 +31,16 @@ func (c *Client) Runs(ctx context.Context, id status.ConversationID, states stri
 }
 
 // Run returns a run with its questions and its whole text.
-func (c *Client) Run(ctx context.Context, id status.ConversationID, run string) (status.Run, error) {
-	request := map[string]any{"id": id, "run": run}
-	whole, err := adminrpc.Request[status.Run](ctx, c.caller, "run.show", request)
-	for err == nil && whole.More != "" {
-		var page status.Run
-		request["cursor"] = whole.More
-		page, err = adminrpc.Request[status.Run](ctx, c.caller, "run.show", request)
-		for part, text := range page.Parts {
-			whole.Parts[part] += text
-		}
-		whole.More = page.More
+func (c *Client) Run(ctx context.Context, id status.ConversationID, run string) (whole status.Run, err error) {
+	page := func(cursor string) ([]byte, error) {
+		return adminrpc.Request[json.RawMessage](ctx, c.caller, "run.show", map[string]any{"id": id, "run": run, "cursor": cursor})
+	}
+	reply, err := page("")
+	if err == nil {
+		reply, err = runop.JoinPages(reply, page)
+	}
+	if err == nil {
+		err = json.Unmarshal(reply, &whole)
 	}
 	return whole, err
 }

@@ -1,8 +1,6 @@
 package directory
 
-import (
-	"github.com/statuswire/statuswire/status"
-)
+import "github.com/statuswire/statuswire/status"
 
 // Change identifies what may have changed: one conversation, all conversations of a user or, if
 // both fields are empty, everything (for example after notifications were missed). When a
