@@ -139,7 +139,7 @@ test("an interrupt is answered once, and only by a member", MAY_HANG, async () =
   assert.deepEqual(calls.map(({ input }) => input.resume), [undefined, resume]);
 });
 
-test("many turns in a minute meet no limit, and connecting again doubles nothing", MAY_HANG, async () => {
+test("many turns in a minute meet no limit, and reconnecting duplicates nothing", MAY_HANG, async () => {
   const alice = tab(await newThread(), "alice", 0);
   const refused = await server.refusals();
   for (let turn = 1; turn <= 40; turn++) {

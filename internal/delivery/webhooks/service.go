@@ -33,8 +33,8 @@ const (
 type Options struct {
 	// Timeout limits a request. Default 15 s.
 	Timeout time.Duration
-	// FirstRetry is the delay after an event's first failure. It doubles up to MaxRetry.
-	// Default 1 s and 10 min.
+	// FirstRetry is the delay after an event's first failure. Each later one is twice as long, up to
+	// MaxRetry. Default 1 s and 10 min.
 	FirstRetry, MaxRetry time.Duration
 	// RetryFor is the age after which an event is dropped when it fails again. Default 24 h.
 	RetryFor time.Duration
