@@ -1,6 +1,7 @@
 package broadcaster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -24,14 +25,14 @@ const maxReplacementBytes = 6 * maxDeltaBytes
 // Part returns the writer for the named part of the run's output. Write returns once the text
 // is stored, and retries as Publish does. It buffers an incomplete rune, and replaces invalid
 // UTF-8 with U+FFFD. After an error every later Write fails too, so that the text has no gap.
-// Writing still works after a cancel request.
+// Writing still works after a cancel request. For many small writes, use BufferedPart.
 func (r *Run) Part(name string) io.Writer { return r.part(name) }
 
 // Replace replaces the text of a part, in a run that was started with RunOptions.Replace. Text
 // that does not fit into one status reaches viewers in several steps. Errors are as for Part.
 func (r *Run) Replace(name, text string) error {
 	w := r.part(name)
-	w.mu.Lock()
+	w.lockAfterFlush()
 	defer w.mu.Unlock()
 	first := text
 	if encoded, _ := strictjson.Encode(text); len(encoded) > maxReplacementBytes {
@@ -40,7 +41,7 @@ func (r *Run) Replace(name, text string) error {
 	if w.partialRune = nil; w.err == nil {
 		w.err = w.send(r.lifetimeCtx, []byte(first), true)
 	}
-	_, err := w.write([]byte(text[len(first):]))
+	_, err := w.write(r.lifetimeCtx, []byte(text[len(first):]))
 	return err
 }
 
@@ -53,9 +54,12 @@ func (r *Run) part(name string) *partWriter {
 	return r.parts[name]
 }
 
-// flush sends the incomplete runes that the part writers have buffered. It returns a writer's
-// error, if any.
-func (r *Run) flush(ctx context.Context) (err error) {
+// finishParts sends the buffered text and then the part writers' incomplete runes. The error
+// reports lost text.
+func (r *Run) finishParts(ctx context.Context) (err error) {
+	if err := r.buffer.Close(ctx); err != nil {
+		return err
+	}
 	r.mu.Lock()
 	writers := slices.Collect(maps.Values(r.parts))
 	r.mu.Unlock()
@@ -82,12 +86,20 @@ type partWriter struct {
 }
 
 func (w *partWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
+	w.lockAfterFlush()
 	defer w.mu.Unlock()
-	return w.write(p)
+	return w.write(w.run.lifetimeCtx, p)
 }
 
-func (w *partWriter) write(p []byte) (int, error) {
+// lockAfterFlush locks w once the run's buffered text is stored, so that nothing overtakes it.
+func (w *partWriter) lockAfterFlush() {
+	// Sending has its own time limit. Giving up earlier would set w.err and lose buffered text.
+	err := w.run.Flush(context.Background())
+	w.mu.Lock()
+	w.err = cmp.Or(w.err, err)
+}
+
+func (w *partWriter) write(ctx context.Context, p []byte) (int, error) {
 	data := p
 	if len(w.partialRune) > 0 {
 		data = slices.Concat(w.partialRune, p)
@@ -102,9 +114,9 @@ func (w *partWriter) write(p []byte) (int, error) {
 			w.partialRune = slices.Clone(data)
 			return len(p), nil
 		}
-		if w.err = w.send(w.run.lifetimeCtx, data[:n], false); w.err == nil {
+		if w.err = w.send(ctx, data[:n], false); w.err == nil {
 			data = data[n:]
-		} else if cause := context.Cause(w.run.lifetimeCtx); cause != nil {
+		} else if cause := context.Cause(ctx); cause != nil {
 			w.err = fmt.Errorf("run %q: %w", w.run.id, cause)
 		}
 	}

@@ -76,6 +76,9 @@ func (r *Run) AskWithoutWaiting(ctx context.Context, q Question) (status.Questio
 }
 
 func (r *Run) ask(ctx context.Context, q Question) (status.Run, error) {
+	if err := r.Flush(ctx); err != nil {
+		return status.Run{}, err
+	}
 	return r.call(ctx, status.RunRequest{
 		Op: "ask", Attempt: r.attempt, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: durationOrNone(q.Timeout), Metadata: q.Metadata,
 	}, 0)

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -61,6 +62,12 @@ type RunOptions struct {
 	IfNewest *string
 	// Replace allows Run.Replace.
 	Replace bool
+
+	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms.
+	FlushInterval time.Duration
+	// BufferBytes is how much text Run.BufferedPart holds, over all parts, before Write blocks.
+	// Default 1 MiB.
+	BufferBytes int
 }
 
 // Run is a run in progress. It sends heartbeats until End or Detach is called, or the context of StartRun
@@ -71,10 +78,12 @@ type Run struct {
 	id          string
 	category    status.Category
 	attempt     status.Attempt  // 0 if RunOptions has none
+	startCtx    context.Context // as given to StartRun
 	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
 	stop        context.CancelCauseFunc
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
+	buffer      *textbuffer.Buffer
 
 	mu    sync.Mutex // guards parts
 	parts map[string]*partWriter
@@ -90,6 +99,9 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	r := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, "engine"), parts: map[string]*partWriter{}}
 	if _, err := status.ParseCategory(string(r.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
+	}
+	if opts.FlushInterval < 0 || opts.BufferBytes < 0 {
+		return nil, status.ErrBadRequest.Withf("FlushInterval is %v and BufferBytes is %d: neither may be negative", opts.FlushInterval, opts.BufferBytes)
 	}
 	state, err := r.call(ctx, opts.startRequest(), 0)
 	switch {
@@ -109,7 +121,14 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	if err != nil {
 		return nil, fmt.Errorf("run %q: %w", id, err)
 	}
-	r.lifetimeCtx, r.stop = context.WithCancelCause(ctx)
+	lifetimeCtx, endLifetime := context.WithCancelCause(ctx)
+	// Text that the buffer has accepted is still sent after ctx ends, as at a shutdown.
+	sendCtx, stopSending := context.WithCancelCause(context.WithoutCancel(ctx))
+	r.startCtx, r.lifetimeCtx, r.buffer = ctx, lifetimeCtx, r.newBuffer(sendCtx, opts)
+	r.stop = func(cause error) {
+		endLifetime(cause)
+		stopSending(cause)
+	}
 	r.ctx, r.cancel = context.WithCancelCause(r.lifetimeCtx)
 	r.applyState(state, nil)
 	go r.sendHeartbeats(timeout / 4)
@@ -136,6 +155,9 @@ func (r *Run) Attempt() status.Attempt { return max(r.attempt, 1) }
 
 // Get returns the run with its whole text, questions and answers.
 func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
+	if err := r.Flush(ctx); err != nil {
+		return state, err
+	}
 	page := func(cursor string) ([]byte, error) {
 		return r.p.rawRunRequest(ctx, status.Subject(r.c, status.RunRequests), status.RunRequest{Op: "get", Run: r.id, Cursor: cursor}, 0)
 	}
@@ -157,7 +179,9 @@ func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
 // while it waits for an answer. The error tells whether a part has lost text.
 func (r *Run) Detach(ctx context.Context) error {
 	defer r.stop(errDetached)
-	return r.flush(ctx)
+	ctx, cancel := r.finalContext(ctx)
+	defer cancel()
+	return r.finishParts(ctx)
 }
 
 func durationOrNone(d time.Duration) string {
@@ -202,8 +226,8 @@ func (r *Run) applyState(state status.Run, err error) {
 }
 
 // Context returns a context that is canceled when a user cancels the run, the run ends, a later
-// attempt starts, or the context of StartRun ends. In the first three cases, context.Cause matches
-// ErrRunCancelled, status.ErrRunEnded and status.ErrWrongAttempt.
+// attempt starts, buffered text is lost, or the context of StartRun ends. In the first three cases,
+// context.Cause matches ErrRunCancelled, status.ErrRunEnded and status.ErrWrongAttempt.
 func (r *Run) Context() context.Context { return r.ctx }
 
 // poll waits for an event after rev. It returns nats.ErrTimeout if the connection reconnects,
@@ -235,6 +259,9 @@ func (r *Run) call(ctx context.Context, request status.RunRequest, wait time.Dur
 
 // Publish sends a status that belongs to the run.
 func (r *Run) Publish(ctx context.Context, m status.Message) (Ack, error) {
+	if err := r.Flush(ctx); err != nil {
+		return Ack{}, err
+	}
 	return r.publish(ctx, m, runFields{})
 }
 
@@ -268,13 +295,14 @@ func (r *Run) publish(ctx context.Context, m status.Message, fields runFields) (
 // PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
 func (r *Run) End(ctx context.Context, result any, cause error) error {
 	defer r.stop(status.ErrRunEnded)
-	if ctx.Err() != nil {
-		ctx = context.WithoutCancel(ctx)
-	}
-	flushErr := r.flush(ctx)
+	ctx, cancel := r.finalContext(ctx)
+	defer cancel()
+	flushErr := r.finishParts(ctx)
 	switch {
 	case errors.Is(cause, ErrRunCancelled), errors.Is(cause, context.Canceled) && errors.Is(context.Cause(r.ctx), ErrRunCancelled):
 		return r.end(ctx, status.RunRequest{State: status.RunCancelled})
+	case errors.Is(cause, context.Canceled) && flushErr != nil: // lost text has ended Context
+		return r.fail(ctx, flushErr)
 	case cause != nil:
 		return r.fail(ctx, cause)
 	case flushErr != nil:
@@ -290,6 +318,26 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 		return errors.Join(err, r.fail(ctx, err))
 	}
 	return err
+}
+
+// finalContext returns the context for a worker's last requests. Callers often pass Context, which
+// a user's cancel or the run's own end event must not interrupt here.
+func (r *Run) finalContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	final, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	if ctx.Err() != nil {
+		return final, cancel
+	}
+	unregister := context.AfterFunc(ctx, func() {
+		endedByRun := r.startCtx.Err() == nil && errors.Is(context.Cause(ctx), context.Cause(r.ctx))
+		if errors.Is(ctx.Err(), context.Canceled) && !endedByRun {
+			cancel()
+		}
+	})
+	stopTimer := func() {}
+	if deadline, ok := ctx.Deadline(); ok {
+		final, stopTimer = context.WithDeadline(final, deadline)
+	}
+	return final, func() { unregister(); stopTimer(); cancel() }
 }
 
 func (r *Run) fail(ctx context.Context, cause error) error {
