@@ -38,6 +38,7 @@ export type ErrorKind =
   | "bad_queue"
   | "ahead_of_stream"
   | "refused"
+  | "buffer_full"
   // UnavailableError
   | "unavailable"
   | "overloaded"

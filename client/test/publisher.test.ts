@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as settle } from "node:timers/promises";
 import { inspect } from "node:util";
 import fc from "fast-check";
 import { type Chunk, ChunkDecoder, ChunkEncoder } from "../src/ai/format.ts";
@@ -51,6 +52,80 @@ test("writes are coalesced, stay in order with statuses, and are retried with th
   assert.equal(new Set(sent.map(({ id }) => id)).size, 3);
   assert.deepEqual([await run.end({ error: "late" }), ends], ["completed", [{ state: "completed", result: 1 }]]);
   assert.throws(() => run.part("answer").write("d"), { kind: "closed" });
+});
+
+for (const flushMillis of [undefined, 500]) {
+  test(`the first text is sent at once, and later text in windows of ${flushMillis ?? 40} ms`, mayHang, async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const interval = flushMillis ?? 40;
+    const { publisher, sent } = scripted();
+    const run = await publisher.startRun("c1", { flushMillis });
+    for (const [millis, part, written, expected] of [
+      [0, "a", "1", ["1"]],
+      [1, "a", "2", []],
+      [1, "b", "3", []],
+      [interval - 3, "a", "4", []],
+      [1, "a", "", ["24", "3"]],
+      [interval, "a", "5", ["5"]],
+    ] as const) {
+      t.mock.timers.tick(millis);
+      run.part(part).write(written);
+      await settle();
+      assert.deepEqual(sent.splice(0).map(({ text }) => text), expected);
+    }
+    await run.end();
+  });
+}
+
+test("a flush, a status, a question, a half-full buffer and the end do not wait for the window", mayHang, async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const { publisher, sent } = scripted();
+  const run = await publisher.startRun("c1", { bufferLength: 20 });
+  const part = run.part("a");
+  for (const [text, act] of Object.entries({
+    first: () => settle(),
+    flush: () => part.flush(),
+    status: () => run.publish({ category: "tool", text: "status" }),
+    question: () => run.askWithoutWaiting("Go?"),
+    "ten letters": () => run.ready(),
+    end: () => run.end(),
+  })) {
+    part.write(text);
+    await act();
+    assert.equal(sent.findLast(({ append }) => append === "a")?.text, text);
+  }
+});
+
+test("a write beyond the bound throws and fails the run, after the accepted text is stored", mayHang, async () => {
+  const { publisher, sent, ends } = scripted();
+  const run = await publisher.startRun("c1", { bufferLength: 10 });
+  run.part("a").write("12345");
+  run.part("b").write("67890");
+  const ready = run.ready();
+  for (const text of ["x", ""]) assert.throws(() => run.part("a").write(text), { kind: "buffer_full" });
+  await assert.rejects(ready, { kind: "buffer_full" });
+  await assert.rejects(run.end({ state: "completed" }), { kind: "buffer_full" });
+  assert.deepEqual([sent.map(({ text }) => text), ends.map(({ state }) => state), run.signal.aborted], [["12345", "67890"], ["failed"], true]);
+});
+
+test("by default, one synchronous loop can write as much as any server can store", mayHang, async () => {
+  const run = await scripted(() => refusal(400, 20308, "too much text")).publisher.startRun("c1");
+  const mebibyte = "x".repeat(2 ** 20);
+  for (let part = 0; part < 64; part++) run.part(part).write(mebibyte);
+  assert.throws(() => run.part(0).write("x"), { kind: "buffer_full" });
+  await assert.rejects(run.end());
+});
+
+test("replaced text does not count towards the bound", mayHang, async () => {
+  const { publisher, sent } = scripted();
+  const run = await publisher.startRun("c1", { replace: true, bufferLength: 10 });
+  for (const text of ["1111", "2222", "3333", "4444"]) {
+    run.replace("plan", text);
+    void run.publish({ category: "tool", text: "status" });
+  }
+  run.part("log").write("123456");
+  assert.equal(await run.end(), "completed");
+  assert.deepEqual(sent.slice(-3).map(({ text }) => text), ["4444", "status", "123456"]);
 });
 
 test("no delta splits a surrogate pair or exceeds the size of a status", mayHang, async () => {
@@ -141,6 +216,8 @@ test("invalid ids and timeouts are rejected before a request", async () => {
   await assert.rejects(publisher.publish("../admin", { category: "tool", text: "x" }), { kind: "bad_conversation" });
   await assert.rejects(publisher.startRun("c1", { id: ".." }), /not a valid run id/);
   await assert.rejects(publisher.startRun("c1", { timeoutMillis: NaN }), /timeoutMillis/);
+  for (const flushMillis of [-1, NaN, Infinity]) await assert.rejects(publisher.startRun("c1", { flushMillis }), /flushMillis is/);
+  for (const bufferLength of [0, NaN, "1" as never]) await assert.rejects(publisher.startRun("c1", { bufferLength }), /bufferLength is/);
   for (const id of ["", "a\u0000", "\ud83d", "é".repeat(129), 1.5, 2 ** 53]) await assert.rejects(publisher.startRun("c1", { id }), /not a valid run id/);
   for (const timeout of ["7 days", "5", 5 as never]) await assert.rejects(publisher.startRun("c1", { timeout }), /timeout is/);
   for (const attempt of [0, 1.5, "2" as never]) await assert.rejects(publisher.startRun("c1", { attempt }), /an integer from 1/);

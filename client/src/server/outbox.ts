@@ -1,14 +1,30 @@
 // A run's outgoing statuses. One request is in flight at a time, so retries keep the
-// order; text that is written meanwhile is coalesced.
+// order; text that is written meanwhile, or within the same window, is coalesced.
 
-import { bad, shown } from "../checks.ts";
-import { deferred } from "../deferred.ts";
+import { bad, check, shown } from "../checks.ts";
+import { type Deferred, deferred } from "../deferred.ts";
 import { RequestError } from "../errors.ts";
 import type { Acknowledgement, OutgoingStatus, RunFields } from "./api.ts";
 import { prefixWithin, wellFormed } from "./text.ts";
+import { MergeWindow } from "./window.ts";
+
+export interface BufferOptions {
+  /** The first text is sent at once, and later text is merged for so long. Default 40; at most a minute. With 0, text waits only for the request in flight. */
+  readonly flushMillis?: number | undefined;
+  /**
+   * The most text, as string length over all parts, that may wait to be stored. A write beyond it throws with
+   * the kind `buffer_full` and fails the run. Default 64 Mi, which is the most that a server can store for a run.
+   */
+  readonly bufferLength?: number | undefined;
+}
+
+export function checkBufferOptions({ flushMillis, bufferLength }: BufferOptions): void {
+  check("flushMillis", flushMillis, typeof flushMillis === "number" && flushMillis >= 0 && flushMillis <= 60_000, "a number from 0 to 60000");
+  check("bufferLength", bufferLength, typeof bufferLength === "number" && bufferLength >= 1, "a number from 1");
+}
 
 export interface PartWriter {
-  /** Queues text of any length; empty or missing text is skipped. Throws if the run has ended or an earlier write has failed. */
+  /** Queues text; empty or missing text is skipped. Throws if the run has ended, an earlier write has failed or `bufferLength` is exceeded. */
   write(text: string | null | undefined): void;
   /** Resolves when everything written to the run so far is stored. */
   flush(): Promise<void>;
@@ -23,12 +39,16 @@ interface Part {
 }
 
 interface Delta {
+  readonly part: string;
   text: string;
   replace: boolean;
 }
 
 /** The rest of a status's 65,536 bytes is left for its other fields. */
 const maxDeltaBytes = 60_000;
+/** The upper limit of the setting `runs.text`. A string's length never exceeds its bytes in UTF-8. */
+const defaultBufferLength = 64 * 2 ** 20;
+const maxHighWaterMark = 2 ** 20;
 
 const endsInHalfAPair = (text: string): boolean => /[\ud800-\udbff]/.test(text.slice(-1));
 
@@ -38,14 +58,27 @@ export class Outbox {
   readonly #parts = new Map<string, Part>();
   /** By part, the queued text that has not begun to be sent. */
   readonly #unsent = new Map<string, Delta>();
+  /** The deltas that are not completely stored, oldest first. */
+  readonly #buffered = new Set<Delta>();
+  readonly #window: MergeWindow;
+  readonly #maxLength: number;
+  readonly #highWaterMark: number;
+  /** Of all text in `#buffered`. */
+  #length = 0;
+  #waitingForSpace: Deferred<void> | undefined;
+  /** Unlike a failure, it lets the text that was accepted before be sent. */
+  #overflow: Error | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #failure: { readonly error: unknown } | undefined;
   #closed: Error | undefined;
 
   /** `onFailure` reports a lost delta. Nothing is sent after it, so a part never has a gap. */
-  constructor(send: Send, onFailure: (error: unknown) => void) {
+  constructor(send: Send, onFailure: (error: unknown) => void, { flushMillis = 40, bufferLength = defaultBufferLength }: BufferOptions) {
     this.#send = send;
     this.#onFailure = onFailure;
+    this.#window = new MergeWindow(flushMillis);
+    this.#maxLength = bufferLength;
+    this.#highWaterMark = Math.min(bufferLength / 2, maxHighWaterMark);
   }
 
   /** A part keeps the category of its first writer: order is guaranteed only within one. */
@@ -57,6 +90,7 @@ export class Outbox {
       if (typeof text !== "string") bad(`a part takes strings, not ${shown(text)}`);
       this.#throwIfClosed();
       const all = replace ? text : half + text;
+      this.#ensureSpace(all.length, replace ? name : undefined);
       half = endsInHalfAPair(all) ? all.slice(-1) : "";
       this.#queue(name, category, all.slice(0, all.length - half.length), replace);
     };
@@ -73,21 +107,69 @@ export class Outbox {
   async publish(status: OutgoingStatus): Promise<Acknowledgement> {
     this.#throwIfClosed();
     this.#unsent.clear();
+    this.#window.end();
     const { promise, resolve, reject } = deferred<Acknowledgement>();
     this.#last = this.#last.then(() => (this.#failure ? reject(this.#failure.error) : this.#send(status).then(resolve, reject)));
     return promise;
   }
 
   async flush(): Promise<void> {
+    this.#window.end();
     await this.#last;
     if (this.#failure) throw this.#failure.error;
+    if (this.#overflow) throw this.#overflow;
   }
 
   /** Later writes throw `reason`. What is queued is still sent. */
   close(reason: Error): void {
     if (this.#closed) return;
     this.#closed = reason;
-    for (const { finish } of this.#parts.values()) finish();
+    if (!this.#overflow) for (const { finish } of this.#parts.values()) finish();
+    this.#window.end();
+    this.#wake();
+  }
+
+  async ready(): Promise<void> {
+    for (;;) {
+      this.#throwIfClosed();
+      if (this.#length < this.#highWaterMark) return;
+      await (this.#waitingForSpace ??= deferred()).promise;
+    }
+  }
+
+  #wake(): void {
+    this.#waitingForSpace?.resolve();
+    this.#waitingForSpace = undefined;
+  }
+
+  /** Fails the run and throws unless text of this length fits. `replacing` is the part that it replaces, if any. */
+  #ensureSpace(length: number, replacing: string | undefined): void {
+    if (this.#length + length <= this.#maxLength) return;
+    // The server does not count replaced text towards its limit either.
+    const obsolete = this.#obsolete(replacing);
+    const needed = obsolete.reduce((sum, { text }) => sum - text.length, this.#length + length);
+    if (needed > this.#maxLength) {
+      this.#overflow = new RequestError("buffer_full", `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: await run.ready() between writes, or raise it`);
+      this.close(this.#overflow);
+      this.#onFailure(this.#overflow);
+      throw this.#overflow;
+    }
+    for (const delta of obsolete) this.#setText(delta, "");
+  }
+
+  /** The buffered deltas that a later replacement overwrites. */
+  #obsolete(replacing: string | undefined): Delta[] {
+    const newest = new Map<string, number>();
+    const deltas = [...this.#buffered];
+    for (const [index, { part, replace }] of deltas.entries()) if (replace) newest.set(part, index);
+    return deltas.filter(({ part }, index) => part === replacing || index < (newest.get(part) ?? 0));
+  }
+
+  #setText(delta: Delta, text: string): void {
+    this.#length += text.length - delta.text.length;
+    delta.text = text;
+    if (this.#length < this.#highWaterMark) this.#wake();
+    else this.#window.end();
   }
 
   #throwIfClosed(): void {
@@ -97,33 +179,40 @@ export class Outbox {
 
   #queue(part: string, category: string, text: string, replace: boolean): void {
     if (text === "" && !replace) return;
-    const queued = this.#unsent.get(part);
-    if (queued !== undefined) {
-      queued.text = (replace ? "" : queued.text) + wellFormed(text);
-      queued.replace ||= replace;
-      return;
-    }
+    const delta = this.#unsent.get(part) ?? this.#newDelta(part, category, replace);
+    delta.replace ||= replace;
+    this.#setText(delta, (replace ? "" : delta.text) + wellFormed(text));
+  }
+
+  #newDelta(part: string, category: string, replace: boolean): Delta {
     // Later text must not overtake a replacement by joining text that was queued before it.
     if (replace) for (const [other, unsent] of this.#unsent) if (!unsent.replace) this.#unsent.delete(other);
-    const delta = { text: wellFormed(text), replace };
+    const delta = { part, text: "", replace };
     this.#unsent.set(part, delta);
-    this.#last = this.#last.then(() => {
+    this.#buffered.add(delta);
+    const { ended } = this.#window;
+    this.#last = this.#last.then(async () => {
+      if (ended) await ended;
+      if (!this.#closed) this.#window.begin();
       if (this.#unsent.get(part) === delta) this.#unsent.delete(part);
-      return this.#sendText(part, category, delta);
+      await this.#sendText(category, delta);
+      this.#buffered.delete(delta);
     });
+    return delta;
   }
 
   /** A long replacement is sent as one replacing delta and then appending ones. */
-  async #sendText(append: string, category: string, { text, replace }: Delta): Promise<void> {
+  async #sendText(category: string, delta: Delta): Promise<void> {
     try {
-      for (; (text !== "" || replace) && !this.#failure; replace = false) {
-        const piece = prefixWithin(text, maxDeltaBytes);
-        const { joined } = await this.#send({ category, append, text: piece, ...(replace && { replace }) });
+      for (let { replace } = delta; (delta.text !== "" || replace) && !this.#failure; replace = false) {
+        const piece = prefixWithin(delta.text, maxDeltaBytes);
+        const { joined } = await this.#send({ category, append: delta.part, text: piece, ...(replace && { replace }) });
         if (joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
-        text = text.slice(piece.length);
+        this.#setText(delta, delta.text.slice(piece.length));
       }
     } catch (error) {
       this.#failure = { error };
+      this.#wake();
       this.#onFailure(error);
     }
   }

@@ -7,14 +7,14 @@ import type { Question } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./api.ts";
 import { timeoutOf } from "./durations.ts";
-import type { PartWriter } from "./outbox.ts";
+import { type BufferOptions, checkBufferOptions, type PartWriter } from "./outbox.ts";
 import { getRun, type StoredRun } from "./stored.ts";
 import { maxTextBytes, shortened } from "./text.ts";
 import { type Answer, type AskOptions, type EndState, type Outcome, Worker } from "./worker.ts";
 
 export type { Answer, AskOptions, EndState, Outcome };
 
-export interface RunOptions {
+export interface RunOptions extends BufferOptions {
   /** Default: a random one. Without `attempt`, an existing id continues that run. */
   readonly id?: string | number | undefined;
   readonly title?: string | undefined;
@@ -65,6 +65,11 @@ export interface WorkerRun {
    * Viewers get more than 60 kB in several pieces.
    */
   replace(part: string | number, text: string, options?: { readonly category?: string | undefined }): void;
+  /**
+   * Resolves when the buffer is less than half full and holds less than 1 Mi. Await it before each write to
+   * slow a fast source down. Rejects if the run takes no more text.
+   */
+  ready(): Promise<void>;
   /** Publishes a status of the run, after the text written so far. */
   publish(status: OutgoingStatus): Promise<Acknowledgement>;
   /** Resolves with the first answer. Rejects with the signal's reason, or with kind `timeout` when the question expires. */
@@ -87,8 +92,9 @@ export interface WorkerRun {
 export async function startRun(api: Api, conversation: string, options: RunOptions): Promise<WorkerRun> {
   const id = checkId("run", options.id === undefined ? randomId() : options.id);
   const path = runPath(conversation, id);
+  checkBufferOptions(options);
   const started = await api.call("PUT", path, { body: startRequestOf(options) });
-  const worker = new Worker(api, conversation, id, started, options.attempt !== undefined);
+  const worker = new Worker(api, conversation, id, started, options.attempt !== undefined, options);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
     id,
@@ -102,6 +108,7 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
       if (started.replace !== true) bad("the run does not allow replacing: start it with `replace: true`");
       partOf(name, category).replace(text);
     },
+    ready: () => worker.outbox.ready(),
     publish: (status) => worker.outbox.publish(status),
     ask: (text, askOptions = {}) => worker.ask(text, askOptions),
     askWithoutWaiting: (text, askOptions = {}) => worker.openQuestion(text, askOptions),

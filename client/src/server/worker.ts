@@ -11,7 +11,7 @@ import { attemptOf, type Question, readQuestion } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { type Api, attemptMillis, questionPath, runPath } from "./api.ts";
 import { millisOf, timeoutOf } from "./durations.ts";
-import { Outbox } from "./outbox.ts";
+import { type BufferOptions, Outbox } from "./outbox.ts";
 import { maxTextBytes, shortened } from "./text.ts";
 
 export interface AskOptions {
@@ -59,20 +59,22 @@ export class Worker {
   readonly #fence: { readonly attempt?: number };
   readonly #path: string;
   readonly #stopped = new AbortController(); // ends the heartbeats and the poll
+  readonly #takenOver = new AbortController(); // ends the retries of statuses
   #run: Reply = { rev: 0 };
   #changed = deferred<void>();
   #ending: Promise<EndState> | undefined;
   #superseded: Error | undefined;
 
-  constructor(api: Api, conversation: string, id: string, started: Reply, hasAttempt: boolean) {
+  constructor(api: Api, conversation: string, id: string, started: Reply, hasAttempt: boolean, buffering: BufferOptions) {
     const path = runPath(conversation, id);
     this.#api = api;
     this.#path = path;
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
-      (status) => this.#write(() => api.publish(conversation, { ...status, run: id, ...this.#fence })),
+      (status) => this.#write(() => api.publish(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal)),
       (error) => void this.#lose(error),
+      buffering,
     );
     this.#update(started);
     // A cancelled run is not restarted: it still belongs to the earlier attempt.
@@ -169,6 +171,7 @@ export class Worker {
   #supersede(): Error {
     const error = new RequestError("refused", `a later attempt has taken over the run from attempt ${this.attempt}`, { code: "stale_attempt", errCode: 20311 });
     this.#superseded ??= Object.assign(error, { name: "AbortError" });
+    this.#takenOver.abort(this.#superseded);
     this.#stop(this.#superseded);
     return this.#superseded;
   }
