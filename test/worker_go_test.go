@@ -1,0 +1,87 @@
+//go:build e2e
+
+package test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// driveGoWorker is the workerDriver of package broadcaster.
+func driveGoWorker(t *testing.T, proxy *requestProxy, replies chan<- workerReply) func(workerCommand) {
+	proxied := &statuswire{DataDir: proxy.server.Load().DataDir, NATS: proxy.listenNATS(t)}
+	nc := connectAs(t, proxied, "service", nats.MaxReconnects(-1), nats.ReconnectWait(50*time.Millisecond))
+	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{Timeout: time.Minute})
+	testkit.Must(t, err)
+	commands := make(chan workerCommand, maxQueuedCommands)
+	t.Cleanup(func() { close(commands) })
+	go func() {
+		replies <- workerReply{Error: goWorkerError(runGoWorker(t.Context(), publisher, commands, replies))}
+	}()
+	return func(c workerCommand) { commands <- c }
+}
+
+func runGoWorker(ctx context.Context, publisher *broadcaster.Publisher, commands <-chan workerCommand, replies chan<- workerReply) error {
+	c := <-commands
+	run, err := publisher.StartRun(ctx, "c1", c.Run, broadcaster.RunOptions{Attempt: c.Attempt, Resume: c.Resume, BufferBytes: c.BufferBytes})
+	if err != nil {
+		return err
+	}
+	for ; c.Op != "end"; c = <-commands {
+		var value string
+		if value, err = performGoCommand(run, c); err != nil {
+			break
+		}
+		replies <- workerReply{Value: value}
+	}
+	return cmp.Or(err, run.End(run.Context(), nil, err))
+}
+
+func performGoCommand(run *broadcaster.Run, c workerCommand) (value string, err error) {
+	switch ctx := run.Context(); c.Op {
+	case "start":
+		value = fmt.Sprint(run.Attempt())
+	case "write":
+		_, err = io.WriteString(run.BufferedPart("answer"), c.Text)
+	case "flush":
+		err = run.Flush(ctx)
+	case "publish":
+		_, err = run.Publish(ctx, status.Message{Category: "progress", Text: c.Text})
+	case "ask":
+		answer, err := run.Ask(ctx, c.Text, "yes", "no")
+		return strings.Trim(string(answer.Value), `"`), err
+	case "wait":
+		<-ctx.Done()
+		err = context.Cause(ctx)
+	default:
+		err = errors.New("job_failed")
+	}
+	return value, err
+}
+
+func goWorkerError(err error) string {
+	if err == nil {
+		return ""
+	}
+	for code, target := range map[string]error{
+		"cancelled": broadcaster.ErrRunCancelled, "done": broadcaster.ErrRunDone, "stale_attempt": status.ErrWrongAttempt,
+		"attempt_taken": status.ErrAttemptTaken, "run_limit": status.ErrRunLimit,
+	} {
+		if errors.Is(err, target) {
+			return code
+		}
+	}
+	return err.Error()
+}
