@@ -27,10 +27,14 @@ func Decode(data []byte) ([]byte, error) {
 	return io.ReadAll(NewReader(bytes.NewReader(data)))
 }
 
-// NewReader is Decode for a stream. It blocks until it has read the first four bytes.
+// NewReader is Decode for a stream. It blocks until it can tell the encoding, which takes two to
+// four bytes.
 func NewReader(r io.Reader) io.Reader {
 	in := bufio.NewReader(r)
-	head, err := in.Peek(4)
+	head, err := in.Peek(2)
+	if err == nil && (head[0] >= BOM[0] || head[0] == 0 || head[1] == 0) {
+		head, err = in.Peek(4)
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return &utf16Reader{err: err}
 	}
@@ -69,6 +73,9 @@ type utf16Reader struct {
 
 func (r *utf16Reader) Read(p []byte) (int, error) {
 	for r.err == nil && len(r.decoded) < len(p) {
+		if len(r.decoded) > 0 && r.in.Buffered() < 2 {
+			break // the next read of a pipe may block
+		}
 		var c rune
 		if c, r.err = r.readRune(); r.err == nil {
 			r.decoded = utf8.AppendRune(r.decoded, c)
