@@ -94,7 +94,7 @@ func (c Caller) exchange(ctx context.Context, subject string, body []byte) ([]by
 		return nil, err
 	}
 	if code := m.Header.Get(micro.ErrorCodeHeader); code != "" {
-		return nil, replyError(code, m)
+		return nil, ReplyError(code, m)
 	}
 	return m.Data, nil
 }
@@ -136,8 +136,8 @@ func timeoutError(subject string, err error) error {
 // ErrNoService is returned when the admin service is not responding.
 var ErrNoService = errors.New("the admin service does not respond: check that the server is running and that this is its operator key")
 
-// replyError decodes an error reply, falling back to its headers if it has no body.
-func replyError(code string, m *nats.Msg) *status.Error {
+// ReplyError decodes an error reply, falling back to its headers if it has no body.
+func ReplyError(code string, m *nats.Msg) *status.Error {
 	var body struct {
 		Error *status.Error `json:"error"`
 	}

@@ -35,14 +35,11 @@ type Remote struct {
 // ParseServer parses the URL of an admin listener. The URL may have a path, for a reverse
 // proxy, and may end with /v1/admin. Errors do not quote the URL.
 func ParseServer(address string) (*url.URL, error) {
-	u, err := url.Parse(address)
-	switch {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
-		return nil, errors.New("use the http:// or https:// URL of the admin listener, such as http://127.0.0.1:8081")
-	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return nil, errors.New("the URL must not have credentials, a query or a fragment")
+	u, err := httpclient.ParseBase(address, "the admin listener, such as http://127.0.0.1:8081")
+	if err != nil {
+		return nil, err
 	}
-	u.Path, u.RawPath = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), apiPath), ""
+	u.Path = strings.TrimSuffix(u.Path, apiPath)
 	return u, nil
 }
 
