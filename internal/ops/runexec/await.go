@@ -1,0 +1,31 @@
+package runexec
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/status"
+)
+
+// awaitRun calls done with the run and each later version of it, until done returns true. It
+// returns an error once the run has ended or another attempt has taken over.
+func awaitRun(ctx context.Context, client *apiclient.Client, run status.Run, onOutage func(error), done func(status.Run) bool) error {
+	for attempt := run.Attempt; run.Attempt == attempt; {
+		finished := done(run)
+		if run.State.Ended() {
+			return fmt.Errorf("run %q has ended as %s", run.ID, run.State)
+		}
+		if finished {
+			return nil
+		}
+		err := apiclient.Retry(ctx, onOutage, func() (err error) {
+			run, err = client.AwaitChange(ctx, run)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("attempt %d of run %q has replaced this one", run.Attempt, run.ID)
+}

@@ -1,0 +1,6 @@
+//go:build unix && !linux
+
+package subprocess
+
+// adoptOrphans is not needed here, because init reaps them.
+func adoptOrphans() {}

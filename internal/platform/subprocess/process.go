@@ -1,0 +1,134 @@
+// Package subprocess runs a command as a transparent wrapper: input, output, signals and the
+// terminal behave as they would without it, while the output is also copied. It takes over the
+// signal handling of the calling process. Package runexec uses it.
+package subprocess
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"sync"
+	"time"
+)
+
+// Exit codes for a command that does not start, as in POSIX shells.
+const (
+	exitCannotRun = 126
+	exitNotFound  = 127
+)
+
+// Command describes what to run. It inherits the standard streams.
+type Command struct {
+	Args []string
+	// Env is added to the environment.
+	Env []string
+	// Copy returns the receiver of a copy of one output stream. Its methods must not block.
+	Copy func() io.WriteCloser
+	// Grace is the time between SIGTERM and SIGKILL.
+	Grace time.Duration
+}
+
+// Exit describes how a command ended.
+type Exit struct {
+	// Code is the exit code, or 128 plus the number of the fatal signal.
+	Code int
+	// Stopped means that Wait was asked to stop the command.
+	Stopped bool
+	// Err is set if the command did not start, or if its output could not be written.
+	Err error
+}
+
+// Process is a command that was started, or that failed to start.
+type Process struct {
+	group    *group
+	pipes    []*pipe
+	grace    time.Duration
+	startErr error
+}
+
+// Start starts the command. Wait reports a failure. The caller must call Wait and then Close.
+func Start(c Command) *Process {
+	p := &Process{group: newGroup(), grace: c.Grace}
+	if err := p.start(c); err != nil {
+		for errors.Unwrap(err) != nil { // the wrappers repeat the name
+			err = errors.Unwrap(err)
+		}
+		p.startErr = fmt.Errorf("cannot run %q: %w", c.Args[0], err)
+	}
+	return p
+}
+
+func (p *Process) start(c Command) error {
+	path, err := exec.LookPath(c.Args[0])
+	if err != nil && !errors.Is(err, exec.ErrDot) { // a shell obeys relative entries in PATH too
+		return err
+	}
+	outputs := []*os.File{os.Stdout, os.Stderr}
+	if sameFile(os.Stdout, os.Stderr) { // one pipe keeps the order of the two streams
+		outputs = outputs[:1]
+	}
+	var writers []*os.File
+	for _, output := range outputs {
+		r, w, err := os.Pipe()
+		if err != nil {
+			return err
+		}
+		defer w.Close()
+		writers, p.pipes = append(writers, w), append(p.pipes, startPipe(r, output, c.Copy()))
+	}
+	return p.group.start(path, c.Args, &os.ProcAttr{
+		Env:   (&exec.Cmd{Env: append(os.Environ(), c.Env...)}).Environ(), // without duplicates
+		Files: []*os.File{os.Stdin, writers[0], writers[len(writers)-1]},
+	})
+}
+
+func sameFile(a, b *os.File) bool {
+	infoA, errA := a.Stat()
+	infoB, errB := b.Stat()
+	return identifiesPipes && errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
+// Flush returns when the output written so far has been copied.
+func (p *Process) Flush() {
+	for _, pipe := range p.pipes {
+		pipe.flush()
+	}
+}
+
+// Wait returns when the command has exited and its output is written. Closing stop ends the
+// command and its descendants.
+func (p *Process) Wait(stop <-chan struct{}) Exit {
+	switch {
+	case errors.Is(p.startErr, exec.ErrNotFound), errors.Is(p.startErr, fs.ErrNotExist):
+		return Exit{Code: exitNotFound, Err: p.startErr}
+	case p.startErr != nil:
+		return Exit{Code: exitCannotRun, Err: p.startErr}
+	}
+	exit := p.group.wait(stop, p.grace)
+	var finishing sync.WaitGroup
+	for _, pipe := range p.pipes {
+		finishing.Go(pipe.finish)
+	}
+	finished := make(chan struct{})
+	go func() {
+		finishing.Wait()
+		close(finished)
+	}()
+	if !p.group.awaitOutput(finished) {
+		exit.Code, exit.Err = max(exit.Code, 1), errors.New("interrupted before all output was written")
+		return exit
+	}
+	for _, pipe := range p.pipes {
+		if pipe.writeErr != nil && !IsBrokenPipe(pipe.writeErr) {
+			exit.Code, exit.Err = max(exit.Code, 1), pipe.writeErr
+		}
+	}
+	return exit
+}
+
+// Close releases the terminal. If Ctrl-C killed the command, it kills this process the same way,
+// because only then does a shell abort its script or loop.
+func (p *Process) Close() { p.group.close() }
