@@ -1,0 +1,87 @@
+package follow
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// begin prints the open runs that started before the upcoming statuses.
+func (p *TextPrinter) begin(ctx context.Context, upcoming []entry) error {
+	reply, err := p.source.runs(ctx, status.RunRequest{Op: runop.List, State: status.RunRunning + "," + status.RunWaiting, Limit: 100})
+	if err != nil {
+		return ignoreUnreadable(err)
+	}
+	var open struct{ Runs []status.Run }
+	if err := json.Unmarshal(reply, &open); err != nil {
+		return err
+	}
+	startsLater := map[string]bool{}
+	for _, e := range upcoming {
+		if m := parseMessage(e.Status); m.beginsText() {
+			startsLater[m.run] = true
+		}
+	}
+	for _, listed := range slices.Backward(open.Runs) {
+		run := p.view(listed.ID)
+		if startsLater[run.id] || run.complete {
+			continue
+		}
+		stored, err := p.load(ctx, run.id)
+		if err != nil {
+			return err
+		}
+		text := "Run in progress"
+		if listed.Title != "" {
+			text += ": " + listed.Title
+		}
+		p.screen.line(formatLine(listed.StartedAt, "workflow", run.id, text))
+		p.printStored(run, stored)
+	}
+	return p.screen.flush()
+}
+
+// load returns the stored run, or the zero value if it cannot be read.
+func (p *TextPrinter) load(ctx context.Context, id string) (run status.Run, err error) {
+	next := func(cursor string) ([]byte, error) {
+		return p.source.runs(ctx, status.RunRequest{Op: runop.Get, Run: id, Cursor: cursor})
+	}
+	first, err := next("")
+	if err != nil {
+		return run, ignoreUnreadable(err)
+	}
+	whole, err := runop.JoinPages(first, next)
+	if err != nil {
+		return run, ignoreUnreadable(err)
+	}
+	err = json.Unmarshal(whole, &run)
+	return run, err
+}
+
+// ignoreUnreadable drops the error for a run that has expired, was never started, or is outside
+// the grant. Its statuses are printed as they come.
+func ignoreUnreadable(err error) error {
+	if errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrNotGranted) {
+		return nil
+	}
+	return err
+}
+
+// printStored prints the text and the open questions that have not been printed yet.
+func (p *TextPrinter) printStored(run *runView, stored status.Run) {
+	run.complete, run.upTo = true, max(run.upTo, stored.UpToSeq)
+	for _, name := range slices.Sorted(maps.Keys(stored.Parts)) {
+		p.setText(run, name, stored.Parts[name])
+	}
+	for _, id := range slices.Sorted(maps.Keys(stored.Questions)) {
+		if q := stored.Questions[id]; q.State == status.QuestionOpen && !run.questions[id] {
+			run.questions[id] = true
+			p.screen.line(formatLine(q.AskedAt, "workflow", run.id, describeQuestion(id, q.Text, q.Options)))
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package linepub
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"sort"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// readLines passes each line that is not blank to emit, as valid UTF-8. CR ends a line too, as in
+// a progress bar. What exceeds the size of a status is dropped.
+func readLines(r io.Reader, emit func(string)) error {
+	in := bufio.NewReader(textenc.NewReader(r))
+	var line []byte
+	for {
+		b, err := in.ReadByte()
+		if err == nil && b != '\n' && b != '\r' {
+			if len(line) < status.MaxMessageBytes {
+				line = append(line, b)
+			}
+			continue
+		}
+		// Concatenated files have a byte order mark each.
+		if text := strings.TrimPrefix(string(line), textenc.BOM); strings.TrimSpace(text) != "" {
+			emit(strings.ToValidUTF8(text, "\uFFFD"))
+		}
+		line = line[:0]
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// fit cuts text, with an ellipsis, so that it takes at most maxBytes as a JSON string.
+func fit(text string, maxBytes int) string {
+	tooLong := func(s string) bool {
+		encoded, _ := strictjson.Encode(s) // strings always encode
+		return len(encoded) > maxBytes
+	}
+	if !tooLong(text) {
+		return text
+	}
+	cut := func(n int) string { return shorten.Text(text, n) + "…" }
+	return cut(sort.Search(len(text), func(n int) bool { return tooLong(cut(n + 1)) }))
+}
