@@ -25,6 +25,7 @@ type (
 	keyName        keyring.Name
 	timeFlag       time.Time
 	idPrefix       keyring.Prefix
+	runID          string
 )
 
 var (
@@ -35,6 +36,7 @@ var (
 	_ encoding.TextUnmarshaler = (*keyName)(nil)
 	_ encoding.TextUnmarshaler = (*timeFlag)(nil)
 	_ encoding.TextUnmarshaler = (*idPrefix)(nil)
+	_ encoding.TextUnmarshaler = (*runID)(nil)
 )
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -95,6 +97,23 @@ func (p *idPrefix) UnmarshalText(text []byte) error {
 	prefix, err := keyring.ParsePrefix(string(text))
 	*p = idPrefix(prefix)
 	return err
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler. An empty id, as from an unset variable,
+// selects the default.
+func (r *runID) UnmarshalText(text []byte) error {
+	if *r = runID(text); *r != "" && !status.ValidRunID(string(text)) {
+		return fmt.Errorf("%s is not a valid id: use up to 256 bytes without control characters, and not only dots", status.Quote(string(text)))
+	}
+	return nil
+}
+
+// checkDuration returns a usage error if a flag is out of range.
+func checkDuration(flag string, d, least time.Duration, maxDays int) error {
+	if d < least || d > time.Duration(maxDays)*24*time.Hour {
+		return &usageError{fmt.Sprintf("%s is %v: it must be %v to %dd", flag, d, least, maxDays)}
+	}
+	return nil
 }
 
 // decodeDuration parses a duration flag, which may have days.

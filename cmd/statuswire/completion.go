@@ -40,6 +40,8 @@ func complete(node *kong.Node, words []string) []string {
 		case pending != nil && word == "=": // bash splits --flag=value into three words
 		case pending != nil:
 			pending = nil
+		case word == "--": // the rest belongs to another command
+			return []string{":files"}
 		case strings.HasPrefix(word, "-") && word != "-":
 			pending = valueFlag(node, word)
 		case child >= 0:
@@ -81,7 +83,7 @@ func flagsOf(node *kong.Node) []*kong.Flag {
 // valueFlag returns the flag that word names, if it takes a value.
 func valueFlag(node *kong.Node, word string) *kong.Flag {
 	for _, flag := range flagsOf(node) {
-		if word == "--"+flag.Name && !flag.IsBool() {
+		if (word == "--"+flag.Name || word == "-"+string(flag.Short)) && !flag.IsBool() {
 			return flag
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
+	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
 )
 
@@ -100,12 +101,8 @@ func (t healthTarget) get(ctx context.Context, path string) (code int, body stri
 		DisableKeepAlives: true,
 		// The certificate is for the public name, and the request contains nothing secret.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
-		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, network, t.address)
-			if err == nil && t.proxy {
-				_, _ = io.WriteString(conn, "PROXY UNKNOWN\r\n") // a failure also fails the request
-			}
-			return conn, err
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return apiclient.Dial(ctx, t.address, t.proxy)
 		},
 	}
 	url := "http://localhost"

@@ -7,6 +7,8 @@
 //	0  success
 //	1  failure
 //	2  usage error
+//
+// except that `statuswire exec` passes on the exit code of its command.
 package main
 
 import (

@@ -14,6 +14,13 @@ const manEnvironment = `.SH ENVIRONMENT
 A flag overrides its variable, which overrides the configuration files.
 An empty variable counts as unset.
 .TP
+.B STATUSWIRE_URL, STATUSWIRE_TOKEN
+The server and the token for publish, tail, exec and ask, unless \-\-data is given.
+tail needs a user's token, and the others a service key's.
+.TP
+.B STATUSWIRE_CONVERSATION, STATUSWIRE_RUN
+Set by exec for its command.
+.TP
 .B OTEL_EXPORTER_OTLP_ENDPOINT
 The collector to which serve exports traces.
 The other standard OTEL_ variables, such as OTEL_TRACES_SAMPLER, apply too.

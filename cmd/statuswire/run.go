@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/statuswire/statuswire/internal/platform/redact"
+	"github.com/statuswire/statuswire/internal/platform/termtext"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -28,6 +29,11 @@ type streams struct {
 	out, err io.Writer
 }
 
+// warn reports a problem that does not end the command.
+func (s streams) warn(err error) {
+	fmt.Fprintf(s.err, "statuswire: warning: %s\n", termtext.Line(redact.Credentials(err.Error())))
+}
+
 // commands defines the command line for kong.
 type commands struct {
 	Serve        serveCommand        `cmd:"" help:"Run the server."`
@@ -39,6 +45,10 @@ type commands struct {
 	Node         nodeCommand         `cmd:"" help:"List and remove cluster nodes."`
 	Key          keyCommand          `cmd:"" help:"Manage keys and their bearer tokens on the running server."`
 	Why          whyCommand          `cmd:"" help:"Explain why a subject or a token is allowed or denied."`
+	Publish      publishCommand      `cmd:"" help:"Publish a status, or each line of standard input."`
+	Tail         tailCommand         `cmd:"" help:"Print a conversation's statuses as they arrive."`
+	Exec         execCommand         `cmd:"" help:"Run a command, report it as a run, and exit with its code."`
+	Ask          askCommand          `cmd:"" help:"Inside exec, ask the users a question and print the answer."`
 	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
 	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
 	Bench        benchCommand        `cmd:"" help:"Load the running server and report throughput, latency and losses."`
@@ -57,9 +67,15 @@ type usageError struct{ text string }
 
 func (e *usageError) Error() string { return e.text }
 
+// exitCode ends the program with a code and no message.
+type exitCode int
+
+func (c exitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
+
 // run parses args, runs the command until it is done or ctx is canceled, and returns the exit
 // code.
 func run(ctx context.Context, args []string, std streams) int {
+	args, wrapped := splitWrappedCommand(args)
 	fail := fail
 	if logsJSON(args) {
 		fail = failJSON
@@ -74,7 +90,7 @@ func run(ctx context.Context, args []string, std streams) int {
 		kong.Exit(func(int) { exited = true }), // --help and --version
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
-		kong.Bind(std),
+		kong.Bind(std, wrapped),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.Resolvers(kong.ResolverFunc(resolveFromEnv)),
 	)
@@ -102,9 +118,12 @@ func run(ctx context.Context, args []string, std streams) int {
 	}
 	err = command.Run()
 	var usage *usageError
+	var code exitCode
 	switch {
 	case err == nil:
 		return exitOK
+	case errors.As(err, &code):
+		return int(code)
 	case errors.As(err, &usage):
 		return fail(std, exitUsage, err)
 	}

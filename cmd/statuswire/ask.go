@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/platform/termtext"
+)
+
+type askCommand struct {
+	shellFlags
+	Text    string        `arg:"" help:"The question."`
+	Option  []string      `sep:"none" placeholder:"ANSWER" help:"An allowed answer. May be repeated. Default: any answer."`
+	ID      runID         `placeholder:"ID" help:"Id of the question. Default: random."`
+	Timeout time.Duration `default:"24h" placeholder:"24h" help:"Time after which the question expires. Default: ${default}."`
+}
+
+// Run prints the answer. Without one it prints nothing and fails.
+func (c *askCommand) Run(ctx context.Context, std streams) error {
+	if err := checkDuration("--timeout", c.Timeout, 100*time.Millisecond, 30); err != nil {
+		return err
+	}
+	parent, ok := runexec.FindParent()
+	if !ok {
+		return &usageError{"ask needs a run: call it from a command that `statuswire exec` has started"}
+	}
+	question := runexec.Question{ID: string(c.ID), Text: c.Text, Options: c.Option, Timeout: c.Timeout}
+	answer, err := parent.Ask(ctx, c.target().client(parent.Conversation), question)
+	if err != nil {
+		return err
+	}
+	if len(c.Option) == 0 { // a user wrote it, and exec may pass it to a terminal
+		answer = termtext.Text(answer)
+	}
+	_, err = fmt.Fprintln(std.out, answer)
+	return err
+}

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/status"
+)
+
+type execCommand struct {
+	shellFlags
+	Conversation conversationID `arg:"" help:"Conversation id."`
+	Command      []string       `arg:"" optional:"" help:"The command and its arguments, after --."`
+	ID           runID          `placeholder:"ID" help:"Id of the run. An id that has failed or is still open gets a new attempt. Default: random."`
+	Title        string         `placeholder:"TEXT" help:"Title of the run. Default: the program's name."`
+	Category     category       `default:"engine" placeholder:"NAME" help:"Category of the output. Default: ${default}."`
+	Controller   []userID       `sep:"none" placeholder:"USER" help:"User who may cancel and answer. May be repeated. Default: every member."`
+	Timeout      time.Duration  `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
+	Grace        time.Duration  `default:"10s" placeholder:"10s" help:"Time between SIGTERM and SIGKILL after a cancel. Default: ${default}."`
+	FlushTimeout time.Duration  `default:"4s" placeholder:"4s" help:"Time to wait for an unresponsive server after the command's exit. Default: ${default}."`
+}
+
+// wrappedCommand is what follows the -- of exec. It bypasses the parser, and need not be UTF-8.
+type wrappedCommand []string
+
+func splitWrappedCommand(args []string) ([]string, wrappedCommand) {
+	if i := slices.Index(args, "--"); i > 0 && args[0] == "exec" {
+		return args[:i], args[i+1:]
+	}
+	return args, nil
+}
+
+// Run runs the command and passes on its exit code.
+func (c *execCommand) Run(ctx context.Context, std streams, command wrappedCommand) error {
+	if len(command) == 0 || len(c.Command) > 0 {
+		return &usageError{"put the command after --: statuswire exec CONVERSATION -- COMMAND"}
+	}
+	if err := cmp.Or(
+		checkDuration("--timeout", c.Timeout, 100*time.Millisecond, 7),
+		checkDuration("--grace", c.Grace, 0, 7),
+		checkDuration("--flush-timeout", c.FlushTimeout, time.Millisecond, 7),
+	); err != nil {
+		return err
+	}
+	target := c.target()
+	exit := runexec.Exec(ctx, target.client(status.ConversationID(c.Conversation)), runexec.Job{
+		Args: command, Env: target.environment(),
+		ID: string(c.ID), Title: c.Title, Category: status.Category(c.Category), Controllers: users(c.Controller),
+		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
+	})
+	if exit.Err != nil {
+		fail(std, exit.Code, exit.Err)
+	}
+	return exitCode(exit.Code)
+}
