@@ -82,6 +82,7 @@ var routeRows = []routeRow{
 	{route: publishRoute, allowed: forService, want: 400, url: publishURL, body: sampleStatus + "\n{}\n", kind: "application/x-ndjson", invalid: true},
 	{route: publishRoute, allowed: forService, want: 404, url: "/v1/conversations/missing/statuses", body: sampleStatus},
 	{route: publishRoute, allowed: forService, want: 413, url: publishURL, body: `{"category":"tool","text":"` + strings.Repeat("a", 1<<16) + `"}`},
+	{route: "POST /v1/statuses", allowed: forService, want: 200, body: `[{"conversation":"c1","status":` + sampleStatus + `},{"conversation":"missing","status":` + sampleStatus + `}]`},
 
 	{route: "PUT " + conversationRoute, allowed: forBackEnd, want: 201, url: "/v1/conversations/own", body: `{"title":"Trip","owner":"bob","members":["carol"]}`},
 	{route: "PUT " + conversationRoute + "/members/{user}", allowed: forBackEnd, want: 200, url: "/v1/conversations/own/members/dan"},

@@ -116,6 +116,35 @@ paths:
         "413": {description: A status or the array is too large., content: *error}
         "415": {description: The body has a Content-Encoding., content: *error}
 
+  /v1/statuses:
+    post:
+      operationId: publishBatch
+      summary: Publish independent statuses to any conversations
+      description: Each is stored or rejected as in a request of its own, in no particular order.
+      tags: [publish]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: array
+              maxItems: 256
+              items:
+                type: object
+                required: [conversation, status]
+                additionalProperties: false
+                properties:
+                  conversation: *conversationID
+                  status: {$ref: "#/components/schemas/NewStatus"}
+      responses:
+        <<: *errors
+        "200": {description: The result of each status., content: {application/json: {schema: {$ref: "#/components/schemas/BatchResults"}}}}
+        "408": {description: The body arrived too slowly., content: *error}
+        "413": {description: The batch has more than 256 statuses or 1 MiB., content: *error}
+        "415": {description: The body has a Content-Encoding., content: *error}
+
   /v1/conversations/{conversation}:
     get:
       operationId: getState
@@ -1200,6 +1229,14 @@ components:
         stored: {<<: *count, description: "For an array or NDJSON: how many statuses are stored, including duplicates."}
         duplicates: {<<: *count, description: "For an array or NDJSON: how many an earlier request had stored."}
         joined: {type: boolean, description: "Present, as false, if a delta names a run that does not exist. It is stored as an ordinary status."}
+    BatchResults:
+      type: object
+      required: [results]
+      properties:
+        results:
+          type: array
+          description: In the order of the request.
+          items: {oneOf: [{$ref: "#/components/schemas/Published"}, {$ref: "#/components/schemas/ErrorReply"}]}
     StoredStatus:
       type: object
       required: [seq, subject, status]

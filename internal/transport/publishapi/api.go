@@ -1,5 +1,6 @@
 // Package publishapi serves POST /v1/conversations/{conversation}/statuses, where services
-// publish one status, an array or an NDJSON stream with the bearer token of a key.
+// publish one status, an array or an NDJSON stream with the bearer token of a key, and
+// POST /v1/statuses, which takes independent statuses of any conversations.
 //
 //	body ─▶ split ─▶ key's rights ─▶ Sink.Check ─▶ burst ─▶ Sink.Store ─▶ reply
 //
@@ -62,7 +63,7 @@ type Options struct {
 	IdleTimeout time.Duration
 }
 
-// API is the route's handler. It is safe for concurrent use.
+// API is the routes' handler. It is safe for concurrent use.
 type API struct {
 	auth    *bearer.Authenticator
 	sink    ingest.Sink
@@ -96,19 +97,22 @@ func (a *API) Stop() { a.stop(errStopping) }
 // Authenticated reports whether r is a publish with a valid token of a service key. It has no
 // side effects and does not block.
 func (a *API) Authenticated(r *http.Request) bool {
-	if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/v1/conversations/") || !strings.HasSuffix(r.URL.Path, "/statuses") {
+	isRoute := r.URL.Path == batchPath || strings.HasPrefix(r.URL.Path, "/v1/conversations/") && strings.HasSuffix(r.URL.Path, "/statuses")
+	if r.Method != http.MethodPost || !isRoute {
 		return false
 	}
 	key, ok := a.auth.Peek(r)
 	return ok && key.Role == keyring.RoleService
 }
 
-// Mount adds the route to router.
+// Mount adds the routes to router.
 func (a *API) Mount(router *httpapi.Router) {
-	router.Handle("POST /v1/conversations/{conversation}/statuses", a.publish)
+	router.Handle("POST /v1/conversations/{conversation}/statuses", func(r *httpapi.Request) error { return a.serve(r, a.publish) })
+	router.Handle("POST "+batchPath, func(r *httpapi.Request) error { return a.serve(r, a.publishBatch) })
 }
 
-func (a *API) publish(r *httpapi.Request) error {
+// serve authenticates a request, and calls handle with a context that ends on revocation and shutdown.
+func (a *API) serve(r *httpapi.Request, handle func(context.Context, *httpapi.Request, bearer.Identity) error) error {
 	id, denied := a.auth.Authenticate(r.Request)
 	if denied != nil {
 		return denied
@@ -122,11 +126,16 @@ func (a *API) publish(r *httpapi.Request) error {
 	ctx, cancel := a.auth.WhileValid(a.running, id)
 	defer cancel()
 	r.CancelReadsWith(ctx)
+	if err := handle(ctx, r, id); err != nil {
+		r.Fail(err) // before cancel, which would cut short the reading of the remaining body
+	}
+	return nil
+}
 
+func (a *API) publish(ctx context.Context, r *httpapi.Request, id bearer.Identity) error {
 	p := &publication{api: a, ctx: ctx, request: r, identity: id}
 	if f := p.run(); f != nil {
-		r.Fail(p.httpError(f)) // before cancel, which would cut short the reading of the remaining body
-		return nil
+		return p.httpError(f)
 	}
 	return r.ReplyRaw(http.StatusOK, p.result())
 }

@@ -26,7 +26,7 @@ const (
 	formatStream
 )
 
-// publication is one authenticated request.
+// publication is one authenticated request, or one item of a batch.
 type publication struct {
 	api      *API
 	ctx      context.Context // ends on revocation and shutdown
@@ -56,7 +56,7 @@ func (p *publication) run() *failure {
 	if isNDJSON(p.request.Header.Get("Content-Type")) {
 		p.format = formatStream
 	}
-	if err := p.validateRequest(); err != nil {
+	if err := p.validateRequest(p.request.PathValue("conversation")); err != nil {
 		return p.reject(err, noPosition)
 	}
 	read := p.readJSON
@@ -86,11 +86,11 @@ func isNDJSON(contentType string) bool {
 }
 
 // validateRequest checks everything except the body.
-func (p *publication) validateRequest() *status.Error {
+func (p *publication) validateRequest(conversation string) *status.Error {
 	r := p.request
 	var err error
-	if p.conversation, err = r.Conversation(); err != nil {
-		return asStatusError(err)
+	if p.conversation, err = status.ParseConversationID(conversation); err != nil {
+		return status.ErrBadRequest.Withf("%v", err)
 	}
 	if !p.identity.Key.CoversConversation(p.conversation) {
 		return p.forbid("conversation " + status.Quote(string(p.conversation)))
