@@ -1,0 +1,69 @@
+"""Report the progress of agents and jobs to browsers, through a Statuswire server."""
+
+from ._chat.turn import AsyncTurn, Turn
+from ._client import AsyncClient, Client
+from ._errors import (
+    AccessError,
+    AgentError,
+    AuthenticationError,
+    BadRequestError,
+    BufferFullError,
+    ClosedError,
+    ConflictError,
+    NotFoundError,
+    QuestionExpiredError,
+    RunCancelledError,
+    RunDoneError,
+    RunEndedError,
+    RunReplacedError,
+    RunStoppedError,
+    StatuswireError,
+    TurnRefusedError,
+    UnavailableError,
+)
+from ._follow import Status
+from ._logs import LogHandler
+from ._models import Acknowledgement, Conversation, Question, RunPage, RunState, StoredRun
+from ._run import AsyncRun, Run
+from ._subscription import AsyncSubscription, Subscription
+from ._tokens import sign_token
+from ._webhooks import WebhookEvent, verify_webhook
+
+__all__ = [
+    "AccessError",
+    "Acknowledgement",
+    "AgentError",
+    "AsyncClient",
+    "AsyncRun",
+    "AsyncSubscription",
+    "AsyncTurn",
+    "AuthenticationError",
+    "BadRequestError",
+    "BufferFullError",
+    "Client",
+    "ClosedError",
+    "ConflictError",
+    "Conversation",
+    "LogHandler",
+    "NotFoundError",
+    "Question",
+    "QuestionExpiredError",
+    "Run",
+    "RunCancelledError",
+    "RunDoneError",
+    "RunEndedError",
+    "RunPage",
+    "RunReplacedError",
+    "RunState",
+    "RunStoppedError",
+    "Status",
+    "StatuswireError",
+    "StoredRun",
+    "Subscription",
+    "Turn",
+    "TurnRefusedError",
+    "UnavailableError",
+    "WebhookEvent",
+    "sign_token",
+    "verify_webhook",
+]

@@ -1,0 +1,147 @@
+"""Starts a turn: one at a time, only after the turn that the user saw, with decisions that count once."""
+
+import asyncio
+import time
+from contextlib import suppress
+from dataclasses import dataclass
+from types import EllipsisType
+
+from .. import _runs
+from .._arguments import Duration, random_id
+from .._errors import BadRequestError, ConflictError, RunDoneError, RunEndedError, StatuswireError, TurnRefusedError
+from .._json import Object
+from .._models import StoredRun
+from .._session import Session
+from .._worker import Worker
+from . import approvals
+from .records import record_of
+
+LABEL = "chat"
+
+_STOP_SECONDS = 1.5  # a Stop and the next message travel separately
+
+
+@dataclass(kw_only=True)
+class TurnRequest:
+    conversation: str
+    id: str
+    after: str | EllipsisType | None
+    """The newest turn that the user saw; None if there was none, and ... if the page does not say."""
+    input: Object | None
+    decisions: list[approvals.Decision]
+    attempt: _runs.Attempt | None
+    title: str | None
+    timeout: Duration
+    controllers: list[str] | None
+    metadata: Object
+    category: str
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.after, str | EllipsisType | None):
+            raise BadRequestError("the request's `after` must be the id of a run, or null")
+
+
+def _refusal(in_progress: bool) -> TurnRefusedError:
+    if in_progress:
+        message = "Another answer is in progress in this chat. Wait for it or stop it, then send again."
+    else:
+        message = "The chat has moved on since this was sent. Check the latest messages, then send again."
+    return TurnRefusedError(message, code="turn_in_progress" if in_progress else "turn_outdated", status_code=409)
+
+
+async def start_turn(session: Session, request: TurnRequest) -> Worker:
+    """Returns once the input is stored."""
+    worker = await _start_once(session, request)
+    try:
+        if request.input is not None:
+            worker.write(record_of({"type": "input", **request.input}), "input")
+        await worker.outbox.flush()
+        await approvals.withdraw(session, request.conversation)
+    except (StatuswireError, asyncio.CancelledError):
+        with suppress(StatuswireError):
+            await worker.end(error="The message could not be stored.")
+        raise
+    return worker
+
+
+async def _start_once(session: Session, request: TurnRequest) -> Worker:
+    # A request that comes again was checked the first time. A restart only needs its turn to be the newest.
+    if request.attempt is None or not await approvals.find(session, request.conversation, request.id):
+        try:
+            return await _start(session, request, await _admit(session, request))
+        except TurnRefusedError:
+            if not await approvals.find(session, request.conversation, request.id):
+                raise
+    return await _start(session, request, request.id)
+
+
+async def _start(session: Session, request: TurnRequest, previous: str) -> Worker:
+    claim = random_id()
+    repeat = RunDoneError(f"the turn {request.id!r} was started before")
+    try:
+        worker = await _runs.run(
+            session,
+            request.conversation,
+            id=request.id,
+            attempt=request.attempt,
+            title=request.title,
+            timeout=request.timeout,
+            controllers=request.controllers,
+            metadata=request.metadata | {"worker": claim},
+            exclusive=LABEL,
+            if_newest=previous,
+            replace=True,
+            category=request.category,
+        )
+    except RunEndedError:
+        raise repeat from None
+    except ConflictError as error:
+        if error.code in ("run_exclusive", "run_not_newest"):
+            raise _refusal(error.code == "run_exclusive") from None
+        raise
+    if worker.run.metadata.get("worker") != claim:
+        await worker.release()
+        raise repeat
+    return worker
+
+
+async def _admit(session: Session, request: TurnRequest) -> str:
+    """Returns the id of the turn to follow, or "". The start checks again that it is the newest and has ended."""
+    turn = await approvals.newest(session, request.conversation, LABEL)
+    if turn and turn.id == request.id:
+        return turn.id
+    if turn and request.after not in (..., turn.id):
+        raise _refusal(not turn.ended)
+    if turn and not turn.ended:
+        turn = await _await_stop(session, turn)
+    if request.decisions or request.after is not ...:
+        await _check_decisions(session, request, turn)
+    return turn.id if turn else ""
+
+
+async def _await_stop(session: Session, turn: StoredRun) -> StoredRun | None:
+    """An open turn can be followed only if a user stops it."""
+    deadline = time.monotonic() + _STOP_SECONDS
+    while not turn.ended and time.monotonic() < deadline:
+        await asyncio.sleep(0.1)
+        if (found := await approvals.find(session, turn.conversation, turn.id)) is None:
+            return None
+        turn = found
+    if not turn.cancel_requested:
+        raise _refusal(not turn.ended)
+    await approvals.end_without_worker(session, turn)
+    return turn
+
+
+async def _check_decisions(session: Session, request: TurnRequest, turn: StoredRun | None) -> None:
+    asked = await approvals.newest(session, request.conversation, approvals.LABEL)
+    if asked and not approvals.is_current(asked, turn):
+        asked = None
+    if not all(approvals.is_valid(decision, asked, turn) for decision in request.decisions):
+        raise _refusal(False)
+    if asked and not asked.ended and not request.decisions:
+        # A new message withdraws the questions, unless an answer comes first: that one must be acted on.
+        if not approvals.has_answer(asked):
+            await approvals.end_without_worker(session, asked)
+        if approvals.has_answer(await approvals.find(session, request.conversation, asked.id)):
+            raise _refusal(True)

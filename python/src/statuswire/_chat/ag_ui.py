@@ -1,0 +1,161 @@
+"""Turns whose events are AG-UI's."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from .._arguments import Duration, Id, id_of, ids_of
+from .._background import Call
+from .._errors import AgentError, BadRequestError
+from .._json import Object, fields_of, given, objects_in, plain
+from .._runs import Attempt
+from .._session import Session
+from .._worker import Worker
+from .admission import LABEL, TurnRequest, start_turn
+from .ag_ui_filter import DELTA_FIELDS, EventFilter, clean, normalized, subject_of
+from .approvals import Approval, Decision, find, newest, same
+from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, read_record, record_of
+from .turn import Answer
+
+
+def ag_ui(
+    self: Session,
+    conversation: Id,
+    request: object,
+    *,
+    attempt: Attempt | None = None,
+    title: str | None = None,
+    timeout: Duration = 30,
+    controllers: Iterable[Id] | None = None,
+    metadata: object = None,
+    category: str = "engine",
+) -> Call[Answer]:
+    """Like `chat`, for an AG-UI agent. The turn fails unless its events reach RUN_FINISHED.
+
+    `request` is the page's body, with `input`, `runId` and `after`, or a RunAgentInput alone. Every member
+    of the conversation sees its state and its messages, except prompts.
+    """
+    body, conversation, events = fields_of(json_form(request)), id_of("conversation", conversation), EventFilter()
+    if "input" in body and "resume" in body:  # the agent might get the decisions that were not checked
+        raise BadRequestError("the request has both `input` and `resume`: put resume into the input")
+    input = _checked(normalized(body.get("input", body)), conversation)
+    turn = TurnRequest(
+        conversation=conversation,
+        id=id_of("runId", body.get("runId") or input["runId"]),
+        after=body.get("after", ...),
+        input=events.input(input),
+        decisions=[Decision(entry["interruptId"], _answer_of(entry)) for entry in input.get("resume", [])],
+        attempt=attempt,
+        title=title or _title_of(input["messages"]),
+        timeout=timeout,
+        controllers=ids_of("controller", controllers),
+        metadata=plain(metadata or {}) | {"format": "ag-ui", "run_id": input["runId"]},
+        category=category,
+    )
+
+    async def start() -> Answer:
+        await _accept_repeated_decisions(self, turn)
+        return _Events(await start_turn(self, turn), turn.controllers, events)
+
+    return start()
+
+
+def _checked(input: Any, conversation: str) -> Object:
+    """The errors do not quote the input, which may have a prompt."""
+    if not isinstance(input, dict) or input.get("threadId") != conversation or not isinstance(input.get("runId"), str):
+        raise BadRequestError("the input must be AG-UI's RunAgentInput, with a runId and the conversation as threadId")
+    messages, resume = input.get("messages"), input.get("resume", [])
+    if not isinstance(messages, list) or not all(
+        isinstance(message.get("id"), str) and isinstance(message.get("role"), str) for message in objects_in(messages)
+    ):
+        raise BadRequestError("the input's messages must be a list, each with an id and a role")
+    if not isinstance(resume, list) or not all(
+        isinstance(entry.get("interruptId"), str) and entry.get("status") in ("resolved", "cancelled")
+        for entry in objects_in(resume)
+    ):
+        raise BadRequestError('each entry of resume needs an interruptId and the status "resolved" or "cancelled"')
+    return input
+
+
+def _title_of(messages: list[Object]) -> str | None:
+    content = next((message.get("content") for message in reversed(messages) if message["role"] == "user"), "")
+    text = content if isinstance(content, str) else " ".join(str(part.get("text", "")) for part in objects_in(content))
+    return line_of(text) or None
+
+
+def _answer_of(entry: Object) -> Any:
+    if entry.get("status") == "cancelled":
+        return "no"
+    return "yes" if entry.get("payload") is None else entry["payload"]
+
+
+async def _accept_repeated_decisions(session: Session, request: TurnRequest) -> None:
+    """The decisions of a turn that failed were checked then. They may be repeated or withdrawn, but not changed."""
+    turn = await newest(session, request.conversation, LABEL) if request.decisions else None
+    if turn is None or turn.state not in ("failed", "timed_out") or turn.cancel_requested:
+        return
+    turn = await find(session, request.conversation, turn.id, parts=True) or turn
+    entries = objects_in(read_record(turn.parts.get("input", "")).get("resume"))
+    earlier = {entry.get("interruptId"): _answer_of(entry) for entry in entries}
+    request.decisions = [
+        decision
+        for decision in request.decisions
+        if decision.id not in earlier
+        or not (decision.value == "no" or same(earlier[decision.id], clean(decision.value)))
+    ]
+    if request.after is ...:
+        request.after = turn.id
+
+
+def _approval_of(interrupt: Object) -> Approval:
+    if not isinstance(interrupt.get("id"), str):
+        raise AgentError("the agent reported an interrupt without an id")
+    reason = str(interrupt.get("reason", ""))
+    metadata = given(reason=line_of(reason), tool_call=interrupt.get("toolCallId"))
+    return Approval(interrupt["id"], str(interrupt.get("message") or reason or "Continue?"), None, metadata)
+
+
+class _Events(Answer):
+    def __init__(self, worker: Worker, controllers: list[str] | None, events: EventFilter) -> None:
+        super().__init__(worker, controllers, DELTA_FIELDS)
+        self._filter = events
+        self._budget = APPENDED_BUDGET
+        self._snapshots: dict[str, str] = {}  # the part, by subject
+        self._version = 0
+        self._interrupts: list[Approval] | None = None  # set by RUN_FINISHED
+
+    def write(self, event: Object) -> None:
+        if self._interrupts is not None or (stored := self._filter.event(event)) is None:
+            return
+        match stored:
+            case {"type": "RUN_ERROR"}:
+                raise AgentError(f"the agent reported an error: {stored.get('message')}")
+            case {"type": "RUN_FINISHED", "outcome": {"type": "interrupt", "interrupts": interrupts}}:
+                self._interrupts = [_approval_of(interrupt) for interrupt in objects_in(interrupts)]
+            case {"type": "RUN_FINISHED"}:
+                self._interrupts = []
+        self.parts.append(self._reference(stored) or stored)
+        if stored["type"].startswith("TEXT_MESSAGE_"):
+            self.parts.preview(stored.get("delta", " "))
+
+    def open_approvals(self) -> list[Approval]:
+        if self._interrupts is None:
+            raise AgentError("the agent's events ended without RUN_FINISHED")
+        return self._interrupts
+
+    def _reference(self, event: Object) -> Object | None:
+        """Moves a snapshot to a part of its own. Returns None if the event itself is to be appended."""
+        if (
+            not event["type"].endswith("_SNAPSHOT")
+            or event.get("replace") is False
+            or not (subject := subject_of(event))
+        ):
+            return None
+        if self._budget >= 0:
+            self._budget -= len(record_of(event))
+        if self._budget >= 0 or (subject not in self._snapshots and len(self._snapshots) >= MAX_SNAPSHOTS):
+            return None
+        part = self._snapshots.setdefault(subject, f"snapshot-{len(self._snapshots)}")
+        self._version += 1
+        self.parts.replace(part, record_of({"type": "snapshot", "version": self._version, "event": event}))
+        count = len(event["messages"]) if subject == "messages" else None
+        return given(type="snapshot", part=part, version=self._version, count=count)

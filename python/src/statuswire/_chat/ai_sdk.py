@@ -1,0 +1,188 @@
+"""Turns whose events are the AI SDK's UIMessageChunks."""
+
+from collections.abc import Iterable
+
+from .._arguments import Duration, Id, id_of, ids_of, random_id
+from .._background import Call
+from .._errors import BadRequestError
+from .._json import Object, fields_of, given, objects_in, plain
+from .._runs import Attempt
+from .._session import Session
+from .._worker import Worker
+from .admission import TurnRequest, start_turn
+from .approvals import Approval, Decision
+from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, record_of
+from .turn import Answer
+
+_DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
+_BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
+_NULLABLE = ("data", "input", "output")
+
+
+def chat(
+    self: Session,
+    conversation: Id,
+    request: object,
+    *,
+    attempt: Attempt | None = None,
+    title: str | None = None,
+    timeout: Duration = 30,
+    controllers: Iterable[Id] | None = None,
+    metadata: object = None,
+    category: str = "engine",
+) -> Call[Answer]:
+    """Starts the next turn of an AI SDK chat, and stores the user's message.
+
+    `request` is the page's body, with `runId`, `after` and `messages`. The options are those of `run`.
+    Raises TurnRefusedError if another turn came first, and RunDoneError if the request is a repeat.
+    """
+    body = json_form(request)
+    if not isinstance(body, dict) or not isinstance(body.get("messages", []), list):
+        raise BadRequestError("the request must be the page's body, with runId, after and a list of messages")
+    messages = objects_in(body.get("messages"))
+    last = messages[-1] if messages else {}
+    if messages and not (isinstance(last.get("id"), str) and isinstance(last.get("parts"), list)):
+        raise BadRequestError("the last of the messages is no UIMessage: it needs an id and parts")
+    turn = TurnRequest(
+        conversation=id_of("conversation", conversation),
+        id=id_of("runId", body.get("runId") or f"chat-{random_id()}"),
+        after=body.get("after", ...),
+        input={"messages": [last] if last.get("role") in ("user", "assistant") else []} if messages else None,
+        decisions=_decisions_in(last),
+        attempt=attempt,
+        title=title or _title_of(messages),
+        timeout=timeout,
+        controllers=ids_of("controller", controllers),
+        metadata=plain(metadata or {}) | {"format": "ai-sdk"},
+        category=category,
+    )
+
+    async def start() -> Answer:
+        return _Chunks(await start_turn(self, turn), turn.controllers, last)
+
+    return start()
+
+
+def _title_of(messages: list[Object]) -> str | None:
+    parts = next((objects_in(one.get("parts")) for one in reversed(messages) if one.get("role") == "user"), [])
+    return line_of(" ".join(str(part.get("text", "")) for part in parts if part.get("type") == "text")) or None
+
+
+def _tool_parts(message: Object) -> list[Object]:
+    parts = objects_in(message.get("parts")) if message.get("role") == "assistant" else []
+    return [part for part in parts if isinstance(part.get("toolCallId"), str)]
+
+
+def _decisions_in(message: Object) -> list[Decision]:
+    """Returns what users have decided and the back end has not acted on. An automatic denial was no question."""
+    responses = [
+        fields_of(p.get("approval")) for p in objects_in(message.get("parts")) if p.get("state") == "approval-responded"
+    ]
+    if not all(isinstance(response.get("approved"), bool) for response in responses):
+        raise BadRequestError("an approval's `approved` must be true or false")
+    return [
+        Decision(str(response.get("id")), "yes" if response["approved"] else "no")
+        for response in responses
+        if response["approved"] or response.get("isAutomatic") is not True
+    ]
+
+
+def _subject_of(chunk: Object) -> str | None:
+    """Names what a chunk is a version of: a tool's output, or a data part with an id."""
+    if chunk["type"].startswith("tool-output-"):
+        return repr(chunk.get("toolCallId"))
+    if chunk["type"].startswith("data-") and "id" in chunk:
+        return repr((chunk["type"], chunk["id"], chunk.get("transient") is True))
+    return None
+
+
+class _Chunks(Answer):
+    def __init__(self, worker: Worker, controllers: list[str] | None, continued: Object) -> None:
+        super().__init__(worker, controllers, _DELTA_FIELDS)
+        self._budget = APPENDED_BUDGET
+        self._seen: set[str] = set()
+        self._snapshots: dict[str, tuple[str, Object]] = {}  # the part and the last version, by subject
+        self._free_parts: list[str] = []
+        self._tools: dict[str, str] = {}  # the name, by tool call
+        self._open: dict[str, str] = {}  # the approval's id, by tool call
+        for part in _tool_parts(continued):
+            self._tools[part["toolCallId"]] = part.get("toolName") or str(part.get("type")).removeprefix("tool-")
+            if part.get("state") == "approval-requested":
+                self._open[part["toolCallId"]] = str(fields_of(part.get("approval")).get("id"))
+
+    def write(self, event: Object) -> None:
+        chunk = {name: value for name, value in event.items() if value is not None or name in _NULLABLE}
+        self._store(chunk)
+        self._track_approvals(chunk)
+        match chunk:
+            case {"type": "text-delta" | "text-end"}:
+                self.parts.preview(chunk.get("delta", " "))
+            case {"type": "start", "messageId": str(id)} if len(id) <= 256:
+                self.result.setdefault("message", id)
+            case {"type": "error"}:
+                self.error = self.error or str(chunk.get("errorText"))
+
+    def open_approvals(self) -> list[Approval]:
+        names = self._tools
+        return [
+            Approval(
+                id, f"Allow {names.get(call, 'this tool')}?", ["yes", "no"], given(tool_call=call, tool=names.get(call))
+            )
+            for call, id in self._open.items()
+        ]
+
+    def finish(self) -> None:
+        self._append_last_versions()
+        super().finish()
+
+    def _track_approvals(self, chunk: Object) -> None:
+        call = str(chunk.get("toolCallId"))
+        if "toolName" in chunk:
+            self._tools[call] = chunk["toolName"]
+        if chunk["type"] == "tool-approval-request":
+            self._open[call] = str(chunk.get("approvalId"))
+        elif chunk["type"] == "tool-approval-response":
+            self._open = {other: id for other, id in self._open.items() if id != chunk.get("approvalId")}
+        elif chunk["type"].startswith("tool-output-"):
+            self._open.pop(call, None)
+
+    def _store(self, chunk: Object) -> None:
+        if chunk["type"] in _BOUNDARIES:
+            self._append_last_versions()
+        if chunk["type"] == "reset-step":
+            self._seen.clear()
+        if (subject := _subject_of(chunk)) is not None:
+            if chunk["type"].startswith("tool-output-") and chunk.get("preliminary") is not True:
+                self._seen.discard(subject)
+                self._release(subject)
+            elif subject not in self._seen:
+                self._seen.add(subject)  # the first version fixes the position in the message
+            elif self._replace(subject, chunk):
+                return
+        self.parts.append(chunk)
+
+    def _replace(self, subject: str, chunk: Object) -> bool:
+        """Returns False if the version is to be appended."""
+        record, known = record_of(chunk), self._snapshots.get(subject)
+        self._budget -= len(record)
+        if self._budget >= 0 or (not known and len(self._snapshots) >= MAX_SNAPSHOTS):
+            return False
+        if known:
+            part = known[0]
+        elif self._free_parts:
+            part = self._free_parts.pop()
+        else:
+            part = f"snapshot-{len(self._snapshots)}"
+        self._snapshots[subject] = part, chunk
+        self.parts.replace(part, record)
+        return True
+
+    def _release(self, subject: str) -> None:
+        if known := self._snapshots.pop(subject, None):
+            self._free_parts.append(known[0])
+            self.parts.clear(known[0])
+
+    def _append_last_versions(self) -> None:
+        for subject, (_, chunk) in list(self._snapshots.items()):
+            self._release(subject)
+            self.parts.append(chunk)

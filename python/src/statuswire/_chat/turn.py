@@ -1,0 +1,108 @@
+"""The application's side of a chat's turn, whatever its event format."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Mapping
+from contextlib import suppress
+
+from .._background import Call
+from .._errors import BadRequestError, StatuswireError, log
+from .._json import Object, fields_of
+from .._models import RunState
+from .._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
+from .._worker import Worker
+from . import approvals
+from .records import Parts, json_form
+
+_HIDDEN_ERROR = "An error occurred."
+
+
+class Answer(ABC):
+    """Stores the events of one format."""
+
+    def __init__(self, worker: Worker, controllers: list[str] | None, delta_fields: Mapping[str, str]) -> None:
+        self.worker = worker
+        self.parts = Parts(worker, delta_fields)
+        self.result: Object = {}
+        self.error: str | None = None
+        """A text for users that the events have reported."""
+        self._controllers = controllers
+        self._ending = False
+
+    @abstractmethod
+    def write(self, event: Object) -> None: ...
+
+    @abstractmethod
+    def open_approvals(self) -> list[approvals.Approval]:
+        """Raises if the events are incomplete."""
+
+    def finish(self) -> None:
+        self.parts.finish()
+
+    async def end(self, error: object) -> RunState:
+        """Asks for the approvals before it ends the turn, so the conversation is never idle in between."""
+        error = _HIDDEN_ERROR if isinstance(error, BaseException) else error or self.error
+        if not self._ending:
+            self._ending = True
+            with suppress(StatuswireError):  # the end reports why the run takes no more text
+                self.finish()
+            try:
+                if error is None and not self.worker.reason and (pending := self.open_approvals()):
+                    await self._ask(pending)
+            except StatuswireError:
+                await self.worker.end(error=_HIDDEN_ERROR)
+                raise
+        return await self.worker.end(self.result or None, error)
+
+    async def _ask(self, pending: list[approvals.Approval]) -> None:
+        await self.worker.outbox.flush()
+        self.result["approvals"] = [approval.id for approval in pending]
+        try:
+            self.result["approval_run"] = await approvals.ask(self.worker, pending, self._controllers)
+        except StatuswireError as error:
+            if self._controllers:  # without the questions, any member could decide
+                raise
+            log.warning("could not store the approvals of the turn %r: %s", self.worker.run.id, error)
+
+
+class _BaseTurn(Scope):
+    def __init__(self, answer: Answer) -> None:
+        super().__init__(answer.worker)
+        self._answer = answer
+
+    def _write(self, event: object) -> None:
+        self.check()
+        fields = fields_of(json_form(event))
+        if not isinstance(fields.get("type"), str):
+            raise BadRequestError(
+                f"an event must be a dict or a model with a `type`; this {type(event).__name__} is not"
+            )
+        self._answer.write(fields)
+
+    def _end_call(self, result: object, error: object) -> Call[RunState]:
+        return self._answer.end(error)
+
+
+class Turn(_BaseTurn, SyncScope):
+    """The answer to one request of a chat. Leaving its `with` block ends it; users do not see an exception's text."""
+
+    def write(self, event: object) -> None:
+        """Stores an AI SDK chunk or an AG-UI event, as a dict or a Pydantic model. It waits as Run.write does."""
+        self._write(event)
+        self._wait_for_space()
+
+    def end(self, *, error: str | None = None) -> RunState:
+        """Asks for the open approvals and ends the turn. With `error`, it fails with that text for users."""
+        return self._end(None, error).result()
+
+
+class AsyncTurn(_BaseTurn, AsyncScope):
+    """A Turn for asyncio. A user's Stop cancels the task that is inside its `async with` block."""
+
+    def write(self, event: object) -> Awaitable[None]:
+        """See Turn.write and AsyncRun.write."""
+        self._write(event)
+        return Space(self)
+
+    async def end(self, *, error: str | None = None) -> RunState:
+        """See Turn.end."""
+        return await uninterrupted(self._end(None, error))

@@ -1,0 +1,119 @@
+"""Converts applications' values to JSON, and fits text into the server's limits."""
+
+import dataclasses
+import json
+import math
+from collections.abc import Mapping, Sequence, Set, ValuesView
+from datetime import date, time, timedelta
+from decimal import Decimal
+from enum import Enum
+from pathlib import PurePath
+from typing import Any
+from uuid import UUID
+
+from ._errors import BadRequestError
+
+Object = dict[str, Any]
+
+MAX_TEXT_BYTES = 60_000
+"""Leaves room for the other fields in a status's 65,536 bytes."""
+
+_MAX_DEPTH = 128
+
+_dumps = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+
+
+def plain(value: Any, depth: int = 0) -> Any:
+    """Returns a copy that has only JSON's types. NaN and infinity become None, as in JavaScript."""
+    if depth > _MAX_DEPTH:
+        raise BadRequestError("a value contains itself, or is nested too deeply for JSON", code="too_deep")
+    if isinstance(value, Enum):
+        return plain(value.value, depth + 1)
+    if value is None or isinstance(value, str | int):
+        return value
+    if isinstance(value, float):
+        return value if math.isfinite(value) else None
+    if isinstance(value, Mapping):
+        return {_key(key): plain(item, depth + 1) for key, item in value.items()}
+    if isinstance(value, Sequence | Set | ValuesView) and not isinstance(value, bytes | bytearray):
+        return [plain(item, depth + 1) for item in value]
+    return plain(_convert(value), depth + 1)
+
+
+def _key(key: Any) -> str:
+    converted = plain(key)
+    return converted if isinstance(converted, str) else _dumps(converted)
+
+
+def _convert(value: Any) -> Any:
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    if isinstance(value, UUID | Decimal | PurePath):  # a float would round a Decimal
+        return str(value)
+    if not isinstance(value, type):
+        if is_model(value):
+            return dump_model(value)
+        if dataclasses.is_dataclass(value):
+            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        if hasattr(value, "tolist"):  # NumPy's arrays and numbers
+            return value.tolist()
+    raise BadRequestError(f"a value of type {type(value).__name__} has no JSON form: convert it", code="not_json")
+
+
+def is_model(value: Any) -> bool:
+    """Reports whether the value is a model of Pydantic 2 or 1."""
+    return hasattr(value, "model_dump") or hasattr(value, "__fields_set__")
+
+
+def dump_model(model: Any, **options: Any) -> Any:
+    try:
+        if hasattr(model, "model_dump"):
+            return model.model_dump(mode="json", by_alias=True, **options)
+        return json.loads(model.json(by_alias=True, **options))
+    except (TypeError, ValueError) as error:
+        raise BadRequestError(f"a {type(model).__name__} has no JSON form: {error}", code="not_json") from error
+
+
+def encode(value: Any) -> bytes:
+    """Encodes a plain value. Surrogate pairs are joined, and a lone surrogate becomes U+FFFD."""
+    text = _dumps(value)
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+
+
+def encode_exactly(value: Any) -> bytes:
+    """Encodes a plain value, with surrogates as escapes, so that a reader can join two halves."""
+    return _dumps(value).encode(errors="backslashreplace")
+
+
+def decode(data: bytes) -> Any:
+    """Returns None for anything that is not JSON."""
+    try:
+        return json.loads(data)
+    except (ValueError, RecursionError):
+        return None
+
+
+def given(**fields: Any) -> Object:
+    """Returns the fields that are not None."""
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def fields_of(value: Any) -> Object:
+    return value if isinstance(value, dict) else {}
+
+
+def objects_in(value: Any) -> list[Object]:
+    return [fields_of(item) for item in value] if isinstance(value, list) else []
+
+
+def fitting(text: str, start: int = 0, max_bytes: int = MAX_TEXT_BYTES) -> str:
+    """Returns text from `start` on, as far as its JSON fits into `max_bytes`."""
+    piece = text[start : start + max_bytes]
+    while len(piece) * 6 + 2 > max_bytes and (size := len(encode_exactly(piece))) > max_bytes:
+        piece = piece[: len(piece) * max_bytes // size]
+    return piece

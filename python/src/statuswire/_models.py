@@ -1,0 +1,133 @@
+"""The server's replies. Unknown fields are ignored."""
+
+import re
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Any, Literal
+
+from ._json import Object, fields_of
+
+RunState = Literal["running", "waiting", "completed", "failed", "cancelled", "timed_out"]
+
+
+def time_of(text: str) -> datetime:
+    """Parses RFC 3339. Python 3.10 accepts neither Z nor nanoseconds."""
+    if text.startswith("0000"):  # a publisher's zero value, which is before datetime's first year
+        return datetime.min.replace(tzinfo=timezone.utc)
+    return datetime.fromisoformat(re.sub(r"\.\d+", lambda m: m[0].ljust(7, "0")[:7], text).replace("Z", "+00:00"))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Acknowledgement:
+    sequence: int
+    duplicate: bool
+    """A status with this id was stored before."""
+
+
+def read_acknowledgement(reply: Object) -> Acknowledgement:
+    return Acknowledgement(sequence=reply["seq"], duplicate=reply.get("duplicate", False))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Conversation:
+    id: str
+    owner: str
+    members: list[str]
+    title: str | None
+    categories: list[str]
+    """The custom categories."""
+
+
+def read_conversation(reply: Object) -> Conversation:
+    stored = reply["conversation"]
+    return Conversation(
+        id=stored["id"],
+        owner=stored.get("owner", ""),
+        members=stored.get("members") or [],
+        title=stored.get("title"),
+        categories=stored.get("categories") or [],
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class Question:
+    id: str
+    text: str
+    options: list[str]
+    metadata: Object
+    state: Literal["open", "answered", "expired", "closed"]
+    answer: Any
+    """None unless the state is `answered`."""
+    answered_by: str | None
+
+
+def _read_question(id: str, stored: Object) -> Question:
+    answer = fields_of(stored.get("answer"))
+    return Question(
+        id=id,
+        text=stored.get("text", ""),
+        options=stored.get("options") or [],
+        metadata=fields_of(stored.get("metadata")),
+        state=stored["state"],
+        answer=answer.get("value"),
+        answered_by=answer.get("user"),
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class StoredRun:
+    """A run on the server. In a list, it has no parts, questions, progress, result or error."""
+
+    id: str
+    conversation: str
+    state: RunState
+    title: str | None
+    attempt: int
+    rev: int
+    cancel_requested: bool
+    cancelled_by: str | None
+    metadata: Object
+    started_at: datetime
+    ended_at: datetime | None
+    parts: dict[str, str]
+    questions: dict[str, Question]
+    progress: Object | None
+    result: Any
+    error: Any
+
+    @property
+    def ended(self) -> bool:
+        return self.state not in ("running", "waiting")
+
+
+def read_run(reply: Object) -> StoredRun:
+    return StoredRun(
+        id=reply["id"],
+        conversation=reply["conversation"],
+        state=reply["state"],
+        title=reply.get("title"),
+        attempt=reply.get("attempt", 1),
+        rev=reply["rev"],
+        cancel_requested=reply.get("cancel_requested", False),
+        cancelled_by=reply.get("cancelled_by"),
+        metadata=fields_of(reply.get("metadata")),
+        started_at=time_of(reply["started_at"]),
+        ended_at=time_of(reply["ended_at"]) if reply.get("ended_at") else None,
+        parts=fields_of(reply.get("parts")),
+        questions={id: _read_question(id, stored) for id, stored in fields_of(reply.get("questions")).items()},
+        progress=reply.get("progress"),
+        result=reply.get("result"),
+        error=reply.get("error"),
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunPage:
+    runs: list[StoredRun]
+    """Newest first."""
+    next: str | None
+    """The cursor of the next page, if there is one."""
+
+
+def read_run_page(reply: Object) -> RunPage:
+    return RunPage(runs=[read_run(run) for run in reply["runs"]], next=reply.get("next") or None)

@@ -1,0 +1,73 @@
+"""Turns the operations that open a run or a subscription into methods of the two clients."""
+
+import functools
+from collections.abc import AsyncIterator, Callable, Coroutine, Generator
+from contextlib import AbstractAsyncContextManager
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+
+from ._background import Call, wait, wait_async
+from ._follow import Status
+from ._subscription import AsyncSubscription
+
+P = ParamSpec("P")
+T = TypeVar("T")
+H = TypeVar("H")
+A = TypeVar("A", bound=AbstractAsyncContextManager[Any])
+
+
+class Opening(Coroutine[Any, Any, A], Generic[A]):
+    """A coroutine that also works in `async with` and, for a subscription, in `async for`."""
+
+    def __init__(self, call: Call[A]) -> None:
+        self._call = call
+
+    def __await__(self) -> Generator[Any, None, A]:
+        return self._call.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._call.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._call.throw(*error)
+
+    def close(self) -> None:
+        self._call.close()
+
+    async def __aenter__(self) -> A:
+        self._opened = await self._call
+        await self._opened.__aenter__()
+        return self._opened
+
+    async def __aexit__(self, *error: Any) -> None:
+        await self._opened.__aexit__(*error)
+
+    async def __aiter__(self: "Opening[AsyncSubscription]") -> AsyncIterator[Status]:
+        async with self as statuses:
+            async for status in statuses:
+                yield status
+
+
+async def _wrapped(call: Call[T], handle: Callable[[T], H]) -> H:
+    # The handle is made in the background, so that its finalizer cleans up if the caller has just left.
+    return handle(await call)
+
+
+def opens(method: Callable[Concatenate[Any, P], Call[T]], handle: Callable[[T], H]) -> Callable[Concatenate[Any, P], H]:
+    @functools.wraps(method)
+    def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> H:
+        return wait(_wrapped(method(self._core, *args, **kwargs), handle))
+
+    return wrapper
+
+
+def opens_async(
+    method: Callable[Concatenate[Any, P], Call[T]], handle: Callable[[T], A]
+) -> Callable[Concatenate[Any, P], Opening[A]]:
+    @functools.wraps(method)
+    def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Opening[A]:
+        async def open() -> A:
+            return await wait_async(_wrapped(method(self._core, *args, **kwargs), handle))
+
+        return Opening(open())
+
+    return wrapper

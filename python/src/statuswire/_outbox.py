@@ -1,0 +1,269 @@
+"""The ordered queue of a run or a log handler.
+
+One request is in flight at a time, so retries keep the order. The first entry is sent at once.
+After that the sender wakes at multiples of the flush interval, which all outboxes share: their
+deltas then travel together, and `write` need not wake another thread.
+"""
+
+import asyncio
+import copy
+import io
+import itertools
+import threading
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+
+from ._arguments import conversation_path, random_id
+from ._background import background
+from ._errors import StatuswireError, log
+from ._json import Object, encode, encode_exactly, fitting
+from ._models import Acknowledgement, read_acknowledgement
+from ._session import Session
+
+_LINGER_SECONDS = 1
+_MAX_ARRAY_LENGTH = 100
+_MAX_ARRAY_BYTES = 256 << 10
+
+
+@dataclass(slots=True)
+class _Text:
+    part: str
+    category: str
+    replace: bool
+    text: io.StringIO = field(default_factory=io.StringIO)
+
+
+@dataclass(slots=True)
+class _Report:
+    """A status that nobody waits for. Its loss is logged, and does not fail the run."""
+
+    category: str
+    data: bytes
+
+
+@dataclass(slots=True)
+class _Request:
+    """A status that its caller waits for. Without data, it only waits for the entries before it."""
+
+    data: bytes
+    done: asyncio.Future[Acknowledgement | StatuswireError | None]
+
+    def finish(self, result: Acknowledgement | StatuswireError | None) -> None:
+        if not self.done.done():
+            self.done.set_result(result)
+
+
+class Outbox:
+    """`write` and `report` are for any thread, and the rest for the background thread."""
+
+    def __init__(
+        self,
+        session: Session,
+        conversation: str,
+        run_fields: Object | None = None,
+        on_loss: Callable[[StatuswireError], None] | None = None,
+    ) -> None:
+        """`on_loss` reports a lost delta. Nothing is sent after it, so a part never has a gap."""
+        self._session = session
+        self._conversation = conversation
+        self._path = f"{conversation_path(conversation)}/statuses"
+        self._run_fields = run_fields or {}
+        self._on_loss = on_loss
+        self._background = background()
+        self._sender: asyncio.Task[None] | None = None
+        self._due = asyncio.Event()
+        self._ids = map(f"{random_id()[:20]}-{{}}".format, itertools.count())
+        self._warned: str | None = None  # the code of the last warning, until a report succeeds
+
+        self._lock = threading.RLock()  # guards the fields below; a signal handler may log while it is held
+        self._queue: deque[_Text | _Report | _Request] = deque()
+        self._open: dict[str, _Text] = {}  # by part, the queued text that later writes may join
+        self._awake = False
+        self._closed: StatuswireError | None = None
+        self._failure: StatuswireError | None = None
+        self._report_bytes = 0
+        self._dropped = 0
+        self.size = 0
+        """The characters of text that are not stored yet."""
+
+    def write(self, part: str, category: str, text: str, replace: bool = False) -> None:
+        with self._lock:
+            if self._closed:
+                raise copy.copy(self._closed)
+            entry = self._open.get(part)
+            if entry is None:
+                if replace:  # later text must not overtake a replacement by joining text before it
+                    self._open = {name: other for name, other in self._open.items() if other.replace}
+                entry = _Text(part, category, replace)
+                self._add(entry)
+                self._open[part] = entry
+            elif replace:
+                self.size -= entry.text.tell()
+                entry.text, entry.replace = io.StringIO(), True
+            self.size += entry.text.write(text)
+
+    def report(self, status: Object) -> None:
+        """Queues a status without waiting. If the buffer is full, a later status says how many were dropped."""
+        entry = _Report(status["category"], encode(status | self._run_fields))
+        with self._lock:
+            if self._closed:
+                return
+            if self._report_bytes >= self._session.buffer_size:
+                self._dropped += 1
+                return
+            self._report_bytes += len(entry.data)
+            self._open.clear()
+            self._add(entry)
+
+    async def publish(self, status: Object) -> Acknowledgement:
+        """Sends a status after what is queued. Its rejection does not affect the parts."""
+        if self._closed:
+            raise copy.copy(self._closed)
+        acknowledgement = await self._request(encode(status | self._run_fields))
+        assert acknowledgement
+        return acknowledgement
+
+    async def flush(self) -> None:
+        await self._request(b"")
+
+    def close(self, reason: StatuswireError) -> None:
+        """Makes later writes raise `reason`. What is queued is still sent."""
+        with self._lock:
+            self._closed = self._closed or reason
+
+    def abort(self, reason: StatuswireError) -> None:
+        """Discards what is queued."""
+        with self._lock:
+            self._closed = self._failure = self._failure or reason
+            while self._queue:
+                if isinstance(entry := self._queue.popleft(), _Request):
+                    entry.finish(self._failure)
+            self._open.clear()
+
+    async def _request(self, data: bytes) -> Acknowledgement | None:
+        if self._failure:
+            raise copy.copy(self._failure)
+        entry = _Request(data, self._background.loop.create_future())
+        with self._lock:
+            self._open.clear()
+            self._queue.append(entry)
+        self._wake()
+        if isinstance(result := await entry.done, StatuswireError):
+            raise copy.copy(result)
+        return result
+
+    def _add(self, entry: _Text | _Report) -> None:
+        self._queue.append(entry)
+        if not self._awake:
+            self._background.loop.call_soon_threadsafe(self._wake)
+            self._awake = True
+
+    def _wake(self) -> None:
+        self._due.set()
+        if not self._sender:
+            self._sender = self._background.spawn(self._send_all())
+            self._session.register(self._flush_quietly)
+
+    async def _flush_quietly(self) -> None:
+        with suppress(StatuswireError):  # the run reports it
+            await self.flush()
+
+    async def _send_all(self) -> None:
+        loop, interval = self._background.loop, self._session.flush_interval
+        idle_at = 0.0
+        while True:
+            self._due.clear()
+            now = loop.time()
+            with self._lock:
+                count = len(self._queue)
+                if count == 0 and (now >= idle_at or self._closed or not interval):
+                    self._awake, self._sender = False, None
+                    self._session.unregister(self._flush_quietly)
+                    return
+            if count:
+                idle_at = now + _LINGER_SECONDS
+            while count > 0 and self._queue:
+                count -= await self._send_next()
+            timer = loop.call_at((now // interval + 1) * interval if interval else now, self._due.set)
+            await self._due.wait()
+            timer.cancel()
+
+    async def _send_next(self) -> int:
+        """Returns the number of entries that it took."""
+        with self._lock:
+            entry = self._queue.popleft()
+            if isinstance(entry, _Text) and self._open.get(entry.part) is entry:
+                del self._open[entry.part]
+        if isinstance(entry, _Report):
+            return await self._send_reports(entry)
+        if isinstance(entry, _Text):
+            await self._send_text(entry)
+            return 1
+        try:
+            entry.finish(await self._post(entry.data) if entry.data else None)
+        except StatuswireError as error:
+            entry.finish(error)
+        return 1
+
+    async def _post(self, data: bytes) -> Acknowledgement:
+        api = self._session.api
+        return await api.retry(partial(api.queue, read_acknowledgement, "POST", self._path, data))
+
+    async def _send_text(self, entry: _Text) -> None:
+        """A long replacement is sent as one replacing delta and then appending ones."""
+        text, sent, replace = entry.text.getvalue(), 0, entry.replace
+        batcher = self._session.batcher.get()
+        try:
+            while (sent < len(text) or replace) and not self._failure:
+                piece = fitting(text, sent)
+                delta: Object = {"category": entry.category, "append": entry.part, "text": piece, "id": next(self._ids)}
+                if replace:
+                    delta["replace"] = True
+                data = encode_exactly(delta | self._run_fields)
+                await self._session.api.retry(partial(batcher.send, self._conversation, data))
+                sent, replace = sent + len(piece), False
+        except StatuswireError as error:
+            if self._on_loss:
+                self._on_loss(error)
+            self.abort(error)
+        with self._lock:
+            self.size -= len(text)
+
+    async def _send_reports(self, first: _Report) -> int:
+        """An array has one category, because a key that lacks one would lose the whole array."""
+        items, size = [first.data], len(first.data)
+        with self._lock:
+            while self._queue and len(items) < _MAX_ARRAY_LENGTH and size < _MAX_ARRAY_BYTES:
+                if not isinstance(entry := self._queue[0], _Report) or entry.category != first.category:
+                    break
+                items.append(entry.data)
+                size += len(entry.data)
+                self._queue.popleft()
+            self._report_bytes -= size
+            dropped, self._dropped = self._dropped, 0
+        notices = [self._notice(first.category, dropped)] if dropped else []
+        try:
+            await self._post(b"[%b]" % b",".join(items + notices))
+            self._warned = None
+        except StatuswireError as error:
+            if error.code != self._warned and not self._failure:
+                log.warning("could not publish progress or log records to %r: %s", self._conversation, error)
+            self._warned = error.code
+            if error.retryable:
+                self._drop_reports(dropped + len(items))
+        return len(items)
+
+    def _notice(self, category: str, dropped: int) -> bytes:
+        text = f"{dropped} log or progress messages were dropped, because the server did not take them in time."
+        notice = {"category": category, "text": text, "metadata": {"dropped": dropped}, "id": next(self._ids)}
+        return encode(notice | self._run_fields)
+
+    def _drop_reports(self, lost: int) -> None:
+        """After an outage of a whole retry period, each queued report would wait as long again."""
+        with self._lock:
+            kept = [entry for entry in self._queue if not isinstance(entry, _Report)]
+            self._dropped += lost + len(self._queue) - len(kept)
+            self._queue, self._report_bytes = deque(kept), 0

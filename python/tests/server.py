@@ -1,0 +1,90 @@
+"""Runs the built binary."""
+
+import json
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import httpx
+
+from statuswire import sign_token
+
+ROOT = Path(__file__).resolve().parents[2]
+BINARY = os.environ.get("STATUSWIRE_BIN") or str(ROOT / "bin" / "statuswire")
+MAY_HANG = 120
+
+
+def until(condition):
+    """Returns the condition's first true value."""
+    deadline = time.monotonic() + MAY_HANG
+    while not (value := condition()):
+        assert time.monotonic() < deadline, "the condition never held"
+        time.sleep(0.02)
+    return value
+
+
+class Server:
+    def __init__(self, directory, config=""):
+        self.directory = Path(directory)
+        self.data = self.directory / "data"
+        self.url = "http://127.0.0.1:0"
+        self.config = self.directory / "statuswire.conf"
+        self.config.write_text(f'admin_http: "127.0.0.1:0"\nmetrics: "127.0.0.1:0"\n{config}\n')
+        self.config.chmod(0o600)
+
+    def __enter__(self):
+        self.start()
+        self.token = self.key("backend", "--manage-conversations", "--act-for-users", "--conversation=c")
+        self.secret = (self.data / "keys" / "token.secret").read_text()
+        return self
+
+    def __exit__(self, *error):
+        self.kill()
+
+    def start(self):
+        endpoints = self.data / "endpoints.json"
+        endpoints.unlink(missing_ok=True)
+        flags = ["--http", self.url.split("/")[2], "--nats-listen=127.0.0.1:0", "--log-level=error"]
+        self.process = subprocess.Popen(
+            [BINARY, "serve", "--data", self.data, *flags], cwd=self.directory, stdout=subprocess.DEVNULL
+        )
+        until(lambda: endpoints.exists() or self.process.poll() is not None)
+        self.url = json.loads(endpoints.read_text())["http"].rstrip("/")
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def cli(self, *args):
+        command = [BINARY, *args, "--data", self.data]
+        done = subprocess.run(command, cwd=self.directory, capture_output=True, text=True)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def key(self, name, *flags):
+        return self.cli("key", "create", name, "--role=service", "--bearer", *flags).strip()
+
+    def history(self, conversation, categories):
+        reply = httpx.get(
+            f"{self.url}/v1/conversations/{conversation}/history?limit=10000&categories={','.join(categories)}",
+            headers={"Authorization": f"Bearer {sign_token(secret=self.secret, user='alice')}"},
+            timeout=MAY_HANG,
+            trust_env=False,
+        )
+        *lines, last = map(json.loads, reply.content.splitlines())
+        assert not last["end"]["more"]
+        return [line["status"] for line in lines]
+
+    def environment(self, **more):
+        own = {"STATUSWIRE_URL": self.url, "STATUSWIRE_TOKEN": self.token, "PYTHONPATH": str(ROOT / "python" / "src")}
+        return os.environ | own | more
+
+    def script(self, code, *args, **environment):
+        """Runs a program that must succeed."""
+        command = [sys.executable, "-c", code, *args]
+        env = self.environment(**environment)
+        done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=MAY_HANG)
+        assert done.returncode == 0, done.stderr
+        return done

@@ -1,0 +1,152 @@
+"""Who may start a turn. test/node/client/python-chat.mjs checks what is stored, with the JavaScript readers."""
+
+import enum
+import json
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pydantic
+import pytest
+
+from statuswire import AgentError, BadRequestError, RunDoneError, TurnRefusedError
+
+FINISHED = {"type": "RUN_FINISHED", "threadId": "t", "runId": "r"}
+
+
+def message(id, after):
+    return {
+        "runId": id,
+        "after": after,
+        "messages": [{"id": id, "role": "user", "parts": [{"type": "text", "text": id}]}],
+    }
+
+
+def decision(id, after, approved):
+    part = {
+        "type": "tool-pay",
+        "toolCallId": "t",
+        "state": "approval-responded",
+        "approval": {"id": "q", "approved": approved},
+    }
+    return {"runId": id, "after": after, "messages": [{"id": "m", "role": "assistant", "parts": [part]}]}
+
+
+def outcome(start, *args, **options):
+    try:
+        start(*args, **options).end()
+    except TurnRefusedError as error:
+        return error.code
+    except RunDoneError:
+        return "repeat"
+    return "started"
+
+
+def ask(sw, c, **options):
+    """Returns the id of the approval run."""
+    with sw.chat(c, message("1", None), **options) as turn:
+        turn.write({"type": "tool-input-available", "toolCallId": "t", "toolName": "pay", "input": {}})
+        turn.write({"type": "tool-approval-request", "toolCallId": "t", "approvalId": "q"})
+    return sw.get_run(c, "1").result["approval_run"]
+
+
+def test_one_turn_at_a_time(sw, c):
+    with sw.chat(c, message("1", None)):
+        assert outcome(sw.chat, c, message("1", None)) == "repeat"
+        assert outcome(sw.chat, c, message("2", None)) == "turn_in_progress"
+    assert outcome(sw.chat, c, message("2", None)) == "turn_outdated"
+    with ThreadPoolExecutor() as pool:
+        outcomes = list(pool.map(lambda id: outcome(sw.chat, c, message(id, "1")), "abcdab"))
+    assert outcomes.count("started") == 1
+    assert outcome(sw.chat, c, message("1", None)) == "repeat"
+    assert outcome(sw.chat, c, {"runId": "without after"}) == "started"
+
+
+def test_a_stopped_turn_makes_way_even_if_its_worker_hangs(sw, alice, c):
+    with sw.chat(c, message("1", None), attempt=2) as turn:
+        alice.cancel_run(c, "1")
+        assert outcome(sw.chat, c, message("2", "1")) == "started"
+    assert turn.state == "cancelled"
+
+
+def test_users_do_not_see_an_exception_and_a_retry_starts_over(sw, c):
+    with pytest.raises(KeyError), sw.chat(c, message("1", None), attempt=1) as turn:
+        turn.write({"type": "start"})
+        raise KeyError("internal")
+    assert sw.get_run(c, "1").error == "An error occurred."
+    assert outcome(sw.chat, c, message("1", None), attempt=2) == "started"
+    assert list(sw.get_run(c, "1").parts) == ["input"]
+
+
+def test_a_decision_must_be_the_stored_answer_and_counts_once(sw, alice, c):
+    approvals = ask(sw, c, controllers=["alice"])
+    assert outcome(sw.chat, c, decision("2", "1", True)) == "turn_outdated"
+    alice.answer_run(c, approvals, question="q", value="no")
+    assert outcome(sw.chat, c, decision("2", "1", True)) == "turn_outdated"
+    with pytest.raises(BadRequestError):
+        sw.chat(c, decision("2", "1", "true in Python"))
+    assert outcome(sw.chat, c, message("2", "1")) == "turn_in_progress"
+    assert outcome(sw.chat, c, decision("2", "1", False)) == "started"
+    assert outcome(sw.chat, c, decision("3", "2", False)) == "turn_outdated"
+
+
+def test_a_new_message_withdraws_the_question(sw, c):
+    approvals = ask(sw, c)
+    assert outcome(sw.chat, c, message("2", "1")) == "started"
+    assert sw.get_run(c, approvals).questions["q"].state == "closed"
+    assert outcome(sw.chat, c, decision("3", "2", True)) == "turn_outdated"
+
+
+@pytest.mark.parametrize("body", [None, {"messages": "a"}, {"messages": [1]}, {"after": 1}, {"runId": [1]}])
+def test_an_invalid_request_starts_nothing(sw, c, body):
+    for start in (sw.chat, sw.ag_ui):
+        with pytest.raises(BadRequestError):
+            start(c, body)
+    assert sw.list_runs(c).runs == []
+
+
+def test_the_decision_of_a_failed_ag_ui_turn_can_be_repeated_but_not_changed(sw, alice, c):
+    def request(id, *payloads):
+        resume = [{"interruptId": "q", "status": "resolved", "payload": payload} for payload in payloads]
+        return {"threadId": c, "runId": id, "messages": [], "resume": resume}
+
+    with sw.ag_ui(c, request("1")) as turn:
+        turn.write(FINISHED | {"outcome": {"type": "interrupt", "interrupts": [{"id": "q", "reason": "pay"}]}})
+    alice.answer_run(c, sw.get_run(c, "1").result["approval_run"], question="q", value=1)
+    assert outcome(sw.ag_ui, c, request("2", True)) == "turn_outdated"
+    with pytest.raises(AgentError, match="internal"), sw.ag_ui(c, request("2", 1)) as turn:
+        turn.write({"type": "RUN_ERROR", "message": "internal"})
+    assert outcome(sw.ag_ui, c, request("3", 2)) == "turn_outdated"
+    with pytest.raises(AgentError, match="without RUN_FINISHED"):
+        sw.ag_ui(c, request("3", 1)).end()
+    assert [sw.get_run(c, id).error for id in "23"] == ["An error occurred."] * 2
+
+
+class EventType(str, enum.Enum):
+    CUSTOM = "CUSTOM"
+    RAW = "RAW"
+    TEXT_MESSAGE_END = "TEXT_MESSAGE_END"
+
+
+class Event(pydantic.BaseModel):
+    type: EventType
+    message_id: str | None = pydantic.Field(None, alias="messageId")
+    raw_event: Any = pydantic.Field(None, alias="rawEvent")
+    value: Any = None
+
+
+def test_ag_ui_takes_models_and_their_plain_dumps(sw, c):
+    with sw.ag_ui(c, {"thread_id": c, "run_id": "1", "messages": [], "state": None, "resume": None}) as turn:
+        turn.write(Event(type="TEXT_MESSAGE_END", messageId="m", rawEvent=object()))
+        turn.write({"type": EventType.TEXT_MESSAGE_END, "message_id": "m", "timestamp": None, "raw_event": object()})
+        turn.write(Event(type="RAW", value=object()))
+        turn.write(Event(type="CUSTOM", value=None))
+        turn.write(Event(type="CUSTOM", value={"own_name": None}))
+        with pytest.raises(BadRequestError):
+            turn.write('data: {"type":"RUN_FINISHED"}')
+        turn.write(FINISHED)
+    assert [json.loads(record) for record in sw.get_run(c, "1").parts["chat"].split("\x1e")[1:]] == [
+        *[{"type": "TEXT_MESSAGE_END", "messageId": "m"}] * 2,
+        {"type": "CUSTOM", "value": None},
+        {"type": "CUSTOM", "value": {"own_name": None}},
+        FINISHED,
+    ]

@@ -1,0 +1,91 @@
+"""Forks and exits, each in a process of its own."""
+
+FORK = """
+import logging, os, sys, time
+import statuswire
+
+c, sw = sys.argv[1], statuswire.Client()
+logging.basicConfig(format="%(message)s", handlers=[statuswire.LogHandler(sw, c)])
+
+def cancel(run):
+    sw.cancel_run(c, run.id, user="alice")
+    while not run.cancelled:
+        time.sleep(0.01)
+
+with sw, sw.run(c, id="parent") as parent:
+    for n in range(3):
+        parent.write(f"{n} ")
+        logging.warning(f"parent {n}")
+        if os.fork() == 0:
+            try:
+                parent.write("child")
+            except statuswire.ClosedError:
+                logging.warning(f"child {n}")
+            with sw.run(c, id=n) as run:
+                run.write("child")
+                cancel(run)
+            sys.exit()  # through the parent's blocks
+    assert [os.wait()[1] for _ in range(3)] == [0, 0, 0]
+    parent.write("end")
+    cancel(parent)
+"""
+
+
+def test_children_use_the_client_and_leave_the_parents_run_alone(server, sw, c, history):
+    assert server.script(FORK, c, PYTHONWARNINGS="ignore::DeprecationWarning").stderr == ""
+    runs = [sw.get_run(c, id) for id in ("parent", 0, 1, 2)]
+    assert [(run.state, run.parts["answer"]) for run in runs] == [
+        ("cancelled", "0 1 2 end"),
+        *[("cancelled", "child")] * 3,
+    ]
+    assert sorted(s["text"] for s in history("info")) == [f"{who} {n}" for who in ("child", "parent") for n in range(3)]
+
+
+EARLY_FORK = """
+import logging, multiprocessing, sys, time, statuswire
+
+sw = statuswire.Client()
+logging.root.addHandler(statuswire.LogHandler(sw, sys.argv[1]))
+loaded = len(sys.modules)
+logging.error("starting")
+while len(sys.modules) == loaded:
+    time.sleep(0)
+child = multiprocessing.get_context("fork").Process(target=sw.publish, args=[sys.argv[1], "info", "child"], daemon=True)
+child.start()
+child.join(60)
+"""
+
+
+def test_a_fork_while_the_first_request_imports_modules(server, c, history):
+    server.script(EARLY_FORK, c)
+    assert [status["text"] for status in history("info")] == ["child"]
+
+
+def test_a_client_starts_no_thread_until_it_is_used(server):
+    code = "import statuswire as s, threading; s.LogHandler(s.Client(), 'c').flush(); print(threading.active_count())"
+    assert server.script(code).stdout == "1\n"
+
+
+def test_the_exit_sends_log_records(server, c, history):
+    code = "import statuswire as s, logging, sys; logging.root.addHandler(s.LogHandler(s.Client(), sys.argv[1]))"
+    by_name = server.url.replace("127.0.0.1", "localhost")
+    assert server.script(code + "; logging.error('last words')", c, STATUSWIRE_URL=by_name).stderr == ""
+    assert [status["text"] for status in history("error")] == ["last words"]
+
+
+UNFINISHED = """
+import statuswire, sys
+
+def stream():
+    with statuswire.Client() as sw, sw.run(sys.argv[1], id="r") as run:
+        while True:
+            yield run.write("a")
+
+generator = stream()
+next(generator), next(generator)
+"""
+
+
+def test_the_exit_sends_the_text_of_an_unfinished_run(server, sw, c):
+    assert server.script(UNFINISHED, c).stderr == ""
+    assert sw.get_run(c, "r").parts == {"answer": "aa"}

@@ -1,0 +1,124 @@
+// The Python package's chats: it stores what the npm library stores, and the real AG-UI client reads it.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { promisify } from "node:util";
+import { WebSocket } from "ws";
+import { MAY_HANG } from "../until.mjs";
+import { newProject, root } from "./peers.mjs";
+import { Server } from "./statuswire.mjs";
+
+const project = await newProject(6, ["@ag-ui/client", "rxjs"]);
+const { connect } = await project.load("@statuswire/client");
+const { StatuswireAgent } = await project.load("@statuswire/client/ag-ui");
+const { streamAgUi } = await project.load("@statuswire/client/ag-ui/server");
+const { createPublisher, streamChat } = await project.load("@statuswire/client/server");
+
+let server;
+let token;
+let publisher;
+before(async () => {
+  server = await Server.start();
+  token = await readFile(join(server.data, "keys", "service.token"), "utf8");
+  publisher = createPublisher({ url: server.http, token });
+}, MAY_HANG);
+after(() => Promise.all([server.close(), project.remove()]));
+
+const program = `
+import json, sys, statuswire
+method, conversation, request, events = json.load(sys.stdin.buffer)
+with statuswire.Client() as sw, getattr(sw, method)(conversation, request) as turn:
+    for event in events:
+        turn.write(event)
+`;
+
+async function inPython(...turn) {
+  const env = { ...process.env, PYTHONPATH: join(root, "python", "src"), STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: token };
+  const done = promisify(execFile)(process.env.STATUSWIRE_PYTHON ?? "/usr/bin/python3", ["-c", program], { env });
+  done.child.stdin.end(JSON.stringify(turn));
+  await done;
+}
+
+async function inNode(method, chatId, request, events) {
+  const stream = method === "chat" ? streamChat : streamAgUi;
+  await (await stream(publisher, { ...request, chatId }, () => ReadableStream.from(events))).finished;
+}
+
+/** A conversation's runs, without random ids, times and the order of fields. In a preview, only Python counts U+001E as white space. */
+async function stored(conversation) {
+  const runs = await Promise.all((await publisher.listRuns(conversation)).runs.map(({ id }) => publisher.getRun(conversation, id)));
+  const recordsOf = (text) => text.split("\u001e").map((piece, n) => (n === 0 ? piece : [JSON.parse(piece.split("\n", 1)[0]), piece.slice(piece.indexOf("\n"))]));
+  return JSON.parse(JSON.stringify(runs.map(({ state, title, exclusive, metadata, result, error, parts, questions }) => ({
+    state, title, exclusive, metadata, result, error,
+    parts: Object.fromEntries(Object.entries(parts).map(([name, text]) => [name, name === "preview" ? text.replace("\u001e ", "") : recordsOf(text)])),
+    questions: Object.values(questions).map((one) => [one.id, one.text, one.options, one.metadata, one.state]),
+  }))).replaceAll(/[0-9a-f]{32}/g, "random"));
+}
+
+const versions = (make) => Array.from({ length: 30 }, (_, n) => make(`${n} ${"x".repeat(9_000)}`));
+const awkward = ["Hello, ", "", "a \u001e\n", "\ud83d", "\ude00", " wörld\r\n"];
+const chatRequest = () => ({ runId: "r", after: null, messages: [{ id: "u", role: "user", parts: [{ type: "text", text: " Refund\n😀".repeat(40) }] }] });
+const prompt = { id: "s", role: "system", content: "SECRET" };
+const finished = { type: "RUN_FINISHED", threadId: "t", runId: "r" };
+const agUiEvents = [
+  { type: "RUN_STARTED", threadId: "t", runId: "r", input: { messages: [prompt] } },
+  { type: "RAW", event: "SECRET" },
+  { type: "MESSAGES_SNAPSHOT", messages: [prompt, { id: "u", role: "user", content: "Refund" }] },
+  ...["START", "TEXT_MESSAGE_START", "TEXT_MESSAGE_CONTENT", "TEXT_MESSAGE_END", "END"].map((name) => ({ type: `THINKING_${name}`, delta: name.endsWith("CONTENT") ? "hm" : null })),
+  { type: "TEXT_MESSAGE_CHUNK", messageId: "d", role: "developer", delta: "SECRET" },
+  { type: "TEXT_MESSAGE_CHUNK", delta: "SECRET" },
+  { type: "TEXT_MESSAGE_START", messageId: "a", role: "assistant", name: null },
+  ...awkward.filter(Boolean).map((delta, timestamp) => ({ type: "TEXT_MESSAGE_CONTENT", messageId: "a", delta, timestamp, rawEvent: "SECRET" })),
+  { type: "TEXT_MESSAGE_END", messageId: "a" },
+  ...versions((text) => ({ type: "STATE_SNAPSHOT", snapshot: { text } })),
+  { type: "STATE_SNAPSHOT", snapshot: { own_name: 1, all: [{ type: "system", content: "SECRET" }, { id: ["SystemMessage"], kwargs: { content: "SECRET" } }] } },
+  { type: "STATE_DELTA", delta: [{ op: "replace", path: "/all/0/content", value: "SECRET" }, { op: "replace", path: "/own_name", value: null }] },
+  { type: "TOOL_CALL_CHUNK", toolCallId: "c1", toolCallName: "refund", parentMessageId: "a", delta: "{}" },
+  { ...finished, outcome: { type: "interrupt", interrupts: [{ id: "i1", reason: "tool_call", message: "Refund?", toolCallId: "c1" }] } },
+];
+
+const turns = {
+  text: ["chat", chatRequest, [{ type: "start", messageId: "m" }, ...awkward.map((delta) => ({ type: "reasoning-delta", id: "0", delta })), { type: "text-delta", id: "1", delta: "long ".repeat(99) }]],
+  error: ["chat", chatRequest, [{ type: "error", errorText: "No model." }]],
+  snapshots: ["chat", chatRequest, [
+    ...versions((output) => ({ type: "tool-output-available", toolCallId: "t", output, preliminary: true })),
+    ...versions((data) => ({ type: "data-draft", id: "d", data })),
+    { type: "tool-output-available", toolCallId: "t", output: null },
+    ...versions((data) => ({ type: "data-draft", id: "e", data })),
+    { type: "finish" },
+  ]],
+  approvals: ["chat", chatRequest, [
+    ...["a", "b", "c"].flatMap((id) => [{ type: "tool-input-available", toolCallId: id, toolName: "pay", input: {} }, { type: "tool-approval-request", toolCallId: id, approvalId: `q${id}` }]),
+    { type: "tool-approval-response", approvalId: "qb", approved: true },
+  ]],
+  events: ["ag_ui", (threadId) => ({ input: { threadId, runId: "r", messages: [prompt, { id: "u", role: "user", content: "Hi" }], state: { prompt }, context: ["SECRET"] } }), agUiEvents],
+};
+
+for (const [name, [method, requestOf, events]] of Object.entries(turns)) {
+  test(`both libraries store the same ${name}`, MAY_HANG, async () => {
+    const [python, node] = await Promise.all([inPython, inNode].map(async (write) => {
+      const conversation = `${name}-${write.name}`;
+      await server.run("conversation", "create", conversation, "--owner", "alice");
+      await write(method, conversation, requestOf(conversation), events);
+      return stored(conversation);
+    }));
+    assert.ok(python.at(-1).parts.chat.length > 1);
+    assert.deepEqual(python, node);
+    assert.doesNotMatch(JSON.stringify(python), /SECRET/);
+  });
+}
+
+test("the AG-UI client reads a Python agent and resumes its interrupt", MAY_HANG, async (t) => {
+  await server.run("conversation", "create", "thread", "--owner", "alice");
+  const client = await connect({ servers: server.ws, WebSocket, token: await server.sign("alice", 3_600) });
+  const result = [{ type: "TOOL_CALL_RESULT", messageId: "t", toolCallId: "c1", content: "paid" }, finished];
+  const agent = new StatuswireAgent({ client, threadId: "thread", send: (request) => inPython("ag_ui", "thread", request, request.input.resume ? result : agUiEvents) });
+  t.after(() => (agent.close(), client.close()));
+  agent.addMessage({ id: "u", role: "user", content: "Refund" });
+  await agent.runAgent();
+  assert.deepEqual([agent.pendingInterrupts.map(({ id }) => id), agent.state.own_name], [["i1"], null]);
+  await agent.runAgent({ resume: [{ interruptId: "i1", status: "resolved", payload: { approved: true } }] });
+  assert.deepEqual(agent.messages.map(({ content }) => content), ["Refund", "hm", awkward.join(""), "paid"]);
+});

@@ -1,0 +1,13 @@
+//go:build e2e
+
+package test
+
+import "testing"
+
+// TestPythonChats runs node/client/python-chat.mjs, which compares the turns of the Python package
+// with those of the npm library. The package's other tests are in python/tests.
+func TestPythonChats(t *testing.T) {
+	t.Parallel()
+	needClient(t)
+	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/python-chat.mjs")
+}
