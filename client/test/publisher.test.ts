@@ -70,6 +70,7 @@ for (const flushMillis of [undefined, 500]) {
     ] as const) {
       t.mock.timers.tick(millis);
       run.part(part).write(written);
+      t.mock.timers.tick(0);
       await settle();
       assert.deepEqual(sent.splice(0).map(({ text }) => text), expected);
     }
@@ -77,13 +78,21 @@ for (const flushMillis of [undefined, 500]) {
   });
 }
 
+test("a burst from a stream is one delta, so its first token does not wait for a window", mayHang, async () => {
+  const { publisher, sent } = scripted();
+  const run = await publisher.startRun("c1");
+  for await (const text of ["start", " text-start", " Hello"]) run.part("a").write(text);
+  await run.end();
+  assert.deepEqual(sent.map(({ text }) => text), ["start text-start Hello"]);
+});
+
 test("a flush, a status, a question, a half-full buffer and the end do not wait for the window", mayHang, async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const { publisher, sent } = scripted();
   const run = await publisher.startRun("c1", { bufferLength: 20 });
   const part = run.part("a");
   for (const [text, act] of Object.entries({
-    first: () => settle(),
+    first: () => part.flush(),
     flush: () => part.flush(),
     status: () => run.publish({ category: "tool", text: "status" }),
     question: () => run.askWithoutWaiting("Go?"),

@@ -190,9 +190,9 @@ export class Outbox {
     const delta = { part, text: "", replace };
     this.#unsent.set(part, delta);
     this.#buffered.add(delta);
-    const { ended } = this.#window;
+    const due = this.#window.due();
     this.#last = this.#last.then(async () => {
-      if (ended) await ended;
+      if (due) await due;
       if (!this.#closed) this.#window.begin();
       if (this.#unsent.get(part) === delta) this.#unsent.delete(part);
       await this.#sendText(category, delta);

@@ -11,16 +11,20 @@ export class MergeWindow {
     this.#millis = millis;
   }
 
-  /** Resolves at the end of the current window. Undefined between windows. */
-  get ended(): Promise<void> | undefined {
+  /**
+   * Resolves when new text is due; undefined if merging is off. Between windows that is in the next turn of the
+   * event loop, so that a burst stays together, such as a chat's opening chunks and its first token.
+   */
+  due(): Promise<void> | undefined {
+    this.begin(0);
     return this.#current?.promise;
   }
 
   /** Does nothing during a window. */
-  begin(): void {
+  begin(millis = this.#millis): void {
     if (this.#current || this.#millis === 0) return;
     this.#current = deferred();
-    this.#timer = setTimeout(() => this.end(), this.#millis);
+    this.#timer = setTimeout(() => this.end(), millis);
   }
 
   end(): void {
