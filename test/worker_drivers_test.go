@@ -3,8 +3,10 @@
 package test
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
+	"os"
 	"os/exec"
 	"sync"
 	"testing"
@@ -59,6 +61,14 @@ var workerLibraries = map[string]func(*testing.T) workerDriver{
 		needClient(t)
 		return startDriverProcess(t, exec.Command("node", "workers/worker.mjs"))
 	},
+	"python":       func(t *testing.T) workerDriver { return startPythonDriver(t, "--sync") },
+	"python-async": func(t *testing.T) workerDriver { return startPythonDriver(t, "--async") },
+}
+
+func startPythonDriver(t *testing.T, mode string) workerDriver {
+	cmd := exec.Command(cmp.Or(os.Getenv("STATUSWIRE_PYTHON"), "/usr/bin/python3"), "-B", "workers/worker.py", mode)
+	cmd.Env = append(os.Environ(), "PYTHONPATH=../python/src")
+	return startDriverProcess(t, cmd)
 }
 
 // startDriverProcess starts a driver that takes commands and gives replies as lines of JSON. One
