@@ -97,3 +97,18 @@ func TestShellTailReportsGapsAndResets(t *testing.T) {
 		wantContains(t, "output", tail.out.String(), "[r/p] abcd\n")
 	}
 }
+
+func TestShellTailPrintsBurstInOrder(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.run(t, "publish", "c1", "info", "0")
+	tails := r.startTails(t, r.HTTP, `| sed -u 's/.* //'`)
+	awaitPrintedByAll(t, tails, "0")
+	burst := r.start(t, `seq 1200 | statuswire publish c1 info; seq 1201 2400 | statuswire publish c1 tool; seq 0 2400`).wait(t, 0)
+	awaitPrintedByAll(t, tails, "2400\n")
+	for _, tail := range tails {
+		if tail.out.String() != burst.out.String() {
+			t.Error("statuses are missing, repeated or out of order")
+		}
+	}
+}

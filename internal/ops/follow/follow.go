@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/status"
@@ -21,12 +22,16 @@ type Source interface {
 	runs(context.Context, status.RunRequest) ([]byte, error)
 }
 
+// maxSeenCategories is the server's limit on query.Seen.
+const maxSeenCategories = 64
+
 // query selects the statuses after a position, or the Last ones that are not deltas.
 type query struct {
-	After  uint64 `json:"after,omitempty"`
-	Epoch  string `json:"epoch,omitempty"`
-	Last   int    `json:"last,omitempty"`
-	Deltas bool   `json:"deltas"`
+	After  uint64            `json:"after,omitempty"`
+	Epoch  string            `json:"epoch,omitempty"`
+	Seen   map[string]uint64 `json:"seen,omitempty"` // later positions of categories; only over NATS
+	Last   int               `json:"last,omitempty"`
+	Deltas bool              `json:"deltas"`
 }
 
 type page struct {
@@ -81,7 +86,10 @@ type Tail struct {
 // follower is the progress of a Tail.
 type follower struct {
 	Tail
-	after   uint64
+	after uint64 // everything up to here is printed
+	// seen has each category's last printed sequence. Live delivery may repeat statuses, and orders
+	// them only within a category.
+	seen    map[string]uint64
 	epoch   string
 	begun   bool
 	offline bool // an outage was reported
@@ -90,7 +98,7 @@ type follower struct {
 // Run returns when ctx ends, on a permanent error, or, without Follow, at the end of the history.
 // A server that cannot be reached at the beginning is a permanent error.
 func (t Tail) Run(ctx context.Context) error {
-	f := &follower{Tail: t}
+	f := &follower{Tail: t, seen: map[string]uint64{}}
 	return apiclient.Retry(ctx, nil, func() error {
 		err := f.read(ctx)
 		switch {
@@ -115,7 +123,11 @@ func (f *follower) read(ctx context.Context) error {
 	if f.Follow {
 		return f.Source.live(ctx, f)
 	}
-	return f.catchUp(ctx)
+	for {
+		if more, err := f.readPage(ctx); err != nil || !more {
+			return err
+		}
+	}
 }
 
 func (f *follower) begin(ctx context.Context) error {
@@ -131,30 +143,46 @@ func (f *follower) begin(ctx context.Context) error {
 	return f.Printer.begin(ctx, p.entries)
 }
 
-// catchUp prints the history from the current position.
-func (f *follower) catchUp(ctx context.Context) error {
-	for {
-		p, err := f.Source.history(ctx, query{After: f.after, Epoch: f.epoch, Deltas: true})
-		if errors.Is(err, status.ErrAheadOfStream) && f.epoch != "" {
-			f.reset("")
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if f.epoch, f.offline = p.Epoch, false; p.Truncated != 0 {
-			f.gap()
-		}
-		for _, e := range p.entries {
-			if err := f.Printer.print(ctx, e); err != nil {
-				return err
-			}
-			f.after = e.Seq
-		}
-		if f.after = max(f.after, p.NextAfter); !p.More {
-			return nil
+// readPage prints one page of the history from the current position.
+func (f *follower) readPage(ctx context.Context) (more bool, err error) {
+	maps.DeleteFunc(f.seen, func(_ string, seq uint64) bool { return seq <= f.after })
+	q := query{After: f.after, Epoch: f.epoch, Deltas: true}
+	if len(f.seen) <= maxSeenCategories {
+		q.Seen = f.seen
+	}
+	p, err := f.Source.history(ctx, q)
+	if errors.Is(err, status.ErrAheadOfStream) && f.epoch != "" {
+		f.reset("")
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if f.epoch, f.offline = p.Epoch, false; p.Truncated != 0 {
+		f.gap()
+	}
+	for _, e := range p.entries {
+		if err := f.printOnce(ctx, e); err != nil {
+			return false, err
 		}
 	}
+	f.after = max(f.after, p.NextAfter)
+	return p.More, nil
+}
+
+// position returns the sequence up to which a category is printed.
+func (f *follower) position(category string) uint64 { return max(f.after, f.seen[category]) }
+
+func (f *follower) printOnce(ctx context.Context, e entry) error {
+	category := parseFields(e.Status).text("category")
+	if e.Seq <= f.position(category) {
+		return nil
+	}
+	if err := f.Printer.print(ctx, e); err != nil {
+		return err
+	}
+	f.seen[category] = e.Seq
+	return nil
 }
 
 func (f *follower) gap() {
@@ -164,6 +192,7 @@ func (f *follower) gap() {
 
 func (f *follower) reset(epoch string) {
 	f.after, f.epoch = 0, epoch
+	clear(f.seen)
 	f.Printer.gap(true)
 	f.Warn(errors.New("the server's data was reset: continuing from its beginning"))
 }

@@ -42,7 +42,7 @@ func TestRepeatedEventsAreDroppedAndRecoveredOnesKept(t *testing.T) {
 		seq, category, _ := strings.Cut(e, " ")
 		events += fmt.Sprintf("id: %s-e\nevent: status\ndata: {\"category\":%q,\"text\":%[1]q}\n\n", seq, category)
 	}
-	f := &follower{epoch: "e", Tail: Tail{Printer: JSONPrinter(func(s json.RawMessage) error {
+	f := &follower{seen: map[string]uint64{}, epoch: "e", Tail: Tail{Printer: JSONPrinter(func(s json.RawMessage) error {
 		got += parseFields(s).text("text")
 		return nil
 	})}}
@@ -72,7 +72,7 @@ func FuzzResponses(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body string) {
 		var out strings.Builder
 		printer := NewTextPrinter(&out, withoutRuns{})
-		reader := &follower{Tail: Tail{Printer: printer, Warn: func(error) {}}}
+		reader := &follower{seen: map[string]uint64{}, Tail: Tail{Printer: printer, Warn: func(error) {}}}
 		_ = NewHTTPSource(nil).(*httpSource).readEvents(t.Context(), strings.NewReader(body), reader)
 		history, _ := readHistory(strings.NewReader(body))
 		for _, e := range history.entries {

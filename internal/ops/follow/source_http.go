@@ -32,14 +32,11 @@ var errClosed = errors.New("the connection was closed")
 type httpSource struct {
 	client      *apiclient.Client
 	lastEventID string
-	// printed has the last sequence of each category. SSE may repeat statuses after a reconnect,
-	// and orders them only within a category.
-	printed map[string]uint64
 }
 
 // NewHTTPSource reads with a user's token.
 func NewHTTPSource(client *apiclient.Client) Source {
-	return &httpSource{client: client, printed: map[string]uint64{}}
+	return &httpSource{client: client}
 }
 
 func (s *httpSource) runs(ctx context.Context, r status.RunRequest) ([]byte, error) {
@@ -128,19 +125,9 @@ func (s *httpSource) deliver(ctx context.Context, event sse.Event, f *follower) 
 		return fmt.Errorf("invalid event id %s", status.Quote(event.LastEventID))
 	}
 	if epoch, _, _ := strings.Cut(rest, "-"); epoch != "" && epoch != f.epoch {
-		clear(s.printed)
 		f.reset(epoch)
 	}
-	e := entry{seq, json.RawMessage(event.Data)}
-	category := parseFields(e.Status).text("category")
-	if seq <= s.printed[category] {
-		return nil
-	}
-	if err := f.Printer.print(ctx, e); err != nil {
-		return err
-	}
-	s.printed[category] = seq
-	return nil
+	return f.printOnce(ctx, entry{seq, json.RawMessage(event.Data)})
 }
 
 // get passes a streamed response to read, and breaks it off if the connection falls silent.

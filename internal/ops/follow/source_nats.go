@@ -16,21 +16,22 @@ import (
 )
 
 // The bounds on the time between two reads of the history.
-const minReadInterval, maxReadInterval = 20 * time.Millisecond, 5 * time.Second
+const minReadInterval, maxReadInterval = 10 * time.Millisecond, 5 * time.Second
 
-// NATSSource reads with an operator's key. Live delivery over NATS is at most once, so it serves
-// only as the signal to read the history.
+// NATSSource reads with an operator's key. Live delivery over NATS is at most once, so it reads the
+// history when a sequence is skipped, and periodically in case the last status was lost.
 type NATSSource struct {
 	conversation status.ConversationID
 	dial         func() (*nats.Conn, error)
 	conn         *nats.Conn
-	changed      chan struct{}
+	statuses     *nats.Subscription
+	held         *nats.Msg // received from statuses, but not printed yet
 }
 
 // NewNATSSource returns a source that calls dial whenever it has no open connection. The caller
 // must close it.
 func NewNATSSource(conversation status.ConversationID, dial func() (*nats.Conn, error)) *NATSSource {
-	return &NATSSource{conversation: conversation, dial: dial, changed: make(chan struct{}, 1)}
+	return &NATSSource{conversation: conversation, dial: dial}
 }
 
 // Close closes the connection.
@@ -47,37 +48,70 @@ func (s *NATSSource) connect() (err error) {
 	if s.conn, err = s.dial(); err != nil {
 		return err
 	}
-	s.conn.SetClosedHandler(func(*nats.Conn) { pause.Wake(s.changed) })
-	_, err = s.conn.Subscribe(status.ConversationSubjects(s.conversation), func(*nats.Msg) { pause.Wake(s.changed) })
+	s.held = nil
+	s.statuses, err = s.conn.SubscribeSync(status.ConversationSubjects(s.conversation))
 	return err
 }
 
 func (s *NATSSource) live(ctx context.Context, f *follower) error {
-	for pause.For(ctx.Done(), minReadInterval) {
-		if err := f.catchUp(ctx); err != nil {
+	for {
+		more, err := f.readPage(ctx)
+		// The history is rate-limited, so leave it as soon as it has reached the subscription.
+		if err == nil && (!more || s.receive(ctx, minReadInterval) && headerNumber(s.held, status.HeaderSequence) <= f.after) {
+			err = s.printSubscribed(ctx, f)
+		}
+		if err != nil {
 			return err
 		}
-		select {
-		case <-s.changed:
-		case <-time.After(maxReadInterval):
-		case <-ctx.Done():
+	}
+}
+
+// printSubscribed prints live statuses until the history must be read.
+func (s *NATSSource) printSubscribed(ctx context.Context, f *follower) error {
+	for end := time.Now().Add(maxReadInterval); s.receive(ctx, time.Until(end)); s.held = nil {
+		_, category, _ := status.ParseSubject(s.held.Subject) // it matches the subscription
+		if headerNumber(s.held, nats.JSLastSequence) > f.position(string(category)) {
+			s.held = nil // the history has it
+			break
+		}
+		if err := f.printOnce(ctx, entry{headerNumber(s.held, status.HeaderSequence), s.held.Data}); err != nil {
+			return err
 		}
 	}
-	return ctx.Err()
+	if !pause.For(ctx.Done(), minReadInterval) {
+		return ctx.Err()
+	}
+	return nil
+}
+
+// receive sets held, and reports whether there was a status in time.
+func (s *NATSSource) receive(ctx context.Context, timeout time.Duration) bool {
+	if s.held == nil {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		s.held, _ = s.statuses.NextMsgWithContext(ctx) // after any failure, the history is read
+	}
+	return s.held != nil
+}
+
+// headerNumber returns 0 if the header is absent.
+func headerNumber(m *nats.Msg, name string) uint64 {
+	n, _ := strconv.ParseUint(m.Header.Get(name), 10, 64)
+	return n
 }
 
 func (s *NATSSource) history(ctx context.Context, q query) (p page, err error) {
+	// Only this reconnects, so that no live status is printed before the epoch is checked.
+	if err := s.connect(); err != nil {
+		return p, err
+	}
 	var count uint64
 	err = s.request(ctx, status.EdgeHistory, q, func(m *nats.Msg) bool {
-		number := func(name string) uint64 {
-			n, _ := strconv.ParseUint(m.Header.Get(name), 10, 64) // 0 if it is absent
-			return n
-		}
 		if len(m.Data) > 0 {
-			p.entries = append(p.entries, entry{number(status.HeaderSequence), m.Data})
+			p.entries = append(p.entries, entry{headerNumber(m, status.HeaderSequence), m.Data})
 			return true
 		}
-		count, p.NextAfter, p.Truncated = number(status.HeaderCount), number(status.HeaderNextAfter), number(status.HeaderTruncated)
+		count, p.NextAfter, p.Truncated = headerNumber(m, status.HeaderCount), headerNumber(m, status.HeaderNextAfter), headerNumber(m, status.HeaderTruncated)
 		p.Epoch, p.More = m.Header.Get(status.HeaderEpoch), m.Header.Get(status.HeaderMore) == "true"
 		return false
 	})
@@ -97,9 +131,6 @@ func (s *NATSSource) runs(ctx context.Context, r status.RunRequest) (reply []byt
 
 // request passes the edge service's replies to more, until that returns false.
 func (s *NATSSource) request(ctx context.Context, verb string, request any, more func(*nats.Msg) bool) error {
-	if err := s.connect(); err != nil {
-		return err
-	}
 	inbox, err := s.conn.SubscribeSync(s.conn.NewInbox())
 	if err != nil {
 		return err
