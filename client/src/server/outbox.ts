@@ -195,8 +195,7 @@ export class Outbox {
       if (due) await due;
       if (!this.#closed) this.#window.begin();
       if (this.#unsent.get(part) === delta) this.#unsent.delete(part);
-      await this.#sendText(category, delta);
-      this.#buffered.delete(delta);
+      return this.#sendText(category, delta);
     });
     return delta;
   }
@@ -210,6 +209,7 @@ export class Outbox {
         if (joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
         this.#setText(delta, delta.text.slice(piece.length));
       }
+      this.#buffered.delete(delta);
     } catch (error) {
       this.#failure = { error };
       this.#wake();
