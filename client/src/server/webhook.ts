@@ -7,7 +7,7 @@ import { fieldsOf, parseJson } from "../status.ts";
 import { type Bytes, fromBase64, utf8, verify } from "./hmac.ts";
 
 export interface WebhookRequest {
-  /** `whsec_…`, as in the server's configuration. Give several while you rotate it. */
+  /** As in the server's configuration. Give several while you rotate it. */
   readonly secret: string | readonly string[];
   /** A `Headers` object, or the `headers` of a Node.js request. */
   readonly headers: { get(name: string): string | null } | Readonly<Record<string, string | readonly string[] | undefined>>;
@@ -33,6 +33,7 @@ export type WebhookEvent =
   | RunEvent<"run.cancel_requested", { readonly user: string }>;
 
 const toleranceSeconds = 300;
+const minSecretBytes = 24;
 /** Bounds the work that an unauthenticated request can cause. */
 const maxSignatures = 16;
 
@@ -58,9 +59,15 @@ export async function verifyWebhook(request: WebhookRequest): Promise<WebhookEve
 
 const refusal = (message: string): AuthenticationError => new AuthenticationError("webhook_signature", message);
 
+/** The server uses a secret without the prefix as it is written. */
+function keyOf(secret: string): Bytes | undefined {
+  if (secret.startsWith("whsec_")) return fromBase64(secret.slice("whsec_".length));
+  return utf8(secret).length >= minSecretBytes ? utf8(secret) : undefined;
+}
+
 function keysOf(secret: WebhookRequest["secret"]): Bytes[] {
-  const keys = [secret].flat().map((one) => (typeof one === "string" ? fromBase64(one.trim().replace(/^whsec_/, "")) : undefined));
-  if (keys.length === 0 || keys.some((key) => !key?.length)) bad("secret must be the webhook's secret: whsec_ followed by base64");
+  const keys = [secret].flat().map((one) => (typeof one === "string" ? keyOf(one.trim()) : undefined));
+  if (keys.length === 0 || keys.some((key) => !key?.length)) bad(`secret must be the webhook's secret: whsec_ followed by base64, or text of at least ${minSecretBytes} bytes`);
   return keys as Bytes[];
 }
 

@@ -30,6 +30,7 @@ describe("verifyWebhook", () => {
       { body: Buffer.from(body) },
       { body: await new Response(body).arrayBuffer() },
       { secret: [newSecret(), `${secret}\n`] },
+      { secret: "0f".repeat(32), headers: headersOf(new Date(), `whsec_${btoa("0f".repeat(32))}`) },
     ]) {
       assert.deepEqual(await verifyWebhook({ secret, headers: signed, body, ...more }), { ...event, id: "msg_1", timestamp: new Date(event.timestamp) });
     }
