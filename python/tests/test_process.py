@@ -50,13 +50,13 @@ loaded = len(sys.modules)
 logging.error("starting")
 while len(sys.modules) == loaded:
     time.sleep(0)
-child = multiprocessing.get_context("fork").Process(target=sw.publish, args=[sys.argv[1], "info", "child"], daemon=True)
+child = multiprocessing.get_context("fork").Process(target=logging.warning, args=["child"], daemon=True)
 child.start()
 child.join(60)
 """
 
 
-def test_a_fork_while_the_first_request_imports_modules(server, c, history):
+def test_a_child_that_is_forked_during_the_first_request_sends_its_log(server, c, history):
     server.script(EARLY_FORK, c)
     assert [status["text"] for status in history("info")] == ["child"]
 

@@ -150,6 +150,14 @@ def test_waiting_without_a_worker(sw, alice, c):
     assert sw.get_run(c, "refund").parts == {"answer": "1 2 "}
 
 
+def test_closing_the_client_sends_the_text_and_leaves_the_run_open(sw, alice, c):
+    with pytest.raises(statuswire.ClosedError), sw.run(c) as run:
+        run.write("kept")
+        sw.close()
+    stored = alice.get_run(c, run.id)
+    assert (stored.state, stored.parts) == ("running", {"answer": "kept"})
+
+
 def test_a_dropped_run_times_out(sw, c):
     sw.run(c, id="dropped", timeout=1)
     until(lambda: (gc.collect(), sw.get_run(c, "dropped").state)[1] == "timed_out")

@@ -12,7 +12,7 @@ from typing import TypeVar
 import httpx
 
 from ._background import Call, ProcessLocal
-from ._connections import Connections, Verify, tls_context
+from ._connections import Connections, Verify
 from ._errors import BadRequestError, ClosedError, StatuswireError, UnavailableError, class_of, error_in
 from ._json import Object, decode, encode, plain
 
@@ -52,12 +52,11 @@ def backoff() -> Iterator[float]:
 class Api:
     def __init__(self, url: object, token: str | None, verify: Verify, timeout: float, retry_for: float) -> None:
         parsed = _check_url(url)
-        tls = tls_context(parsed, verify)
         self.url = str(parsed).rstrip("/")
         self.token = check_token(token)
         self.timeout = timeout
         self._retry_for = retry_for
-        self._connections = ProcessLocal(lambda: Connections(parsed, tls))
+        self._connections = ProcessLocal(lambda: Connections(parsed, verify))
         self._slots = ProcessLocal(lambda: asyncio.Semaphore(_MAX_REQUESTS))
         self.reached = False
         self._closed = False
@@ -146,4 +145,5 @@ class Api:
 
     async def close(self) -> None:
         self._closed = True
-        await self._connections.get().close()
+        if connections := self._connections.peek():
+            await connections.close()

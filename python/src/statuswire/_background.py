@@ -27,13 +27,18 @@ Call = Coroutine[Any, Any, T]
 _FORK_WAIT_SECONDS = 5
 
 
+def _selector() -> selectors.BaseSelector:
+    if selectors.DefaultSelector.__module__ != "selectors" or not hasattr(selectors, "PollSelector"):
+        return selectors.DefaultSelector()  # under gevent 22, any other blocks all greenlets
+    return selectors.PollSelector()  # unlike epoll, it has no kernel state that a forked child would share
+
+
 class _Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         self.busy = threading.Lock()
         """Held except while the loop waits for events."""
         self.busy.acquire()
-        # Unlike epoll, poll has no kernel state that a forked child would share with its parent.
-        selector: Any = getattr(selectors, "PollSelector", selectors.SelectSelector)()
+        selector: Any = _selector()
         selector.select = functools.partial(self._idle, selector.select)
         super().__init__(selector)
         # Its module, which httpx loads at the first request, cannot be imported once the main thread has ended.
@@ -60,7 +65,6 @@ class Background:
         """True in a forked child, where the thread does not exist."""
         self._tasks: set[asyncio.Task[Any]] = set()
         self.thread = threading.Thread(target=self.loop.run_forever, name="statuswire", daemon=True)
-        self.thread.start()
 
     def spawn(self, call: Call[T]) -> asyncio.Task[T]:
         """Starts a task without the caller's context variables. Only for the background thread."""
@@ -80,6 +84,11 @@ def background() -> Background:
     with _lock:
         if not is_started():
             _all.append(Background())
+            try:
+                _all[-1].thread.start()  # last, because gevent may run another caller here in spite of the lock
+            except RuntimeError:
+                _all.pop()
+                raise
         return _all[-1]
 
 

@@ -14,7 +14,7 @@ from contextlib import asynccontextmanager
 
 import httpx
 
-from ._background import background
+from ._background import ProcessLocal, background
 from ._errors import BadRequestError
 
 Verify = bool | str | os.PathLike[str] | ssl.SSLContext
@@ -22,18 +22,17 @@ Verify = bool | str | os.PathLike[str] | ssl.SSLContext
 _IDLE_SECONDS = 5
 
 
-@functools.cache
-def _default_context(verify: bool) -> ssl.SSLContext:
-    return httpx.create_ssl_context(verify=verify)
+# Loading the certificates is slow. A context from before a fork is unusable if gevent patches ssl after it.
+_default_context = ProcessLocal(httpx.create_ssl_context)
 
 
-def tls_context(url: httpx.URL, verify: Verify) -> ssl.SSLContext:
+def _tls_context(url: httpx.URL, verify: Verify) -> ssl.SSLContext:
     if isinstance(verify, ssl.SSLContext):
         return verify
     if url.scheme == "http":
         return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # unused, so it needs no certificates
     if isinstance(verify, bool):
-        return _default_context(verify)
+        return _default_context.get() if verify else httpx.create_ssl_context(verify=False)
     try:
         return ssl.create_default_context(cafile=verify)
     except OSError as error:
@@ -52,7 +51,8 @@ def _proxy_for(url: httpx.URL) -> httpx.Proxy | None:
 class Connections:
     """Only for the background thread."""
 
-    def __init__(self, url: httpx.URL, tls: ssl.SSLContext) -> None:
+    def __init__(self, url: httpx.URL, verify: Verify) -> None:
+        tls = _tls_context(url, verify)
         self._connect = functools.partial(httpx.AsyncHTTPTransport, verify=tls, proxy=_proxy_for(url))
         self._idle: dict[httpx.AsyncHTTPTransport, asyncio.TimerHandle] = {}
         self._closed = False

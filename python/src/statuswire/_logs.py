@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import logging
+import multiprocessing.util
 from contextlib import suppress
 from datetime import datetime, timezone
 
@@ -12,7 +13,7 @@ from ._errors import BadRequestError, StatuswireError, log
 from ._json import fitting
 from ._outbox import Outbox
 from ._scope import Scope, current_worker
-from ._session import EXIT_SECONDS, is_exiting
+from ._session import EXIT_SECONDS, Session, is_exiting
 
 
 class LogHandler(logging.Handler):
@@ -38,7 +39,7 @@ class LogHandler(logging.Handler):
         self._own: ProcessLocal[Outbox] | None = None
         if isinstance(target, BaseClient) and conversation is not None:
             session, id = target._core, id_of("conversation", conversation)
-            self._own = ProcessLocal(lambda: Outbox(session, id))
+            self._own = ProcessLocal(lambda: self._open(session, id))
         elif conversation is not None or (target is not None and not self._worker):
             raise BadRequestError("LogHandler takes a client and a conversation, a run, or neither")
         super().__init__(level)
@@ -71,6 +72,11 @@ class LogHandler(logging.Handler):
     def close(self) -> None:
         self.flush()
         super().close()
+
+    def _open(self, session: Session, conversation: str) -> Outbox:
+        if multiprocessing.parent_process():  # such a child skips the exit handlers that it inherited
+            multiprocessing.util.Finalize(None, self.flush, exitpriority=0)
+        return Outbox(session, conversation)
 
     def _outbox(self) -> Outbox | None:
         if self._own:

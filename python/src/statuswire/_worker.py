@@ -155,7 +155,10 @@ class Worker:
 
     async def end(self, result: object = None, error: object = None, cancelled: bool = False) -> RunState:
         """Sends the remaining text and ends the run. Later calls have the same outcome."""
-        return await self._close(lambda: self._end(result, error, cancelled))
+        state = await self._close(lambda: self._end(result, error, cancelled))
+        if not self.run.ended:
+            raise ClosedError("the run cannot be ended: it was released, or its client was closed")
+        return state
 
     async def release(self) -> RunState:
         """Sends the remaining text and stops the heartbeats, but leaves the run open."""
