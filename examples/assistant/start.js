@@ -16,4 +16,7 @@ if (!existsSync(key)) writeFileSync(key, execFileSync(bin, ["key", "create", "as
 process.env.STATUSWIRE_URL = JSON.parse(readFileSync(`${dir}/endpoints.json`, "utf8")).http;
 process.env.STATUSWIRE_TOKEN = readFileSync(key, "utf8");
 process.env.STATUSWIRE_SECRET = readFileSync(`${dir}/keys/token.secret`, "utf8");
-await import("./server/main.js");
+if (process.env.BACKEND_PYTHON) {
+  const backEnd = spawn(process.env.BACKEND_PYTHON, ["python/main.py"], { stdio: "inherit" }).on("exit", (code) => process.exit(code ?? 1));
+  process.on("exit", () => backEnd.kill());
+} else await import("./server/main.js");

@@ -1,4 +1,5 @@
 // examples/assistant in Chromium, with the packed client and the default limits.
+// If BACKEND_PYTHON names an interpreter, it uses the back end in Python.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -45,7 +46,8 @@ class Application {
   }
 
   async launch() {
-    const child = (this.#child = spawn(process.execPath, [this.#program], { cwd: example, env: this.#env, stdio: ["ignore", "pipe", "inherit"] }));
+    const interpreter = this.#program.endsWith(".py") ? process.env.BACKEND_PYTHON : process.execPath;
+    const child = (this.#child = spawn(interpreter, [this.#program], { cwd: example, env: this.#env, stdio: ["ignore", "pipe", "inherit"] }));
     let printed = "";
     child.stdout.on("data", (text) => (printed += text));
     await eventually(() => (assert.equal(child.exitCode, null), printed.includes(this.url)));
@@ -153,7 +155,7 @@ describe("the assistant", { concurrency: true }, () => {
     const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${port}"]`);
     const token = await server.run("key", "create", "assistant", "--role=service", "--bearer", "--manage-conversations", "--conversation=case-");
     const secret = await readFile(join(server.data, "keys", "token.secret"), "utf8");
-    const application = await Application.start(t, "server/main.js", port, { STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: token, STATUSWIRE_SECRET: secret });
+    const application = await Application.start(t, process.env.BACKEND_PYTHON ? "python/main.py" : "server/main.js", port, { STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: token, STATUSWIRE_SECRET: secret });
     const stored = createPublisher({ url: server.http, token });
     const tabs = await Promise.all(["alice", "alice", "bob"].map((user) => Tab.open(t, application, user)));
     const cases = await Promise.all(tabs.map((tab, n) => tab.create(`Where is order ${n}?`)));
