@@ -41,7 +41,8 @@ RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/e
 # `make test` uses the race detector only on these packages, because it triples the time.
 # test-race uses it everywhere.
 RACED     := ./broadcaster $(addprefix ./internal/,store/runs store/kvcache delivery/fanout/... delivery/checkpoint \
-	delivery/latest delivery/presence delivery/webhooks cluster/... transport/... auth/access protocol/inproc)
+	delivery/latest delivery/presence delivery/webhooks cluster/... transport/... auth/access protocol/inproc platform/textbuffer \
+	ops/follow ops/linepub ops/runexec)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
 STRESS    := ^Test(Stress|AccessChangesUnderLoad|ChaosWithLittleRetention|ClusterChaos)
 # End-to-end tests that spend minutes in compilers and bundlers. test-frameworks runs them.
@@ -60,6 +61,8 @@ FRAMEWORKS := plain react svelte vue
 LESS_GC   := GOGC=400 GOMEMLIMIT=3GiB
 # -vet=off because lint runs vet. -count=1 because Go's result cache does not see what a test's child processes read.
 GO_TEST   := go test -vet=off -count=1 -toolexec 'env $(LESS_GC)'
+# Debian's python3-* packages belong to this interpreter, which need not be the first on the PATH.
+export STATUSWIRE_PYTHON ?= $(if $(wildcard /etc/debian_version),/usr/bin/python3,python3)
 E2E_ENV   := STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats
 GATE      := go run ./internal/testutil/gate
 # Without --prefer-offline, npm asks the registry about every package. With it, a cached list of versions may be too old.
@@ -68,7 +71,8 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 # What the tests need; see test/prerequisites.sh. The race detector needs a C compiler.
 REQUIRE       := test/prerequisites.sh
 UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
-E2E_NEEDS     := node namespaces chromium chromium-headless-shell python3 curl openssl strace
+PYTHON_NEEDS  := python3 python3-httpx python3-jwt python3-pydantic python3-pytest openssl
+E2E_NEEDS     := node namespaces chromium chromium-headless-shell $(PYTHON_NEEDS) curl strace
 TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
 RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish redis-server systemd uidmap conda
 
@@ -112,14 +116,14 @@ check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is
 .PHONY: test
 test: system-deps ## run what must pass before a merge: linters, and unit, client, end-to-end and compatibility tests
 	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps then \
-		test-e2e test-unit-race test-unit test-compat test-client test-monitoring lint-go test-web lint-js check-page
+		test-e2e test-unit-race test-unit test-compat test-python test-client test-monitoring lint-go test-web lint-js check-page
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
 test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
-	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Helm and packaging tools from conda-forge"
+	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(GATE) stages lint-systems test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
+	@$(GATE) stages lint-systems check-python test-python-versions test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
 test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
@@ -140,7 +144,7 @@ test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 secon
 		go test -vet=off -count=1 -short -p 6 -parallel 6 -timeout 5m $$(grep -vxF $(NOT_QUICK:%=-e $$module/%) <<<"$$all")
 
 .PHONY: lint
-lint: lint-js lint-go lint-systems ## run all linters
+lint: lint-js lint-go lint-python lint-systems ## run all linters
 
 .PHONY: lint-js
 lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client $(STAMP)/assistant-client ## run oxlint and the TypeScript compiler
@@ -411,4 +415,4 @@ $(TOOLS)/centrifugo:
 clean: ## remove build output and installed tools; keeps data/
 	rm -rf bin dist .tools client/dist
 
-include deploy/dist.mk
+include deploy/dist.mk python/python.mk

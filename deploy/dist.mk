@@ -22,7 +22,7 @@ $(DIST_TEST_TOOLS)/bin/kube-apiserver:
 	@$(call conda-install,$(DIST_TEST_TOOLS),kubernetes-server=1.34 kubernetes-client=1.34 etcd crane rpm-tools)
 
 .PHONY: dist
-dist: client uidmap $(DIST_TOOLS)/bin/goreleaser $(DEPLOY_TOOLS)/bin/helm ## write archives, packages, images, the chart, the npm client, checksums and SBOMs to dist/
+dist: client wheel uidmap $(DIST_TOOLS)/bin/goreleaser $(DEPLOY_TOOLS)/bin/helm ## write archives, packages, images, the chart, the npm and Python clients, checksums and SBOMs to dist/
 	PATH="$$PATH:$(DIST_TOOLS)/bin:$(DEPLOY_TOOLS)/bin" DIST_TOOLS=$(DIST_TOOLS) VERSION=$(VERSION) deploy/dist.sh
 
 DEPLOY_TEST := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin" $(GO_TEST)
@@ -40,3 +40,4 @@ test-deploy: build systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm
 .PHONY: test-dist
 test-dist: dist build systemd prometheus $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
 	NATS_CLI=$(TOOLS)/nats $(DEPLOY_TEST) -tags deploy,dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare') ./test/dist
+	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist

@@ -28,6 +28,7 @@ done
 helm package deploy/helm --version "$VERSION" --app-version "$VERSION" --destination dist/helm
 sed -e '/^ *build: /d' -e "s/statuswire:dev/statuswire:$VERSION/" deploy/compose.yaml >dist/compose.yaml
 cp "bin/statuswire-client-$(node -p 'require("./client/package.json").version').tgz" dist/
+cp bin/python/statuswire-* dist/
 
 (cd dist && sha256sum statuswire* compose.yaml helm/* >checksums.txt)
 rm -rf "$work"

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -153,8 +154,12 @@ func newPageRun(t *testing.T, s *statuswire) *pageRun {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
+	python, err := exec.LookPath(cmp.Or(os.Getenv("STATUSWIRE_PYTHON"), "/usr/bin/python3"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	links := npmPackages(t, root)
-	for link, target := range map[string]string{"bin/statuswire": s.Bin, "bin/nats": nats, "data": s.DataDir} {
+	for link, target := range map[string]string{"bin/statuswire": s.Bin, "bin/nats": nats, "bin/python3": python, "data": s.DataDir} {
 		links[link] = target
 	}
 	for link, target := range links {
@@ -168,7 +173,7 @@ func newPageRun(t *testing.T, s *statuswire) *pageRun {
 	return &pageRun{
 		dir: dir,
 		env: append(os.Environ(), "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"),
-			"XDG_CONFIG_HOME="+filepath.Join(dir, "data"), "NO_COLOR=1", "GOWORK="+goWork(t, root, dir)),
+			"XDG_CONFIG_HOME="+filepath.Join(dir, "data"), "NO_COLOR=1", "PYTHONPATH="+filepath.Join(root, "python", "src"), "GOWORK="+goWork(t, root, dir)),
 		addresses: strings.NewReplacer(
 			"127.0.0.1:8080", strings.TrimPrefix(s.HTTP, "http://"),
 			"127.0.0.1:8081", strings.TrimPrefix(s.Admin, "http://"),

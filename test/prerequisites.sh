@@ -20,6 +20,7 @@ installed() {
 	libc6-dev) gcc -E -include stdlib.h -xc /dev/null &>/dev/null ;;
 	postgresql) has initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
 	prometheus) has prometheus && has promtool ;;
+	python3-*) "${STATUSWIRE_PYTHON:-/usr/bin/python3}" -c "import ${1#python3-}" &>/dev/null ;;
 	strace) [[ $OSTYPE != linux* ]] || has strace ;;
 	systemd) has systemd-analyze ;;
 	# Without root, buildah needs newuidmap to give files to the image's user.
@@ -49,7 +50,7 @@ for name; do
 		;;
 	conda)
 		has micromamba || has mamba || has conda ||
-			problems+=("micromamba, mamba or conda is required, to install Helm and the packaging tools from conda-forge")
+			problems+=("micromamba, mamba or conda is required, to install Python's tools, Helm and the packaging tools from conda-forge")
 		;;
 	*) installed "$name" || packages+=("$name") ;;
 	esac

@@ -58,7 +58,7 @@ func checkServes(t *testing.T, data string, program ...string) {
 
 func TestReleaseFiles(t *testing.T) {
 	for _, pattern := range []string{"*linux_arm64.tar.gz", "*darwin_amd64.tar.gz", "*darwin_arm64.tar.gz", "*windows_amd64.zip",
-		"*freebsd_amd64.tar.gz", "*arm64.deb", "*aarch64.rpm", "*arm64.oci.tar", "helm/*.tgz"} {
+		"*freebsd_amd64.tar.gz", "*arm64.deb", "*aarch64.rpm", "*arm64.oci.tar", "helm/*.tgz", "*.whl"} {
 		if !strings.Contains(read(t, artifact(t, "checksums.txt")), filepath.Base(artifact(t, pattern))) {
 			t.Errorf("%s has no checksum", pattern)
 		}
