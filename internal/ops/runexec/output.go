@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
@@ -16,8 +15,8 @@ import (
 
 const (
 	outputPart = "output"
-	// deltaBytes fits into a status even if every byte is escaped.
-	deltaBytes = 10 << 10
+	// deltaBytes limits a delta's text as JSON, and leaves room for the status's other fields.
+	deltaBytes = 60_000
 	// backlogTimeout is how long after the command's exit a slow server still gets all output.
 	backlogTimeout = 10 * time.Second
 )
@@ -44,9 +43,7 @@ func (r *reporter) sendOutput(ctx context.Context, attempt status.Attempt) error
 			}
 			continue
 		}
-		key := rand.Text()
-		deltas := r.deltas(u, key, attempt)
-		err := apiclient.Retry(ctx, r.warnOfOutage, func() error { return r.client.Publish(ctx, key, deltas) })
+		encodedBytes, err := r.sendUpdate(ctx, u, attempt)
 		if err != nil && !(errors.Is(err, status.ErrRunLimit) && w.rejected(u)) {
 			return err
 		}
@@ -54,8 +51,7 @@ func (r *reporter) sendOutput(ctx context.Context, attempt status.Attempt) error
 		if err != nil {
 			continue
 		}
-		encoded, _ := strictjson.Encode(deltas) // Publish has encoded them
-		delay := w.stored(u, len(encoded))
+		delay := w.stored(u, encodedBytes)
 		r.setState(func(s *state) { s.sent, s.cut = w.end, w.isCut() })
 		select {
 		case <-time.After(delay):
@@ -66,15 +62,33 @@ func (r *reporter) sendOutput(ctx context.Context, attempt status.Attempt) error
 	}
 }
 
-// deltas splits an update into statuses. The run recognizes their ids after an outage of any length.
-func (r *reporter) deltas(u update, key string, attempt status.Attempt) (all []apiclient.Status) {
-	for rest := u.text; rest != ""; {
-		text := shorten.Text(rest, deltaBytes)
-		all = append(all, apiclient.Status{
-			Message: status.Message{Category: r.job.Category, Text: text, ID: fmt.Sprintf("%s-%d", key, len(all))},
-			Run:     r.job.ID, Attempt: attempt, Append: outputPart, Replace: u.replace && all == nil,
-		})
-		rest = rest[len(text):]
+// sendUpdate waits for each delta before it sends the next, because an election can reorder the
+// statuses of one request.
+func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Attempt) (encodedBytes int, err error) {
+	for rest, replace := u.text, u.replace; rest != ""; replace = false {
+		id, text := rand.Text(), firstDelta(rest)
+		delta := []apiclient.Status{{
+			Message: status.Message{Category: r.job.Category, Text: text, ID: id},
+			Run:     r.job.ID, Attempt: attempt, Append: outputPart, Replace: replace,
+		}}
+		if err := apiclient.Retry(ctx, r.warnOfOutage, func() error { return r.client.Publish(ctx, id, delta) }); err != nil {
+			return 0, err
+		}
+		pause.Wake(r.progressed)
+		encoded, _ := strictjson.Encode(delta) // Publish has encoded it
+		rest, encodedBytes = rest[len(text):], encodedBytes+len(encoded)
 	}
-	return all
+	return encodedBytes, nil
+}
+
+// firstDelta returns a beginning of text that fits into one status.
+func firstDelta(text string) string {
+	for size := deltaBytes; ; {
+		text = shorten.Text(text, size)
+		encoded, _ := strictjson.Encode(text) // a string always encodes
+		if len(encoded) <= deltaBytes {
+			return text
+		}
+		size = int(int64(len(text)) * deltaBytes / int64(len(encoded)))
+	}
 }

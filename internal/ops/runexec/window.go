@@ -9,7 +9,7 @@ import (
 const (
 	// bufferBytes is how far the server may fall behind before output is omitted.
 	bufferBytes = 16 << 20
-	// updateBytes stays below the 1 MB that proxies commonly allow, even if every byte is escaped.
+	// updateBytes is the most that is sent before the window is reconsidered.
 	updateBytes = 128 << 10
 
 	// Once output has been omitted, the part is replaced with this much of the end.
