@@ -154,7 +154,7 @@ func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (a
 			removed = append(removed, e)
 		}
 	}
-	for id := range wanted {
+	for _, id := range slices.Sorted(maps.Keys(wanted)) { // their summaries are requested in this order
 		if f.entries[id] == nil {
 			e := &entry{feed: f, id: id, key: f.hub.key(string(id)), unchecked: true, held: true}
 			e.summarized = f.hub.deps.Summaries == nil || f.hub.summaries.failing.Load()

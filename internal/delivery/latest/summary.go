@@ -88,7 +88,8 @@ func (h *Hub) updateSummaries(ctx context.Context, due map[status.ConversationID
 		}
 	}
 	h.mu.RUnlock()
-	for ids := range slices.Chunk(slices.Collect(maps.Keys(entries)), summaryBatch) {
+	// A late summary announces its entry, so use the same order as Feed.load.
+	for ids := range slices.Chunk(slices.Sorted(maps.Keys(entries)), summaryBatch) {
 		found, err := h.readSummaries(ctx, ids, true)
 		if h.deps.Await(ctx) != nil {
 			return
