@@ -1,6 +1,7 @@
 package inproc
 
 import (
+	"bytes"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -93,7 +94,9 @@ func (c *conn) idle() {
 	c.active = nil
 }
 
-// fill reads more data, appending to the unconsumed bytes.
+// fill reads more data, appending to the unconsumed bytes. A pipe returns one small write of the
+// server at a time, so fill reads on while the data ends within an operation. Handlers then wake
+// other goroutines once per batch, instead of once per message.
 func (c *conn) fill() error {
 	if c.start > 0 {
 		c.buf, c.start = c.buf[:copy(c.buf, c.buf[c.start:])], 0
@@ -102,6 +105,18 @@ func (c *conn) fill() error {
 		c.buf, c.msg = nil, Msg{}
 	}
 	c.buf = slices.Grow(c.buf, minReadBytes)
+	if err := c.readOnce(); err != nil {
+		return err
+	}
+	for cap(c.buf)-len(c.buf) >= chunkBytes && !bytes.HasSuffix(c.buf, []byte("\n")) {
+		if c.readOnce() != nil {
+			break // the next read returns the error again
+		}
+	}
+	return nil
+}
+
+func (c *conn) readOnce() error {
 	free := c.buf[len(c.buf):cap(c.buf)]
 	free = free[:len(free)-len(free)%chunkBytes]
 	n, err := c.Conn.Read(free)
