@@ -66,7 +66,7 @@ func (c *checker) checkServer() {
 		c.errorf(keyPath("no_fast_producer_stall"), "no_fast_producer_stall must be true: otherwise a slow subscriber slows down publishers")
 	}
 	if p := c.server.MaxPending; p <= 0 || p > maxPendingLimit {
-		c.errorf(keyPath("max_pending"), "max_pending must be between 1 byte and 64MB (8MB is recommended): it limits the memory used for one slow subscriber")
+		c.errorf(keyPath("max_pending"), "max_pending must be between 1 byte and 64MB: it limits the memory used for one slow subscriber")
 	}
 	if c.server.SystemAccount != AccountSystem {
 		c.errorf(keyPath("system_account"), "system_account must be %s", AccountSystem)

@@ -67,6 +67,10 @@ func Effective(opts Options) (*conffile.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The built-in max_pending absorbs the bursts of services, but is too much for each browser.
+	if pending := merged.Get("max_pending"); pending != nil && pending.Line == 0 && merged.Get("websocket") != nil {
+		pending.Data = int64(8 << 20)
+	}
 	return merged, addViewers(merged)
 }
 

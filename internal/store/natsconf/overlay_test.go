@@ -106,3 +106,20 @@ func TestOperatorsCanImportConsumerRequestsForAllStreams(t *testing.T) {
 		}
 	}
 }
+
+func TestWebSocketListenerLowersDefaultMaxPending(t *testing.T) {
+	const websocket = "\nwebsocket { listen: 127.0.0.1:8443, no_tls: true }\n"
+	released, err := os.ReadFile("released/db59649.conf")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]int64{
+		"debug: true": 64 << 20, websocket: 8 << 20, websocket + "max_pending: 64MB": 64 << 20, string(released) + websocket: 8 << 20,
+	} {
+		opts, _ := defaults(t)
+		opts.Text = []byte(text)
+		if c, err := natsconf.Effective(opts); err != nil || c.Get("max_pending").Value() != want {
+			t.Errorf("%.80q: max_pending %v, error %v; want %d", text, c.Get("max_pending").Value(), err, want)
+		}
+	}
+}

@@ -55,7 +55,7 @@ func TestConfigErrorsHaveFileAndLine(t *testing.T) {
 		at   string // text on the line of the expected error; "" skips the line check
 		want string
 	}{
-		{"an unknown key at the top", "max_pending: 8MB", "max_pending: 8MB\nmax_pendng: 8MB", "max_pendng", `unknown field "max_pendng"`},
+		{"an unknown key at the top", "max_pending: 64MB", "max_pending: 64MB\nmax_pendng: 8MB", "max_pendng", `unknown field "max_pendng"`},
 		{"an unknown key in an account", "jetstream: enabled", "jetstream: enabled, jetsteam: x", "jetsteam", `unknown field "jetsteam"`},
 		{"an unknown key of a permission", `subscribe: { allow: ["_INBOX_gateway.>"] }`, `subscrib: { allow: ["_INBOX_gateway.>"] }`, "subscrib:", `"subscrib"`},
 		{"an unknown variable", "$FANOUT_KEY, perm", "$FANUOT_KEY, perm", "$FANUOT_KEY, perm", "variable $FANUOT_KEY is neither in the environment nor one of $ADMIN_HTTP_KEY, $ADMIN_KEY"},
@@ -63,12 +63,12 @@ func TestConfigErrorsHaveFileAndLine(t *testing.T) {
 		{"a wrong type", "proxy_protocol: true", "proxy_protocol: 7", "proxy_protocol: 7", "bool"},
 		{"a bracket that is never closed", "\n  AUTH {", "\n  AUTH [", "", ""},
 		{"a string that is never closed", `["edge.*.*.*.*"] }`, `["edge.*.*.*] }`, "", ""},
-		{"a number out of range", "max_pending: 8MB", "max_pending: 99999999999999999999", "", "out of the range"},
+		{"a number out of range", "max_pending: 64MB", "max_pending: 99999999999999999999", "", "out of the range"},
 
 		{"no JetStream", "sync_interval: 1s", "enabled: false", "jetstream {", "jetstream is not enabled"},
 		{"no PROXY protocol", "proxy_protocol: true", "proxy_protocol: false", "proxy_protocol: false", "proxy_protocol must be true"},
 		{"producers that stall", "no_fast_producer_stall: true", "no_fast_producer_stall: false", "no_fast_producer_stall: false", "no_fast_producer_stall must be true"},
-		{"max_pending too high", "max_pending: 8MB", "max_pending: 1GB", "max_pending: 1GB", "max_pending must be between"},
+		{"max_pending too high", "max_pending: 64MB", "max_pending: 1GB", "max_pending: 1GB", "max_pending must be between"},
 		{"another system account", "system_account: SYS", "system_account: AUTH", "system_account: AUTH", "system_account must be SYS"},
 		{"a cluster node without a name", "\nsystem_account: SYS", "\ncluster { name: c, listen: 127.0.0.1:-1 }\nsystem_account: SYS", "\ncluster {", "add server_name"},
 		{"a name that is too long", "\nsystem_account: SYS", "\nserver_name: " + strings.Repeat("a.b", 40) + "\nsystem_account: SYS", "\nserver_name: ", "server_name is too long"},
