@@ -11,15 +11,18 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// serveNATS runs a plain nats-server with a WebSocket listener, without authentication, storage,
-// TLS or compression.
-func serveNATS(stdin io.Reader, stdout io.Writer) error {
+// serveNATS runs a plain nats-server with a WebSocket listener, without authentication, TLS or
+// compression. If storeDir is set, JetStream stores there and syncs as often as in Statuswire.
+func serveNATS(storeDir string, stdin io.Reader, stdout io.Writer) error {
 	srv, err := natsserver.NewServer(&natsserver.Options{
-		Host:      "127.0.0.1",
-		Port:      natsserver.RANDOM_PORT,
-		NoSigs:    true,
-		NoLog:     true,
-		Websocket: natsserver.WebsocketOpts{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, NoTLS: true},
+		Host:         "127.0.0.1",
+		Port:         natsserver.RANDOM_PORT,
+		JetStream:    storeDir != "",
+		StoreDir:     storeDir,
+		SyncInterval: time.Second,
+		NoSigs:       true,
+		NoLog:        true,
+		Websocket:    natsserver.WebsocketOpts{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, NoTLS: true},
 	})
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 const (
 	Floor           = "floor" // the baseline: only write(2) of the same bytes
 	RawNATS         = "nats"
+	JetStream       = "jetstream" // nats-server with a file stream that republishes
 	Statuswire      = "statuswire"
 	Before          = "before" // a second Statuswire binary
 	Centrifugo      = "centrifugo"
@@ -59,7 +60,7 @@ func (r Row) Validate() error {
 		checkRange(r.Sockets, "sockets", 1, 10_000),
 		require(r.Subjects >= 1 && r.Sockets%r.Subjects == 0, "%d subjects for %d sockets: the sockets must divide evenly among the subjects", r.Subjects, r.Sockets),
 		checkRange(r.StatusBytes, "bytes per status", 0, 4096),
-		checkRange(r.Rate, "messages per second", 1, 100_000))
+		checkRange(r.Rate, "messages per second", 1, 1_000_000))
 }
 
 // Options configure Run, RunPublish and RunTracing.
@@ -77,10 +78,13 @@ type Options struct {
 	Centrifugo string
 	// Redis is the path of redis-server, for CentrifugoRedis.
 	Redis string
+	// Publishers is the number of NATS connections that publish to Statuswire and JetStream.
+	// Zero means one.
+	Publishers int
 	// TLS makes the clients connect over TLS, which Statuswire and Centrifugo terminate.
 	TLS bool
-	// Self is the path of a program that passes the arguments after "serve" to Serve. Only Floor
-	// and RawNATS need it.
+	// Self is the path of a program that passes the arguments after "serve" to Serve. Only Floor,
+	// RawNATS and JetStream need it.
 	Self string
 	// Duration is how long each server is measured in each round.
 	Duration time.Duration
@@ -124,7 +128,7 @@ func (o Options) binary(server string) string {
 
 // Validate reports the first option that is missing or out of range.
 func (o Options) Validate() error {
-	return o.validate(Floor, RawNATS, Statuswire, Before, Centrifugo, CentrifugoRedis, Compressed, Phoenix)
+	return o.validate(Floor, RawNATS, JetStream, Statuswire, Before, Centrifugo, CentrifugoRedis, Compressed, Phoenix)
 }
 
 // validate is Validate for a benchmark that supports only the given servers.
@@ -135,7 +139,7 @@ func (o Options) validate(supported ...string) error {
 			return fmt.Errorf("unknown server %q", name)
 		}
 	}
-	hasBaseline := slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS)
+	hasBaseline := slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS) || slices.Contains(servers, JetStream)
 	hasRedis := slices.Contains(servers, CentrifugoRedis)
 	return cmp.Or(
 		o.Row.Validate(),

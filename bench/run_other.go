@@ -63,3 +63,6 @@ func RunRuns(context.Context, RunsOptions) (RunsReport, error) { return RunsRepo
 func RunTracing(context.Context, Options) (TracingReport, error) {
 	return TracingReport{}, errLinuxOnly
 }
+
+// RunOverload requires Linux.
+func RunOverload(context.Context, OverloadOptions) (OverloadReport, error) { return nil, errLinuxOnly }

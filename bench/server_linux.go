@@ -26,6 +26,8 @@ func (e *env) startServer(ctx context.Context, name string, opts Options) (serve
 		return e.startBaseline(opts)
 	case RawNATS:
 		return e.startNATS(opts)
+	case JetStream:
+		return e.startJetStream(ctx, opts)
 	case Centrifugo, CentrifugoRedis:
 		return e.startCentrifugo(name, opts)
 	case HTTP, NDJSON:

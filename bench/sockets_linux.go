@@ -43,6 +43,8 @@ type socketSet struct {
 	inflater  inflater
 	latencies []time.Duration
 	bytes     int64
+	allowGaps bool                                    // the server may reject messages
+	observe   func(number int, latency time.Duration) // if set, called for each message
 }
 
 // socket is one client connection of a socketSet.
@@ -183,11 +185,15 @@ func (s *socket) message(_, body []byte) error {
 	if err != nil {
 		return err
 	}
-	if number != s.next {
+	if number < s.next || number > s.next && !s.set.allowGaps {
 		return fmt.Errorf("received message %d, expected %d", number, s.next)
 	}
-	s.next += s.set.subjects
-	s.set.latencies = append(s.set.latencies, time.Since(s.set.start)-sent)
+	s.next = number + s.set.subjects
+	latency := time.Since(s.set.start) - sent
+	s.set.latencies = append(s.set.latencies, latency)
+	if s.set.observe != nil {
+		s.set.observe(number, latency)
+	}
 	s.set.received.Add(1)
 	return nil
 }

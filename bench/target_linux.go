@@ -47,6 +47,13 @@ func (e *env) startTargets(ctx context.Context, opts Options) (targets []*target
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
+		if stream, ok := s.(streamServer); ok && opts.Publishers > 1 {
+			group, err := e.newPublisherGroup(stream, opts.Publishers, opts.Row.Subjects)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+			s, group.window = group, maxUnacknowledged
+		}
 		targets = append(targets, newTarget(name, s, opts.Row))
 	}
 	return targets, nil

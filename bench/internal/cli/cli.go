@@ -94,6 +94,17 @@ func (f *flags) options(opts *bench.Options) {
 	f.rounds(&opts.Rounds)
 }
 
+// load defines the flags that select the servers, the sockets and the publishers.
+func (f *flags) load(opts *bench.Options) {
+	f.int(&opts.Row.Sockets, "sockets", "number of sockets")
+	f.int(&opts.Row.Subjects, "subjects", "number of subjects; sockets are divided evenly among them")
+	f.int(&opts.Publishers, "publishers", "number of NATS connections that publish to statuswire and jetstream")
+	f.Func("servers", "servers to measure, of statuswire, jetstream and centrifugo (default "+strings.Join(opts.Servers, ",")+")", func(list string) error {
+		opts.Servers = strings.Split(list, ",")
+		return nil
+	})
+}
+
 func (f *flags) parse() error {
 	err := f.Parse(f.args)
 	if f.verbose {

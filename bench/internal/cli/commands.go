@@ -23,6 +23,7 @@ var commands = []command{
 	{"hostile-load", "the effect of hostile load on legitimate clients", runHostileLoad},
 	{"idle", "memory per idle connection, against Centrifugo", runIdle},
 	{"latency", "latency from publisher to client, against Centrifugo", runLatency},
+	{"overload", "delivered against offered rate, beside bare JetStream and Centrifugo", runOverload},
 	{"publish", "CPU time of publishing over HTTP, against Centrifugo and NATS", runPublish},
 	{"reconnect", "recovery when all clients reconnect at once, against Centrifugo", runReconnect},
 	{"replay", "memory and live latency during long history reads", runReplay},
@@ -165,8 +166,7 @@ func runLatency(ctx context.Context, f *flags) error {
 	f.before(&opts.Before)
 	f.StringVar(&opts.Redis, "redis", "", "path of redis-server, to measure Centrifugo with Redis too")
 	f.BoolVar(&opts.TLS, "tls", false, "connect over TLS")
-	f.int(&opts.Row.Sockets, "sockets", "number of sockets")
-	f.int(&opts.Row.Subjects, "subjects", "number of subjects; sockets are divided evenly among them")
+	f.load(&opts)
 	f.int(&opts.Row.Rate, "rate", "total messages per second")
 	only := f.String("only", "all", "measure one server only: statuswire, centrifugo, floor or nats")
 	if err := f.parse(); err != nil {
