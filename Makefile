@@ -41,7 +41,7 @@ RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/e
 # `make test` uses the race detector only on these packages, because it triples the time.
 # test-race uses it everywhere.
 RACED     := ./broadcaster $(addprefix ./internal/,store/runs store/kvcache delivery/fanout/... delivery/checkpoint \
-	delivery/latest delivery/presence delivery/webhooks cluster/... transport/... auth/access protocol/inproc platform/textbuffer \
+	delivery/flow delivery/latest delivery/presence delivery/webhooks cluster/... transport/... auth/access protocol/inproc platform/textbuffer \
 	ops/follow ops/linepub ops/runexec)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
 STRESS    := ^Test(Stress|AccessChangesUnderLoad|ChaosWithLittleRetention|ClusterChaos)

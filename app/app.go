@@ -32,6 +32,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
@@ -102,6 +103,7 @@ type App struct {
 	sessions          *session.Registry
 	calloutConns      *calloutconn.Dialer
 	fanout            *fanout.Fanout
+	pressure          *flow.Pressure
 	latest            *latest.Hub
 	awaitAccessData   func(context.Context) (uint64, error) // provided by the fence; nil without a cluster
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
@@ -317,6 +319,8 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts := a.opts.Fanout
 	opts.Logger = a.log
 	opts.OnSequence = a.engine.SawSequence
+	a.pressure = flow.NewPressure()
+	opts.OnQueued = a.pressure.Observe
 	opts.OnDelivered = a.traceDeliveries(a.onDelivered)
 	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.serverSubscriptions, a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
@@ -332,12 +336,16 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 		return err
 	}
 	opts := a.opts.Broadcaster
+	if opts.Submissions, err = a.connect(natsconf.ComponentBroadcaster); err != nil {
+		return err
+	}
 	opts.Logger = a.log
 	opts.Storable = a.storageCheck(engine.StreamStatus)
 	if err := a.startRuns(ctx, nc); err != nil {
 		return err
 	}
 	opts.Runs, opts.Hold = a.runs, a.keyGuard.Hold
+	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
 		return err

@@ -30,8 +30,8 @@ type ackRouter struct {
 	prefix string
 	sub    *nats.Subscription
 	bursts chan struct{} // semaphore for waiters with more than smallBurst statuses
-	// onTracedAck handles the replies to sampled statuses.
-	onTracedAck func(suffix string, reply []byte)
+	// redirected handles the replies to sampled statuses and markers, by the token after prefix.
+	redirected map[string]func(suffix string, reply []byte)
 
 	mu      sync.Mutex // guards the fields below and the waiters' fields
 	lastID  uint64
@@ -96,8 +96,8 @@ func (a *ackRouter) deliver(subject string, reply []byte) bool {
 		return false
 	}
 	first, second, _ := strings.Cut(rest, ".")
-	if first == tracedToken {
-		a.onTracedAck(second, reply)
+	if handle := a.redirected[first]; handle != nil {
+		handle(second, reply)
 		return true
 	}
 	id, _ := strconv.ParseUint(first, 10, 64)

@@ -1,6 +1,7 @@
 package broadcaster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
@@ -47,6 +49,11 @@ type Broadcaster struct {
 
 	storeSpans storeSpans
 
+	window   *flow.Window
+	markers  *markers
+	rejecter *rejecter
+	overload *flow.Monitor
+
 	lookupSlots chan struct{} // semaphore for directory lookups
 
 	intake       intake
@@ -68,18 +75,24 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		return nil, err
 	}
 	opts = options.Fill(opts, DefaultOptions())
+	opts.Submissions = cmp.Or(opts.Submissions, nc)
 	b := &Broadcaster{
 		nc: nc, node: node, dir: dir, opts: opts,
 		counts:      newCounters(),
 		relay:       newRelay(nc),
 		acks:        newAckRouter(nc),
 		recent:      newRecentSends(),
+		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered),
+		overload:    flow.NewMonitor(opts.Logger),
 		lookupSlots: make(chan struct{}, maxConcurrentLookups),
 		workers:     make([]*worker, opts.Workers),
 		subClosed:   make(chan struct{}),
 		done:        make(chan struct{}),
 	}
-	b.acks.onTracedAck = b.handleTracedAck
+	b.markers = &markers{b: b, out: inproc.NewWriter(nc), pending: map[int64]time.Time{}}
+	b.rejecter = &rejecter{b: b, queue: newQueue()}
+	b.acks.redirected = map[string]func(string, []byte){tracedToken: b.handleTracedAck, markerToken: b.markers.handleAck}
+	b.intake.wake, b.intake.drained = make(chan struct{}, 1), make(chan struct{})
 	b.intake.b, b.intake.forwarder = b, newForwarder(b)
 	for i := range b.workers {
 		b.workers[i] = newWorker(b)
@@ -101,7 +114,7 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 		b.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
-	sub, err := inproc.Subscribe(b.nc, status.SubmitSubjects(b.node), "", inproc.Handler{
+	sub, err := inproc.Subscribe(b.opts.Submissions, status.SubmitSubjects(b.node), "", inproc.Handler{
 		Message: b.intake.receive,
 		Idle:    b.intake.flush,
 		Closed:  func() { close(b.subClosed) },
@@ -112,10 +125,12 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	b.sub = sub
+	b.tasks.Go(b.intake.serveBacklog)
+	b.tasks.Go(b.rejecter.run)
 	for _, w := range b.workers {
 		b.tasks.Go(w.run) // ends when drain closes the queue
 	}
-	if err := natsconn.Flush(ctx, b.nc, flushTimeout); err != nil {
+	if err := b.flush(ctx); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nil
@@ -141,6 +156,7 @@ func (b *Broadcaster) Stop(ctx context.Context) error {
 		return nil
 	}
 	err := b.drain(ctx)
+	b.overload.Stop()
 	b.acks.stop()
 	b.relay.stop()
 	if err != nil {
@@ -163,6 +179,7 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		<-b.subClosed
 	}
 	b.intake.close()
+	b.rejecter.queue.close()
 	for _, w := range b.workers {
 		w.queue.close()
 	}
@@ -174,12 +191,17 @@ func (b *Broadcaster) drain(ctx context.Context) error {
 		return errors.Join(err, nats.ErrConnectionClosed)
 	}
 	if err == nil {
+		b.markers.waitIdle(ctx)
 		err = b.relay.waitIdle(ctx)
 	}
 	if err == nil {
-		err = natsconn.Flush(ctx, b.nc, flushTimeout)
+		err = b.flush(ctx)
 	}
 	return err
+}
+
+func (b *Broadcaster) flush(ctx context.Context) error {
+	return cmp.Or(natsconn.Flush(ctx, b.nc, flushTimeout), natsconn.Flush(ctx, b.opts.Submissions, flushTimeout))
 }
 
 // flushTimeout bounds a flush when the caller's context has no deadline.

@@ -48,7 +48,9 @@ func (f *forwarder) tryForward(r *rawSubmission) bool {
 	if r.needsSlowPath {
 		return false
 	}
-	refusal := b.send(r.ingest, unsafeString(r.reply), func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
+	refusal := b.markers.send(r.ingest, unsafeString(r.reply), len(f.header)+len(data), false, func(reply string) *status.Error {
+		return b.send(r.ingest, reply, func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
+	})
 	if refusal != nil {
 		b.reject(r.subject, string(r.reply), refusal)
 	}

@@ -5,7 +5,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
@@ -28,8 +30,9 @@ type rawSubmission struct {
 	*target
 	reply, header, data []byte
 
-	needsSlowPath bool      // set by a forwarder if the status must go through submit
-	span          span.Span // validation span, if sampled
+	needsSlowPath bool          // set by a forwarder if the status must go through submit
+	span          span.Span     // validation span, if sampled
+	refusal       *status.Error // set if its key may have been revoked while it waited
 }
 
 // size returns the number of bytes that count against Options.MaxPendingBytes.
@@ -37,6 +40,9 @@ func (r *rawSubmission) size() int {
 	const minSize = 128 // about the size of the struct
 	return max(len(r.header)+len(r.data), len(r.subject)+len(r.reply), minSize)
 }
+
+// cost returns what the submission counts for in the window.
+func (r *rawSubmission) cost() int { return flow.Cost(r.size()) }
 
 // submission is a copy of a rawSubmission that is safe to retain.
 type submission struct {
@@ -56,13 +62,14 @@ func (r *rawSubmission) copy() submission {
 type intake struct {
 	b *Broadcaster
 
-	mu        sync.Mutex // guards the fields below; contended only by Stop
+	mu        sync.Mutex // guards the fields below
 	closed    bool
 	targets   map[string]*target
 	forwarder *forwarder
+	admission
 }
 
-// receive forwards an ordinary status immediately if its worker has no unfinished submissions.
+// receive forwards an admitted, ordinary status at once if its worker has no unfinished submissions.
 // Other statuses are queued for their worker. During a backlog all statuses are queued, because
 // only the queue can reject them before the server closes the connection as a slow consumer.
 func (in *intake) receive(m *inproc.Msg) {
@@ -72,13 +79,20 @@ func (in *intake) receive(m *inproc.Msg) {
 		return
 	}
 	b, r := in.b, rawSubmission{target: in.resolveTarget(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
+	if m.Backlog {
+		b.opts.OnBacklog()
+	}
 	if (b.pendingBytes.Load()+int64(r.size()))/2 > int64(b.opts.MaxPendingBytes) {
 		b.counts.dropped.Add(1)
+		b.overload.Report(0, 1, func() string { return string(r.conversation) })
 		return
 	}
 	b.counts.received.Add(1)
-	w := r.worker
-	if !m.Backlog && w.unfinished.Load() == 0 {
+	if !in.admit(&r) {
+		return
+	}
+	// While statuses wait, the connection is too busy for the read loop to wait for a write.
+	if w := r.worker; !m.Backlog && in.backlog.Len() == 0 && w.unfinished.Load() == 0 {
 		if w.needsFlush { // a new batch is ordered after the worker's nats.go publishes
 			w.needsFlush = false
 			in.forwarder.flush()
@@ -87,7 +101,14 @@ func (in *intake) receive(m *inproc.Msg) {
 			return
 		}
 	}
+	in.enqueue(r)
+}
+
+// enqueue passes r to its worker. The caller must hold mu.
+func (in *intake) enqueue(r rawSubmission) {
+	b, w := in.b, r.worker
 	in.forwarder.flush()
+	b.window.Queued(r.cost())
 	w.needsFlush = true
 	w.unfinished.Add(1)
 	b.pendingBytes.Add(int64(r.size()))
@@ -101,12 +122,15 @@ func (in *intake) flush() {
 	in.forwarder.flush()
 }
 
-// close flushes and makes later calls to receive no-ops.
+// close makes later calls to receive no-ops, and waits until the workers have the backlog.
 func (in *intake) close() {
 	in.mu.Lock()
-	defer in.mu.Unlock()
 	in.closed = true
 	in.forwarder.flush()
+	in.backlogChanged()
+	in.mu.Unlock()
+	pause.Wake(in.wake)
+	<-in.drained
 }
 
 func (in *intake) resolveTarget(subject []byte) *target {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
@@ -114,22 +115,13 @@ func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *
 	defer timeout.Stop()
 	w := l.b.acks.register(len(msgs), timeout.C)
 	if w == nil {
-		refusal := status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id")
-		l.Rejected(refusal)
-		return slices.Repeat([]outcome{{err: refusal}}, len(msgs))
+		l.Rejected(errOverloaded)
+		return slices.Repeat([]outcome{{err: errOverloaded}}, len(msgs))
 	}
-	if refusal := authorize(); refusal != nil {
-		l.Rejected(refusal)
-		l.b.acks.failFrom(w, 0, refusal)
-		return l.b.acks.finish(w)
-	}
-	for i, m := range msgs {
-		l.b.counts.received.Add(1)
-		m.Reply = l.b.acks.subject(w, i)
-		c, cat := splitIngestSubject(m.Subject)
-		if refusal := l.b.store(c, cat, m); refusal != nil {
-			l.b.counts.countRejection(refusal)
-			l.b.acks.failFrom(w, i, refusal)
+	for next := 0; next < len(msgs); {
+		var refusal *status.Error
+		if next, refusal = l.sendTurn(w, msgs, next, deadline, authorize); refusal != nil {
+			l.b.acks.failFrom(w, next, refusal)
 			break
 		}
 	}
@@ -139,6 +131,56 @@ func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *
 	case <-l.b.tasks.Done():
 	}
 	return l.b.acks.finish(w)
+}
+
+// sendTurn forwards a flow.Turn of messages from index first. It returns the index of the first
+// that it has not forwarded.
+func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline time.Time, authorize func() *status.Error) (int, *status.Error) {
+	end, cost := first, 0
+	for ; end < len(msgs) && cost < flow.Turn; end++ {
+		cost += flow.Cost(len(msgs[end].Data))
+	}
+	refusal := errOverloaded
+	if l.reserve(msgs, cost, deadline) {
+		defer l.b.window.Queued(-cost)
+		refusal = authorize()
+	}
+	if refusal != nil {
+		l.Rejected(refusal)
+		return first, refusal
+	}
+	for i := first; i < end; i++ {
+		l.b.counts.received.Add(1)
+		msgs[i].Reply = l.b.acks.subject(w, i)
+		c, cat := splitIngestSubject(msgs[i].Subject)
+		if refusal := l.b.store(c, cat, msgs[i]); refusal != nil {
+			l.b.counts.countRejection(refusal)
+			return i, refusal
+		}
+	}
+	return end, nil
+}
+
+// reserve waits for space in the window, unless that leaves no time for the acknowledgements. A
+// small request counts as light, because its sender waits for the reply.
+func (l localSink) reserve(msgs []*nats.Msg, cost int, deadline time.Time) bool {
+	window := l.b.window
+	if window.Open() || len(msgs) <= smallBurst && window.OpenForLight() {
+		window.Queued(cost)
+		return true
+	}
+	conversation := func() string {
+		c, _ := splitIngestSubject(msgs[0].Subject)
+		return string(c)
+	}
+	if !window.Wait(l.b.tasks.Done(), time.After(time.Until(deadline)-ackGracePeriod), func() { window.Queued(cost) }) {
+		l.b.overload.Report(1, 0, conversation)
+		return false
+	}
+	if ackTimeout-time.Until(deadline) > flow.LongWait {
+		l.b.overload.Report(0, 0, conversation)
+	}
+	return true
 }
 
 // splitIngestSubject is the inverse of status.IngestSubject.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"log/slog"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/observability/span"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
@@ -16,15 +18,29 @@ type Options struct {
 	Workers int
 	// QueueLength is how many statuses per worker may wait for a directory lookup. Default 1024.
 	QueueLength int
-	// MaxPendingBytes limits the data waiting for the workers and, separately, the data waiting
-	// for the directory. Statuses above the limit are rejected with status.ErrOverloaded, and
-	// those above twice the limit are dropped. Default 64 MiB.
+	// MaxPendingBytes separately limits the data waiting for the stream, for the workers and for
+	// the directory. Statuses above the limit are rejected with status.ErrOverloaded. Those that
+	// cannot be rejected are dropped above twice the limit. Default 64 MiB.
 	MaxPendingBytes int
+	// MaxInFlight is how many statuses may be on their way to the stream before the heaviest
+	// publishers have to wait. A large status counts once per KiB. Default 384; package app uses
+	// 1024 in a cluster.
+	MaxInFlight int
+	// Undelivered returns how many stored statuses wait for delivery. The heaviest publishers wait
+	// while there are hundreds. It must not block. Default: always 0.
+	Undelivered func() int
+	// Submissions is a second connection with the broadcaster's permissions, on which statuses are
+	// received. Without it, a flood delays the stream's replies. The caller closes it. Default:
+	// the first connection.
+	Submissions *nats.Conn
+	// OnBacklog is called for each status that is received while the NATS server has many more
+	// queued for the connection. It must not block. Default: nothing.
+	OnBacklog func()
 	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
 	// called for every status and must not block. Default: always nil.
 	Storable func() error
-	// Hold is called when a NATS message begins to wait for the directory. The function that it
-	// returns is called after the wait, and rejects the message if its publisher may have lost
+	// Hold is called when a NATS message begins to wait for the directory or the stream. Its
+	// result is called after the wait, and rejects the message if its publisher may have lost
 	// access meanwhile. Neither may block. Default: no check.
 	Hold func(status.ConversationID, status.Category) func() *status.Error
 	// Runs handles run requests and statuses. Default: runs are disabled.
@@ -42,6 +58,9 @@ func DefaultOptions() Options {
 		Workers:         4,
 		QueueLength:     1024,
 		MaxPendingBytes: 64 << 20,
+		MaxInFlight:     384,
+		Undelivered:     func() int { return 0 },
+		OnBacklog:       func() {},
 		Storable:        func() error { return nil },
 		Logger:          slog.New(slog.DiscardHandler),
 	}
@@ -53,5 +72,6 @@ func (o Options) Validate() error {
 		options.ZeroOrAtLeast("broadcaster: workers", o.Workers, 1),
 		options.ZeroOrAtLeast("broadcaster: queue length", o.QueueLength, 1),
 		options.ZeroOrAtLeast("broadcaster: max pending bytes", o.MaxPendingBytes, 1),
+		options.ZeroOrAtLeast("broadcaster: max in flight", o.MaxInFlight, 1),
 	)
 }

@@ -37,11 +37,12 @@ type parkedSubmission struct {
 	release func() *status.Error // returned by Options.Hold
 }
 
-func (b *Broadcaster) park(m submission, id status.ConversationID, cat status.Category) parkedSubmission {
+// hold calls Options.Hold, if it is set.
+func (b *Broadcaster) hold(id status.ConversationID, cat status.Category) func() *status.Error {
 	if b.opts.Hold == nil {
-		return parkedSubmission{m, func() *status.Error { return nil }}
+		return func() *status.Error { return nil }
 	}
-	return parkedSubmission{m, b.opts.Hold(id, cat)}
+	return b.opts.Hold(id, cat)
 }
 
 // lookupResult is the result of a directory lookup for one conversation.
@@ -69,7 +70,7 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 		b.reject(m.Subject, m.Reply, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	p.queues[id] = append(waiting, b.park(m, id, cat))
+	p.queues[id] = append(waiting, parkedSubmission{m, b.hold(id, cat)})
 	p.count++
 	p.bytes += m.size
 	if !isWaiting {

@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"sync"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -14,6 +15,7 @@ type chunk struct {
 	items []rawSubmission
 	bytes []byte
 	next  *chunk
+	began time.Time // when the first submission was added
 }
 
 var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
@@ -66,6 +68,7 @@ func (q *queue) growLocked(need int) {
 	} else {
 		c = chunks.Get().(*chunk)
 	}
+	c.began = time.Now()
 	if q.last == nil {
 		q.first = c
 		q.signal()

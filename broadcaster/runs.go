@@ -62,10 +62,14 @@ func (b *Broadcaster) handleRunRequest(m *nats.Msg, lookup lookupFunc, c status.
 
 // store forwards a valid status, through its run if it has one.
 func (b *Broadcaster) store(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
-	if b.opts.Tracer != nil && m.Header[span.Header] != nil {
-		return b.storeTraced(c, cat, m)
-	}
-	return b.route(c, cat, m)
+	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
+	return b.markers.send(m.Subject, m.Reply, len(m.Data), m.Reply == "", func(reply string) *status.Error {
+		m.Reply = reply
+		if b.opts.Tracer != nil && m.Header[span.Header] != nil {
+			return b.storeTraced(c, cat, m)
+		}
+		return b.route(c, cat, m)
+	})
 }
 
 // route is like store, without tracing.

@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -13,10 +14,14 @@ type Stats struct {
 	Refused    map[string]uint64 // rejected, by error name, such as "unknown_category"
 	Unanswered uint64            // rejected without a reply to the publisher
 	Dropped    uint64            // dropped under extreme overload, without being rejected
+
+	Waiting    int           // statuses that wait for storage or delivery to catch up now
+	Overloaded time.Duration // time during which publishers were slowed down noticeably, or rejected
 }
 
 type counters struct {
 	received, forwarded, unanswered, dropped atomic.Uint64
+	waiting                                  atomic.Int64
 	rejected                                 map[int]*rejectionCounter // by ErrCode; the map is read-only
 }
 
@@ -46,6 +51,8 @@ func (b *Broadcaster) Stats() Stats {
 		Forwarded:  b.counts.forwarded.Load(),
 		Unanswered: b.counts.unanswered.Load(),
 		Dropped:    b.counts.dropped.Load(),
+		Waiting:    int(b.counts.waiting.Load()),
+		Overloaded: b.overload.Total(),
 		Refused:    map[string]uint64{},
 	}
 	for _, r := range b.counts.rejected {

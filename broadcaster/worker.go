@@ -1,10 +1,6 @@
 package broadcaster
 
-import (
-	"sync/atomic"
-
-	"github.com/statuswire/statuswire/status"
-)
+import "sync/atomic"
 
 // worker processes the submissions of its share of the conversations, in order.
 type worker struct {
@@ -40,20 +36,24 @@ func (w *worker) run() {
 }
 
 func (w *worker) process(c *chunk) {
-	b := w.b
+	b, cost := w.b, 0
 	for i := range c.items {
 		r := &c.items[i]
 		switch {
 		case b.tasks.Context().Err() != nil: // Stop timed out
+		case r.refusal != nil:
+			b.reject(r.subject, string(r.reply), r.refusal)
 		case b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
-			b.reject(r.subject, string(r.reply), status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id"))
+			b.reject(r.subject, string(r.reply), errOverloaded)
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()
 			b.processOrPark(w.parked, r.copy())
 		}
 		b.pendingBytes.Add(-int64(r.size()))
+		cost += r.cost()
 	}
+	b.window.Queued(-cost)
 	w.forwarder.flush()
 	c.recycle()
 }

@@ -39,6 +39,16 @@ groups:
           summary: "{{ $labels.instance }} cannot accept over 1% of statuses."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirepublishesfailing
 
+      - alert: StatuswireOverloaded
+        expr: >-
+          increase(statuswire_overload_seconds_total{job!=""}[5m]) > 30
+          or sum without (result) (increase(statuswire_publishes_total{job!="", result="dropped"}[5m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} receives more statuses than can be stored and delivered."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireoverloaded
+
       - alert: StatuswireDeliverySlow
         expr: histogram_quantile(0.99, rate(statuswire_delivery_latency_seconds_bucket{job!=""}[5m])) > 1
         for: 10m

@@ -61,6 +61,25 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'statuswire_overload_seconds_total{job="j", instance="bad"}', values: 0+10x30 }
+      - { series: 'statuswire_overload_seconds_total{job="j", instance="good"}', values: 0+2x30 }
+      - { series: 'statuswire_publishes_total{job="j", instance="good", result="dropped"}', values: 0x30 }
+      - { series: 'statuswire_publishes_total{job="j", instance="lossy", result="dropped"}', values: 0x17 1x12 }
+    alert_rule_test:
+      - alertname: StatuswireOverloaded
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad receives more statuses than can be stored and delivered.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireoverloaded
+          - exp_labels: { severity: warning, job: j, instance: lossy }
+            exp_annotations:
+              summary: lossy receives more statuses than can be stored and delivered.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireoverloaded
+
+  - interval: 1m
+    input_series:
       - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="bad", le="1"}', values: 0+900x30 }
       - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="bad", le="2.5"}', values: 0+1000x30 }
       - { series: 'statuswire_delivery_latency_seconds_bucket{job="j", instance="bad", le="+Inf"}', values: 0+1000x30 }

@@ -15,6 +15,8 @@ func (s *upstreamSet) awaitAccessData(all []shardItem) bool {
 	if s.opts.Await == nil || !slices.ContainsFunc(all, func(a shardItem) bool { return status.CarriesStatuses(a.message.Subject) }) {
 		return true
 	}
+	s.awaiting.Add(1)
+	defer s.awaiting.Add(-1)
 	return s.opts.Await(s.shared.Context) == nil
 }
 

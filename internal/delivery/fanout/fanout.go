@@ -77,6 +77,9 @@ type Options struct {
 	// OnSequence, if set, is called with the highest sequence of each batch before it is
 	// delivered. It must not block.
 	OnSequence func(uint64)
+	// OnQueued, if set, is called with the length of a shard's queue after each addition. It must
+	// not block.
+	OnQueued func(int)
 	// Routes returns the ids of the server's routes to other cluster nodes. If there are any,
 	// new topics are checked for missed statuses, and so are all topics when a route is added.
 	// Default: no routes.

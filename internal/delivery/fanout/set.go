@@ -44,7 +44,8 @@ type upstreamSet struct {
 	resumableOpens openQueue     // topics that need the stream's position
 	otherOpens     openQueue     // topics that need not wait for the stream
 	capacity       capacity
-	hasRoutes      atomic.Bool // the server has routes to other nodes
+	awaiting       atomic.Int32 // shards that wait for access data
+	hasRoutes      atomic.Bool  // the server has routes to other nodes
 
 	tasks lifecycle.Group // shard, recovery, catch-up and check goroutines
 }

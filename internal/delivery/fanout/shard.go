@@ -22,6 +22,9 @@ func (u *upstream) receive(in *inproc.Msg) {
 	select {
 	case u.shard <- shardItem{u, u.set.factory.New(u.subjectOf(in.Subject), header, in.Data)}:
 		u.overflowing = false
+		if onQueued := u.set.opts.OnQueued; onQueued != nil {
+			onQueued(len(u.shard))
+		}
 	default:
 		if !u.overflowing && u.routed.Load() {
 			u.overflowing = true
@@ -29,6 +32,18 @@ func (u *upstream) receive(in *inproc.Msg) {
 			u.set.opts.Logger.Warn("delivery queue is full, dropping live messages", "subject", u.key.subject)
 		}
 	}
+}
+
+// Queued returns the length of the longest delivery queue. It is 0 while delivery waits for access
+// data, which slower publishing would not help.
+func (f *Fanout) Queued() (longest int) {
+	if f.set.awaiting.Load() > 0 {
+		return 0
+	}
+	for _, shard := range f.set.shards {
+		longest = max(longest, len(shard))
+	}
+	return longest
 }
 
 // maxSubjects limits the subjects interned per wildcard. A conversation rarely uses more

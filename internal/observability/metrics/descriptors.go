@@ -81,6 +81,8 @@ func (to emitter) broadcaster(s BroadcasterStats) {
 		}
 	}
 	to.counter("statuswire_publishes_unanswered_total", "Rejected statuses that had no reply subject.").set(float64(s.Unanswered))
+	to.gauge("statuswire_publishes_waiting", "Statuses from NATS publishers that wait for storage or delivery to catch up.").set(float64(s.Waiting))
+	to.counter("statuswire_overload_seconds_total", "Time during which publishers were delayed by over 0.5 s or rejected.").set(s.Overloaded.Seconds())
 }
 
 func (to emitter) edge(endpoints map[string]EndpointStats) {

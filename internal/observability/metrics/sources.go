@@ -81,6 +81,8 @@ type BroadcasterStats struct {
 	Refused    map[string]uint64 // by error name, as in status.Errors
 	Unanswered uint64
 	Dropped    uint64
+	Waiting    int
+	Overloaded time.Duration
 }
 
 // EndpointStats mirrors edge.EndpointStats.

@@ -1,5 +1,7 @@
 package engine
 
+import "github.com/nats-io/nats-server/v2/server"
+
 // Alive reports whether the client is still connected to the server with the given ID. That
 // must be the running server, because client IDs start again after a restart.
 func (e *Engine) Alive(serverID string, clientID uint64) bool {
@@ -14,4 +16,16 @@ func (e *Engine) Disconnect(serverID string, clientID uint64) {
 		// An error means that the client has already disconnected.
 		_ = srv.DisconnectClientByID(clientID)
 	}
+}
+
+// Discarding reports whether a client is so far behind that the server discards what other clients
+// publish to it. With no_fast_producer_stall, it does so without a log line or a counter, from
+// three quarters of max_pending (nats-server 2.15.3).
+func (e *Engine) Discarding(clientID uint64) bool {
+	srv := e.running()
+	if srv == nil {
+		return false
+	}
+	report, err := srv.Connz(&server.ConnzOptions{CID: clientID})
+	return err == nil && len(report.Conns) == 1 && int64(report.Conns[0].Pending) > e.conf.Server.MaxPending/4*3
 }

@@ -140,6 +140,7 @@ const kindConnection = "NATS server connection"
 //   - The two lines of a denied login are routine and already audited, so they are lowered to
 //     Debug.
 //   - Other errors caused by a single client are capped at Warn.
+//   - A connection that is closed as a slow consumer has lost messages, so that is raised to Warn.
 //   - The input quoted by a parser error is removed, because it may contain a token.
 func sanitizeLine(level slog.Level, text string) (slog.Level, string) {
 	text, _, _ = strings.Cut(text, ": proto=")
@@ -147,6 +148,8 @@ func sanitizeLine(level slog.Level, text string) (slog.Level, string) {
 	switch {
 	case isClient && strings.Contains(text, " - authentication error"), strings.HasPrefix(text, "Auth callout "):
 		level = min(level, slog.LevelDebug)
+	case strings.Contains(text, " - Slow Consumer Detected"):
+		level = slog.LevelWarn
 	case isClient:
 		level = min(level, slog.LevelWarn)
 	}

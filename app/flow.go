@@ -1,0 +1,66 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+const (
+	// kindPressure is the broadcast of a node whose fan-out is behind.
+	kindPressure = "pressure"
+	// clusterInFlight replaces the broadcaster's default, to cover the round trips of replication.
+	clusterInFlight = 1024
+	// discardCheckInterval is shorter than it takes to read a full buffer of the NATS server.
+	discardCheckInterval = 20 * time.Millisecond
+)
+
+// startFlowControl connects the broadcaster's overload handling (ADR 0037) to the other components.
+func (a *App) startFlowControl(opts *broadcaster.Options) {
+	var tasks lifecycle.Group
+	a.followDelivery(&tasks, opts)
+	a.logDiscards(&tasks, opts)
+	a.steps.add("stop flow control", func(context.Context) error {
+		tasks.Stop()
+		return nil
+	})
+}
+
+// followDelivery makes the broadcaster slow publishers down when the fan-out of any node is behind.
+func (a *App) followDelivery(tasks *lifecycle.Group, opts *broadcaster.Options) {
+	opts.Undelivered = a.fanout.Queued
+	if !a.engine.Clustered() {
+		return
+	}
+	if opts.MaxInFlight == 0 {
+		opts.MaxInFlight = clusterInFlight
+	}
+	opts.Undelivered = func() int { return max(a.fanout.Queued(), a.pressure.Remote()) }
+	peers.Subscribe(a.peers, kindPressure, func(_ string, queued int) { a.pressure.Receive(queued) })
+	tasks.Go(func() {
+		a.pressure.Run(tasks.Done(), a.fanout.Queued, func(queued int) { a.peers.Tell(kindPressure, queued) })
+	})
+}
+
+// logDiscards logs when statuses are lost before the broadcaster can read them.
+func (a *App) logDiscards(tasks *lifecycle.Group, opts *broadcaster.Options) {
+	nc, backlog := opts.Submissions, make(chan struct{}, 1)
+	opts.OnBacklog = func() { pause.Wake(backlog) }
+	tasks.Go(func() {
+		for pause.For(tasks.Done(), discardCheckInterval) {
+			select {
+			case <-backlog:
+			case <-tasks.Done():
+				return
+			}
+			if id, err := nc.GetClientID(); err == nil && a.engine.Discarding(id) {
+				a.log.Error("overloaded: the NATS server is discarding statuses that arrive faster than they can be read; limit each publisher's unacknowledged statuses")
+				pause.For(tasks.Done(), time.Second)
+			}
+		}
+	})
+}

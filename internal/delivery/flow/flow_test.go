@@ -1,0 +1,187 @@
+package flow_test
+
+import (
+	"log/slog"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/flow"
+)
+
+// load is a simulated publisher. The server behind the backlog takes 20 statuses per millisecond.
+type load struct {
+	conversations, perMilli, millis int
+	window                          int // limit of waiting statuses; 0 for none
+	noReply                         bool
+}
+
+type outcome struct {
+	sent, taken, rejected, late int // late: taken after more than 250 ms
+	quietWait, drain            time.Duration
+}
+
+// simulate runs the load beside a light conversation, and checks the order of each conversation.
+func simulate(t *testing.T, l load) (o outcome) {
+	t.Helper()
+	const quiet = -1
+	var b flow.Backlog[int]
+	now, budget, last := time.Unix(1e9, 0), 0, map[int]int{}
+	for ms := 0; ms < l.millis || b.Len() > 0; ms++ {
+		now = now.Add(time.Millisecond)
+		for i := 0; ms < l.millis && i < l.perMilli && (l.window == 0 || b.Len() < l.window); i++ {
+			o.sent++
+			if c := strconv.Itoa(o.sent % l.conversations); !l.noReply && b.Rejects(c, now) {
+				o.rejected++
+			} else {
+				b.Push(c, &flow.Entry[int]{Value: o.sent, Bytes: 200, Arrived: now, Rejectable: !l.noReply})
+			}
+		}
+		if ms%50 == 0 {
+			b.Push("quiet", &flow.Entry[int]{Value: quiet, Arrived: now, Rejectable: true, Light: true})
+		}
+		for budget = min(budget, 0) + 20; budget > 0 && b.Len() > 0; {
+			b.Take(now, func(e *flow.Entry[int], expired bool) {
+				switch wait := now.Sub(e.Arrived); {
+				case e.Value == quiet:
+					o.quietWait = max(o.quietWait, wait)
+				case expired:
+					o.rejected++
+				case e.Value <= last[e.Value%l.conversations]:
+					t.Fatalf("status %d is out of order", e.Value)
+				default:
+					last[e.Value%l.conversations] = e.Value
+					o.taken, budget = o.taken+1, budget-1
+					if wait > 250*time.Millisecond {
+						o.late++
+					}
+				}
+			})
+		}
+		o.drain = time.Duration(ms-l.millis) * time.Millisecond
+	}
+	if o.taken+o.rejected != o.sent || b.Bytes() != 0 || o.quietWait > 10*time.Millisecond {
+		t.Errorf("%+v: %+v, with %d bytes left", l, o, b.Bytes())
+	}
+	return o
+}
+
+func TestFloodIsRejectedWhileServerStaysBusy(t *testing.T) {
+	for _, conversations := range []int{1, 10, 100, 1000, 100_000} {
+		o := simulate(t, load{conversations: conversations, perMilli: 50, millis: 3000})
+		if o.taken < 3000*19 || o.late > o.taken/100 || o.drain > 250*time.Millisecond {
+			t.Errorf("%d conversations: %+v", conversations, o)
+		}
+	}
+}
+
+func TestLimitedLoadIsOnlyDelayed(t *testing.T) {
+	for name, l := range map[string]load{
+		"burst":               {conversations: 10, perMilli: 300, millis: 100},
+		"two default windows": {conversations: 10, perMilli: 30, millis: 3000, window: 8000},
+		"large window":        {conversations: 1000, perMilli: 300, millis: 3000, window: 20_000},
+		"no reply subjects":   {conversations: 1000, perMilli: 50, millis: 2000, noReply: true},
+	} {
+		if o := simulate(t, l); o.rejected > 0 {
+			t.Errorf("%s: %+v", name, o)
+		}
+	}
+}
+
+func TestMeterFindsLightSenders(t *testing.T) {
+	var m flow.Meter
+	now := time.Now()
+	for i := range 10_000 {
+		if m.Add(strconv.Itoa(i%1000), 1, now) {
+			t.Fatalf("status %d of an even load is light", i)
+		}
+	}
+	if !m.Add("quiet", 1, now) || m.Add("large", flow.Cost(64<<10), now) {
+		t.Error("a small status of a new sender must be light, and a large one not")
+	}
+	now = now.Add(time.Minute)
+	if m.Add("next", 10, now) || !m.Add("large", 1, now) {
+		t.Error("the earlier load still counts")
+	}
+}
+
+// fill sends until the window is closed, and returns the last marker.
+func fill(w *flow.Window) (marker int64) {
+	for w.Open() {
+		marker = max(marker, w.Sent(1))
+	}
+	return marker
+}
+
+func timeWait(w *flow.Window) time.Duration {
+	start := time.Now()
+	w.Wait(nil, time.After(time.Second), func() {})
+	return time.Since(start)
+}
+
+func TestWindowFollowsStorage(t *testing.T) {
+	for _, size := range []int{1, 256} {
+		synctest.Test(t, func(t *testing.T) {
+			w := flow.NewWindow(size, func() int { return 0 })
+			marker := fill(w)
+			if marker != int64(size) || !w.OpenForLight() {
+				t.Errorf("closed at %d; open for light senders: %t", marker, w.OpenForLight())
+			}
+			time.AfterFunc(10*time.Millisecond, func() { w.Confirm(marker) })
+			if d := timeWait(w); d != 10*time.Millisecond {
+				t.Errorf("waited %v for a reply that took 10 ms", d)
+			}
+			fill(w)
+			if d := timeWait(w); d != 250*time.Millisecond {
+				t.Errorf("waited %v for a lost reply", d)
+			}
+		})
+	}
+}
+
+func TestWindowFollowsDeliveryOnAnotherNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var queued atomic.Int64
+		here, there, gone := flow.NewPressure(), flow.NewPressure(), make(chan struct{})
+		go there.Run(gone, func() int { return int(queued.Load()) }, here.Receive)
+		w := flow.NewWindow(256, here.Remote)
+		queued.Store(1500)
+		there.Observe(1500)
+		synctest.Wait()
+		if d := timeWait(w); d != time.Second || !w.OpenForLight() {
+			t.Errorf("waited %v; open for light senders: %t", d, w.OpenForLight())
+		}
+		queued.Store(4000)
+		if timeWait(w); w.OpenForLight() {
+			t.Error("light senders may overflow the queue")
+		}
+		if w.IgnoreDelivery(true); !w.Open() {
+			t.Error("delivery is not ignored")
+		}
+		w.IgnoreDelivery(false)
+		close(gone)
+		if d := timeWait(w); d > 50*time.Millisecond {
+			t.Errorf("waited %v for a node that is gone", d)
+		}
+	})
+}
+
+func TestMonitorLogsEachOverloadOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		m := flow.NewMonitor(slog.New(slog.NewTextHandler(&log, nil)))
+		for range 2 {
+			for range 11 {
+				m.Report(2, 1, func() string { return "c1" })
+				time.Sleep(100 * time.Millisecond)
+			}
+			time.Sleep(time.Minute)
+		}
+		if m.Total() != 3*time.Second || strings.Count(log.String(), "\n") != 6 || strings.Count(log.String(), "duration=1.5s rejected=22 dropped=11") != 2 {
+			t.Errorf("total %v, log:\n%s", m.Total(), &log)
+		}
+	})
+}
