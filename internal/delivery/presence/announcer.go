@@ -3,6 +3,7 @@ package presence
 import (
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -13,6 +14,8 @@ const (
 	// maxConfirmedMembers is the largest member list that a confirmation includes. For a longer
 	// list it has only the version, from which a subscriber can detect a missed announcement.
 	maxConfirmedMembers = 100
+	// repeatBatches is the most times per Options.RepeatEvery that repetitions are sent.
+	repeatBatches = 300
 )
 
 // announcer produces the announcements for the conversations assigned to this node. The caller
@@ -219,7 +222,7 @@ func (a *announcer) confirmList(out []outgoing, now time.Time, c status.Conversa
 		delete(a.announced, c)
 		return out
 	}
-	t.confirmAt = now.Add(a.repeatEvery)
+	t.confirmAt = pause.Align(now.Add(a.repeatEvery), a.repeatEvery/repeatBatches)
 	a.repeats = append(a.repeats, deadline{t.confirmAt, c})
 	return out
 }

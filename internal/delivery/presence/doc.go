@@ -19,13 +19,16 @@
 //
 // Each node numbers its changes. A diff has the new values of the changed entries; a snapshot
 // has all entries in a range of buckets as of one number. The highest number wins per entry, so
-// replicas converge despite lost, duplicated or reordered messages (replica.apply). Snapshots
-// are sent every five seconds, and are empty while no other node is known.
+// replicas converge despite lost, duplicated or reordered messages (replica.apply).
+//
+// Every five seconds a node sends a heartbeat: an empty snapshot with the checksum of its entries
+// (checksum.go). It sends the entries only when a node appears or reports a mismatch, and in
+// every interval while it knows a node of a release without checksums.
 //
 //	        any message                bye
 //	unknown ───────────▶ known ─────────────────────▶ ended ──grace──▶ its members leave
 //	   ▲                   │   newer incarnation: the old members leave immediately
-//	   └───────────────────┘   three snapshots missed: its members leave
+//	   └───────────────────┘   three heartbeats missed: its members leave
 //
 // # Announcements
 //

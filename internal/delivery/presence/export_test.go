@@ -36,7 +36,7 @@ func (e entry) Bucket() int { return e.key().bucket() }
 
 // Encode encodes a node protocol message.
 func Encode(m Message) []byte                                      { return encode(m) }
-func Decode(subject string, data []byte) (Message, error)          { return decode(subject, data) }
+func Decode(subject string, data []byte) (Message, error)          { return decode(subject, nil, data) }
 func PickAnnouncer(nodes []string, c status.ConversationID) string { return pickAnnouncer(nodes, c) }
 func DiffMembers(before, after map[status.UserID]Member) ([]Member, []Departure) {
 	return diffMembers(before, after)
@@ -82,6 +82,7 @@ func (r *Replica) Count() int { return r.r.count }
 // Packet is a message that a node publishes.
 type Packet struct {
 	Subject string
+	Header  nats.Header
 	Data    []byte
 }
 
@@ -102,7 +103,7 @@ func (n *Node) Leave(now time.Time, c status.ConversationID, u status.UserID, co
 }
 
 func (n *Node) Receive(now time.Time, p Packet) error {
-	m, err := decode(p.Subject, p.Data)
+	m, err := decode(p.Subject, p.Header, p.Data)
 	if err == nil {
 		n.m.receive(now, m)
 	}
@@ -124,14 +125,15 @@ func (n *Node) Size() int {
 		len(n.m.announcer.announced) + len(n.m.announcer.pending) + len(n.m.announcer.confirms) + len(n.m.announcer.repeats) +
 		len(n.m.announcer.recent) + len(n.m.announcer.recentExpiries)
 	for r := range maps.Values(n.m.view.replicas) {
-		size += r.count
+		size += r.count + len(r.tombstones)
 	}
 	return size
 }
 
 func packets(out []outgoing) (all []Packet) {
 	for _, o := range out {
-		all = append(all, Packet{o.subject, encode(o.body)})
+		m := o.encode()
+		all = append(all, Packet{m.Subject, m.Header, m.Data})
 	}
 	return all
 }
@@ -139,7 +141,7 @@ func packets(out []outgoing) (all []Packet) {
 // Transport is the exported form of transport.
 type Transport interface {
 	Listen(subject string) (<-chan *nats.Msg, func() error, error)
-	Publish(subject string, data []byte) error
+	Publish(m *nats.Msg) error
 	Flush(ctx context.Context) error
 }
 
@@ -148,8 +150,8 @@ type transportAdapter struct{ Transport }
 func (w transportAdapter) subscribe(s string) (<-chan *nats.Msg, func() error, error) {
 	return w.Listen(s)
 }
-func (w transportAdapter) publish(s string, data []byte) error { return w.Publish(s, data) }
-func (w transportAdapter) flush(ctx context.Context) error     { return w.Flush(ctx) }
+func (w transportAdapter) publish(m *nats.Msg) error       { return w.Publish(m) }
+func (w transportAdapter) flush(ctx context.Context) error { return w.Flush(ctx) }
 
 // NewWithTransport creates a tracker that uses w instead of NATS.
 func NewWithTransport(w Transport, opts Options) (*Tracker, error) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -11,6 +13,14 @@ import (
 type outgoing struct {
 	subject string
 	body    any // an immutable message or Announcement
+}
+
+func (o outgoing) encode() *nats.Msg {
+	encoded := &nats.Msg{Subject: o.subject, Data: encode(o.body)}
+	if msg, ok := o.body.(message); ok {
+		encoded.Header = msg.header()
+	}
+	return encoded
 }
 
 // stateMachine is one node's presence logic, without connections, goroutines or a clock. It
@@ -34,6 +44,7 @@ type stateMachine struct {
 
 	snapshotDue  time.Time
 	lastSnapshot time.Time
+	entriesDue   bool // the next snapshot must not be a heartbeat
 
 	overflow      uint64 // entries and nodes dropped because of a limit
 	nameConflicts uint64 // messages from another node with this node's name
@@ -44,6 +55,8 @@ type peer struct {
 	lastSeen       time.Time
 	expiresAt      time.Time // end of the grace period after its bye; otherwise zero
 	reportedUsLost bool      // its last snapshot listed this node as lost
+	usesChecksums  bool      // it requests a snapshot when it needs one
+	diverged       bool      // its heartbeat did not match its replica, and no snapshot was requested yet
 }
 
 type tombstone struct {
@@ -154,6 +167,13 @@ func (m *stateMachine) receive(now time.Time, msg message) {
 	if msg.verb == verbSnapshot {
 		m.handleLostReport(now, p, slices.Contains(msg.Lost, m.self))
 	}
+	p.usesChecksums = msg.hasChecksum
+	if msg.isChecksumHeartbeat() {
+		p.diverged = msg.checksum != r.checksum
+	}
+	if msg.resync == m.incarnation {
+		m.scheduleSnapshot(now)
+	}
 }
 
 // findOrAddPeer returns the sender of a message, or nil if the message should be ignored.
@@ -178,8 +198,9 @@ func (m *stateMachine) findOrAddPeer(now time.Time, msg message) (p *peer, isNew
 	return p, true
 }
 
-// scheduleSnapshot schedules an early snapshot, for a node that does not know this one yet.
+// scheduleSnapshot schedules an early snapshot, for a node that lacks this one's entries.
 func (m *stateMachine) scheduleSnapshot(now time.Time) {
+	m.entriesDue = true
 	soon := now
 	if earliest := m.lastSnapshot.Add(snapshotSpacing); earliest.After(soon) {
 		soon = earliest
@@ -225,7 +246,7 @@ func (m *stateMachine) step(now time.Time) (out []outgoing, next time.Time) {
 		m.elect(now)
 		m.scheduleSnapshot(now)
 	}
-	out = m.diffs(out)
+	out = m.resyncRequests(m.diffs(out))
 	if !m.snapshotDue.After(now) {
 		out = m.snapshot(out, now)
 		m.lastSnapshot, m.snapshotDue = now, now.Add(m.opts.SnapshotInterval)
@@ -342,12 +363,35 @@ func (m *stateMachine) diffs(out []outgoing) []outgoing {
 	return out
 }
 
-// snapshot appends messages with all entries, or only a heartbeat if there are no peers.
+// resyncRequests appends an empty diff that requests a snapshot, for each diverged peer. If it is
+// lost, the peer's next heartbeat causes another.
+func (m *stateMachine) resyncRequests(out []outgoing) []outgoing {
+	for name, p := range m.peers {
+		if p.diverged {
+			p.diverged = false
+			out = append(out, m.newOutgoing(message{verb: verbDiff, resync: m.view.replicas[name].incarnation}))
+		}
+	}
+	return out
+}
+
+// peerNeedsEntries reports whether a heartbeat would not be enough for some peer.
+func (m *stateMachine) peerNeedsEntries() bool {
+	for _, p := range m.peers {
+		if m.entriesDue || !p.usesChecksums {
+			return true
+		}
+	}
+	return false
+}
+
+// snapshot appends messages with all entries, or only a heartbeat if no peer needs them.
 func (m *stateMachine) snapshot(out []outgoing, now time.Time) []outgoing {
 	parts := []message{{verb: verbSnapshot}}
-	if len(m.peers) > 0 {
+	if m.peerNeedsEntries() {
 		parts = m.own.snapshot(maxMessageBytes)
 	}
+	m.entriesDue = false
 	lost := m.rediscoveredNodes(now)
 	for _, p := range parts {
 		p.Lost = lost
@@ -358,6 +402,7 @@ func (m *stateMachine) snapshot(out []outgoing, now time.Time) []outgoing {
 
 func (m *stateMachine) newOutgoing(msg message) outgoing {
 	msg.Node, msg.Incarnation, msg.Seq, msg.Ready = m.self, m.incarnation, m.seq, m.ready
+	msg.checksum, msg.hasChecksum = m.own.checksum, true
 	return outgoing{nodePrefix + msg.verb, msg}
 }
 

@@ -86,13 +86,13 @@ func (b *bus) Listen(subject string) (<-chan *nats.Msg, func() error, error) {
 	}, nil
 }
 
-func (b *bus) Publish(subject string, data []byte) error {
+func (b *bus) Publish(m *nats.Msg) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.published = append(b.published, publishedMsg{time.Now(), subject, data})
+	b.published = append(b.published, publishedMsg{time.Now(), m.Subject, m.Data})
 	for in, prefix := range b.subscribers {
-		if strings.HasPrefix(subject, prefix) {
-			in <- &nats.Msg{Subject: subject, Data: data}
+		if strings.HasPrefix(m.Subject, prefix) {
+			in <- m
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -49,6 +51,16 @@ type message struct {
 	Entries []entry `json:"members,omitempty"`
 	// Lost lists, in a snapshot, the nodes that timed out and have since reappeared.
 	Lost []string `json:"lost,omitempty"`
+
+	// The fields below travel in headers; see checksum.go.
+	checksum    uint64
+	hasChecksum bool
+	resync      uint64
+}
+
+// isChecksumHeartbeat reports whether the message has a checksum in place of a snapshot's entries.
+func (m message) isChecksumHeartbeat() bool {
+	return m.verb == verbSnapshot && m.To == 0 && m.hasChecksum
 }
 
 // key identifies a user in a conversation.
@@ -114,7 +126,7 @@ func encode(v any) []byte {
 
 // decode parses and validates a node protocol message. It ignores unknown fields, because the
 // sender may run a later version.
-func decode(subject string, data []byte) (message, error) {
+func decode(subject string, header nats.Header, data []byte) (message, error) {
 	verb := strings.TrimPrefix(subject, nodePrefix)
 	if verb != verbDiff && verb != verbSnapshot && verb != verbBye {
 		return message{}, fmt.Errorf("presence: unknown verb %s", status.Quote(verb))
@@ -124,6 +136,9 @@ func decode(subject string, data []byte) (message, error) {
 		return message{}, fmt.Errorf("presence: decode node message: %w", err)
 	}
 	m.verb = verb
+	if err := m.parseHeader(header); err != nil {
+		return message{}, err
+	}
 	if err := m.check(); err != nil {
 		return message{}, err
 	}

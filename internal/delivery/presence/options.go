@@ -18,7 +18,7 @@ type Options struct {
 	// Grace is how long a connection still counts after it has left, and how long a node's
 	// members still count after it has stopped. Default 5 s.
 	Grace time.Duration
-	// SnapshotInterval is how often a node sends its snapshot. A node that is silent for 3.5
+	// SnapshotInterval is how often a node sends a heartbeat. A node that is silent for 3.5
 	// intervals is considered down. It must be the same on all nodes. Default 5 s.
 	SnapshotInterval time.Duration
 	// Settle is how long a node waits after starting, to discover other nodes, before it

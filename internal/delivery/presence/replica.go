@@ -3,7 +3,8 @@ package presence
 // replica holds the members of one node. It is a state-based CRDT: within an incarnation, its
 // state depends only on the set of messages applied, not on their order or on duplicates. For
 // each key, the message with the highest number wins; a snapshot covers every key in its
-// buckets. A newer incarnation replaces all state of an older one.
+// buckets. A newer incarnation replaces all state of an older one. A heartbeat counts as a
+// snapshot if its checksum matches, and is ignored otherwise.
 type replica struct {
 	incarnation uint64
 	ended       bool // the node has sent a bye
@@ -14,6 +15,9 @@ type replica struct {
 	// connections are kept as tombstones, so that an older message cannot bring a key back.
 	entries [numBuckets]map[key]versionedValue
 	count   int // number of entries
+	// tombstones holds the keys of the entries with no connections.
+	tombstones map[key]struct{}
+	checksum   uint64 // the sum of checksumOf over the entries
 }
 
 type versionedValue struct {
@@ -52,7 +56,53 @@ func (r *replica) apply(m message, limit int, changed func(change)) (dropped int
 	case verbSnapshot:
 		dropped = r.applySnapshot(m, limit, changed)
 	}
+	if m.isChecksumHeartbeat() && m.checksum == r.checksum {
+		r.confirm(m.Seq)
+	}
 	return dropped
+}
+
+// confirm has the effect of a snapshot with the number seq and the replica's own entries.
+func (r *replica) confirm(seq uint64) {
+	for b := range r.base {
+		r.base[b] = max(r.base[b], seq)
+	}
+	for k := range r.tombstones {
+		if b := k.bucket(); r.entries[b][k].seq <= seq {
+			r.remove(b, k)
+		}
+	}
+}
+
+// store sets the entry of a key in bucket b.
+func (r *replica) store(b int, k key, n versionedValue) {
+	old, known := r.entries[b][k]
+	if !known {
+		r.count++
+	}
+	if r.entries[b] == nil {
+		r.entries[b] = map[key]versionedValue{}
+	}
+	r.entries[b][k] = n
+	if old.value != n.value {
+		r.checksum += checksumOf(k, n.value) - checksumOf(k, old.value)
+	}
+	if n.connections > 0 {
+		delete(r.tombstones, k)
+		return
+	}
+	if r.tombstones == nil {
+		r.tombstones = map[key]struct{}{}
+	}
+	r.tombstones[k] = struct{}{}
+}
+
+// remove deletes the existing entry of a key in bucket b.
+func (r *replica) remove(b int, k key) {
+	r.checksum -= checksumOf(k, r.entries[b][k].value)
+	r.count--
+	delete(r.entries[b], k)
+	delete(r.tombstones, k)
 }
 
 // put applies one entry of a diff.
@@ -73,16 +123,10 @@ func (r *replica) putIfNewer(k key, n versionedValue, limit int, changed func(ch
 	if known && n.seq <= old.seq {
 		return 0
 	}
-	if !known {
-		if r.count >= limit {
-			return 1
-		}
-		r.count++
-		if r.entries[b] == nil {
-			r.entries[b] = map[key]versionedValue{}
-		}
+	if !known && r.count >= limit {
+		return 1
 	}
-	r.entries[b][k] = n
+	r.store(b, k, n)
 	if old.value != n.value {
 		changed(change{k, old.value, n.value})
 	}
@@ -93,22 +137,14 @@ func (r *replica) putIfNewer(k key, n versionedValue, limit int, changed func(ch
 // tombstones.
 func (r *replica) set(k key, v value, changed func(change)) {
 	b := k.bucket()
-	old, known := r.entries[b][k]
+	old := r.entries[b][k]
 	if old.value == v {
 		return
 	}
-	switch {
-	case v.connections == 0:
-		delete(r.entries[b], k)
-		r.count--
-	case known:
-		r.entries[b][k] = versionedValue{value: v}
-	default:
-		r.count++
-		if r.entries[b] == nil {
-			r.entries[b] = map[key]versionedValue{}
-		}
-		r.entries[b][k] = versionedValue{value: v}
+	if v.connections == 0 {
+		r.remove(b, k)
+	} else {
+		r.store(b, k, versionedValue{value: v})
 	}
 	changed(change{k, old.value, v})
 }
@@ -129,8 +165,7 @@ func (r *replica) applySnapshot(m message, limit int, changed func(change)) (dro
 		r.base[b] = m.Seq
 		for k, old := range r.entries[b] {
 			if _, inSnapshot := fresh[k]; !inSnapshot && old.seq <= m.Seq {
-				delete(r.entries[b], k)
-				r.count--
+				r.remove(b, k)
 				if old.value != (value{}) {
 					changed(change{k, old.value, value{}})
 				}

@@ -28,6 +28,7 @@ type simulation struct {
 	lossy           bool // node messages are lost and duplicated
 	lastIncarnation uint64
 	sent            int
+	sentEntries     int
 	opts            presence.Options
 }
 
@@ -40,6 +41,7 @@ type simNode struct {
 	watch             map[status.ConversationID]*watcher
 	conns             map[connection]bool // the open connections of the node's gateway
 	dropAnnouncements int                 // number of upcoming announcements that its watchers miss
+	withoutHeaders    bool                // it neither sends nor reads headers, like release db59649
 }
 
 type connection struct {
@@ -128,6 +130,7 @@ func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
 	slices.SortStableFunc(packets, func(a, b presence.Packet) int { return cmp.Compare(a.Subject, b.Subject) })
 	for _, p := range packets {
 		w.sent++
+		w.sentEntries += strings.Count(string(p.Data), `"u":`)
 		announcement := !strings.HasPrefix(p.Subject, "presence.node.")
 		for _, name := range w.names() {
 			to := w.nodes[name]
@@ -143,6 +146,10 @@ func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
 					to.watcher(c).apply(w.t, p.Data)
 				}
 				continue
+			}
+			p := p
+			if from.withoutHeaders || to.withoutHeaders {
+				p.Header = nil
 			}
 			copies := 1
 			if w.lossy {
@@ -335,6 +342,7 @@ func TestClusterConvergesAfterRandomFaults(t *testing.T) {
 	for seed := range uint64(80) {
 		w := newSimulation(t, seed, 1+int(seed%4))
 		w.lossy = seed%2 == 1
+		w.nodes["n1"].withoutHeaders = seed%5 == 0
 		for range 100 {
 			w.randomAction()
 			w.run(time.Duration(w.r.Int64N(int64(2 * time.Second))))

@@ -34,7 +34,7 @@ type Tracker struct {
 // subject's messages on the channel until the returned function is called.
 type transport interface {
 	subscribe(subject string) (<-chan *nats.Msg, func() error, error)
-	publish(subject string, data []byte) error
+	publish(m *nats.Msg) error
 	flush(ctx context.Context) error
 }
 
@@ -212,7 +212,7 @@ func (t *Tracker) step() time.Duration {
 
 func (t *Tracker) publish(out []outgoing) {
 	for _, o := range out {
-		if err := t.transport.publish(o.subject, encode(o.body)); err != nil {
+		if err := t.transport.publish(o.encode()); err != nil {
 			t.opts.Logger.Warn("presence: failed to publish", "subject", o.subject, "error", err)
 		}
 	}
@@ -221,7 +221,7 @@ func (t *Tracker) publish(out []outgoing) {
 // receive handles a node protocol message, which may be this node's own if the connection
 // echoes.
 func (t *Tracker) receive(m *nats.Msg) {
-	msg, err := decode(m.Subject, m.Data)
+	msg, err := decode(m.Subject, m.Header, m.Data)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.received++

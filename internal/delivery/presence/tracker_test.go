@@ -467,10 +467,10 @@ type relayEndpoint struct {
 	relay *relay
 }
 
-func (e *relayEndpoint) Publish(subject string, data []byte) error {
+func (e *relayEndpoint) Publish(m *nats.Msg) error {
 	for _, b := range []*bus{e.relay.a, e.relay.b} {
 		if b == e.bus || !e.relay.partitioned.Load() {
-			if err := b.Publish(subject, data); err != nil {
+			if err := b.Publish(m); err != nil {
 				return err
 			}
 		}

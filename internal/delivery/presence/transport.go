@@ -14,7 +14,7 @@ type natsTransport struct{ nc *nats.Conn }
 
 const (
 	// queueLength is the number of node messages that may be queued. The NATS client drops
-	// further ones, and the next snapshot repairs the loss.
+	// further ones, and the next heartbeat reveals the loss.
 	queueLength = 4096
 	// flushTimeout limits the wait for the server.
 	flushTimeout = 5 * time.Second
@@ -34,7 +34,7 @@ func (t natsTransport) subscribe(subject string) (<-chan *nats.Msg, func() error
 	}, nil
 }
 
-func (t natsTransport) publish(subject string, data []byte) error { return t.nc.Publish(subject, data) }
+func (t natsTransport) publish(m *nats.Msg) error { return t.nc.PublishMsg(m) }
 
 func (t natsTransport) flush(ctx context.Context) error {
 	return natsconn.Flush(ctx, t.nc, flushTimeout)
