@@ -3,7 +3,6 @@ package fanout
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -14,8 +13,8 @@ import (
 // Republishing is at-most-once, and a publish that is acknowledged as a duplicate is never
 // republished (nats-server 2.15.2), so a status can be stored without ever arriving here. The
 // next status on its subject would reveal the gap, but until then only the stream can. Each
-// topic is therefore checked against the stream periodically, and immediately when a loss is
-// likely.
+// topic is therefore checked against the stream periodically (sweep.go), and immediately when a
+// loss is likely.
 
 const (
 	// maxConcurrentChecks limits concurrent queries to the stream.
@@ -62,15 +61,8 @@ func (f *Fanout) startChecks() error {
 		}()
 		defer f.nc.SetErrorHandler(prevHandler)
 		defer f.nc.RemoveStatusListener(connected)
-		buckets := f.set.checks.NumBuckets()
-		ticker := time.NewTicker(f.opts.CheckEvery / time.Duration(buckets))
-		defer ticker.Stop()
-		for bucket := 0; ; {
+		for {
 			select {
-			case <-ticker.C:
-				f.set.checks.ScheduleBucket(bucket)
-				bucket = (bucket + 1) % buckets
-				f.set.evictExpiredIdle()
 			case <-elections:
 				f.set.stateChanged()
 				f.set.checks.ScheduleAll()
@@ -85,7 +77,7 @@ func (f *Fanout) startChecks() error {
 			}
 		}
 	})
-	f.set.tasks.Go(f.watchEpoch)
+	f.set.tasks.Go(f.sweepLoop)
 	f.set.tasks.Go(f.set.watchRoutes)
 	f.set.tasks.Go(f.watchRejections)
 	for range maxConcurrentChecks {

@@ -1,8 +1,12 @@
 package fanout
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/statuswire/statuswire/status"
 )
 
 // maxTopicsPerQuery limits the topics in one query to the stream, whose reply can list at most
@@ -29,16 +33,20 @@ type checkQueue struct {
 	added   int         // total number of upstreams ever added
 	due     []*upstream // FIFO; may contain entries that are no longer due
 	stopped bool
+
+	epoch      string                 // the stream's epoch at the last call of takeUnverified
+	unverified map[*upstream]struct{} // new upstreams whose epoch has not been checked
 }
 
 // checkState is the per-upstream state of a checkQueue.
 type checkState struct {
-	bucket int
-	due    bool
+	conversation status.ConversationID // constant after add
+	bucket       int
+	due          bool
 }
 
 func newCheckQueue(buckets int) *checkQueue {
-	q := &checkQueue{buckets: make([]map[*upstream]struct{}, buckets)}
+	q := &checkQueue{buckets: make([]map[*upstream]struct{}, buckets), unverified: map[*upstream]struct{}{}}
 	q.cond = sync.NewCond(&q.mu)
 	for i := range q.buckets {
 		q.buckets[i] = map[*upstream]struct{}{}
@@ -51,6 +59,7 @@ func (q *checkQueue) add(f *upstream) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	f.check.bucket = q.added % len(q.buckets)
+	f.check.conversation, _ = status.ConversationOf(f.key.subject)
 	q.added++
 	q.buckets[f.check.bucket][f] = struct{}{}
 }
@@ -60,11 +69,53 @@ func (q *checkQueue) remove(f *upstream) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.buckets[f.check.bucket], f)
+	delete(q.unverified, f)
 	f.check.due = false
 }
 
 // NumBuckets returns the number of buckets over which periodic checks are spread.
 func (q *checkQueue) NumBuckets() int { return len(q.buckets) }
+
+// Len returns the number of upstreams in all buckets.
+func (q *checkQueue) Len() (n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, bucket := range q.buckets {
+		n += len(bucket)
+	}
+	return n
+}
+
+// Bucket returns the upstreams in the bucket.
+func (q *checkQueue) Bucket(bucket int) []*upstream {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.AppendSeq(make([]*upstream, 0, len(q.buckets[bucket])), maps.Keys(q.buckets[bucket]))
+}
+
+// addUnverified queues a check of a new upstream's epoch.
+func (q *checkQueue) addUnverified(f *upstream) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.unverified[f] = struct{}{}
+}
+
+// takeUnverified returns the upstreams that have opened since the last call, and whether the
+// stream's epoch has changed since then.
+func (q *checkQueue) takeUnverified(epoch string) (opened []*upstream, changed bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for f := range q.unverified {
+		if f.IsOpen() {
+			delete(q.unverified, f)
+			if f.Err() == nil {
+				opened = append(opened, f)
+			}
+		}
+	}
+	changed, q.epoch = q.epoch != epoch, epoch
+	return opened, changed
+}
 
 // Schedule queues a check of the upstream.
 func (q *checkQueue) Schedule(f *upstream) {

@@ -14,7 +14,8 @@
 // (group.go), and capacity.go keeps the number of upstreams within the server's limit.
 //
 // A lost status with no successor leaves no visible gap, so topics are compared with the stream
-// periodically, and immediately when a loss is likely (check.go). Subscriptions end when the
-// stream is re-created (epoch.go) or the server rejects them (rejection_watch.go). The replay
-// cache is not authoritative: state.go, deletions.go and purge.go invalidate it.
+// periodically if their conversation has changed (sweep.go), and immediately when a loss is likely
+// (check.go). Subscriptions end when the stream is re-created (epoch.go) or the server rejects
+// them (rejection_watch.go). The replay cache is not authoritative: state.go, deletions.go and
+// purge.go invalidate it.
 package fanout

@@ -2,9 +2,8 @@ package fanout
 
 import (
 	"fmt"
-	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
 )
 
 // The stream can be deleted and re-created while the fan-out runs, by another node or by an
@@ -12,34 +11,35 @@ import (
 // topics of the old stream are therefore ended. A client that reconnects has a position from
 // the old epoch and is notified of the gap.
 
-// watchEpoch checks the stream's epoch once per bucket interval until Stop.
-func (f *Fanout) watchEpoch() {
-	for range pause.Ticks(f.set.ctx().Done(), f.opts.CheckEvery/time.Duration(f.set.checks.NumBuckets())) {
-		f.CheckEpoch()
-	}
-}
-
 // CheckEpoch ends the topics that belong to an earlier instance of the stream. It runs once per
 // second by default; a caller that knows that the stream was re-created can call it directly.
-func (f *Fanout) CheckEpoch() {
+func (f *Fanout) CheckEpoch() { f.checkEpoch() }
+
+// checkEpoch returns the state that it has read, which is zero if it is unavailable.
+func (f *Fanout) checkEpoch() recovery.StreamState {
 	purged := f.set.agePurges()
 	state, err := f.set.readState()
 	if err != nil || state.Epoch == "" {
-		return // the periodic checks log a stream that is unavailable
+		return recovery.StreamState{} // the periodic checks log a stream that is unavailable
 	}
 	epoch := state.Epoch
 	f.set.resumeCaches(purged, state.Last)
+	topics, changed := f.set.checks.takeUnverified(epoch)
+	if changed {
+		topics = f.set.storedUpstreams()
+	}
 	var old []*upstream
-	for _, t := range f.set.storedUpstreams() {
+	for _, t := range topics {
 		if t.IsFromOtherEpoch(epoch) && f.set.detach(t) {
 			old = append(old, t)
 		}
 	}
 	if len(old) == 0 {
-		return
+		return state
 	}
 	f.opts.Logger.Error("status stream was re-created; ending its subscriptions", "topics", len(old))
 	for _, t := range old {
 		t.Retire(fmt.Sprintf("statuses of %q are missing, as the server's data was reset: subscribe again and read the history", t.Subject()))
 	}
+	return state
 }

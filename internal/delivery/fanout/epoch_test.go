@@ -157,3 +157,19 @@ func TestUnknownEpochKeepsSubscriptions(t *testing.T) {
 		t.Error(c.ended)
 	}
 }
+
+// While the epoch stays the same, only new topics are examined.
+func TestRecreatedStreamEndsTopicsOpenedBetweenEpochChecks(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fanout.Options{CheckEvery: never})
+	r.fanout.CheckEpoch()
+	one, all := newCollector(), newCollector()
+	r.subscribe("status.c1.*", "", one)
+	r.subscribe("status.*.*", "", all)
+	r.fanout.CheckEpoch()
+	r.stream.setEpoch("another")
+	r.fanout.CheckEpoch()
+	for _, c := range []*collector{one, all} {
+		c.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 })
+	}
+}

@@ -47,3 +47,9 @@ func (f *Fanout) DropLive(subject string, do func()) error {
 	do()
 	return t.Barrier(context.Background())
 }
+
+// NewSweeper returns a function that runs the periodic check of the next buckets.
+func (f *Fanout) NewSweeper() func(buckets int) {
+	w := &sweeper{set: f.set}
+	return func(buckets int) { w.sweep(f.checkEpoch(), buckets) }
+}

@@ -177,6 +177,8 @@ type faultyStream struct {
 	positionsErr              error         // returned by LastSequences
 	stateErr                  error         // returned by State and Range
 	rangeBlock, stateBlock    chan struct{} // if set, Range and State wait for these
+	rangeErr                  error         // returned by Range
+	scanned                   int           // statuses returned by Range
 	inRange                   bool          // Range has been called
 	queries                   int           // calls of LastSequences, State and Range
 	checksBySubject           map[string]int
@@ -252,11 +254,11 @@ func (s *faultyStream) State(ctx context.Context) (fanout.StreamState, error) {
 }
 
 // Range implements fanout.StreamReader.
-func (s *faultyStream) Range(ctx context.Context, from uint64) ([]fanout.StoredStatus, error) {
+func (s *faultyStream) Range(ctx context.Context, from uint64, limit int) ([]fanout.StoredStatus, error) {
 	s.mu.Lock()
 	s.queries++
 	s.inRange = true
-	err, held := s.stateErr, s.rangeBlock
+	err, held := errors.Join(s.stateErr, s.rangeErr), s.rangeBlock
 	s.mu.Unlock()
 	if held != nil {
 		<-held
@@ -264,7 +266,10 @@ func (s *faultyStream) Range(ctx context.Context, from uint64) ([]fanout.StoredS
 	if err != nil {
 		return nil, err
 	}
-	messages, err := s.reader.Range(ctx, from)
+	messages, err := s.reader.RangeN(ctx, from, limit)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.scanned += len(messages)
 	return toStoredStatuses(messages), err
 }
 

@@ -42,6 +42,9 @@ func (s *upstreamSet) open(f *upstream) {
 // subscribe creates the NATS subscription. On failure it finishes opening with an error.
 func (s *upstreamSet) subscribe(f *upstream) (o pendingOpen, ok bool) {
 	o = pendingOpen{f, s.nc.LastError(), time.Now()}
+	if f.IsStored() {
+		s.checks.addUnverified(f)
+	}
 	f.openErr = s.subscribeNATS(f)
 	s.capacity.releaseReservation()
 	if f.openErr != nil {

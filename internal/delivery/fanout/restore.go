@@ -3,6 +3,7 @@ package fanout
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
@@ -148,7 +149,7 @@ func missedRange(all []*pendingRestore, epoch string) (from, to uint64) {
 func (s *upstreamSet) readRange(ctx context.Context, from, to uint64) (map[string][]recovery.StoredStatus, error) {
 	bySubject := map[string][]recovery.StoredStatus{}
 	for next := from; from > 0 && next <= to; {
-		page, err := s.shared.Reader.Range(ctx, next)
+		page, err := s.shared.Reader.Range(ctx, next, math.MaxInt)
 		if err != nil {
 			return nil, err
 		}

@@ -29,6 +29,7 @@ type upstreamSet struct {
 	shards  []chan shardItem
 	factory topic.MessageFactory // owned by the connection's read loop
 	checks  *checkQueue
+	changes changeLog
 
 	mu              sync.Mutex // guards the fields below
 	upstreams       map[upstreamKey]*upstream

@@ -105,12 +105,13 @@ func (s *fakeStream) State(context.Context) (fanout.StreamState, error) {
 	return fanout.StreamState{First: s.first, Last: uint64(len(s.all))}, nil
 }
 
-func (s *fakeStream) Range(_ context.Context, from uint64) ([]fanout.StoredStatus, error) {
+func (s *fakeStream) Range(_ context.Context, from uint64, limit int) ([]fanout.StoredStatus, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all, err := s.visible()
 	from = max(from, s.first)
-	return slices.Clone(all[min(from-1, uint64(len(all))):]), err
+	all = all[min(from-1, uint64(len(all))):]
+	return slices.Clone(all[:min(limit, len(all))]), err
 }
 
 func (s *fakeStream) LastSequences(_ context.Context, subjects ...string) (map[string]uint64, uint64, error) {

@@ -19,8 +19,8 @@ type StreamReader interface {
 	// subjects, and the sequence up to which that result is complete.
 	LastSequences(ctx context.Context, subjects ...string) (last map[string]uint64, upTo uint64, err error)
 	// Range returns one page of statuses on any subject, in order, starting at sequence from.
-	// The page is empty at the end of the stream.
-	Range(ctx context.Context, from uint64) ([]StoredStatus, error)
+	// The page has at most limit statuses, and is empty at the end of the stream.
+	Range(ctx context.Context, from uint64, limit int) ([]StoredStatus, error)
 	// Replay reads the statuses after pos. subject is a literal subject or the wildcard of one
 	// conversation.
 	Replay(subject string, pos streampos.Position) Replay

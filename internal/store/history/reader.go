@@ -112,7 +112,12 @@ func (r *Reader) LastSequences(ctx context.Context, subjects ...string) (last ma
 // Range returns up to one batch of messages on all subjects, in order, starting at a sequence.
 // It returns none at the end of the stream.
 func (r *Reader) Range(ctx context.Context, from uint64) ([]Message, error) {
-	p, err := r.get(ctx, request{Seq: from, Batch: MaxBatch})
+	return r.RangeN(ctx, from, MaxBatch)
+}
+
+// RangeN is like Range, but returns at most n messages. n must be positive.
+func (r *Reader) RangeN(ctx context.Context, from uint64, n int) ([]Message, error) {
+	p, err := r.get(ctx, request{Seq: from, Batch: min(n, MaxBatch)})
 	return p.messages, err
 }
 

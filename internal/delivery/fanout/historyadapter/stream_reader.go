@@ -33,8 +33,8 @@ func (r StreamReader) LastSequences(ctx context.Context, subjects ...string) (la
 }
 
 // Range implements fanout.StreamReader.
-func (r StreamReader) Range(ctx context.Context, from uint64) ([]fanout.StoredStatus, error) {
-	messages, err := r.ReplayReader.Range(ctx, from)
+func (r StreamReader) Range(ctx context.Context, from uint64, limit int) ([]fanout.StoredStatus, error) {
+	messages, err := r.ReplayReader.RangeN(ctx, from, limit)
 	return toStoredStatuses(messages), err
 }
 

@@ -22,6 +22,24 @@ func (t *Topic) isCompleteLocked(g *recovery.Gap) bool {
 	return true
 }
 
+// Epoch returns the stream epoch of a resumable topic that has started.
+func (t *Topic) Epoch() string { return t.tracker.Epoch() }
+
+// CompleteUpTo returns a sequence up to which every status has been delivered.
+func (t *Topic) CompleteUpTo() uint64 { return t.tracker.After() }
+
+// TryAdvance records that the stream has no status for the topic between CompleteUpTo and upTo.
+// It returns false instead of waiting for a delivery in progress.
+func (t *Topic) TryAdvance(upTo uint64) bool {
+	if !t.order.TryLock() {
+		return false
+	}
+	defer t.order.Unlock()
+	t.markCompleteLocked(upTo)
+	t.promoteFollowersLocked()
+	return true
+}
+
 // RecoverMissing starts recovering the statuses of g that have not been delivered.
 func (t *Topic) RecoverMissing(g *recovery.Gap) {
 	t.order.Lock()
