@@ -14,8 +14,6 @@ const (
 	// maxConfirmedMembers is the largest member list that a confirmation includes. For a longer
 	// list it has only the version, from which a subscriber can detect a missed announcement.
 	maxConfirmedMembers = 100
-	// repeatBatches is the most times per Options.RepeatEvery that repetitions are sent.
-	repeatBatches = 300
 )
 
 // announcer produces the announcements for the conversations assigned to this node. The caller
@@ -222,7 +220,7 @@ func (a *announcer) confirmList(out []outgoing, now time.Time, c status.Conversa
 		delete(a.announced, c)
 		return out
 	}
-	t.confirmAt = pause.Align(now.Add(a.repeatEvery), a.repeatEvery/repeatBatches)
+	t.confirmAt = pause.Deadline(now, a.repeatEvery)
 	a.repeats = append(a.repeats, deadline{t.confirmAt, c})
 	return out
 }

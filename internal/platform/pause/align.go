@@ -6,11 +6,21 @@ import "time"
 // on the monotonic clock.
 var origin = time.Now()
 
-// Align rounds t down to a process-wide grid with the given step. Timers that expire together
+// align rounds t down to a process-wide grid with the given step. Timers that expire together
 // share one wake-up, which costs an idle process more than the work of most timers.
-func Align(t time.Time, step time.Duration) time.Time {
+func align(t time.Time, step time.Duration) time.Time {
 	if step <= 0 {
 		return t
 	}
 	return t.Add(-(t.Sub(origin)%step + step) % step)
+}
+
+// slotsPerInterval is the number of wake-ups per interval that Deadline allows. Fewer would make
+// the batches of a large server long enough to delay other work.
+const slotsPerInterval = 250
+
+// Deadline returns a time up to 0.4 % earlier than interval after now, for a timer that each of
+// many connections has.
+func Deadline(now time.Time, interval time.Duration) time.Time {
+	return align(now.Add(interval), interval/slotsPerInterval)
 }

@@ -7,17 +7,23 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-func TestAlignRoundsDownToCommonGrid(t *testing.T) {
-	now := time.Now()
-	grid := pause.Align(now, time.Second)
-	for offset := -time.Hour; offset < time.Hour; offset += 7777 * time.Millisecond {
-		at := now.Add(offset)
-		got := pause.Align(at, time.Second)
-		if early := at.Sub(got); early < 0 || early >= time.Second || got.Sub(grid)%time.Second != 0 {
-			t.Fatalf("%v became %v", at, got)
+func TestDeadlinesShareWakeUps(t *testing.T) {
+	const interval = 25 * time.Second
+	for _, start := range []time.Time{time.Now(), time.Now().Add(-time.Hour)} {
+		wakeUps := map[time.Duration]bool{}
+		for offset := time.Duration(0); offset < interval; offset += time.Millisecond {
+			now := start.Add(offset)
+			got := pause.Deadline(now, interval)
+			if early := interval - got.Sub(now); early < 0 || early >= 100*time.Millisecond {
+				t.Fatalf("the deadline is %v early", early)
+			}
+			wakeUps[got.Sub(start)] = true
 		}
-	}
-	if got := pause.Align(now, 0); !got.Equal(now) {
-		t.Errorf("without a step, %v became %v", now, got)
+		if len(wakeUps) > 251 {
+			t.Errorf("%d wake-ups in one interval", len(wakeUps))
+		}
+		if got := pause.Deadline(start, 1).Sub(start); got != 1 {
+			t.Errorf("1 ns became %v", got)
+		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // numBatches is the number of batches that the members are divided into.
@@ -20,6 +22,7 @@ type Scheduler[T comparable] struct {
 	interval time.Duration
 	call     func(T)
 	done     chan struct{}
+	added    chan struct{} // wakes Run
 	once     sync.Once
 
 	mu      sync.Mutex // guards the fields below
@@ -29,7 +32,7 @@ type Scheduler[T comparable] struct {
 
 // New returns a Scheduler. Call Run to start it.
 func New[T comparable](interval time.Duration, call func(T)) *Scheduler[T] {
-	r := &Scheduler[T]{interval: interval, call: call, done: make(chan struct{}), early: map[T]struct{}{}}
+	r := &Scheduler[T]{interval: interval, call: call, done: make(chan struct{}), added: make(chan struct{}, 1), early: map[T]struct{}{}}
 	for i := range r.members {
 		r.members[i] = map[T]struct{}{}
 	}
@@ -41,6 +44,7 @@ func (s *Scheduler[T]) Add(id uint64, t T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.members[id%numBatches][t] = struct{}{}
+	pause.Wake(s.added)
 }
 
 // Remove unregisters a member that was added with id. The member may be called once more if its
@@ -72,12 +76,30 @@ func (s *Scheduler[T]) CallSoon(t T) {
 	})
 }
 
-// Run calls each member once per interval until Stop.
+// Run calls each member once per interval until Stop. It sleeps while there are no members.
 func (s *Scheduler[T]) Run() {
+	for {
+		select {
+		case <-s.done:
+			return
+		case <-s.added:
+			s.runUntilEmpty()
+		}
+	}
+}
+
+func (s *Scheduler[T]) isEmpty() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc(s.members[:], func(batch map[T]struct{}) bool { return len(batch) > 0 })
+}
+
+// runUntilEmpty returns when no member is left, or after Stop.
+func (s *Scheduler[T]) runUntilEmpty() {
 	tick := time.NewTicker(max(time.Millisecond, s.interval/numBatches))
 	defer tick.Stop()
 	var batch []T
-	for i := 0; ; i = (i + 1) % numBatches {
+	for i := 0; !s.isEmpty(); i = (i + 1) % numBatches {
 		select {
 		case <-s.done:
 			return

@@ -83,3 +83,22 @@ func TestCallSoonCoalescesAndSkipsRemovedMembers(t *testing.T) {
 		}
 	})
 }
+
+func TestCallsResumeAfterSetWasEmpty(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		calls := make(chan int, 10)
+		r := stagger.New(time.Second, func(i int) { calls <- i })
+		defer r.Stop()
+		go r.Run()
+		for i := range 3 {
+			time.Sleep(time.Minute)
+			r.Add(19, i)
+			time.Sleep(time.Second)
+			synctest.Wait()
+			if len(calls) != 1 || <-calls != i {
+				t.Fatalf("member %d was not called once in its first interval", i)
+			}
+			r.Remove(19, i)
+		}
+	})
+}

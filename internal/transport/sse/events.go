@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
@@ -143,8 +144,8 @@ func (s *Stream) sendHeartbeats() clienterr.CloseReason {
 		// Heartbeats keep proxies from timing the stream out, and let the kernel detect a dead
 		// client through missing TCP acknowledgements; see setUserTimeout.
 		interval := s.endpoint.opts.PingInterval
-		interval -= rand.N(interval * 2 / 5)
-		if err := s.Conn().SetReadDeadline(time.Now().Add(interval)); err != nil {
+		jitter := rand.N(interval * 2 / 5)
+		if err := s.Conn().SetReadDeadline(pause.Deadline(time.Now().Add(-jitter), interval)); err != nil {
 			return clienterr.CloseNormal()
 		}
 		if s.IsClosing() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
@@ -262,5 +263,5 @@ func (c *Conn) readDeadline() time.Time {
 	case c.awaitingPong:
 		return time.Now().Add(c.opts.PongTimeout)
 	}
-	return time.Now().Add(c.opts.PingInterval)
+	return pause.Deadline(time.Now(), c.opts.PingInterval)
 }
