@@ -57,7 +57,7 @@ func (r Row) String() string {
 // Validate reports the first value that is out of range.
 func (r Row) Validate() error {
 	return cmp.Or(
-		checkRange(r.Sockets, "sockets", 1, 10_000),
+		checkRange(r.Sockets, "sockets", 1, 20_000),
 		require(r.Subjects >= 1 && r.Sockets%r.Subjects == 0, "%d subjects for %d sockets: the sockets must divide evenly among the subjects", r.Subjects, r.Sockets),
 		checkRange(r.StatusBytes, "bytes per status", 0, 4096),
 		checkRange(r.Rate, "messages per second", 1, 1_000_000))
