@@ -10,7 +10,8 @@ import (
 
 // IdleOptions configure RunIdle.
 type IdleOptions struct {
-	// Rows are the workloads. The servers are restarted for each row and round.
+	// Rows are the workloads. Each row and round has its own servers. A row gets fewer sockets if
+	// the descriptor limit requires it.
 	Rows []IdleRow
 	// Rounds is the number of measurements of each row.
 	Rounds int
@@ -31,17 +32,19 @@ type IdleOptions struct {
 type IdleRow struct {
 	Name              string
 	Sockets, Subjects int // the sockets are divided evenly among the subjects
-	// Hold is how long the sockets stay open. After is the delay between closing them and the
-	// last memory reading.
+	// Hold is how long the idle CPU usage is measured, after a sixth of that time for the work
+	// that follows the logins. After is the delay between closing the sockets and the last memory
+	// reading.
 	Hold, After time.Duration
 }
 
 // IdleRows returns the workloads shown in docs/reference/benchmarks.md.
 func IdleRows() []IdleRow {
+	const hold = 150 * time.Second // six ping intervals and five check intervals
 	return []IdleRow{
-		{Name: "one", Sockets: 2000, Subjects: 1, Hold: 30 * time.Second, After: 10 * time.Second},
-		{Name: "each", Sockets: 2000, Subjects: 2000, Hold: 30 * time.Second, After: 10 * time.Second},
-		{Name: "held", Sockets: 10_000, Subjects: 10_000, Hold: time.Minute, After: 30 * time.Second},
+		{Name: "one", Sockets: 2000, Subjects: 1, Hold: hold, After: 10 * time.Second},
+		{Name: "each", Sockets: 2000, Subjects: 2000, Hold: hold, After: 10 * time.Second},
+		{Name: "held", Sockets: 20_000, Subjects: 20_000, Hold: hold, After: 10 * time.Second},
 	}
 }
 
@@ -104,15 +107,16 @@ func (m IdleMeasurement) growthKiB() float64 { return float64(m.Held-m.Before) /
 // both were measured.
 func (r IdleReport) Print(w io.Writer) error {
 	fmt.Fprintf(w, "idle sockets (%d rounds)\n\n", r.Options.Rounds)
-	t := newTable(w, "row | sockets | subjects | held s | server | KiB per socket | MiB before | MiB held | MiB after | s after | ms CPU per login | CPU while held")
+	t := newTable(w, "row | sockets | subjects | held s | server | KiB per socket | MiB before | MiB held | MiB after | s after | ms CPU per login | CPU while held | µs CPU per socket and s")
 	for _, c := range r.Crowds {
-		t.row("%s | %d | %d | %.0f | %s | %s | %.0f | %.0f | %.0f | %.0f | %.2f | %.1f %%", c.Row.Name, c.Row.Sockets, c.Row.Subjects, c.Row.Hold.Seconds(), c.Server,
+		t.row("%s | %d | %d | %.0f | %s | %s | %.0f | %.0f | %.0f | %.0f | %.2f | %.2f %% | %s", c.Row.Name, c.Row.Sockets, c.Row.Subjects, c.Row.Hold.Seconds(), c.Server,
 			spreadOf(c.Rounds, func(m IdleMeasurement) float64 { return m.growthKiB() / float64(c.Row.Sockets) }).format(1),
 			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return float64(m.Before) / (1 << 20) }),
 			medianOf(c.Rounds, IdleMeasurement.heldMiB),
 			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return float64(m.After) / (1 << 20) }), c.Row.After.Seconds(),
 			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return millis(m.PerLogin) }),
-			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return 100 * m.Busy }))
+			medianOf(c.Rounds, func(m IdleMeasurement) float64 { return 100 * m.Busy }),
+			spreadOf(c.Rounds, func(m IdleMeasurement) float64 { return 1e6 * m.Busy / float64(c.Row.Sockets) }).format(1))
 	}
 	for _, before := range r.Crowds {
 		for _, now := range r.Crowds {
