@@ -88,7 +88,8 @@ func (s *Scheduler[T]) Run() {
 	}
 }
 
-func (s *Scheduler[T]) isEmpty() bool {
+// IsEmpty reports whether there are no members.
+func (s *Scheduler[T]) IsEmpty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !slices.ContainsFunc(s.members[:], func(batch map[T]struct{}) bool { return len(batch) > 0 })
@@ -99,7 +100,7 @@ func (s *Scheduler[T]) runUntilEmpty() {
 	tick := time.NewTicker(max(time.Millisecond, s.interval/numBatches))
 	defer tick.Stop()
 	var batch []T
-	for i := 0; !s.isEmpty(); i = (i + 1) % numBatches {
+	for i := 0; !s.IsEmpty(); i = (i + 1) % numBatches {
 		select {
 		case <-s.done:
 			return

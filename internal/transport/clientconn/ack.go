@@ -25,6 +25,36 @@ type pendingAck struct {
 // would fall behind the stream's retention, although the client has missed nothing.
 const idleRefreshInterval = 30 * time.Second
 
+// refreshPollInterval is how often each resumable session is examined for that.
+const refreshPollInterval = idleRefreshInterval / 3
+
+// refreshIfIdle advances the positions of a client that has acknowledged everything.
+func (s *Session) refreshIfIdle() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.resumption
+	if r.pending == nil && !s.closing && time.Since(r.refreshedAt) >= idleRefreshInterval-refreshPollInterval/2 {
+		s.confirmAllLocked()
+	}
+}
+
+// suspendAcksLocked takes the session off the acknowledgement schedule until its next delivery.
+// mu must be held.
+func (s *Session) suspendAcksLocked() {
+	s.hub.ackScheduler.Remove(s.id, s)
+	s.out.OnceUnacked(func() { s.hub.ackScheduler.Add(s.id, s) })
+}
+
+// stopAcks takes the session off both schedules permanently.
+func (s *Session) stopAcks() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.resumption.ended = true
+	s.out.OnceUnacked(nil)
+	s.hub.ackScheduler.Remove(s.id, s)
+	s.hub.refreshScheduler.Remove(s.id, s)
+}
+
 // requestAck sends a PING if something was delivered since the last one and none is
 // outstanding. A frozen page responds when it wakes up; until then its checkpoints do not
 // advance.
@@ -40,15 +70,13 @@ func (s *Session) prepareAck() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.resumption
-	if r.pending != nil || s.closing {
+	if r.pending != nil || r.ended || s.closing {
 		return false
 	}
 	// Clear the flag before reading the positions, so that later deliveries trigger the next
 	// PING.
 	if !s.out.TakeUnacked() {
-		if time.Since(r.refreshedAt) >= idleRefreshInterval {
-			s.confirmAllLocked()
-		}
+		s.suspendAcksLocked()
 		return false
 	}
 	pending, changed := s.positionsLocked()

@@ -67,8 +67,9 @@ type Hub struct {
 	deps Deps
 	opts Options
 
-	changes      *limit.Changes               // subscription changes of each user
-	ackScheduler *stagger.Scheduler[*Session] // schedules acknowledgement requests for resumable sessions
+	changes          *limit.Changes               // subscription changes of each user
+	ackScheduler     *stagger.Scheduler[*Session] // schedules acknowledgement requests for resumable sessions
+	refreshScheduler *stagger.Scheduler[*Session] // advances the positions of the idle ones
 
 	mu       sync.Mutex // guards the fields below
 	sessions map[*Session]struct{}
@@ -98,13 +99,17 @@ func NewHub(deps Deps, opts Options) *Hub {
 	h := &Hub{
 		deps: deps, opts: opts, sessions: map[*Session]struct{}{},
 		changes: limit.NewChanges(), ackScheduler: stagger.New(opts.AckInterval, (*Session).requestAck),
+		refreshScheduler: stagger.New(refreshPollInterval, (*Session).refreshIfIdle),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
 }
 
 // Start starts sending acknowledgement requests.
-func (h *Hub) Start() { h.running.Go(h.ackScheduler.Run) }
+func (h *Hub) Start() {
+	h.running.Go(h.ackScheduler.Run)
+	h.running.Go(h.refreshScheduler.Run)
+}
 
 // Stop rejects new sessions and closes the open ones, spread over Options.CloseSpread. It
 // returns when all have ended or ctx ends. It is safe to call twice, or without Start.
@@ -115,6 +120,7 @@ func (h *Hub) Stop(ctx context.Context) error {
 	open := h.allSessions()
 	h.closeGradually(ctx, open)
 	h.ackScheduler.Stop()
+	h.refreshScheduler.Stop()
 	defer h.cancel()
 	done := make(chan struct{})
 	go func() { h.running.Wait(); close(done) }()

@@ -21,6 +21,7 @@ type resumption struct {
 	// Guarded by Session.mu.
 	pending     []pendingAck // positions awaiting a PONG; nil if no PING is outstanding
 	refreshedAt time.Time    // when the positions were last confirmed
+	ended       bool         // EndResumption was called
 }
 
 // BeginResumption makes a logged-in session resumable if its connection name qualifies. ping
@@ -39,6 +40,7 @@ func (s *Session) BeginResumption(ping func()) {
 	s.resumption = &resumption{holder: h, ping: ping, refreshedAt: time.Now()}
 	s.mu.Unlock()
 	s.hub.ackScheduler.Add(s.id, s)
+	s.hub.refreshScheduler.Add(s.id, s)
 }
 
 // LikelyConversations returns the conversations that a client with this connection name will resume, so that
@@ -59,7 +61,7 @@ func (s *Session) LikelyConversations(u status.UserID) (all []status.Conversatio
 // EndResumption releases the checkpoints for the next connection.
 func (s *Session) EndResumption() {
 	if s.resumption != nil {
-		s.hub.ackScheduler.Remove(s.id, s)
+		s.stopAcks()
 		s.resumption.holder.Close()
 	}
 }

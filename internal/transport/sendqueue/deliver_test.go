@@ -195,6 +195,33 @@ func TestDeliverBatchIsAllOrNothing(t *testing.T) {
 	})
 }
 
+func TestOnceUnackedReportsNextDelivery(t *testing.T) {
+	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
+		var tally sendqueue.Tally
+		for name, set := range map[string]func(){
+			"Deliver":      func() { b.Deliver(&tally, []byte("m"), false) },
+			"DeliverBatch": func() { b.DeliverBatch(&tally, 2, []byte("mm")) },
+			"SetUnacked":   b.SetUnacked,
+		} {
+			calls := 0
+			b.TakeUnacked()
+			b.OnceUnacked(func() { calls++ })
+			set()
+			b.TakeUnacked()
+			if set(); calls != 1 {
+				t.Errorf("%s: %d calls", name, calls)
+			}
+			if b.OnceUnacked(func() { calls++ }); calls != 2 {
+				t.Errorf("%s: no call although the flag is set", name)
+			}
+			b.TakeUnacked()
+			b.OnceUnacked(func() { t.Errorf("%s: called after it was canceled", name) })
+			b.OnceUnacked(nil)
+			set()
+		}
+	})
+}
+
 func TestUnackedFlagTracksDeliveries(t *testing.T) {
 	withPipeOutbox(t, func(t *testing.T, b *pipeOutbox) {
 		var tally sendqueue.Tally

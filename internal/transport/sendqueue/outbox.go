@@ -38,7 +38,8 @@ type Outbox struct {
 	limits Limits
 	owner  Owner
 
-	pacer *pacer // created on first use; guarded by mu
+	pacer     *pacer // created on first use; guarded by mu
+	onUnacked func() // see OnceUnacked; guarded by mu
 }
 
 // Limits holds the limits of an Outbox.
@@ -165,7 +166,7 @@ func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 		o.owner.OnDrop()
 		return false
 	}
-	o.unacked = true
+	o.setUnackedLocked()
 	queueLen := len(o.queue)
 	last, full := o.deliverLocked(t, b)
 	if borrowed {
@@ -214,7 +215,7 @@ func (o *Outbox) deliverBatch(t *Tally, n int, b []byte, borrowed bool) bool {
 		o.mu.Unlock()
 		return ended
 	}
-	o.unacked = true
+	o.setUnackedLocked()
 	t.delivered += n
 	queueLen := len(o.queue)
 	full := o.writeLocked(b)
@@ -401,7 +402,30 @@ func (o *Outbox) HasUnacked() bool {
 func (o *Outbox) SetUnacked() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.setUnackedLocked()
+}
+
+func (o *Outbox) setUnackedLocked() {
+	if o.unacked {
+		return
+	}
 	o.unacked = true
+	if f := o.onUnacked; f != nil {
+		o.onUnacked = nil
+		f()
+	}
+}
+
+// OnceUnacked calls f as soon as HasUnacked is true, which may be now. f runs with the outbox
+// locked. It replaces an earlier function that is still waiting; nil cancels that.
+func (o *Outbox) OnceUnacked(f func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.unacked && f != nil {
+		f()
+		return
+	}
+	o.onUnacked = f
 }
 
 // Backlog returns the number of queued bytes.
