@@ -1,0 +1,119 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/status"
+)
+
+// tokenWorker writes count tokens, numbered from first, to each of its runs, and waits until the
+// server has accepted them. The runs take turns, so that the load is even.
+type tokenWorker func(ctx context.Context, first, count int) error
+
+// startTokenWorker starts one run in each conversation, unless s is Centrifugo.
+func (e *env) startTokenWorker(ctx context.Context, s server, via string, opts TokensOptions) (tokenWorker, error) {
+	switch via {
+	case viaPart:
+		return e.startGoWorker(ctx, s.(*statuswireServer), (*broadcaster.Run).Part, opts)
+	case viaBufferedPart:
+		return e.startGoWorker(ctx, s.(*statuswireServer), (*broadcaster.Run).BufferedPart, opts)
+	case viaNPM:
+		return e.startNPMWorker(ctx, s.(*statuswireServer), opts)
+	case viaNATS:
+		for i := range opts.Runs {
+			if err := s.(*statuswireServer).startRun(ctx, i, "raw"); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return func(ctx context.Context, first, count int) error {
+		schedule := opts.schedule(count)
+		if b, ok := s.(batcher); ok {
+			schedule.BeforeWait = func() error { return b.beforeWait(ctx) }
+		}
+		err := schedule.Run(ctx, func(i int, _ time.Time) error {
+			return s.publish(i, fmt.Appendf(nil, `{"text":"%s","run":"raw","append":"answer"}`, appendToken(nil, first+i/opts.Runs)))
+		})
+		return cmp.Or(err, s.flush(ctx))
+	}, nil
+}
+
+func (o TokensOptions) schedule(count int) loadtest.Schedule {
+	return loadtest.Schedule{Count: count * o.Runs, Rate: o.Rate * o.Runs}
+}
+
+// startGoWorker writes each run from its own goroutine. All runs share one connection.
+func (e *env) startGoWorker(ctx context.Context, s *statuswireServer, partOf func(*broadcaster.Run, string) io.Writer, opts TokensOptions) (tokenWorker, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	e.onStop(cancel)
+	publisher, err := broadcaster.NewPublisher(s.nc, broadcaster.PublisherOptions{})
+	runs := make([]*broadcaster.Run, opts.Runs)
+	for i := 0; i < len(runs) && err == nil; i++ {
+		runs[i], err = publisher.StartRun(ctx, status.ConversationID(conversationOf(i)), "go", broadcaster.RunOptions{})
+	}
+	return func(ctx context.Context, first, count int) error {
+		var writers errgroup.Group
+		due := make([]chan int, len(runs))
+		for i, run := range runs {
+			due[i] = make(chan int, count)
+			writers.Go(func() error {
+				part := partOf(run, "answer")
+				for number := range due[i] {
+					if _, err := part.Write(appendToken(nil, number)); err != nil {
+						return err
+					}
+				}
+				return run.Flush(ctx)
+			})
+		}
+		err := opts.schedule(count).Run(ctx, func(i int, _ time.Time) error {
+			due[i%len(runs)] <- first + i/len(runs)
+			return nil
+		})
+		for _, numbers := range due {
+			close(numbers)
+		}
+		return cmp.Or(writers.Wait(), err)
+	}, err
+}
+
+//go:embed tokens_worker.mjs
+var npmWorkerScript string
+
+func (e *env) startNPMWorker(ctx context.Context, s *statuswireServer, opts TokensOptions) (tokenWorker, error) {
+	module, pathErr := filepath.Abs(opts.NPM)
+	token, err := keys.ReadToken(keys.Dir(s.dir), "service")
+	if err := cmp.Or(pathErr, err); err != nil {
+		return nil, err
+	}
+	node, err := e.start("node", "--input-type=module", "--eval", npmWorkerScript)
+	if err != nil {
+		return nil, err
+	}
+	call := func(ctx context.Context, request any) error {
+		defer context.AfterFunc(ctx, node.stop)()
+		if err := json.NewEncoder(node.stdin).Encode(request); err != nil {
+			return err
+		}
+		_, err := node.line()
+		return err
+	}
+	ids := make([]string, opts.Runs)
+	for i := range ids {
+		ids[i] = conversationOf(i)
+	}
+	err = call(ctx, map[string]any{"module": module, "url": s.endpoints.HTTP, "token": token, "conversations": ids, "rate": opts.Rate})
+	return func(ctx context.Context, first, count int) error { return call(ctx, []int{first, count}) }, err
+}
