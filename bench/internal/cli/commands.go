@@ -29,6 +29,7 @@ var commands = []command{
 	{"replay", "memory and live latency during long history reads", runReplay},
 	{"runs", "the cost of deltas and idle runs, and the latency of a cancel", runRuns},
 	{"store", "joins, history reads and memory with large stores", runStore},
+	{"tokens", "CPU time per token of streamed text, merged or not, against Centrifugo", runTokens},
 	{"tracing", "the cost of tracing when it is off and at 1 % sampling", runTracing},
 }
 
