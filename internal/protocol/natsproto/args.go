@@ -55,6 +55,9 @@ func parseArgs(v verb, args []byte, op *Operation) (size int, err error) {
 	}
 	var split [5][]byte
 	fields := splitFields(args, split[:0])
+	if v.kind == Sub && len(fields) == 4 && string(fields[2]) == "AFTER" { // Statuswire's extension
+		op.After, fields = fields[3], fields[:2]
+	}
 	if len(fields) < v.args[0] || len(fields) > v.args[1] {
 		return 0, fmt.Errorf("%w: %s takes %d to %d arguments", ErrUnknownOperation, v.name, v.args[0], v.args[1])
 	}

@@ -46,6 +46,7 @@ type Operation struct {
 	Subject []byte // SUB, PUB
 	Queue   []byte // SUB: nil for none
 	SID     []byte // SUB, UNSUB
+	After   []byte // SUB: the position of "SUB <subject> <sid> AFTER <position>"; nil for none
 	Max     int    // UNSUB: 0 for none
 	Reply   []byte // PUB: nil for none
 	// HeaderBytes is the length of the header block at the start of Payload, or 0 without

@@ -35,6 +35,9 @@ func formatOperation(op *natsproto.Operation) string {
 	case natsproto.Pong:
 		return "PONG"
 	case natsproto.Sub:
+		if op.After != nil {
+			return fmt.Sprintf("SUB %s|%s|%s after %s", op.Subject, op.Queue, op.SID, op.After)
+		}
 		return fmt.Sprintf("SUB %s|%s|%s", op.Subject, op.Queue, op.SID)
 	case natsproto.Unsub:
 		return fmt.Sprintf("UNSUB %s|%d", op.SID, op.Max)
@@ -53,6 +56,7 @@ func TestParserParsesClientOperations(t *testing.T) {
 		{"a CONNECT with JSON", "CONNECT {\"a\":1}\r\n", []string{`CONNECT {"a":1}`}},
 		{"verbs in lower case", "ping\r\nsub a 1\r\n", []string{"PING", "SUB a||1"}},
 		{"a bare line feed", "PING\nPONG\n", []string{"PING", "PONG"}},
+		{"a position", "SUB a.b 7 AFTER {}\r\n", []string{"SUB a.b||7 after {}"}},
 		{"a queue group", "SUB a.b q 7\r\n", []string{"SUB a.b|q|7"}},
 		{"tabs and spaces between the arguments", "SUB \t a.*  \t 1 \r\n", []string{"SUB a.*||1"}},
 		{"an UNSUB with a limit", "UNSUB 1 5\r\n", []string{"UNSUB 1|5"}},
@@ -94,6 +98,7 @@ func TestParserRejectsInvalidOperations(t *testing.T) {
 		{"an empty line", "\r\n", natsproto.ErrUnknownOperation},
 		{"a verb with extra characters", "PINGS\r\n", natsproto.ErrUnknownOperation},
 		{"a PING with an argument", "PING 1\r\n", natsproto.ErrUnknownOperation},
+		{"a position in a queue group", "SUB a q 7 AFTER {}\r\n", natsproto.ErrUnknownOperation},
 		{"a SUB without a sid", "SUB a\r\n", natsproto.ErrUnknownOperation},
 		{"a SUB with too many arguments", "SUB a b c d\r\n", natsproto.ErrUnknownOperation},
 		{"a CONNECT without JSON", "CONNECT\r\n", natsproto.ErrUnknownOperation},
@@ -175,7 +180,7 @@ func TestParserStopsAtHandlerError(t *testing.T) {
 func FuzzParser(f *testing.F) {
 	for _, seed := range []string{
 		"CONNECT {}\r\nPING\r\n", "SUB a.b q 1\r\nUNSUB 1 2\r\n", "PUB a r 2\r\nhi\r\nPONG\r\n",
-		"HPUB a 12 14\r\nNATS/1.0\r\n\r\nhi\r\n", "pub a 0\n\r\n", "SUB a", "PUB a 99\r\n", "\xff",
+		"HPUB a 12 14\r\nNATS/1.0\r\n\r\nhi\r\n", "pub a 0\n\r\n", "SUB a", "SUB a 1 AFTER {}\r\n", "PUB a 99\r\n", "\xff",
 	} {
 		f.Add(seed, 3)
 		f.Add(seed, 7)

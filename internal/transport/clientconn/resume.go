@@ -5,13 +5,14 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
 // A client that gives its connection a unique name is resumable. Its acknowledged positions
 // (ack.go) are stored as checkpoints, and the next connection with the same user and name
-// continues from them.
+// continues from them. Any other client can keep its own position; see SubscribeAfter.
 
 // resumption is the state that a resumable session keeps for its next connection.
 type resumption struct {
@@ -71,6 +72,24 @@ func (s *Session) RecordActivity() {
 	if s.resumption != nil {
 		s.resumption.holder.Heard()
 	}
+}
+
+// SubscribeAfter is like Subscribe, but first delivers the statuses after the client's position,
+// if the replay cache has all of them. If resumed is false, the client must read the history,
+// which paces long backlogs and reports gaps and resets.
+func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from streampos.Position) (r clienterr.Refusal, ok, resumed bool) {
+	r, ok = s.subscribe(sub, func() (_ bool, err error) {
+		// The client chooses the position, so it must be allowed to read the history.
+		if s.resumption != nil || !sub.resumable() || !s.Grant().CanPublish(status.EdgeSubject(sub.conversation, status.EdgeHistory)) {
+			return s.subscribeUpstream(sub, to)
+		}
+		s.chooseFilter(sub, fanout.Filter{})
+		if sub.upstream, resumed, err = s.hub.deps.Fanout.SubscribeFromCache(s.ctx, sub.subject, sub.sid, to, from); resumed {
+			s.hub.resumed.Add(1)
+		}
+		return false, err
+	})
+	return r, ok, resumed
 }
 
 // subscribeUpstream connects an admitted subscription to the fan-out, which delivers to to. It

@@ -21,6 +21,12 @@ import (
 // session was closed. Transient failures close the session, because clients resend a SUB only
 // after reconnecting.
 func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.Refusal, ok bool) {
+	return s.subscribe(sub, func() (bool, error) { return s.subscribeUpstream(sub, to) })
+}
+
+// subscribe implements Subscribe. connect sets sub.upstream, and reports whether it resumes from
+// a checkpoint.
+func (s *Session) subscribe(sub *Subscription, connect func() (resumed bool, err error)) (r clienterr.Refusal, ok bool) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
 	switch r := s.admit(s.joinWithRetry, sub); {
 	case r.IsTransient():
@@ -32,7 +38,7 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 	resumed := false
 	if sub.conversation != "" {
 		var err error
-		if resumed, err = s.subscribeUpstream(sub, to); err != nil {
+		if resumed, err = connect(); err != nil {
 			s.refundLimits(sub)
 			r := s.UpstreamRefusal(sub.subject, err)
 			if !fanout.IsPermanent(err) {

@@ -29,7 +29,11 @@ func (s *Socket) dispatch(op *natsproto.Operation) error {
 		// All earlier operations have taken effect, including SUBs at nats-server.
 		s.send([]byte(natsproto.PongLine))
 	case natsproto.Sub:
-		s.doSub(string(op.Subject), string(op.Queue), string(op.SID))
+		if op.After != nil {
+			s.doSubAfter(string(op.Subject), string(op.SID), op.After)
+		} else {
+			s.doSub(string(op.Subject), string(op.Queue), string(op.SID))
+		}
 	case natsproto.Unsub:
 		s.doUnsub(string(op.SID), op.Max)
 	case natsproto.Pub:

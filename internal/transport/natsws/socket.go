@@ -75,6 +75,7 @@ type serverInfo struct {
 	Headers      bool   `json:"headers"`
 	MaxPayload   int    `json:"max_payload"`
 	AuthRequired bool   `json:"auth_required"`
+	SubAfter     bool   `json:"sub_after"` // SUB accepts a position; see resume.go
 }
 
 // New creates an endpoint whose sockets are sessions of hub.
@@ -87,6 +88,7 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 		Headers:      true,
 		MaxPayload:   opts.maxPublishBytes(),
 		AuthRequired: true,
+		SubAfter:     true,
 	})
 	if err != nil {
 		return nil, err

@@ -6,6 +6,17 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
+// AddFromCache is like AddAfter, but adds s only if the replay cache can deliver all statuses
+// after pos immediately. Otherwise it delivers nothing, and s must not be used again.
+func (t *Topic) AddFromCache(s *Subscription, pos streampos.Position) bool {
+	added, catchUp, _ := t.AddAfter(s, pos) // after an error, s is not added
+	if catchUp == nil {
+		return added
+	}
+	t.shared.Counters.Misses.Add(1)
+	return !t.remove(s) // a topic that was retired meanwhile has ended s like any member
+}
+
 // join adds the subscription to its topic. served is true if all missed statuses were in the
 // replay cache and were delivered immediately, in a single batch.
 func (c *catchUp) join() (added, served bool) {

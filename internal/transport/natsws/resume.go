@@ -1,0 +1,76 @@
+package natsws
+
+import (
+	"encoding/json"
+
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/status"
+)
+
+// doSubAfter handles "SUB <subject> <sid> AFTER <position>". Only a subscription that was not
+// resumed gets a notice, which saves a write in the common case.
+func (s *Socket) doSubAfter(subject, sid string, position []byte) {
+	from, valid := parsePosition(subject, position)
+	if !valid || s.Sub(sid) != nil {
+		s.doSub(subject, "", sid)
+		if s.Sub(sid) != nil {
+			s.sendNotResumed(subject, sid)
+		}
+		return
+	}
+	to := &receiver{variant: s.variant}
+	to.Init(&s.Session, subject, "", sid)
+	switch r, ok, resumed := s.SubscribeAfter(&to.Subscription, to, from); {
+	case r.IsRefused():
+		s.refuseSub(subject, "", r)
+	case ok:
+		s.sendOK()
+		if !resumed {
+			s.sendNotResumed(subject, sid)
+		}
+	}
+}
+
+// sendNotResumed sends an empty message, which does not count as a delivery.
+func (s *Socket) sendNotResumed(subject, sid string) {
+	m := natsproto.Msg{Subject: subject, SID: sid}
+	if s.variant&variantHeaders != 0 {
+		m.Header = []byte("NATS/1.0 409 Not Resumed\r\n\r\n")
+	}
+	s.Outbox().Put(s.unsharedFrame(m))
+}
+
+// maxSeen limits the categories of a position, as in a history request.
+const maxSeen = 64
+
+// parsePosition parses a position that has the fields of a history request. It omits the
+// categories that subject does not match.
+func parsePosition(subject string, text []byte) (p streampos.Position, valid bool) {
+	var fields struct {
+		Epoch string            `json:"epoch"`
+		After uint64            `json:"after"`
+		Seen  map[string]uint64 `json:"seen"`
+	}
+	c, ok := status.ConversationOf(subject)
+	if !ok || json.Unmarshal(text, &fields) != nil || fields.Epoch == "" || len(fields.Seen) > maxSeen {
+		return p, false
+	}
+	p = streampos.Position{Epoch: fields.Epoch, After: fields.After}
+	for name, sequence := range fields.Seen {
+		category, err := status.ParseCategory(name)
+		if err != nil {
+			return streampos.Position{}, false
+		}
+		switch literal := status.Subject(c, category); {
+		case literal == subject:
+			p.After = max(p.After, sequence)
+		case natsproto.Matches(subject, literal):
+			if p.Seen == nil {
+				p.Seen = map[string]uint64{}
+			}
+			p.Seen[literal] = sequence
+		}
+	}
+	return p, true
+}
