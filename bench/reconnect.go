@@ -25,7 +25,7 @@ type StormOptions struct {
 	// Contenders are the servers and recovery methods to measure.
 	Contenders []Contender
 	// Statuswire and Centrifugo are the paths of the binaries. Before is the optional path of a
-	// second Statuswire binary, which is measured with the same recovery methods.
+	// second Statuswire binary, which is measured with "resume" and "history".
 	Statuswire, Centrifugo, Before string
 	// Log receives progress and the server logs. Nil discards them.
 	Log io.Writer
@@ -33,7 +33,7 @@ type StormOptions struct {
 
 // DefaultStorm returns the options used for docs/reference/benchmarks.md.
 func DefaultStorm() StormOptions {
-	return StormOptions{Clients: 2000, Subjects: 1000, Missed: 10, Live: 100, Rest: 8 * time.Second, Rounds: 3, Contenders: Contenders()}
+	return StormOptions{Clients: 2000, Subjects: 1000, Missed: 10, Live: 100, Rest: 4 * time.Second, Rounds: 3, Contenders: Contenders()}
 }
 
 // maxClientsPerUser keeps each user within the server's default limits.
@@ -60,7 +60,7 @@ func (o StormOptions) Validate() error {
 func (o StormOptions) contenders() (all []Contender) {
 	for _, c := range o.Contenders {
 		all = append(all, c)
-		if o.Before != "" && c.Server == Statuswire {
+		if o.Before != "" && c.Server == Statuswire && c != statuswirePosition {
 			all = append(all, Contender{Before, c.Recovery})
 		}
 	}
@@ -81,14 +81,15 @@ type Contender struct{ Server, Recovery string }
 
 // The servers and recovery methods that RunStorm supports.
 var (
-	StatuswireResume   = Contender{Statuswire, "resume"}  // unmodified NATS clients, recognized by their connection name
-	StatuswireHistory  = Contender{Statuswire, "history"} // clients that request edge.<c>.history
+	statuswirePosition = Contender{Statuswire, "position"} // as @statuswire/client: SUB with a position, then the history if necessary
+	StatuswireResume   = Contender{Statuswire, "resume"}   // unmodified NATS clients, recognized by their connection name
+	StatuswireHistory  = Contender{Statuswire, "history"}  // clients that request edge.<c>.history
 	CentrifugoRecovery = Contender{Centrifugo, "recovery"}
 )
 
 // Contenders returns all supported servers and recovery methods.
 func Contenders() []Contender {
-	return []Contender{StatuswireResume, StatuswireHistory, CentrifugoRecovery}
+	return []Contender{statuswirePosition, StatuswireResume, StatuswireHistory, CentrifugoRecovery}
 }
 
 // StormReport is the result of RunStorm.

@@ -40,8 +40,8 @@ type reconnectClient struct {
 	mu   sync.Mutex // guards conn
 	conn net.Conn
 
-	// The stream sequence or Centrifugo offset of the newest status, and Centrifugo's epoch for
-	// that offset. Only the goroutine that reads the connection uses them.
+	// The stream sequence or Centrifugo offset of the newest status, and its epoch.
+	// Only the goroutine that reads the connection uses them.
 	position uint64
 	epoch    string
 

@@ -70,6 +70,21 @@ func TestHistoryClientBuffersLiveStatusesUntilHistoryEnds(t *testing.T) {
 	}
 }
 
+func TestPositionClientCatchesUpAtPongWithoutRequest(t *testing.T) {
+	protocol := &natsRecovery{tokens: []string{"t"}, history: true, subAfter: true}
+	client, _, _ := newTestClient(protocol, 3, 3, 5)
+	client.epoch = "xy"
+	hello, feed := protocol.open(client)
+	if !strings.HasSuffix(string(hello), ` 1 AFTER {"epoch":"xy","after":0,"seen":{"engine":3}}`+"\r\nPING\r\n") {
+		t.Fatalf("unexpected first message %q", hello)
+	}
+	for _, frame := range []string{hmsg("1", 3), hmsg("1", 4), "PONG\r\n"} {
+		if err := feed(serverFrame(frame)); err != nil || client.hasReconnected() != (frame == "PONG\r\n") {
+			t.Fatalf("after %q: %v, reconnected: %v", frame, err, client.hasReconnected())
+		}
+	}
+}
+
 func TestResumeClientKeepsNameAndCountsDuplicates(t *testing.T) {
 	client, feed, hello := newTestClient(&natsRecovery{tokens: []string{"t"}}, 3, 3, 5)
 	if strings.Contains(hello, "PUB") || !strings.Contains(hello, fmt.Sprintf(`"name":%q`, client.name)) || len(client.name) < 20 {

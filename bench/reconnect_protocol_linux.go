@@ -15,14 +15,18 @@ type natsRecovery struct {
 	// history makes the client request the missed statuses. Otherwise it only keeps its
 	// connection name, as an unmodified client does, and the server resumes the subscription.
 	history bool
+	// subAfter makes it send its position with the SUB, and request the history only if the
+	// server does not resume from there.
+	subAfter bool
 }
 
 // natsConn is one connection of a NATS client.
 type natsConn struct {
 	*reconnectClient
+	resuming       bool     // the SUB has a position, and the server has neither confirmed nor declined it
 	historyRequest []byte   // the pending history request, or nil
 	retries        int      // how often the server has rejected it
-	buffered       [][]byte // live statuses that arrived before the end of the history
+	buffered       [][]byte // live statuses that arrived before that, or before the end of the history
 }
 
 // initialRetryDelay is the longest delay before the first retry of a history request that an
@@ -41,13 +45,22 @@ func (r *natsRecovery) open(c *reconnectClient) ([]byte, parser) {
 	if r.history {
 		name = "bench" // too short for the server to resume by name
 	}
-	hello := fmt.Appendf(connectLine(fmt.Sprintf(`"auth_token":%q,"name":%q`, r.tokens[c.subject], name)), "SUB %s %s\r\n", subjectOf(c.subject), sidStatus)
-	if r.history && c.position > 0 {
-		query := fmt.Sprintf(`{"categories":["engine"],"after":%d}`, c.position)
-		n.historyRequest = fmt.Appendf(nil, "PUB edge.%s.history %s %d\r\n%s\r\n", conversationOf(c.subject), inbox, len(query), query)
-		hello = fmt.Appendf(hello, "SUB %s %s\r\n%s", inbox, sidInbox, n.historyRequest)
+	after := ""
+	if n.resuming = r.subAfter && c.epoch != ""; n.resuming {
+		after = fmt.Sprintf(` AFTER {"epoch":%q,"after":0,"seen":{"engine":%d}}`, c.epoch, c.position)
+	}
+	hello := fmt.Appendf(connectLine(fmt.Sprintf(`"auth_token":%q,"name":%q`, r.tokens[c.subject], name)), "SUB %s %s%s\r\n", subjectOf(c.subject), sidStatus, after)
+	if r.history && !n.resuming && (r.subAfter || c.position > 0) { // a position needs the epoch from a first history
+		hello = append(hello, n.beginHistory()...)
 	}
 	return append(hello, "PING\r\n"...), natsParser(n, nil)
+}
+
+// beginHistory returns the operations that request the missed statuses.
+func (n *natsConn) beginHistory() []byte {
+	query := fmt.Sprintf(`{"categories":["engine"],"epoch":%q,"after":%d}`, n.epoch, n.position)
+	n.historyRequest = fmt.Appendf(nil, "PUB edge.%s.history %s %d\r\n%s\r\n", conversationOf(n.subject), inbox, len(query), query)
+	return fmt.Appendf(nil, "SUB %s %s\r\n%s", inbox, sidInbox, n.historyRequest)
 }
 
 func (n *natsConn) message(line, body []byte) error {
@@ -57,7 +70,10 @@ func (n *natsConn) message(line, body []byte) error {
 		return fmt.Errorf("not a message: %q", line)
 	case string(fields[2]) == sidInbox:
 		return n.handleHistoryReply(body)
-	case n.historyRequest != nil:
+	case bytes.HasPrefix(body, []byte("NATS/1.0 409")):
+		n.resuming = false
+		return n.send(opText, n.beginHistory())
+	case n.resuming || n.historyRequest != nil:
 		n.buffered = append(n.buffered, bytes.Clone(body))
 		return nil
 	}
@@ -82,13 +98,18 @@ func (n *natsConn) handleHistoryReply(body []byte) error {
 	if bytes.Contains(body, []byte("Status-More")) {
 		return fmt.Errorf("the history does not fit in one reply: %q", body)
 	}
-	n.historyRequest = nil
+	n.historyRequest, n.epoch = nil, headerValue(body, "Status-Epoch")
+	return n.handleBuffered()
+}
+
+func (n *natsConn) handleBuffered() error {
 	for _, body := range n.buffered {
 		if err := n.handleStatus(body); err != nil {
 			return err
 		}
 	}
 	n.buffered = nil
+	n.checkCaughtUp()
 	return nil
 }
 
@@ -100,10 +121,14 @@ func (n *natsConn) retryHistory() {
 	time.AfterFunc(delay, func() { _ = n.send(opText, request) }) // the reader also notices a broken connection
 }
 
-func (n *natsConn) handleStatus(body []byte) error {
-	_, value, _ := bytes.Cut(body, []byte("\r\nNats-Sequence: "))
+func headerValue(body []byte, name string) string {
+	_, value, _ := bytes.Cut(body, []byte("\r\n"+name+": "))
 	value, _, _ = bytes.Cut(value, lineEnd)
-	sequence, err := strconv.ParseUint(string(value), 10, 64)
+	return string(value)
+}
+
+func (n *natsConn) handleStatus(body []byte) error {
+	sequence, err := strconv.ParseUint(headerValue(body, "Nats-Sequence"), 10, 64)
 	if err != nil {
 		return fmt.Errorf("no sequence in %q", body)
 	}
@@ -111,7 +136,12 @@ func (n *natsConn) handleStatus(body []byte) error {
 	return n.countStatus(body)
 }
 
-func (n *natsConn) pong() { n.checkCaughtUp() }
+func (n *natsConn) pong() {
+	if n.historyRequest == nil {
+		n.resuming = false
+		n.group.failure.Record(n.handleBuffered())
+	}
+}
 
 // centrifugoRecovery is the recoveryProtocol of Centrifugo's JSON clients.
 type centrifugoRecovery struct{ tokens []string }

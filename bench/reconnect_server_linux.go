@@ -33,7 +33,7 @@ func (e *env) startReconnectServer(ctx context.Context, name string, c Contender
 	}
 	tokens, err := issueTokens(s.token, opts.Subjects, userName)
 	err = cmp.Or(err, s.importConversations(ctx, privateConversations(opts.Subjects, opts.Subjects)))
-	return reconnectStatuswire{s}, &natsRecovery{tokens, c.Recovery == StatuswireHistory.Recovery}, err
+	return reconnectStatuswire{s}, &natsRecovery{tokens: tokens, history: c.Recovery != StatuswireResume.Recovery, subAfter: c == statuswirePosition}, err
 }
 
 type reconnectStatuswire struct{ *statuswireServer }
