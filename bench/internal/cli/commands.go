@@ -212,7 +212,7 @@ func runReconnect(ctx context.Context, f *flags) error {
 	f.int(&opts.Live, "live", "total statuses per second while the clients reconnect")
 	f.duration(&opts.Rest, "rest", "pause before each reconnect storm")
 	f.rounds(&opts.Rounds)
-	only := f.String("only", "all", "recovery method: resume, history, recovery (Centrifugo) or all")
+	only := f.String("only", "all", "recovery method: position (our client), resume, history, recovery (Centrifugo) or all")
 	if err := f.parse(); err != nil {
 		return err
 	}
