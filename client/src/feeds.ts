@@ -17,12 +17,16 @@ import { LimitError, type StatuswireError } from "./errors.ts";
 import type { Message } from "./nats/message.ts";
 import type { Wire } from "./nats/wire.ts";
 import type { Pacer } from "./pacer.ts";
+import { commonPosition } from "./position.ts";
+import type { Place } from "./recovery.ts";
 import type { Requests } from "./request.ts";
 import { fieldsOf } from "./status.ts";
 
 export interface Listener {
-  /** The SUB has taken effect: everything that is published from now on arrives. */
-  ready(subject: string): void;
+  /** The place from which a new SUB should resume, if any. */
+  readonly resumeFrom?: Place | undefined;
+  /** The SUB has taken effect: everything that is published from now on arrives. If `resumed`, so does everything after `resumeFrom`. */
+  ready(subject: string, resumed?: boolean): void;
   message(message: Message): void;
   /** The server has refused or ended it; nobody listens any more. */
   refused(subject: string, error: StatuswireError): void;
@@ -34,6 +38,8 @@ interface Feed {
   /** Once its SUB was sent. Who listens without one is served by the wildcard, or soon has one. */
   unsubscribe: (() => void) | undefined;
   ready: boolean;
+  /** The listeners whose place the last SUB carried, unless the server has declined it. */
+  resumed?: readonly Listener[];
 }
 
 /** How long it lingers after somebody has come or gone. */
@@ -47,6 +53,9 @@ const patienceMillis = 60_000;
 
 /** How often the server is asked whether kept conversations can be ended. */
 const keepMillis = 10_000;
+
+/** The status code with which the server declines the position of a SUB. */
+const notResumed = 409;
 
 const conversationOf = (subject: string): string | undefined => subject.split(".")[1];
 
@@ -145,10 +154,17 @@ export class Feeds {
 
   #send(wire: Wire, subject: string, feed: Feed): () => void {
     const isCurrent = (): boolean => wire === this.#wire && this.#feeds.get(subject) === feed;
+    const resuming = [...feed.listeners].filter((listener) => wire.canResume && listener.resumeFrom);
+    const after = commonPosition(subject, resuming.map((listener) => listener.resumeFrom as Place));
+    feed.resumed = after ? resuming : [];
     return wire.subscribe(
       subject,
       (message) => {
         if (!isCurrent()) return;
+        if (message.headers?.code === notResumed) {
+          feed.resumed = [];
+          return;
+        }
         for (const listener of [...feed.listeners]) listener.message(message);
         const served = this.#feeds.get(message.subject);
         if (!served || served === feed || served.ready) return;
@@ -157,6 +173,7 @@ export class Feeds {
       (error) => {
         if (isCurrent()) this.#refused(subject, feed, error);
       },
+      after,
     );
   }
 
@@ -165,7 +182,9 @@ export class Feeds {
     const begun = [...sent].filter(([subject, feed]) => this.#feeds.get(subject) === feed && feed.unsubscribe); // not refused or left meanwhile
     const heard = begun.filter(([subject]) => !this.#isHeard(subject)).flatMap((one) => [one, ...this.#servedBy(one[0])]);
     for (const [, feed] of begun) feed.ready = true;
-    for (const [subject, { listeners }] of heard) for (const listener of [...listeners]) listener.ready(subject);
+    for (const [subject, { listeners, unsubscribe, resumed }] of heard) {
+      for (const listener of [...listeners]) listener.ready(subject, unsubscribe && resumed?.includes(listener));
+    }
   }
 
   #refused(subject: string, feed: Feed, error: StatuswireError): void {

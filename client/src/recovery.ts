@@ -22,6 +22,10 @@
 // the place: so every question for the history says the epoch, the server refuses
 // another one's place, and everything begins from nothing.
 //
+// A subscription that was up to date when its connection ended offers its place with the
+// next SUBs. If the server resumes all of them, the missed statuses arrive like live ones,
+// with the same checks, and no page is requested.
+//
 // While a page is asked for, live statuses are held. There is room for a bounded
 // number; when it does not do, they are thrown away, and the history is read on
 // until it has them. A consumer that is too slow is treated in the same way:
@@ -74,8 +78,8 @@ export interface Failure {
 export type Event<T> =
   | { readonly type: "connected" }
   | { readonly type: "disconnected" }
-  /** All of the subjects are subscribed to: from here on everything arrives live. */
-  | { readonly type: "subscribed" }
+  /** All of the subjects are subscribed to: from here on everything arrives live. If `resumed`, from `resumeFrom` on. */
+  | { readonly type: "subscribed"; readonly resumed?: boolean }
   /** The server has refused or ended a subject. */
   | ({ readonly type: "refused" } & Failure)
   | { readonly type: "live"; readonly live: Live<T> }
@@ -189,6 +193,7 @@ export class Recovery<T> {
   #holes = 0; // replays in a row that did not fill the hole
   #ahead = 0;
   #started = false;
+  #canResume = false; // nothing has called for the history since it was last live
   #out: Action<T>[] = [];
 
   constructor(options: RecoveryOptions = {}) {
@@ -210,6 +215,11 @@ export class Recovery<T> {
     return this.#phase;
   }
 
+  /** The place to send with the SUBs; undefined if the history must be read anyway. */
+  get resumeFrom(): Place | undefined {
+    return this.#canResume && this.#phase === "subscribing" ? this.#place() : undefined;
+  }
+
   /** Takes an event; answers what is to be done, in this order. */
   handle(event: Event<T>): Action<T>[] {
     this.#out = [];
@@ -227,10 +237,12 @@ export class Recovery<T> {
         this.#interrupt("offline");
         break;
       case "subscribed":
-        if (this.#phase === "subscribing") this.#ask();
+        if (event.resumed && this.resumeFrom) this.#resume();
+        else if (this.#phase === "subscribing") this.#ask();
         break;
       case "refused":
         if (this.#phase === "offline") break;
+        this.#canResume = false;
         this.#throwAway(); // it is in the history
         // Each subject may be refused for the same reset: with nothing known there is none to tell.
         if (event.ahead && this.#knowsSome()) this.#forget();
@@ -256,9 +268,11 @@ export class Recovery<T> {
         if (this.#phase === "paused") this.#ask();
         break;
       case "categories":
+        this.#canResume &&= this.#phase === "live";
         this.#want(event.categories);
         break;
       case "refresh":
+        this.#canResume = false; // only a page advances `after`
         if (this.#phase === "live") this.#ask();
         break;
       case "stop":
@@ -289,6 +303,7 @@ export class Recovery<T> {
 
   /** Asks for what is missing: the next page, or where to begin. */
   #ask(): void {
+    this.#canResume = false;
     if (!this.#placed) {
       this.#phase = "joining";
       this.#do({ type: "join", id: ++this.#id });
@@ -303,6 +318,11 @@ export class Recovery<T> {
     this.#asked = this.#wanted;
     this.#isMore = false;
     this.#do({ type: "history", id: ++this.#id, place: this.#place(), limit: Math.min(this.#page, this.#room) });
+  }
+
+  #resume(): void {
+    this.#held.sort((a, b) => a.sequence - b.sequence); // each subject was replayed separately
+    this.#settle("replay");
   }
 
   #pause(): void {
@@ -424,14 +444,14 @@ export class Recovery<T> {
     else this.#settle();
   }
 
-  #takeLive(live: Live<T>): void {
+  #takeLive(live: Live<T>, origin: Origin = "live"): void {
     if (!this.#wants(live)) return;
     switch (this.#phase) {
       case "offline":
       case "paused":
         return; // it will be in the history
       case "live":
-        this.#accept(live);
+        this.#accept(live, origin);
         return;
       default:
         this.#hold(live);
@@ -456,7 +476,7 @@ export class Recovery<T> {
   }
 
   /** A page or a join is in: what was held follows it, unless some had to be thrown away, or was not wanted yet. */
-  #settle(): void {
+  #settle(origin?: Origin): void {
     const missed = this.#isMore || this.#thrownAway > this.#after;
     this.#thrownAway = 0;
     if (missed) {
@@ -467,10 +487,11 @@ export class Recovery<T> {
     const held = this.#held;
     this.#held = [];
     this.#phase = "live";
-    for (const live of held) this.#takeLive(live);
+    this.#canResume = true;
+    for (const live of held) this.#takeLive(live, origin);
   }
 
-  #accept(live: Live<T>): void {
+  #accept(live: Live<T>, origin: Origin): void {
     if (!this.#isNew(live)) return;
     if (this.#room < 1) {
       this.#pause();
@@ -485,7 +506,7 @@ export class Recovery<T> {
     }
     this.#holes = 0;
     this.#reportGap(live.truncated);
-    this.#deliver(live, "live");
+    this.#deliver(live, origin);
   }
 
   #reportGap(firstSequence: number | undefined): void {

@@ -32,7 +32,7 @@ export interface Status<M = Metadata> {
   readonly sequence: number;
   /** One of the last statuses of each category, as they were when the subscription began. */
   readonly snapshot: boolean;
-  /** It comes from the history, not live. */
+  /** It comes from the history or was recovered after a reconnect, not live. */
   readonly replayed: boolean;
   /** The publisher's headers, `traceparent` for instance. A snapshot has none. */
   readonly headers: Readonly<Record<string, string>>;

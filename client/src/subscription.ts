@@ -94,6 +94,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   readonly #started = deferred<void>();
   readonly #closed = deferred<StatuswireError | undefined>();
   readonly #awaited = new Set<string>(); // subjects whose SUB has not taken effect
+  #isResumed = false; // every SUB that has taken effect was resumed
   #existing: readonly string[] = []; // categories of the conversation, as far as they were asked for
   #change: Change | undefined;
   #changed: Deferred<void> | undefined; // the last change has taken effect
@@ -262,8 +263,14 @@ export class StatusSubscription implements Participant, Listener, Changing {
 
   // Of the feeds.
 
-  ready(subject: string): void {
-    if (this.#awaited.delete(subject) && this.#awaited.size === 0) this.#handle({ type: "subscribed" });
+  get resumeFrom(): Place | undefined {
+    return this.#recovery.resumeFrom;
+  }
+
+  ready(subject: string, resumed = false): void {
+    if (!this.#awaited.delete(subject)) return;
+    this.#isResumed &&= resumed;
+    if (this.#awaited.size === 0) this.#handle({ type: "subscribed", resumed: this.#isResumed });
   }
 
   message(message: Message): void {
@@ -288,7 +295,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
       if (action.type !== "deliver" || action.item.value.metadata.run_event) this.#throttle.flush();
       if (this.#ended) return; // the application has ended it meanwhile
       if (action.type !== "deliver") this.#do(action);
-      else if (this.#throttle.take(action.item.value)) skipped++;
+      else if (this.#throttle.take(action.origin === "replay" ? { ...action.item.value, replayed: true } : action.item.value)) skipped++;
     }
     if (skipped > 0) this.#handle({ type: "consumed", count: skipped });
     if (this.#key) keepPlace(this.#key, this.#handover.place);
@@ -298,6 +305,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #do(action: Exclude<Action<Status>, { type: "deliver" }>): void {
     switch (action.type) {
       case "subscribe":
+        this.#isResumed = true;
         for (const subject of this.#subjects) this.#awaited.add(subject);
         for (const subject of this.#subjects) this.#context.feeds.listen(subject, this);
         break;

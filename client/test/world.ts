@@ -3,7 +3,7 @@
 // breaks, a consumer that takes its time. What a run of it delivers is compared
 // with what was published.
 
-import { type Action, type Event, type Item, type Live, Recovery, type RecoveryOptions } from "../src/recovery.ts";
+import { type Action, type Event, type Item, type Live, type Place, Recovery, type RecoveryOptions } from "../src/recovery.ts";
 
 interface Message {
   readonly epoch: number; // which stream, of those that resets of the data have begun
@@ -80,6 +80,8 @@ export class World {
   #connected = false;
   #active = false; // the SUBs have taken effect
   #subscribing = false;
+  #offer: { readonly place?: Place | undefined; readonly categories: readonly string[] } = { categories: all }; // of the last SUBs
+  readonly #uncached = new Set<Message>(); // lost before the replay cache
   readonly #wires = new Map<string, Live<Message>[]>(); // category → on its way, in order
   #requests: Request[] = [];
   #late: Event<Message>[] = []; // answers that are read but not yet sent
@@ -129,7 +131,7 @@ export class World {
         break;
       }
       case "subscribed":
-        this.#effect();
+        this.#effect(n % 3 > 0);
         break;
       case "due": {
         const id = take(this.#waits, n);
@@ -287,6 +289,7 @@ export class World {
       switch (action.type) {
         case "subscribe":
           this.#subscribing = true;
+          this.#offer = { place: this.machine.resumeFrom, categories: this.#categories ?? all };
           break;
         case "join":
         case "history":
@@ -324,6 +327,7 @@ export class World {
     const message = { epoch: this.#epoch, category, sequence: ++this.#lastSequence };
     this.published.push(message);
     this.#stored.push(message);
+    if (copies === 0) this.#uncached.add(message);
     const isDouble = message.sequence <= (this.#stale?.get(category) ?? 0);
     if (this.#active && this.#wanted(message) && !isDouble) {
       const wire = this.#wires.get(category) ?? [];
@@ -424,11 +428,24 @@ export class World {
     return { type: "page", id, epoch, items: page.map(itemOf), nextAfter, more, truncated };
   }
 
-  #effect(): void {
+  #effect(isCached = false): void {
     if (!this.#subscribing) return;
     this.#subscribing = false;
     this.#active = true;
-    this.#tell({ type: "subscribed" });
+    this.#tell({ type: "subscribed", resumed: isCached && this.#resume() });
+  }
+
+  /** Sends the statuses after the offered place, category by category, unless some are gone. */
+  #resume(): boolean {
+    const { place, categories } = this.#offer;
+    if (place?.epoch !== String(this.#epoch) || this.#stale) return false;
+    const missed = this.published.filter((m) => m.epoch === this.#epoch && categories.includes(m.category) && m.sequence > Math.max(place.after, place.seen[m.category] ?? 0));
+    if (missed.some((m) => !this.#stored.includes(m))) return false;
+    for (const m of missed.sort((a, b) => a.category.localeCompare(b.category))) {
+      const last = this.#stored.findLast((other) => other.category === m.category && other.sequence < m.sequence)?.sequence ?? 0;
+      if (!this.#uncached.has(m)) this.#tell({ type: "live", live: { ...itemOf(m), last } });
+    }
+    return true;
   }
 
   #cut(): void {

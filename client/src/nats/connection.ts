@@ -46,6 +46,7 @@ export class Connection implements Wire {
   /** The socket has opened: what is there speaks WebSocket. */
   hasOpened = false;
   isClosed = false;
+  canResume = false;
 
   constructor(socket: WebSocket, login: Login) {
     this.#socket = socket;
@@ -71,10 +72,10 @@ export class Connection implements Wire {
     return this.#ended.promise;
   }
 
-  subscribe(subject: string, onMessage: OnMessage, onError: OnError): () => void {
+  subscribe(subject: string, onMessage: OnMessage, onError: OnError, after?: string): () => void {
     const sid = ++this.#lastSid;
     this.#subscribed.set(sid, { subject, onMessage, onError });
-    this.#send(subscribe(subject, sid));
+    this.#send(subscribe(subject, sid, after));
     return () => {
       if (this.#subscribed.delete(sid)) this.#send(unsubscribe(sid));
     };
@@ -121,6 +122,7 @@ export class Connection implements Wire {
       case "info":
         if (this.#isGreeted) break;
         this.#isGreeted = true;
+        this.canResume = event.subAfter;
         this.#send(connect(this.#login));
         void this.flush().then(() => this.#ready.resolve(undefined), () => {});
         break;

@@ -2,7 +2,7 @@
 // last token of the subject that they are sent to.
 
 import type { StatuswireError } from "../errors.ts";
-import type { OnError, OnMessage, Wire } from "./wire.ts";
+import type { OnError, OnMessage } from "./wire.ts";
 
 interface Asked {
   readonly subject: string;
@@ -11,15 +11,16 @@ interface Asked {
 }
 
 export type Publish = (subject: string, payload: string, reply: string) => void;
+type Subscribe = (subject: string, onMessage: OnMessage, onError: OnError) => void;
 
 export class Inbox {
-  readonly #subscribe: Wire["subscribe"];
+  readonly #subscribe: Subscribe;
   readonly #publish: Publish;
   readonly #prefix = `_INBOX.${Math.random().toString(36).slice(2)}`;
   readonly #asked = new Map<string, Asked>();
   #last = 0;
 
-  constructor(subscribe: Wire["subscribe"], publish: Publish) {
+  constructor(subscribe: Subscribe, publish: Publish) {
     this.#subscribe = subscribe;
     this.#publish = publish;
   }

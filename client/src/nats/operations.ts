@@ -5,7 +5,7 @@ const end = "\r\n";
 
 export const ping = `PING${end}`;
 export const pong = `PONG${end}`;
-export const subscribe = (subject: string, sid: number): string => `SUB ${subject} ${sid}${end}`;
+export const subscribe = (subject: string, sid: number, after?: string): string => `SUB ${subject} ${sid}${after ? ` AFTER ${after}` : ""}${end}`;
 export const unsubscribe = (sid: number): string => `UNSUB ${sid}${end}`;
 export const publish = (subject: string, reply: string, payload: string): string =>
   `PUB ${subject} ${reply} ${sizeOf(payload)}${end}${payload}${end}`;

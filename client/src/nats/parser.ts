@@ -11,7 +11,8 @@
 import { type Message, readHeaders, textOf } from "./message.ts";
 
 export type Event =
-  | { readonly type: "info" | "ping" | "pong" | "ok" }
+  | { readonly type: "info"; readonly subAfter: boolean }
+  | { readonly type: "ping" | "pong" | "ok" }
   | { readonly type: "error"; readonly text: string }
   | { readonly type: "message"; readonly sid: number; readonly message: Message };
 
@@ -29,7 +30,6 @@ const maxLineBytes = 1 << 20;
 const maxMessageBytes = 1 << 26;
 
 const plain: Readonly<Record<string, Event>> = {
-  INFO: { type: "info" },
   PING: { type: "ping" },
   PONG: { type: "pong" },
   "+OK": { type: "ok" },
@@ -75,7 +75,7 @@ export class Parser {
       const line = textOf(bytes.subarray(at, end)).trimEnd();
       at = end + 1;
       const operation = (/^\S*/.exec(line)?.[0] ?? "").toUpperCase();
-      const event = operation === "-ERR" ? errorOf(line) : plain[operation];
+      const event = operation === "-ERR" ? errorOf(line) : operation === "INFO" ? infoOf(line) : plain[operation];
       if (event === undefined) this.#head = headOf(operation, line);
       else events.push(event);
     }
@@ -92,6 +92,7 @@ function joined(pieces: readonly Uint8Array[], length: number): Uint8Array {
   return bytes;
 }
 
+const infoOf = (line: string): Event => ({ type: "info", subAfter: line.includes('"sub_after":true') });
 const errorOf = (line: string): Event => ({ type: "error", text: line.slice(4).trim().replace(/^'(.*)'$/s, "$1") });
 
 function headOf(operation: string, line: string): Head {

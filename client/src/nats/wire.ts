@@ -10,8 +10,10 @@ export type OnError = (error: StatuswireError) => void;
 
 export interface Wire {
   readonly isClosed: boolean;
+  /** The server accepts a position as `after`: docs/reference/protocol.md, "Resuming from a position". */
+  readonly canResume?: boolean;
   /** Answers what unsubscribes. A connection that ends says nothing here. */
-  subscribe(subject: string, onMessage: OnMessage, onError: OnError): () => void;
+  subscribe(subject: string, onMessage: OnMessage, onError: OnError, after?: string): () => void;
   /** Sends a request, which may have many answers; answers what stops listening to them. */
   ask(subject: string, payload: string, onMessage: OnMessage, onError: OnError): () => void;
   /** Resolves when everything that was sent before has taken effect; rejects when the connection ends. */

@@ -194,7 +194,7 @@ export class RunFollower extends Tracker {
     let isComplete = true;
     const after = { ...this.#place, after: this.#appended.size > 0 ? Math.min(...this.#appended.values()) : this.#place.after, seen: Object.fromEntries(this.#appended) };
     try {
-      const tail = ended.replayed ? [] : this.host.client.conversation(this.conversation).history({ after, signal, onTruncated: () => (isComplete = false) });
+      const tail = this.host.client.conversation(this.conversation).history({ after, signal, onTruncated: () => (isComplete = false) });
       for await (const status of tail) {
         if (!isComplete || status.sequence >= ended.sequence) break;
         if (signal.aborted) return;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import WebSocket from "ws";
 import { Proxy } from "./proxy.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
 import { MAY_HANG, sleep, until } from "../until.mjs";
@@ -69,6 +70,53 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.equal(events.count("truncated"), 0);
     assert.ok(all.statuses.some(({ replayed }) => replayed), "nothing was replayed");
     assert.ok(events.list.every(({ type, error }) => type !== "disconnected" || error.kind === "connection_lost"), JSON.stringify(events.list));
+  });
+
+  test("a reconnect requests the history only if the server does not resume its SUBs", MAY_HANG, async (t) => {
+    const server = await Server.start(t);
+    const proxy = await Proxy.start(t, server.port);
+    const { user, token } = await server.newUser();
+    const c = await server.newConversation(user);
+    const [events, publish] = [new Events(), await server.publisher()];
+    let [sent, isOldServer] = ["", false];
+    class Recording extends WebSocket {
+      send(text) {
+        sent += text;
+        super.send(text);
+      }
+      set onmessage(handle) {
+        const withoutSupport = (data) => new TextEncoder().encode(new TextDecoder().decode(data).replace(',"sub_after":true', ""));
+        super.onmessage = handle && (({ data }) => handle({ data: isOldServer ? withoutSupport(data) : data }));
+      }
+    }
+    const client = await server.connect(t, { servers: proxy.ws, token, onEvent: events.add, WebSocket: Recording });
+    const conversation = client.conversation(c);
+    const subscriptions = await Promise.all([conversation.subscribe(), conversation.subscribe(), conversation.subscribe(categories)]);
+    const received = subscriptions.map((subscription) => collect(subscription).statuses);
+    const direct = (await server.connect(t, { token })).conversation(c);
+    const witnesses = (await Promise.all([direct.subscribe(), direct.subscribe(categories)])).map((subscription) => collect(subscription).statuses);
+    const expected = [];
+
+    /** Publishes during an outage, and returns what the client sent to recover. */
+    async function miss(count) {
+      proxy.refuse(true);
+      proxy.cut();
+      await until(() => subscriptions.every(({ state }) => state === "offline"), "offline");
+      for (let i = 0; i < count; i++) await publish(c, categories[i % 3], `${expected.push(`${expected.length + 1}`)}`);
+      await until(() => witnesses.every(({ length }) => length === expected.length), "the server has cached them");
+      sent = "";
+      proxy.refuse(false);
+      await until(() => subscriptions.every(({ state }) => state === "live") && received.every(({ length }) => length >= expected.length), "all statuses");
+      for (const statuses of received) assert.deepEqual(statuses.map(({ text, replayed }) => replayed && text), expected);
+      return { positions: sent.split(" AFTER ").length - 1, histories: sent.split(".history ").length - 1 };
+    }
+
+    assert.deepEqual(await miss(7), { positions: 4, histories: 0 });
+    assert.deepEqual(await miss(0), { positions: 4, histories: 0 });
+    assert.deepEqual(await miss(200), { positions: 4, histories: 3 });
+    isOldServer = true;
+    assert.deepEqual(await miss(7), { positions: 0, histories: 3 });
+    assert.equal(events.count("truncated"), 0);
   });
 
   test("over a network that falls silent, noticed by a ping, and by a page that wakes up", MAY_HANG, async (t) => {

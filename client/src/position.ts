@@ -1,0 +1,16 @@
+// The position that a SUB carries after a reconnect.
+
+import type { Place } from "./recovery.ts";
+
+/** Of a subject and its position together. The lowest `limits.control_line` is 512. */
+const maxLength = 480;
+
+/** Encodes the position that all places have reached. Undefined if there is none, or if it does not fit in a SUB. */
+export function commonPosition(subject: string, places: readonly Place[]): string | undefined {
+  const epoch = places[0]?.epoch;
+  const lowest = (sequenceOf: (place: Place) => number): number => Math.min(...places.map(sequenceOf));
+  const categories = places.flatMap((place) => Object.keys(place.seen));
+  const seen = Object.fromEntries(categories.map((name) => [name, lowest((place) => Number(place.seen[name]) || place.after)]));
+  const text = JSON.stringify({ epoch, after: lowest((place) => place.after), seen });
+  return epoch && places.every((place) => place.epoch === epoch) && subject.length + text.length <= maxLength ? text : undefined;
+}
