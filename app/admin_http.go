@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/console"
@@ -63,7 +64,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	a.adminAddr = listener.Addr()
 	// Back ends use this listener, so it draws on the descriptors reserved for services.
 	connections := httpconn.New(httpconn.Options{Total: limit.Rule{Value: a.opts.descriptorBudget().Services / 2}, Spare: 8})
-	stop := httpconn.Serve(connections.Listener(listener, tlsWrapper(store)), a.httpServer(http.HandlerFunc(a.serveAdmin), baseHeaderBytes), connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
+	stop := httpconn.Serve(connections.Listener(listener, tlsWrapper(store)), a.httpServer(a.adminRoutes(), baseHeaderBytes), connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
 	a.steps.add("close the admin listener", stopQuickly(stop))
 	return nil
 }
@@ -78,18 +79,25 @@ func (a *App) newConversationsAPI() (*adminhttp.Public, error) {
 	return adminhttp.NewPublic(adminhttp.Deps{Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern}, adminhttp.Options{Logger: a.log}), nil
 }
 
-// serveAdmin serves the admin listener. It uses no http.ServeMux, which would redirect paths
-// that contain ids such as "a//b".
-func (a *App) serveAdmin(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/v1/openapi.json" {
-		httpapi.GetOnly(http.HandlerFunc(openapi.Serve)).ServeHTTP(w, r)
-		return
+// adminRoutes returns the handler of the admin listener. It uses no http.ServeMux, which would
+// redirect paths that contain ids such as "a//b".
+func (a *App) adminRoutes() http.Handler {
+	profiles := httpapi.NotFound("profiles are disabled: see the admin_pprof setting")
+	if a.opts.AdminPprof {
+		profiles = a.adminAPI.Pprof()
 	}
-	if console.Handles(r.URL.Path) {
-		console.Serve(w, r)
-		return
-	}
-	a.adminAPI.ServeHTTP(w, r)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch path := r.URL.Path; {
+		case path == "/v1/openapi.json":
+			httpapi.GetOnly(http.HandlerFunc(openapi.Serve)).ServeHTTP(w, r)
+		case strings.HasPrefix(path, adminhttp.PprofPrefix):
+			profiles.ServeHTTP(w, r)
+		case console.Handles(path):
+			console.Serve(w, r)
+		default:
+			a.adminAPI.ServeHTTP(w, r)
+		}
+	})
 }
 
 // adminOnHTTP returns the handler for admin API paths on the main HTTP listener.
@@ -114,6 +122,14 @@ func (a *App) adminURL(public string) string {
 }
 
 func (o Options) adminWarnings() []error {
+	warnings := o.adminTLSWarnings()
+	if o.AdminPprof && (o.AdminHTTP == AdminOnHTTP || o.AdminHTTP == AdminNone) {
+		warnings = append(warnings, errors.New("admin_pprof has no effect, because admin_http is "+o.AdminHTTP+": give admin_http its own address"))
+	}
+	return warnings
+}
+
+func (o Options) adminTLSWarnings() []error {
 	addr, hasTLS := cmp.Or(o.AdminHTTP, DefaultAdminHTTP), o.AdminTLS != certificate.Files{}
 	public := cmp.Or(o.HTTP, DefaultHTTP)
 	switch {

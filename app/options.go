@@ -44,6 +44,10 @@ type Options struct {
 	// that is taken or HTTP has port 0.
 	AdminHTTP string
 
+	// AdminPprof serves Go runtime profiles to operator keys at /debug/pprof/ on the admin API's
+	// own listener. Default: disabled.
+	AdminPprof bool
+
 	// AdminTLS enables HTTPS on the admin API's own listener. Default: disabled.
 	AdminTLS certificate.Files
 

@@ -25,6 +25,7 @@ func settings() []setting {
 		{"http", address(func(o *o) *string { return &o.HTTP })},
 		{"metrics", listenerAddress(func(o *o) *string { return &o.Metrics })},
 		{"admin_http", listenerAddress(func(o *o) *string { return &o.AdminHTTP })},
+		{"admin_pprof", boolean(func(o *o) *bool { return &o.AdminPprof })},
 		{"trusted_proxies", networks("trusted_proxies", func(o *o) *[]netip.Prefix { return &o.Gateway.TrustedProxies })},
 		{"proxy_protocol", boolean(func(o *o) *bool { return &o.ProxyProtocol })},
 		{"allowed_origins", origins("allowed_origins", func(o *o) *[]string { return &o.Gateway.AllowedOrigins })},
