@@ -203,6 +203,23 @@ test("rejected text fails the run, and nothing follows the gap; a rejected statu
   assert.deepEqual([sent.length, ends, run.signal.aborted], [2, [{ state: "failed", error: "too much text" }], true]);
 });
 
+test("Retry-After delays the retry, unless the body has its own delay", mayHang, async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  const withDelay = JSON.stringify({ error: { code: 503, description: "busy", retry_after: 2 } });
+  for (const [header, body, millis] of [[new Date(7_000).toUTCString(), "<html>", 7_000], ["3", "<html>", 3_000], ["9", withDelay, 2_000], ["soon", "", 0]] as const) {
+    const faults = [new Response(body, { status: 503, headers: { "Retry-After": header } })];
+    const { publisher, sent } = scripted(() => faults.shift());
+    const stored = publisher.publish("c1", { category: "tool", text: "a" });
+    await settle();
+    for (const [step, requests] of [[millis, 1], [50, 2]] as const) {
+      t.mock.timers.tick(step);
+      await settle();
+      assert.equal(sent.length, requests, header);
+    }
+    await stored;
+  }
+});
+
 test("no error contains the token", mayHang, async () => {
   const status = { category: "tool", text: "x" };
   const failing = (fetch: () => Promise<Response>) => () => createPublisher({ url, token, retryMillis: 0, fetch }).publish("c1", status);

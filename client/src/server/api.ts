@@ -2,13 +2,14 @@
 
 import { backoffMillis } from "../backoff.ts";
 import { bad, shown } from "../checks.ts";
-import { pause, throwIfAborted } from "../deferred.ts";
+import { pause, throwIfAborted, unlessAborted } from "../deferred.ts";
 import { ConnectionError, messageOf, RequestError, StatuswireError, UnavailableError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { answerError } from "../refusal.ts";
 import { runCodeOf } from "../runs/codes.ts";
 import { checkId, textOfId } from "../runs/ids.ts";
 import { fieldsOf, isConversationId, isObject, type Metadata, parseJson, type Priority } from "../status.ts";
+import { Batcher, type Result } from "./batch.ts";
 
 export interface PublisherOptions {
   /** The server's HTTP address, such as `https://status.example.com`. */
@@ -62,6 +63,7 @@ export class Api {
   readonly #token: string;
   readonly #retryMillis: number;
   readonly #fetch: NonNullable<PublisherOptions["fetch"]>;
+  readonly #batcher = new Batcher((json) => this.#attemptBatch(json), attemptMillis);
 
   constructor({ url, token, retryMillis = 60_000, fetch: custom }: PublisherOptions) {
     this.#url = baseOf(url);
@@ -73,20 +75,28 @@ export class Api {
     this.#fetch = (address, init) => (custom ?? fetch)(address, init); // edge runtimes reject a fetch that has a `this`
   }
 
-  async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal): Promise<Acknowledgement> {
+  /** With `batchMillis`, the status may wait so long to share a request with others. */
+  async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal, batchMillis?: number): Promise<Acknowledgement> {
     if (!isObject(status as unknown)) bad("a status must be an object with category and text");
-    const body = { ...status, id: status.id ?? randomId() };
-    const { seq, duplicate, joined } = await this.call("POST", `${conversationPath(conversation)}/statuses`, { body, signal });
+    const path = `${conversationPath(conversation)}/statuses`;
+    const json = jsonOf({ ...status, id: status.id ?? randomId() });
+    const sendAlone = (): Promise<Result> => this.#attempt("POST", path, json, attemptMillis, signal);
+    const send = batchMillis === undefined ? sendAlone : () => unlessAborted(this.#batcher.send({ conversation, json, sendAlone }, batchMillis), signal);
+    const { seq, duplicate, joined } = await this.#retry(send, signal);
     return { sequence: Number(seq), duplicate: duplicate === true, ...(joined === false && { joined }) };
   }
 
   /** Sends an idempotent request and returns the reply. Retries temporary errors. */
   async call(method: string, path: string, { body, signal, timeoutMillis = attemptMillis }: Call = {}): Promise<Record<string, unknown>> {
     const json = body === undefined ? null : jsonOf(body);
+    return this.#retry(() => this.#attempt(method, path, json, timeoutMillis, signal), signal);
+  }
+
+  async #retry(send: () => Promise<Result>, signal: AbortSignal | undefined): Promise<Record<string, unknown>> {
     const deadline = Date.now() + this.#retryMillis;
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(signal);
-      const reply = await this.#attempt(method, path, json, timeoutMillis, signal);
+      const reply = await send();
       if (!(reply instanceof StatuswireError)) return reply;
       throwIfAborted(signal);
       const delay = (reply.retryAfterMillis ?? 0) + backoffMillis({ firstMillis: 50, lastMillis: 1_000 }, attempt, 0.5 + Math.random() / 2);
@@ -95,7 +105,14 @@ export class Api {
     }
   }
 
-  async #attempt(method: string, path: string, body: string | null, timeoutMillis: number, signal: AbortSignal | undefined): Promise<Record<string, unknown> | StatuswireError> {
+  async #attemptBatch(json: string): Promise<Result[] | StatuswireError> {
+    const reply = await this.#attempt("POST", "/v1/statuses", json, attemptMillis, undefined);
+    if (reply instanceof StatuswireError) return reply;
+    const results = Array.isArray(reply.results) ? reply.results.map(fieldsOf) : [];
+    return results.map((result) => (result.error === undefined && "seq" in result ? result : this.#errorOf(Number(fieldsOf(result.error).code), result)));
+  }
+
+  async #attempt(method: string, path: string, body: string | null, timeoutMillis: number, signal: AbortSignal | undefined): Promise<Result> {
     const request = new AbortController();
     const abort = (): void => request.abort();
     const timer = setTimeout(abort, timeoutMillis);
@@ -105,7 +122,9 @@ export class Api {
       const response = await this.#fetch(this.#url + path, { method, headers, body, redirect: "manual", signal: request.signal });
       const text = await response.text();
       const reply = parseJson(response.ok ? text : this.#redact(text));
-      return response.ok && isObject(reply) ? reply : this.#errorOf(response.status, reply);
+      if (response.ok && isObject(reply)) return reply;
+      const error = this.#errorOf(response.status, reply);
+      return Object.assign(error, { retryAfterMillis: error.retryAfterMillis ?? retryAfterOf(response) });
     } catch (error) {
       if (request.signal.aborted) return new UnavailableError("timeout", `no reply from ${this.#url} within ${timeoutMillis} ms`);
       // The original is not attached as a cause: it may hold the request's headers.
@@ -154,6 +173,13 @@ function baseOf(url: string | URL): string {
   const [, base] = /^(https?:\/\/[^\s/?#@]+[^\s?#]*?)\/*$/i.exec(String(url).trim()) ?? [];
   if (base === undefined || /^https?:\/\/[^/]*@/i.test(base)) bad("url must be an http:// or https:// address without credentials or a query");
   return base as string;
+}
+
+/** Reads `Retry-After`, which is seconds or a date (RFC 9110). The response of a custom fetch may have no headers. */
+function retryAfterOf({ headers }: Partial<Response>): number | undefined {
+  const value = headers?.get("Retry-After") ?? "";
+  const millis = /^\d+$/.test(value) ? Number(value) * 1_000 : Date.parse(value) - Date.now();
+  return millis >= 0 ? millis : undefined;
 }
 
 function jsonOf(body: object): string {

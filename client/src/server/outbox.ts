@@ -30,7 +30,7 @@ export interface PartWriter {
   flush(): Promise<void>;
 }
 
-type Send = (status: OutgoingStatus & RunFields) => Promise<Acknowledgement>;
+type Send = (status: OutgoingStatus & RunFields, batchMillis?: number) => Promise<Acknowledgement>;
 
 interface Part {
   readonly writer: PartWriter;
@@ -49,6 +49,8 @@ const maxDeltaBytes = 60_000;
 /** The upper limit of the setting `runs.text`. A string's length never exceeds its bytes in UTF-8. */
 const defaultBufferLength = 64 * 2 ** 20;
 const maxHighWaterMark = 2 ** 20;
+/** How long a delta may wait for those of other runs. */
+const maxBatchMillis = 10;
 
 const endsInHalfAPair = (text: string): boolean => /[\ud800-\udbff]/.test(text.slice(-1));
 
@@ -61,10 +63,12 @@ export class Outbox {
   /** The deltas that are not completely stored, oldest first. */
   readonly #buffered = new Set<Delta>();
   readonly #window: MergeWindow;
+  readonly #batchMillis: number;
   readonly #maxLength: number;
   readonly #highWaterMark: number;
   /** Of all text in `#buffered`. */
   #length = 0;
+  #hasSentText = false;
   #waitingForSpace: Deferred<void> | undefined;
   /** Unlike a failure, it lets the text that was accepted before be sent. */
   #overflow: Error | undefined;
@@ -77,6 +81,7 @@ export class Outbox {
     this.#send = send;
     this.#onFailure = onFailure;
     this.#window = new MergeWindow(flushMillis);
+    this.#batchMillis = Math.min(flushMillis, maxBatchMillis);
     this.#maxLength = bufferLength;
     this.#highWaterMark = Math.min(bufferLength / 2, maxHighWaterMark);
   }
@@ -205,7 +210,8 @@ export class Outbox {
     try {
       for (let { replace } = delta; (delta.text !== "" || replace) && !this.#failure; replace = false) {
         const piece = prefixWithin(delta.text, maxDeltaBytes);
-        const { joined } = await this.#send({ category, append: delta.part, text: piece, ...(replace && { replace }) });
+        const { joined } = await this.#send({ category, append: delta.part, text: piece, ...(replace && { replace }) }, this.#hasSentText ? this.#batchMillis : 0);
+        this.#hasSentText = true;
         if (joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
         this.#setText(delta, delta.text.slice(piece.length));
       }

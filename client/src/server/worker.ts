@@ -72,7 +72,7 @@ export class Worker {
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
-      (status) => this.#write(() => api.publish(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal)),
+      (status, batchMillis) => this.#write(() => api.publish(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis)),
       (error) => void this.#lose(error),
       buffering,
     );

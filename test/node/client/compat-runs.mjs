@@ -94,6 +94,15 @@ describe("runs across releases", () => {
       assert.ok(parts.answer === long && error.startsWith(long.slice(0, 600)));
     });
 
+    test(`the ${version} back end writes to concurrent runs`, MAY_HANG, async (t) => {
+      const { id, runs } = await openPage(t);
+      const publisher = backEnd.createPublisher(service);
+      const started = await Promise.all(["a", "b", "c"].map((name) => publisher.startRun(id, { id: name })));
+      for (const run of started) run.part("answer").write(run.id);
+      await Promise.all(started.map((run) => run.end()));
+      for (const run of started) assert.equal((await runs.get(run.id)).parts.answer, run.id);
+    });
+
     for (const [transport, socket] of Object.entries(sockets)) {
       test(`a run of the ${version} back end is followed, answered and cancelled over ${transport}`, MAY_HANG, async (t) => {
         const { id, runs } = await openPage(t, socket());
