@@ -56,7 +56,7 @@ export class Session implements Peer {
   constructor(house: House, socket: MemorySocket) {
     this.#house = house;
     this.#socket = socket;
-    socket.deliver(info(version));
+    socket.deliver(info(version, true));
   }
 
   receive(text: string): void {
@@ -64,7 +64,8 @@ export class Session implements Peer {
       if (name === "CONNECT") this.#login(parseJson(rest));
       if (this.user === undefined) continue;
       if (name === "PING") this.#socket.deliver(pong);
-      if (name === "SUB") this.#subscribe(words[0] ?? "", words.at(-1) ?? "");
+      if (name === "SUB" && words[2] === "AFTER") this.#subscribeAfter(words[0] ?? "", words[1] ?? "");
+      else if (name === "SUB") this.#subscribe(words[0] ?? "", words.at(-1) ?? "");
       if (name === "UNSUB") this.#unsubscribe(words[0] ?? "");
       if (name === "PUB") this.#answer(words[0] ?? "", words[1] ?? "", payload);
     }
@@ -145,6 +146,12 @@ export class Session implements Peer {
     if (typeof token !== "string" || token === "") return "no token: put your application's token into the connection's token option [no_token]";
     if ((expiryOf(token) ?? Infinity) <= Date.now()) return "token expired: get a fresh one [token_expired]";
     return this.#house.blocked.has(userOf(token)) ? blockedReason : undefined;
+  }
+
+  /** Behaves as a server whose replay cache does not cover the position, so the client reads the history. */
+  #subscribeAfter(subject: string, sid: string): void {
+    this.#subscribe(subject, sid);
+    if (this.#subscriptions.has(sid)) this.#socket.deliver(message(sid, { subject, headers: {}, status: " 409 Not Resumed", payload: "" }));
   }
 
   #subscribe(subject: string, sid: string): void {

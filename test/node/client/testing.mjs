@@ -130,6 +130,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       told.push(await talk.say([...ask("edge.nobodys.join", 7), ...ask("status.demo.engine", 8, "{}")]));
       told.push(await talk.say(["UNSUB 3", "SUB status.demo.tool 8", ...ask("gateway.subscriptions", 9)], 1));
       told.push(await talk.say(["UNSUB 2", "UNSUB 8", ...ask("gateway.token", 10, options.token)], 1));
+      told.push(await talk.say(['SUB status.demo.* 9 AFTER {"epoch":"another"}', 'SUB status.nobodys.* 10 AFTER {"epoch":"another"}']));
       talk.close();
       const refused = await Talk.open(options);
       told.push(await refused.say([login("")]));
