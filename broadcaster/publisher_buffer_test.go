@@ -24,7 +24,7 @@ func TestBufferedPart(t *testing.T) {
 	// begin returns a run with "1" stored, "2" buffered, and an interval that does not end.
 	// stored reads the run without flushing it.
 	begin := func(t *testing.T, runCtx context.Context) (run *broadcaster.Run, stored func() status.Run) {
-		run, err := publisher.StartRun(runCtx, "c1", t.Name(), broadcaster.RunOptions{Replace: true, FlushInterval: time.Hour, BufferBytes: 5})
+		run, err := publisher.StartRun(runCtx, "c1", t.Name(), broadcaster.RunOptions{Replace: true, FlushInterval: 1_000_000 * time.Hour, BufferBytes: 5})
 		testkit.Must(t, err)
 		t.Cleanup(func() { run.Detach(ctx) })
 		reader, err := publisher.StartRun(t.Context(), "c1", t.Name(), broadcaster.RunOptions{})

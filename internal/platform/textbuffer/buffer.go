@@ -127,12 +127,15 @@ func (b *Buffer) hurry() {
 	b.notify()
 }
 
-// sendBatches runs until an interval passes without new text, or sending fails.
+// sendBatches runs until a window passes without new text, or sending fails.
 func (b *Buffer) sendBatches() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for len(b.pending) > 0 {
-		window, cancel := context.WithTimeout(context.Background(), b.interval)
+		// Windows end at multiples of the interval. The deltas of a process's runs then travel
+		// together, and the server wakes up once for all of them.
+		now := time.Now()
+		window, cancel := context.WithTimeout(context.Background(), b.interval-now.Sub(now.Truncate(b.interval)))
 		b.sendPending()
 		_ = b.wait(window, func() bool { return b.urgent > b.sent || b.closed || b.sendErr != nil })
 		cancel()

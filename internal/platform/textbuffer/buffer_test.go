@@ -73,6 +73,17 @@ func TestFirstTextIsSentAtOnceAndLaterTextIsMerged(t *testing.T) {
 	})
 }
 
+func TestWindowsEndAtMultiplesOfInterval(t *testing.T) {
+	withRecorder(t, func(t *testing.T, r *recorder) {
+		for _, text := range []string{"1", "2", "3"} {
+			time.Sleep(17 * time.Millisecond)
+			r.write("a", text)
+		}
+		time.Sleep(time.Second)
+		r.closeWith(nil, "17ms a=1", "40ms a=2", "80ms a=3")
+	})
+}
+
 func TestFlushSkipsIntervalAndIgnoresLaterText(t *testing.T) {
 	withRecorder(t, func(t *testing.T, r *recorder) {
 		time.AfterFunc(15*time.Millisecond, func() { r.write("a", "later") })
