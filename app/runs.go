@@ -27,10 +27,12 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 		Publishers: a.keyGuard.Publishers,
 		Authorize:  a.authorizeRun, Audit: a.audit.Record, Logger: a.log,
 	}
-	if deps.Reads, err = a.connect(natsconf.ComponentBroadcaster); err != nil {
+	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
+	shortQueue := nats.SyncQueueLen(128)
+	if deps.Reads, err = a.connect(natsconf.ComponentBroadcaster, shortQueue); err != nil {
 		return err
 	}
-	if deps.State, err = a.connect(natsconf.ComponentRuns, nats.NoEcho()); err != nil {
+	if deps.State, err = a.connect(natsconf.ComponentRuns, nats.NoEcho(), shortQueue); err != nil {
 		return err
 	}
 	if deps.OnEvent, err = a.openWebhooks(); err != nil {

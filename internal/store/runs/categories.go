@@ -99,10 +99,14 @@ type textKey struct {
 
 // partsOf returns the run's parts, from RUNS if it has ended. The result must not be modified.
 func (o *owner) partsOf(ctx context.Context, r *run) (parts, error) {
+	if err := o.textReads.Acquire(ctx, 1); err != nil { // first, so that waiting readers find the result
+		return nil, err
+	}
+	defer o.textReads.Release(1)
 	o.mu.Lock()
 	key := textKey{r.entry, r.generation, r.rec.Rev}
 	all := o.endedParts[key]
-	if !r.state.Ended() {
+	if !r.state.Ended() && !r.unloaded {
 		all = maps.Clone(r.parts)
 	}
 	o.mu.Unlock()

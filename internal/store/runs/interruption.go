@@ -26,12 +26,19 @@ const interruptRevGap = 1 << 20
 // interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold mu.
 func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
 
-// failIfInterrupted ends the run if interrupt was called. The caller must hold r.writeMu.
+// failIfInterrupted ends an open run if interrupt was called, or if its text turns out to be
+// damaged. It precedes every change of a recovered run. The caller must hold r.writeMu.
 func (o *owner) failIfInterrupted(r *run) error {
+	if r.rec.State.Ended() {
+		return nil
+	}
+	if err := o.ensureText(r); err != nil {
+		return err
+	}
 	o.mu.Lock()
-	reason := r.interruption
+	reason, deleted := r.interruption, r.deleted
 	o.mu.Unlock()
-	if reason == "" || r.rec.State.Ended() {
+	if reason == "" || deleted {
 		return nil
 	}
 	o.deps.Logger.Warn("ending a run as failed", "conversation", string(r.c), "run", r.id, "reason", reason)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -25,9 +26,10 @@ type owner struct {
 	writesLostAt time.Time
 	// lastTick is when the loop last ran, in nanoseconds since Service.startedAt; 0 during
 	// recovery.
-	lastTick atomic.Int64
-	bursts   failedBursts
-	journal  journal
+	lastTick  atomic.Int64
+	bursts    failedBursts
+	journal   journal
+	textReads *semaphore.Weighted // see maxTextReads; taken after run.writeMu
 
 	deleteMu sync.RWMutex // held for writing while runs are deleted, for reading by start
 
@@ -42,6 +44,7 @@ type owner struct {
 	lastSeq    uint64            // highest known sequence of STATUS
 	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
 	endedParts map[textKey]parts // cached by partsOf
+	pages      map[pageKey]textPage
 }
 
 // run is an open or recently ended run, or a temporary copy of an older one.
@@ -73,7 +76,7 @@ func newOwner(s *Service) *owner {
 		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", pending: map[uint64]*pendingStatus{}, busy: map[*run]struct{}{},
 		index: index{conversations: map[status.ConversationID]*conversation{}, open: map[*run]struct{}{}, limit: s.opts.StorageBytes},
 	}
-	o.journal.wake = make(chan struct{}, 1)
+	o.journal.wake, o.textReads = make(chan struct{}, 1), semaphore.NewWeighted(maxTextReads)
 	o.ctx, o.resign = context.WithCancel(s.tasks.Context())
 	return o
 }
@@ -158,6 +161,7 @@ func (o *owner) tick() {
 	o.startCheckpoint(now)
 	o.checkTimeouts(contact)
 	o.archive(now)
+	o.expirePages(now)
 	o.startSweep(now)
 	if o.deps.Clustered && now.Sub(o.retention.read) > time.Minute { // another node may change it
 		o.retention.read = now

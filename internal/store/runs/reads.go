@@ -88,6 +88,11 @@ func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v 
 	if withText && r.rec.Evicted {
 		return v, view, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", r.id)
 	}
+	if withText && r.unloaded {
+		if err := o.failIfInterrupted(r); err != nil {
+			return v, view, err
+		}
+	}
 	var last uint64
 	if withText || c.Request.Wait == "" { // a worker's long poll needs no position
 		if last, err = o.position(ctx, r.c); err == nil {
@@ -98,7 +103,7 @@ func (o *owner) snapshot(ctx context.Context, r *run, c call, withText bool) (v 
 	if err == nil {
 		seq, err = o.save(r)
 	}
-	if err == nil && withText && r.textSeq == 0 && r.chunkBytes > 0 { // the run is archived
+	if err == nil && withText && r.textSeq == 0 && r.chunkBytes > 0 { // it is archived, or ended before this term
 		var m storedMessage
 		m, err = fetch(ctx, o.deps.State, streamRuns, query{Last: r.textSubject(r.generation)})
 		if r.textSeq = m.Seq; err == nil && m.Seq == 0 {

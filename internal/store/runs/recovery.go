@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
@@ -22,7 +20,7 @@ import (
 const (
 	// settleTime lets the last writes of another node's owner arrive.
 	settleTime = 250 * time.Millisecond
-	// workers is how many conversations are recovered, or runs saved, at a time.
+	// workers is how many runs are recovered or saved at a time.
 	workers = 16
 )
 
@@ -43,28 +41,29 @@ func (o *owner) readRetention() (info jetstream.StreamInfo, err error) {
 }
 
 // awaitEarlierWrites returns the state of STATUS once it has stored everything that earlier
-// owners sent.
-func (o *owner) awaitEarlierWrites(first bool) (jetstream.StreamInfo, error) {
+// owners sent, and the last sequence of RUNS, which may be 0 on a standalone node.
+func (o *owner) awaitEarlierWrites(first bool) (info jetstream.StreamInfo, runsSeq uint64, err error) {
 	if first && !o.deps.Clustered {
-		return o.readRetention()
+		info, err = o.readRetention()
+		return info, 0, err
 	}
 	ctx, cancel := context.WithTimeout(o.ctx, requestTimeout)
 	defer cancel()
 	// A write to RUNS that is even later makes a compare-and-set fail.
-	if _, err := barrier(ctx, o.deps.State, runSubject("_", "_", kindState)); err != nil {
-		return jetstream.StreamInfo{}, err
+	if runsSeq, err = barrier(ctx, o.deps.State, runSubject("_", "_", kindState)); err != nil {
+		return info, 0, err
 	}
-	for want := ^uint64(0); ; {
-		seq, err := barrier(ctx, o.deps.Ingest, status.IngestSubject("_", "_"))
-		if err != nil {
-			return jetstream.StreamInfo{}, err
-		}
-		want = min(want, seq)
-		if info, err := o.readRetention(); err != nil || info.State.LastSeq >= want {
-			return info, err
+	want, err := barrier(ctx, o.deps.Ingest, status.IngestSubject("_", "_"))
+	for err == nil {
+		if info, err = o.readRetention(); err != nil || info.State.LastSeq >= want {
+			break
 		}
 		pause.For(ctx.Done(), tickInterval/10)
+		var seq uint64
+		seq, err = barrier(ctx, o.deps.Ingest, status.IngestSubject("_", "_"))
+		want = min(want, seq)
 	}
+	return info, runsSeq, err
 }
 
 // recover loads the records, and completes the open runs from STATUS. first is true for the
@@ -87,7 +86,7 @@ func (o *owner) recover(first bool) error {
 		}
 		pause.For(o.ctx.Done(), settleTime)
 	}
-	info, err := o.awaitEarlierWrites(first)
+	info, runsSeq, err := o.awaitEarlierWrites(first)
 	if err != nil {
 		return err
 	}
@@ -101,17 +100,12 @@ func (o *owner) recover(first bool) error {
 	if err != nil {
 		return err
 	}
-	var group errgroup.Group
-	group.SetLimit(workers)
-	for c, runs := range unfinished {
-		group.Go(func() error {
-			if err := o.catchUp(c, runs, journal, info.State.LastSeq); err != nil {
-				o.fail(fmt.Errorf("recover the runs of conversation %s: %w", c, err))
-			}
-			return nil
-		})
+	if err := o.recoverTexts(unfinished, journal, runsSeq); err != nil {
+		return err
 	}
-	_ = group.Wait()
+	if err := o.catchUp(unfinished, journal, info.State.LastSeq); err != nil {
+		return err
+	}
 	o.journal.running.Go(o.writeJournal)
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -128,10 +122,10 @@ func (o *owner) recover(first bool) error {
 	return o.ctx.Err()
 }
 
-// loadRecords fills the index. It returns the runs that stay in memory.
-func (o *owner) loadRecords() (map[status.ConversationID]map[string]*run, error) {
+// loadRecords fills the index. It returns the runs that are open or have a pending event.
+func (o *owner) loadRecords() (unfinished []*run, err error) {
 	entries := map[string]*entry{} // a lagging replica, or a backup, may have a record that was replaced
-	err := scan(o.ctx, o.deps.State, streamRuns, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	err = scan(o.ctx, o.deps.State, streamRuns, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		rec, ok := decodeRecord(data)
 		if !ok {
 			o.deps.Logger.Warn("skipping an unreadable run record", "sequence", seq)
@@ -149,7 +143,6 @@ func (o *owner) loadRecords() (map[status.ConversationID]map[string]*run, error)
 		entries[runSubject(e.c, e.id, kindState)] = e
 		return true
 	})
-	loaded := map[status.ConversationID]map[string]*run{}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, e := range slices.SortedFunc(maps.Values(entries), func(a, b *entry) int { return cmp.Compare(a.started, b.started) }) {
@@ -160,10 +153,11 @@ func (o *owner) loadRecords() (map[status.ConversationID]map[string]*run, error)
 		if e.state.Ended() {
 			o.recent = append(o.recent, e)
 		}
-		if loaded[e.c] == nil {
-			loaded[e.c] = map[string]*run{}
+		if e.state.Ended() && e.run.rec.Pending == nil {
+			e.run.deferText(0)
+		} else {
+			unfinished = append(unfinished, e.run)
 		}
-		loaded[e.c][e.id] = e.run
 	}
-	return loaded, err
+	return unfinished, err
 }

@@ -2,11 +2,13 @@ package runs
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -32,18 +34,9 @@ type replayedStatus struct {
 
 // catchUp applies the journal, and then the statuses that RUNS lacks, up to sequence last. It
 // publishes the pending events that STATUS lacks, and ends the runs that cannot continue.
-func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal map[*run][]journalEntry, last uint64) error {
-	from, replays := last, map[string]*replay{}
-	for id, r := range runs {
-		if err := o.loadText(r, !r.state.Ended()); err != nil {
-			return err
-		}
-		o.mu.Lock()
-		o.resizeText(r.entry, r.chunkBytes-r.rec.ChunkBytes)
-		o.mu.Unlock()
-		if r.rec.State.Ended() && r.rec.Pending == nil {
-			continue
-		}
+func (o *owner) catchUp(runs []*run, journal map[*run][]journalEntry, last uint64) error {
+	replays := make([]*replay, len(runs))
+	for i, r := range runs {
 		p := &replay{run: r, record: r.rec, after: min(r.seq, last)}
 		p.missing = o.applyJournal(r, journal[r]) - r.length
 		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
@@ -51,28 +44,56 @@ func (o *owner) catchUp(c status.ConversationID, runs map[string]*run, journal m
 		if e := r.rec.Pending; e != nil {
 			o.audit(r, *e, r.rec.PendingKey) // may repeat an earlier audit record
 		}
-		replays[id], from = p, min(from, p.after)
+		replays[i] = p
 	}
-	if from < last {
-		err := scan(o.ctx, o.deps.Reads, streamStatus, status.ConversationSubjects(c), from, func(seq uint64, h nats.Header, data []byte) bool {
-			if h.Get(status.HeaderRun) != "" {
-				fields := status.RunFieldsOf(data)
-				if p := replays[fields.Run]; p != nil && seq > p.after {
-					p.add(fields, seq, h, data)
+	if err := o.findStatuses(replays, last); err != nil {
+		return err
+	}
+	return inParallel(replays, func(p *replay) error {
+		if err := o.finishReplay(p); err != nil {
+			return fmt.Errorf("recover run %q of conversation %s: %w", p.id, p.c, err)
+		}
+		return nil
+	})
+}
+
+// findStatuses passes each replay its run's statuses in (replay.after, last].
+func (o *owner) findStatuses(replays []*replay, last uint64) error {
+	byConversation := map[status.ConversationID]map[string]*replay{}
+	for _, p := range replays {
+		if byConversation[p.c] == nil {
+			byConversation[p.c] = map[string]*replay{}
+		}
+		byConversation[p.c][p.id] = p
+	}
+	var all []*selection
+	for c, byID := range byConversation {
+		s := &selection{filter: status.ConversationSubjects(c), after: last, visit: func(m directget.Message) {
+			if m.Header.Get(status.HeaderRun) != "" {
+				fields := status.RunFieldsOf(m.Data)
+				if p := byID[fields.Run]; p != nil && m.Sequence > p.after {
+					p.add(fields, m.Sequence, m.Header, m.Data)
 				}
 			}
-			return seq < last
-		})
-		if err != nil {
-			return err
+		}}
+		for _, p := range byID {
+			s.after = min(s.after, p.after)
+		}
+		if s.after < last {
+			all = append(all, s)
 		}
 	}
-	for _, p := range replays {
-		if err := o.finishReplay(p); err != nil {
-			return err
-		}
+	reader := bulkReader{nc: o.deps.Reads, stream: streamStatus, current: last, filterOf: func(subject string) string {
+		c, _, _ := status.ParseSubject(subject) // any other subject matches no selection
+		return status.ConversationSubjects(c)
+	}}
+	if err := reader.findLast(o.ctx, all); err != nil {
+		return err
 	}
-	return nil
+	for _, s := range all {
+		s.last = min(s.last, last)
+	}
+	return reader.read(o.ctx, all)
 }
 
 func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []byte) {
@@ -100,11 +121,14 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 
 func (o *owner) finishReplay(p *replay) error {
 	gap, err := o.mayHaveGap(p)
+	if err == nil && (p.changed || p.found != nil) {
+		err = o.ensureText(p.run)
+	}
 	if err != nil {
 		return err
 	}
 	o.mu.Lock()
-	damaged := p.missing > 0 || p.interruption != "" // set by loadText
+	damaged := p.missing > 0 || p.interruption != "" // set while its text was loaded
 	switch {
 	case p.record.Restored, p.outdated:
 		p.interrupt(reasonRestored)
@@ -115,14 +139,22 @@ func (o *owner) finishReplay(p *replay) error {
 	case gap:
 		p.interrupt(reasonExpired)
 	}
+	journaled := p.length
 	for _, m := range p.found {
 		o.applyReplayed(p, m, gap || damaged || p.outdated)
 	}
+	if len(p.unsaved) > 0 {
+		o.busy[p.run] = struct{}{} // the next checkpoint saves what the journal has
+	}
+	mustSave, interrupted := p.length > journaled, p.interruption != ""
 	o.mu.Unlock()
-	if _, err = o.save(p.run); err == nil && p.changed {
+	if mustSave {
+		_, err = o.save(p.run)
+	}
+	if err == nil && p.changed {
 		err = o.publishPending(p.run, p.record)
 	}
-	if err != nil {
+	if err != nil || !interrupted {
 		return err
 	}
 	return o.failIfInterrupted(p.run)

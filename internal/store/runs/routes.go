@@ -128,6 +128,9 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	if sub.claims != nil {
 		run = sub.claims[0]
 	}
+	if o := s.latest.Load(); o != nil && o.knows(sub.c, run) { // retries must not slow its recovery
+		return false, errUnavailable
+	}
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
 	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
@@ -139,6 +142,13 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 		s.skipLookupsUntil.Store(int64(time.Since(s.startedAt) + lookupTimeout))
 	}
 	return false, errUnavailable
+}
+
+// knows reports whether the term is running and its index has the run.
+func (o *owner) knows(c status.ConversationID, run string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.ctx.Err() == nil && o.lookup(c, run) != nil
 }
 
 // handleForwarded handles a status forwarded by another node.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
@@ -112,7 +113,8 @@ type Service struct {
 	hadOwner         atomic.Bool           // some node has owned the runs
 	counts           counts
 	startedAt        time.Time
-	slots            chan struct{} // semaphore for requests in progress
+	slots            chan struct{}       // semaphore for requests in progress
+	forwardedReads   *semaphore.Weighted // see maxForwardedReads
 	routes           routes
 	relayInbox       string // subject prefix for the acknowledgements of storeAndRelay
 
@@ -124,6 +126,7 @@ type Service struct {
 // New creates a Service without starting it.
 func New(deps Deps, o Options) *Service {
 	s := &Service{deps: deps, startedAt: time.Now(), slots: make(chan struct{}, maxRequests), opts: options.Fill(o, DefaultOptions())}
+	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.counts.ended = map[status.RunState]uint64{}
 	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
 	return s
@@ -334,6 +337,12 @@ func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
 }
 
 func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
+	if r := c.Request; r.Op == runop.Get && r.Wait == "" && (r.Parts == nil || *r.Parts) {
+		if s.forwardedReads.Acquire(ctx, 1) != nil {
+			return nil, errUnavailable
+		}
+		defer s.forwardedReads.Release(1)
+	}
 	s.mu.Lock()
 	term := s.term
 	s.mu.Unlock()

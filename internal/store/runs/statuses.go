@@ -48,6 +48,13 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	defer o.mu.Unlock()
 	o.waitForStorage(s.c, s.fields.Run)
 	e := o.lookup(s.c, s.fields.Run)
+	if e != nil && e.run != nil && e.run.unloaded {
+		r := e.run
+		o.mu.Unlock()
+		_ = o.useText(r) // a failure has ended the term
+		o.mu.Lock()
+		e = o.lookup(s.c, s.fields.Run)
+	}
 	if e == nil || !e.state.Ended() {
 		for _, id := range s.claims {
 			if o.lookup(s.c, id) != nil {

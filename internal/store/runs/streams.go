@@ -15,7 +15,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
-	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -70,9 +69,10 @@ func purge(ctx context.Context, nc *nats.Conn, filter string) error {
 
 // storedMessage is a message of a stream.
 type storedMessage struct {
-	Seq    uint64 `json:"seq"`
-	Data   []byte `json:"data"`
-	Header []byte `json:"hdrs"`
+	Subject string `json:"subject"`
+	Seq     uint64 `json:"seq"`
+	Data    []byte `json:"data"`
+	Header  []byte `json:"hdrs"`
 }
 
 type query struct {
@@ -91,49 +91,22 @@ func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (storedMe
 	return reply.Message, err
 }
 
-// visitFunc handles a message, and returns false to end the scan.
-type visitFunc func(seq uint64, header nats.Header, data []byte) bool
-
-// scan visits the messages after a sequence, in order. Any replica may serve a batch, and one
-// that lags returns too few, so only the leader can end the scan.
-func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64, f visitFunc) error {
-	for {
-		m, err := fetch(ctx, nc, stream, query{Seq: after + 1, Next: filter})
-		if err != nil || m.Seq == 0 {
-			return err
-		}
-		var header nats.Header
-		if len(m.Header) > 0 {
-			if header, err = nats.DecodeHeadersMsg(m.Header); err != nil {
-				return err
-			}
-		}
-		if after = m.Seq; !f(m.Seq, header, m.Data) {
-			return nil
-		}
-		for _, m := range batch(ctx, nc, stream, filter, after) {
-			if after = m.Sequence; !f(after, m.Header, m.Data) {
-				return nil
-			}
-		}
-	}
-}
-
-// batch returns the messages of a direct get that arrive promptly.
-func batch(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64) (all []directget.Message) {
-	ctx, cancel := context.WithTimeout(ctx, 5*tickInterval)
-	defer cancel()
-	req := directget.Request{Seq: after + 1, NextFor: filter, Batch: 200, MaxBytes: 256 << 10}
-	// After an error, scan continues with the leader.
-	_, _ = directget.Get(ctx, nc, stream, req, func(m directget.Message) { all = append(all, m) })
-	return all
-}
-
 // barrier returns the last sequence that a stream has accepted, after all that was sent to it
 // before. It publishes a message that fails a precondition, and the rejection names the sequence.
+// It repeats the message often, to notice a new leader soon, and accepts a late reply to any copy.
 func barrier(ctx context.Context, nc *nats.Conn, subject string) (uint64, error) {
-	return leader.RetryDuringElection(ctx, maxStall, func(ctx context.Context) (uint64, error) {
-		reply, err := nc.RequestMsgWithContext(ctx, barrierMessage(subject))
+	m := barrierMessage(subject)
+	m.Reply = nc.NewInbox()
+	replies, err := nc.SubscribeSync(m.Reply)
+	if err != nil {
+		return 0, err
+	}
+	defer replies.Unsubscribe()
+	return leader.RetryDuringElection(ctx, tickInterval, func(ctx context.Context) (uint64, error) {
+		if err := nc.PublishMsg(m); err != nil {
+			return 0, err
+		}
+		reply, err := replies.NextMsgWithContext(ctx)
 		if err != nil {
 			return 0, err
 		}

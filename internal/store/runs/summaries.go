@@ -77,9 +77,9 @@ func (s *Service) Summaries(ctx context.Context, conversations []status.Conversa
 func (o *owner) summaries(ctx context.Context, c call) (all []Summary, err error) {
 	size, startedAt := 0, time.Now()
 	for _, id := range c.Conversations {
-		s, archived := o.summarize(id)
-		if archived != nil && *c.Request.Parts {
-			if err := o.loadPreview(ctx, archived); err != nil {
+		s, unloaded := o.summarize(id)
+		if unloaded != nil && *c.Request.Parts {
+			if err := inParallel(unloaded, func(e *entry) error { return o.loadPreview(ctx, e) }); err != nil {
 				return nil, err
 			}
 			s, _ = o.summarize(id)
@@ -98,9 +98,9 @@ func (o *owner) summaries(ctx context.Context, c call) (all []Summary, err error
 	return all, nil
 }
 
-// summarize describes the open runs and the one that ended last. It also returns that one if its
+// summarize describes the open runs and the one that ended last. It also returns those whose
 // preview has to be loaded first.
-func (o *owner) summarize(c status.ConversationID) (s Summary, archived *entry) {
+func (o *owner) summarize(c status.ConversationID) (s Summary, unloaded []*entry) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	in := o.conversations[c]
@@ -125,6 +125,9 @@ func (o *owner) summarize(c status.ConversationID) (s Summary, archived *entry) 
 		if open--; e.state == "" {
 			continue
 		}
+		if e.run.unloaded {
+			unloaded = append(unloaded, e)
+		}
 		rec := &e.run.rec
 		s.Open = append(s.Open, OpenRun{e.id, e.state, rec.Title, rec.Controllers})
 		consider(e.run.previewer.preview(rec.Title), e.started)
@@ -136,15 +139,15 @@ func (o *owner) summarize(c status.ConversationID) (s Summary, archived *entry) 
 	}
 	if e := in.lastEnded; e != nil && !e.deleted && e.state.Ended() {
 		if consider(*cmp.Or(e.preview, &preview{}), e.ended); e.preview == nil {
-			archived = e
+			unloaded = append(unloaded, e)
 		}
 	}
 	slices.SortStableFunc(s.Open, func(a, b OpenRun) int { return cmp.Compare(b.State, a.State) }) // "waiting" sorts after "running"
 	s.Open, s.Preview, s.PreviewSeq = s.Open[:min(len(s.Open), maxSummaryRuns)], shown.text, shown.seq
-	return s, archived
+	return s, unloaded
 }
 
-// loadPreview reads the preview of a run that ended before this term.
+// loadPreview reads the preview of a run whose text was not read in this term.
 func (o *owner) loadPreview(ctx context.Context, e *entry) error {
 	r, err := o.load(ctx, e)
 	if hasCode(err, status.ErrRunNotFound.ErrCode) { // it has just expired
@@ -157,6 +160,9 @@ func (o *owner) loadPreview(ctx context.Context, e *entry) error {
 	loaded := newRun(e, r.rec)
 	loaded.generation = r.generation
 	o.mu.Unlock()
+	if !loaded.rec.State.Ended() {
+		return o.useText(r)
+	}
 	if err := o.loadText(loaded, false); err != nil {
 		return err
 	}

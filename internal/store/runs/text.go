@@ -16,6 +16,9 @@ const (
 
 // text is the state of a run's parts.
 type text struct {
+	// unloaded means that only generation, chunkBytes and progress are set: see ensureText. It is
+	// changed under writeMu and owner.mu.
+	unloaded   bool
 	generation string // see record.Generation; changed under writeMu and owner.mu
 	parts      parts  // including parts of deltas in flight
 	// stored is the state of the parts after the deltas that STATUS has stored, and planned also
