@@ -11,7 +11,7 @@ const (
 	// maxTextReads limits concurrent reads of chunks, and maxForwardedReads the pages that a node
 	// awaits from the owner. More could exceed max_pending, which closes the connection.
 	maxTextReads      = 8
-	maxForwardedReads = 16
+	maxForwardedReads = 8
 
 	// Readers of a long text share up to cachedPages pages, each for pageCacheTime.
 	cachedPages   = 96

@@ -14,8 +14,11 @@ import (
 
 const (
 	scanBatch = 1000
-	// scanBytes limits a batch, so that concurrent scans stay below the connection's max_pending.
-	scanBytes = 256 << 10
+	// scanBytes limits a batch, so that concurrent scans stay below half of the connection's
+	// max_pending: nats-server counts a write until all of it is read. Scans that span
+	// conversations run alone, and use wideScanBytes.
+	scanBytes     = 128 << 10
+	wideScanBytes = 1 << 20
 	// directTimeout is how long a replica may take before the leader is asked instead.
 	directTimeout = 5 * tickInterval
 	// filteredScanCost is about how many messages can be read for the cost of one filtered scan,
@@ -67,6 +70,9 @@ func batch(ctx context.Context, nc *nats.Conn, stream string, req directget.Requ
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
 	req.Batch, req.MaxBytes = scanBatch, scanBytes
+	if req.NextFor == ">" || req.NextFor == subjectsOf("*", kindState) {
+		req.MaxBytes = wideScanBytes
+	}
 	end, _ = directget.Get(ctx, nc, stream, req, func(m directget.Message) { all = append(all, m) })
 	return all, end
 }
