@@ -27,7 +27,7 @@ type job struct {
 	handle         handler
 	stats          *endpointStats
 	receivedAt     time.Time
-	deliverLocal   func([]*nats.Msg) // if set, receives a history reply in process instead of over NATS
+	deliverLocal   func([]*nats.Msg) // if set, receives the reply in process instead of over NATS
 }
 
 // receive returns the micro handler of an endpoint. That handler runs in the endpoint's only
@@ -40,7 +40,7 @@ func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 			if !hasAllowedReplySubject(j) {
 				return
 			}
-			if err := s.enqueue(j, m); err != nil {
+			if err := s.enqueue(j, m.Data(), credential.DecodeToken(m.Headers().Get(credential.HeaderToken))); err != nil {
 				s.reject(j, toStatusError(err))
 			}
 		}
@@ -58,12 +58,12 @@ func hasAllowedReplySubject(j job) bool {
 	return status.CanReply(j.reply, status.ReplyImport, status.ReplyUser)
 }
 
-func (s *Service) enqueue(j job, m micro.Request) error {
+func (s *Service) enqueue(j job, body []byte, token *credential.Token) error {
 	var err error
 	if j.request, err = parseRequest(j.subject); err != nil {
 		return err
 	}
-	j.request.body, j.request.token = m.Data(), credential.DecodeToken(m.Headers().Get(credential.HeaderToken))
+	j.request.body, j.request.token = body, token
 	if !s.tasks.Enter() {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}
@@ -88,7 +88,11 @@ func (s *Service) serveQueued(j job) {
 	m := s.buildReply(j)
 	s.queue.Release(j.request.user, s.cooldownAfter(j.request.user, time.Since(start), len(m.Data)))
 	s.queue.Leave(j.request.user)
-	s.send(j, m)
+	if j.deliverLocal != nil {
+		j.deliverLocal([]*nats.Msg{m})
+	} else {
+		s.send(j, m)
+	}
 }
 
 // cooldownAfter returns how long a user's slot stays unavailable after a reply. That is the

@@ -37,17 +37,26 @@ func (s *Service) receiveHistory(stats *endpointStats) micro.HandlerFunc {
 	}
 }
 
-// ServeLocal serves a history request from this node's gateway in process, which saves two
-// trips through nats-server. It reports whether it accepted the request, and does not block.
-// deliver receives the reply's messages in batches, and must not block either. An error is
-// still published to reply.
+// ServeLocal serves a history request, or the get of a run, from this node's gateway in process.
+// That saves two trips through nats-server, which would also close the gateway's connection if
+// many large replies waited for it. It reports whether it accepted the request, and does not
+// block. deliver receives the reply's messages in batches, and must not block either. An error
+// may still be published to reply.
 func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]*nats.Msg)) bool {
 	r, err := parseRequest(subject)
 	j := job{subject: subject, reply: reply, request: r, stats: s.stats[status.EdgeHistory+"-as"], receivedAt: time.Now(), deliverLocal: deliver}
-	if err != nil || r.verb != status.EdgeHistory || r.user == "" || !hasAllowedReplySubject(j) {
+	switch {
+	case err != nil || r.user == "" || !hasAllowedReplySubject(j):
+		return false
+	case r.verb == status.EdgeHistory:
+		err = s.startReplay(j, bytes.Clone(body))
+	case r.verb == status.EdgeRun && s.deps.Runs != nil && isRunGet(body):
+		j.handle, j.stats = s.handleRun, s.stats[status.EdgeRun+"-as"]
+		err = s.enqueue(j, bytes.Clone(body), nil) // only writes need the token
+	default:
 		return false
 	}
-	if err := s.startReplay(j, bytes.Clone(body)); err != nil {
+	if err != nil {
 		s.reject(j, toStatusError(err))
 	}
 	return true

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
 // handleRun checks that the user or operator may see the conversation and passes the request to
@@ -18,4 +20,10 @@ func (s *Service) handleRun(ctx context.Context, r request) ([]byte, error) {
 		return nil, err
 	}
 	return reply, s.recheckAccess(ctx, r, fenceCount)
+}
+
+func isRunGet(body []byte) bool {
+	fields, _ := strictjson.Select(body, "op") // Deps.Runs reports an invalid request
+	op, _ := strictjson.Text(fields["op"])
+	return op == runop.Get
 }
