@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
@@ -42,16 +43,15 @@ func showRun(c *call) (err error) {
 		return page, err
 	}
 	run, err := fetch()
-	if err == nil {
-		run, err = runop.JoinPages(run, func(cursor string) ([]byte, error) {
-			request["cursor"] = cursor
-			return fetch()
-		})
-	}
 	if err != nil {
 		return err
 	}
-	return c.r.ReplyRaw(http.StatusOK, run)
+	return c.r.ReplyStreamed(func(w io.Writer) ([]byte, error) {
+		return runop.StreamPages(w, run, func(cursor string) ([]byte, error) {
+			request["cursor"] = cursor
+			return fetch()
+		})
+	})
 }
 
 // publishStatus passes the body on byte for byte, so that it is validated as it was sent.

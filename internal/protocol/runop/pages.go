@@ -14,26 +14,31 @@ func JoinPages(reply []byte, next func(cursor string) ([]byte, error)) ([]byte, 
 		return reply, err
 	}
 	text := parts{}
-	for page := first; ; {
-		if err := text.add(page["parts"]); err != nil {
-			return nil, err
-		}
-		cursor, more := strictjson.Text(page["more"])
-		if !more {
-			break
-		}
-		if reply, err = next(cursor); err == nil {
-			page, err = strictjson.Read(reply)
-		}
-		if err != nil {
-			return nil, err
-		}
+	if err := eachPage(first, next, text.add); err != nil {
+		return nil, err
 	}
 	delete(first, "more")
 	if first["parts"], err = strictjson.WithFields([]byte("{}"), text); err != nil {
 		return nil, err
 	}
 	return strictjson.WithFields([]byte("{}"), first)
+}
+
+// eachPage calls visit with the "parts" of a page and of those that follow it.
+func eachPage(page map[string]json.RawMessage, next func(cursor string) ([]byte, error), visit func(json.RawMessage) error) error {
+	for {
+		cursor, more := strictjson.Text(page["more"])
+		if err := visit(page["parts"]); err != nil || !more {
+			return err
+		}
+		reply, err := next(cursor)
+		if err == nil {
+			page, err = strictjson.Read(reply)
+		}
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // parts joins the text of pages without decoding it. Each value is a JSON string.

@@ -7,6 +7,7 @@ package runsapi
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"strings"
 
@@ -89,11 +90,7 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
 	if err != nil {
 		return err
 	}
-	reply, err := a.execute(r.Context(), id, req)
-	if err != nil {
-		return err
-	}
-	return r.ReplyRaw(http.StatusOK, reply)
+	return r.ReplyStreamed(func(w io.Writer) ([]byte, error) { return a.execute(r.Context(), w, id, req) })
 }
 
 // forbiddenReason returns why the key may not make the request, or "" if it may.
@@ -112,7 +109,7 @@ func (a *API) forbiddenReason(r *httpapi.Request, op runop.Operation, key keyrin
 
 // execute runs the request while the key is valid. Only a long poll ends with the client's
 // context, which is also canceled when the client has merely closed its sending side.
-func (a *API) execute(client context.Context, id bearer.Identity, req Request) ([]byte, error) {
+func (a *API) execute(client context.Context, w io.Writer, id bearer.Identity, req Request) ([]byte, error) {
 	ctx, cancel := a.deps.Auth.WhileValid(credential.With(a.running, new(id.Credential())), id)
 	defer cancel()
 	if req.longPoll {
@@ -121,7 +118,7 @@ func (a *API) execute(client context.Context, id bearer.Identity, req Request) (
 	if err := a.deps.Auth.Check(ctx, id); err != nil { // the key may have been revoked while the body was read
 		return nil, err
 	}
-	return req.Execute(func(body []byte) ([]byte, error) {
+	return req.Execute(w, func(body []byte) ([]byte, error) {
 		reply, failure := a.deps.Do(ctx, req.Conversation, body)
 		switch {
 		case ctx.Err() != nil && (req.longPoll || failure != nil):

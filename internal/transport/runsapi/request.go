@@ -2,6 +2,7 @@ package runsapi
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -110,8 +111,9 @@ func bodyFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMess
 }
 
 // Execute passes the request to send and returns the HTTP reply. A get without a cursor returns
-// the whole text, for which send is called once per page. Errors of send are returned unchanged.
-func (r Request) Execute(send func(body []byte) ([]byte, error)) ([]byte, error) {
+// the whole text, for which send is called once per page. If there are several, the reply is
+// written to w instead: see runop.StreamPages. Errors of send are returned unchanged.
+func (r Request) Execute(w io.Writer, send func(body []byte) ([]byte, error)) ([]byte, error) {
 	reply, err := send(r.body)
 	switch {
 	case err != nil:
@@ -121,7 +123,7 @@ func (r Request) Execute(send func(body []byte) ([]byte, error)) ([]byte, error)
 	case r.op != runop.Get || r.paged:
 		return reply, nil
 	}
-	return runop.JoinPages(reply, func(cursor string) ([]byte, error) {
+	return runop.StreamPages(w, reply, func(cursor string) ([]byte, error) {
 		next, err := strictjson.Encode(status.RunRequest{Op: r.op, Run: r.run, Cursor: cursor})
 		if err != nil {
 			return nil, err

@@ -40,7 +40,7 @@ func Run(op runop.Operation) Operation {
 		if err != nil {
 			return err
 		}
-		reply, err := req.Execute(func(body []byte) ([]byte, error) {
+		reply, err := req.Execute((*streamedReply)(s), func(body []byte) ([]byte, error) {
 			m, err := s.Request(status.EdgeSubject(req.Conversation, status.EdgeRun), body)
 			if err != nil {
 				return nil, err
@@ -49,6 +49,9 @@ func Run(op runop.Operation) Operation {
 		})
 		if err != nil {
 			return err
+		}
+		if s.incomplete.Swap(false) { // it was streamed
+			return nil
 		}
 		return s.reply(reply)
 	}

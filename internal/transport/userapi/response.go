@@ -13,7 +13,10 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
-const unknownLength = -1
+const (
+	unknownLength = -1
+	contentJSON   = "application/json"
+)
 
 // response is the body of a successful response, as the net.Conn that a session's send queue
 // writes to. The first write sends the headers. Closing it leaves the connection open, unless

@@ -8,9 +8,11 @@
 package userapi
 
 import (
+	"bytes"
 	"cmp"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -43,13 +45,14 @@ type Endpoint struct {
 type Session struct {
 	clientconn.Session
 	clientconn.HTTPTransport
-	request   *httpapi.Request
-	token     string
-	operation Operation
-	logger    *slog.Logger
-	response  *response
-	started   atomic.Bool
-	failure   error // the reply, if none has begun; set by EncodeClose
+	request    *httpapi.Request
+	token      string
+	operation  Operation
+	logger     *slog.Logger
+	response   *response
+	started    atomic.Bool
+	incomplete atomic.Bool // a streamedReply has begun, and has not ended
+	failure    error       // the reply, if none has begun; set by EncodeClose
 }
 
 // Serve logs the user in with token, which may be empty, and runs the operation. It releases slot.
@@ -64,6 +67,9 @@ func (e Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientco
 		return &httpapi.Error{Err: clienterr.CloseStopping().HTTPError, RetryAfter: clienterr.UpgradeStopping().RetryAfter}
 	}
 	if s.response.hasStarted() {
+		if s.incomplete.Load() {
+			panic(http.ErrAbortHandler) // the client must not take a part for the whole
+		}
 		return nil
 	}
 	return s.failure
@@ -90,22 +96,42 @@ func (s *Session) begin() {
 // reply sends a JSON text, and returns when it is written or the session has ended.
 func (s *Session) reply(content []byte) error {
 	content = append(content, '\n')
-	s.response.setContent("application/json", len(content))
+	s.response.setContent(contentJSON, len(content))
+	s.send(content) // Content-Length shows whether the reply is complete
+	return nil
+}
+
+// send keeps content, and reports whether it was written before the session ended.
+func (s *Session) send(content []byte) bool {
 	for chunk := range slices.Chunk(content, chunkBytes) {
 		s.Outbox().Put(chunk)
 		s.begin()
 		if s.Outbox().WaitDrained(s.Context()); s.Context().Err() != nil {
-			break // Content-Length shows that the reply is incomplete
+			return false
 		}
 	}
-	return nil
+	return true
+}
+
+// streamedReply writes a JSON text of unknown length.
+type streamedReply Session
+
+func (w *streamedReply) Write(p []byte) (int, error) {
+	s := (*Session)(w)
+	if !s.incomplete.Swap(true) {
+		s.response.setContent(contentJSON, unknownLength)
+	}
+	if !s.send(bytes.Clone(p)) {
+		return 0, clienterr.End(clienterr.CloseNormal())
+	}
+	return len(p), nil
 }
 
 // EncodeClose implements clientconn.Transport. It returns the last line of a history that has begun.
 func (s *Session) EncodeClose(closing clienterr.CloseReason) []byte {
 	s.failure = &httpapi.Error{Err: cmp.Or(closing.HTTPError, errInterrupted), RetryAfter: closing.RetryAfter}
 	switch {
-	case !s.Outbox().Seal() || s.response.hasLength():
+	case !s.Outbox().Seal() || s.response.contentType == contentJSON:
 		return nil
 	case closing.HTTPError != nil:
 		return append(clienterr.JSON(closing.HTTPError, closing.RetryAfter), '\n')
