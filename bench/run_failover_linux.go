@@ -1,0 +1,114 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// failoverDeltas is how many deltas each run has. All but the last are saved as chunks.
+	failoverDeltas  = 3
+	failoverTimeout = 2 * time.Minute
+	failoverProbe   = 50 * time.Millisecond
+)
+
+// failover kills the leader of STATUS. Once one run accepts a delta again, all others write at once.
+func (b *runRecovery) failover(ctx context.Context, name string) error {
+	nodes, err := b.startCluster(ctx, b.binaries[name], 3)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		for _, s := range nodes {
+			_ = s.child.cmd.Process.Kill() // without a quorum, a graceful stop is slow
+			s.close()
+			_ = os.RemoveAll(s.dir) // the next cluster has the same directories
+		}
+	}()
+	const firstConversation = 2 // after those of startCluster
+	open := b.opts.Open
+	if err := nodes[0].importConversations(ctx, privateConversations(firstConversation+open, open)[firstConversation:]); err != nil {
+		return err
+	}
+	leads, err := nodes.statusLeader(ctx)
+	if err != nil {
+		return err
+	}
+	s := nodes[(leads+1)%len(nodes)]
+	forEachRun := func(workers int, f func(ctx context.Context, c int) error) error {
+		return loadtest.ForEach(ctx, open, workers, func(ctx context.Context, i int) error {
+			return untilAccepted(ctx, requestTimeout, func(ctx context.Context) error { return f(ctx, firstConversation+i) })
+		})
+	}
+	write := func(id int) func(context.Context, int) error {
+		return func(ctx context.Context, c int) error { return s.appendToRun(ctx, c, "run", id, " token") }
+	}
+	err = forEachRun(setUpWorkers, func(ctx context.Context, c int) error { return s.startRun(ctx, c, "run") })
+	for id := 1; id <= failoverDeltas && err == nil; id++ {
+		if err = forEachRun(setUpWorkers, write(id)); err == nil && id < failoverDeltas {
+			err = sleep(ctx, textSaveDelay)
+		}
+	}
+	if err = cmp.Or(err, nodes[leads].child.cmd.Process.Kill()); err != nil {
+		return err
+	}
+	killedAt, result := time.Now(), RunFailover{Server: name, Open: open}
+	var probes errgroup.Group
+	probe := func(elapsed *time.Duration, f func(context.Context) error) {
+		probes.Go(func() error {
+			defer func() { *elapsed = time.Since(killedAt) }()
+			return untilAccepted(ctx, 2*failoverProbe, f)
+		})
+	}
+	probe(&result.Plain, func(ctx context.Context) error {
+		_, err := requestReply(ctx, s.nc, subjectOf(0), []byte(`{"text":"plain"}`))
+		return err
+	})
+	// Only the leader of RUNS can tell that a run does not exist.
+	probe(&result.Elected, func(ctx context.Context) error { return s.appendToRun(ctx, 1, "unknown", 0, "plain") })
+	probe(&result.FirstRun, func(ctx context.Context) error { return write(failoverDeltas+1)(ctx, firstConversation) })
+	if err := probes.Wait(); err != nil {
+		return err
+	}
+	err = forEachRun(open, write(failoverDeltas+1))
+	result.Every = time.Since(killedAt)
+	b.report.Failovers = append(b.report.Failovers, result)
+	return err
+}
+
+// untilAccepted repeats a request while it times out or fails temporarily.
+func untilAccepted(ctx context.Context, timeout time.Duration, request func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, failoverTimeout)
+	defer cancel()
+	_, err := leader.Retry(ctx, leader.Policy{Timeout: timeout, Delay: failoverProbe, Retryable: leader.IsTransient},
+		func(ctx context.Context) (struct{}, error) { return struct{}{}, request(ctx) })
+	return err
+}
+
+// statusLeader returns the index of the node that leads STATUS.
+func (c cluster) statusLeader(ctx context.Context) (int, error) {
+	nc, err := c[0].connectWithKey("operator", nats.CustomInboxPrefix(status.InboxOperator))
+	if err != nil {
+		return 0, err
+	}
+	defer nc.Close()
+	var info struct{ Cluster struct{ Leader string } }
+	reply, err := requestReply(ctx, nc, "$JS.API.STREAM.INFO.STATUS", nil)
+	if err = cmp.Or(err, json.Unmarshal(reply, &info)); err != nil {
+		return 0, err
+	}
+	var number int
+	_, err = fmt.Sscanf(info.Cluster.Leader, "n%d", &number)
+	return number - 1, err
+}
