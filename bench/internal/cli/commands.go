@@ -27,6 +27,7 @@ var commands = []command{
 	{"publish", "CPU time of publishing over HTTP, against Centrifugo and NATS", runPublish},
 	{"reconnect", "recovery when all clients reconnect at once, against Centrifugo", runReconnect},
 	{"replay", "memory and live latency during long history reads", runReplay},
+	{"run-recovery", "restarts and a failover with many runs, and many readers of one", runRunRecovery},
 	{"runs", "the cost of deltas and idle runs, and the latency of a cancel", runRuns},
 	{"store", "joins, history reads and memory with large stores", runStore},
 	{"tokens", "CPU time per token of streamed text, merged or not, against Centrifugo", runTokens},
