@@ -1,7 +1,9 @@
 package app_test
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -251,5 +253,40 @@ func TestLongPollDoesNotDelayStop(t *testing.T) {
 	// A request that the server had not read yet gets no reply.
 	if reply, _ := io.ReadAll(conn); len(reply) > 0 && !strings.HasPrefix(string(reply), "HTTP/1.1 503 ") {
 		t.Errorf("got %s", reply)
+	}
+}
+
+func TestStalledReaderOfLongRunBlocksNobodyAndSeesFailure(t *testing.T) {
+	t.Parallel()
+	var opts app.Options
+	opts.Runs.TextBytes = 8 << 20 // more than the kernel buffers
+	s := startRunsServer(t, opts)
+	s.service.want(t, "PUT /c/runs/r", `{"attempt":1}`, 200, "")
+	for range 130 {
+		s.service.want(t, "POST /c/statuses", `{"category":"engine","run":"r","append":"a","text":"`+strings.Repeat("x", 60_000)+`"}`, 200, "")
+	}
+	client := &http.Client{Transport: &http.Transport{DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
+		conn, err := net.Dial(network, address)
+		if err != nil {
+			return nil, err
+		}
+		return conn, conn.(*net.TCPConn).SetReadBuffer(128 << 10)
+	}}}
+	var stalled []io.Reader
+	for _, caller := range []adminCaller{s.service, s.alice} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, caller.base+"/c/runs/r", nil)
+		testkit.Must(t, err)
+		request.Header.Set("Authorization", "Bearer "+caller.token)
+		response, err := client.Do(request)
+		testkit.Must(t, err)
+		defer response.Body.Close()
+		stalled = append(stalled, response.Body)
+	}
+	s.bob.want(t, "GET /c/runs/r?cursor=first", "", 200, "xxx")
+	s.service.want(t, "PUT /c/runs/r", `{"attempt":2}`, 200, "") // empties the text
+	for i, body := range stalled {
+		if n, err := io.Copy(io.Discard, body); !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("reader %d got %d bytes and %v", i, n, err)
+		}
 	}
 }

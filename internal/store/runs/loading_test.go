@@ -1,0 +1,160 @@
+package runs_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+func (s *server) leaveWaiting(id, text string) {
+	s.do("", nil, `{"op":"start","run":%q}`, id)
+	s.append(nil, id, "a", "1", text)
+	s.do("", nil, `{"op":"ask","run":%q,"question":"q","text":"Go?"}`, id)
+}
+
+// requestsDuring counts the requests that the service sends to RUNS, and its reads of STATUS.
+func (s *server) requestsDuring(f func()) uint64 {
+	before := s.state.Stats().OutMsgs + s.client.Stats().OutMsgs
+	f()
+	return s.state.Stats().OutMsgs + s.client.Stats().OutMsgs - before
+}
+
+func TestRecoveryMakesNoRequestPerRun(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.PostponeCheckpoints()
+	const conversations = 70
+	each := func(f func(text string)) {
+		for i := range conversations {
+			s.c = status.ConversationID(fmt.Sprint("c", i))
+			f(string(s.c))
+		}
+	}
+	each(func(text string) {
+		s.leaveWaiting("waiting", text)
+		s.complete("ended", text)
+		s.do("", nil, `{"op":"start","run":"running"}`)
+		s.append(nil, "running", "a", "1", text)
+	})
+	testkit.Must(t, s.Checkpoint())
+	each(func(string) { s.append(nil, "running", "a", "2", " in the journal") })
+	before := s.Stats().Bytes
+	// A lookup that is slow on a busy machine falls back to a request per run.
+	testkit.Eventually(t, "a recovery makes few requests", func() bool { return s.requestsDuring(s.restart) < conversations/2 })
+	if s.PostponeCheckpoints(); s.Stats().Bytes != before {
+		t.Errorf("%d bytes are counted, and were %d", s.Stats().Bytes, before)
+	}
+	testkit.Must(t, s.Checkpoint())
+	s.dropHistory()
+	s.restart()
+	each(func(text string) {
+		for id, want := range map[string]string{"waiting": text, "ended": text, "running": text + " in the journal"} {
+			if got := s.get(id).Parts["a"]; got != want {
+				t.Errorf("run %s has %q, want %q", id, got, want)
+			}
+		}
+	})
+}
+
+func TestFirstUseAfterRestartSeesEarlierText(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{TextBytes: 10})
+	s.complete("ended", "text")
+	for _, id := range []string{"retry", "limit", "answer", "resume", "unsaved", "later"} {
+		s.leaveWaiting(id, "Do ")
+	}
+	s.append(nil, "later", "a", "2", "it")
+	testkit.Must(t, s.Checkpoint())
+	before := s.Stats().Bytes
+	if s.restart(); s.Stats().Bytes != before {
+		t.Errorf("%d bytes are counted, and were %d", s.Stats().Bytes, before)
+	}
+	s.Crash()
+	s.storeDirectly(`{"category":"engine","run":"unsaved","append":"a","text":"it"}`, nats.Header{status.HeaderRun: {status.RunHeaderDelta}})
+	s.restart()
+	s.dropHistory()
+
+	s.append(nil, "ended", "a", "1", "text")
+	s.append(status.ErrRunEnded, "ended", "a", "2", "more")
+	s.append(status.ErrRunIDReused, "retry", "a", "1", "other")
+	s.append(status.ErrRunLimit, "limit", "a", "2", "12345678")
+	s.do("alice", nil, `{"op":"answer","run":"answer","question":"q","value":1}`)
+	s.do("", nil, `{"op":"start","run":"resume","attempt":2,"resume":true}`)
+	s.check("a delta", s.publish("engine", `{"run":"resume","attempt":2,"append":"a","text":"it"}`), nil)
+	for _, id := range []string{"retry", "limit", "answer"} {
+		s.append(nil, id, "a", "2", "it")
+	}
+	s.restart()
+	for _, id := range []string{"retry", "limit", "answer", "resume", "unsaved", "later"} {
+		if got := s.get(id); got.Parts["a"] != "Do it" || got.State.Ended() {
+			t.Errorf("run %s is %s with %q", id, got.State, got.Parts["a"])
+		}
+	}
+}
+
+func TestUnloadedRunHasPreviewAndExpires(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.leaveWaiting("r", "The plan is ready")
+	testkit.Must(t, s.Checkpoint()) // recovery loads the runs that are in the journal
+	s.restart()
+	all, err := s.Summaries(t.Context(), []status.ConversationID{s.c}, true)
+	if err != nil || all[0].Preview != "The plan is ready" {
+		t.Errorf("got %+v, %v", all, err)
+	}
+	s.do("", nil, `{"op":"ask","run":"r","question":"brief","text":"Go?","timeout":"300ms"}`)
+	s.restart()
+	testkit.Eventually(t, "the question expires", func() bool {
+		s.Elapse(time.Minute)
+		return s.do("", nil, `{"op":"get","run":"r","parts":false}`).Questions["brief"].State == status.QuestionExpired
+	})
+	if got := s.get("r").Parts["a"]; got != "The plan is ready" {
+		t.Errorf("the text is %q", got)
+	}
+}
+
+func TestDamageFoundOnFirstUseFailsRun(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	ids := []string{"delta", "get", "end"}
+	for _, id := range ids {
+		s.leaveWaiting(id, "Do NOT ")
+	}
+	testkit.Must(t, s.Checkpoint()) // recovery loads the runs that are in the journal
+	s.restart()
+	testkit.Must(t, runs.Purge(t.Context(), s.state, "run.c.*.text"))
+	s.append(status.ErrRunEnded, "delta", "a", "2", "delete")
+	if got := s.get("get"); got.State != status.RunFailed {
+		t.Errorf("the run is %s", got.State)
+	}
+	for _, id := range ids {
+		s.wantFailed(id, "", "missing")
+	}
+}
+
+func TestReadersOfGrowingRunSharePages(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	want, id := "", 0
+	grow := func(text string) {
+		id, want = id+1, want+text
+		s.append(nil, "r", "a", fmt.Sprint(id), text)
+	}
+	read := func() {
+		if got := s.get("r").Parts["a"]; got != want {
+			t.Fatalf("%d bytes, want %d", len(got), len(want))
+		}
+	}
+	for i := range 100 {
+		grow(strings.Repeat(fmt.Sprint(i%10), 10_000))
+	}
+	first := s.requestsDuring(read)
+	testkit.Eventually(t, "a later reader needs fewer requests", func() bool {
+		grow("more")
+		return s.requestsDuring(read) < first/2
+	})
+}
