@@ -122,3 +122,18 @@ func (s *Service) AssumeRetention(maxAge time.Duration) {
 	defer o.mu.Unlock()
 	o.maxAge = maxAge
 }
+
+// InFlight returns the bytes of the statuses that wait for storage, and their limit.
+func (s *Service) InFlight() (bytes, limit int) {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.inFlightBytes, maxInFlightBytes
+}
+
+// AcceptForwarded makes a standalone owner serve StatusSubject.
+func (s *Service) AcceptForwarded() (*nats.Subscription, error) {
+	o := s.owner.Load()
+	err := o.subscribe(o.deps.Ingest, StatusSubject, o.handleForwarded)
+	return o.subs[len(o.subs)-1], errors.Join(err, o.deps.Ingest.Flush())
+}

@@ -30,8 +30,6 @@ const (
 	batchWindow  = time.Millisecond
 
 	checkpointInterval = 2 * time.Second
-	// maxInFlight is how many statuses of a run may wait for storage before Submit blocks.
-	maxInFlight = 8000
 )
 
 // journalEntry is one delta. A journal message is an array of them.
@@ -77,6 +75,7 @@ func (o *owner) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
 	}
 	f.run, f.response = r, response
 	r.awaitingJournal++
+	o.track(f)
 	o.journal.waiting = append(o.journal.waiting, f)
 	pause.Wake(o.journal.wake)
 }
@@ -137,21 +136,6 @@ func (o *owner) nextBatch() (batch []*pendingStatus, entries []journalEntry, mor
 		}
 	}
 	return batch, entries, false
-}
-
-// waitForStorage blocks while too many of a run's statuses are pending, which happens if a
-// publisher does not wait for acknowledgements. The caller must hold mu, which is released
-// while waiting.
-func (o *owner) waitForStorage(c status.ConversationID, id string) {
-	for o.ctx.Err() == nil {
-		e := o.lookup(c, id)
-		if e == nil || e.run == nil || len(e.run.queue)+e.run.awaitingJournal < maxInFlight {
-			return
-		}
-		o.mu.Unlock()
-		pause.For(o.ctx.Done(), batchWindow)
-		o.mu.Lock()
-	}
 }
 
 // startCheckpoint starts a checkpoint in the background if one is due. The caller must hold mu.

@@ -45,6 +45,9 @@ type owner struct {
 	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
 	endedParts map[textKey]parts // cached by partsOf
 	pages      map[pageKey]textPage
+
+	inFlightBytes    int // see maxInFlightBytes
+	overloadLoggedAt time.Time
 }
 
 // run is an open or recently ended run, or a temporary copy of an older one.
@@ -138,6 +141,7 @@ func (o *owner) subscribe(nc *nats.Conn, subject string, h nats.MsgHandler) erro
 	sub, err := nc.Subscribe(subject, h)
 	if err == nil {
 		o.subs = append(o.subs, sub)
+		err = sub.SetPendingLimits(2*maxQueuedStatuses, 2*maxQueuedBytes)
 	}
 	return err
 }

@@ -166,7 +166,9 @@ func (o *owner) handleForwarded(m *nats.Msg) {
 	switch {
 	case statusErr != nil:
 	case o.owner.Load() == o && o.ctx.Err() == nil:
-		taken, statusErr = o.submit(&sub)
+		if statusErr = o.shed(m.Sub, &sub); statusErr == nil {
+			taken, statusErr = o.submit(&sub)
+		}
 	default:
 		taken, statusErr = o.submitWithoutOwner(&sub)
 	}

@@ -36,6 +36,7 @@ type pendingStatus struct {
 	appendedAt uint64 // sequence of a delta that was appended
 	offset     int    // text.length before it
 	size       int
+	tracked    int // its share of owner.inFlightBytes
 	sent       time.Time
 	reply      string        // the publisher's reply subject
 	response   []byte        // nil until known
@@ -46,15 +47,7 @@ type pendingStatus struct {
 func (o *owner) submit(s *submission) (bool, *status.Error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.waitForStorage(s.c, s.fields.Run)
-	e := o.lookup(s.c, s.fields.Run)
-	if e != nil && e.run != nil && e.run.unloaded {
-		r := e.run
-		o.mu.Unlock()
-		_ = o.useText(r) // a failure has ended the term
-		o.mu.Lock()
-		e = o.lookup(s.c, s.fields.Run)
-	}
+	e := o.awaitRun(s.c, s.fields.Run)
 	if e == nil || !e.state.Ended() {
 		for _, id := range s.claims {
 			if o.lookup(s.c, id) != nil {
@@ -93,6 +86,7 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 	case reused != nil:
 		return false, reused
 	case r.closing:
+		o.track(f)
 		r.deferred = append(r.deferred, f)
 		return true, nil
 	case f.part != "" && f.text == "" && !f.replace:
@@ -153,6 +147,7 @@ func duplicateAck(seq uint64) []byte {
 // send publishes to STATUS. The caller must hold mu, so that the queue has the same order as
 // the stream.
 func (o *owner) send(r *run, f *pendingStatus, m *nats.Msg) {
+	o.track(f)
 	o.token++
 	f.run, f.token = r, o.token
 	if len(r.queue) == 0 && !r.deleted {
@@ -218,7 +213,11 @@ func (p *pendingStatus) settle() {
 	}
 }
 
+// finish replies to a status. The caller must hold mu, unless the status was never tracked.
 func (o *owner) finish(f *pendingStatus, response []byte) {
+	if f.tracked != 0 {
+		o.inFlightBytes, f.tracked = o.inFlightBytes-f.tracked, 0
+	}
 	f.response = response
 	f.settle()
 	if f.reply != "" {
