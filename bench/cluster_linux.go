@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	root "github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
@@ -54,7 +53,7 @@ func RunCluster(ctx context.Context, opts ClusterOptions) (report ClusterReport,
 // cluster is one or more nodes. The publisher uses the first.
 type cluster []*statuswireServer
 
-// startCluster starts nodes with the shipped nats.conf and the same keys. It creates conversation
+// startCluster starts nodes with the built-in nats.conf and the same keys. It creates conversation
 // 0 for measuring latency and conversation 1 for measuring throughput.
 func (e *env) startCluster(ctx context.Context, binary string, size int) (_ cluster, err error) {
 	nodes, routes := make(cluster, size), make([]string, size)
@@ -75,7 +74,7 @@ func (e *env) startCluster(ctx context.Context, binary string, size int) (_ clus
 		}
 		if err == nil && size > 1 {
 			s.natsConf = filepath.Join(s.dir, "nats.conf")
-			err = os.WriteFile(s.natsConf, fmt.Appendf(root.DefaultNATSConfig(), "\nserver_name: n%d\ncluster { name: bench, listen: %q, routes: [\"nats://%s\"] }\n",
+			err = os.WriteFile(s.natsConf, fmt.Appendf(nil, "server_name: n%d\ncluster { name: bench, listen: %q, routes: [\"nats://%s\"] }\n",
 				i+1, routes[i], strings.Join(routes, `", "nats://`)), 0o600)
 		}
 		if err != nil {

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"os"
+	"strconv"
+	"strings"
 	"time"
 
+	natsserver "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
@@ -41,7 +43,7 @@ func (b *runRecovery) failover(ctx context.Context, name string) error {
 	if err := nodes[0].importConversations(ctx, privateConversations(firstConversation+open, open)[firstConversation:]); err != nil {
 		return err
 	}
-	leads, err := nodes.statusLeader(ctx)
+	leads, err := nodes[0].awaitLeader(ctx, "STATUS", -1)
 	if err != nil {
 		return err
 	}
@@ -75,8 +77,11 @@ func (b *runRecovery) failover(ctx context.Context, name string) error {
 		_, err := requestReply(ctx, s.nc, subjectOf(0), []byte(`{"text":"plain"}`))
 		return err
 	})
-	// Only the leader of RUNS can tell that a run does not exist.
-	probe(&result.Elected, func(ctx context.Context) error { return s.appendToRun(ctx, 1, "unknown", 0, "plain") })
+	probes.Go(func() error {
+		_, err := s.awaitLeader(ctx, "RUNS", leads)
+		result.Elected = time.Since(killedAt)
+		return err
+	})
 	probe(&result.FirstRun, func(ctx context.Context) error { return write(failoverDeltas+1)(ctx, firstConversation) })
 	if err := probes.Wait(); err != nil {
 		return err
@@ -96,19 +101,31 @@ func untilAccepted(ctx context.Context, timeout time.Duration, request func(cont
 	return err
 }
 
-// statusLeader returns the index of the node that leads STATUS.
-func (c cluster) statusLeader(ctx context.Context) (int, error) {
-	nc, err := c[0].connectWithKey("operator", nats.CustomInboxPrefix(status.InboxOperator))
+// awaitLeader returns the index of the node that leads a stream, once that is not the given one.
+func (s *statuswireServer) awaitLeader(ctx context.Context, stream string, not int) (index int, err error) {
+	nc, err := s.connectWithKey("system", nats.CustomInboxPrefix("_INBOX_system"))
 	if err != nil {
 		return 0, err
 	}
 	defer nc.Close()
-	var info struct{ Cluster struct{ Leader string } }
-	reply, err := requestReply(ctx, nc, "$JS.API.STREAM.INFO.STATUS", nil)
-	if err = cmp.Or(err, json.Unmarshal(reply, &info)); err != nil {
-		return 0, err
-	}
-	var number int
-	_, err = fmt.Sscanf(info.Cluster.Leader, "n%d", &number)
-	return number - 1, err
+	err = untilAccepted(ctx, requestTimeout, func(ctx context.Context) error {
+		var jsz struct{ Data natsserver.JSInfo }
+		reply, err := requestReply(ctx, nc, "$SYS.REQ.SERVER."+nc.ConnectedServerId()+".JSZ", []byte(`{"accounts":true,"streams":true}`))
+		if err = cmp.Or(err, json.Unmarshal(reply, &jsz)); err != nil {
+			return err
+		}
+		for _, account := range jsz.Data.AccountDetails {
+			for _, detail := range account.Streams {
+				if detail.Name != stream || detail.Cluster == nil {
+					continue
+				}
+				number, _ := strconv.Atoi(strings.TrimPrefix(detail.Cluster.Leader, "n"))
+				if index = number - 1; index >= 0 && index != not {
+					return nil
+				}
+			}
+		}
+		return status.ErrUnavailable.Withf("%s has no new leader", stream)
+	})
+	return index, err
 }
