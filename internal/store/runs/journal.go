@@ -28,6 +28,11 @@ const (
 	// apart to batch more deltas. With fewer runs that would only add latency.
 	batchingRuns = 16
 	batchWindow  = time.Millisecond
+	// With at least crowdedRuns, a batch of crowdedBatch deltas is followed by crowdedWindow. A
+	// worker that waits for each acknowledgement can then still send about 200 deltas a second.
+	crowdedRuns   = 128
+	crowdedBatch  = 8
+	crowdedWindow = 4 * time.Millisecond
 
 	checkpointInterval = 2 * time.Second
 )
@@ -84,12 +89,11 @@ func (o *owner) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
 func (o *owner) writeJournal() {
 	for o.ctx.Err() == nil {
 		startedAt := time.Now()
-		switch more, streaming := o.writeBatch(); {
-		case more:
+		more, window := o.writeBatch()
+		if more {
 			continue
-		case streaming >= batchingRuns:
-			time.Sleep(batchWindow - time.Since(startedAt))
 		}
+		time.Sleep(window - time.Since(startedAt))
 		select {
 		case <-o.journal.wake:
 		case <-o.ctx.Done():
@@ -98,8 +102,8 @@ func (o *owner) writeJournal() {
 }
 
 // writeBatch stores waiting deltas and replies to their publishers. It reports whether some did
-// not fit, and how many runs are streaming.
-func (o *owner) writeBatch() (more bool, streaming int) {
+// not fit, and the time from this write to the next.
+func (o *owner) writeBatch() (more bool, window time.Duration) {
 	j := &o.journal
 	j.writeMu.Lock()
 	defer j.writeMu.Unlock()
@@ -117,7 +121,13 @@ func (o *owner) writeBatch() (more bool, streaming int) {
 		}
 		o.finish(f, f.response)
 	}
-	return more, len(o.busy)
+	switch streaming := len(o.busy); {
+	case streaming >= crowdedRuns && len(entries) >= crowdedBatch:
+		window = crowdedWindow
+	case streaming >= batchingRuns:
+		window = batchWindow
+	}
+	return more, window
 }
 
 func (o *owner) nextBatch() (batch []*pendingStatus, entries []journalEntry, more bool) {
@@ -125,6 +135,7 @@ func (o *owner) nextBatch() (batch []*pendingStatus, entries []journalEntry, mor
 	defer o.mu.Unlock()
 	batch, o.journal.waiting = o.journal.waiting, nil
 	size := 0
+	entries = make([]journalEntry, 0, min(len(batch), batchBytes/entryOverhead))
 	for i, f := range batch {
 		if size >= batchBytes {
 			o.journal.waiting = batch[i:]

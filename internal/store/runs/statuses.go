@@ -154,7 +154,8 @@ func (o *owner) send(r *run, f *pendingStatus, m *nats.Msg) {
 		o.busy[r] = struct{}{}
 	}
 	o.pending[f.token], r.queue = f, append(r.queue, f)
-	m.Reply = o.inbox + strconv.FormatUint(f.token, 10)
+	var digits [20]byte
+	m.Reply = o.inbox + string(strconv.AppendUint(digits[:0], f.token, 10))
 	if err := o.deps.Ingest.PublishMsg(m); err != nil {
 		o.fail(err)
 	}
@@ -164,11 +165,11 @@ func (o *owner) send(r *run, f *pendingStatus, m *nats.Msg) {
 // It runs in the read loop of Deps.Ingest, so no goroutine may wait for a reply while holding
 // mu.
 func (o *owner) handleAck(m *inproc.Msg) {
-	name, response := string(m.Subject[len(o.inbox):]), bytes.Clone(m.Data)
+	response := bytes.Clone(m.Data)
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
-	token, _ := strconv.ParseUint(name, 10, 64)
+	token, _ := strconv.ParseUint(string(m.Subject[len(o.inbox):]), 10, 64)
 	active := o.active()
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -184,7 +185,11 @@ func (o *owner) handleAck(m *inproc.Msg) {
 			o.fail(a.Error)
 			return
 		}
-		r.queue[0], r.queue = nil, r.queue[1:]
+		if r.queue[0] = nil; len(r.queue) == 1 {
+			r.queue = r.queue[:0] // keeps its capacity for the next status
+		} else {
+			r.queue = r.queue[1:]
+		}
 		if o.deps.OnSequence != nil {
 			o.deps.OnSequence(a.Seq)
 		}
