@@ -42,6 +42,9 @@ func (f *forwarder) tryForward(r *rawSubmission) bool {
 	if r.needsSlowPath || r.ingest == "" || f.cache == nil || !f.cache.KnowsCategory(r.conversation, r.category) {
 		return false
 	}
+	if b.opts.Runs != nil && looksLikeDelta(r.data) {
+		return false
+	}
 	data, valid := f.normalize(r)
 	r.needsSlowPath = !valid || b.opts.Runs == nil && isEmptyDelta(data) ||
 		b.opts.Runs != nil && b.opts.Runs.Wants(r.conversation, r.category, data) || f.sample(r)

@@ -1,6 +1,7 @@
 package broadcaster
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/statuswire/statuswire/status"
@@ -10,4 +11,10 @@ import (
 // works between Start and Stop.
 func (b *Broadcaster) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
 	return b.checkCategory(localSink{b}.newLookupFunc(ctx), c, status.RunRequests)
+}
+
+// looksLikeDelta guesses from an unvalidated payload that Runs wants it, which saves validating it
+// twice. A wrong guess only selects the slow path.
+func looksLikeDelta(payload []byte) bool {
+	return bytes.Contains(payload, []byte(`append":`)) && bytes.Contains(payload, []byte(`"run":`))
 }
