@@ -66,7 +66,7 @@ func (o *owner) findStatuses(replays []*replay, last uint64) error {
 		}
 		byConversation[p.c][p.id] = p
 	}
-	var all []*selection
+	var all, quiet []*selection
 	for c, byID := range byConversation {
 		s := &selection{filter: status.ConversationSubjects(c), after: last, visit: func(m directget.Message) {
 			if m.Header.Get(status.HeaderRun) != "" {
@@ -77,20 +77,22 @@ func (o *owner) findStatuses(replays []*replay, last uint64) error {
 			}
 		}}
 		for _, p := range byID {
-			s.after = min(s.after, p.after)
+			if s.after = min(s.after, p.after); p.seq > p.after { // the journal shows that it has later statuses
+				s.last = last
+			}
 		}
-		if s.after < last {
-			all = append(all, s)
+		if all = append(all, s); s.last == 0 && s.after < last {
+			quiet = append(quiet, s)
 		}
 	}
 	reader := bulkReader{nc: o.deps.Reads, stream: streamStatus, current: last, filterOf: func(subject string) string {
 		c, _, _ := status.ParseSubject(subject) // any other subject matches no selection
 		return status.ConversationSubjects(c)
 	}}
-	if err := reader.findLast(o.ctx, all); err != nil {
+	if err := reader.findLast(o.ctx, quiet); err != nil {
 		return err
 	}
-	for _, s := range all {
+	for _, s := range quiet {
 		s.last = min(s.last, last)
 	}
 	return reader.read(o.ctx, all)
