@@ -62,6 +62,7 @@ func (in *intake) admit(r *rawSubmission) bool {
 		return false
 	case used > limit:
 		b.counts.dropped.Add(1)
+		b.reportLoss(r)
 		b.overload.Report(0, 1, in.backlog.Longest)
 		return false
 	}

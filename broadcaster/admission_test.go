@@ -162,3 +162,33 @@ func TestLongReplySubjectsStoreNothingElse(t *testing.T) {
 	c.publish(t, 500, "_INBOX."+strings.Repeat("x", 1000))
 	c.wantAllStored(t)
 }
+
+// stalledRuns blocks every status until resume is closed, and counts the lost deltas.
+type stalledRuns struct {
+	broadcaster.Runs
+	resume chan struct{}
+	lost   atomic.Uint64
+}
+
+func (r *stalledRuns) Lost(status.ConversationID, []byte) { r.lost.Add(1) }
+
+func (r *stalledRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
+	<-r.resume
+	return true, nil
+}
+
+func TestDroppedDeltasAreLoggedAndReportedToRuns(t *testing.T) {
+	t.Parallel()
+	runs := &stalledRuns{resume: make(chan struct{})}
+	defer close(runs.resume)
+	h := newFixtureWithOptions(t, broadcaster.Options{MaxPendingBytes: 128 << 10, Runs: runs})
+	nc := h.service(t)
+	for range 3000 {
+		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"run":"r","append":"a","text":"x"}`)))
+	}
+	testkit.Must(t, nc.Flush())
+	testkit.Must(t, h.nc.Flush())
+	if dropped := h.broadcaster.Stats().Dropped; dropped == 0 || dropped != runs.lost.Load() || !strings.Contains(h.log.String(), "dropping statuses") {
+		t.Errorf("dropped %d, reported %d, log:\n%s", dropped, runs.lost.Load(), h.log)
+	}
+}

@@ -84,6 +84,7 @@ func (in *intake) receive(m *inproc.Msg) {
 	}
 	if (b.pendingBytes.Load()+int64(r.size()))/2 > int64(b.opts.MaxPendingBytes) {
 		b.counts.dropped.Add(1)
+		b.reportLoss(&r)
 		b.overload.Report(0, 1, func() string { return string(r.conversation) })
 		return
 	}

@@ -1,6 +1,7 @@
 package broadcaster
 
 import (
+	"bytes"
 	"strings"
 	"time"
 
@@ -26,6 +27,24 @@ type Runs interface {
 // requester.
 type msgRequester interface {
 	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
+}
+
+// lossReceiver is an optional interface that Runs may implement. Lost takes the normalized payload
+// of a delta that was dropped without its worker's knowledge, and must not wait for storage.
+type lossReceiver interface {
+	Lost(c status.ConversationID, payload []byte)
+}
+
+// reportLoss keeps a run from completing without a delta that is not stored because of an overload.
+// A publisher with a reply subject learns of that itself.
+func (b *Broadcaster) reportLoss(r *rawSubmission) {
+	runs, ok := b.opts.Runs.(lossReceiver)
+	if !ok || len(r.reply) > 0 || r.ingest == "" || !bytes.Contains(r.data, []byte("append")) {
+		return
+	}
+	if stored, err := status.Normalize(r.data, r.category, time.Now()); err == nil {
+		runs.Lost(r.conversation, stored.Data)
+	}
 }
 
 // parse is like status.ParseSubmitSubject, but also accepts status.RunRequests as the category.

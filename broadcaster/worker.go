@@ -1,6 +1,9 @@
 package broadcaster
 
-import "sync/atomic"
+import (
+	"cmp"
+	"sync/atomic"
+)
 
 // worker processes the submissions of its share of the conversations, in order.
 type worker struct {
@@ -41,10 +44,9 @@ func (w *worker) process(c *chunk) {
 		r := &c.items[i]
 		switch {
 		case b.tasks.Context().Err() != nil: // Stop timed out
-		case r.refusal != nil:
-			b.reject(r.subject, string(r.reply), r.refusal)
-		case b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
-			b.reject(r.subject, string(r.reply), errOverloaded)
+		case r.refusal != nil, b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
+			b.reject(r.subject, string(r.reply), cmp.Or(r.refusal, errOverloaded))
+			b.reportLoss(r)
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()

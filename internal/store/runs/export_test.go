@@ -137,3 +137,10 @@ func (s *Service) AcceptForwarded() (*nats.Subscription, error) {
 	err := o.subscribe(o.deps.Ingest, StatusSubject, o.handleForwarded)
 	return o.subs[len(o.subs)-1], errors.Join(err, o.deps.Ingest.Flush())
 }
+
+// AcceptLost subscribes the owner to other nodes' losses, as in a cluster.
+func (s *Service) AcceptLost() error {
+	o := s.owner.Load()
+	_, err := s.deps.State.Subscribe(lostSubject, o.handleLost)
+	return err
+}

@@ -78,6 +78,21 @@ func (o *owner) shed(queue *nats.Subscription, s *submission) *status.Error {
 	return errOverloaded
 }
 
+// Lost fails the run of a delta that the broadcaster has dropped without its worker's knowledge.
+func (s *Service) Lost(c status.ConversationID, payload []byte) {
+	if o := s.owner.Load(); o != nil {
+		o.interruptAfterLoss(c, status.RunFieldsOf(payload))
+	} else if s.deps.Clustered { // the broadcaster logs the loss even if no owner receives this
+		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(c)}}, Data: payload})
+	}
+}
+
+func (o *owner) handleLost(m *nats.Msg) {
+	if o.owner.Load() == o {
+		o.interruptAfterLoss(status.ConversationID(m.Header.Get(headerSubject)), status.RunFieldsOf(m.Data))
+	}
+}
+
 // interruptAfterLoss fails the run of a delta that was dropped without its worker's knowledge.
 func (o *owner) interruptAfterLoss(c status.ConversationID, fields status.RunFields) {
 	o.mu.Lock()

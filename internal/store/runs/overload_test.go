@@ -59,3 +59,16 @@ func TestFloodOfDeltasIsBoundedAndNeverDroppedSilently(t *testing.T) {
 	s.append(nil, "answered", "a", "1", "retried")
 	testkit.Eventually(t, "nothing is in flight", func() bool { bytes, _ := s.InFlight(); return bytes == 0 })
 }
+
+func TestRunFailsIfBroadcasterDropsItsDelta(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	testkit.Must(t, s.AcceptLost())
+	deps := s.deps
+	deps.Clustered = true
+	for id, node := range map[string]*runs.Service{"here": s.Service, "elsewhere": runs.New(deps, runs.Options{})} {
+		s.do("", nil, `{"op":"start","run":%q}`, id)
+		node.Lost("c", []byte(delta(id, "a", "1", "lost")))
+		s.wantFailed(id, "", "overloaded")
+	}
+}

@@ -79,7 +79,7 @@ func (o *owner) recover(first bool) error {
 			o.resign()
 			_ = m.Respond(nil)
 		}
-		err := errors.Join(o.deps.State.Publish(electedSubject, nil),
+		err := errors.Join(o.deps.State.Publish(electedSubject, nil), o.subscribe(o.deps.State, lostSubject, o.handleLost),
 			o.subscribe(o.deps.State, resetSubject, reset), o.subscribe(o.deps.Ingest, StatusSubject, o.handleForwarded))
 		if err != nil {
 			return err

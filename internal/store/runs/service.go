@@ -38,6 +38,7 @@ const (
 	requestSubject  = "runs.request"  // account STATE
 	extendedSubject = "runs.extended" // account STATE: requests that release db59649 cannot execute
 	electedSubject  = "runs.elected"  // account STATE: there is a new owner
+	lostSubject     = "runs.lost"     // account STATE: a delta that another node has dropped
 	resetSubject    = "runs.reset"    // account STATE: the streams were replaced
 )
 
