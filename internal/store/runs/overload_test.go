@@ -61,7 +61,6 @@ func TestFloodOfDeltasIsBoundedAndNeverDroppedSilently(t *testing.T) {
 }
 
 func TestRunFailsIfBroadcasterDropsItsDelta(t *testing.T) {
-	t.Parallel()
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	testkit.Must(t, s.AcceptLost())
 	deps := s.deps
@@ -69,6 +68,7 @@ func TestRunFailsIfBroadcasterDropsItsDelta(t *testing.T) {
 	for id, node := range map[string]*runs.Service{"here": s.Service, "elsewhere": runs.New(deps, runs.Options{})} {
 		s.do("", nil, `{"op":"start","run":%q}`, id)
 		node.Lost("c", []byte(delta(id, "a", "1", "lost")))
+		testkit.Eventually(t, "the run ends", func() bool { return s.get(id).State.Ended() })
 		s.wantFailed(id, "", "overloaded")
 	}
 }
