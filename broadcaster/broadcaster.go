@@ -116,7 +116,7 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 	}
 	sub, err := inproc.Subscribe(b.opts.Submissions, status.SubmitSubjects(b.node), "", inproc.Handler{
 		Message: b.intake.receive,
-		Idle:    b.intake.flush,
+		Idle:    b.intake.idle,
 		Closed:  func() { close(b.subClosed) },
 	})
 	if err != nil {

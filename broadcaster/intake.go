@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -66,6 +67,8 @@ type intake struct {
 	closed    bool
 	targets   map[string]*target
 	forwarder *forwarder
+	linger    flow.Linger
+	batch     int // submissions since the last call of idle
 	admission
 }
 
@@ -79,6 +82,7 @@ func (in *intake) receive(m *inproc.Msg) {
 		return
 	}
 	b, r := in.b, rawSubmission{target: in.resolveTarget(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
+	in.batch++
 	if m.Backlog {
 		b.opts.OnBacklog()
 	}
@@ -116,11 +120,16 @@ func (in *intake) enqueue(r rawSubmission) {
 	w.queue.push(r)
 }
 
-// flush writes the statuses that receive has buffered.
-func (in *intake) flush() {
+// idle writes the statuses that receive has buffered, and then may let more accumulate.
+func (in *intake) idle() {
 	in.mu.Lock()
-	defer in.mu.Unlock()
 	in.forwarder.flush()
+	lingers := in.linger.After(in.batch, time.Now()) && in.backlog.Len() == 0
+	in.batch = 0
+	in.mu.Unlock()
+	if nc := in.b.opts.Submissions; lingers && nc != in.b.nc && inproc.Tapped(nc) { // nothing else is delayed
+		time.Sleep(flow.LingerTime)
+	}
 }
 
 // close makes later calls to receive no-ops, and waits until the workers have the backlog.

@@ -6,7 +6,7 @@
 //	             └─────▶ rejected, in a flood            └─ Window ◀┘
 //
 // Pressure shares the length of the fan-out's queues between nodes, and Monitor reports
-// overload to operators.
+// overload to operators. Below the limit, Linger lowers the cost of each status.
 package flow
 
 // Cost returns how many small statuses a status of this size counts for.

@@ -185,3 +185,29 @@ func TestMonitorLogsEachOverloadOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestIntakePausesOnlyWhileThatCostsNoThroughput(t *testing.T) {
+	for name, c := range map[string]struct {
+		gap         time.Duration // between statuses
+		duringPause int           // statuses that arrive meanwhile
+		least, most time.Duration // paused within 10 s
+	}{
+		"quiet":                      {time.Millisecond, 1, 0, 0},
+		"busy":                       {125 * time.Microsecond, 8, 7 * time.Second, 10 * time.Second},
+		"waits for acknowledgements": {125 * time.Microsecond, 0, 0, 300 * time.Millisecond},
+	} {
+		var l flow.Linger
+		var paused time.Duration
+		start, waiting := time.Now(), 0
+		for now := start; now.Sub(start) < 10*time.Second; now = now.Add(c.gap) {
+			if l.After(1+waiting, now) {
+				now, paused, waiting = now.Add(flow.LingerTime), paused+flow.LingerTime, c.duringPause
+			} else {
+				waiting = 0
+			}
+		}
+		if paused < c.least || paused > c.most {
+			t.Errorf("%s: paused for %v", name, paused)
+		}
+	}
+}
