@@ -261,20 +261,39 @@ test-console: build node-deps chromium ## check every view of the console in lig
 	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^TestConsoleInChromium' ./test
 
 .PHONY: bench
-bench: ## run the comparison with Centrifugo and the large stores, three rounds each (about 10 minutes)
-	@$(MAKE) bench-private bench-broadcast bench-reconnect bench-store
+bench: ## compare with Centrifugo, bare JetStream and release db59649 (about 35 minutes)
+	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
+
+BENCH_RELEASE = $(TOOLS)/statuswire-db59649
+OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-overload
+bench-overload: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure delivered against offered rate, and plot it in bin/overload.svg (about 9 minutes)
+	$(OVERLOAD) -before $(BENCH_RELEASE) -svg bin/overload.svg
+	$(OVERLOAD) -servers statuswire -rates 50000 -window 4000
+	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
+
+.PHONY: bench-tokens
+bench-tokens: build client/dist/mod.js $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare CPU per token, with and without merging (about 2 minutes)
+	go run ./bench/cmd tokens -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE) -npm client/dist/server.js
+
+.PHONY: bench-run-recovery
+bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover with many runs, and readers of a long run (about 6 minutes)
+	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
+PRIVATE = $(COMPARE) -publishers 4 -servers jetstream,centrifugo,statuswire
 
 .PHONY: bench-private
-bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with Centrifugo, at 20,000 and 1,000 msg/s (about 2 minutes)
-	$(COMPARE) -rate 20000 -redis redis-server
-	$(COMPARE) -rate 1000
+bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with bare JetStream and Centrifugo, at three rates (about 4 minutes)
+	$(PRIVATE) -rate 20000 -redis redis-server
+	$(PRIVATE) -rate 8000
+	$(PRIVATE) -rate 1000
 
 .PHONY: bench-broadcast
-bench-broadcast: build $(TOOLS)/centrifugo ## compare one subject for all sockets with Centrifugo (about 2 minutes)
-	$(COMPARE) -subjects 1 -sockets 500 -rate 300
-	$(COMPARE) -subjects 1 -sockets 1000 -rate 50
+bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subject for all sockets with Centrifugo (about 2 minutes)
+	$(COMPARE) -subjects 1 -sockets 500 -rate 300 -before $(BENCH_RELEASE)
+	$(COMPARE) -subjects 1 -sockets 1000 -rate 50 -before $(BENCH_RELEASE)
 
 .PHONY: bench-store
 bench-store: build ## measure joins, history and memory with 10,000 and 100,000 conversations (about 2 minutes)
@@ -320,15 +339,15 @@ bench-tracing: build ## compare CPU per status at 1 % sampling, with tracing off
 bench-baseline: build ## compare delivery and idle memory with the binary BEFORE=path (about 4 minutes)
 	@test -n "$(BEFORE)" || { echo "set BEFORE to the path of an older statuswire binary" >&2; exit 2; }
 	go run ./bench/cmd deliver -statuswire $(BIN) -before "$(BEFORE)" -row fanout -servers statuswire
-	go run ./bench/cmd idle -statuswire $(BIN) -before "$(BEFORE)" -row one -only statuswire -after 1s
+	go run ./bench/cmd idle -statuswire $(BIN) -before "$(BEFORE)" -row one -only statuswire -after 1s -hold 25s
 
 .PHONY: bench-reconnect
-bench-reconnect: build $(TOOLS)/centrifugo ## compare 2,000 simultaneous reconnects with Centrifugo (about 6 minutes)
+bench-reconnect: build $(TOOLS)/centrifugo ## compare 2,000 simultaneous reconnects with Centrifugo (about 3 minutes)
 	go run ./bench/cmd reconnect -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-idle
-bench-idle: build $(TOOLS)/centrifugo ## compare memory for 2,000 and 10,000 idle connections with Centrifugo (about 11 minutes)
-	go run ./bench/cmd idle -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+bench-idle: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare memory and CPU of 2,000 and 20,000 idle connections with Centrifugo (about 6 minutes)
+	go run ./bench/cmd idle -rounds 1 -before $(BENCH_RELEASE) -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-latency
 bench-latency: build $(TOOLS)/centrifugo ## compare single-message latency with Centrifugo (about 2 minutes)
@@ -407,6 +426,11 @@ $(TOOLS)/staticcheck:
 # Only for comparison in the benchmarks. It takes a few minutes to build.
 $(TOOLS)/centrifugo:
 	$(LESS_GC) GOBIN=$(TOOLS) go install github.com/centrifugal/centrifugo/v6@$(CENTRIFUGO_VERSION)
+
+# The binary of an earlier commit, built from the git history.
+$(TOOLS)/statuswire-%:
+	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
+		$(LESS_GC) go build -C "$$source" -o $@ ./cmd/statuswire
 
 # Allows a relative path as the target: make .tools/bin/nats.
 .tools/bin/%: $(TOOLS)/% ;

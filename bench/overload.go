@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// OverloadOptions configure RunOverload. Row.Rate and Rounds are ignored.
+// OverloadOptions configure RunOverload. Row.Rate is ignored. Only Statuswire is measured for
+// several Rounds, and the one with the median delivered rate is reported.
 type OverloadOptions struct {
 	Options
 	// Rates are the offered statuses per second. Each gets a new server.
@@ -24,9 +25,9 @@ func DefaultOverload() OverloadOptions {
 		Options: Options{
 			Row:     Row{Name: "overload", Sockets: 1000, Subjects: 1000},
 			Servers: []string{Statuswire, JetStream, Centrifugo}, Publishers: 4,
-			Duration: 5 * time.Second, WarmUp: time.Second,
+			Duration: 5 * time.Second, WarmUp: time.Second, Rounds: 3,
 		},
-		Rates: []int{5000, 10_000, 20_000, 30_000, 50_000, 80_000},
+		Rates: []int{5000, 10_000, 20_000, 30_000, 40_000, 50_000, 80_000},
 	}
 }
 
@@ -35,7 +36,7 @@ func (o OverloadOptions) Validate() error {
 	err := cmp.Or(require(len(o.Rates) > 0, "no rates"), checkRange(o.Publishers, "publishers", 1, 100),
 		require(o.Row.Subjects > 1, "at least 2 subjects are needed: one stays quiet"))
 	for _, rate := range o.Rates {
-		o.Row.Rate, o.Rounds = rate, 1
+		o.Row.Rate = rate
 		err = cmp.Or(err, o.validate(Statuswire, Before, JetStream, Centrifugo))
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -25,15 +26,25 @@ func RunOverload(ctx context.Context, opts OverloadOptions) (report OverloadRepo
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	for _, rate := range opts.Rates {
-		opts.Row.Rate = rate
-		for _, name := range opts.servers() {
+	names := opts.servers()
+	results := make([][]OverloadPoint, len(opts.Rates)*len(names))
+	for round := range opts.Rounds { // the outer loop, because a machine's speed changes over minutes
+		for i := range results {
+			name := names[i%len(names)]
+			if round > 0 && name != Statuswire {
+				continue
+			}
+			opts.Row.Rate = opts.Rates[i/len(names)]
 			point, err := measureOverload(ctx, name, opts)
 			if err != nil {
-				return nil, fmt.Errorf("%s, %d msg/s: %w", name, rate, err)
+				return nil, fmt.Errorf("%s, %d msg/s: %w", name, opts.Row.Rate, err)
 			}
-			report = append(report, point)
+			results[i] = append(results[i], point)
 		}
+	}
+	for _, rounds := range results {
+		slices.SortFunc(rounds, func(a, b OverloadPoint) int { return cmp.Compare(a.Delivered, b.Delivered) })
+		report = append(report, rounds[len(rounds)/2])
 	}
 	return report, nil
 }

@@ -15,6 +15,7 @@ func TestRunOverloadMeasuresAndPlotsEachServer(t *testing.T) {
 	opts := bench.DefaultOverload()
 	opts.Statuswire, opts.Self, opts.Servers = build(t), os.Args[0], []string{bench.Statuswire, bench.JetStream}
 	opts.Row.Sockets, opts.Row.Subjects, opts.Rates, opts.Duration, opts.WarmUp = 5, 5, []int{500}, 200*time.Millisecond, 0
+	opts.Rounds = 1
 	report, err := bench.RunOverload(t.Context(), opts)
 	if err != nil || len(report) != 2 {
 		t.Fatalf("%+v, %v", report, err)

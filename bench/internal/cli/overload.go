@@ -21,6 +21,7 @@ func runOverload(ctx context.Context, f *flags) error {
 	f.int(&opts.Row.StatusBytes, "bytes", "pad statuses to this size")
 	f.BoolVar(&opts.NoReply, "no-reply", false, "publish without reply subjects")
 	f.int(&opts.Window, "window", "limit the unacknowledged statuses per publisher; JetStream clients use 4000")
+	f.rounds(&opts.Rounds)
 	plot := f.String("svg", "", "also plot the curve into this `file`")
 	f.Func("rates", "offered statuses per second, separated by commas (default 5000 to 80000)", func(list string) error {
 		opts.Rates = nil
