@@ -25,6 +25,7 @@ func TestReplacedTextDoesNotAddUp(t *testing.T) {
 	long := strings.Repeat("é\n", 15_000)
 	for i := range 4 {
 		s.append(nil, "r", "long", fmt.Sprint("long", i), long)
+		testkit.Must(t, s.Checkpoint()) // a chunk each: a page ends with a whole chunk, so larger ones could fit in one
 	}
 	first := s.do("", nil, `{"op":"get","run":"r"}`)
 	snapshot := func(i int) string { return strings.Repeat(fmt.Sprintf("%05d", i), 8000) }

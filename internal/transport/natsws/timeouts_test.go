@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
@@ -174,6 +175,7 @@ func TestMissedPongClosesSocket(t *testing.T) {
 		c := dialPipe(t, nil)
 		c.dead.Store(true)
 		c.send(`CONNECT {"auth_token":"24h"}`)
-		c.expectClose(pingInterval+pongTimeout, 1001, "")
+		pingAt := pause.Deadline(c.start, pingInterval) // slightly early, with other sockets' pings
+		c.expectClose(pingAt.Sub(c.start)+pongTimeout, 1001, "")
 	})
 }
