@@ -27,6 +27,7 @@ type Holder struct {
 
 	takenOverAt      time.Time
 	lastSubscribedAt time.Time
+	unblockedAt      time.Time
 
 	closed    bool
 	active    map[string]timedCheckpoint // checkpoints of current subscriptions
@@ -154,6 +155,17 @@ func (h *Holder) Heard() {
 		h.superseded.Store(false)
 		h.entry.dirty = true
 	}
+}
+
+// Blocked records that the connection's input was not read from the given time until now. If that
+// was long, the client may have given up and reconnected, so the queued input proves nothing.
+func (h *Holder) Blocked(since time.Time) {
+	if time.Since(since) < longBlock {
+		return
+	}
+	h.store.mu.Lock()
+	defer h.store.mu.Unlock()
+	h.unblockedAt = time.Now()
 }
 
 // Close keeps the connection's checkpoints for the next connection with the same key. If the

@@ -51,6 +51,10 @@ const (
 	// input may have been queued behind a subscribe, which is slow while the stream has no
 	// leader.
 	lateInputWindow = 5 * time.Second
+	// longBlock is the shortest time after which clients give up on a connection, and
+	// queuedInputWindow how long it takes to read what they had sent by then.
+	longBlock         = time.Second
+	queuedInputWindow = 500 * time.Millisecond
 )
 
 // latestIDs returns the newest maxPredecessors distinct ids, sorted.
@@ -224,6 +228,9 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 // shows that two tabs share a name; the connection then gets a new id without predecessors or
 // successors, and reviveLocked returns true.
 func (h *Holder) reviveLocked() bool {
+	if time.Since(h.unblockedAt) < queuedInputWindow {
+		return false
+	}
 	if h.takenOver && min(time.Since(h.takenOverAt), time.Since(h.lastSubscribedAt)) < lateInputWindow {
 		return false
 	}

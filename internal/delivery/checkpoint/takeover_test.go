@@ -293,6 +293,37 @@ func TestInputQueuedBehindSubscribeDoesNotReviveConnection(t *testing.T) {
 	})
 }
 
+// A client gives up on a SUB that waits for an election, and reconnects to the same node. Its old
+// connection must not count as a second tab, whose position would never advance.
+func TestReconnectDuringBlockedSubscribeKeepsNoOldPosition(t *testing.T) {
+	for name, c := range map[string]struct {
+		blocked, inputAfter time.Duration
+		want                uint64
+	}{
+		"queued input":                     {8 * time.Second, 0, 900},
+		"a second tab, after the election": {8 * time.Second, time.Second, 100},
+		"a second tab, without a delay":    {time.Millisecond, 0, 100},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes := threeNodes(t)
+				old, start := mustOpen(t, nodes["n1"], tabKey), time.Now()
+				setSequence(old, engineSubject(1), 100)
+				time.Sleep(c.blocked)
+				h := mustOpen(t, nodes["n1"], tabKey)
+				wantResumesFrom(t, h, engineSubject(1), 100)
+				old.Blocked(start)
+				time.Sleep(c.inputAfter)
+				old.Heard()
+				old.Close()
+				setSequence(h, engineSubject(1), 900)
+				nodes.Write("n1")
+				wantResumesFrom(t, mustOpen(t, nodes["n2"], tabKey), engineSubject(1), c.want)
+			})
+		})
+	}
+}
+
 func TestStalledNodeDoesNotEraseNewerCheckpoints(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)

@@ -28,6 +28,9 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 // a checkpoint.
 func (s *Session) subscribe(sub *Subscription, connect func() (resumed bool, err error)) (r clienterr.Refusal, ok bool) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
+	if s.resumption != nil {
+		defer s.resumption.holder.Blocked(time.Now())
+	}
 	switch r := s.admit(s.joinWithRetry, sub); {
 	case r.IsTransient():
 		s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
