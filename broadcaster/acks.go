@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,7 +32,10 @@ type ackRouter struct {
 	sub    *nats.Subscription
 	bursts chan struct{} // semaphore for waiters with more than smallBurst statuses
 	// redirected handles the replies to sampled statuses and markers, by the token after prefix.
-	redirected map[string]func(suffix string, reply []byte)
+	redirected map[string]func(number uint64, reply []byte)
+
+	outMu sync.Mutex // guards out
+	out   *inproc.Writer
 
 	mu      sync.Mutex // guards the fields below and the waiters' fields
 	lastID  uint64
@@ -97,7 +101,7 @@ func (a *ackRouter) deliver(subject string, reply []byte) bool {
 	}
 	first, second, _ := strings.Cut(rest, ".")
 	if handle := a.redirected[first]; handle != nil {
-		handle(second, reply)
+		a.relay(second, reply, handle)
 		return true
 	}
 	id, _ := strconv.ParseUint(first, 10, 64)
@@ -109,6 +113,26 @@ func (a *ackRouter) deliver(subject string, reply []byte) bool {
 		w.setOutcome(i, o)
 	}
 	return true
+}
+
+// relay passes a redirected reply to its publisher, however late it is, and then to handle. suffix
+// is a number, followed by the publisher's reply subject if there is one.
+func (a *ackRouter) relay(suffix string, reply []byte, handle func(uint64, []byte)) {
+	first, publisher, _ := strings.Cut(suffix, ".")
+	if len(reply) == 0 { // no responders
+		reply = errUnacknowledged.Response()
+	}
+	if publisher != "" && !a.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
+		a.outMu.Lock()
+		// Data in the buffer of nats.go would put the forwarders on its slower path.
+		if a.out.Publish(publisher, "", nil, reply) == nil {
+			_ = a.out.Flush() // if this fails, the service retries
+		}
+		a.outMu.Unlock()
+	}
+	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
+		handle(number, reply)
+	}
 }
 
 // failFrom fails the statuses from index i onward that have no outcome yet.

@@ -61,9 +61,7 @@ func (in *intake) admit(r *rawSubmission) bool {
 		b.overload.Report(1, 0, in.backlog.Longest)
 		return false
 	case used > limit:
-		b.counts.dropped.Add(1)
-		b.reportLoss(r)
-		b.overload.Report(0, 1, in.backlog.Longest)
+		in.drop(r)
 		return false
 	}
 	all := slices.Concat(r.reply, r.header, r.data)

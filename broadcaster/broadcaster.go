@@ -89,9 +89,13 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		subClosed:   make(chan struct{}),
 		done:        make(chan struct{}),
 	}
-	b.markers = &markers{b: b, out: inproc.NewWriter(nc), pending: map[int64]time.Time{}}
+	b.markers = &markers{b: b, pending: map[int64]time.Time{}}
 	b.rejecter = &rejecter{b: b, queue: newQueue()}
-	b.acks.redirected = map[string]func(string, []byte){tracedToken: b.handleTracedAck, markerToken: b.markers.handleAck}
+	b.acks.redirected = map[string]func(uint64, []byte){
+		tracedToken: func(number uint64, reply []byte) { b.endStoreSpan(number, parseOutcome(reply)) },
+		markerToken: func(marker uint64, _ []byte) { b.markers.confirm(int64(marker)) },
+	}
+	b.acks.out = inproc.NewWriter(nc)
 	b.intake.wake, b.intake.drained = make(chan struct{}, 1), make(chan struct{})
 	b.intake.b, b.intake.forwarder = b, newForwarder(b)
 	for i := range b.workers {
@@ -212,6 +216,6 @@ type lookupFunc func(context.Context, status.ConversationID) ([]status.Category,
 
 func (b *Broadcaster) process(s submission, lookup lookupFunc) {
 	if refusal := b.submit(s, lookup); refusal != nil {
-		b.reject(s.Subject, s.Reply, refusal)
+		b.reject(s.Subject, s.Reply, s.Data, refusal)
 	}
 }

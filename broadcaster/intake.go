@@ -1,6 +1,7 @@
 package broadcaster
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -86,13 +87,11 @@ func (in *intake) receive(m *inproc.Msg) {
 	if m.Backlog {
 		b.opts.OnBacklog()
 	}
+	b.counts.received.Add(1)
 	if (b.pendingBytes.Load()+int64(r.size()))/2 > int64(b.opts.MaxPendingBytes) {
-		b.counts.dropped.Add(1)
-		b.reportLoss(&r)
-		b.overload.Report(0, 1, func() string { return string(r.conversation) })
+		in.drop(&r)
 		return
 	}
-	b.counts.received.Add(1)
 	if !in.admit(&r) {
 		return
 	}
@@ -107,6 +106,13 @@ func (in *intake) receive(m *inproc.Msg) {
 		}
 	}
 	in.enqueue(r)
+}
+
+// drop discards r without a reply. The caller must hold mu.
+func (in *intake) drop(r *rawSubmission) {
+	in.b.counts.dropped.Add(1)
+	in.b.reportLoss(r.subject, unsafeString(r.reply), r.data)
+	in.b.overload.Report(0, 1, func() string { return cmp.Or(in.backlog.Longest(), string(r.conversation)) })
 }
 
 // enqueue passes r to its worker. The caller must hold mu.

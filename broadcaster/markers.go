@@ -3,7 +3,6 @@ package broadcaster
 import (
 	"context"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,8 +27,7 @@ const (
 type markers struct {
 	b *Broadcaster
 
-	mu      sync.Mutex // guards the fields below
-	out     *inproc.Writer
+	mu      sync.Mutex          // guards pending
 	pending map[int64]time.Time // markers with a reply that a publisher waits for
 }
 
@@ -76,25 +73,6 @@ func (m *markers) expireLocked() {
 		if time.Since(sentAt) > ackTimeout {
 			delete(m.pending, marker)
 		}
-	}
-}
-
-// handleAck relays the stream's reply. suffix is the part of its subject after markerToken.
-func (m *markers) handleAck(suffix string, reply []byte) {
-	number, publisher, _ := strings.Cut(suffix, ".")
-	if len(reply) == 0 { // no responders
-		reply = errUnacknowledged.Response()
-	}
-	if publisher != "" && !m.b.acks.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
-		m.mu.Lock()
-		// Data in the buffer of nats.go would put the forwarders on its slower path.
-		if m.out.Publish(publisher, "", nil, reply) == nil {
-			_ = m.out.Flush() // if this fails, the service retries
-		}
-		m.mu.Unlock()
-	}
-	if marker, err := strconv.ParseInt(number, 10, 64); err == nil {
-		m.confirm(marker)
 	}
 }
 

@@ -67,7 +67,7 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 		b.process(m, b.dir.Categories)
 		return
 	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
-		b.reject(m.Subject, m.Reply, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
+		b.reject(m.Subject, m.Reply, m.Data, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
 	p.queues[id] = append(waiting, parkedSubmission{m, b.hold(id, cat)})
@@ -116,7 +116,7 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 		p.count--
 		p.bytes -= m.size
 		if refusal := m.release(); refusal != nil {
-			b.reject(m.Subject, m.Reply, refusal)
+			b.reject(m.Subject, m.Reply, m.Data, refusal)
 			continue
 		}
 		b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })

@@ -71,3 +71,21 @@ func TestLookupDoesNotBlockOtherConversations(t *testing.T) {
 		})
 	}
 }
+
+func TestDeltasLostToDirectoryOutageAreReportedToRuns(t *testing.T) {
+	t.Parallel()
+	runs, release := &stalledRuns{}, make(chan struct{})
+	h := newFixtureWithOptions(t, broadcaster.Options{Workers: 1, QueueLength: 3, Runs: runs})
+	h.dir.mu.Lock()
+	h.dir.uncached = map[status.ConversationID]bool{"c1": true}
+	h.dir.beforeLookup = func(context.Context, status.ConversationID) { <-release }
+	h.dir.mu.Unlock()
+	nc := h.service(t)
+	for range 4 {
+		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"run":"r","append":"a","text":"x"}`)))
+	}
+	testkit.Eventually(t, "the delta beyond the queue limit is reported", func() bool { return runs.lost.Load() == 1 })
+	h.dir.setError(directory.ErrUnavailable)
+	close(release)
+	testkit.Eventually(t, "the deltas whose lookup failed are reported", func() bool { return runs.lost.Load() == 4 })
+}

@@ -55,7 +55,7 @@ func (j *rejecter) run() {
 				j.b.counts.countRejection(errOverloaded)
 				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out
 			} else {
-				j.b.reject(r.subject, string(r.reply), errOverloaded)
+				j.b.reject(r.subject, string(r.reply), nil, errOverloaded)
 			}
 		}
 		_ = out.Flush()

@@ -35,17 +35,23 @@ type lossReceiver interface {
 	Lost(c status.ConversationID, payload []byte)
 }
 
-// reportLoss keeps a run from completing without a delta that is not stored because of an overload.
-// A publisher with a reply subject learns of that itself.
-func (b *Broadcaster) reportLoss(r *rawSubmission) {
+// reportLoss keeps a run from completing without a valid delta that is not stored. A publisher
+// with a reply subject learns of that itself.
+func (b *Broadcaster) reportLoss(subject, reply string, data []byte) {
 	runs, ok := b.opts.Runs.(lossReceiver)
-	if !ok || len(r.reply) > 0 || r.ingest == "" || !bytes.Contains(r.data, []byte("append")) {
+	if !ok || reply != "" || !mayBeDelta(data) {
 		return
 	}
-	if stored, err := status.Normalize(r.data, r.category, time.Now()); err == nil {
-		runs.Lost(r.conversation, stored.Data)
+	c, cat, err := status.ParseSubmitSubject(subject)
+	if err != nil {
+		return
+	}
+	if stored, err := status.Normalize(data, cat, time.Now()); err == nil {
+		runs.Lost(c, stored.Data)
 	}
 }
+
+func mayBeDelta(payload []byte) bool { return bytes.Contains(payload, []byte("append")) }
 
 // parse is like status.ParseSubmitSubject, but also accepts status.RunRequests as the category.
 func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Category, error) {

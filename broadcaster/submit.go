@@ -159,8 +159,11 @@ func originalSubject(subject string) string {
 }
 
 // reject sends the error to the publisher, or logs it if there is no usable reply subject.
-func (b *Broadcaster) reject(subject, reply string, refusal *status.Error) {
+func (b *Broadcaster) reject(subject, reply string, data []byte, refusal *status.Error) {
 	b.counts.countRejection(refusal)
+	if refusal.Retryable() {
+		b.reportLoss(subject, reply, data)
+	}
 	if !isAllowedReplySubject(reply) {
 		b.counts.unanswered.Add(1)
 		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", originalSubject(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)

@@ -82,12 +82,12 @@ func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, 
 }
 
 // awaitAck registers the span and redirects m's reply subject to the broadcaster, unless a
-// limit is reached.
+// limit is reached or m may be a delta without one (see store).
 func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, registered bool) {
 	spans := &b.storeSpans
 	spans.mu.Lock()
 	defer spans.mu.Unlock()
-	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply {
+	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply || m.Reply == "" && mayBeDelta(m.Data) {
 		return 0, false
 	}
 	if spans.open == nil {
@@ -100,21 +100,6 @@ func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, regist
 	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
 	m.Reply = strings.TrimSuffix(b.acks.prefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true
-}
-
-// handleTracedAck relays JetStream's reply to the publisher, even if the span has timed out.
-// suffix is the part of the reply subject after tracedToken.
-func (b *Broadcaster) handleTracedAck(suffix string, reply []byte) {
-	first, publisher, _ := strings.Cut(suffix, ".")
-	if len(reply) == 0 { // no responders
-		reply = errUnacknowledged.Response()
-	}
-	if publisher != "" && !b.acks.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
-		_ = b.nc.Publish(publisher, reply) // if this fails, the service retries
-	}
-	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
-		b.endStoreSpan(number, parseOutcome(reply))
-	}
 }
 
 // endStoreSpan ends a span with the given outcome, unless it has already ended.

@@ -45,8 +45,7 @@ func (w *worker) process(c *chunk) {
 		switch {
 		case b.tasks.Context().Err() != nil: // Stop timed out
 		case r.refusal != nil, b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
-			b.reject(r.subject, string(r.reply), cmp.Or(r.refusal, errOverloaded))
-			b.reportLoss(r)
+			b.reject(r.subject, string(r.reply), r.data, cmp.Or(r.refusal, errOverloaded))
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()

@@ -101,6 +101,6 @@ func (o *owner) interruptAfterLoss(c status.ConversationID, fields status.RunFie
 	if e == nil || e.state == "" || e.state.Ended() || fields.Raw("append") == nil || e.run.rec.checkStatusAttempt(fields) != nil {
 		return
 	}
-	e.run.interrupt(reasonRejected + "the server is overloaded")
+	e.run.interrupt(reasonRejected + "the server was overloaded or unavailable")
 	o.scheduleMaintenance(e.run)
 }
