@@ -46,7 +46,7 @@ func (a *App) followDelivery(tasks *lifecycle.Group, opts *broadcaster.Options) 
 	})
 }
 
-// logDiscards logs when statuses are lost before the broadcaster can read them.
+// logDiscards logs when statuses may be lost before the broadcaster can read them.
 func (a *App) logDiscards(tasks *lifecycle.Group, opts *broadcaster.Options) {
 	nc, backlog := opts.Submissions, make(chan struct{}, 1)
 	opts.OnBacklog = func() { pause.Wake(backlog) }
@@ -57,8 +57,8 @@ func (a *App) logDiscards(tasks *lifecycle.Group, opts *broadcaster.Options) {
 			case <-tasks.Done():
 				return
 			}
-			if id, err := nc.GetClientID(); err == nil && a.engine.Discarding(id) {
-				a.log.Error("overloaded: the NATS server is discarding statuses that arrive faster than they can be read; limit each publisher's unacknowledged statuses")
+			if id, err := nc.GetClientID(); err == nil && a.engine.FarBehind(id) {
+				a.log.Error("overloaded: the NATS server may be discarding statuses that arrive faster than they can be read; limit each publisher's unacknowledged statuses")
 				pause.For(tasks.Done(), time.Second)
 			}
 		}

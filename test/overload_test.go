@@ -180,7 +180,7 @@ func TestFloodOfClusterReachesEdge(t *testing.T) { // not parallel: it saturates
 func TestStatusesThatNATSDiscardsAreLogged(t *testing.T) { // not parallel: it saturates the machine
 	s := startStatuswire(t, "--nats", writeConfig(t, "max_pending: 1MB"))
 	var publishers sync.WaitGroup
-	logged := func() bool { return strings.Contains(s.Log(), "the NATS server is discarding") }
+	logged := func() bool { return strings.Contains(s.Log(), "the NATS server may be discarding") }
 	for range 8 {
 		nc := connectAs(t, s, "service")
 		publishers.Go(func() {

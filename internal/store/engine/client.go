@@ -18,14 +18,14 @@ func (e *Engine) Disconnect(serverID string, clientID uint64) {
 	}
 }
 
-// Discarding reports whether a client is so far behind that the server discards what other clients
-// publish to it. With no_fast_producer_stall, it does so without a log line or a counter, from
-// three quarters of max_pending (nats-server 2.15.3).
-func (e *Engine) Discarding(clientID uint64) bool {
+// FarBehind reports whether more than half of max_pending is waiting for a client. With
+// no_fast_producer_stall, the server discards what others publish to it before that limit is
+// reached, without a log line or a counter.
+func (e *Engine) FarBehind(clientID uint64) bool {
 	srv := e.running()
 	if srv == nil {
 		return false
 	}
 	report, err := srv.Connz(&server.ConnzOptions{CID: clientID})
-	return err == nil && len(report.Conns) == 1 && int64(report.Conns[0].Pending) > e.conf.Server.MaxPending/4*3
+	return err == nil && len(report.Conns) == 1 && int64(report.Conns[0].Pending) > e.conf.Server.MaxPending/2
 }
