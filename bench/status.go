@@ -21,8 +21,22 @@ const (
 	statusSuffix = `"}}`
 )
 
+var statusTemplate = fmt.Appendf(nil, statusFormat, "engine", 0, 0)
+
+// appendStatus avoids fmt, because the load generator shares the processors with the servers.
 func appendStatus(dst []byte, sent time.Duration, number int) []byte {
-	return fmt.Appendf(dst, statusFormat, "engine", int64(sent), number)
+	dst = append(dst, statusTemplate...)
+	numberAt := len(dst) - len(statusSuffix) - numberDigits
+	putDigits(dst[numberAt:][:numberDigits], int64(number))
+	putDigits(dst[numberAt-len(numberPrefix)-sentDigits:][:sentDigits], int64(sent))
+	return dst
+}
+
+// putDigits fills b with the last decimal digits of n, which must not be negative.
+func putDigits(b []byte, n int64) {
+	for i := range slices.Backward(b) {
+		b[i], n = '0'+byte(n%10), n/10
+	}
 }
 
 // padStatus lengthens the text of a status until the status has size bytes. The padding
