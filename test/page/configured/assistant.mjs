@@ -167,11 +167,14 @@ describe("the assistant", { concurrency: true }, () => {
     const send = (tab, verb) => tab.send(`${verb} order ${orders++}`);
     /** Sends whenever the chat is idle, until the condition holds: another turn may be in the way. */
     const provoke = (tab, verb, holds) => eventually(async () => {
+      // In this order: if an answer ended between the two reads, the message would withdraw its question.
+      const isIdle = await tab.transcript();
       if (await holds()) return true;
-      if (await tab.transcript()) await send(tab, verb);
+      if (isIdle) await send(tab, verb);
       return false;
     }, `${holds} in ${tab.id}`);
     const running = async (tab) => (await stored.listRuns(tab.id, { exclusive: "chat", states: ["running"] })).runs.find((run) => !run.cancelRequested);
+    const runsOf = async (id) => Promise.all((await stored.listRuns(id, { limit: 100 })).runs.map((run) => stored.getRun(id, run.id)));
     const meet = async (tab, id) => {
       const pair = [tab, pick(tabs.filter((other) => other !== tab))];
       for (const one of pair) await (await online(one)).go(id);
@@ -186,16 +189,24 @@ describe("the assistant", { concurrency: true }, () => {
       "go offline": (tab) => tab.setOffline(true),
       async "approve in two tabs"(tab) {
         const pair = await meet(tab, pick(cases));
-        let call;
-        await provoke(tab, "Refund", async () => (call = await tab.page.evaluate(() => document.querySelector("[data-state=approval-requested]")?.dataset.call)));
-        const card = `[data-call="${call}"]`;
-        await pair[1].page.locator(card).waitFor();
         const names = ["Approve", ++decisions === 2 ? "Deny" : "Approve"];
-        // A Stop or a kill between a decision and its tool rightly leaves it undone, so the walk waits here.
-        await eventually(async () => {
-          await Promise.all(pair.map((one, n) => one.press(names[n], card)));
-          return pair[0].page.locator(`${card}[data-state^=output-]`).count();
-        }, `the decision of ${card}`);
+        for (let question; !question?.answer; ) {
+          let call;
+          await provoke(tab, "Refund", async () => (call = await tab.page.evaluate(() => document.querySelector("[data-state=approval-requested]")?.dataset.call)));
+          const card = `[data-call="${call}"]`;
+          await pair[1].page.locator(card).waitFor();
+          // A Stop or a kill between a decision and its tool rightly leaves it undone, so the walk waits here.
+          await eventually(async () => {
+            await Promise.all(pair.map((one, n) => one.press(names[n], card)));
+            return pair[0].page.locator(`${card}[data-state^=output-]`).count();
+          }, `the decision of ${card}`);
+          const runs = await runsOf(tab.id);
+          question = runs.flatMap((run) => Object.values(run.questions)).find(({ metadata }) => metadata.tool_call === call);
+          // A message from an earlier step may have been on its way. Nothing else may cost the decision.
+          const newest = runs.find((run) => run.exclusive === "chat");
+          const asking = runs.find((run) => Object.values(run.questions).includes(question));
+          assert.ok(question?.answer || asking?.metadata.turn !== newest.id, `the decision of ${card} was lost`);
+        }
       },
       async stop(tab) {
         await (await online(tab)).go(pick(cases.slice(1))); // nobody ever stops the first case
@@ -230,7 +241,6 @@ describe("the assistant", { concurrency: true }, () => {
 
     // Each tab first shows the case that it is in, as the walk has left it.
     await Promise.all(tabs.map(online));
-    const runsOf = async (id) => Promise.all((await stored.listRuns(id, { limit: 100 })).runs.map((run) => stored.getRun(id, run.id)));
     for (const id of cases) await eventually(async () => (await stored.listRuns(id, { states: ["running"] })).runs.length === 0, `the runs of ${id} to end`);
     const fresh = await Tab.open(t, application, "bob");
     const agree = async (some, read) => {
