@@ -31,7 +31,8 @@ const HeaderTruncated = "Status-Truncated"
 // NormalizeHeader validates the headers of a published status and returns those to store, or
 // nil if there are none. Publishers may use Nats-Msg-Id, traceparent, tracestate and custom
 // names. Status, Status-* and all other Nats-* headers are reserved and rejected in any letter
-// case. published is not modified. The error is an *Error.
+// case. A traceparent, tracestate or baggage that is malformed or does not fit is shortened or
+// dropped instead. published is not modified. The error is an *Error.
 func NormalizeHeader(published map[string][]string, n Normalized, c ConversationID, cat Category) (map[string][]string, error) {
 	if len(published) == 0 && n.ID == "" && n.Priority == "" {
 		return nil, nil
@@ -59,10 +60,12 @@ func NormalizeHeader(published map[string][]string, n Normalized, c Conversation
 type HeaderField struct{ Name, Value []byte }
 
 // Header is like NormalizeHeader, for the status that was last passed to Payload. The
-// publisher's headers keep their order.
+// publisher's headers keep their order, unless trace headers are shortened or dropped.
 func (n *Normalizer) Header(published []HeaderField, c ConversationID, cat Category) ([]HeaderField, error) {
 	if err := checkHeader(published); err != nil {
-		return nil, err
+		if published, err = fitTraceHeaders(published); err != nil {
+			return nil, err
+		}
 	}
 	n.fields, n.text = n.fields[:0], n.text[:0]
 	id := n.id
