@@ -12,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// startTracing starts the export of traces if the OTEL_* variables ask for it. Invalid ones do
-// not prevent the start, since they may be meant for other programs; Options.Report logs them.
+// startTracing starts the export of traces if the OTEL_* variables ask for it. Invalid ones are
+// ignored, and Options.Report logs them.
 func (a *App) startTracing(ctx context.Context) error {
 	settings, _ := tracing.FromEnvironment()
 	if settings == nil {
@@ -32,7 +32,7 @@ func (a *App) startTracing(ctx context.Context) error {
 func tracingWarnings() (all []error) {
 	if _, err := tracing.FromEnvironment(); err != nil {
 		for line := range strings.SplitSeq(err.Error(), "\n") {
-			all = append(all, errors.New("tracing is off: "+line))
+			all = append(all, errors.New(line))
 		}
 	}
 	return all

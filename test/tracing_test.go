@@ -192,7 +192,7 @@ func TestServerWorksWhenTracingFails(t *testing.T) {
 	t.Cleanup(stalled.Close)
 	for headers, logged := range map[string]string{
 		"authorization=hunter2":  "failed to export traces",
-		"authorization: hunter2": "tracing is off: OTEL_EXPORTER_OTLP_HEADERS",
+		"authorization: hunter2": "OTEL_EXPORTER_OTLP_HEADERS: entry 1 is ignored",
 	} {
 		// With these timeouts, the test hangs if anything waits for the collector.
 		env := []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + stalled.URL, "OTEL_EXPORTER_OTLP_HEADERS=" + headers,
@@ -209,5 +209,43 @@ func TestServerWorksWhenTracingFails(t *testing.T) {
 		if err := n.Stop(); err != nil || !strings.Contains(n.Log(), logged) || strings.Contains(n.Log(), "hunter2") {
 			t.Errorf("stopped with %v; want %q and no secret in the log", err, logged)
 		}
+	}
+}
+
+func TestOversizedTraceHeadersDoNotCostStatus(t *testing.T) {
+	t.Parallel()
+	env := []string{"env", "OTEL_EXPORTER_OTLP_ENDPOINT=" + otlptest.Start(t).HTTP, "OTEL_SDK_DISABLED=0"}
+	n := &clusterNode{statuswire: launchWrapped(t, env, t.TempDir()).mustBeReady(t)}
+	publisher, service := newHTTPPublisher(t, n.statuswire, "c1"), connectAs(t, n.statuswire, "service")
+	tab := n.subscribe(t, "alice", "status.c1.engine")
+	state, baggage := "a=1,b="+strings.Repeat("x", 8<<10), "c="+strings.Repeat("x", 8<<10)
+	for _, flags := range []string{"00", "01"} {
+		parent := traceparentOf(1, flags)
+		request := func(subject, body string) {
+			header := nats.Header{"traceparent": {parent}, "tracestate": {state}, "baggage": {baggage}}
+			reply, err := service.RequestMsg(&nats.Msg{Subject: subject, Header: header, Data: []byte(body)}, testkit.WaitLimit)
+			testkit.Must(t, err)
+			if refusal := status.ErrorOf(reply.Data); refusal != nil {
+				t.Fatal(refusal)
+			}
+		}
+		request("status.c1._run", `{"op":"start","run":"r`+flags+`"}`)
+		for _, more := range []string{"", `,"append":"a","run":"r` + flags + `"`} {
+			body := `{"category":"engine","text":"one"` + more + "}\n"
+			request("status.c1.engine", body)
+			for _, kind := range []string{"Content-Type: application/json", ndjsonType} {
+				if reply := publisher.post(t, body, kind, "Traceparent: "+parent, "Tracestate: "+state, "Baggage: "+baggage); reply.Code != 200 {
+					t.Fatal(reply)
+				}
+			}
+			for range 3 {
+				if m, err := tab.NextMsg(testkit.WaitLimit); err != nil || m.Header.Get("traceparent") != parent || m.Header.Get("tracestate") != "a=1" {
+					t.Fatalf("got %v, %v", m, err)
+				}
+			}
+		}
+	}
+	if log := n.Log(); !strings.Contains(log, "OTEL_SDK_DISABLED is ignored") || !strings.Contains(log, "exporting traces") {
+		t.Errorf("tracing is off, or there is no warning: %s", log)
 	}
 }

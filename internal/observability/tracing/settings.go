@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/url"
 	"os"
@@ -26,223 +27,197 @@ const (
 
 // Settings are the checked OTEL_* variables. The SDK reads most of them again itself.
 type Settings struct {
+	environment
 	protocol  string
 	collector string // scheme and host, for the log
 	sampler   sampler
 	secrets   []string // to remove from errors
-	// rewritten holds normalized values for the variables that the SDK cannot parse as given.
-	rewritten map[string]string
 	// ignored names the certificate variables that an http:// endpoint overrides.
 	ignored []string
 }
 
-// FromEnvironment reads the tracing settings from the environment. It returns nil settings if
-// tracing is off or a variable is invalid. The error has one line per invalid variable and
-// never quotes a value. The SDK, by contrast, would log an invalid value, even a secret one,
-// and continue with a default.
-func FromEnvironment() (*Settings, error) {
-	if on, err := enabled(); !on {
-		return nil, err
+// FromEnvironment reads the tracing settings from the environment. They are nil if tracing is
+// off. As the OpenTelemetry specification asks, an invalid variable is treated as unset. warnings
+// has one line for each, and never quotes a value.
+func FromEnvironment() (_ *Settings, warnings error) {
+	s := &Settings{environment: environment{rewritten: map[string]string{}}, collector: "localhost"}
+	if !s.enabled() {
+		return nil, errors.Join(s.warnings...)
 	}
-	s := &Settings{protocol: protocolHTTP, collector: "localhost", rewritten: map[string]string{}}
-	errs := []error{s.readProtocol(), s.readSampler()}
+	s.choice("OTEL_SDK_DISABLED", "true", "false")
+	s.protocol = cmp.Or(s.choice(otlpTracesPrefix+"PROTOCOL", protocolHTTP, protocolGRPC), s.choice(otlpPrefix+"PROTOCOL", protocolHTTP, protocolGRPC), protocolHTTP)
+	insecure := cmp.Or(s.choice(otlpTracesPrefix+"INSECURE", "true", "false"), s.choice(otlpPrefix+"INSECURE", "true", "false")) == "true"
+	// A certificate asks for TLS, even if it turns out to be unreadable.
+	insecure = insecure && !slices.ContainsFunc(certificateVariables(), func(name string) bool { return s.get(name) != "" })
+	s.readSampler()
 	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
-		errs = append(errs,
-			s.readEndpoint(prefix+"ENDPOINT"), s.readHeaders(prefix+"HEADERS"), checkCertificates(prefix),
-			checkChoice(prefix+"INSECURE", "true", "false"), checkCompression(prefix+"COMPRESSION"), s.checkNumber(prefix+"TIMEOUT", 0))
+		s.readEndpoint(prefix+"ENDPOINT", insecure)
+		s.readHeaders(prefix + "HEADERS")
+		s.checkCertificates(prefix)
+		s.choice(prefix+"COMPRESSION", "gzip", "none")
+		s.checkNumber(prefix+"TIMEOUT", 0, math.MaxInt32)
 	}
-	errs = append(errs, s.checkNumber("OTEL_BSP_EXPORT_TIMEOUT", 0)) // 0 is no limit
-	for _, name := range []string{"SCHEDULE_DELAY", "MAX_QUEUE_SIZE", "MAX_EXPORT_BATCH_SIZE"} {
-		errs = append(errs, s.checkNumber("OTEL_BSP_"+name, 1))
-	}
-	for _, name := range []string{
-		"ATTRIBUTE_VALUE_LENGTH", "ATTRIBUTE_COUNT", "SPAN_ATTRIBUTE_VALUE_LENGTH", "SPAN_ATTRIBUTE_COUNT",
-		"SPAN_EVENT_COUNT", "SPAN_LINK_COUNT", "EVENT_ATTRIBUTE_COUNT", "LINK_ATTRIBUTE_COUNT",
-	} {
-		errs = append(errs, s.checkLimit("OTEL_"+name+"_LIMIT"))
-	}
-	_, err := s.readPairs("OTEL_RESOURCE_ATTRIBUTES")
-	if err := errors.Join(append(errs, err)...); err != nil {
-		return nil, err
-	}
+	s.checkLimits()
+	s.checkAttributes()
 	s.ignoreCertificatesWithoutTLS()
-	return s, nil
+	if !s.enabled() {
+		return nil, errors.Join(append(s.warnings, errors.New("tracing is off: there is no valid endpoint"))...)
+	}
+	return s, errors.Join(s.warnings...)
 }
 
 // ignoreCertificatesWithoutTLS ignores the certificate variables if the endpoint's scheme is
 // http. Given both, the SDK would use TLS for gRPC and fail for HTTP.
 func (s *Settings) ignoreCertificatesWithoutTLS() {
-	if !strings.HasPrefix(cmp.Or(getenvLower(otlpTracesPrefix+"ENDPOINT"), getenvLower(otlpPrefix+"ENDPOINT")), "http://") {
+	if !strings.HasPrefix(cmp.Or(s.getLower(otlpTracesPrefix+"ENDPOINT"), s.getLower(otlpPrefix+"ENDPOINT")), "http://") {
 		return
 	}
-	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
-		for _, name := range []string{prefix + "CERTIFICATE", prefix + "CLIENT_CERTIFICATE", prefix + "CLIENT_KEY"} {
-			if getenv(name) != "" {
-				s.rewritten[name], s.ignored = "", append(s.ignored, name)
-			}
+	for _, name := range certificateVariables() {
+		if s.get(name) != "" {
+			s.set(name, "")
+			s.ignored = append(s.ignored, name)
 		}
 	}
 }
 
-func getenv(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+func certificateVariables() (names []string) {
+	for _, prefix := range []string{otlpPrefix, otlpTracesPrefix} {
+		names = append(names, prefix+"CERTIFICATE", prefix+"CLIENT_CERTIFICATE", prefix+"CLIENT_KEY")
+	}
+	return names
+}
 
-// getenvLower is like getenv, for case-insensitive values.
-func getenvLower(name string) string { return strings.ToLower(getenv(name)) }
-
-func enabled() (bool, error) {
-	exporters := strings.Fields(strings.ReplaceAll(getenvLower("OTEL_TRACES_EXPORTER"), ",", " "))
+func (s *Settings) enabled() bool {
+	const name = "OTEL_TRACES_EXPORTER"
+	exporters := strings.Fields(strings.ReplaceAll(s.getLower(name), ",", " "))
 	switch {
-	case getenvLower("OTEL_SDK_DISABLED") == "true", slices.Contains(exporters, "none"):
-		return false, nil
-	case len(exporters) == 0 && getenv(otlpPrefix+"ENDPOINT") == "" && getenv(otlpTracesPrefix+"ENDPOINT") == "":
-		return false, nil
-	case len(exporters) > 0 && !slices.Contains(exporters, "otlp"):
-		return false, errors.New("OTEL_TRACES_EXPORTER must be otlp or none")
+	case s.getLower("OTEL_SDK_DISABLED") == "true", slices.Contains(exporters, "none"):
+		return false
+	case slices.Contains(exporters, "otlp"):
+		return true
+	case len(exporters) > 0:
+		s.ignore(name, "it must be otlp or none")
 	}
-	err := checkChoice("OTEL_SDK_DISABLED", "true", "false")
-	return err == nil, err
+	return s.get(otlpPrefix+"ENDPOINT") != "" || s.get(otlpTracesPrefix+"ENDPOINT") != ""
 }
 
-func (s *Settings) readProtocol() error {
-	name := otlpTracesPrefix + "PROTOCOL"
-	if getenv(name) == "" {
-		name = otlpPrefix + "PROTOCOL"
-	}
-	if getenvLower(name) == protocolGRPC {
-		s.protocol = protocolGRPC
-	}
-	return checkChoice(name, protocolHTTP, protocolGRPC)
-}
-
-func (s *Settings) readSampler() error {
-	const name, argument = "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG"
-	kind, parentBased := strings.CutPrefix(getenvLower(name), "parentbased_")
+func (s *Settings) readSampler() {
+	const argument = "OTEL_TRACES_SAMPLER_ARG"
+	name := s.choice("OTEL_TRACES_SAMPLER", "always_on", "always_off", "traceidratio", "parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio")
+	kind, parentBased := strings.CutPrefix(cmp.Or(name, "parentbased_always_on"), "parentbased_")
 	ratio := 1.0
 	switch {
-	case kind == "":
-		parentBased = true
 	case kind == "always_off":
 		ratio = 0
-	case kind == "traceidratio" && getenv(argument) != "":
-		var err error
-		if ratio, err = strconv.ParseFloat(getenv(argument), 64); err != nil || !(ratio >= 0 && ratio <= 1) {
-			return fmt.Errorf("%s must be a number from 0 to 1, such as 0.01", argument)
+	case kind == "traceidratio" && s.get(argument) != "":
+		if given, err := strconv.ParseFloat(s.get(argument), 64); err == nil && given >= 0 && given <= 1 {
+			ratio = given
+		} else {
+			s.ignore(argument, "it must be a number from 0 to 1, such as 0.01")
 		}
 	}
 	s.sampler = newSampler(parentBased, ratio)
-	return checkChoice(name, "always_on", "always_off", "traceidratio", "parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio")
 }
 
-func (s *Settings) readEndpoint(name string) error {
-	endpoint := getenv(name)
+func (s *Settings) readEndpoint(name string, insecure bool) {
+	endpoint := s.get(name)
 	if endpoint == "" {
-		return nil
+		return
 	}
 	if _, _, err := net.SplitHostPort(endpoint); err == nil && s.protocol == protocolGRPC && !strings.Contains(endpoint, "/") {
 		scheme := "https://"
-		if cmp.Or(getenvLower(otlpTracesPrefix+"INSECURE"), getenvLower(otlpPrefix+"INSECURE")) == "true" {
+		if insecure {
 			scheme = "http://"
 		}
 		endpoint = scheme + endpoint
-		s.rewritten[name] = endpoint
+		s.set(name, endpoint)
 	}
-	u, err := url.Parse(endpoint)
-	switch {
+	switch u, err := url.Parse(endpoint); {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
-		return fmt.Errorf("%s must be a URL that begins with http:// or https://, such as http://collector:4318", name)
+		s.ignore(name, "it must be a URL that begins with http:// or https://, such as http://collector:4318")
 	case u.User != nil || u.RawQuery != "":
-		return fmt.Errorf("%s must have no user, password or query: put credentials in %sHEADERS", name, otlpPrefix)
+		s.ignore(name, "it must have no user, password or query: put credentials in "+otlpPrefix+"HEADERS")
+	default:
+		s.collector = u.Scheme + "://" + u.Host
+		if path := strings.Trim(strings.TrimSuffix(u.EscapedPath(), "/v1/traces"), "/"); path != "" {
+			s.secrets = append(s.secrets, path) // some vendors put a token there
+		}
+		return
 	}
-	s.collector = u.Scheme + "://" + u.Host
-	if path := strings.Trim(strings.TrimSuffix(u.EscapedPath(), "/v1/traces"), "/"); path != "" {
-		s.secrets = append(s.secrets, path) // some vendors put a token there
+	if headers := otlpTracesPrefix + "HEADERS"; name == otlpTracesPrefix+"ENDPOINT" && s.get(headers) != "" {
+		s.ignore(headers, "its credentials would go to another collector")
 	}
-	return nil
 }
 
-func (s *Settings) readHeaders(name string) error {
-	headers, err := s.readPairs(name)
-	for i, h := range headers {
-		if !httpguts.ValidHeaderFieldName(h.key) || !httpguts.ValidHeaderFieldValue(h.value) {
-			return fmt.Errorf("%s: entry %d is not a valid HTTP header", name, i+1)
+const listSyntax = "separate entries with commas, and write %2C for a comma and %25 for a percent sign"
+
+// readHeaders keeps the valid entries.
+func (s *Settings) readHeaders(name string) {
+	var valid []string
+	for i, entry := range s.entries(name) {
+		key, value, ok := parsePair(entry)
+		if !ok || !httpguts.ValidHeaderFieldName(key) || !httpguts.ValidHeaderFieldValue(value) {
+			s.warnings = append(s.warnings, fmt.Errorf("%s: entry %d is ignored: it must be an HTTP header as key=value; %s", name, i+1, listSyntax))
+			continue
 		}
-		if words := strings.Fields(h.value); len(words) > 0 {
-			s.secrets = append(s.secrets, h.value, words[len(words)-1]) // with and without "Bearer"
+		valid = append(valid, entry)
+		if words := strings.Fields(value); len(words) > 0 {
+			s.secrets = append(s.secrets, value, words[len(words)-1]) // with and without "Bearer"
 		}
 	}
-	return err
+	s.set(name, strings.Join(valid, ","))
 }
 
-type pair struct{ key, value string }
-
-// readPairs reads a list of the form key=value,key=value. It skips empty entries, which are left
-// by a script that appends to an unset variable.
-func (s *Settings) readPairs(name string) ([]pair, error) {
-	entries := slices.DeleteFunc(strings.Split(getenv(name), ","), func(entry string) bool { return strings.TrimSpace(entry) == "" })
-	if list := strings.Join(entries, ","); list != getenv(name) {
-		s.rewritten[name] = list
-	}
-	var all []pair
+// checkAttributes discards the whole list if an entry is invalid, as the specification asks.
+func (s *Settings) checkAttributes() {
+	const name = "OTEL_RESOURCE_ATTRIBUTES"
+	entries := s.entries(name)
 	for i, entry := range entries {
-		key, encoded, found := strings.Cut(entry, "=")
-		value, err := url.PathUnescape(encoded)
-		if key = strings.TrimSpace(key); !found || key == "" || err != nil {
-			return nil, fmt.Errorf("%s: entry %d is not key=value: separate entries with commas, and write %%2C for a comma and %%25 for a percent sign", name, i+1)
+		if _, _, ok := parsePair(entry); !ok {
+			s.ignore(name, fmt.Sprintf("entry %d is not key=value; %s", i+1, listSyntax))
+			return
 		}
-		all = append(all, pair{key, strings.TrimSpace(value)})
 	}
-	return all, nil
+	s.set(name, strings.Join(entries, ","))
 }
 
-func checkCertificates(prefix string) error {
-	if file := getenv(prefix + "CERTIFICATE"); file != "" {
+// entries splits a list. It skips empty entries, which are left by a script that appends to an
+// unset variable.
+func (s *Settings) entries(name string) []string {
+	return slices.DeleteFunc(strings.Split(s.get(name), ","), func(entry string) bool { return strings.TrimSpace(entry) == "" })
+}
+
+func parsePair(entry string) (key, value string, ok bool) {
+	key, encoded, found := strings.Cut(entry, "=")
+	value, err := url.PathUnescape(encoded)
+	key = strings.TrimSpace(key)
+	return key, strings.TrimSpace(value), found && key != "" && err == nil
+}
+
+func (s *Settings) checkCertificates(prefix string) {
+	if file := s.get(prefix + "CERTIFICATE"); file != "" {
 		if text, err := os.ReadFile(file); err != nil || !x509.NewCertPool().AppendCertsFromPEM(text) {
-			return fmt.Errorf("%sCERTIFICATE must name a readable file with PEM certificates", prefix)
+			s.ignore(prefix+"CERTIFICATE", "it must name a readable file with PEM certificates")
 		}
 	}
-	if cert, key := getenv(prefix+"CLIENT_CERTIFICATE"), getenv(prefix+"CLIENT_KEY"); cert != "" || key != "" {
-		if _, err := tls.LoadX509KeyPair(cert, key); err != nil {
-			return fmt.Errorf("%sCLIENT_CERTIFICATE and %sCLIENT_KEY must name readable PEM files with a certificate and its key", prefix, prefix)
+	if cert, key := prefix+"CLIENT_CERTIFICATE", prefix+"CLIENT_KEY"; s.get(cert) != "" || s.get(key) != "" {
+		if _, err := tls.LoadX509KeyPair(s.get(cert), s.get(key)); err != nil {
+			s.ignore(cert, "it and "+key+" must name readable PEM files with a certificate and its key")
+			s.set(key, "")
 		}
 	}
-	return nil
 }
 
-func checkChoice(name string, choices ...string) error {
-	if value := getenvLower(name); value != "" && !slices.Contains(choices, value) {
-		return fmt.Errorf("%s must be one of %s", name, strings.Join(choices, ", "))
+func (s *Settings) checkLimits() {
+	const maxSpans = 10_000_000 // the SDK allocates its queue at once
+	s.checkNumber("OTEL_BSP_MAX_QUEUE_SIZE", 1, maxSpans)
+	s.checkNumber("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1, maxSpans)
+	s.checkNumber("OTEL_BSP_SCHEDULE_DELAY", 1, math.MaxInt32)
+	s.checkNumber("OTEL_BSP_EXPORT_TIMEOUT", 0, math.MaxInt32) // 0 is no limit
+	for _, name := range []string{
+		"ATTRIBUTE_VALUE_LENGTH", "ATTRIBUTE_COUNT", "SPAN_ATTRIBUTE_VALUE_LENGTH", "SPAN_ATTRIBUTE_COUNT",
+		"SPAN_EVENT_COUNT", "SPAN_LINK_COUNT", "EVENT_ATTRIBUTE_COUNT", "LINK_ATTRIBUTE_COUNT",
+	} {
+		s.checkNumber("OTEL_"+name+"_LIMIT", -1, math.MaxInt32) // -1 is no limit
 	}
-	return nil
-}
-
-// checkCompression accepts only lower case, as the SDK does.
-func checkCompression(name string) error {
-	if !slices.Contains([]string{"", "gzip", "none"}, getenv(name)) {
-		return fmt.Errorf("%s must be gzip or none", name)
-	}
-	return nil
-}
-
-// trim removes the spaces around a number, which the SDK would not accept.
-func (s *Settings) trim(name string) {
-	if getenv(name) != os.Getenv(name) {
-		s.rewritten[name] = getenv(name)
-	}
-}
-
-func (s *Settings) checkLimit(name string) error {
-	s.trim(name)
-	if _, err := strconv.Atoi(getenv(name)); getenv(name) != "" && err != nil {
-		return fmt.Errorf("%s must be a whole number, or -1 for no limit", name)
-	}
-	return nil
-}
-
-func (s *Settings) checkNumber(name string, minValue int) error {
-	s.trim(name)
-	const maxValue = 10_000_000 // the SDK allocates its queue at once
-	if n, err := strconv.Atoi(getenv(name)); getenv(name) != "" && (err != nil || n < minValue || n > maxValue) {
-		return fmt.Errorf("%s must be a whole number from %d to %d, without a unit; times are in milliseconds", name, minValue, maxValue)
-	}
-	return nil
 }

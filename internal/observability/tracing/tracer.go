@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -35,12 +34,7 @@ type Tracer struct {
 
 // Start begins exporting for the named node. It does not wait for the collector.
 func Start(ctx context.Context, s *Settings, node string, log *slog.Logger) (*Tracer, error) {
-	// The SDK reads the environment whatever its options are, and prints what it cannot parse.
-	for name, value := range s.rewritten {
-		if err := os.Setenv(name, value); err != nil {
-			return nil, err
-		}
-	}
+	defer s.apply()()
 	res, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(
 		attribute.String("service.name", "statuswire"),
 		attribute.String("service.version", buildinfo.Read().Semantic()),

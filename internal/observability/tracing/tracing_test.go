@@ -76,6 +76,7 @@ func TestEnvVarsEnableTracing(t *testing.T) {
 		endpoint + "invalid OTEL_TRACES_EXPORTER=None":                          false,
 		endpoint + "http://c OTEL_SDK_DISABLED=false":                           true,
 		endpoint + "https://c OTEL_EXPORTER_OTLP_PROTOCOL=GRPC":                 true,
+		endpoint + "http://c OTEL_EXPORTER_OTLP_COMPRESSION=GZIP":               true,
 		"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=http://c/v1/traces":                 true,
 		"OTEL_TRACES_EXPORTER=console,otlp":                                     true,
 	} {
@@ -86,11 +87,26 @@ func TestEnvVarsEnableTracing(t *testing.T) {
 	}
 }
 
-func TestInvalidEnvVarErrorsOmitValue(t *testing.T) {
-	for _, entry := range []string{
+func TestInvalidEndpointIsTreatedAsUnset(t *testing.T) {
+	for _, value := range []string{"hunter2:4317", "http://me:hunter2@c", "http://c?key=hunter2", "http://c/%hunter2"} {
+		setEnvironment(t, endpoint+value)
+		if s, err := FromEnvironment(); s != nil || err == nil || !strings.Contains(err.Error(), "tracing is off") || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %v, %v", value, s, err)
+		}
+		setEnvironment(t, endpoint+"http://general", otlpTracesPrefix+"ENDPOINT="+value, otlpTracesPrefix+"HEADERS=key=hunter2")
+		if s, err := FromEnvironment(); err == nil || s.collector != "http://general" || s.get(otlpTracesPrefix+"HEADERS") != "" {
+			t.Errorf("%s: got %v, %v", value, s, err)
+		}
+	}
+}
+
+func TestInvalidEnvVarIsIgnoredWithWarning(t *testing.T) {
+	c := otlptest.Start(t)
+	for i, entry := range []string{
 		"OTEL_SDK_DISABLED=hunter2", "OTEL_TRACES_EXPORTER=hunter2", "OTEL_TRACES_SAMPLER=hunter2",
 		"OTEL_TRACES_SAMPLER_ARG=1%", "OTEL_TRACES_SAMPLER_ARG=NaN", "OTEL_TRACES_SAMPLER_ARG=10",
-		endpoint + "hunter2:4317", endpoint + "http://me:hunter2@c", endpoint + "http://c?key=hunter2", endpoint + "http://c/%hunter2",
+		"OTEL_SDK_DISABLED=0", "OTEL_SDK_DISABLED=1", "OTEL_EXPORTER_OTLP_INSECURE=yes", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=hunter2",
+		"OTEL_BSP_SCHEDULE_DELAY=5s", "OTEL_BSP_EXPORT_TIMEOUT=-1", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE=0",
 		"OTEL_EXPORTER_OTLP_PROTOCOL=http/json", "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=hunter2",
 		"OTEL_EXPORTER_OTLP_HEADERS=Authorization: hunter2", "OTEL_EXPORTER_OTLP_HEADERS=Authorization: hunter2==",
 		"OTEL_EXPORTER_OTLP_TRACES_HEADERS=a=%hunter2", "OTEL_EXPORTER_OTLP_HEADERS=a=hunter2%0Ab",
@@ -98,10 +114,21 @@ func TestInvalidEnvVarErrorsOmitValue(t *testing.T) {
 		"OTEL_EXPORTER_OTLP_CLIENT_KEY=hunter2", "OTEL_BSP_MAX_QUEUE_SIZE=-1", "OTEL_RESOURCE_ATTRIBUTES=hunter2",
 		"OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT=hunter2", "OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT=4k", "OTEL_LINK_ATTRIBUTE_COUNT_LIMIT=1.5",
 	} {
-		setEnvironment(t, endpoint+"http://c", "OTEL_TRACES_SAMPLER=traceidratio", entry)
+		setEnvironment(t, endpoint+c.HTTP, "OTEL_TRACES_SAMPLER=traceidratio", entry)
 		name, _, _ := strings.Cut(entry, "=")
-		if s, err := FromEnvironment(); s != nil || err == nil || !strings.Contains(err.Error(), name) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s: got %v, %v", entry, s, err)
+		s, warning := FromEnvironment()
+		if s == nil || warning == nil || !strings.Contains(warning.Error(), name) || strings.Contains(warning.Error(), "hunter2") {
+			t.Fatalf("%s: got %v, %v", entry, s, warning)
+		}
+		tracer, err := Start(t.Context(), s, "n1", slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatalf("%s: %v", entry, err)
+		}
+		tracer.Validate(span.Parent{}).End(span.Outcome{})
+		flush(t, tracer)
+		tracer.Stop(t.Context())
+		if len(c.Spans()) != i+1 || name+"="+os.Getenv(name) != entry {
+			t.Fatalf("%s: no span was exported, or the environment has changed", entry)
 		}
 	}
 }
