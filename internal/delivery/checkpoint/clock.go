@@ -31,6 +31,11 @@ func adjustForClockSkew(records []record, header nats.Header, createdAt time.Tim
 	}
 	skew := createdAt.Sub(time.UnixMilli(senderMillis))
 	for _, r := range records {
+		if st := r.socket; st != nil {
+			if st.openedAt = st.openedAt.Add(skew); !st.isOpen() {
+				st.closedAt = st.closedAt.Add(skew)
+			}
+		}
 		for subject, cp := range r.checkpoints {
 			if !cp.expiresAt.IsZero() {
 				cp.expiresAt = cp.expiresAt.Add(skew)

@@ -15,7 +15,7 @@ func (s *Store) dueKeys() []Key {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expireLocked(now)
-	var keys []Key
+	keys := s.dueSocketsLocked(now)
 	for key, e := range s.entries {
 		if e.dirty || e.stored && now.Sub(e.writtenAt) >= s.opts.RewriteEvery {
 			keys = append(keys, key)
@@ -46,6 +46,11 @@ func (s *Store) takeRecords(keys []Key) []record {
 	defer s.mu.Unlock()
 	var all []record
 	for _, key := range keys {
+		if e := s.sockets.byKey[key]; e != nil {
+			e.dirty, e.writtenAt = false, now
+			delete(s.urgent, key)
+			all = append(all, e.record())
+		}
 		e := s.entries[key]
 		if e == nil {
 			continue
@@ -121,6 +126,9 @@ func (s *Store) markWriteFailed(records []record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range records {
+		if e := s.sockets.byKey[r.key]; e != nil {
+			e.dirty = true
+		}
 		if e := s.entries[r.key]; e != nil {
 			e.dirty = true
 		}
@@ -137,6 +145,10 @@ func (s *Store) restore(records []record) {
 	}
 	var all []expiringRecord
 	for _, r := range records {
+		if r.socket != nil {
+			s.restoreSocket(r)
+			continue
+		}
 		expiring := expiringRecord{record: r}
 		for subject, cp := range r.checkpoints {
 			if latest := now.Add(s.opts.Keep); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {

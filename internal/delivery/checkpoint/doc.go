@@ -14,4 +14,7 @@
 //
 // When positions conflict, the lower one wins: a client can detect a duplicate by its sequence,
 // but cannot detect a missing status.
+//
+// Phoenix sockets have no name. They are kept in a second table of the Store (socket.go), which
+// the same Keeper persists and shares.
 package checkpoint

@@ -22,6 +22,9 @@ type record struct {
 	ids          []string // ids of those connections, if known
 	predecessors []string // ids of the connections that they took over
 	checkpoints  map[string]timedCheckpoint
+
+	socket *socketState // set, instead of the above, for a Phoenix socket
+	probe  bool         // asks the socket's node to probe it
 }
 
 // wireRecord is the stored form of a record. A stream message has one record per line, and the
@@ -48,6 +51,7 @@ type wireRecord struct {
 	IDs          []string                                            `json:"i,omitempty"`
 	Predecessors []string                                            `json:"o,omitempty"`
 	Checkpoints  map[status.ConversationID]map[string]wireCheckpoint `json:"m,omitempty"`
+	Socket       *wireSocket                                         `json:"phx,omitempty"`
 }
 
 type wireCheckpoint struct {
@@ -80,6 +84,9 @@ func joinSubject(c status.ConversationID, last string) string {
 // appendRecord appends r to dst as one line of JSON.
 func appendRecord(dst []byte, r record) ([]byte, error) {
 	w := wireRecord{User: r.key.User, Name: r.key.Name, Version: r.version, IDs: r.ids, Predecessors: r.predecessors, Checkpoints: map[status.ConversationID]map[string]wireCheckpoint{}}
+	if r.socket != nil {
+		w.Socket = r.socket.wire(r.probe)
+	}
 	if r.connections > 1 {
 		w.Connections = r.connections
 	}
@@ -137,6 +144,9 @@ func readRecord(line []byte) (record, error) {
 	// Do not validate the user id: another version may have stored it under different rules.
 	if w.User == "" || !Resumable(w.Name) || w.Connections < 0 {
 		return record{}, errors.New("checkpoint has an invalid user, name or connection count")
+	}
+	if w.Socket != nil {
+		return record{key: Key{w.User, w.Name}, socket: w.Socket.state(), probe: w.Socket.Probe}, nil
 	}
 	r := record{key: Key{w.User, w.Name}, version: w.Version, connections: max(1, w.Connections), ids: w.IDs, predecessors: w.Predecessors, checkpoints: map[string]timedCheckpoint{}}
 	for c, checkpoints := range w.Checkpoints {

@@ -38,6 +38,7 @@ func TestReadRecordsSkipsOnlyInvalidLines(t *testing.T) {
 }
 
 func FuzzReadRecords(f *testing.F) {
+	f.Add([]byte(`{"u":"alice","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","phx":{"v":1,"r":5,"m":{"c1":{"c":["tool"],"s":{"tool":2}}}}}`))
 	f.Add([]byte(goodRecord))
 	f.Add([]byte(goodRecord + "\n{}\n"))
 	f.Add([]byte(`{"u":"\ud800","n":"6f9619ff-8b86-4a5b-b42d-00cf4fc964ff","m":{"c1":{"*":{"s":{"tool":1},"t":-1}}}}`))

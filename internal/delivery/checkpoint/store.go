@@ -81,6 +81,7 @@ type Store struct {
 	disconnectedByUser map[status.UserID]map[*entry]struct{}
 	urgent             map[Key]struct{} // keys with a subject that has never been written
 	pendingBroadcasts  map[Key][]string // keys to broadcast, with the ids of connections that closed without checkpoints
+	sockets            socketTable
 	clustered          bool
 	version            int64 // version of the last record; increases across restarts
 	stats              Stats
@@ -123,6 +124,7 @@ func New(opts Options) (*Store, error) {
 		disconnectedByUser: map[status.UserID]map[*entry]struct{}{},
 		urgent:             map[Key]struct{}{},
 		pendingBroadcasts:  map[Key][]string{},
+		sockets:            socketTable{byKey: map[Key]*socketEntry{}, byUser: map[status.UserID][]*socketEntry{}},
 		version:            time.Now().UnixMicro(),
 		urgentSignal:       make(chan struct{}, 1),
 		broadcastSignal:    make(chan struct{}, 1),
@@ -136,6 +138,7 @@ func (s *Store) Stats() Stats {
 	s.expireLocked(time.Now())
 	st := s.stats
 	st.Keys, st.Away = len(s.entries), s.disconnected.Len()
+	st.Bytes += s.sockets.bytes
 	return st
 }
 

@@ -68,6 +68,10 @@ func (s *Store) applyRemote(node string, r record) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.socket != nil {
+		s.applySocketLocked(r)
+		return
+	}
 	s.expireLocked(now)
 	e := s.entries[r.key]
 	if e == nil {
@@ -275,6 +279,12 @@ func (s *Store) takeBroadcasts() (all []record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, closedIDs := range s.pendingBroadcasts {
+		if e := s.sockets.byKey[key]; e != nil {
+			r := e.record()
+			r.probe, e.sendProbe = e.sendProbe, false
+			all = append(all, r)
+			continue
+		}
 		e := s.entries[key]
 		if e == nil {
 			e = &entry{key: key} // dropped since it was queued
