@@ -31,8 +31,9 @@ type Source interface {
 // Directory is a cached external directory. It is safe for concurrent use.
 type Directory struct {
 	*cache.Directory
-	kind   Kind
-	source Source
+	kind    Kind
+	source  Source
+	monitor *monitor // nil for an HTTP source
 }
 
 // New returns a directory of the configured kind, which must not be KV. It sends no requests.
@@ -42,11 +43,15 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 		return nil, err
 	}
 	opts.Cache.Timeout = cmp.Or(opts.Cache.Timeout, opts.lookupTimeout())
-	cached, err := cache.New(source, opts.Cache)
-	if err != nil {
+	d := &Directory{kind: opts.Kind, source: source}
+	if s, ok := source.(pingSource); ok {
+		d.monitor = &monitor{pingSource: s}
+		source = d.monitor
+	}
+	if d.Directory, err = cache.New(source, opts.Cache); err != nil {
 		return nil, errors.Join(err, source.Stop(context.Background()))
 	}
-	return &Directory{cached, opts.Kind, source}, nil
+	return d, nil
 }
 
 // Check connects to the directory and reports configuration errors.
@@ -62,8 +67,11 @@ func (d *Directory) WebhookHandler() func(http.Header, []byte) error {
 	return nil
 }
 
-// Stats returns the statistics of an HTTP source, or false for other kinds.
+// Stats returns the statistics of the source, or false for a nil Directory. It may send a probe.
 func (d *Directory) Stats() (httpsource.Stats, bool) {
+	if d != nil && d.monitor != nil {
+		return d.monitor.Stats(), true
+	}
 	if s := d.httpSource(); s != nil {
 		return s.Stats(), true
 	}
@@ -96,5 +104,8 @@ func (d *Directory) Start(ctx context.Context) error { return d.source.Start(ctx
 // Stop cancels lookups and stops watching for changes. It is safe to call twice, or without
 // Start.
 func (d *Directory) Stop(ctx context.Context) error {
+	if d.monitor != nil {
+		d.monitor.tasks.Stop()
+	}
 	return errors.Join(d.Directory.Stop(ctx), d.source.Stop(ctx))
 }

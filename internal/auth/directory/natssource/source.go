@@ -51,6 +51,14 @@ func (s *Source) Check(ctx context.Context) error {
 	return nil
 }
 
+// Ping sends the service a test lookup. Any reply counts, since a service may reject the id.
+func (s *Source) Ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
+	defer cancel()
+	_, err := s.opts.Conn.RequestWithContext(ctx, s.opts.Subject+checkSuffix, wire.EncodeQuery(directory.Query{Conversation: "check"}))
+	return err
+}
+
 // Start starts reporting changes to the listener. The service need not be running yet: it
 // connects to this server, so it can only start later.
 func (s *Source) Start(_ context.Context, listener directory.ChangeListener) error {

@@ -99,6 +99,9 @@ func (s *Source) Stop(context.Context) error {
 	return nil
 }
 
+// Ping runs an empty transaction.
+func (s *Source) Ping(ctx context.Context) error { return s.run(ctx) }
+
 // Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	if q.User != "" {
