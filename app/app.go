@@ -366,7 +366,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
 		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.explainEvidence()}),
-		Members:    a.engine,
+		Members:    clusteradmin.NewRemover(a.peers, a.engine),
 		SyncPurges: a.syncPurges,
 		DeleteRuns: a.runs.Delete,
 		ReadRuns:   a.readRuns,

@@ -53,6 +53,6 @@ func (c *nodeRemoveCommand) Run(ctx context.Context, std streams) error {
 		if err := client.RemoveNode(ctx, c.Name); err != nil {
 			return err
 		}
-		return c.printResult(std.out, admin.NodeRequest{Name: c.Name}, "removed %s: the next node to join takes over its replicas; the name cannot be reused for 5 minutes\n", quoteIfNeeded(c.Name))
+		return c.printResult(std.out, admin.NodeRequest{Name: c.Name}, "removed %s: if it was a data node, the next one to join takes over its replicas, and the name cannot be reused for 5 minutes\n", quoteIfNeeded(c.Name))
 	})
 }

@@ -20,8 +20,7 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 		pending = nil
 		waiting, connected := map[string]bool{}, p.opts.Connected()
 		for _, k := range p.Others() {
-			partitioned := time.Since(k.Heard) > p.opts.silenceTimeout()+p.opts.HelloInterval && connected[k.Name].IsZero()
-			if !done[k.Name] && !partitioned {
+			if !done[k.Name] && !p.partitioned(k.Heard, connected[k.Name]) {
 				pending, waiting[k.Name] = append(pending, k.Name), true
 			}
 		}
@@ -43,4 +42,9 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 			pause.For(ctx.Done(), p.opts.HelloInterval/10)
 		}
 	}
+}
+
+// partitioned takes the time of a node's last message and its entry in Options.Connected.
+func (p *Peers) partitioned(lastSeen, connectedAt time.Time) bool {
+	return time.Since(lastSeen) > p.opts.silenceTimeout()+p.opts.HelloInterval && connectedAt.IsZero()
 }

@@ -15,7 +15,7 @@
 // with, so a running node stays listed as silent however long it has been unreachable from this
 // one.
 //
-//	          hello             bye, or an hour of silence
+//	          hello             bye, Forget, or a silent hour
 //	unknown ─────────▶ alive ◀─────────────────────────────────▶ forgotten
 //	                    │ ▲     3 s of silence
 //	                    ▼ │     hello, or any other message

@@ -60,6 +60,7 @@ type member struct {
 	duplicateName bool      // two running nodes have this name
 	clock         skewDetector
 	contacts      []string // nodes listed in its last hello
+	removed       bool     // passed to Forget since its last hello
 }
 
 // inheritFrom carries state over from the node's previous record, which may be nil. A new start
@@ -115,16 +116,30 @@ type Stats struct {
 	Others map[string]bool // by node name; false if the node is silent
 }
 
+// lostEdgeRetention is how long Stats includes an edge that no data node is in contact with.
+// Edges are routinely replaced under new names, so it is shorter than the delay of the alert
+// StatuswireNodeUnreachable. An edge that is only partitioned raises that alert itself.
+const lostEdgeRetention = time.Minute
+
 // Stats returns the current membership.
 func (p *Peers) Stats() Stats {
 	if p.Alone() {
 		return Stats{}
 	}
-	s := Stats{Self: p.self.Name, Others: map[string]bool{}}
-	for _, k := range p.Others() {
-		s.Others[k.Name] = !k.Silent
+	return Stats{Self: p.self.Name, Others: p.reachability()}
+}
+
+func (p *Peers) reachability() map[string]bool {
+	up := map[string]bool{}
+	for _, name := range p.Reported() {
+		up[name] = false
 	}
-	return s
+	for _, k := range p.Others() {
+		if k.Stores || time.Since(k.Heard) < lostEdgeRetention {
+			up[k.Name] = !k.Silent
+		}
+	}
+	return up
 }
 
 func (p *Peers) silentLocked(m *member, now time.Time) bool {

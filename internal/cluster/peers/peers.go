@@ -62,12 +62,14 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	if self.Name == "" || strings.ContainsAny(self.Name, ".*> \t\r\n") {
 		return nil, fmt.Errorf("peers: node name %s is not a valid subject token", status.Quote(self.Name))
 	}
-	return &Peers{
+	p := &Peers{
 		nc: nc, opts: options.Fill(opts, DefaultOptions()), self: self, others: map[string]*member{},
 		departed:    map[string]time.Time{},
 		subscribers: map[string][]func(string, []byte){},
 		handlers:    map[string]func(context.Context, []byte) (any, error){},
-	}, nil
+	}
+	Handle(p, kindForget, func(_ context.Context, node string) (bool, error) { return p.markRemoved(node), nil })
+	return p, nil
 }
 
 // Alone reports whether the node runs without a cluster.
@@ -127,6 +129,7 @@ func (p *Peers) helloLoop() {
 	p.sendHello()
 	for range pause.Ticks(p.tasks.Done(), p.opts.HelloInterval) {
 		p.pruneSilent()
+		p.pruneRemoved()
 		p.sendHello()
 	}
 }

@@ -30,17 +30,17 @@ var (
 
 // Members lists the cluster's data nodes by server_name.
 type Members struct {
-	Running []string
-	Gone    []string // not connected to this node
-	Quorum  int      // the number that must be running
+	Running []string `json:"running"`
+	Gone    []string `json:"gone"`   // not connected to this node
+	Quorum  int      `json:"quorum"` // the number that must be running
 }
 
 // Members returns the current data nodes, as seen by this server.
-func (e *Engine) Members() (Members, error) { return e.members("") }
+func (e *Engine) Members() (Members, error) { return MembersNaming(e, "") }
 
-// members is like Members, but also resolves the peer ID of the name known. nats-server has
+// MembersNaming is like Members, but also resolves the peer ID of the name known. nats-server has
 // only the peer ID of a node that has been down since this server started.
-func (e *Engine) members(known string) (m Members, err error) {
+func MembersNaming(e *Engine, known string) (m Members, err error) {
 	srv := e.running()
 	if srv == nil {
 		return m, ErrNotRunning
@@ -75,10 +75,17 @@ func (e *Engine) members(known string) (m Members, err error) {
 // as soon as a node with another name is available. The same name is rejected for five minutes
 // (nats-server 2.15.2).
 func (e *Engine) RemoveMember(ctx context.Context, name string) error {
-	m, err := e.members(name)
-	switch {
-	case err != nil:
+	m, err := MembersNaming(e, name)
+	if err != nil {
 		return err
+	}
+	return RemoveMemberOf(ctx, e, m, name)
+}
+
+// RemoveMemberOf is like RemoveMember, given a data node's result of MembersNaming. It also
+// works on an edge.
+func RemoveMemberOf(ctx context.Context, e *Engine, m Members, name string) error {
+	switch {
 	case slices.Contains(m.Running, name):
 		return fmt.Errorf("%s: %w", name, ErrMemberRunning)
 	case !slices.Contains(m.Gone, name):
