@@ -86,6 +86,8 @@ type App struct {
 	gatewayUp atomic.Bool
 	// calloutUp is set once the callout can be notified of key changes.
 	calloutUp atomic.Bool
+	// componentsUp is set while a scrape can read the components' statistics.
+	componentsUp atomic.Bool
 
 	engine            *engine.Engine
 	readiness         *readiness.Readiness
@@ -202,8 +204,8 @@ func New(opts Options) (*App, error) {
 }
 
 // Start starts all components and returns when clients and services can connect. After an error
-// nothing is left running. In a cluster it waits for the other nodes until ctx ends; /healthz
-// and /readyz respond in the meantime.
+// nothing is left running. In a cluster it waits for the other nodes until ctx ends; /healthz,
+// /readyz and /metrics respond in the meantime.
 func (a *App) Start(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -217,6 +219,7 @@ func (a *App) Start(ctx context.Context) error {
 	}{
 		{"certificate", a.startCertificate},
 		{"HTTP listener", a.startStartupServer},
+		{"metrics listener", a.startMetrics},
 		{"NATS server", a.startEngine},
 		{"tracing", a.startTracing},
 		{"recovery of an interrupted restore", a.resumeRestore},
@@ -240,7 +243,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"backup service", a.startBackup},
 		{"storage watchdog", a.startStorage},
 		{"quorum monitor", a.startQuorum},
-		{"metrics listener", a.startMetrics},
+		{"metrics of the components", a.startComponentMetrics},
 		{"admin API", a.startAdminHTTP},
 		{"HTTP server", a.startHTTP},
 		{"delivery of webhooks", a.startWebhooks},

@@ -154,10 +154,14 @@ func TestFailedStartCleansUp(t *testing.T) {
 	}
 	defer taken.Close()
 	dir := t.TempDir()
-	a := newApp(t, app.Options{DataDir: dir, Metrics: taken.Addr().String()})
-	err = a.Start(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "metrics listener") || !strings.Contains(err.Error(), taken.Addr().String()) {
-		t.Fatalf("got %v", err)
+	for component, opts := range map[string]app.Options{ // one of the first to start, and one of the last
+		"metrics listener": {DataDir: dir, Metrics: taken.Addr().String()},
+		"admin API":        {DataDir: dir, AdminHTTP: taken.Addr().String()},
+	} {
+		err = newApp(t, opts).Start(t.Context())
+		if err == nil || !strings.Contains(err.Error(), component) || !strings.Contains(err.Error(), taken.Addr().String()) {
+			t.Fatalf("got %v", err)
+		}
 	}
 	if _, err := os.Stat(filepath.Join(dir, app.EndpointsFile)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("endpoints.json was written: %v", err)

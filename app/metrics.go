@@ -47,6 +47,16 @@ func (a *App) startMetrics(context.Context) error {
 	return nil
 }
 
+// startComponentMetrics adds the components' statistics to the scrapes, until they stop.
+func (a *App) startComponentMetrics(context.Context) error {
+	a.componentsUp.Store(true)
+	a.steps.add("stop reading the components' metrics", func(context.Context) error {
+		a.componentsUp.Store(false)
+		return nil
+	})
+	return nil
+}
+
 // listenPrivate listens on the address of a setting. If that is the default address and it is
 // in use, it picks a free port and calls onFallback. Any other address must be available.
 func (a *App) listenPrivate(setting, addr, defaultAddr string, onFallback func(addr string, cause error)) (net.Listener, error) {

@@ -45,12 +45,13 @@ func (a *App) startPresence(ctx context.Context) error {
 	return a.steps.start(ctx, a.presence, "stop presence tracking")
 }
 
-// newMetrics creates the metrics registry. Its sources exist by the first scrape, because the
-// listeners start last.
+// newMetrics creates the metrics registry.
 func (a *App) newMetrics() *metrics.Metrics {
 	return metrics.New(metrics.Options{
 		Logger: a.log,
 		Sources: metrics.Sources{
+			Ready:             func() bool { return a.Ready() == nil },
+			Running:           a.componentsUp.Load,
 			Gateway:           func() metrics.GatewayStats { return figures.Gateway(a.gateway, a.calloutConns) },
 			Fanout:            func() metrics.FanoutStats { return figures.Fanout(a.fanout) },
 			Callout:           func() metrics.CalloutStats { return figures.Callout(a.calloutStats()) },
@@ -64,6 +65,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			Storage:           a.storageStats,
 			CertificateExpiry: a.certificateExpiry,
 			Nodes:             func() metrics.NodeStats { return metrics.NodeStats(a.peers.Stats()) },
+			MissingDataNodes:  a.missingDataNodes,
 			Directory:         a.directoryStats,
 			Polling:           func() (polling, ok bool) { return a.externalDirectory.Polling() },
 			Server:            func() (metrics.ServerStats, error) { return figures.Server(a.engine) },
@@ -92,6 +94,11 @@ func (a *App) serverSubscriptions(clientID uint64) ([]fanout.Interest, error) {
 		all[i] = fanout.Interest(s)
 	}
 	return all, err
+}
+
+func (a *App) missingDataNodes() (int, bool) {
+	members, err := a.engine.Members()
+	return len(members.Gone), err == nil
 }
 
 func (a *App) directoryStats() (metrics.DirectoryStats, bool) {

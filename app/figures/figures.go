@@ -38,6 +38,12 @@ func Fanout(f *fanout.Fanout) metrics.FanoutStats {
 // callout.
 func Callout(s authcallout.Stats) metrics.CalloutStats {
 	denied := make(map[string]uint64, len(s.Denied))
+	// The alert StatuswireLoginsFailing needs an initial zero to see the first failures.
+	for _, cause := range []authcallout.Cause{
+		authcallout.CauseIdentity, authcallout.CauseDirectory, authcallout.CauseTimeout, authcallout.CauseQueueFull, authcallout.CauseInternal,
+	} {
+		denied[string(cause)] = 0
+	}
 	for cause, n := range s.Denied {
 		denied[string(cause)] = n
 	}

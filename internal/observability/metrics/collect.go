@@ -35,6 +35,12 @@ func (c *collector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector. It reads every non-nil source.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	to, s := emitter(ch), c.sources
+	if s.Ready != nil {
+		to.gauge("statuswire_ready", "1 if /readyz passes, else 0.").set(boolToFloat(s.Ready()))
+	}
+	if s.Running != nil && !s.Running() {
+		return
+	}
 	if s.Gateway != nil {
 		to.gateway(s.Gateway())
 	}
@@ -77,6 +83,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if s.Nodes != nil {
 		to.nodes(s.Nodes())
+	}
+	if s.MissingDataNodes != nil {
+		if n, ok := s.MissingDataNodes(); ok {
+			to.gauge("statuswire_data_nodes_missing", "Data nodes that are stopped or unreachable, and not removed; only on the data nodes of a cluster.").set(float64(n))
+		}
 	}
 	if s.Directory != nil {
 		if directory, ok := s.Directory(); ok {

@@ -10,7 +10,7 @@ func (to emitter) nodes(s NodeStats) {
 	if s.Self == "" {
 		return
 	}
-	nodeUp := to.gauge("statuswire_node_up", "1 if the node was seen in the last seconds, else 0; absent without a cluster.", "node", "self")
+	nodeUp := to.gauge("statuswire_node_up", "1 if the node was seen in the last seconds, else 0; absent without a cluster, and a minute after an edge is lost.", "node", "self")
 	nodeUp.set(1, s.Self, "true")
 	for name, up := range s.Others {
 		nodeUp.set(boolToFloat(up), name, "false")
@@ -18,7 +18,7 @@ func (to emitter) nodes(s NodeStats) {
 }
 
 func (to emitter) directory(s DirectoryStats) {
-	to.gauge("statuswire_directory_up", "1 if the directory backend responds, else 0; absent unless directory.kind is http.").set(boolToFloat(!s.Down))
+	to.gauge("statuswire_directory_up", "1 if the directory backend responds, else 0; absent with the built-in directory.").set(boolToFloat(!s.Down))
 	requests := to.counter("statuswire_directory_questions_total", "Directory backend requests, by result: answered or failed.", "result")
 	requests.set(float64(s.Answered), "answered")
 	requests.set(float64(s.Failed), "failed")

@@ -21,6 +21,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // allSources returns sources that report a different value for each metric.
 func allSources() metrics.Sources {
 	return metrics.Sources{
+		Ready:            func() bool { return true },
+		MissingDataNodes: func() (int, bool) { return 1, true },
 		Gateway: func() metrics.GatewayStats {
 			return metrics.GatewayStats{Credentials: 1, IdleGrants: 49, IdleBytes: 50, Links: 2, LinksKept: 3, SlowCloses: 4, Shed: 6, Sheltered: 5, Resumed: 48}
 		},

@@ -6,6 +6,11 @@ import "time"
 // source are omitted. The stats types are declared here because this package must not import
 // the components.
 type Sources struct {
+	// Ready reports whether /readyz passes.
+	Ready func() bool
+	// Running reports whether the sources below may be called. Default: always.
+	Running func() bool
+
 	Gateway     func() GatewayStats
 	Fanout      func() FanoutStats
 	Callout     func() CalloutStats
@@ -21,7 +26,9 @@ type Sources struct {
 	// CertificateExpiry returns when the current certificate expires, or zero if there is none.
 	CertificateExpiry func() time.Time
 	Nodes             func() NodeStats
-	// Directory returns false unless an external HTTP directory is configured.
+	// MissingDataNodes returns false unless this is a data node of a cluster.
+	MissingDataNodes func() (int, bool)
+	// Directory returns false unless an external directory is configured.
 	Directory func() (DirectoryStats, bool)
 	// Polling reports whether a PostgreSQL directory is being polled. ok is false unless
 	// notifications are configured.
