@@ -100,7 +100,6 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *
 	conversations.Mount(api, a.gateway.API())
 	page := web.Handler()
 	mux := a.healthRoutes()
-	mux.Handle("/metrics", httpapi.GetOnly(a.metricsOnHTTP()))
 	mux.Handle("/v1/openapi.json", httpapi.GetOnly(http.HandlerFunc(openapi.Serve)))
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", api)
@@ -131,6 +130,7 @@ func (a *App) healthRoutes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("/healthz", httpapi.GetOnly(http.HandlerFunc(a.healthz)))
 	mux.Handle("/readyz", httpapi.GetOnly(http.HandlerFunc(a.readyz)))
+	mux.Handle("/metrics", httpapi.GetOnly(a.metricsOnHTTP()))
 	return mux
 }
 

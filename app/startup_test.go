@@ -29,10 +29,16 @@ func isUnavailableError(err error) bool {
 // The test starts one node of a three-node cluster.
 func TestNodeReportsWaitingForCluster(t *testing.T) {
 	t.Parallel()
+	t.Run("metrics listener", func(t *testing.T) { testWaitingForCluster(t, addresstest.Free(t)) })
+	t.Run("metrics on HTTP", func(t *testing.T) { testWaitingForCluster(t, app.MetricsOnHTTP) })
+}
+
+func testWaitingForCluster(t *testing.T, metrics string) {
+	t.Parallel()
 	http1, nats1, route := addresstest.Free(t), addresstest.Free(t), addresstest.Free(t)
 	conf := fmt.Appendf(statuswire.DefaultNATSConfig(), "\nserver_name: n1\ncluster { name: c, listen: %q, routes: [\"nats://%s\", \"nats://127.0.0.1:1\", \"nats://127.0.0.1:2\"] }\n", route, route)
 	dir := t.TempDir()
-	a, err := app.New(app.Options{DataDir: dir, HTTP: http1, Engine: engine.Options{Config: conf, Listen: nats1}})
+	a, err := app.New(app.Options{DataDir: dir, HTTP: http1, Metrics: metrics, Engine: engine.Options{Config: conf, Listen: nats1}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,6 +84,13 @@ func TestNodeReportsWaitingForCluster(t *testing.T) {
 		if resp.StatusCode != want.code || !strings.Contains(body, want.body) || want.code == 503 && path != "/readyz" && resp.Header.Get("Retry-After") == "" {
 			t.Errorf("%s: %s, Retry-After %q, %q; want %v", path, resp.Status, resp.Header.Get("Retry-After"), body, want)
 		}
+	}
+
+	if metrics == app.MetricsOnHTTP {
+		metrics = http1
+	}
+	if _, body := get(t, "http://"+metrics+"/metrics"); !strings.Contains(body, "\nstatuswire_ready 0\n") || !strings.Contains(body, "\nstatuswire_build_info{") {
+		t.Errorf("metrics during startup:\n%s", body)
 	}
 
 	login, err := nats.NkeyOptionFromSeed(keys.ServiceFile(dir))
