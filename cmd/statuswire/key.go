@@ -37,6 +37,7 @@ type keyCreateCommand struct {
 	ActForUsers         bool       `help:"Let a service key cancel runs and answer questions in the name of any user who has access."`
 	ManageConversations bool       `help:"Let a service key create, change and delete its conversations on the public HTTP port. Needs --bearer."`
 	Bearer              bool       `help:"Print a bearer token for the HTTP API, once, instead of writing an nkey for NATS."`
+	PrintSeed           bool       `help:"Print the nkey seed, once, instead of writing it to the data directory. Use this in a container."`
 }
 
 func (c *keyCreateCommand) request(public string) admin.CreateKeyRequest {
@@ -57,6 +58,12 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	}
 	if c.ManageConversations && !c.Bearer {
 		return &usageError{"--manage-conversations requires --bearer: over NATS, use --role manager"}
+	}
+	if c.Bearer && c.PrintSeed {
+		return &usageError{"--print-seed does not apply to --bearer, which prints a token"}
+	}
+	if c.PrintSeed {
+		return c.createAndPrintSeed(ctx, std)
 	}
 	if c.Bearer {
 		return c.createBearer(ctx, std)
