@@ -14,8 +14,11 @@ x-node: &node
     STATUSWIRE_KEYS: /run/statuswire/keys
     STATUSWIRE_ADMIN_HTTP: 0.0.0.0:8081
     STATUSWIRE_NATS_LISTEN: 0.0.0.0:4222
+  # The server rejects a secret in a world-readable file. Compose gives configs to root's group;
+  # setting their uid or gid instead fails on Docker 27 for an image whose user has a group.
+  group_add: ["0"]
   configs:
-    - &settings { source: settings, target: /etc/statuswire/statuswire.conf }
+    - &settings { source: settings, target: /etc/statuswire/statuswire.conf, mode: 0440 }
   healthcheck:
     test: [CMD, statuswire, health]
     interval: 5s
@@ -31,7 +34,7 @@ x-cluster-node: &cluster-node
   profiles: [cluster]
   configs:
     - *settings
-    - { source: cluster, target: /etc/statuswire/nats.conf }
+    - { source: cluster, target: /etc/statuswire/nats.conf, mode: 0440 }
 
 services:
   # Creates the keys that all nodes share, unless they exist.
