@@ -32,12 +32,12 @@ test-monitoring: build prometheus ## check the alerts and the dashboard with Pro
 	$(DEPLOY_TEST) -tags deploy -run 'Alert|Dashboard' -skip '^TestChart' ./test/dist
 
 .PHONY: test-deploy
-test-deploy: build systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
+test-deploy: build curl systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
 	$(DEPLOY_TEST) -tags deploy ./test/dist
 	$(DEPLOY_TEST) -tags compat,deploy -run '^TestHelm' ./test/compat
 
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist
-test-dist: dist build systemd prometheus $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
+test-dist: dist build curl systemd prometheus $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
 	NATS_CLI=$(TOOLS)/nats $(DEPLOY_TEST) -tags deploy,dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare') ./test/dist
 	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist

@@ -36,8 +36,12 @@ clusterConfig: ""
 trustedProxies: []
 # Secrets to mount at /etc/statuswire/secrets/NAME.
 secretMounts: []
+# Other volumes, in the format of a pod's volumes and a container's volumeMounts.
+extraVolumes: []
+extraVolumeMounts: []
 # Environment variables, in the format of a container's env, such as the OTEL_* ones for tracing.
 env: []
+envFrom: []
 log: { format: json, level: info }
 
 tls:
@@ -58,7 +62,7 @@ ingress:
   className: ""
   host: statuswire.example.com
   tlsSecretName: ""
-  timeoutSeconds: 3600 # for WebSockets and SSE
+  timeoutSeconds: 3600 # for WebSockets, SSE and streamed requests
   annotations: {}
 
 # Each list holds NetworkPolicy peers. An empty list admits nobody.
@@ -88,9 +92,19 @@ grafanaDashboard:
   enabled: false
   labels: { grafana_dashboard: "1" }
 
+serviceAccount:
+  create: false
+  name: "" # default: the release's name with create, otherwise the namespace's default account
+  annotations: {}
+  automount: false # Statuswire does not use the Kubernetes API
+
 # Set these to null where the platform assigns them, as OpenShift does.
 podSecurityContext: { runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532 }
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 affinity: {} # default: prefer a different host for each pod
+# Without a labelSelector, a constraint spreads the data pods and the edge pods separately.
+topologySpreadConstraints: []

@@ -3,8 +3,12 @@
 package dist
 
 import (
+	"fmt"
+	"io/fs"
+	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -39,7 +43,8 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 	for value, reason := range map[string]string{
 		"data.replicas=2": "replicas", "data.replica=3": "replica", "ingres.enabled=true": "ingres",
 		"edge.replicas=1": "need a cluster", "config=http: x": "must not set http", "config=admin_http: x": "must not set admin_http",
-		"tls=null": "missing property 'tls'", "shutdown.drainSeconds=null": "missing property 'drainSeconds'",
+		`podLabels.app\.kubernetes\.io/name=x`: "podLabels must not set",
+		"tls=null":                             "missing property 'tls'", "shutdown.drainSeconds=null": "missing property 'drainSeconds'",
 	} {
 		wantFailure(t, reason, "helm", "template", "a", chart, "--set", value)
 	}
@@ -61,6 +66,53 @@ func TestChartAppliesValues(t *testing.T) {
 	}
 }
 
+func TestChartAppliesPodValues(t *testing.T) {
+	t.Parallel()
+	objects := render(t, "a", append([]string{"--values=testdata/pod-values.yaml"}, allFeatureFlags...)...)
+	account := objects["ServiceAccount"].Metadata
+	if account.Name != "a-statuswire" || account.Annotations["role"] != "reader" {
+		t.Errorf("the ServiceAccount is %+v", account)
+	}
+	for kind, role := range map[string]string{"StatefulSet": "data", "Deployment": "edge"} {
+		pod := objects[kind].Spec.Template
+		if pod.Metadata.Labels["team"] != "ops" || pod.Spec.Priority != "high" || pod.Spec.Account != account.Name {
+			t.Errorf("%s: %+v", kind, pod)
+		}
+		if s := pod.Spec.Spread; len(s) != 2 || !strings.Contains(fmt.Sprint(s[0]), "component:"+role) || strings.Contains(fmt.Sprint(s[1]), "component") {
+			t.Errorf("%s is spread by %v", kind, s)
+		}
+	}
+	objects = render(t, "a", "--set=serviceAccount.name=mine")
+	if _, created := objects["ServiceAccount"]; created || objects["StatefulSet"].Spec.Template.Spec.Account != "mine" {
+		t.Error("an existing ServiceAccount is not used")
+	}
+}
+
+func TestChartIngressSuitsStreams(t *testing.T) {
+	t.Parallel()
+	const nginx = "nginx.ingress.kubernetes.io/"
+	got := render(t, "a", "--set=ingress.enabled=true,tls.secretName=web")["Ingress"].Metadata.Annotations
+	for key, want := range map[string]string{
+		nginx + "proxy-buffering": "off", nginx + "proxy-request-buffering": "off", nginx + "proxy-http-version": "1.1",
+		nginx + "proxy-read-timeout": "3600", nginx + "backend-protocol": "HTTPS",
+		"haproxy.org/timeout-server": "3600s", "haproxy.org/server-ssl": "true",
+	} {
+		if got[key] != want {
+			t.Errorf("%s is %q, want %q", key, got[key], want)
+		}
+	}
+}
+
+func TestChartNotesExplainOriginThatItCannotAllow(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{"config=allowed_origins: []", "ingress.host=*.example.com"} {
+		out := run(t, "helm", "install", "a", chart, "--dry-run=client", "--set=ingress.enabled=true", "--set", value)
+		if !strings.Contains(out, "403 for its own origin") || strings.Contains(out, `allowed_origins: ["https`) {
+			t.Errorf("with %s:\n%s", value, out)
+		}
+	}
+}
+
 func TestChartAcceptsEmptyValuesAndBOM(t *testing.T) {
 	t.Parallel()
 	values := write(t, t.TempDir()+"/values.yaml", `
@@ -70,6 +122,8 @@ natsConfig:
 clusterConfig:
 trustedProxies:
 secretMounts:
+serviceAccount:
+podLabels:
 data: { replicas: 3 }
 ingress: { enabled: true, annotations: null }
 `)
@@ -104,13 +158,23 @@ func TestCompose(t *testing.T) {
 			args = append(args, "--profile", profile)
 		}
 		var project struct {
-			Services map[string]struct{ Ports []struct{ Target int } }
-			Configs  map[string]struct{ Content string }
+			Services map[string]struct {
+				Ports   []struct{ Target int }
+				Configs []struct{ Mode string }
+				Groups  []string `yaml:"group_add"`
+			}
+			Configs map[string]struct{ Content string }
 		}
 		testkit.Must(t, yaml.Unmarshal([]byte(run(t, append(args, "config")...)), &project))
 		var names []string
 		for name, service := range project.Services {
 			names = append(names, name)
+			for _, config := range service.Configs {
+				checkSecretIsAccepted(t, config.Mode)
+				if !slices.Contains(service.Groups, "0") {
+					t.Errorf("%s cannot read its configs", name)
+				}
+			}
 			for _, port := range service.Ports {
 				if port.Target != 8080 {
 					t.Errorf("%s publishes port %d", name, port.Target)
@@ -121,6 +185,29 @@ func TestCompose(t *testing.T) {
 			t.Errorf("profile %q has the services %v, want %v", profile, names, want)
 		}
 		checkConfig(t, project.Configs["settings"].Content, strings.ReplaceAll(project.Configs["cluster"].Content, "$$", "$"))
+	}
+}
+
+func checkSecretIsAccepted(t *testing.T, octalMode string) {
+	t.Helper()
+	mode, err := strconv.ParseUint(octalMode, 8, 32)
+	testkit.Must(t, err)
+	file := write(t, t.TempDir()+"/statuswire.conf", `token { secret: "a-literal-secret-of-more-than-32-bytes" }`)
+	testkit.Must(t, os.Chmod(file, fs.FileMode(mode)))
+	run(t, binary(), "check", "--config", file)
+}
+
+func TestSystemdGuideRunsCommandsLikeTheUnit(t *testing.T) {
+	t.Parallel()
+	unit, guide := read(t, "../../deploy/systemd/statuswire.service"), read(t, "../../docs/how-to/systemd.md")
+	want := regexp.MustCompile(`(?m)^(User|WorkingDirectory|Environment\w*|ProtectHome)=.*`).FindAllString(unit, -1)
+	for _, flag := range regexp.MustCompile(` --(\w+) (\S+)`).FindAllStringSubmatch(unit, -1) {
+		want = append(want, "STATUSWIRE_"+strings.ToUpper(flag[1])+"="+flag[2])
+	}
+	for _, setting := range want {
+		if !slices.Contains(strings.Fields(guide), setting) {
+			t.Errorf("the guide's command lacks %s", setting)
+		}
 	}
 }
 

@@ -60,17 +60,30 @@ func binary() string { return os.Getenv("STATUSWIRE_BIN") }
 // object holds the fields of a Kubernetes object that the tests read.
 type object struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data map[string]string
+	Spec struct {
 		Template struct {
-			Metadata struct{ Annotations map[string]string }
+			Metadata struct{ Annotations, Labels map[string]string }
 			Spec     struct {
-				Grace int `yaml:"terminationGracePeriodSeconds"`
+				Grace      int              `yaml:"terminationGracePeriodSeconds"`
+				Account    string           `yaml:"serviceAccountName"`
+				Priority   string           `yaml:"priorityClassName"`
+				Spread     []map[string]any `yaml:"topologySpreadConstraints"`
+				Containers []struct {
+					Startup   probe `yaml:"startupProbe"`
+					Liveness  probe `yaml:"livenessProbe"`
+					Readiness probe `yaml:"readinessProbe"`
+				}
 			}
 		}
 	}
 }
+
+type probe struct{ Exec struct{ Command []string } }
 
 // render returns the chart's objects by kind. If a kind occurs more than once, the last object
 // wins.

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"testing"
 
@@ -51,32 +50,26 @@ func TestChartOnAPIServer(t *testing.T) {
 	if after := keys(); after != before || !strings.Contains(after, "issuer.nk") {
 		t.Error("the keys did not survive an upgrade and a reinstall")
 	}
+
+	run(t, "git", "-C", "../..", "archive", "--output", dir+"/released.tgz", "--prefix=statuswire/", "db59649:deploy/helm")
+	run(t, "helm", config, "install", "old", dir+"/released.tgz", values)
+	run(t, "helm", config, "upgrade", "old", chart, "--reuse-values")
+	// This also replaces the probes' handlers, of which a probe may have only one.
+	run(t, "helm", config, "upgrade", "old", chart, values, "--values=testdata/pod-values.yaml", "--set=trustedProxies={10.0.0.0/8},config=proxy_protocol: true")
+	pod := kubectl("get", "statefulset", "old-statuswire", "-o", "jsonpath={.spec.template}")
+	for _, want := range []string{"--live", "envFrom", "company-ca", "/etc/company", "topologySpreadConstraints"} {
+		if !strings.Contains(pod, want) {
+			t.Errorf("the upgraded pod lacks %s: %s", want, pod)
+		}
+	}
+	run(t, "helm", config, "rollback", "old", "1")
 }
 
 // TestRenderedConfigFormsCluster starts a cluster from the chart's configuration files,
 // replacing only the addresses.
 func TestRenderedConfigFormsCluster(t *testing.T) {
 	t.Parallel()
-	objects := render(t, "statuswire", append([]string{"-n", "test"}, allFeatureFlags...)...)
-	files, keys := objects["ConfigMap"].Data, mountKeys(t, objects["Secret"])
-	routes := []string{addresstest.Free(t), addresstest.Free(t), addresstest.Free(t), addresstest.Free(t)}
-	var data []string
-	for i, role := range []string{"data", "data", "data", "edge"} {
-		pairs := []string{"0.0.0.0:6222", routes[i], "0.0.0.0:8080", addresstest.Free(t), "0.0.0.0:8081", addresstest.Free(t), "0.0.0.0:4222", addresstest.Free(t), "0.0.0.0:9464", addresstest.Free(t)}
-		for n := range 3 {
-			pairs = append(pairs, fmt.Sprintf("statuswire-%d.statuswire-headless.test.svc:6222", n), routes[n])
-		}
-		local, dir := strings.NewReplacer(pairs...), t.TempDir()
-		data = append(data, dir+"/data")
-		testkit.Must(t, os.MkdirAll(dir+"/data/lost+found", 0o770))
-		start(t, "env", fmt.Sprintf("HOSTNAME=statuswire-%d", i), binary(), "serve", "--data", data[i], "--keys", keys,
-			"--config", write(t, dir+"/statuswire.conf", local.Replace(files["statuswire.conf"])),
-			"--nats", write(t, dir+"/nats.conf", local.Replace(files["nats-"+role+".conf"])))
-	}
-	for _, dir := range data {
-		retryCommand(t, "test", "-e", dir+"/endpoints.json")
-		retryCommand(t, binary(), "health", "--data", dir)
-	}
+	data := startRenderedCluster(t)
 	retryCommand(t, "sh", "-c", `test "$("$0" node list --json --data "$1" | wc -l)" = 4`, binary(), data[3])
 
 	// As in the how-to: a token from one node works on another, here the edge node.

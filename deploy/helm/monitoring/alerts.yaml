@@ -3,15 +3,43 @@
 groups:
   - name: statuswire
     rules:
+      # A target that has never responded is recognized by the name of its job or pod, or by a job
+      # in which only Statuswire responds. A pod that is not scheduled is no target at all.
       - alert: StatuswireDown
-        expr: >-
-          up{job!=""} == 0
-          and on (job, instance) last_over_time(statuswire_build_info{job!=""}[1d])
+        expr: |-
+          up{job!="", job=~".*statuswire(.*-internal)?"} == 0
+          or up{job!=""} == 0 and on (job, instance) last_over_time(statuswire_build_info{job!=""}[1d])
+          or up{job!="", pod!=""} == 0 and on (job, namespace, pod) last_over_time(statuswire_build_info{job!=""}[1d])
+          or (
+            up{job!=""} == 0 and on (job) last_over_time(statuswire_build_info{job!=""}[1d])
+            unless on (job) (
+              max_over_time(up{job!=""}[1h]) == 1 unless on (job, instance) last_over_time(statuswire_build_info{job!=""}[1d])
+            )
+          )
+          or group by (job, namespace) (last_over_time(statuswire_build_info{job!=""}[1d]))
+            unless on (job, namespace) (up{job!=""} or statuswire_build_info{job!=""})
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not respond to scrapes."
+          summary: "{{ or $labels.instance $labels.job }} does not respond to scrapes."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredown
+
+      - alert: StatuswireNotReady
+        expr: statuswire_ready{job!=""} == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is running but not ready."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirenotready
+
+      # The Helm chart also compares the number of scraped nodes with its replicas.
+      - alert: StatuswireNodeMissing
+        expr: max by (job, namespace) (statuswire_data_nodes_missing{job!=""}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Fewer nodes are running than expected."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirenodemissing
 
       - alert: StatuswireNodeUnreachable
         expr: statuswire_node_up{job!=""} == 0

@@ -17,6 +17,52 @@ tests:
               summary: bad does not respond to scrapes.
               runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswiredown
 
+  # Pods that never start.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="statuswire", instance="bad"}', values: 0x30 }
+      - { series: 'up{job="statuswire-postgres", instance="good"}', values: 0x30 }
+      - { series: 'up{job="replaced", instance="old"}', values: 1x4 stale }
+      - { series: 'statuswire_build_info{job="replaced", instance="old"}', values: 1x4 stale }
+      - { series: 'up{job="replaced", instance="bad"}', values: _x5 0x25 }
+      - { series: 'up{job="unscheduled", instance="old"}', values: 1x4 stale }
+      - { series: 'statuswire_build_info{job="unscheduled", instance="old"}', values: 1x4 stale }
+      - { series: 'up{job="shared", instance="old", pod="p"}', values: 1x4 stale }
+      - { series: 'statuswire_build_info{job="shared", instance="old", pod="p"}', values: 1x4 stale }
+      - { series: 'up{job="shared", instance="bad", pod="p"}', values: _x5 0x25 }
+      - { series: 'up{job="shared", instance="good", pod="another program"}', values: 1x4 0x25 }
+    promql_expr_test:
+      - expr: count by (job, instance) (ALERTS{alertname="StatuswireDown", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{job="statuswire", instance="bad"}', value: 1 }
+          - { labels: '{job="replaced", instance="bad"}', value: 1 }
+          - { labels: '{job="unscheduled"}', value: 1 }
+          - { labels: '{job="shared", instance="bad"}', value: 1 }
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_ready{job="j", instance="bad"}', values: 0x30 }
+      - { series: 'statuswire_ready{job="j", instance="good"}', values: 1x17 0x3 1x10 }
+      - { series: 'statuswire_data_nodes_missing{job="bad", instance="a"}', values: 1x30 }
+      - { series: 'statuswire_data_nodes_missing{job="bad", instance="b"}', values: 1x30 }
+      - { series: 'statuswire_data_nodes_missing{job="good", instance="a"}', values: 0x17 1x3 0x10 }
+    alert_rule_test:
+      - alertname: StatuswireNotReady
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: j, instance: bad }
+            exp_annotations:
+              summary: bad is running but not ready.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirenotready
+      - alertname: StatuswireNodeMissing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bad }
+            exp_annotations:
+              summary: Fewer nodes are running than expected.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirenodemissing
+
   - interval: 1m
     input_series:
       - { series: 'statuswire_node_up{job="j", instance="bad", node="n2"}', values: 1x4 0x30 }

@@ -3,6 +3,14 @@
 {{ default "" . | trimPrefix "\ufeff" | replace "\r\n" "\n" | replace "\r" "\n" }}
 {{- end }}
 
+{{/* The built-in page's origin behind the Ingress, unless config lists the origins itself. The
+server cannot tell that this origin is its own if it does not trust the ingress controller. */}}
+{{- define "statuswire.ingressOrigin" -}}
+{{- if and .Values.ingress.enabled (not (contains "*" .Values.ingress.host)) (not (regexMatch "(?mi)^[^#\\n]*\\ballowed_origins\\b" (default "" .Values.config))) -}}
+https://{{ .Values.ingress.host }}
+{{- end -}}
+{{- end }}
+
 {{/* The configuration files, as the data of a ConfigMap. */}}
 {{- define "statuswire.config" -}}
 {{- $name := include "statuswire.name" . -}}
@@ -22,6 +30,9 @@ statuswire.conf: |
   shutdown { drain: "{{ .Values.shutdown.drainSeconds }}s", close_spread: "{{ .Values.shutdown.closeSpreadSeconds }}s" }
   {{- with .Values.tls.secretName }}
   tls { cert_file: "/etc/statuswire/secrets/{{ . }}/tls.crt", key_file: "/etc/statuswire/secrets/{{ . }}/tls.key" }
+  {{- end }}
+  {{- with include "statuswire.ingressOrigin" . }}
+  allowed_origins: [{{ quote . }}]
   {{- end }}
   {{- $config | nindent 2 }}
 {{- range $role := list "data" "edge" }}

@@ -24,3 +24,9 @@ labels:
   app.kubernetes.io/version: {{ quote $.Chart.AppVersion }}
   app.kubernetes.io/managed-by: {{ $.Release.Service }}
 {{- end }}
+
+{{/* The pods' ServiceAccount, or nothing for the namespace's default. The value is absent after
+`helm upgrade --reuse-values` from an older chart. */}}
+{{- define "statuswire.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "statuswire.name" $ }}{{ end }}{{ end -}}
+{{- end }}

@@ -6,7 +6,6 @@
 {{- $name := include "statuswire.name" $ -}}
 {{- $selector := printf "%s\napp.kubernetes.io/component: %s" (include "statuswire.selector" $) $role -}}
 {{- $files := include "statuswire.config" $ | fromYaml -}}
-{{- $scheme := ternary "HTTP" "HTTPS" (empty $v.tls.secretName) -}}
 {{- $tag := default $.Chart.AppVersion $v.image.tag -}}
 {{- $secrets := append (default list $v.secretMounts) $v.tls.secretName | compact | uniq -}}
 replicas: {{ (get $v $role).replicas }}
@@ -17,11 +16,18 @@ template:
   metadata:
     labels:
       {{- $selector | nindent 6 }}
+      {{- range $key, $value := $v.podLabels }}
+      {{- if hasKey (fromYaml $selector) $key }}{{ fail (printf "podLabels must not set %s: the chart selects its pods by it" $key) }}{{ end }}
+      {{ quote $key }}: {{ quote $value }}
+      {{- end }}
     annotations:
       checksum/config: {{ pick $files "statuswire.conf" (printf "nats-%s.conf" $role) | toJson | sha256sum | quote }}
       {{- with $v.podAnnotations }}{{ toYaml . | nindent 6 }}{{ end }}
   spec:
-    automountServiceAccountToken: false
+    {{- with include "statuswire.serviceAccount" $ }}
+    serviceAccountName: {{ quote . }}
+    {{- end }}
+    automountServiceAccountToken: {{ default false ($v.serviceAccount).automount }}
     enableServiceLinks: false
     # The server's longest shutdown, the preStop delay, and three seconds to spare.
     terminationGracePeriodSeconds: {{ add (mul 2 $v.shutdown.drainSeconds) (max 2 $v.shutdown.closeSpreadSeconds) 5 3 }}
@@ -39,6 +45,15 @@ template:
     {{- end }}
     {{- with $v.tolerations }}
     tolerations: {{ toJson . }}
+    {{- end }}
+    {{- with $v.priorityClassName }}
+    priorityClassName: {{ quote . }}
+    {{- end }}
+    {{- with $v.topologySpreadConstraints }}
+    topologySpreadConstraints:
+      {{- range . }}
+      - {{ set (deepCopy .) "labelSelector" (dig "labelSelector" (dict "matchLabels" (fromYaml $selector)) .) | toJson }}
+      {{- end }}
     {{- end }}
     affinity:
       {{- if $v.affinity }}{{ toYaml $v.affinity | nindent 6 }}{{ else }}
@@ -65,6 +80,9 @@ template:
           - { name: STATUSWIRE_LOG_LEVEL, value: {{ $v.log.level }} }
           - { name: HOSTNAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           {{- with $v.env }}{{ toYaml . | nindent 10 }}{{ end }}
+        {{- with $v.envFrom }}
+        envFrom: {{ toJson . }}
+        {{- end }}
         ports:
           - { name: http, containerPort: 8080 }
           - { name: admin, containerPort: 8081 }
@@ -72,14 +90,15 @@ template:
           - { name: cluster, containerPort: 6222 }
           - { name: metrics, containerPort: 9464 }
         startupProbe:
-          httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
+          {{ include "statuswire.probe" (list $ "healthz") }}
           periodSeconds: 2
+          timeoutSeconds: 5
           failureThreshold: 150
         livenessProbe:
-          httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
+          {{ include "statuswire.probe" (list $ "healthz") }}
           timeoutSeconds: 5
         readinessProbe:
-          httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
+          {{ include "statuswire.probe" (list $ "readyz") }}
           periodSeconds: 3
           timeoutSeconds: 3
         {{- if semverCompare ">=1.30-0" $.Capabilities.KubeVersion.Version }}
@@ -100,6 +119,7 @@ template:
           {{- range $i, $secret := $secrets }}
           - { name: secret-{{ $i }}, mountPath: /etc/statuswire/secrets/{{ $secret }}, readOnly: true }
           {{- end }}
+          {{- with $v.extraVolumeMounts }}{{ toYaml . | nindent 10 }}{{ end }}
     # 288 is mode 0440: the server rejects world-readable secrets.
     volumes:
       - name: config
@@ -110,6 +130,7 @@ template:
       - name: secret-{{ $i }}
         secret: { secretName: {{ quote $secret }}, defaultMode: 288 }
       {{- end }}
+      {{- with $v.extraVolumes }}{{ toYaml . | nindent 6 }}{{ end }}
       {{- if eq $role "edge" }}
       - name: data
         emptyDir: {}

@@ -4,7 +4,15 @@
 {{- end }}
 {{- $selector := .Values.prometheusRule.selector | default (printf "namespace=%q, job=\"%s-internal\"" .Release.Namespace (include "statuswire.name" .)) }}
 {{- $alerts := .Files.Get "monitoring/alerts.yaml" | fromYaml }}
-{{- range $alerts.groups }}{{ range .rules }}{{ $_ := set . "expr" (replace "job!=\"\"" $selector .expr) }}{{ end }}{{ end }}
+{{- $pods := add .Values.data.replicas .Values.edge.replicas }}
+{{- range $alerts.groups }}
+{{- range .rules }}
+{{- if eq .alert "StatuswireNodeMissing" }}
+{{- $_ := set . "expr" (printf "%s or on () (count by (namespace) (statuswire_build_info{job!=\"\"}) < %d or absent(statuswire_build_info{job!=\"\"}))" .expr $pods) }}
+{{- end }}
+{{- $_ := set . "expr" (replace "job!=\"\"" $selector .expr) }}
+{{- end }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
