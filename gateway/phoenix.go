@@ -56,10 +56,10 @@ func (g *Gateway) MountPhoenix(mux *http.ServeMux) {
 		return
 	}
 	endpoint := phoenix.New(phoenix.Deps{
-		Hub: g.hub, Fanout: g.deps.Fanout, Directory: g.deps.Directory, Members: g.deps.Members,
+		Hub: g.hub, Fanout: g.deps.Fanout, Directory: g.deps.Directory, Members: g.deps.Members, Checkpoints: g.deps.Marks,
 	}, phoenix.Options{
 		QueryToken: o.QueryToken, Compression: g.opts.Compression, MaxMessageBytes: g.opts.MaxPayloadBytes,
-		Frames: g.opts.Limits.Frames, PingInterval: g.opts.PingInterval, PongTimeout: g.opts.PongTimeout,
+		Frames: g.opts.Limits.Frames, PingInterval: g.opts.PingInterval, PongTimeout: g.opts.PongTimeout, AckInterval: g.opts.ReceiptInterval,
 	})
 	mux.HandleFunc(o.Path+"/websocket", func(w http.ResponseWriter, r *http.Request) { g.servePhoenix(w, r, endpoint) })
 	mux.Handle(o.Path+"/longpoll", httpapi.GetOnly(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -42,9 +42,10 @@ func tokenProtocol(token string) string {
 
 // phoenixSocket sends and expects frames as text.
 type phoenixSocket struct {
-	t    testing.TB
-	conn net.Conn
-	in   io.Reader
+	t       testing.TB
+	conn    net.Conn
+	in      io.Reader
+	joinRef int
 }
 
 func (r phoenixFixture) connect(token string) *phoenixSocket {
@@ -62,7 +63,7 @@ func (r phoenixFixture) connectWith(query, token string) *phoenixSocket {
 	if hs.Protocol != "phoenix" {
 		r.t.Fatalf("the subprotocol is %q", hs.Protocol)
 	}
-	s := &phoenixSocket{r.t, conn, conn}
+	s := &phoenixSocket{r.t, conn, conn, 1}
 	if buffered != nil {
 		s.in = buffered
 	}
@@ -74,7 +75,17 @@ func (s *phoenixSocket) send(format string, args ...any) {
 	testkit.Must(s.t, wsutil.WriteClientText(s.conn, fmt.Appendf(nil, format, args...)))
 }
 
+// read returns the next frame other than a ping, which it leaves unanswered.
 func (s *phoenixSocket) read() ws.Frame {
+	s.t.Helper()
+	for {
+		if f := s.readAny(); f.Header.OpCode != ws.OpPing {
+			return f
+		}
+	}
+}
+
+func (s *phoenixSocket) readAny() ws.Frame {
 	s.t.Helper()
 	testkit.Must(s.t, s.conn.SetReadDeadline(time.Now().Add(testkit.WaitLimit)))
 	f, err := wstest.ReadFrame(s.in)
@@ -115,7 +126,7 @@ func (s *phoenixSocket) join(params string) string {
 // expectStatus checks that the next frame is a status with this text, and returns its event id.
 func (s *phoenixSocket) expectStatus(text string) string {
 	s.t.Helper()
-	return eventIDIn(s.t, s.expect(`[null,null,"status:c1","status_update",`, fmt.Sprintf(`"text":%q`, text)))
+	return eventIDIn(s.t, s.expect(fmt.Sprintf(`["%d",null,"status:c1","status_update",`, s.joinRef), fmt.Sprintf(`"text":%q`, text)))
 }
 
 // expectQuiet checks that the socket is open and has no pending frames.

@@ -261,7 +261,7 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 	r.gateway.LookAgain(time.Now(), false) // so that nothing is replayed from memory
 	s = r.connect("alice")
 	s.join(fmt.Sprintf(`{"categories":["error"],"last_event_id":%q}`, opening))
-	s.expect(`[null,null,"status:c1","gap",{"first_seq":3}]`)
+	s.expect(`["1",null,"status:c1","gap",{"first_seq":3}]`)
 	s.expectStatus("three")
 
 	t.Log("a gap is reported at once, and only once, if no status follows it")
@@ -269,7 +269,7 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 	r.gateway.LookAgain(time.Now(), false)
 	s = r.connect("alice")
 	s.join(fmt.Sprintf(`{"categories":["error"],"last_event_id":%q}`, opening))
-	s.expect(`[null,null,"status:c1","gap",{"first_seq":4}]`)
+	s.expect(`["1",null,"status:c1","gap",{"first_seq":4}]`)
 	r.store("c1", "error", "four")
 	s.expectStatus("four")
 }
@@ -434,5 +434,5 @@ func TestPhoenixPresenceFollowsAnnouncements(t *testing.T) {
 	testkit.Must(t, err)
 	defer announcer.Close()
 	testkit.Must(t, announcer.Publish("presence.c1", []byte("{}")))
-	s.expect(`[null,null,"status:c1","presence_diff",{"joins":{},"leaves":{"bob":{"metas":[` + second + `]}}}]`)
+	s.expect(`["1",null,"status:c1","presence_diff",{"joins":{},"leaves":{"bob":{"metas":[` + second + `]}}}]`)
 }

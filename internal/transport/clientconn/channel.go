@@ -2,6 +2,7 @@ package clientconn
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -24,6 +25,10 @@ func (s *Session) JoinConversation(c status.ConversationID) clienterr.Refusal {
 // ReleaseAdmitted releases the limits that Admit counted for subscriptions that will not be
 // registered.
 func (s *Session) ReleaseAdmitted(subs ...*Subscription) { s.refundLimits(subs...) }
+
+// AddRestorable lets the user subscribe to the subjects of an earlier connection, which may have
+// been on another node, without a subscription change.
+func (s *Session) AddRestorable(subjects []string) { s.changes.AddRestorable(time.Now(), subjects) }
 
 // DirectoryVersion returns a counter that changes whenever access to any conversation may have
 // changed.

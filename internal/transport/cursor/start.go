@@ -16,6 +16,11 @@ type Request struct {
 	Snapshot bool // start with each category's last status; ignored if Resumed
 }
 
+// After returns the request that resumes after a position.
+func After(p streampos.Position) Request {
+	return Request{After: idAt(p.After, p.Epoch, p), Resumed: true}
+}
+
 // Start is the resolved starting point of a subscription. Call Subscribe, send OpeningID and
 // Snapshot, and then send what the subscription delivers.
 type Start struct {

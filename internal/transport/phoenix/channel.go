@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
@@ -26,14 +27,15 @@ type channel struct {
 
 	// Used only by request handlers.
 	params        joinParams
-	changeCounted bool // the join's change also covers the first categories added
+	changeCounted bool        // the join's change also covers the first categories added
+	merged        *mergedTabs // may be nil
 
 	mu          sync.Mutex // guards the fields below; held while replying, so no reply follows the end
 	joined      bool       // the join reply has been sent
 	ended       bool
 	presenceSub *clientconn.Subscription // nil if the grant does not allow presence
 	roster      *roster                  // nil if presenceSub is nil
-	categories  []category               // in order of subscription; replaced, never modified
+	categories  []*category              // in order of subscription; replaced, never modified
 	feed        *statusFeed              // nil without categories
 }
 
@@ -41,6 +43,10 @@ type channel struct {
 type category struct {
 	name status.Category
 	sub  *clientconn.Subscription
+
+	// The last status written; guarded by statusFeed.mu.
+	epoch    string
+	sequence uint64
 }
 
 func (ch *channel) subscription(subject string) *clientconn.Subscription {
@@ -79,7 +85,7 @@ func (ch *channel) subscribed() []status.Category {
 
 // names returns the category names. The result is never nil, so that it encodes as a JSON
 // array.
-func names(categories []category) []status.Category {
+func names(categories []*category) []status.Category {
 	all := make([]status.Category, len(categories))
 	for i, c := range categories {
 		all[i] = c.name
@@ -96,17 +102,41 @@ func (ch *channel) readChange(f frame) (named, unsubscribed []status.Category, f
 	current := ch.subscribed()
 	unsubscribed = slices.DeleteFunc(slices.Clone(named), func(c status.Category) bool { return slices.Contains(current, c) })
 	if len(unsubscribed) > 0 {
-		_, failed = ch.checkCategories(unsubscribed)
+		failed = ch.checkCategories(unsubscribed)
 	}
 	return named, unsubscribed, failed
 }
 
 func (ch *channel) subscribe(f frame) *failure {
-	_, added, failed := ch.readChange(f)
+	named, added, failed := ch.readChange(f)
 	if failed != nil {
 		return failed
 	}
+	if ch.identifiesTab(named) {
+		ch.mu.Lock()
+		ch.keepOnlyLocked(func(c status.Category) bool { return slices.Contains(named, c) })
+		ch.mu.Unlock()
+	}
 	return ch.add(subscribeOp{request: f, categories: added})
+}
+
+// mergedTabs holds the categories of the tabs that a rejoin could not tell apart.
+type mergedTabs struct {
+	categories [][]status.Category
+	until      time.Time
+}
+
+// resubscribeWindow is how soon after a rejoin a page's join callback subscribes again.
+const resubscribeWindow = 2 * time.Second
+
+// identifiesTab reports whether the first request after a merged rejoin repeats the subscription
+// of one of the tabs. That page subscribes after every join, and wants nothing else.
+func (ch *channel) identifiesTab(named []status.Category) bool {
+	merged := ch.merged
+	ch.merged = nil
+	return merged != nil && time.Now().Before(merged.until) && slices.ContainsFunc(merged.categories, func(tab []status.Category) bool {
+		return slices.Equal(tab, named)
+	})
 }
 
 func (ch *channel) unsubscribe(f frame) *failure {
@@ -116,9 +146,16 @@ func (ch *channel) unsubscribe(f frame) *failure {
 	}
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
-	var kept []category
+	ch.keepOnlyLocked(func(c status.Category) bool { return !slices.Contains(named, c) })
+	ch.socket.replyOK(f, map[string]any{"subscribed": names(ch.categories)})
+	return nil
+}
+
+// keepOnlyLocked unsubscribes from the other categories.
+func (ch *channel) keepOnlyLocked(keep func(status.Category) bool) {
+	var kept []*category
 	for _, c := range ch.categories {
-		if slices.Contains(named, c.name) {
+		if !keep(c.name) {
 			ch.socket.Unsubscribe(c.sub, 0)
 		} else {
 			kept = append(kept, c)
@@ -129,14 +166,16 @@ func (ch *channel) unsubscribe(f frame) *failure {
 	} else {
 		ch.feed.set(kept)
 	}
-	ch.socket.replyOK(f, map[string]any{"subscribed": names(kept)})
-	return nil
+	if !ch.ended {
+		ch.socket.resumption.update(ch)
+	}
 }
 
 func (ch *channel) leave(f frame) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	wasOpen := ch.endLocked(func(sub *clientconn.Subscription) { ch.socket.Unsubscribe(sub, 0) })
+	ch.socket.resumption.forget(ch.conversation)
 	ch.socket.replyOK(f, struct{}{})
 	if wasOpen {
 		ch.sendEnd(eventClose)
@@ -147,6 +186,9 @@ func (ch *channel) leave(f frame) {
 func (ch *channel) end(event string) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
+	if event == eventError && !ch.ended {
+		ch.socket.resumption.awaitRejoin(ch.conversation)
+	}
 	if ch.endLocked((*clientconn.Subscription).Drop) {
 		ch.sendEnd(event)
 	}
@@ -157,6 +199,7 @@ func (ch *channel) end(event string) {
 func (ch *channel) replace() bool {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
+	ch.socket.resumption.forget(ch.conversation)
 	return ch.endLocked((*clientconn.Subscription).Drop)
 }
 
@@ -164,7 +207,11 @@ func (ch *channel) replace() bool {
 func (ch *channel) endIfOwns(sub *clientconn.Subscription) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
-	if slices.Contains(ch.subsLocked(), sub) && ch.endLocked((*clientconn.Subscription).Drop) {
+	if !slices.Contains(ch.subsLocked(), sub) {
+		return
+	}
+	ch.socket.resumption.forget(ch.conversation)
+	if ch.endLocked((*clientconn.Subscription).Drop) {
 		ch.sendEnd(eventClose)
 	}
 }
@@ -198,7 +245,7 @@ func (ch *channel) subsLocked() []*clientconn.Subscription {
 	return subsOf(ch.presenceSub, ch.categories)
 }
 
-func subsOf(presenceSub *clientconn.Subscription, categories []category) (all []*clientconn.Subscription) {
+func subsOf(presenceSub *clientconn.Subscription, categories []*category) (all []*clientconn.Subscription) {
 	if presenceSub != nil {
 		all = append(all, presenceSub)
 	}

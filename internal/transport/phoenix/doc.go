@@ -8,9 +8,11 @@
 //	join.go         phx_join, and the cache of refused joins (refusals.go)
 //	channel.go      a joined topic: one session subscription for presence, one per category
 //	feed.go         a channel's one upstream subscription; encode.go makes the shared frames
+//	resume.go       what a rejoin gets back; ack.go confirms the positions
 //	presence.go     one roster per conversation, shared by all sockets
 //
-// Lock order: channel.mu, then Socket.mu, statusFeed.mu, roster.mu or rosterSet.mu.
+// Lock order: channel.mu, then resumption.mu, then Socket.mu,
+// statusFeed.mu, roster.mu or rosterSet.mu.
 // The fan-out takes statusFeed.mu or roster.mu to deliver, so neither may be held
 // while subscribing or unsubscribing.
 package phoenix

@@ -1,6 +1,7 @@
 package phoenix
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -16,12 +17,13 @@ import (
 )
 
 // format is how a socket's frames are encoded. It is also the variant under which a message
-// caches its frame, so all sockets of one format share the bytes.
+// caches its frame, so all sockets of one format and join_ref share the bytes.
 type format uint8
 
 const (
 	formatV1      format = 1 << 0
 	formatDeflate format = 1 << 1
+	formatBody    format = 1 << 2 // the variant of a pushBody
 	formatBase    format = 1 << 7 // keeps the variants apart from those of other transports
 )
 
@@ -45,45 +47,91 @@ func (f format) append(dst []byte, m frame) []byte {
 
 const topicPrefix = "status:"
 
-// broadcast returns a message without refs, which is the same for every socket.
-func broadcast(c status.ConversationID, event string, payload []byte) frame {
-	return frame{noRef, noRef, topicPrefix + string(c), event, payload}
+// pushRef returns the join_ref of the channel's events. With it, the client keeps events that
+// were in flight when it left from reaching its next channel on the topic. V1 has none.
+func (ch *channel) pushRef() ref {
+	if ch.socket.format.serializer() == v1 {
+		return ""
+	}
+	return ch.joinRef
+}
+
+// pushBody is the part of an event that follows the join_ref, and is the same for all sockets of
+// a format. Its first byte is bodyPlain or bodyDeflated. An empty one is no event.
+type pushBody []byte
+
+const (
+	bodyPlain = iota
+	bodyDeflated
+)
+
+func (f format) body(c status.ConversationID, event string, payload []byte) pushBody {
+	text := f.serializer().append(nil, frame{"", noRef, topicPrefix + string(c), event, payload})
+	text = bytes.TrimPrefix(text, []byte("["))
+	if f&formatDeflate != 0 {
+		if body := websocket.AppendDeflated(pushBody{bodyDeflated}, text); len(body) > 1 {
+			return body
+		}
+	}
+	return append(pushBody{bodyPlain}, text...)
+}
+
+// append appends the event as one WebSocket frame. joinRef is the result of pushRef.
+func (b pushBody) append(dst []byte, joinRef ref) []byte {
+	if len(b) == 0 {
+		return dst
+	}
+	prefix := make([]byte, 0, 32)
+	if joinRef != "" {
+		prefix = append(append(prefix, '['), joinRef...)
+	}
+	if b[0] == bodyDeflated {
+		return websocket.AppendDeflatedFrame(dst, ws.OpText, prefix, b[1:])
+	}
+	length := len(prefix) + len(b[1:])
+	dst = websocket.AppendHeader(slices.Grow(dst, websocket.MaxHeaderBytes+length), ws.OpText, length)
+	return append(append(dst, prefix...), b[1:]...)
 }
 
 // encodeStatus is the fanout.Encoder for a status_update, preceded by a gap event if needed.
-func encodeStatus(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
+func encodeStatus(dst []byte, m *fanout.Message, joinRef string, variant uint8) []byte {
 	f := format(variant)
-	return f.appendStatus(f.appendGap(dst, m), cursor.Stored{ID: cursor.Of(m), Subject: m.Subject, Data: m.Data})
+	dst = f.gapBefore(m).append(dst, ref(joinRef))
+	return pushBody(m.Encoded("", uint8(f|formatBody), encodeStatusBody)).append(dst, ref(joinRef))
 }
 
-// appendGap appends a gap event if retention has removed statuses before m.
-func (f format) appendGap(dst []byte, m *fanout.Message) []byte {
+func encodeStatusBody(_ []byte, m *fanout.Message, _ string, variant uint8) []byte {
+	return format(variant).status(cursor.Stored{ID: cursor.Of(m), Subject: m.Subject, Data: m.Data})
+}
+
+// gapBefore returns a gap event if retention has removed statuses before m.
+func (f format) gapBefore(m *fanout.Message) pushBody {
 	first := m.Header.Get(status.HeaderTruncated)
 	if first == "" {
-		return dst
+		return nil
 	}
 	c, _ := status.ConversationOf(m.Subject)
-	return f.append(dst, gapEvent(c, first))
+	return f.gap(c, first)
 }
 
-// gapEvent returns a gap event with the first sequence that is still stored.
-func gapEvent(c status.ConversationID, first string) frame {
-	return broadcast(c, "gap", []byte(`{"first_seq":`+first+`}`))
+// gap returns a gap event with the first sequence that is still stored.
+func (f format) gap(c status.ConversationID, first string) pushBody {
+	return f.body(c, "gap", []byte(`{"first_seq":`+first+`}`))
 }
 
-// appendStatus appends a status_update. It skips a payload that is not a JSON object, which
+// status returns a status_update. It skips a payload that is not a JSON object, which
 // would make the client throw or disconnect. The broadcaster never stores such payloads.
-func (f format) appendStatus(dst []byte, st cursor.Stored) []byte {
+func (f format) status(st cursor.Stored) pushBody {
 	c, category, err := status.ParseSubject(st.Subject)
 	if err != nil {
-		return dst
+		return nil
 	}
 	fields, err := strictjson.Read(st.Data)
 	if errors.Is(err, strictjson.ErrDuplicateField) { // for duplicate fields the last one wins, as in JSON.parse
 		err = json.Unmarshal(st.Data, &fields)
 	}
 	if err != nil {
-		return dst
+		return nil
 	}
 	fields["category"], fields["event_id"] = marshal(category), marshal(string(st.ID.Append(nil)))
 	if metadata := fields["metadata"]; metadata == nil || string(metadata) == "null" {
@@ -94,5 +142,5 @@ func (f format) appendStatus(dst []byte, st cursor.Stored) []byte {
 		payload = append(append(append(append(payload, ','), marshal(name)...), ':'), fields[name]...)
 	}
 	payload[0] = '{'
-	return f.append(dst, broadcast(c, "status_update", append(payload, '}')))
+	return f.body(c, "status_update", append(payload, '}'))
 }

@@ -12,12 +12,12 @@ import (
 func TestStatusIsEncodedOncePerFormat(t *testing.T) {
 	m := &fanout.Message{Subject: "status.c1.tool", Sequence: 1, Data: []byte(`{"text":"` + strings.Repeat("x", 2000) + `"}`)}
 	deliver := func(f format) []byte {
-		ch := &channel{socket: &Socket{}}
-		to := &statusFeed{format: f, out: &sendqueue.Outbox{}, buffering: true, categories: []category{{"tool", ch.subscription(m.Subject)}}}
+		ch := &channel{socket: &Socket{format: f}, joinRef: "3"}
+		to := &statusFeed{format: f, joinRef: ch.pushRef(), out: &sendqueue.Outbox{}, buffering: true, categories: []*category{{name: "tool", sub: ch.subscription(m.Subject)}}}
 		to.Deliver(m, nil)
 		return to.buffered[0].frames
 	}
-	for f, start := range map[format]string{formatBase: `[null,null,`, formatBase | formatV1: `{"topic"`, formatBase | formatDeflate: ""} {
+	for f, start := range map[format]string{formatBase: `[3,null,`, formatBase | formatV1: `{"topic"`, formatBase | formatDeflate: ""} {
 		first, second := deliver(f), deliver(f)
 		if &first[0] != &second[0] || !bytes.HasPrefix(first[4:], []byte(start)) || (len(first) < 500) != (f&formatDeflate != 0) {
 			t.Errorf("format %x: %.40q of %d bytes, shared: %t", f, first, len(first), &first[0] == &second[0])

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
@@ -16,12 +17,14 @@ import (
 // by category, so that statuses are in stream order and one event id resumes all categories.
 type statusFeed struct {
 	// The fields used on delivery come first, for cache locality.
-	mu         sync.Mutex // guards categories, buffering and buffered
-	categories []category // empty once stopped
-	buffering  bool       // the join reply has not been written yet
+	mu         sync.Mutex  // guards categories, buffering, buffered and final
+	categories []*category // empty once frozen
+	buffering  bool        // the join reply has not been written yet
 	format     format
+	joinRef    ref
 	out        *sendqueue.Outbox
 	buffered   []delivery
+	final      *streampos.Position // set by freeze
 
 	channel *channel
 	filter  fanout.Filter
@@ -36,15 +39,56 @@ type delivery struct {
 	low    bool
 }
 
-func (f *statusFeed) set(categories []category) {
+func (f *statusFeed) set(categories []*category) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.categories = categories
+	if f.final == nil {
+		f.categories = categories
+	}
+}
+
+// position returns the position of a client that has read everything written so far.
+func (f *statusFeed) position() streampos.Position {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.positionLocked()
+}
+
+func (f *statusFeed) positionLocked() streampos.Position {
+	switch {
+	case f.final != nil:
+		return *f.final
+	case f.buffering:
+		return f.start.OpeningID(f.up, f.wantsLocked).Position(f.channel.conversation)
+	}
+	// The fan-out counts a status only after all its receivers have got it.
+	p, _ := f.up.Place()
+	for _, c := range f.categories {
+		advance(&p, c.sub.Subject(), c.epoch, c.sequence)
+	}
+	return p
+}
+
+// freeze fixes the position: nothing is written after it returns.
+func (f *statusFeed) freeze() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	p := f.positionLocked()
+	f.final, f.categories, f.buffered = &p, nil, nil
+}
+
+func (f *statusFeed) recordWrittenLocked(m *fanout.Message) {
+	for _, c := range f.categories {
+		if c.sub.Subject() == m.Subject {
+			c.epoch, c.sequence = m.Epoch, m.Sequence
+			return
+		}
+	}
 }
 
 // stop ends the feed: nothing is written after it returns.
 func (f *statusFeed) stop() {
-	f.set(nil)
+	f.freeze()
 	f.up.Unsubscribe()
 }
 
@@ -73,7 +117,7 @@ func (f *statusFeed) flush() {
 	defer f.mu.Unlock()
 	f.buffering = false
 	for _, st := range f.start.Snapshot(f.wantsLocked, f.filter) {
-		f.writeLocked(delivery{to: f.subLocked(st.Subject), frames: f.format.appendStatus(nil, st)})
+		f.writeLocked(delivery{to: f.subLocked(st.Subject), frames: f.format.status(st).append(nil, f.joinRef)})
 	}
 	for _, d := range f.buffered {
 		f.writeLocked(d)
@@ -87,6 +131,7 @@ func (f *statusFeed) writeLocked(d delivery) {
 	case f.buffering:
 		f.buffered = append(f.buffered, d)
 	case d.to == nil:
+		f.out.SetUnacked()
 		f.out.Put(d.frames)
 	default:
 		f.out.Deliver(d.to.Tally(), d.frames, d.low)
@@ -108,7 +153,8 @@ func (f *statusFeed) deliverLocked(m *fanout.Message) {
 		return
 	}
 	low := m.Low && len(clientconn.GapBefore(m)) == 0 // never drop a gap notice
-	f.writeLocked(delivery{sub, m.Encoded("", uint8(f.format), encodeStatus), low})
+	f.writeLocked(delivery{sub, m.Encoded(string(f.joinRef), uint8(f.format), encodeStatus), low})
+	f.recordWrittenLocked(m)
 }
 
 // DeliverBatch uses a single write if the channel wants every status of the batch.
@@ -133,8 +179,11 @@ func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
 			firstCount++
 		}
 	}
-	if !f.out.DeliverBatch(first.Tally(), firstCount, r.Encoded("", uint8(f.format), encodeStatus)) {
+	if !f.out.DeliverBatch(first.Tally(), firstCount, r.Encoded(string(f.joinRef), uint8(f.format), encodeStatus)) {
 		return false
+	}
+	for _, m := range r.Messages {
+		f.recordWrittenLocked(m)
 	}
 	if firstCount < len(r.Messages) {
 		for _, m := range r.Messages {
@@ -158,7 +207,7 @@ func (f *statusFeed) Skip(m *fanout.Message) {
 
 func (f *statusFeed) skipLocked(m *fanout.Message) {
 	if len(f.categories) > 0 {
-		f.writeLocked(delivery{frames: f.format.appendGap(nil, m)})
+		f.writeLocked(delivery{frames: f.format.gapBefore(m).append(nil, f.joinRef)})
 	}
 }
 
@@ -167,7 +216,7 @@ func (f *statusFeed) Gap(first uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.categories) > 0 {
-		f.writeLocked(delivery{frames: f.format.append(nil, gapEvent(f.channel.conversation, strconv.FormatUint(first, 10)))})
+		f.writeLocked(delivery{frames: f.format.gap(f.channel.conversation, strconv.FormatUint(first, 10)).append(nil, f.joinRef)})
 	}
 }
 

@@ -41,13 +41,12 @@ var (
 	errBinary    = errors.New("binary message is not a push of serializer V2")
 )
 
-// parse decodes a client's message. The result does not refer to data.
+// parse decodes a client's message. The result does not refer to data. V1 is JSON in text and
+// binary frames alike.
 func (z serializer) parse(data []byte, isText bool) (frame, error) {
 	switch {
 	case !isText && z == v2:
 		return parseBinary(data)
-	case !isText:
-		return frame{}, errBinary
 	case z == v2:
 		var all []json.RawMessage
 		if !utf8.Valid(data) || json.Unmarshal(data, &all) != nil || len(all) != 5 {

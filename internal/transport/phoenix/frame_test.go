@@ -30,6 +30,8 @@ var frameCases = []struct {
 	{v2, true, "\x00\x01\x00\x01\x011tedata", &frame{`"1"`, noRef, "t", "e", nil}},
 	{v2, true, "\x00\x01\x01\x01\x0912te", nil},
 	{v2, true, "\x01\x01\x01\x01\x0112te", nil},
+	{v1, true, `{"topic":"t","event":"phx_join","payload":{},"ref":"1"}`, &frame{noRef, `"1"`, "t", "phx_join", []byte("{}")}},
+	{v1, true, `{"topic":"t","event":"e","payload":{},"ref":"` + "\xff" + `"}`, nil},
 	{v1, true, "\x00\x01\x01\x01\x0112te", nil},
 }
 

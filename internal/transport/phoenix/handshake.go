@@ -2,6 +2,7 @@ package phoenix
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/base64"
 	"net/http"
 	"regexp"
@@ -26,6 +27,7 @@ type Handshake struct {
 	ws     websocket.Handshake
 	format format
 	token  string // "" for none
+	client string // see clientOf
 }
 
 // Check validates an upgrade request. cookie is the token in its cookie, or "".
@@ -37,7 +39,7 @@ func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.
 		}
 		return Handshake{}, rejection
 	}
-	hs, query := Handshake{ws: ws, format: formatBase}, r.URL.Query()
+	hs, query := Handshake{ws: ws, format: formatBase, client: clientOf(r)}, r.URL.Query()
 	vsn := cmp.Or(query.Get("vsn"), "1.0.0")
 	if !vsnPattern.MatchString(vsn) {
 		return Handshake{}, forbidden("the parameter vsn must be 2.0.0 or 1.0.0")
@@ -56,6 +58,12 @@ func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.
 	}
 	hs.token = strings.TrimRight(cmp.Or(hs.token, cookie), "\r\n")
 	return hs, nil
+}
+
+// clientOf returns a digest of the headers that stay the same for all sockets of one page.
+func clientOf(r *http.Request) string {
+	sum := sha256.Sum256([]byte(r.Header.Get("Origin") + "\n" + r.UserAgent()))
+	return base64.RawStdEncoding.EncodeToString(sum[:6])
 }
 
 // offeredToken returns the token among the subprotocols, or "" if they have none.

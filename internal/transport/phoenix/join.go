@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
+	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -55,6 +57,10 @@ func (s *Socket) openChannel(f frame) *failure {
 	}
 	if failed = ch.join(f); failed != nil {
 		ch.end("")
+		// Lost access ends a channel, and categories above a limit would fail every retry.
+		if failed.Code == "not_theirs" || failed.Reason == reasonTooManyCategories {
+			s.resumption.forget(c)
+		}
 	}
 	return failed
 }
@@ -81,6 +87,10 @@ func (s *Socket) unregister(ch *channel) {
 // names are private.
 func (ch *channel) join(f frame) *failure {
 	s, subject := ch.socket, status.PresenceSubject(ch.conversation)
+	previous, isRejoin := s.resumption.previous(s.Context(), ch.conversation)
+	if s.IsClosing() { // the claim may be incomplete
+		return unavailable()
+	}
 	// Wait for queue space, so that presence and snapshots from many rejoins do not overflow
 	// it.
 	if out := s.Outbox(); !out.HasCapacity() && out.WaitForCapacity(s.Context(), s, 0) != nil {
@@ -89,14 +99,12 @@ func (ch *channel) join(f frame) *failure {
 	if r := s.JoinConversation(ch.conversation); r.IsRefused() {
 		return s.refuse(subject, r)
 	}
-	available, failed := ch.checkCategories(ch.params.categories)
+	known, failed := ch.knownCategories(ch.params.categories)
 	if failed != nil {
 		return failed
 	}
 	g := s.Grant()
-	available = slices.DeleteFunc(append([]status.Category{}, available...), func(c status.Category) bool {
-		return !g.CanSubscribe(status.Subject(ch.conversation, c), "")
-	})
+	available := slices.DeleteFunc(append([]status.Category{}, known...), ch.denies)
 	var presenceSub *clientconn.Subscription
 	switch {
 	case g.CanSubscribe(subject, ""):
@@ -104,7 +112,55 @@ func (ch *channel) join(f frame) *failure {
 	case len(available) == 0: // an external auth callout may grant categories without presence
 		return s.refuse(subject, clienterr.Refusal{Metric: metrics.RefusalPermission})
 	}
-	return ch.add(subscribeOp{request: f, categories: ch.params.categories, presenceSub: presenceSub, available: available})
+	return ch.start(subscribeOp{request: f, presenceSub: presenceSub, available: available, isRejoin: isRejoin}, previous, known)
+}
+
+// start subscribes a joining channel to the categories of its params and of the channel that it
+// continues. Those that are not available are left out, unless the params get none at all.
+func (ch *channel) start(op subscribeOp, previous checkpoint.Channel, known []status.Category) (failed *failure) {
+	for _, c := range wantedCategories(previous, ch.params.categories) {
+		// A retired category stays subscribed, as it does without a disconnect.
+		if ch.denies(c) || !slices.Contains(known, c) && !slices.Contains(previous.Categories, c) {
+			op.ignored = append(op.ignored, c)
+		} else {
+			op.categories = append(op.categories, c)
+		}
+	}
+	if len(op.categories) == 0 && len(op.ignored) > 0 && len(ch.params.categories) > 0 {
+		if failed := ch.requireAll(op.ignored, known); failed != nil {
+			return failed
+		}
+		op.categories = op.ignored // add refuses them, with the grant's reason
+	}
+	// Later rejoins ask for the ignored categories again.
+	ch.params.categories = slices.Clone(slices.DeleteFunc(ch.params.categories, func(c status.Category) bool {
+		return !slices.Contains(op.categories, c) && !slices.Contains(op.available, c)
+	}))
+	if len(previous.Categories) > 0 && len(op.categories) > 0 && !ch.params.from.Resumed {
+		ch.params.from = cursor.After(previous.Position)
+	}
+	if failed = ch.add(op); len(previous.Merged) > 0 {
+		ch.merged = &mergedTabs{previous.Merged, time.Now().Add(resubscribeWindow)}
+	}
+	return failed
+}
+
+func (ch *channel) denies(c status.Category) bool {
+	return !ch.socket.Grant().CanSubscribe(status.Subject(ch.conversation, c), "")
+}
+
+// wantedCategories returns the categories of the previous channel, changed as the join params
+// have changed since.
+func wantedCategories(previous checkpoint.Channel, params []status.Category) []status.Category {
+	wanted := slices.DeleteFunc(slices.Clone(previous.Categories), func(c status.Category) bool {
+		return slices.Contains(previous.Params, c) && !slices.Contains(params, c)
+	})
+	for _, c := range params {
+		if !slices.Contains(previous.Params, c) && !slices.Contains(previous.Categories, c) {
+			wanted = append(wanted, c)
+		}
+	}
+	return wanted
 }
 
 // categoryFinder is implemented by a replicated directory, which can find a category that
@@ -114,8 +170,27 @@ type categoryFinder interface {
 	FindCategory(context.Context, status.ConversationID, status.Category) bool
 }
 
-// checkCategories returns the conversation's categories, if it has all the wanted ones.
-func (ch *channel) checkCategories(wanted []status.Category) ([]status.Category, *failure) {
+// checkCategories fails unless the conversation has all the wanted categories.
+func (ch *channel) checkCategories(wanted []status.Category) *failure {
+	known, failed := ch.knownCategories(wanted)
+	if failed != nil {
+		return failed
+	}
+	return ch.requireAll(wanted, known)
+}
+
+func (ch *channel) requireAll(wanted, known []status.Category) *failure {
+	for _, c := range wanted {
+		if !slices.Contains(known, c) {
+			return invalidCategories("conversation %s has no category %s", ch.conversation, status.Quote(string(c)))
+		}
+	}
+	return nil
+}
+
+// knownCategories returns the conversation's categories. It fails if it cannot tell whether a
+// wanted one exists.
+func (ch *channel) knownCategories(wanted []status.Category) ([]status.Category, *failure) {
 	ctx, dir := ch.socket.Context(), ch.socket.endpoint.deps.Directory
 	if finder, ok := dir.(categoryFinder); ok {
 		for _, c := range wanted {
@@ -126,15 +201,8 @@ func (ch *channel) checkCategories(wanted []status.Category) ([]status.Category,
 	}
 	known, err := dir.Categories(ctx, ch.conversation)
 	if err != nil {
-		known = status.DefaultCategories()
-	}
-	for _, c := range wanted {
-		switch {
-		case slices.Contains(known, c):
-		case err != nil:
+		if known = status.DefaultCategories(); ch.requireAll(wanted, known) != nil {
 			return nil, unavailable()
-		default:
-			return nil, invalidCategories("conversation %s has no category %s", ch.conversation, status.Quote(string(c)))
 		}
 	}
 	return known, nil

@@ -188,14 +188,14 @@ func (r *roster) updateLocked() {
 	if len(joins)+len(leaves) == 0 || len(r.watchers) == 0 {
 		return
 	}
-	diff := broadcast(r.conversation, "presence_diff", marshal(map[string]any{"joins": byUser(joins), "leaves": byUser(leaves)}))
-	encoded := map[format][]byte{}
+	diff := marshal(map[string]any{"joins": byUser(joins), "leaves": byUser(leaves)})
+	bodies := map[format]pushBody{}
 	for ch, sub := range r.watchers {
 		f := ch.socket.format
-		if encoded[f] == nil {
-			encoded[f] = f.append(nil, diff)
+		if bodies[f] == nil {
+			bodies[f] = f.body(r.conversation, "presence_diff", diff)
 		}
-		sub.Outbox().Deliver(sub.Tally(), encoded[f], false)
+		sub.Outbox().DeliverUnshared(sub.Tally(), false, func(dst []byte) []byte { return bodies[f].append(dst, ch.pushRef()) })
 	}
 }
 

@@ -26,12 +26,15 @@ func (s *Socket) MessageEnd(isText bool) error {
 		return clienterr.End(clienterr.CloseInvalidFrame(err.Error()))
 	}
 	s.ws.RecordOperation()
+	s.resumption.observe(f.ref)
 	if err := s.throttleOperation(); err != nil {
 		return err
 	}
 	switch {
+	case s.IsClosing(): // keep reading, up to the client's close frame
 	case f.topic == "phoenix" && f.event == "heartbeat":
 		s.replyOK(f, struct{}{})
+		s.resumption.refresh()
 	case !s.requests.add(f, s.handle):
 		s.replyError(f, tooManyRequests())
 	}
@@ -66,9 +69,6 @@ func (s *Socket) throttleOperation() error {
 			break
 		}
 		s.throttle.last = time.Now()
-	}
-	if s.IsClosing() {
-		return clienterr.End(clienterr.CloseNormal())
 	}
 	return nil
 }

@@ -17,7 +17,10 @@ type failure struct {
 	RetryAfter int            `json:"retry_after,omitempty"` // seconds
 }
 
-const reasonUnauthorized = "unauthorized"
+const (
+	reasonUnauthorized      = "unauthorized"
+	reasonTooManyCategories = "too_many_categories"
+)
 
 func invalidPayload(format string, args ...any) *failure {
 	return &failure{Reason: "invalid_payload", Code: "bad_request", Message: fmt.Sprintf(format, args...)}
@@ -58,7 +61,7 @@ func failureOf(closing clienterr.CloseReason) *failure {
 	f := &failure{Reason: "unavailable", Code: closing.ErrorCode, Message: e.Description}
 	switch {
 	case e.ErrCode == status.ErrTooManyCategories.ErrCode:
-		f.Reason = "too_many_categories"
+		f.Reason = reasonTooManyCategories
 	case e.Code == http.StatusTooManyRequests:
 		f.Reason, f.RetryAfter = "rate_limited", cmp.Or(closing.RetryAfter, 1)
 	case e.Code == http.StatusUnauthorized, e.Code == http.StatusForbidden, e.Code == http.StatusNotFound:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -30,6 +31,8 @@ type Deps struct {
 	Hub       *clientconn.Hub
 	Fanout    *fanout.Fanout
 	Directory access.Directory
+	// Checkpoints keeps channels for the next socket. If it is nil, that starts with none.
+	Checkpoints *checkpoint.Store
 	// Members lists the users present in a conversation. It must not block. If it is nil, the
 	// list is empty.
 	Members func(status.ConversationID) []presence.Member
@@ -43,6 +46,7 @@ type Options struct {
 	Frames          limit.Rule    // limit on frames per second that complete no message
 	PingInterval    time.Duration // how often an idle client is pinged
 	PongTimeout     time.Duration // how long it may take to respond
+	AckInterval     time.Duration // from a delivery to the ping that confirms it
 }
 
 // Endpoint creates sockets. It is safe for concurrent use.
@@ -78,7 +82,8 @@ type Socket struct {
 	message   []byte // the message received so far
 	throttle  throttle
 
-	requests topicQueue
+	requests   topicQueue
+	resumption resumption
 
 	mu       sync.Mutex          // guards the fields below
 	channels map[string]*channel // by topic; includes those that are joining
@@ -93,6 +98,8 @@ func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, re
 	s.Init(e.deps.Hub, conn, remote, slot, s)
 	s.Outbox().Hold()
 	s.ws.Init(&s.Session, in, hs.ws, &e.ws, s)
+	s.resumption.socket = s
+	s.ws.SetControlHandler(&s.resumption)
 	if s.ws.IsCompressed() {
 		s.format |= formatDeflate
 	}
@@ -122,6 +129,7 @@ func (s *Socket) upgrade() error {
 	}
 	s.upgraded.Store(true)
 	s.ws.SetLoggedIn()
+	s.resumption.begin(s.handshake.client)
 	return nil
 }
 
@@ -134,6 +142,7 @@ func (s *Socket) finish(err error) *clienterr.CloseReason {
 		s.Close(*closing) // cancels the running requests
 	}
 	s.requests.wait()
+	s.resumption.end()
 	s.mu.Lock()
 	channels := s.channels
 	s.channels = nil
@@ -151,6 +160,7 @@ func (s *Socket) DrainInput(buf []byte) (int, error) { return s.ws.ReadRaw(buf) 
 // before the upgrade.
 func (s *Socket) EncodeClose(closing clienterr.CloseReason) []byte {
 	if s.Outbox().Seal() {
+		s.resumption.freeze()
 		return websocket.AppendClose(nil, closeCode(closing), closing.TaggedReason())
 	}
 	if closing.HTTPError == nil {
@@ -184,7 +194,7 @@ func httpStatus(closing clienterr.CloseReason) int {
 }
 
 // CloseTimeout implements clientconn.Transport. It allows time for the client's close frame.
-func (*Socket) CloseTimeout() time.Duration { return clientconn.LingerTime }
+func (*Socket) CloseTimeout() time.Duration { return websocket.CloseEchoTimeout }
 
 // TransportName implements clientconn.Transport.
 func (*Socket) TransportName() string { return "phoenix" }

@@ -17,9 +17,11 @@ type subscribeOp struct {
 	categories  []status.Category        // not yet subscribed
 	presenceSub *clientconn.Subscription // set for a join that may see presence
 	available   []status.Category        // non-nil only for a join
+	ignored     []status.Category        // named by the join, but not available
+	isRejoin    bool
 
 	// Set by add.
-	added  []category
+	added  []*category
 	roster *roster
 	feed   *statusFeed // nil unless these are the channel's only categories
 }
@@ -32,7 +34,7 @@ func (ch *channel) add(a subscribeOp) *failure {
 		if ch.changeCounted {
 			sub.SetChangeCounted()
 		}
-		a.added = append(a.added, category{name, sub})
+		a.added = append(a.added, &category{name: name, sub: sub})
 	}
 	subs := subsOf(a.presenceSub, a.added)
 	if r := s.Admit(subs...); r.IsRefused() {
@@ -66,7 +68,7 @@ func (ch *channel) connect(a *subscribeOp) *failure {
 	if len(a.added) == 0 || ch.upstream.Load() != nil {
 		return nil
 	}
-	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, filter: ch.params.filter, categories: a.added, buffering: true}
+	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, joinRef: ch.pushRef(), filter: ch.params.filter, categories: a.added, buffering: true}
 	if f.start, err = cursor.Begin(&s.Session, ch.conversation, ch.params.from); err != nil {
 		return failureOf(*websocket.ClosingFor(err))
 	}
@@ -91,7 +93,8 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	s := ch.socket
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
-	if ch.ended {
+	// A client whose rejoin has timed out leaves and tries again, and still needs its categories.
+	if ch.ended || a.isRejoin && s.requests.isWaiting(ch.topic, "phx_leave") {
 		s.ReleaseAdmitted(subs...)
 		return unavailable()
 	}
@@ -109,7 +112,9 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 		// Store it before replying: after the reply, losing access must wait for earlier
 		// statuses to be delivered.
 		ch.upstream.Store(a.feed.up)
+		ch.feed = a.feed
 	}
+	s.resumption.update(ch)
 	s.replyOK(a.request, ch.responseLocked(a))
 	switch {
 	case a.presenceSub != nil:
@@ -120,7 +125,7 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	}
 	switch {
 	case a.feed != nil:
-		ch.feed, ch.changeCounted = a.feed, false
+		ch.changeCounted = false
 		ch.params.from = cursor.Request{} // later categories start when they are subscribed
 		a.feed.flush()
 	case ch.feed != nil:
@@ -133,6 +138,9 @@ func (ch *channel) responseLocked(a subscribeOp) map[string]any {
 	response := map[string]any{}
 	if a.available != nil {
 		response["available_categories"] = a.available
+	}
+	if len(a.ignored) > 0 {
+		response["ignored_categories"] = a.ignored
 	}
 	if a.available == nil || ch.params.extended {
 		response["subscribed"] = names(ch.categories)

@@ -71,6 +71,13 @@ func (q *topicQueue) next(done string) (frame, bool) {
 	return f, true
 }
 
+// isWaiting reports whether a frame with this topic and event is queued.
+func (q *topicQueue) isWaiting(topic, event string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.ContainsFunc(q.waiting, func(f frame) bool { return f.topic == topic && f.event == event })
+}
+
 func (q *topicQueue) isBusy() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

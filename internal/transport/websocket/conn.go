@@ -28,6 +28,23 @@ type Handler interface {
 	MessageEnd(isText bool) error
 }
 
+// ControlHandler receives the control frames that show how much a client has read.
+type ControlHandler interface {
+	// Pong reports whether the handler has asked for this pong, which is then not rate-limited.
+	Pong(payload []byte) (requested bool)
+	// CloseReceived handles the client's close frame.
+	CloseReceived(reason string)
+}
+
+// CloseEchoTimeout is how long a Conn with a ControlHandler reads on once its session is closing.
+const CloseEchoTimeout = 2 * time.Second
+
+// closeWatch is the state of a Conn that has a ControlHandler.
+type closeWatch struct {
+	ControlHandler
+	deadline time.Time // zero until the session is closing
+}
+
 // Conn reads one client's frames. It is a field of a transport's socket, and belongs to
 // that socket's goroutine.
 type Conn struct {
@@ -35,6 +52,7 @@ type Conn struct {
 	in      *readbuf.Reader
 	opts    *Options
 	handler Handler
+	control *closeWatch // may be nil
 
 	started     time.Time
 	pingedAt    time.Time
@@ -55,6 +73,10 @@ func (c *Conn) Init(session *clientconn.Session, in *readbuf.Reader, hs Handshak
 	c.session, c.in, c.opts, c.handler = session, in, opts, h
 	c.deflates = hs.extensions != ""
 }
+
+// SetControlHandler passes pongs and the close frame to h. When the server closes the session,
+// ReadAll then continues up to the client's close frame.
+func (c *Conn) SetControlHandler(h ControlHandler) { c.control = &closeWatch{ControlHandler: h} }
 
 // SetLoggedIn cancels Options.ConnectTimeout. From then on, a silent client is pinged.
 func (c *Conn) SetLoggedIn() { c.loggedIn = true }

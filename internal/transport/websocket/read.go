@@ -44,9 +44,6 @@ func (c *Conn) readFrame() error {
 		return err
 	}
 	if h.OpCode.IsControl() {
-		if err := c.countEmptyFrame(); err != nil {
-			return err
-		}
 		return c.handleControlFrame(h)
 	}
 	if (h.OpCode == ws.OpContinuation) != c.fragmented {
@@ -189,6 +186,11 @@ func (c *Conn) handleControlFrame(h ws.Header) error {
 		return err
 	}
 	ws.Cipher(body, h.Mask, 0)
+	if h.OpCode != ws.OpPong || c.control == nil || !c.control.Pong(body) {
+		if err := c.countEmptyFrame(); err != nil {
+			return err
+		}
+	}
 	switch h.OpCode {
 	case ws.OpPing:
 		c.session.Outbox().Put(AppendFrame(nil, ws.OpPong, body))
@@ -198,6 +200,10 @@ func (c *Conn) handleControlFrame(h ws.Header) error {
 			c.pingedAt = time.Time{}
 		}
 	case ws.OpClose:
+		if c.control != nil {
+			_, reason := ws.ParseCloseFrameData(body)
+			c.control.CloseReceived(reason)
+		}
 		return clienterr.End(checkClose(body))
 	}
 	_, err = c.in.Discard(len(body))
@@ -214,7 +220,7 @@ func (c *Conn) peek(n int) ([]byte, error) {
 		if err := c.session.Conn().SetReadDeadline(c.readDeadline()); err != nil {
 			return nil, err
 		}
-		if c.session.IsClosing() {
+		if c.session.IsClosing() && !c.awaitCloseEcho() {
 			return nil, io.EOF // the deadline above may have replaced the one set by Close
 		}
 		before := c.in.Buffered()
@@ -236,6 +242,17 @@ func (c *Conn) peek(n int) ([]byte, error) {
 			return nil, err
 		}
 	}
+}
+
+// awaitCloseEcho reports whether to read on from a closing session, and sets the deadline.
+func (c *Conn) awaitCloseEcho() bool {
+	if c.control == nil {
+		return false
+	}
+	if c.control.deadline.IsZero() {
+		c.control.deadline = time.Now().Add(CloseEchoTimeout)
+	}
+	return c.session.Conn().SetReadDeadline(c.control.deadline) == nil
 }
 
 // handleReadTimeout pings a silent client. It ends the connection if the client has not logged

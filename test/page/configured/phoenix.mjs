@@ -26,12 +26,13 @@ async function frontEnd(version) {
   if (version === "1.7") code = code.replace("authToken: currentToken", /`(params: .*?)`/.exec(guide)[1]);
   return moduleURL(`${code}
     import { Presence } from ${JSON.stringify(client)};
-    const seen = { followed: [], classic: [], gaps: 0, closes: [], available: null };
+    const seen = { followed: [], classic: [], gaps: 0, expiries: 0, closes: [], available: null, remounted: [] };
     let socket, token, followed, classic, presence;
     export const setToken = (value) => void (token = value);
     export function start({ url, own, shared }) {
       socket = connect(url, () => token);
       socket.onClose(({ code }) => seen.closes.push(code));
+      socket.onClose(({ reason }) => reason.includes("expired") && seen.expiries++);
       followed = follow(socket, shared, ["tool", "info"], (status) => seen.followed.push(status.text), () => seen.gaps++);
       presence = new Presence(followed);
       classic = socket.channel("status:" + own, {});
@@ -42,7 +43,16 @@ async function frontEnd(version) {
       const sent = classic.push(event, payload);
       for (const outcome of ["ok", "error", "timeout"]) sent.receive(outcome, (response) => resolve({ [outcome]: response }));
     });
-    export const state = () => ({ ...seen, states: [followed.state, classic.state], present: presence.list((user) => user).sort(), open: socket.isConnected() });
+    export function remount(conversation) {
+      const mount = () => socket.channel("status:" + conversation, { categories: ["tool"], snapshot: true });
+      const first = mount();
+      first.join();
+      first.leave();
+      const second = mount();
+      second.on("status_update", (status) => seen.remounted.push(status.text));
+      return new Promise((resolve) => second.join().receive("ok", () => resolve()));
+    }
+    export const state = () => ({ ...seen, once: seen.classic.slice(1).map(({ text }) => text), states: [followed.state, classic.state], present: presence.list((user) => user).sort(), open: socket.isConnected() });
     export const stop = () => socket.disconnect();
   `);
 }
@@ -67,10 +77,10 @@ const signers = {
     const { stdout } = await promisify(execFile)("elixir", ["-e", script], { cwd: folder });
     return stdout.trim().split("\n");
   },
-  async node(users, folder) {
+  async node(users, folder, seconds = 3600) {
     const secret = (await readFile(join(folder, "app.secret"), "utf8")).trim();
     return users.map((sub) => {
-      const parts = [{ alg: "HS256", typ: "JWT" }, { sub, exp: Math.floor(Date.now() / 1000) + 3600 }];
+      const parts = [{ alg: "HS256", typ: "JWT" }, { sub, exp: Math.floor(Date.now() / 1000) + seconds }];
       const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
       return `${signed}.${createHmac("sha256", secret).update(signed).digest("base64url")}`;
     });
@@ -140,6 +150,13 @@ test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t)
   });
 
   const texts = [];
+  const once = []; // for the channels that have subscribed once
+  async function publishToOwn(send) {
+    const text = String(once.length);
+    once.push(text);
+    await each(({ own }) => Promise.all([send(own, "info", "unwanted"), send(own, "tool", text)]));
+  }
+
   // Without a token the clients stay away, so these statuses can only arrive by a replay.
   async function restart(signal, missed) {
     await each(({ call }) => call("setToken", ""));
@@ -151,6 +168,7 @@ test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t)
       await send(shared, i % 2 ? "tool" : "info", texts.at(-1));
       await send(shared, "engine", "unwanted");
     }
+    await publishToOwn(send);
     await each(({ call, user }) => call("setToken", tokens[user]));
     await expect("followed", texts);
     texts.push(`live after ${signal}`);
@@ -160,13 +178,42 @@ test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t)
 
   await t.test("a restart before the first status loses nothing", async () => {
     await restart("SIGTERM", 20);
+    await expect("once", once);
     await each(async ({ call }) => assert.equal((await call("state")).closes[0], 1012));
     await expect("present", users.slice(0, -1).toSorted());
+  });
+
+  await t.test("a page that subscribes once gets every status across three token renewals", async () => {
+    const send = await server.publisher();
+    const renew = () => each(async ({ call, user }) => call("setToken", (await signers.node([user], folder, 2))[0]));
+    const allExpired = async (times) => (await each(({ call }) => call("state"))).every(({ expiries }) => expiries >= times);
+    await renew();
+    await each(({ user }) => server.run("session", "kick", "--user", user));
+    await until(async () => {
+      await renew();
+      await publishToOwn(send);
+      return allExpired(3);
+    }, "three expired tokens", MAY_HANG.timeout);
+    await each(({ call, user }) => call("setToken", tokens[user]));
+    await publishToOwn(send);
+    await expect("once", once);
   });
 
   await t.test("a crash loses and repeats nothing", async () => {
     await restart("SIGKILL", 5);
     await expect("gaps", 0);
+  });
+
+  await t.test("a page that subscribes once loses nothing in a crash", () =>
+    each(({ call }) => until(async () => isDeepStrictEqual([...new Set((await call("state")).once)], once), "every status", MAY_HANG.timeout)));
+
+  await t.test("a remounted channel gets only its own snapshot", async () => {
+    const conversation = await server.newConversation("sse", ...apps.flatMap(({ user }) => ["--member", user]));
+    const send = await server.publisher();
+    await send(conversation, "tool", "snapshot");
+    await each(({ call }) => call("remount", conversation));
+    await send(conversation, "tool", "live");
+    await expect("remounted", ["snapshot", "live"]);
   });
 
   await t.test("lost access closes one channel", async () => {

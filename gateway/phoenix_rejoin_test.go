@@ -1,0 +1,245 @@
+package gateway_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
+
+	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// phoenixPage numbers its messages across sockets, as the Phoenix client does.
+type phoenixPage struct {
+	*phoenixSocket
+	fixture phoenixFixture
+	params  string
+	ref     int
+}
+
+// openPage joins c1 as alice and subscribes once.
+func (r phoenixFixture) openPage(params, categories string) *phoenixPage {
+	p := &phoenixPage{fixture: r, params: params}
+	p.reconnect()
+	p.change("subscribe", categories, `"ok"`)
+	return p
+}
+
+func (p *phoenixPage) request(event, payload string) {
+	if p.ref++; event == "phx_join" {
+		p.joinRef = p.ref
+	}
+	p.send(`["%d","%d","status:c1",%q,%s]`, p.joinRef, p.ref, event, payload)
+}
+
+func (p *phoenixPage) change(verb, categories, reply string) {
+	p.t.Helper()
+	p.request(verb+"_categories", `{"categories":[`+categories+`]}`)
+	p.expect("phx_reply", reply)
+}
+
+func (p *phoenixPage) expectCategories(categories string) {
+	p.t.Helper()
+	p.request("get_subscriptions", `{}`)
+	p.expect(`{"subscribed_categories":[` + categories + `]}`)
+}
+
+func (p *phoenixPage) reconnect() {
+	p.phoenixSocket = p.fixture.connect("alice")
+	p.request("phx_join", p.params)
+	p.expectJoined()
+}
+
+func (p *phoenixPage) expectJoined() {
+	p.t.Helper()
+	p.expect(`"status":"ok"`)
+	p.expect("presence_state")
+}
+
+// answer waits for a control frame and responds to it.
+func (p *phoenixPage) answer(op, response ws.OpCode) {
+	f := p.readAny()
+	for f.Header.OpCode != op {
+		f = p.readAny()
+	}
+	testkit.Must(p.t, wsutil.WriteClientMessage(p.conn, response, f.Payload))
+}
+
+func (p *phoenixPage) awaitEnd() {
+	_, _ = io.Copy(io.Discard, p.in)
+	_ = p.conn.Close()
+}
+
+// disconnect closes the pages' sockets from the server.
+func (r phoenixFixture) disconnect(pages ...*phoenixPage) {
+	r.gateway.Kick("alice", "test", "test")
+	for _, p := range pages {
+		p.answer(ws.OpClose, ws.OpClose)
+		p.awaitEnd()
+	}
+}
+
+func TestPhoenixRejoinContinuesChannel(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{"categories":["engine","error"]}`, `"tool","info"`)
+	p.change("unsubscribe", `"info","engine"`, `["error","tool"]`)
+	r.store("c1", "tool", "seen")
+	p.expectStatus("seen")
+	r.disconnect(p)
+	r.store("c1", "info", "unwanted")
+	r.store("c1", "tool", "missed")
+
+	fresh := r.openPage(`{}`, ``)
+	fresh.expectCategories(``)
+	p.reconnect()
+	p.expectStatus("missed")
+	p.expectCategories(`"error","tool"`)
+
+	r.disconnect(p, fresh)
+	p.params = `{"categories":["engine","workflow"]}`
+	p.reconnect()
+	p.expectCategories(`"tool","workflow"`)
+	fresh.reconnect()
+	fresh.expectCategories(``)
+}
+
+func TestPhoenixChannelThatClientEndedIsNotRestored(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{}`, `"tool"`)
+	p.request("phx_leave", `{}`)
+	p.expect("phx_reply")
+	r.disconnect(p)
+	p.reconnect()
+	p.change("subscribe", `"info"`, `["info"]`)
+	for _, tt := range [][2]string{{"heartbeat timeout", `"info"`}, {"", ``}} {
+		testkit.Must(t, wsutil.WriteClientMessage(p.conn, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, tt[0])))
+		p.awaitEnd()
+		p.reconnect()
+		p.expectCategories(tt[1])
+	}
+}
+
+func TestPhoenixSlowClientContinuesAfterLastPong(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{ReceiptInterval: time.Millisecond})
+	p := r.openPage(`{}`, `"tool"`)
+	r.store("c1", "tool", "confirmed")
+	p.answer(ws.OpPing, ws.OpPong)
+	r.store("c1", "info", "before its subscription")
+	for _, text := range []string{"one", "two"} {
+		r.store("c1", "tool", text)
+		p.expectStatus(text)
+	}
+	p.change("subscribe", `"info"`, `"ok"`)
+	padding, sent := strings.Repeat("x", 30<<10), 0
+	for ; len(r.gateway.Sessions(session.Filter{})) > 0; sent++ {
+		r.store("c1", "info", fmt.Sprint(sent, padding))
+	}
+	p.reconnect()
+	p.expectStatus("one")
+	p.expectStatus("two")
+	for i := range sent {
+		p.expectStatus(fmt.Sprint(i, padding))
+	}
+}
+
+func TestPhoenixRejoinAfterChannelError(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{}`, `"tool"`)
+	r.disconnect(p)
+	r.store("c1", "tool", "missed")
+	r.gateway.LookAgain(time.Now(), false) // so that nothing is replayed from memory
+	r.reads.failReplays(errors.New("the stream is away"))
+	p.reconnect()
+	p.expect("phx_error")
+	r.reads.failReplays(nil)
+	p.request("phx_join", `{}`)
+	p.expectJoined()
+	p.expectStatus("missed")
+}
+
+func TestPhoenixRejoinNeedsAccess(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{}`, `"tool"`)
+	r.disconnect(p)
+	r.members.set("c1", "alice", false)
+	r.gateway.AccessChanged("c1")
+	r.store("c1", "tool", "private")
+	p.phoenixSocket = r.connect("alice/renewed")
+	p.request("phx_join", `{}`)
+	p.expect(`"unauthorized"`)
+	p.expectQuiet()
+}
+
+func TestPhoenixIdenticalTabsMissNothing(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	a, b := r.openPage(`{}`, `"tool"`), r.openPage(`{"categories":["error"]}`, `"info"`)
+	r.disconnect(a, b)
+	r.store("c1", "tool", "for a")
+	r.store("c1", "error", "in the params of b")
+	r.store("c1", "info", "for b")
+	a.reconnect()
+	a.expectStatus("for a")
+	a.expectStatus("for b")
+	a.change("subscribe", `"tool"`, `{"subscribed":["tool"]}`)
+	b.reconnect()
+	b.expectStatus("for a")
+	b.expectStatus("in the params of b")
+	b.expectStatus("for b")
+}
+
+func TestPhoenixOpenTabIsNotContinued(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	open := r.openPage(`{}`, `"tool"`)
+	other := &phoenixPage{phoenixSocket: r.connect("alice"), ref: open.ref}
+	other.request("phx_join", `{}`)
+	open.answer(ws.OpPing, ws.OpPong)
+	other.expectJoined()
+	other.expectCategories(``)
+}
+
+func TestPhoenixRetiredCategoryDoesNotFailJoin(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	setCategories := func(extra ...status.Category) {
+		r.members.mu.Lock()
+		defer r.members.mu.Unlock()
+		r.members.categories = append(status.DefaultCategories(), extra...)
+	}
+	const params = `{"categories":["old","tool"]}`
+	setCategories("old")
+	p := r.openPage(params, ``)
+	r.disconnect(p)
+	r.store("c1", "old", "last")
+	setCategories()
+	p.reconnect()
+	p.expectStatus("last")
+
+	fresh := r.connect("alice")
+	fresh.push("phx_join", params, `"ok"`, `"ignored_categories":["old"],"subscribed":["tool"]`)
+	fresh.expect("presence_state")
+	r.store("c1", "tool", "one")
+	p.expectStatus("one")
+	fresh.expectStatus("one")
+}
+
+func TestPhoenixV1AcceptsBinaryFrames(t *testing.T) {
+	t.Parallel()
+	s := newPhoenixFixture(t, gateway.Options{}).connectWith("", "alice")
+	testkit.Must(t, wsutil.WriteClientBinary(s.conn, []byte(`{"topic":"status:c1","event":"phx_join","payload":{},"ref":"1"}`)))
+	s.expect(`"phx_reply","payload":{"status":"ok"`)
+}
