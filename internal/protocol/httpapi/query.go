@@ -15,7 +15,11 @@ import (
 // Query holds the parameters of a URL. Its methods return errors for the client.
 type Query map[string]string
 
-// ParseQuery parses a raw query that may contain each of the known parameters once.
+// listParameters hold comma-separated lists. Many clients repeat the parameter instead.
+var listParameters = []string{"categories", "state"}
+
+// ParseQuery parses a raw query that may contain each of the known parameters once. A list may
+// be repeated, and its values are joined with commas.
 func ParseQuery(raw string, known ...string) (Query, error) {
 	values, err := url.ParseQuery(raw)
 	if err != nil {
@@ -23,17 +27,17 @@ func ParseQuery(raw string, known ...string) (Query, error) {
 	}
 	q := make(Query, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		switch v := values[name]; {
+		switch value := strings.Join(values[name], ","); {
 		case len(known) == 0:
 			return nil, status.ErrBadRequest.Withf("unknown parameter %s: this route takes no parameters; send the token in the Authorization header", status.Quote(name))
 		case !slices.Contains(known, name):
 			return nil, status.ErrBadRequest.Withf("unknown parameter %s: valid parameters are %s; send the token in the Authorization header", status.Quote(name), strings.Join(known, ", "))
-		case len(v) > 1:
+		case len(values[name]) > 1 && !slices.Contains(listParameters, name):
 			return nil, status.ErrBadRequest.Withf("parameter %s appears more than once", name)
-		case !utf8.ValidString(v[0]):
+		case !utf8.ValidString(value):
 			return nil, status.ErrBadRequest.Withf("parameter %s is not percent-encoded UTF-8", name)
 		default:
-			q[name] = v[0]
+			q[name] = value
 		}
 	}
 	return q, nil

@@ -37,7 +37,7 @@ func FuzzEventsQuery(f *testing.F) {
 		}
 		values := r.URL.Query()
 		for name, v := range values {
-			if !slices.Contains([]string{"categories", "last_event_id", "lastEventId", "snapshot", "position", "min_priority", "conflate_ms"}, name) || len(v) != 1 {
+			if !slices.Contains([]string{"categories", "last_event_id", "lastEventId", "snapshot", "position", "min_priority", "conflate_ms"}, name) || len(v) != 1 && name != "categories" {
 				t.Fatalf("%q was accepted", query)
 			}
 		}
