@@ -87,7 +87,7 @@ func readLines(t testing.TB, in io.Reader) (statuses []historyLine, last history
 func (r *fixture) history(path string, fields ...string) (statuses []historyLine, last historyLine) {
 	r.t.Helper()
 	resp := r.get(path, fields...)
-	if resp.StatusCode != http.StatusOK || resp.Header.Get("Content-Type") != "application/x-ndjson" || resp.Header.Get("X-Accel-Buffering") != "no" {
+	if resp.StatusCode != http.StatusOK || resp.Header.Get("Content-Type") != "application/x-ndjson; charset=utf-8" || resp.Header.Get("X-Accel-Buffering") != "no" {
 		body, _ := io.ReadAll(resp.Body)
 		r.t.Fatalf("%s: %s %v %s", path, resp.Status, resp.Header, body)
 	}

@@ -194,7 +194,7 @@ func TestSSEDeliversStatusesAsEvents(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	l := r.openSSE("c1/events", bearer("alice"))
 	for name, want := range map[string]string{
-		"Content-Type": "text/event-stream", "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no",
+		"Content-Type": "text/event-stream; charset=utf-8", "Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no",
 		"X-Content-Type-Options": "nosniff", "Vary": "Origin", "Access-Control-Allow-Origin": "",
 	} {
 		if got := l.resp.Header.Get(name); got != want {
@@ -445,7 +445,7 @@ func TestSSEInvalidRequestErrors(t *testing.T) {
 		"c1/events?categorys=engine":                           `unknown parameter \"categorys\": valid parameters are categories, last_event_id, snapshot`,
 		"c1/events?categories=engine,":                         "it is empty",
 		"c1/events?categories=Engine":                          `bad category \"Engine\"`,
-		"c1/events?categories=a&categories=b":                  "parameter categories appears more than once",
+		"c1/events?snapshot=true&snapshot=true":                "parameter snapshot appears more than once",
 		"c1/events?last_event_id=-1":                           `parameter last_event_id \"-1\" is not an event id`,
 		"c1/events?last_event_id=1e3":                          "a sequence number",
 		"c1/events?last_event_id=1-":                           "is not an event id",
@@ -660,9 +660,14 @@ func TestSSEServesHTTP10Client(t *testing.T) {
 	in := bufio.NewReader(resp.Body)
 	first, err := readEvent(in)
 	testkit.Must(t, err)
+	chunked := r.openSSE("c1/events", bearer("alice")) // shares the topic, but not the frames
 	r.store("c1", "engine", "one")
+	chunked.expect("one")
 	e, err := readEvent(in)
 	testkit.Must(t, err)
+	if len(resp.TransferEncoding) != 0 || len(chunked.resp.TransferEncoding) != 1 {
+		t.Errorf("the transfer encoding is %q for HTTP/1.0 and %q for HTTP/1.1", resp.TransferEncoding, chunked.resp.TransferEncoding)
+	}
 	if resp.StatusCode != 200 || first.retry == "" || e.seq() != "1" {
 		t.Fatalf("%s %+v %+v", resp.Status, first, e)
 	}

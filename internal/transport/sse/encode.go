@@ -11,16 +11,6 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// heartbeat is an SSE comment, which EventSource ignores. It is shared and must not be
-// modified.
-var heartbeat = []byte(":\n\n")
-
-// Frame variants, distinct from those of other transports.
-const (
-	variantEvent uint8 = iota + 16
-	variantTruncated
-)
-
 // encodeEvent encodes a status as an event that all streams share:
 //
 //	id: 53-d9fdx0sj3k3z-3.engine.3
@@ -28,9 +18,9 @@ const (
 //	data: {"category":"engine",…}
 //
 // A truncated event precedes it if retention has removed earlier statuses.
-func encodeEvent(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
-	dst = slices.Grow(dst, len(m.Data)+160)
-	return appendStatus(appendTruncated(dst, m), cursor.Of(m), m.Data)
+func encodeEvent(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
+	dst = slices.Grow(dst, len(m.Data)+168)
+	return framing(variant).frame(appendStatus(appendTruncated(dst, m), cursor.Of(m), m.Data), len(dst))
 }
 
 func appendStatus(b []byte, id cursor.ID, data []byte) []byte {
@@ -39,8 +29,8 @@ func appendStatus(b []byte, id cursor.ID, data []byte) []byte {
 }
 
 // encodeTruncated encodes only the truncated event, for a stream that skips the status.
-func encodeTruncated(dst []byte, m *fanout.Message, _ string, _ uint8) []byte {
-	return appendTruncated(dst, m)
+func encodeTruncated(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
+	return framing(variant-variantTruncated).frame(appendTruncated(dst, m), len(dst))
 }
 
 func appendTruncated(b []byte, m *fanout.Message) []byte {

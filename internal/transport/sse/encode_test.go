@@ -13,6 +13,8 @@ func TestMultilineStatusIsOneEvent(t *testing.T) {
 		"\n{\"a\":1}":     ` {"a":1}`,
 		"\r{\"a\":1}":     ` {"a":1}`,
 		"{\r\n\"a\":1}\n": `{  "a":1} `,
+
+		"\"\u0085\u2028…\\\\\u2029\"": `"\u0085\u2028…\\\u2029"`,
 	} {
 		if got := sse.OneLine(in); got != want {
 			t.Errorf("%q becomes %q, want %q", in, got, want)

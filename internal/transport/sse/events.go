@@ -26,6 +26,7 @@ type events struct {
 	query        eventsQuery
 	subs         []*clientconn.Subscription // set by open, before anything is delivered
 	all          *clientconn.Subscription   // the wildcard subscription, or nil
+	framing      framing                    // of stream; copied so that a delivery reads less memory
 	up           *fanout.Subscription
 }
 
@@ -41,7 +42,7 @@ func Events(r *httpapi.Request) (Source, error) {
 
 // open implements Source. It returns once the upstream subscription is active.
 func (e *events) open(s *Stream) error {
-	e.stream = s
+	e.stream, e.framing = s, s.framing
 	if r := e.admit(); r.IsRefused() {
 		s.RecordRefusal(e.auditSubject(), r)
 		return clienterr.End(clienterr.CloseRefused(r))
@@ -154,7 +155,7 @@ func (s *Stream) sendHeartbeats() clienterr.CloseReason {
 		if closing, ended := s.awaitInput(); ended {
 			return closing
 		}
-		s.Outbox().Put(heartbeat)
+		s.Outbox().Put(s.framing.heartbeat())
 	}
 }
 
@@ -189,7 +190,7 @@ func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 		e.Skip(m)
 		return
 	}
-	sub.Write(m, "", variantEvent, encodeEvent)
+	sub.Write(m, "", uint8(e.framing), encodeEvent)
 }
 
 // Filter implements fanout.FilteredReceiver.
@@ -197,14 +198,14 @@ func (e *events) Filter() fanout.Filter { return e.query.filter }
 
 // Skip implements fanout.FilteredReceiver: a gap before the status is still reported.
 func (e *events) Skip(m *fanout.Message) {
-	if gap := m.Encoded("", variantTruncated, encodeTruncated); len(gap) > 0 {
+	if gap := m.Encoded("", uint8(e.framing)+variantTruncated, encodeTruncated); len(gap) > 0 {
 		e.stream.Outbox().Put(gap)
 	}
 }
 
 // DeliverBatch implements fanout.BatchReceiver.
 func (e *events) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
-	if e.all != nil && !e.all.Filtered() && e.all.WriteBatch(r, "", variantEvent, encodeEvent) {
+	if e.all != nil && !e.all.Filtered() && e.all.WriteBatch(r, "", uint8(e.framing), encodeEvent) {
 		return
 	}
 	for _, m := range r.Messages {

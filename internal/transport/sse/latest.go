@@ -15,6 +15,7 @@ import (
 // starts with the whole state.
 type latestEvents struct {
 	*clientconn.Subscription
+	framing    framing
 	categories string        // subject suffix: "" or ".engine,tool"
 	complete   chan struct{} // closed by the first ready event; nil when following
 }
@@ -43,7 +44,7 @@ func Latest(r *httpapi.Request) (Source, error) {
 // open implements Source.
 func (l *latestEvents) open(s *Stream) error {
 	subject := status.LatestSubject(s.Grant().User) + l.categories
-	l.Subscription = s.subscription(subject, "")
+	l.Subscription, l.framing = s.subscription(subject, ""), s.framing
 	feed, r := s.SubscribeLatest(l.Subscription, l)
 	if r = r.WithDefaultReason(); r.IsRefused() {
 		s.RecordRefusal(subject, r)
@@ -77,7 +78,8 @@ func (*latestEvents) release(*Stream) {}
 
 // Send implements latest.Sink.
 func (l *latestEvents) Send(e latest.Event) {
-	l.Outbox().Deliver(l.Tally(), appendEvent(make([]byte, 0, len(e.JSON)+32), e.Type, strictjson.OneLine(e.JSON)), false)
+	event := appendEvent(make([]byte, 0, len(e.JSON)+32), e.Type, strictjson.OneLine(e.JSON))
+	l.Outbox().Deliver(l.Tally(), l.framing.frame(event, 0), false)
 	if e.Type == latest.TypeReady && l.complete != nil {
 		l.Drop() // the feed sends nothing more
 		close(l.complete)

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
@@ -45,6 +46,7 @@ type Stream struct {
 	token    string      // "" for none
 	header   http.Header // for the response, successful or not
 	source   Source
+	framing  framing
 }
 
 // Source produces the events of a stream. Its methods run on the stream's goroutine.
@@ -71,7 +73,10 @@ func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientc
 	}
 	conn = httpconn.Unwrap(conn)
 	_ = conn.SetDeadline(time.Time{})
-	s := &Stream{endpoint: e, token: token, header: r.Writer.Header().Clone(), source: source}
+	s := &Stream{endpoint: e, token: token, header: r.Writer.Header().Clone(), source: source, framing: chunked}
+	if !r.ProtoAtLeast(1, 1) {
+		s.framing = untilClose
+	}
 	s.Init(e.hub, conn, remote, slot, s)
 	s.Outbox().Hold()
 	setUserTimeout(conn, e.opts.PingInterval+e.opts.PongTimeout)
@@ -99,8 +104,11 @@ func (s *Stream) Run() *clienterr.CloseReason {
 // if the stream has ended meanwhile.
 func (s *Stream) begin(first []byte) error {
 	h := s.header.Clone()
-	httpapi.SetStreamHeaders(h, "text/event-stream")
-	if !s.Outbox().Begin(httpapi.RawResponse(http.StatusOK, h, first)) {
+	httpapi.SetStreamHeaders(h, "text/event-stream; charset=utf-8")
+	if s.framing == chunked {
+		h.Set("Transfer-Encoding", "chunked")
+	}
+	if !s.Outbox().Begin(httpapi.RawResponse(http.StatusOK, h, s.framing.frame(first, 0))) {
 		return clienterr.End(clienterr.CloseNormal())
 	}
 	return nil
@@ -110,13 +118,14 @@ func (s *Stream) begin(first []byte) error {
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
 // permanent error as an HTTP status.
 func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {
-	started := s.Outbox().Seal()
-	if closing.HTTPError == nil {
+	switch started := s.Outbox().Seal(); {
+	case started && closing.HTTPError == nil:
+		return s.framing.end(nil)
+	case closing.HTTPError == nil:
 		return nil
-	}
-	if started {
+	case started:
 		delay := reconnectAfter() + time.Duration(closing.RetryAfter)*time.Second
-		return appendEvent(appendRetry(nil, delay), "error", clienterr.JSON(closing.HTTPError, closing.RetryAfter))
+		return s.framing.end(appendEvent(appendRetry(nil, delay), "error", strictjson.OneLine(clienterr.JSON(closing.HTTPError, closing.RetryAfter))))
 	}
 	h := s.header.Clone()
 	body := append((&httpapi.Error{Err: closing.HTTPError, RetryAfter: closing.RetryAfter}).Encode(h), '\n')

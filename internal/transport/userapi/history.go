@@ -36,7 +36,7 @@ func History(s *Session) error {
 	if err != nil {
 		return err
 	}
-	s.response.setContent("application/x-ndjson", unknownLength)
+	s.response.setContent("application/x-ndjson; charset=utf-8", unknownLength)
 	h := &historyWriter{session: s, ended: make(chan clienterr.CloseReason, 1)}
 	if err := s.SendRequest(subject, body, h); err != nil {
 		return err

@@ -27,9 +27,10 @@ import (
 // chunkBytes is how much of a reply is queued at a time. A whole reply may exceed the send queue.
 const chunkBytes = 32 << 10
 
-// minQueueBytes lets the send queue hold a batch of history, whatever limits.queue is. A socket's
-// queue can be smaller, because the kernel takes most of a batch directly.
-const minQueueBytes = 512 << 10
+// minQueueBytes lets the send queue hold a batch of history that strictjson.OneLine has
+// lengthened, whatever limits.queue is. A socket's queue can be smaller, because the kernel takes
+// most of a batch directly.
+const minQueueBytes = 1 << 20
 
 // Operation serves a request whose user has logged in. It returns an error for the client, or one
 // made by clienterr.End.
