@@ -18,13 +18,14 @@ import (
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
 	// silenceTimeout is well above the 25 s between the comments of an idle SSE stream.
 	silenceTimeout = 40 * time.Second
-	maxEventBytes  = 2 * status.MaxStoredBytes
+	maxEventBytes  = (strictjson.MaxOneLineGrowth + 1) * status.MaxStoredBytes
 )
 
 var errClosed = errors.New("the connection was closed")
