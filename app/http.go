@@ -115,13 +115,14 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *
 		}
 		page.ServeHTTP(w, r)
 	})
+	others := httpapi.RelativeRedirects(mux, "/v1/", "/v1/admin/")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// mux would redirect the removal of the member ".." to the deletion of its conversation.
 		if r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/v1/conversations/") {
 			api.ServeHTTP(w, r)
 			return
 		}
-		mux.ServeHTTP(w, r)
+		others.ServeHTTP(w, r)
 	})
 }
 

@@ -17,5 +17,5 @@ func Starting() http.Handler {
 		w.Header().Set("Access-Control-Allow-Origin", "*") // any page may read this error
 		httpapi.Fail(w, r, httpError(reason))
 	})
-	return mux
+	return httpapi.RelativeRedirects(mux, "/v1/")
 }
