@@ -42,7 +42,7 @@ func (a *App) startMetrics(context.Context) error {
 	mux.Handle("/metrics", httpapi.GetOnly(handler))
 	mux.Handle("/", httpapi.NotFound("not found: this address serves only /metrics"))
 	connections := httpconn.New(httpconn.Options{Total: limit.Rule{Value: maxMetricsConns}, Spare: 1})
-	stop := httpconn.Serve(listener, a.httpServer(mux, baseHeaderBytes), connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
+	stop := httpconn.Serve(listener, a.httpServer(httpapi.RelativeRedirects(mux), baseHeaderBytes), connections, func(err error) { a.log.Error("the metrics listener failed", "error", err) })
 	a.steps.add("close the metrics listener", stopQuickly(stop))
 	return nil
 }

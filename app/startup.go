@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 )
@@ -46,7 +47,7 @@ func (a *App) startStartupServer(context.Context) error {
 		Total:     a.opts.Gateway.Limits.Connections,
 		Spare:     a.opts.Gateway.SpareConnections,
 		Exempt:    a.isTrustedProxy,
-	}), mux)
+	}), httpapi.RelativeRedirects(mux))
 	a.steps.add("close the HTTP socket", func(ctx context.Context) error {
 		err := a.startup.stop(ctx)
 		if closeErr := l.Close(); !errors.Is(closeErr, net.ErrClosed) { // startHTTP's server may have closed it
