@@ -6,12 +6,14 @@
 package console
 
 import (
+	"bytes"
 	"embed"
 	"io/fs"
 	"net/http"
 	"strings"
 	"sync"
 
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/staticfiles"
 )
 
@@ -40,6 +42,23 @@ var site = sync.OnceValue(func() staticfiles.Site {
 	return s
 })
 
+// maxViewDepth is more directories than the path of any view has below Prefix.
+const maxViewDepth = 8
+
+// views holds index.html for each depth below Prefix. Its links are relative, because a proxy may
+// serve the listener under a path that the server does not know.
+var views = sync.OnceValue(func() (byDepth [maxViewDepth]staticfiles.Site) {
+	index, err := dist.ReadFile("dist/index.html")
+	if err != nil { // It is embedded.
+		panic(err)
+	}
+	for depth := range byDepth {
+		byDepth[depth] = staticfiles.Site{}
+		byDepth[depth].Add("index.html", bytes.ReplaceAll(index, []byte(`="./`), []byte(`="./`+strings.Repeat("../", depth))))
+	}
+	return byDepth
+})
+
 // Handles reports whether Serve handles the URL path.
 func Handles(path string) bool {
 	return path == "/" || path == Prefix || strings.HasPrefix(path, Prefix+"/")
@@ -50,12 +69,13 @@ func Handles(path string) bool {
 func Serve(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Frame-Options", "DENY")
 	name, hasPrefix := strings.CutPrefix(r.URL.Path, Prefix)
-	if !hasPrefix || name == "" {
-		http.Redirect(w, r, Prefix+"/", http.StatusFound)
+	files, depth := site(), max(0, httpapi.Depth(r)-1)
+	if !hasPrefix || name == "" || depth >= maxViewDepth {
+		httpapi.Redirect(w, r, Prefix+"/", http.StatusFound)
 		return
 	}
-	if _, isFile := site()[name]; !isFile && !strings.HasPrefix(name, "/assets/") {
-		name = "/"
+	if _, isFile := files[name]; !isFile && !strings.HasPrefix(name, "/assets/") {
+		files, name = views()[depth], "/"
 	}
-	site().Serve(w, r, name, contentSecurityPolicy, "not found; the console is at "+Prefix+"/")
+	files.Serve(w, r, name, contentSecurityPolicy, "not found; the console is at "+Prefix+"/")
 }

@@ -3,7 +3,7 @@ import { defineConfig } from "vite";
 // The server embeds the result (console.go) and serves it under a Content-Security-Policy that
 // allows nothing inline and nothing from another origin.
 export default defineConfig({
-  base: "/console/",
+  base: "./",
   build: {
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },

@@ -2,7 +2,8 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-const base = "/console/";
+/** The console's path: /console/, after any prefix of a proxy. The script is one directory below it. */
+export const base = new URL(import.meta.url).pathname.replace(/[^/]+\/[^/]+$/, "");
 
 export type Params = Readonly<Record<string, string | number | boolean | undefined>>;
 

@@ -1,6 +1,6 @@
 // Requests to the admin HTTP API. The token travels only in the Authorization header.
 
-import { type Params, queryString } from "../router.ts";
+import { base, type Params, queryString } from "../router.ts";
 import type { ErrorReply } from "./types.ts";
 
 /** A request that failed. The code is the HTTP status, or 0 without a reply. */
@@ -56,7 +56,7 @@ export class Client {
   async #open(url: string, init: RequestInit): Promise<Response> {
     const token = this.#token;
     const headers = { Authorization: `Bearer ${await token}`, ...(init.body ? { "Content-Type": "application/json" } : {}) };
-    const response = await fetch(`/v1/admin${url}`, { ...init, headers, cache: "no-store" }).catch(() => {
+    const response = await fetch(`${base}../v1/admin${url}`, { ...init, headers, cache: "no-store" }).catch(() => {
       throw new ApiError(0, "the server did not reply");
     });
     if (response.ok) return response;
