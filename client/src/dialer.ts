@@ -13,7 +13,7 @@ import type { Link, Source } from "./link.ts";
 import { Connection, type Ended } from "./nats/connection.ts";
 import type { Settings } from "./options.ts";
 import { closeError } from "./refusal.ts";
-import { whyNotOpened } from "./upgrade.ts";
+import { whyNotOpened, withSlash } from "./upgrade.ts";
 import { onWake } from "./wake.ts";
 
 /** A connection that lasted so long was a good one: the next wait is short again. */
@@ -69,7 +69,7 @@ export class Dialer implements Source {
   }
 
   async #run(): Promise<void> {
-    const { urls } = this.#settings;
+    const urls = [...this.#settings.urls];
     const link = this.#link;
     let attempt = 0;
     let refusals = 0; // of fresh tokens, in a row
@@ -81,7 +81,7 @@ export class Dialer implements Source {
       try {
         token = kept ?? (await this.#credential.fresh());
         if (link.isClosed) return;
-        const open = await this.#dial(urls[turn % urls.length] as string, token);
+        const open = await this.#dialEitherPath(urls, turn % urls.length, token);
         refusals = 0;
         this.#credential.keep(token);
         failure = await this.#follow(open);
@@ -106,6 +106,19 @@ export class Dialer implements Source {
   #isFinal(failure: StatuswireError): boolean {
     if (failure instanceof RequestError || failure.kind === "logged_out") return true;
     return this.#link.isFirst && (!this.#settings.waitOnFirstConnect || failure.kind === "origin_not_allowed");
+  }
+
+  /** Dials one of the URLs, then with a last slash if only its WebSocket is unreachable. The form that works replaces it. */
+  async #dialEitherPath(urls: string[], index: number, token: string | undefined): Promise<Connection> {
+    const url = urls[index] as string;
+    try {
+      return await this.#dial(url, token);
+    } catch (error) {
+      if ((error as StatuswireError).kind !== "websocket_blocked" || withSlash(url) === url || this.#link.isClosed) throw error;
+      const open = await this.#dial(withSlash(url), token);
+      urls[index] = withSlash(url);
+      return open;
+    }
   }
 
   /** Opens a connection and logs in. */

@@ -4,7 +4,7 @@
 import { HttpSession, type Memory } from "./http/session.ts";
 import type { WebSocketConstructor } from "./options.ts";
 import { Handlers } from "./peer/handlers.ts";
-import { addressOf, whyNotOpened } from "./upgrade.ts";
+import { addressOf, whyNotOpened, withSlash } from "./upgrade.ts";
 
 export interface FallbackOptions {
   /** What is tried first. Default the browser's. */
@@ -54,7 +54,7 @@ class FallbackSocket extends Handlers {
       site.isHeldBack = false;
     }
     if (site.blockedUntil > 0) void this.#ask();
-    else this.#try();
+    else this.#try(url);
   }
 
   send(text: string): void {
@@ -68,8 +68,8 @@ class FallbackSocket extends Handlers {
     this.#socket?.close();
   }
 
-  #try(): void {
-    const socket = (this.#socket = new this.#site.WebSocket(this.#url) as WebSocket);
+  #try(url: string): void {
+    const socket = (this.#socket = new this.#site.WebSocket(url) as WebSocket);
     const timer = setTimeout(() => void this.#doubt(socket), this.#site.patienceMillis);
     this.#ending.signal.addEventListener("abort", () => clearTimeout(timer));
     socket.binaryType = "arraybuffer";
@@ -80,7 +80,8 @@ class FallbackSocket extends Handlers {
     socket.onerror = () => {};
     socket.onclose = () => {
       clearTimeout(timer);
-      void this.#doubt(socket);
+      if (withSlash(url) === url || this.#ending.signal.aborted) void this.#doubt(socket);
+      else this.#try(withSlash(url));
     };
     socket.onopen = () => {
       socket.onclose = ({ code, reason }: CloseEvent) => {

@@ -37,3 +37,10 @@ async function askBy(method: string, url: string, signal: AbortSignal): Promise<
 
 /** Where the server of a WebSocket answers over HTTP. */
 export const addressOf = (url: string): string => url.replace(/^ws/, "http").replace(/[?#].*$/, "").replace(/\/(ws)?$/, "");
+
+/**
+ * Ends the path with a slash, unless it ends with one or with /ws. A proxy that serves /status/
+ * redirects or rejects /status, and a WebSocket follows no redirect. The URL as given is tried
+ * first, because another proxy may forward only that.
+ */
+export const withSlash = (url: string): string => (/^[^?]*\/(ws)?(\?|$)/.test(url) ? url : url.replace(/\?|$/, "/$&"));

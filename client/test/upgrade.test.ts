@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
-import { whyNotOpened } from "../src/upgrade.ts";
+import { whyNotOpened, withSlash } from "../src/upgrade.ts";
 
 /** A server that answers so; its address as a WebSocket's. */
 async function serve(t: TestContext, answer: RequestListener): Promise<string> {
@@ -53,4 +53,10 @@ test("what answers without end is left", { timeout: 10_000 }, async (t) => {
 test("nothing is asked when the client has been closed", async (t) => {
   const url = await serve(t, () => assert.fail("it was asked"));
   assert.equal((await whyNotOpened(url, 5_000, AbortSignal.abort())).kind, "connect_failed");
+});
+
+test("only a proxy's prefix gets a last slash", () => {
+  for (const path of ["/", "/ws", "/a/", "/a/ws?x=1", "/?x=/y"]) assert.equal(withSlash(`wss://host${path}`), `wss://host${path}`);
+  assert.equal(withSlash("wss://host/a/news"), "wss://host/a/news/");
+  assert.equal(withSlash("wss://host/status?x=/"), "wss://host/status/?x=/");
 });
