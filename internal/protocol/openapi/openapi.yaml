@@ -8,15 +8,31 @@ info:
     Paths below `/v1/admin` are served on the admin listener (setting `admin_http`), and the
     others on the public listener. `x-roles` lists the key roles that may call an operation
     with the default `nats.conf`. Later versions may add fields to any reply.
+
+    A list in a query may be comma-separated or repeated. In a request, the server counts
+    `maxLength` in bytes of UTF-8.
   license: {name: Apache 2.0, identifier: Apache-2.0}
 servers:
-  - {url: /, description: The listener that served this document}
+  - {url: .., description: "The listener that served this document, with any prefix of a proxy"}
+
+# Give the default of a body's property in its description: openapi-typescript makes a property
+# with `default` required. x-go-name separates names that oapi-codegen would spell alike.
 
 # YAML fragments for this file. They are not served.
 x-anchors:
   - &string {type: string}
   - &boolean {type: boolean}
   - &count {type: integer, minimum: 0}
+  - &sequence {<<: *count, maximum: 9007199254740991}
+  - &line {type: string, pattern: "^[^\\x00-\\x1f\\x7f-\\x9f\uFFFD]*$"}
+  - &optionalRunID {type: string, maxLength: 256, pattern: "^((\\.{3}|\\.{0,2}[^.\\x00-\\x1f\\x7f-\\x9f\uFFFD])[^\\x00-\\x1f\\x7f-\\x9f\uFFFD]*)?$"}
+  - &reason {<<: *line, maxLength: 123}
+  - &search {type: string, maxLength: 256}
+  - &tokenID {type: string, minLength: 1, maxLength: 256}
+  - &subject {type: string, maxLength: 4096, pattern: '^[^\s\x00-\x1f\x7f-\xa0]+$'}
+  - &eventID {type: string, pattern: '^(\d{1,19}(-[0-9a-z]{1,32}(-\d{1,19}(\.[a-z][a-z0-9_]{0,31}\.\d{1,19})*)?)?)?$'}
+  - &runStates {type: string, pattern: "^(running|waiting|completed|failed|cancelled|timed_out)(,(running|waiting|completed|failed|cancelled|timed_out))*$"}
+  - &keyName {type: string, pattern: "^[a-z][a-z0-9_-]{0,31}$", not: {enum: [operator, service, system, viewer, responder, issuer, xkey, token, server, statuswire, unknown]}}
   - &time {type: string, format: date-time}
   - &conversationID {$ref: "#/components/schemas/ConversationID"}
   - &userID {$ref: "#/components/schemas/UserID"}
@@ -27,28 +43,32 @@ x-anchors:
   - &text {text/plain: {schema: *string}}
   - &error {application/json: {schema: {$ref: "#/components/schemas/ErrorReply"}}}
   - &retryAfter {Retry-After: {description: Seconds to wait before a retry., schema: *count}}
-  - &errors
+  - &commonErrors
     "400": {$ref: "#/components/responses/BadRequest"}
     "401": {$ref: "#/components/responses/Unauthorized"}
     "403": {$ref: "#/components/responses/Forbidden"}
     "429": {$ref: "#/components/responses/Limited"}
     "503": {$ref: "#/components/responses/Unavailable"}
-    default: {$ref: "#/components/responses/Error"}
+  - &otherError {$ref: "#/components/responses/Error"}
+  - &errors {<<: *commonErrors, default: *otherError}
   - &notFound {$ref: "#/components/responses/NotFound"}
   - &conflict {$ref: "#/components/responses/Conflict"}
   - &inConversation {name: conversation, in: path, required: true, schema: *conversationID}
-  - &categoriesQuery {name: categories, in: query, explode: false, description: "Comma-separated. Default: all.", schema: *categories}
+  - &categoriesQuery {name: categories, in: query, explode: false, description: "Default: all.", schema: {<<: *categories, minItems: 1, maxItems: 64}}
   - &minPriority {name: min_priority, in: query, description: Omit statuses of a lower priority., schema: {$ref: "#/components/schemas/Priority"}}
   - &asUser {tags: [read], security: [{userToken: []}, {userCookie: []}]}
   - &open {tags: [server], security: []}
   - &asAdmin {tags: [admin], security: [{keyToken: []}]}
   - &asBackEnd {tags: [conversations], security: [{keyToken: []}], x-roles: [service]}
-  - &forUser {type: [string, integer], description: "Only from a key with `act_for_users`: the user in whose name it acts."}
+  - &forUser {<<: *line, type: [string, integer], minLength: 1, maxLength: 256, description: "Only from a key with `act_for_users`: the user in whose name it acts."}
   - &conversationTitle {type: string, description: For people. It is cut to 512 bytes.}
   - &strings {type: array, items: *string}
   - &counts {type: [object, "null"], additionalProperties: *count}
   - &action {type: string, enum: [subscribe, publish]}
   - &customCategories {<<: *categories, description: The custom categories.}
+  - &newCategory {type: string, pattern: "^[a-z][a-z0-9_]{0,31}$", not: {enum: [engine, tool, workflow, progress, error, info]}}
+  - &newCategories {<<: *customCategories, items: *newCategory, maxItems: 32, uniqueItems: true}
+  - &newMembers {<<: *users, maxItems: 1000, uniqueItems: true}
   - &silent {<<: *strings, description: Nodes that did not reply. The result may be incomplete.}
   - &nextCursor {type: string, description: Present while there is more. Send it as `cursor`.}
   - &next {type: string, description: The same as `next_cursor`.}
@@ -59,10 +79,11 @@ x-anchors:
   - &inUser {name: user, in: path, required: true, schema: *userID}
   - &inCategory {name: category, in: path, required: true, schema: *category}
   - &inName {name: name, in: path, required: true, schema: *string}
+  - &inKey {<<: *inName, schema: {type: string, pattern: "^[a-z][a-z0-9_-]{0,31}$"}}
   - &runID {$ref: "#/components/schemas/RunID"}
   - &inRun {name: run, in: path, required: true, schema: *runID}
   - &inQuestion {name: question, in: path, required: true, schema: *runID}
-  - &duration {type: string, description: "A duration such as `1500ms`, `5m` or `7d`."}
+  - &duration {type: string, pattern: '^(\d+(\.\d+)?[wd])*\d+(\.\d+)?([wd]|([nuµm]?s|m|h)(\d+(\.\d+)?([nuµm]?s|m|h))*)$', description: "A duration such as `1500ms`, `5m` or `7d`."}
   - &attempt {type: integer, minimum: 1, maximum: 2147483647, description: "The attempt that the start returned. Default: 1."}
   - &anyObject {type: object, additionalProperties: true}
   - &anyValue {type: [string, number, boolean, array, object], items: {}, additionalProperties: true}
@@ -93,7 +114,7 @@ paths:
       x-roles: [service]
       parameters:
         - *inConversation
-        - {name: Idempotency-Key, in: header, description: A retry with the same key and body stores nothing twice., schema: *string}
+        - {name: Idempotency-Key, in: header, description: A retry with the same key and body stores nothing twice., schema: {type: string, minLength: 1, maxLength: 255}}
         - {name: traceparent, in: header, description: W3C trace context; passed on to subscribers., schema: *string}
         - {name: tracestate, in: header, description: W3C trace context; passed on to subscribers., schema: *string}
       requestBody:
@@ -210,14 +231,14 @@ paths:
       summary: Receive a conversation's statuses as server-sent events
       parameters:
         - *inConversation
-        - *categoriesQuery
+        - {<<: *categoriesQuery, description: "Default: all. The server's limits allow 10 unless they are changed."}
         - *minPriority
-        - {name: conflate_ms, in: query, description: Send only the newest status of each category per interval., schema: *count}
+        - {name: conflate_ms, in: query, description: Send only the newest status of each category per interval., schema: {<<: *count, maximum: 60000}}
         - {name: snapshot, in: query, description: Start with the last status of each category. Ignored when resuming., schema: *boolean}
         - {name: position, in: query, description: Start with a `position` event., schema: *boolean}
-        - {name: Last-Event-ID, in: header, description: Resume after this event id. Takes precedence over the query., schema: *string}
-        - {name: lastEventId, in: query, description: "The same, as polyfills send it.", schema: *string}
-        - {name: last_event_id, in: query, description: "The same, with the lowest precedence.", schema: *string}
+        - {name: Last-Event-ID, in: header, description: Resume after this event id. Takes precedence over the query., schema: *eventID}
+        - {name: lastEventId, in: query, description: "The same, as polyfills send it.", schema: *eventID, x-go-name: PolyfillLastEventId}
+        - {name: last_event_id, in: query, description: "The same, with the lowest precedence.", schema: *eventID}
       responses:
         <<: *errors
         "200":
@@ -237,15 +258,18 @@ paths:
         - *inConversation
         - *categoriesQuery
         - *minPriority
-        - {name: after, in: query, description: Only statuses after this sequence., schema: *count}
-        - {name: epoch, in: query, description: The epoch of `after`., schema: *string}
+        - {name: after, in: query, description: Only statuses after this sequence., schema: *sequence}
+        - {name: epoch, in: query, description: The epoch of `after`., schema: {type: string, minLength: 1, maxLength: 32}}
         - {name: since, in: query, description: Only statuses stored from this time on., schema: *time}
-        - {name: max_age_ms, in: query, description: Only statuses stored within so many milliseconds., schema: *count}
+        - {name: max_age_ms, in: query, description: Only statuses stored within so many milliseconds., schema: {<<: *sequence, minimum: 1}}
         - {name: deltas, in: query, description: "`false` leaves out the deltas of runs.", schema: {type: boolean, default: true}}
         - {name: last, in: query, description: Only the newest of the selected statuses., schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: limit, in: query, description: "Statuses per response. Default: 1000, or all that `last` selects.", schema: {type: integer, minimum: 1, maximum: 10000}}
       responses:
-        <<: *errors
+        <<: *commonErrors
+        # With `default`, oapi-codegen's client would parse the lines of a 200 as an error.
+        4XX: *otherError
+        5XX: *otherError
         "200":
           description: One line per status, oldest first, then a line with `end` or `error`.
           content:
@@ -264,7 +288,7 @@ paths:
       x-roles: [service]
       parameters:
         - *inConversation
-        - {name: state, in: query, explode: false, description: "Comma-separated. Default: all.", schema: {type: array, items: {$ref: "#/components/schemas/RunState"}}}
+        - {name: state, in: query, explode: false, description: "Default: all.", schema: {type: array, minItems: 1, items: {$ref: "#/components/schemas/RunState"}}}
         - {name: exclusive, in: query, description: Only runs with this label., schema: *runID}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
@@ -301,7 +325,7 @@ paths:
         - *inRun
         - {name: parts, in: query, description: "`false` omits the text.", schema: {type: boolean, default: true}}
         - {name: wait, in: query, description: "Services only: wait this long, at most 60s, for an event. Not a heartbeat.", schema: *duration}
-        - {name: rev, in: query, description: "With `wait`: reply at once if the run has had events after this one.", schema: *count}
+        - {name: rev, in: query, description: "With `wait`: reply at once if the run has had events after this one.", schema: *sequence}
         - {name: cursor, in: query, description: "Returns the text in pages: send `first`, then each reply's `more`, and append the `parts`.", schema: *string}
       responses:
         <<: *errors
@@ -564,7 +588,7 @@ paths:
       parameters:
         - {name: owner, in: query, description: "Only those of this owner.", schema: *userID}
         - {name: member, in: query, description: "Only those that this user owns or is a member of.", schema: *userID}
-        - {name: q, in: query, description: "Part of the id, the owner or a member, in any letter case.", schema: *string}
+        - {name: q, in: query, description: "Part of the id, the owner or a member, in any letter case.", schema: *search}
         - *limit
         - *cursor
       responses:
@@ -628,12 +652,12 @@ paths:
         - {name: since, in: query, description: "Only statuses stored from this time on.", schema: *time}
         - &untilQuery {name: until, in: query, description: "Only what was stored up to this time.", schema: *time}
         - &orderQuery {name: order, in: query, schema: {type: string, enum: [oldest, newest], default: oldest}}
-        - &afterSeqQuery {name: after, in: query, description: "Only what follows this sequence. To follow new entries, repeat the request with `up_to_seq` of the last reply.", schema: *count}
+        - &afterSeqQuery {name: after, in: query, description: "Only what follows this sequence. To follow new entries, repeat the request with `up_to_seq` of the last reply. Not with `order=newest`.", schema: *sequence}
         - {name: epoch, in: query, description: "The epoch of `after`.", schema: *epoch}
         - {name: min_priority, in: query, description: "Only statuses of at least this priority.", schema: {$ref: "#/components/schemas/Priority"}}
         - {name: run, in: query, description: "Only statuses of this run.", schema: *string}
         - {name: q, in: query, description: "Part of the text, in any letter case.", schema: *string}
-        - {name: last, in: query, description: "Only the newest of the selected statuses.", schema: {type: integer, minimum: 1, maximum: 10000}}
+        - {name: last, in: query, description: "Only the newest of the selected statuses. Not with `order=newest`, `until`, `run` or `q`.", schema: {type: integer, minimum: 1, maximum: 10000}}
         - *limit
         - *cursor
       responses:
@@ -680,7 +704,7 @@ paths:
       x-roles: [operator, viewer]
       parameters:
         - *inID
-        - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *string}
+        - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *runStates}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
@@ -717,7 +741,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                state: {type: string, enum: [cancelled, failed], default: cancelled, description: A retry can restart a failed run.}
+                state: {type: string, enum: [cancelled, failed], description: "Default: cancelled. A retry can restart a failed run."}
                 reason: {type: string, description: "The run's error, which its users can see."}
       responses:
         <<: *errors
@@ -732,7 +756,7 @@ paths:
       summary: List the runs of all conversations, newest first
       x-roles: [operator, viewer]
       parameters:
-        - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *string}
+        - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *runStates}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
@@ -850,7 +874,7 @@ paths:
       x-roles: [operator, viewer]
       parameters:
         - {name: user, in: query, description: "Only those of this user.", schema: *userID}
-        - {name: q, in: query, description: "Part of the user id, in any letter case.", schema: *string}
+        - {name: q, in: query, description: "Part of the user id, in any letter case.", schema: *search}
         - {name: conversation, in: query, description: "Only those with a subscription in this conversation.", schema: *conversationID}
         - *limit
         - *cursor
@@ -889,7 +913,7 @@ paths:
       x-roles: [operator]
       parameters:
         - *inUser
-        - {name: reason, in: query, description: "Shown to the user.", schema: *string}
+        - {name: reason, in: query, description: "Shown to the user.", schema: *reason}
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Kicked"}}}}
@@ -901,7 +925,7 @@ paths:
       summary: Close a user's connections and reject further logins
       x-roles: [operator]
       parameters: [*inUser]
-      requestBody: {content: {application/json: {schema: {type: object, properties: {reason: *string}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, properties: {reason: *reason}}}}}
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationReply"}}}}
@@ -953,7 +977,7 @@ paths:
       summary: Undo the revocation of one token
       x-roles: [operator]
       parameters:
-        - {name: jti, in: path, required: true, schema: *string}
+        - {name: jti, in: path, required: true, schema: *tokenID}
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Undone"}}}}
@@ -985,7 +1009,7 @@ paths:
       operationId: revokeKey
       summary: Revoke a key permanently
       x-roles: [operator]
-      parameters: [*inName]
+      parameters: [*inKey]
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/KeyReply"}}}}
@@ -997,7 +1021,7 @@ paths:
       operationId: rotateKey
       summary: Replace a key's token
       x-roles: [operator]
-      parameters: [*inName]
+      parameters: [*inKey]
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/KeyReply"}}}}
@@ -1034,8 +1058,8 @@ paths:
       x-roles: [operator, viewer]
       parameters:
         - {name: user, in: query, required: true, schema: *userID}
-        - {name: subject, in: query, required: true, schema: *string}
-        - {name: queue, in: query, description: "The queue group of a subscription.", schema: *string}
+        - {name: subject, in: query, required: true, schema: *subject}
+        - {name: queue, in: query, description: "The queue group of a subscription.", schema: *subject}
         - {name: action, in: query, description: "Default: publish for edge and gateway subjects, otherwise subscribe.", schema: *action}
       responses:
         <<: *errors
@@ -1082,7 +1106,7 @@ paths:
       x-roles: [operator, viewer]
       parameters:
         - {name: stream, in: query, description: "Default: the log that has `kind`, or admin.", schema: {type: string, enum: [admin, security]}}
-        - {name: kind, in: query, description: "Only records of this kind.", schema: *string}
+        - {name: kind, in: query, description: "Only records of this kind, which listAuditKinds must list.", schema: *string}
         - {name: since, in: query, description: "Only records from this time on.", schema: *time}
         - *untilQuery
         - *orderQuery
@@ -1172,11 +1196,11 @@ components:
     Conflict: {description: The request conflicts with the current state., content: *error}
     Limited: {description: A limit was reached. Retry later., headers: *retryAfter, content: *error}
     Unavailable: {description: A temporary failure. Retry later., headers: *retryAfter, content: *error}
-    Error: {description: Another error., content: *error}
+    Error: {description: Another error., content: *error, x-go-name: OtherError}
 
   schemas:
     ConversationID: {type: string, pattern: "^[A-Za-z0-9_-]{1,128}$"}
-    UserID: {type: string, minLength: 1, maxLength: 256, description: At most 256 bytes without control characters.}
+    UserID: {<<: *line, minLength: 1, maxLength: 256, description: At most 256 bytes without control characters.}
     Category: {type: string, pattern: "^[a-z][a-z0-9_]{0,31}$", description: "engine, tool, workflow, progress, error, info, or a custom category of the conversation."}
     Priority: {type: string, enum: [low, normal, high, urgent]}
 
@@ -1203,13 +1227,15 @@ components:
       description: At most 65,536 bytes. Other fields reach subscribers unchanged.
       required: [category, text]
       additionalProperties: true
+      if: {required: [run, append]}
+      else: {properties: {text: {minLength: 1}}}
       properties: &statusFields
         category: *category
         text: {type: string, description: Empty only in a delta.}
         metadata: {type: object, additionalProperties: true}
         timestamp: {<<: *time, description: "Default: the arrival time."}
         priority: {$ref: "#/components/schemas/Priority"}
-        id: {type: string, minLength: 1, maxLength: 128, description: "Within two minutes, a status with the same id and category is stored once."}
+        id: {type: string, minLength: 1, maxLength: 128, pattern: "^[ -~]+$", description: "Within two minutes, a status with the same id and category is stored once."}
         run: {description: "If it is the id of a started run, the status belongs to that run."}
         append: {description: "In a status of a run: the part to which `text` is appended."}
         replace: {description: "In a delta: `true` replaces the part, if the run was started with `replace`."}
@@ -1327,22 +1353,25 @@ components:
           properties: {type: {type: string, enum: [ready]}, conversation: {type: "null"}, truncated: *boolean, limit: *count}
         - $ref: "#/components/schemas/ErrorReply"
 
-    RunID: {type: string, minLength: 1, maxLength: 256, description: "At most 256 bytes, without control characters."}
+    RunID: {<<: *optionalRunID, minLength: 1, description: "At most 256 bytes, without control characters. Not `.` or `..`."}
     RunState: {type: string, enum: [running, waiting, completed, failed, cancelled, timed_out]}
     NewRun:
       type: object
+      dependentRequired: {worker: [attempt], if_newest: [exclusive]}
+      if: {required: [attempt]}
+      else: {properties: {resume: {const: false}}}
       additionalProperties: false
       properties:
         title: {type: string, description: Cut to 512 bytes.}
-        timeout: {type: string, default: 5m, description: "The longest silence, from `100ms` to `7d`."}
-        cancelable: {type: boolean, default: true}
+        timeout: {<<: *duration, description: "The longest silence, from `100ms` to `7d`. Default: `5m`."}
+        cancelable: {type: boolean, description: "Default: true."}
         controllers: {<<: *users, maxItems: 100, description: "Who may cancel and answer. Default: all who see the conversation."}
         metadata: {<<: *anyObject, description: At most 1 KiB.}
-        attempt: {type: [integer, string], description: "A number from 1, or `next`. Default: 1."}
+        attempt: {<<: *attempt, type: [integer, string], pattern: '^(next|[1-9]\d{0,8})$', description: "A number from 1, or `next`. Default: 1."}
         resume: {type: boolean, description: "Keep the text, questions and answers of earlier attempts."}
-        worker: {type: string, description: "A random token. Another worker that starts the same attempt gets 409."}
-        exclusive: {type: string, description: "A label. The reply is 409 while another run with it is open in the conversation."}
-        if_newest: {type: string, description: "The id of the run that must be the newest with that label, or empty for none."}
+        worker: {<<: *optionalRunID, description: "A random token. Another worker that starts the same attempt gets 409."}
+        exclusive: {<<: *optionalRunID, description: "A label. The reply is 409 while another run with it is open in the conversation."}
+        if_newest: {<<: *optionalRunID, description: "The id of the run that must be the newest with that label, or empty for none."}
         replace: {type: boolean, description: Allow deltas that replace their part.}
     RunEnd:
       type: object
@@ -1360,7 +1389,7 @@ components:
       properties:
         text: {type: string, minLength: 1, description: Cut to 4 KiB.}
         options: {<<: *strings, maxItems: 32, description: "The valid answers. Default: any."}
-        timeout: {type: string, default: 24h, description: "When the question expires, from `100ms` to `30d`."}
+        timeout: {<<: *duration, description: "When the question expires, from `100ms` to `30d`. Default: `24h`."}
         attempt: *attempt
         metadata: {<<: *anyObject, description: At most 16 KiB together with the options.}
     NewAnswer:
@@ -1455,11 +1484,11 @@ components:
       type: object
       required: [id, owner]
       additionalProperties: false
-      properties: {id: *conversationID, title: *conversationTitle, owner: *userID, members: *users, categories: *customCategories}
+      properties: {id: *conversationID, title: *conversationTitle, owner: *userID, members: *newMembers, categories: *newCategories}
     ConversationSettings:
       type: object
       required: [owner]
-      properties: {title: *conversationTitle, owner: *userID, members: *users, categories: *customCategories}
+      properties: {title: *conversationTitle, owner: *userID, members: *newMembers, categories: *newCategories}
     ConversationReply:
       type: object
       required: [conversation]
@@ -1492,14 +1521,16 @@ components:
       properties: {owner: *userID, members: *users}
     NewMembers:
       type: object
-      properties: {members: *users, member: *userID}
+      minProperties: 1
+      properties: {members: {<<: *newMembers, minItems: 1}, member: *userID}
     Categories:
       type: object
       required: [categories]
       properties: {categories: *categories}
     NewCategories:
       type: object
-      properties: {categories: *categories, category: *category}
+      minProperties: 1
+      properties: {categories: {<<: *categories, minItems: 1, maxItems: 32}, category: *category}
     StatusPage:
       type: object
       required: [statuses, epoch]
@@ -1583,11 +1614,15 @@ components:
     NewRevocation:
       type: object
       description: Give either `user` or `jti`.
+      if: {required: [user]}
+      then: {not: {required: [jti]}}
+      else: {required: [jti]}
+      dependentRequired: {before: [user]}
       properties:
         user: *userID
-        jti: *string
+        jti: *tokenID
         before: {<<: *time, description: "With `user`: revoke the tokens issued before this time. Default: now."}
-        until: {<<: *time, description: "When the revocation ends. Default: in one year."}
+        until: {<<: *time, description: "When the revocation ends: in the future, after `before`, and within ten years. Default: in one year."}
     Revocation:
       type: object
       description: A blocked user, a user's revoked tokens (`before`) or one revoked token (`jti`).
@@ -1615,19 +1650,23 @@ components:
     NewKey:
       type: object
       required: [name, role]
+      if: {properties: {role: {const: service}}}
+      else: {properties: {categories: {maxItems: 0}, conversations: {maxItems: 0}, act_for_users: {const: false}, manage_conversations: {const: false}}}
       properties: &keyFields
-        name: *string
+        name: *keyName
         role: {$ref: "#/components/schemas/Role"}
-        categories: {<<: *categories, description: Limits a service key to these categories.}
-        conversations: {<<: *strings, description: Limits a service key to conversation ids with these prefixes.}
-        act_for_users: {type: boolean, description: Lets a service key answer and cancel in the name of a user.}
+        categories: {<<: *categories, maxItems: 64, uniqueItems: true, description: Limits a service key to these categories.}
+        conversations: {type: array, items: *conversationID, maxItems: 64, uniqueItems: true, description: Limits a service key to conversation ids with these prefixes. They must not overlap.}
+        act_for_users: {type: boolean, description: Lets a service key answer and cancel in the name of a user. Any `categories` must include workflow.}
         manage_conversations: {type: boolean, description: Lets a service key with a bearer token manage its conversations on the public listener.}
-        public: {type: string, description: "A public nkey. Without one, the key has a bearer token."}
+        public: {type: string, pattern: "^U[A-Z2-7]{55}$", description: "A public nkey. Without one, the key has a bearer token."}
     Key:
       type: object
       required: [name, role]
       properties:
         <<: *keyFields
+        name: *string
+        public: *string
         role: {type: string, description: "A Role, or the role of a built-in key."}
         bearer: {type: boolean, description: The key has a bearer token.}
         built_in: *boolean
@@ -1704,7 +1743,10 @@ components:
     Question:
       type: object
       description: Give either `user` and `subject`, or `token`.
-      properties: {user: *userID, token: *string, subject: *string, queue: *string, action: *action}
+      if: {required: [token]}
+      then: {maxProperties: 1}
+      else: {required: [user, subject]}
+      properties: {user: *userID, token: {type: string, minLength: 1}, subject: *subject, queue: *subject, action: *action}
     Explanation:
       type: object
       required: [user, subject, steps, allowed]

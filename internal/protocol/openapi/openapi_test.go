@@ -3,6 +3,7 @@ package openapi_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -19,6 +20,11 @@ func TestServeReturnsValidDocument(t *testing.T) {
 	}
 	if err := doc.Validate(t.Context()); err != nil || !doc.IsOpenAPI31OrLater() {
 		t.Errorf("the document is not valid OpenAPI 3.1: %v", err)
+	}
+
+	from := url.URL{Path: "/status/v1/openapi.json"}
+	if server, err := from.Parse(doc.Servers[0].URL); err != nil || server.Path != "/status/" {
+		t.Errorf("behind a proxy at /status/, the server is %v (%v)", server, err)
 	}
 
 	req.Header.Set("If-None-Match", res.Header().Get("ETag"))
