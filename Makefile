@@ -72,9 +72,9 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 REQUIRE       := test/prerequisites.sh
 UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
 PYTHON_NEEDS  := python3 python3-httpx python3-jwt python3-pydantic python3-pytest openssl
-E2E_NEEDS     := node namespaces chromium chromium-headless-shell $(PYTHON_NEEDS) curl strace
+E2E_NEEDS     := node namespaces chromium chromium-headless-shell $(PYTHON_NEEDS) python3-requests curl strace
 TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
-RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish redis-server systemd uidmap conda
+RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish redis-server nginx caddy haproxy systemd uidmap conda
 
 .PHONY: help
 help: ## list the targets
@@ -194,7 +194,7 @@ test-bench: postgresql ## test the benchmark programs
 
 SLOW_FILES = $(shell grep -lE '^//go:build (.* )?slow( |$$)' $(GO_SOURCE) </dev/null)
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis $(STAMP)/test-queue $(STAMP)/test-copilotkit ## run the tests with the build tag slow: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit
+test-slow: e2e-deps elixir shells redis proxies $(STAMP)/test-queue $(STAMP)/test-copilotkit ## run the tests with the build tag slow: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, proxies, the generated Go client
 	@names=$$(grep -hoE '^func Test\w+' $(SLOW_FILES) </dev/null | cut -c6- | paste -sd'|' -) && set -x && \
 		$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG),slow -v -timeout 25m -run "^($$names)$$" $(addprefix ./,$(sort $(dir $(SLOW_FILES))))
 
@@ -407,12 +407,13 @@ $(STAMP)/example-%: examples/%/package-lock.json
 	@mkdir -p $(STAMP) && touch $@
 
 # Each of these targets installs the Debian package of its name, if it is missing.
-DEBIAN := chromium chromium-headless-shell curl elixir fish gcc libc6-dev pgbouncer postgresql prometheus python3 redis-server strace systemd uidmap zsh
-.PHONY: $(DEBIAN) python redis shells
+DEBIAN := caddy chromium chromium-headless-shell curl elixir fish gcc haproxy libc6-dev nginx pgbouncer postgresql prometheus python3 redis-server strace systemd uidmap zsh
+.PHONY: $(DEBIAN) proxies python redis shells
 $(DEBIAN):
 	@$(REQUIRE) $@
 chromium: chromium-headless-shell
 postgresql: pgbouncer
+proxies: nginx caddy haproxy
 python: python3
 redis: redis-server
 shells: zsh fish

@@ -81,7 +81,7 @@ fi
 } 9<&-
 for name in "${packages[@]}"; do
 	case $name in
-	pgbouncer | prometheus | redis-server) # their packages start a service, but the tests start their own
+	caddy | haproxy | nginx | pgbouncer | prometheus | redis-server) # their packages start a service, but the tests start their own
 		"${as_root[@]}" systemctl disable --now "$name" &>/dev/null || "${as_root[@]}" service "$name" stop &>/dev/null || true
 		;;
 	esac
