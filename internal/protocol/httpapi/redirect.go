@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
+	"html"
 	"net/http"
 	"path"
 	"slices"
@@ -32,7 +34,9 @@ func Redirect(w http.ResponseWriter, r *http.Request, target string, code int) {
 		location += "?" + r.URL.RawQuery
 	}
 	w.Header().Set("Location", location)
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(code)
+	fmt.Fprintf(w, "<a href=\"%s\">%s</a>\n", html.EscapeString(location), http.StatusText(code))
 }
 
 // RelativeRedirects sends with Redirect what mux would redirect to an absolute path: a path that
