@@ -17,8 +17,8 @@ const (
 	burstTime = 200 * time.Millisecond
 	// During a flood, the conversations share what can be taken in targetWait. A status that waits
 	// for floodWait nevertheless, or lightWait if its sender is light, is rejected.
-	targetWait = 85 * time.Millisecond
-	floodWait  = 120 * time.Millisecond
+	targetWait = 110 * time.Millisecond
+	floodWait  = 140 * time.Millisecond
 	lightWait  = time.Second
 	// calmTime without a rejection ends a flood.
 	calmTime = 500 * time.Millisecond
