@@ -16,6 +16,9 @@ import (
 const (
 	// Conversation 0 stays quiet, with quietRate statuses per second.
 	quietRate = 20
+	// offerInterval is how often the NATS publishers send what is due. With a write for every few
+	// statuses, the load generator would take a quarter of the machine from the server.
+	offerInterval = 4 * time.Millisecond
 	// drainTimeout is how long a server may take to catch up after the load.
 	drainTimeout = 8 * time.Second
 )
@@ -142,6 +145,8 @@ func (f *flood) offer(ctx context.Context, rate int, duration time.Duration) err
 	schedule := loadtest.Schedule{Count: math.MaxInt, Rate: rate}
 	if b, ok := f.server.(batcher); ok {
 		schedule.BeforeWait = func() error { return b.beforeWait(ctx) }
+	} else {
+		schedule.BeforeWait = func() error { return sleep(ctx, offerInterval) }
 	}
 	return ignoreDone(limited, schedule.Run(limited, func(int, time.Time) error {
 		number := f.sent + f.sent/(f.row.Subjects-1) + 1
