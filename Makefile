@@ -261,7 +261,7 @@ test-console: build node-deps chromium ## check every view of the console in lig
 	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^TestConsoleInChromium' ./test
 
 .PHONY: bench
-bench: ## compare with Centrifugo, bare JetStream and release db59649 (about 35 minutes)
+bench: ## compare with Centrifugo, bare JetStream and release db59649 (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
 BENCH_RELEASE = $(TOOLS)/statuswire-db59649
