@@ -14,10 +14,11 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// row matches one line of the settings table in configuration.md:
+// row matches one line of a settings table in configuration.md. Settings with the same default
+// can share a line, and a table without a column for ranges has them in the description.
 //
 //	| `limits.subscriptions` | `64` | 1 to 100000 | description |
-var row = regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\| `([^`]*)` \\| ([^|]+) \\| ([^|]+) \\|$")
+var row = regexp.MustCompile("(?m)^\\| `([a-z_.`, ]+)` \\| `([^`]*)` \\| ([^|]+) \\|")
 
 // TestConfigurationReferenceHasEverySetting compares the tables with statuswire.conf, which
 // package config tests against the parser: the same keys, order and defaults, and the
@@ -30,18 +31,48 @@ func TestConfigurationReferenceHasEverySetting(t *testing.T) {
 	shipped := settings(t)
 	var documented, all []string
 	for _, m := range row.FindAllStringSubmatch(string(page), -1) {
-		key, value, allowed := m[1], m[2], m[3]
-		documented = append(documented, key)
-		if want, ok := shipped.byKey[key]; ok && value != want {
-			t.Errorf("configuration.md: the default of %s is %s, not %s", key, want, value)
+		value, allowed := m[2], strings.ReplaceAll(m[3], "`", "")
+		if value == "true" || value == "false" {
+			allowed = "true or false"
 		}
-		if want := allowedRange(key); want != "" && want != allowed {
-			t.Errorf("configuration.md: %s may be %q, not %q", key, want, allowed)
+		for key := range strings.SplitSeq(m[1], "`, `") {
+			documented = append(documented, key)
+			if want, ok := shipped.byKey[key]; ok && value != want {
+				t.Errorf("configuration.md: the default of %s is %s, not %s", key, want, value)
+			}
+			if want := allowedRange(key); want != "" && !regexp.MustCompile(`\b`+regexp.QuoteMeta(want)+`\b`).MatchString(allowed) {
+				t.Errorf("configuration.md: %s may be %q, not %q", key, want, allowed)
+			}
 		}
 	}
 	all = shipped.keys
 	if !slices.Equal(documented, all) {
 		t.Errorf("configuration.md has the settings\n%s\nstatuswire.conf has\n%s", strings.Join(documented, "\n"), strings.Join(all, "\n"))
+	}
+}
+
+// TestConfigurationReferenceMatchesDependentLimits checks the rules that no range expresses.
+func TestConfigurationReferenceMatchesDependentLimits(t *testing.T) {
+	page := strings.Join(proseLines(t, "reference/configuration.md"), "\n")
+	for _, rule := range []string{"Limits above, except `latest`", "`payload` plus 4KB (68KB by default), or plus `control_line`"} {
+		if !strings.Contains(page, rule) {
+			t.Errorf("configuration.md does not say %q", rule)
+		}
+	}
+	valid := map[string]bool{
+		"queue: 68KB": true, "queue: 67KB": false,
+		"queue: 96KB, control_line: 32KB": true, "queue: 95KB, control_line: 32KB": false,
+	}
+	keys := settings(t).keys
+	for _, key := range keys[:slices.Index(keys, "limits.dry_run")] {
+		if name, ok := strings.CutPrefix(key, "limits."); ok {
+			valid[fmt.Sprintf("dry_run: [%q]", name)] = name != "latest"
+		}
+	}
+	for limits, want := range valid {
+		if _, err := config.Parse("test.conf", []byte("limits { "+limits+" }")); (err == nil) != want {
+			t.Errorf("%s: error %v, want valid = %t", limits, err, want)
+		}
 	}
 }
 

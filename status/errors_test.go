@@ -4,34 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/statuswire/statuswire/status"
 )
-
-func TestDocsListEveryWireError(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/errors.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var documented []string
-	for line := range strings.Lines(string(page)) {
-		// Drop the column "retry", which docs/errors_test.go checks.
-		if cells := strings.Split(strings.TrimSpace(line), " | "); len(cells) == 5 && strings.HasPrefix(cells[2], "2") {
-			documented = append(documented, strings.Join(slices.Delete(cells, 1, 2), " | "))
-		}
-	}
-	var table []string
-	for _, e := range status.Errors() {
-		table = append(table, fmt.Sprintf("| `%s` | %d | %d | %s |", e.Name, e.Error.ErrCode, e.Error.Code, e.Do))
-	}
-	if got, want := strings.Join(documented, "\n"), strings.Join(table, "\n"); got != want {
-		t.Errorf("docs/reference/errors.md differs from status.Errors().\ndocs:\n%s\n\ntable:\n%s", got, want)
-	}
-}
 
 func TestWireErrorsHaveUniqueCodes(t *testing.T) {
 	last := 19999

@@ -322,7 +322,7 @@ func TestCLIReferenceHasEveryCommandAndFlag(t *testing.T) {
 	}
 	for _, m := range commands {
 		command := m[1]
-		if !strings.Contains(string(page), "statuswire "+command) {
+		if !regexp.MustCompile("`" + command + "[ `]").Match(page) {
 			t.Errorf("docs/reference/cli.md does not have the command %q", command)
 		}
 		flags := helpFlag.FindAllString(help(strings.Fields(command)...), -1)

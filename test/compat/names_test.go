@@ -103,6 +103,9 @@ func TestReleasedMetricsStillExist(t *testing.T) {
 }
 
 var (
+	metricTable = regexp.MustCompile(`(?s)\| (\w+) \| Description \|\n(.*?)\n\n`)
+	metricName  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)(?:\\{(.*?)\\})?`")
+	// The layout up to db59649 has one table of metrics and one of reasons.
 	metricRow  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
 	reasonRow  = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|[^|]*\\|$")
 	quotedName = regexp.MustCompile("`(\\w+)`")
@@ -118,6 +121,20 @@ func documentedMetrics(t *testing.T, source string) []string {
 	}
 	testkit.Must(t, err)
 	var facts []string
+	if tables, reasons, ok := strings.Cut(string(page), "### Refusal reasons"); ok {
+		for _, table := range metricTable.FindAllStringSubmatch(tables, -1) {
+			for _, row := range metricName.FindAllStringSubmatch(table[2], -1) {
+				facts = append(facts, strings.ToLower(table[1])+" "+row[1])
+				for label := range strings.FieldsSeq(strings.ReplaceAll(row[2], ",", " ")) {
+					facts = append(facts, "label "+label+" of "+row[1])
+				}
+			}
+		}
+		for _, value := range matches(quotedName, reasons) {
+			facts = append(facts, "label value "+value)
+		}
+		return facts
+	}
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
 		facts = append(facts, row[2]+" "+row[1])
 		for _, label := range matches(quotedName, row[3]) {

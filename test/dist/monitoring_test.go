@@ -64,7 +64,7 @@ func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 			t.Errorf("%s has no unit test", rule.Alert)
 		}
 		for _, m := range selectedMetric.FindAllStringSubmatch(rule.Expr, -1) {
-			if m[1] != "up" && !strings.Contains(reference, "\n| `"+m[1]+"` |") {
+			if m[1] != "up" && !strings.Contains(reference, "\n| `"+m[1]+"` |") && !strings.Contains(reference, "\n| `"+m[1]+"{") {
 				t.Errorf("%s uses the unknown metric %s", rule.Alert, m[1])
 			}
 		}

@@ -27,8 +27,8 @@ func TestReferenceListsEveryKindAndField(t *testing.T) {
 		want = append(want, name)
 	}
 	var got []string
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|").FindAllStringSubmatch(string(page), -1) {
-		got = append(got, m[1])
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_`, ]+)` \\|").FindAllStringSubmatch(string(page), -1) {
+		got = append(got, strings.Split(m[1], "`, `")...)
 	}
 	slices.Sort(want)
 	slices.Sort(got)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,23 +17,19 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the tables of docs/reference/metrics.md")
 
-const (
-	page               = "../../../docs/reference/metrics.md"
-	metricsTableHeader = "| Name | Type | Labels | Description |\n|---|---|---|---|\n"
-	reasonsTableHeader = "| Reason | Meaning |\n|---|---|\n"
-)
+const page = "../../../docs/reference/metrics.md"
 
 // TestReferenceMatchesRegistry checks that docs/reference/metrics.md lists exactly the
-// registered metrics, sorted by name, with their types, labels and help texts.
+// registered metrics, by type and name, with their labels and help texts.
 func TestReferenceMatchesRegistry(t *testing.T) {
 	m := newUncached(metrics.Options{Sources: allSources()})
 	all := families(t, m)
-	var rows strings.Builder
+	rows := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		switch {
 		case strings.HasPrefix(name, "statuswire_"):
 			f := all[name]
-			fmt.Fprintf(&rows, "| `%s` | %s | %s | %s |\n", name, strings.ToLower(f.GetType().String()), labelsOf(f), f.GetHelp())
+			rows[f.GetType().String()] += fmt.Sprintf("| `%s%s` | %s |\n", name, labelsOf(f), f.GetHelp())
 		case strings.HasPrefix(name, "go_"), strings.HasPrefix(name, "process_"):
 		default:
 			t.Errorf("%s has no statuswire_, go_ or process_ prefix", name)
@@ -42,12 +39,15 @@ func TestReferenceMatchesRegistry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	head, rest, ok := strings.Cut(string(b), metricsTableHeader)
-	if !ok {
-		t.Fatalf("%s has no metrics table", page)
+	start, end := strings.Index(string(b), "| Counter |"), strings.Index(string(b), "## Label values")
+	if start < 0 || end < start {
+		t.Fatalf("%s has no metrics tables", page)
 	}
-	tail := rest[strings.Index(rest, "\n\n")+1:]
-	wanted := head + metricsTableHeader + rows.String() + tail
+	wanted := string(b[:start])
+	for _, kind := range slices.Sorted(maps.Keys(rows)) {
+		wanted += fmt.Sprintf("| %s | Description |\n|---|---|\n%s\n", kind[:1]+strings.ToLower(kind[1:]), rows[kind])
+	}
+	wanted += string(b[end:])
 	if *update {
 		if err := os.WriteFile(page, []byte(wanted), 0o644); err != nil {
 			t.Fatal(err)
@@ -64,19 +64,20 @@ func TestReferenceListsEveryRefusalReason(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, ok := strings.Cut(string(b), reasonsTableHeader)
+	_, section, ok := strings.Cut(string(b), "### Refusal reasons")
 	if !ok {
-		t.Fatalf("%s has no table of reasons", page)
+		t.Fatalf("%s has no list of reasons", page)
 	}
-	table, _, _ = strings.Cut(table, "\n\n")
 	var got []string
-	for line := range strings.Lines(table) {
-		got = append(got, strings.Split(line, "`")[1])
+	for _, m := range regexp.MustCompile("`(\\w+)`").FindAllStringSubmatch(section, -1) {
+		got = append(got, m[1])
 	}
 	var wanted []string
 	for _, r := range metrics.Refusals() {
 		wanted = append(wanted, string(r))
 	}
+	slices.Sort(got)
+	slices.Sort(wanted)
 	if !slices.Equal(got, wanted) {
 		t.Errorf("the page has\n%v\nthe code has\n%v", got, wanted)
 	}
@@ -86,10 +87,13 @@ func labelsOf(f *dto.MetricFamily) string {
 	names := map[string]bool{}
 	for _, m := range f.GetMetric() {
 		for _, l := range m.GetLabel() {
-			names["`"+l.GetName()+"`"] = true
+			names[l.GetName()] = true
 		}
 	}
-	return strings.Join(slices.Sorted(maps.Keys(names)), " ")
+	if len(names) == 0 {
+		return ""
+	}
+	return "{" + strings.Join(slices.Sorted(maps.Keys(names)), ",") + "}"
 }
 
 // A label's cardinality must not grow with the number of users, conversations or addresses.

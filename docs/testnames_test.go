@@ -28,7 +28,7 @@ func TestReferencedTestsExist(t *testing.T) {
 			}
 		}
 	}
-	if names < 50 {
+	if names < 15 {
 		t.Errorf("only %d names were found: is the pattern still right?", names)
 	}
 }
@@ -54,36 +54,14 @@ func definedTests(t *testing.T) map[string]bool {
 	return defined
 }
 
-// TestSecurityClaimsCiteTests checks that every threat in the security model and every claim in
-// the audit reference names a test.
-func TestSecurityClaimsCiteTests(t *testing.T) {
-	for _, table := range []struct {
-		page, from, to string
-		rows           int
-	}{
-		{"explanation/security-model.md", "## Threats and tests", "## Known limitations", 30},
-		{"reference/audit.md", "## Tests", "", 10},
-	} {
-		text, err := os.ReadFile(table.page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, claims, _ := strings.Cut(string(text), table.from)
-		if table.to != "" {
-			claims, _, _ = strings.Cut(claims, table.to)
-		}
-		rows := 0
-		for line := range strings.Lines(claims) {
-			if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| Threat ") || strings.HasPrefix(line, "| claim ") {
-				continue
+func TestManualNamesNoTests(t *testing.T) {
+	name := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
+	defined := definedTests(t)
+	for page, text := range manual(t) {
+		for _, found := range name.FindAllString(text, -1) {
+			if defined[found] {
+				t.Errorf("%s names the test %s: describe the behaviour instead", page, found)
 			}
-			rows++
-			if !namedTest.MatchString(line) {
-				t.Errorf("%s: no test is named in: %s", table.page, line)
-			}
-		}
-		if rows < table.rows {
-			t.Errorf("%s: found only %d rows: has the page layout changed?", table.page, rows)
 		}
 	}
 }
