@@ -1,5 +1,5 @@
 // Package bench implements the benchmarks of the command in bench/cmd. It starts each server as
-// a separate process, generates load and prints tables. docs/how-to/run-benchmarks.md describes
+// a separate process, generates load and prints tables. bench/README.md describes
 // the command and the method.
 //
 // The delivery benchmark divides a server's CPU time by the number of messages that reached a

@@ -1,5 +1,5 @@
 // Command cmd runs Statuswire's benchmarks: "go run ./bench/cmd" lists them. See
-// docs/how-to/run-benchmarks.md.
+// bench/README.md.
 package main
 
 import "github.com/statuswire/statuswire/bench/internal/cli"
