@@ -43,7 +43,7 @@ func TestPeerRangesInChromium(t *testing.T) {
 }
 
 // TestAgentsInChromium runs page/configured/ai.mjs, which tests the AI SDK examples of the
-// client's README and the agent guide verbatim.
+// chat guide and the agent guide verbatim.
 func TestAgentsInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	runWithEachSDK(t, "page", "configured/ai.mjs")

@@ -10,7 +10,8 @@ type apiException struct {
 
 // apiExceptions are the accepted changes since each release. There are two valid reasons:
 // no outside program could use what changed, or two releases conflict and the later one
-// wins, which docs/how-to/upgrade.md then says. An exception that matches no change fails the test.
+// wins, which docs/how-to/upgrade-from-eef58af.md then says. An exception that matches no change
+// fails the test.
 var apiExceptions = map[string][]apiException{
 	"db59649": {
 		{"unusable: implementing a Sink needs types of its internal package", []string{

@@ -126,9 +126,9 @@ describe("a timeline, as it is shipped", () => {
   });
 });
 
-test("Node follows a conversation as the README says, and Jest runs a test", { timeout }, async (t) => {
+test("Node follows a conversation as the how-to says, and Jest runs a test", { timeout }, async (t) => {
   const server = await Server.start(t, "metrics: http\n", "--demo");
-  const [, watch] = /<!-- file: watch\.mjs -->\n```js\n([^]*?)```/.exec(await read("client", "README.md"));
+  const [, watch] = /<!-- file: watch\.mjs -->\n```js\n([^]*?)```/.exec(await read("docs", "how-to", "connect.md"));
   const { jest, ws } = (await packages("test", "node")).devDependencies;
   const files = { "watch.mjs": watch.replace("ws://127.0.0.1:8080", server.ws), "app.test.js": inJest };
   const project = await Project.create(t, files, { dependencies: { ws }, devDependencies: { jest } });

@@ -77,7 +77,7 @@ before(async () => {
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   process.env.WEBHOOK_SECRET = `whsec_${randomBytes(32).toString("base64")}`;
   server = await Server.start(undefined, printed["statuswire.conf"].replace("https://app.example.com", `http://127.0.0.1:${receiver.address().port}`));
-  await server.run(.../^bin\/statuswire (conversation create .*)$/m.exec(howTo)[1].split(" "));
+  await server.run(.../^statuswire (conversation create .*)$/m.exec(howTo)[1].split(" "));
   process.env.TOKEN = (await readFile(join(server.data, "keys", "service.token"), "utf8")).trim();
   publisher = createPublisher({ url: server.http, token: process.env.TOKEN });
   for (const [name, target] of [["@statuswire/client", "client"], ["bullmq", "test/queue/node_modules/bullmq"]]) {

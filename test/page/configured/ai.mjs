@@ -1,4 +1,4 @@
-// The AI SDK example of the client's README and the agent how-to, as they are printed, in Chromium.
+// The examples of the chat and agent how-tos, as they are printed, in Chromium.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -110,6 +110,15 @@ const routeServer = `
   }).listen(process.env.PORT, "127.0.0.1", () => console.log("listening"));`;
 
 const snippetsOf = async (...path) => [...(await readFile(join(root, ...path), "utf8")).matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text);
+const chatSnippet = async (call) => (await snippetsOf("docs", "how-to", "build-a-chat.md")).find((text) => text.includes(call));
+
+/** The how-to's back end, with the change that it prescribes for `chatTransport`. */
+async function transportRoute() {
+  const shared = await chatSnippet("streamChat(");
+  const route = shared.replace("publisher, { chatId, runId, after, messages }", "publisher, { chatId, runId }");
+  assert.notEqual(route, shared);
+  return route;
+}
 
 /** For a page whose back end listens on this port. */
 const siteFiles = (port) => ({
@@ -119,9 +128,8 @@ const siteFiles = (port) => ({
   "worker.js": routeServer,
 });
 
-test("the README's chat: send, leave, reload, stop, send again, approve from a second tab, kill the worker", slow, async (t) => {
-  const snippets = await snippetsOf("client", "README.md");
-  const [chat, route] = ["chatTransport(", "streamChat("].map((call) => snippets.find((text) => text.includes(call)));
+test("the how-to's transport: send, leave, reload, stop, send again, approve from a second tab, kill the worker", slow, async (t) => {
+  const [chat, route] = await Promise.all([chatSnippet("chatTransport("), transportRoute()]);
   const withTimeout = (millis) => route.replace("publisher, { chatId, runId", `publisher, { timeoutMillis: ${millis}, chatId, runId`);
   assert.notEqual(withTimeout(1), route);
   const port = await freePort();
@@ -198,7 +206,7 @@ test("stop() alone cancels the answer of a page's own Chat, and dispose() does n
     const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });
     const send = ({ chatId, runId, messages }) => fetch("/api/chat", { method: "POST", body: JSON.stringify({ chatId, runId, messages }) });
     window.newChat = () => (window.chat = new Chat({ id: "own", transport: chatTransport({ client, send }) }));`;
-  const route = (await snippetsOf("client", "README.md")).find((text) => text.includes("streamChat(")).replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId");
+  const route = (await transportRoute()).replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId");
   const { folder, url } = await project(t, { ...siteFiles(port), "page.js": page, "route.js": route }, { minify: true });
   const worker = start(t, folder, ["worker.js", "./route.js"], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
   const [one] = await Promise.all([tab(t, url), worker.prints("listening")]);
@@ -233,8 +241,7 @@ const sharedPage = `
   createRoot(document.getElementById("root")).render(h(StrictMode, null, h(StatuswireProvider, { servers: "/ws", token: import.meta.env.VITE_TOKEN }, h(Page))));`;
 
 test("the how-to's shared chat: a second tab sees the turn, is refused, leaves, and stops it", slow, async (t) => {
-  const snippets = await snippetsOf("docs", "how-to", "build-a-chat.md");
-  const [chat, route] = ["useSharedChat(", "streamChat("].map((call) => snippets.find((text) => text.includes(call)));
+  const [chat, route] = await Promise.all(["useSharedChat(", "streamChat("].map(chatSnippet));
   const port = await freePort();
   await server.run("conversation", "create", "shared", "--owner", "alice");
   const { folder, url } = await project(t, { ...siteFiles(port), "page.js": sharedPage, "chat.js": chat, "route.js": route.replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId") });
@@ -263,7 +270,7 @@ test("the how-to has streaming, approval and cancel in at most 40 lines", slow, 
   const lines = [...howTo.matchAll(/^```\w+\n([^]*?)^```/gm)].flatMap(([, text]) => text.trimEnd().split("\n")).length;
   t.diagnostic(`${lines} lines, with blank lines and shell commands`);
   assert.ok(lines <= 40, `${lines} lines`);
-  await server.run(.../^bin\/statuswire (conversation create .*)$/m.exec(howTo)[1].split(" "));
+  await server.run(.../^statuswire (conversation create .*)$/m.exec(howTo)[1].split(" "));
   const { folder, url } = await project(t, files);
   const agent = (id) => start(t, folder, ["agent.mjs", id], { TOKEN: serviceToken });
 
@@ -283,4 +290,26 @@ test("the how-to has streaming, approval and cancel in at most 40 lines", slow, 
   await page.click("#cancel");
   await sees(page, "#state", /^cancelled$/);
   assert.deepEqual(await Promise.all([approved.exited, cancelled.exited]), [[0, null], [0, null]]);
+});
+
+test("the React how-to shows statuses and a run, and answers its question", slow, async (t) => {
+  const [, app] = /```jsx\n([^]*?)```/.exec(await readFile(join(root, "docs", "how-to", "use-react.md"), "utf8"));
+  const [agent] = await snippetsOf("docs", "how-to", "run-an-agent.md");
+  await server.run("conversation", "create", "demo", "--owner", "alice");
+  const { folder, url } = await project(t, {
+    ...siteFiles(await freePort()),
+    "App.jsx": app,
+    "agent.mjs": agent.replace('startRun("agent"', 'startRun("demo"'),
+    "token.js": "export const getToken = () => import.meta.env.VITE_TOKEN;",
+    "page.js": `
+      import { createElement } from "react";
+      import { createRoot } from "react-dom/client";
+      import { App } from "./App.jsx";
+      createRoot(document.getElementById("root")).render(createElement(App));`,
+  });
+  start(t, folder, ["agent.mjs", "deploy-1"], { TOKEN: serviceToken });
+  const page = await tab(t, url);
+  await page.getByRole("button", { name: "yes" }).click();
+  await sees(page, "p", /^All checks have passed\. Deployed for alice\.$/);
+  await sees(page, "li:last-child", /^Run completed$/);
 });

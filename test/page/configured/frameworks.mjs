@@ -56,14 +56,11 @@ describe("a timeline", () => {
     return { page, folder, items: page.locator("li") };
   }
 
-  for (const [name, source] of Object.entries(sources)) {
+  for (const name of Object.keys(sources)) {
     test(`in ${name} has a filter, progress, who is present, and the connection`, { timeout }, async (t) => {
       const { page } = await open(t, name);
       await useTimeline(page, service.publish, name, { persists: name !== "plain" });
       assert.deepEqual(await refused(), []);
-
-      const shown = (await readFile(join(root, "client", "README.md"), "utf8")).includes(await readFile(join(root, "examples", name, source), "utf8"));
-      assert.ok(shown || name === "plain", `client/README.md shows another ${source} than examples/${name}`);
     });
   }
 
