@@ -227,7 +227,7 @@ func (p *parser) validateCombinations() {
 	minQueue := p.options.Gateway.MinQueueBytes()
 	if queue < minQueue {
 		at := cmp.Or(p.seen["limits.queue"].position, p.seen["limits.payload"].position, p.seen["limits.control_line"].position)
-		p.errs.add(at, "limits.queue is %s: it must be at least the sum of limits.payload and limits.control_line, %s",
+		p.errs.add(at, "limits.queue is %s: it must be at least %s, to hold limits.payload and a protocol line (limits.control_line)",
 			sizeText(int64(queue)), sizeText(int64(minQueue)))
 	}
 	drain := cmp.Or(p.options.DrainTimeout, app.DefaultDrainTimeout)
