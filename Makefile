@@ -90,7 +90,7 @@ run-cluster: build ## start a local cluster of three nodes and two edges; a key 
 
 .PHONY: run-assistant
 run-assistant: build $(STAMP)/assistant-client ## start the example application on http://127.0.0.1:3000/: an inbox and a shared AI chat
-	cd examples/assistant && npm start --silent
+	cd examples/assistant && STATUSWIRE_BIN=$(CURDIR)/$(BIN) npm start --silent
 
 .PHONY: build
 build: $(BIN) ## build bin/statuswire with the page embedded

@@ -1,22 +1,21 @@
-// Starts Statuswire with its default limits, creates the back end's one key, and starts the back end.
-import { execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
+// Starts Statuswire, creates the back end's key unless .env has it, and starts the back end.
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { startChild } from "./child.js";
+import { save, saved } from "./env.js";
 
-const { STATUSWIRE_BIN: bin = "../../bin/statuswire", DATA: data = "data", PORT: port = "3000" } = process.env;
-const [dir, config, key] = [`${data}/statuswire`, `${data}/statuswire.conf`, `${data}/backend.token`];
+const { STATUSWIRE_BIN: bin = "statuswire", DATA: data = "data", PORT: port, BACKEND_PYTHON: python } = process.env;
+const config = port ? `${data}/with-port.conf` : "statuswire.conf";
 mkdirSync(data, { recursive: true, mode: 0o700 });
-writeFileSync(config, `allowed_origins: ["http://127.0.0.1:${port}", "http://localhost:${port}"]\n`);
-rmSync(`${dir}/endpoints.json`, { force: true });
-const server = spawn(bin, ["serve", "--data", dir, "--config", config, "--http=127.0.0.1:0", "--nats-listen=127.0.0.1:0", "--log-level=warn"], { stdio: "inherit" });
-server.on("exit", (code) => process.exit(code ?? 1));
-for (const event of ["exit", "SIGINT", "SIGTERM"]) process.on(event, () => server.kill());
-while (!existsSync(`${dir}/endpoints.json`)) await sleep(50);
-if (!existsSync(key)) writeFileSync(key, execFileSync(bin, ["key", "create", "assistant", "--data", dir, "--role=service", "--bearer", "--manage-conversations", "--conversation=case-"]));
-process.env.STATUSWIRE_URL = JSON.parse(readFileSync(`${dir}/endpoints.json`, "utf8")).http;
-process.env.STATUSWIRE_TOKEN = readFileSync(key, "utf8");
-process.env.STATUSWIRE_SECRET = readFileSync(`${dir}/keys/token.secret`, "utf8");
-if (process.env.BACKEND_PYTHON) {
-  const backEnd = spawn(process.env.BACKEND_PYTHON, ["python/main.py"], { stdio: "inherit" }).on("exit", (code) => process.exit(code ?? 1));
-  process.on("exit", () => backEnd.kill());
-} else await import("./server/main.js");
+if (port) writeFileSync(config, readFileSync("statuswire.conf", "utf8").replaceAll(':3000"', `:${port}"`), { mode: 0o600 });
+for (const name of Object.keys(process.env)) if (name.startsWith("STATUSWIRE_") && !(name in saved)) delete process.env[name]; // meant for another server
+await startChild(bin, ["serve", "--data", data, "--config", config, "--nats-listen=127.0.0.1:0", "--log-level=warn"], /^ready$/);
+
+/** @param {string[]} args */
+const key = (...args) => execFileSync(bin, ["key", ...args, "--data", data], { encoding: "utf8", stdio: "pipe" }).trim();
+if (!/^assistant /m.test(key("list"))) save("STATUSWIRE_TOKEN", key("create", "assistant", "--role=service", "--bearer", "--manage-conversations", "--conversation=case-"));
+if (!saved.STATUSWIRE_TOKEN) save("STATUSWIRE_TOKEN", key("rotate", "assistant"));
+process.env.STATUSWIRE_TOKEN = saved.STATUSWIRE_TOKEN;
+process.env.STATUSWIRE_URL = JSON.parse(readFileSync(`${data}/endpoints.json`, "utf8")).http;
+process.env.STATUSWIRE_SECRET = readFileSync(`${data}/keys/token.secret`, "utf8");
+await (python ? startChild(python, ["python/main.py"], /^Open /) : import("./server/main.js"));

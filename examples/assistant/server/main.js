@@ -55,6 +55,9 @@ app.use(hideError);
 
 const port = Number(process.env.PORT ?? 3000);
 app.listen(port, "127.0.0.1", (error) => {
-  if (error) throw error;
+  if (error) {
+    console.error(`${error.message}. Choose another port, as in: PORT=${port + 1} npm start`);
+    process.exit(1);
+  }
   console.log(`Open http://127.0.0.1:${port}/`);
 });

@@ -278,7 +278,7 @@ describe("the assistant", { concurrency: true }, () => {
 
   test("one command starts it, it looks right, and 100 clicks through 20 conversations meet no limit", slow, async (t) => {
     const application = await Application.start(t, "start.js", await freePort(), { EXPORT_PAGES: process.env.STATUSWIRE_SHOTS ? 60 : 6_000 });
-    const { metrics } = JSON.parse(await readFile(join(application.data, "statuswire", "endpoints.json"), "utf8"));
+    const { metrics } = JSON.parse(await readFile(join(application.data, "endpoints.json"), "utf8"));
     const refusals = async () => (await (await fetch(metrics)).text()).match(/^statuswire_refusals_total\{.*$/gm).filter((line) => !line.endsWith(" 0"));
     const [alice, bob] = await Promise.all(["alice", "bob"].map((user) => Tab.open(t, application, user, { viewport: { width: 1180, height: 680 } })));
     const ask = async (n, text) => {
