@@ -1,5 +1,6 @@
 // Package statuswire embeds the default nats.conf and statuswire.conf, so that the
-// server runs without configuration files and its defaults always match them.
+// server runs without configuration files and its defaults always match them. It also
+// embeds the sources that `statuswire init` writes.
 package statuswire
 
 import _ "embed"

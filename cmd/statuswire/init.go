@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/datadir"
@@ -17,6 +20,8 @@ type initCommand struct {
 	Keys             string  `env:"STATUSWIRE_KEYS" placeholder:"DIR" help:"Create the keys in this directory, for serve --keys, instead of in the data directory."`
 	KubernetesSecret *string `placeholder:"NAME" help:"Print the keys as a Kubernetes Secret with this name."`
 	Namespace        string  `placeholder:"NAME" help:"Namespace of the Secret."`
+	Example          *string `placeholder:"DIR" help:"Write an example application to this directory, with its own configuration, data directory and key. Nothing is overwritten."`
+	Libraries        *string `placeholder:"DIR" help:"Write only the npm and Python packages, to DIR/client and DIR/python. Nothing is overwritten."`
 }
 
 // Kubernetes names are DNS labels and subdomains (RFC 1123).
@@ -27,8 +32,29 @@ var (
 	secretName    = regexp.MustCompile(`^` + dnsLabel + `(\.` + dnsLabel + `)*$`)
 )
 
-// Run creates the keys that are missing.
-func (c *initCommand) Run(std streams) error {
+// Run writes the example or the libraries, or else creates the keys that are missing.
+func (c *initCommand) Run(ctx context.Context, std streams, parsed *kong.Context) error {
+	flag, dir, write := "example", c.Example, writeExample
+	if dir == nil {
+		flag, dir, write = "libraries", c.Libraries, writeLibraries
+	}
+	if dir == nil {
+		return c.createKeys(std)
+	}
+	if *dir == "" {
+		return &usageError{"--" + flag + " is empty"}
+	}
+	for _, p := range parsed.Path {
+		if p.Flag != nil && !p.Resolved && p.Flag.Name != flag {
+			return &usageError{fmt.Sprintf("--%s does not apply to --%s, which writes only to its own directory", p.Flag.Name, flag)}
+		}
+	}
+	ctx, stopSignals := signalContext(ctx) // an interrupted write is undone
+	defer stopSignals()
+	return write(ctx, std, *dir)
+}
+
+func (c *initCommand) createKeys(std streams) error {
 	switch name := c.KubernetesSecret; {
 	case c.Data == "" && c.Keys == "":
 		return &usageError{"--data is empty"}
@@ -55,6 +81,9 @@ func (c *initCommand) Run(std streams) error {
 		}
 	}
 	_, err = fmt.Fprint(std.out, text)
+	if err == nil && c.KubernetesSecret == nil {
+		c.printNextSteps(std.err) // scripts read the standard output
+	}
 	return err
 }
 

@@ -53,7 +53,7 @@ type commands struct {
 	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
 	Bench        benchCommand        `cmd:"" help:"Load the running server and report throughput, latency and losses."`
 	Check        checkCommand        `cmd:"" help:"Validate both configuration files."`
-	Init         initCommand         `cmd:"" help:"Create the keys without starting the server."`
+	Init         initCommand         `cmd:"" help:"Create the keys, or an example application."`
 	Health       healthCommand       `cmd:"" help:"Exit with 0 if the server is ready, and with 1 if not."`
 	PrintVersion versionCommand      `cmd:"" name:"version" help:"Print the version, commit and data format."`
 	Completion   completionCommand   `cmd:"" help:"Print a shell completion script."`

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/config"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/ops/scaffold"
+	"github.com/statuswire/statuswire/internal/platform/datalock"
+)
+
+const envFile = ".env"
+
+// writeLibraries implements init --libraries.
+func writeLibraries(ctx context.Context, std streams, dir string) error {
+	files, err := scaffold.Libraries(statuswire.Sources())
+	if err != nil {
+		return err
+	}
+	if err := scaffold.Write(dir, files, nil, func(*scaffold.Target) error { return ctx.Err() }); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(std.out, "the libraries are in %s\n\nKeep them inside your project, and install the one that you need:\n\n  npm install %[2]s && npm run build --prefix %[2]s\n  pip install %[3]s\n",
+		dir, shellPath(filepath.Join(dir, "client")), shellPath(filepath.Join(dir, "python")))
+	return err
+}
+
+// writeExample implements init --example.
+func writeExample(ctx context.Context, std streams, dir string) error {
+	files, err := scaffold.Example(statuswire.Sources())
+	if err != nil {
+		return err
+	}
+	err = scaffold.Write(dir, files, []string{envFile, app.DefaultDataDir}, func(target *scaffold.Target) error {
+		if err := target.Mkdir(app.DefaultDataDir, 0o700); err != nil {
+			return err
+		}
+		token, err := createExampleKey(ctx, target.Path(config.DefaultFile), target.Path(app.DefaultDataDir))
+		if err != nil {
+			return fmt.Errorf("cannot create the back end's key: %w", err)
+		}
+		return target.WriteFile(envFile, []byte("# The back end's key. Keep this file secret.\nSTATUSWIRE_TOKEN="+token+"\n"+programVariable()), 0o600)
+	})
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(std.out, "the example is in %s, and its key in %s\n\nStart it and its server, with Node.js 20.19 or later:\n\n  cd %s\n  npm install\n  npm start\n",
+		dir, filepath.Join(dir, envFile), shellPath(dir))
+	return err
+}
+
+// createExampleKey returns the token of the key that examples/assistant/start.js expects. Named
+// keys are stored in a stream, so it runs a server for a moment, on free loopback ports.
+func createExampleKey(ctx context.Context, configFile, dataDir string) (token string, err error) {
+	opts, err := config.LoadStatuswire(configFile)
+	if err != nil {
+		return "", err
+	}
+	opts.DataDir, opts.Logger = dataDir, slog.New(slog.DiscardHandler)
+	opts.HTTP, opts.Engine.Listen = "127.0.0.1:0", "127.0.0.1:0"
+	opts.AdminHTTP, opts.Metrics = app.AdminNone, app.MetricsNone
+	unlock, err := datalock.Lock(dataDir)
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	server, err := app.New(opts)
+	if err != nil {
+		return "", err
+	}
+	if err := server.Start(ctx); err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, server.Stop(context.WithoutCancel(ctx))) }()
+	operator, err := dial(dataDir, admin.OperatorName)
+	if err != nil {
+		return "", err
+	}
+	defer operator.close()
+	created, err := operator.client.CreateBearerKey(ctx, admin.CreateKeyRequest{
+		Name: "assistant", Role: string(keyring.RoleService), Conversations: []keyring.Prefix{"case-"}, ManageConversations: true,
+	})
+	return created.Token, err
+}
+
+// programVariable returns the line of .env that names this program, or "" if PATH finds it.
+func programVariable() string {
+	self, err := os.Executable()
+	if err != nil {
+		return ""
+	}
+	if found, err := exec.LookPath("statuswire"); err == nil && nameSameFile(found, self) {
+		return ""
+	}
+	quote := "'" // the format has no escapes
+	if strings.Contains(self, quote) {
+		quote = `"`
+	}
+	return "STATUSWIRE_BIN=" + quote + filepath.ToSlash(self) + quote + "\n"
+}
+
+func nameSameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
+}
