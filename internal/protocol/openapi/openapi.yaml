@@ -541,6 +541,8 @@ paths:
                 required: [users, data]
                 properties:
                   data: {type: string, description: The data directory.}
+                  console: {type: string, description: "The console's address, if it is served."}
+                  operator_token_file: {type: string, description: The path of the token for the console.}
                   users:
                     type: array
                     items:
