@@ -13,7 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/engine"
-	"github.com/statuswire/statuswire/status"
 )
 
 // demoRun simulates an agent run in the demo conversation. It publishes like any service, over
@@ -52,14 +51,15 @@ func (d *demoRun) start(ctx context.Context) error {
 	d.tasks.Go(func() {
 		playReplies(runCtx, publisher, func(err error) { d.app.log.Warn("the demo's run failed", "error", err) })
 	})
-	d.tasks.Go(func() {
-		demo.Run(runCtx, func(ctx context.Context, m status.Message) {
-			if _, err := publisher.Publish(ctx, demo.Conversation, m); err != nil && ctx.Err() == nil {
-				d.app.log.Warn("the demo could not publish", "error", err)
-			}
-		})
-	})
 	return nil
+}
+
+// consoleURL returns the console's address, or "" if there is no admin listener to serve it.
+func (a *App) consoleURL() string {
+	if a.adminAddr == nil {
+		return ""
+	}
+	return a.adminURL("") + "/console/"
 }
 
 // stop ends the run and waits for its last status.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/ops/demo"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
@@ -19,26 +20,19 @@ import (
 const (
 	wordsPerDelta = 2
 	deltaInterval = 200 * time.Millisecond
-	// approvalTimeout is long, so that an unattended demo publishes few deltas.
-	approvalTimeout = 2 * time.Minute
-	runPause        = 4 * time.Second
+	// approvalTimeout leaves time for a reload and a second tab.
+	approvalTimeout  = time.Minute
+	trackingInterval = 1500 * time.Millisecond
+	runPause         = 4 * time.Second
 	// endRunTimeout limits how long ending a run may delay the server's shutdown.
 	endRunTimeout = time.Second
 )
 
 var errDemoStopped = errors.New("the demo server stopped")
 
-// demoDraft is the text of the run: each step reports progress, then writes its sentence.
-var demoDraft = []struct{ progress, text string }{
-	{"Looking up the order", "Dear customer,\n\nWe are sorry that order 4711 has not arrived yet. "},
-	{"Asking the carrier", "The carrier held the parcel for two days, and will deliver it tomorrow before noon. "},
-	{"Checking the refund policy", "We would like to refund the shipping costs of 12 euros. "},
-	{"Finishing the draft", "You do not need to do anything.\n\nYour support team"},
-}
-
 // playReplies plays one run after another until ctx ends. Each run streams a reply to a
 // customer, reports its progress and asks for approval. A user can cancel it. Errors are passed
-// to onError.
+// to onError. In a cluster, each node plays its own orders, so the demo survives the loss of any.
 func playReplies(ctx context.Context, publisher *broadcaster.Publisher, onError func(error)) {
 	for {
 		if err := playReply(ctx, publisher); err != nil && ctx.Err() == nil {
@@ -51,11 +45,15 @@ func playReplies(ctx context.Context, publisher *broadcaster.Publisher, onError 
 }
 
 func playReply(ctx context.Context, publisher *broadcaster.Publisher) error {
-	run, err := publisher.StartRun(ctx, demo.Conversation, "reply-"+nuid.Next(), broadcaster.RunOptions{Title: "Reply to a customer", Timeout: time.Minute})
+	order := demo.NewOrder()
+	run, err := publisher.StartRun(ctx, demo.Conversation, "reply-"+nuid.Next(), broadcaster.RunOptions{Title: order.Title(), Timeout: time.Minute})
 	if err != nil {
 		return err
 	}
-	result, cause := writeReply(run)
+	result, cause := writeReply(run, order, func(ctx context.Context, m status.Message) error {
+		_, err := publisher.Publish(ctx, demo.Conversation, m)
+		return err
+	})
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), endRunTimeout)
@@ -66,21 +64,32 @@ func playReply(ctx context.Context, publisher *broadcaster.Publisher) error {
 }
 
 // writeReply does the run's work and returns its result.
-func writeReply(run *broadcaster.Run) (string, error) {
+func writeReply(run *broadcaster.Run, order demo.Order, publish func(context.Context, status.Message) error) (string, error) {
 	ctx := run.Context()
-	for i, step := range demoDraft {
-		if _, err := run.Publish(ctx, status.Message{Category: "progress", Text: step.progress, Metadata: demo.ProgressOf(i+1, len(demoDraft))}); err != nil {
+	for _, step := range order.Steps() {
+		for _, m := range step.Statuses {
+			if err := publish(ctx, m); err != nil {
+				return "", err
+			}
+		}
+		if _, err := run.Publish(ctx, step.Progress); err != nil {
 			return "", err
 		}
-		if err := streamWords(ctx, run.Part("answer"), step.text); err != nil {
+		if err := streamWords(ctx, run.Part("answer"), step.Text); err != nil {
 			return "", err
 		}
 	}
-	waiting, cancel := context.WithTimeout(ctx, approvalTimeout)
-	defer cancel()
-	answer, err := run.Ask(waiting, "Send this reply and refund 12 euros?", "Approve", "Reject")
+	var tracking lifecycle.Group
+	defer tracking.Stop()
+	waiting := tracking.Context()
+	tracking.Go(func() {
+		for i := 0; pause.For(waiting.Done(), trackingInterval); i++ {
+			_ = publish(waiting, order.Tracking(i)) // the run reports a lasting failure
+		}
+	})
+	answer, err := run.AskQuestion(ctx, broadcaster.Question{Text: demo.Question, Options: []string{"Approve", "Reject"}, Timeout: approvalTimeout})
 	switch {
-	case err != nil && ctx.Err() == nil && waiting.Err() != nil:
+	case errors.Is(err, status.ErrQuestionClosed) && ctx.Err() == nil:
 		return "saved as a draft", nil
 	case err != nil:
 		return "", err

@@ -104,7 +104,7 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", api)
 	if a.demo != nil {
-		mux.Handle("/demo.json", httpapi.GetOnly(localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir))))
+		mux.Handle("/demo.json", httpapi.GetOnly(localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir, a.consoleURL()))))
 	}
 	mux.Handle("/ws", a.gateway)
 	a.gateway.MountPhoenix(mux)

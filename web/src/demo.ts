@@ -11,9 +11,13 @@ export interface Demo {
   readonly users: readonly DemoUser[];
   /** The server's data folder, where the keys to publish are; empty if it does not say. */
   readonly data: string;
+  /** The console's address; empty if there is none. */
+  readonly consoleUrl: string;
+  /** The path of the token for the console, on the server. */
+  readonly tokenFile: string;
 }
 
-const noDemo: Demo = { users: [], data: "" };
+export const noDemo: Demo = { users: [], data: "", consoleUrl: "", tokenFile: "" };
 
 /** Asks the server beside the page; no users where there is no demo. Fails when nothing answers. */
 export async function loadDemo(page: string): Promise<Demo> {
@@ -24,8 +28,10 @@ export async function loadDemo(page: string): Promise<Demo> {
 }
 
 export function parseDemo(value: unknown): Demo {
-  const { users, data } = fieldsOf(value);
-  return { users: Array.isArray(users) ? users.flatMap(parseUser) : [], data: typeof data === "string" ? data : "" };
+  const { users, data, console: url, operator_token_file: file } = fieldsOf(value);
+  const consoleUrl = typeof url === "string" && /^https?:\/\//.test(url) ? url : "";
+  const tokenFile = typeof file === "string" ? file : "";
+  return { users: Array.isArray(users) ? users.flatMap(parseUser) : [], data: typeof data === "string" ? data : "", consoleUrl, tokenFile };
 }
 
 function parseUser(value: unknown): DemoUser[] {

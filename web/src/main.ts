@@ -3,13 +3,14 @@
 
 import { addressOf, type Watched, readWatched, webSocketUrl } from "./address.ts";
 import { Connection } from "./connection.ts";
-import { loadDemo } from "./demo.ts";
+import { loadDemo, noDemo } from "./demo.ts";
 import { keepStart, keepToken, keptToken, takeStart } from "./kept.ts";
 import { emptyModel, type Event, type Model, update } from "./model.ts";
 import { noticesOf } from "./notices.ts";
 import { makeBoardView } from "./view/board.ts";
 import { makeFoldsView } from "./view/folds.ts";
 import { makeFormView, type Wish } from "./view/form.ts";
+import { makeIntroView } from "./view/intro.ts";
 import { makeLinkView } from "./view/link.ts";
 import { makeNoticesView } from "./view/notices.ts";
 import { makePublishView } from "./view/publish.ts";
@@ -29,6 +30,7 @@ let lastDraw = 0;
 
 const form = makeFormView({ onWatch: watch, onDisconnect: disconnect }, keptToken());
 const publish = makePublishView();
+const intro = makeIntroView();
 const drawNotices = makeNoticesView(act);
 const views: readonly ((model: Model) => void)[] = [
   makeLinkView(),
@@ -36,6 +38,7 @@ const views: readonly ((model: Model) => void)[] = [
   makeFoldsView(),
   makeSwitchesView(switchCategory),
   (drawn) => drawNotices(noticesOf(drawn, Date.now(), location.origin)),
+  intro.draw,
   makeRunsView(),
   makeBoardView(),
   publish.draw,
@@ -122,9 +125,10 @@ function go(): void {
 }
 
 async function start(): Promise<void> {
-  const { users, data } = await loadDemo(location.href).catch(() => ({ users: [], data: "" }));
-  form.offer(users);
-  publish.name(data);
+  const demo = await loadDemo(location.href).catch(() => noDemo);
+  form.offer(demo.users);
+  publish.name(demo.data);
+  intro.offer(demo);
   go();
 }
 

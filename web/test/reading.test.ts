@@ -31,5 +31,6 @@ test("demo users are read, and odd ones left out", () => {
   const { users, data } = parseDemo({ users: [{ user: "alice", token: "t", conversations: ["demo", 7] }, { user: "x" }, null], data: "/srv" });
   assert.deepEqual(users, [{ user: "alice", token: "t", conversations: ["demo"] }]);
   assert.equal(data, "/srv");
-  assert.deepEqual(parseDemo("nothing"), { users: [], data: "" });
+  assert.deepEqual(parseDemo("nothing"), { users: [], data: "", consoleUrl: "", tokenFile: "" });
+  assert.equal(parseDemo({ console: "javascript:void 0" }).consoleUrl, "");
 });

@@ -3,7 +3,7 @@
 
 import type { Watched } from "../address.ts";
 import type { DemoUser } from "../demo.ts";
-import type { Model } from "../model.ts";
+import { isFollowed, type Model } from "../model.ts";
 import { find, make, setText } from "./dom.ts";
 
 /** What to watch, and as whom: one of the demo's users, or else by a token. */
@@ -39,6 +39,8 @@ export function makeFormView({ onWatch, onDisconnect }: FormActions, typed: stri
   const error = find("form-error", HTMLElement);
   const disconnect = find("disconnect", HTMLButtonElement);
   let users: readonly DemoUser[] = [];
+  let submitted = "";
+  let isLive = false;
   token.value = typed;
 
   const wish = (): Wish => ({ user: user.value, token: user.value === ownToken ? token.value.trim() : "", conversation: conversation.value.trim() });
@@ -57,14 +59,20 @@ export function makeFormView({ onWatch, onDisconnect }: FormActions, typed: stri
     setText(error, complaint);
     for (const one of [token, conversation]) one.setAttribute("aria-invalid", String(complaint !== "" && one === field));
     if (complaint !== "") field.focus();
-    else onWatch(wanted);
+    else {
+      submitted = JSON.stringify(wanted);
+      onWatch(wanted);
+    }
   };
+  // The button stands out only while pressing it would change something.
+  const drawWatch = (): void => void find("watch", HTMLButtonElement).classList.toggle("primary", !isLive || JSON.stringify(wish()) !== submitted);
 
   form.noValidate = true;
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     submit();
   });
+  form.addEventListener("input", drawWatch);
   user.addEventListener("change", chooseUser);
   disconnect.addEventListener("click", () => {
     find("watch", HTMLButtonElement).focus(); // this one is of no use now
@@ -72,7 +80,10 @@ export function makeFormView({ onWatch, onDisconnect }: FormActions, typed: stri
   });
 
   return {
-    draw({ link: { state }, conversation: watched }) {
+    draw(model) {
+      const { link: { state }, conversation: watched } = model;
+      isLive = isFollowed(model);
+      drawWatch();
       setText(find("form-summary", HTMLElement), [user.value, watched].filter(Boolean).join(" · "));
       disconnect.disabled = state === "idle" || state === "closed" || state === "refused";
     },

@@ -6,7 +6,7 @@ import { foreign, make, setText } from "./dom.ts";
 
 /** Adds the question to `parent`, and returns what draws its state. */
 export function makeQuestion(parent: HTMLElement, { text, options }: Question, answer: (value: string) => void): (question: Question, canAnswer: boolean) => void {
-  const controls = options.length > 0 ? make("div", "buttons", ...options.map((option) => makeOption(option, answer))) : makeField(answer);
+  const controls = options.length > 0 ? make("div", "buttons", ...options.map((option, i) => makeOption(option, i === 0, answer))) : makeField(answer);
   const outcome = foreign("");
   const note = make("p", "quiet", outcome);
   const element = make("div", "question", make("p", "question-text", foreign(text)), controls, note);
@@ -21,8 +21,8 @@ export function makeQuestion(parent: HTMLElement, { text, options }: Question, a
   };
 }
 
-function makeOption(option: string, answer: (value: string) => void): HTMLElement {
-  const button = make("button", "", foreign(option));
+function makeOption(option: string, isFirst: boolean, answer: (value: string) => void): HTMLElement {
+  const button = make("button", isFirst ? "primary" : "", foreign(option));
   button.type = "button";
   button.addEventListener("click", () => answer(option));
   return button;

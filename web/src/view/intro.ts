@@ -1,0 +1,28 @@
+// Explains the demo's story and what to try, while its conversation is watched.
+
+import type { Demo } from "../demo.ts";
+import { isFollowed, type Model } from "../model.ts";
+import { find, setHidden, setText } from "./dom.ts";
+
+export interface IntroView {
+  readonly draw: (model: Model) => void;
+  readonly offer: (demo: Demo) => void;
+}
+
+export function makeIntroView(): IntroView {
+  const section = find("intro", HTMLElement);
+  const links = ["intro-reload", "intro-tab"].map((id) => find(id, HTMLAnchorElement));
+  let conversations: readonly string[] = [];
+  return {
+    draw(model) {
+      setHidden(section, !isFollowed(model) || !conversations.includes(model.conversation ?? ""));
+      for (const link of links) if (link.search !== location.search) link.search = location.search;
+    },
+    offer({ users, consoleUrl, tokenFile }) {
+      conversations = users.flatMap((user) => user.conversations);
+      find("intro-operator", HTMLElement).hidden = consoleUrl === "";
+      find("intro-console", HTMLAnchorElement).href = consoleUrl;
+      setText(find("intro-token-file", HTMLElement), tokenFile);
+    },
+  };
+}
