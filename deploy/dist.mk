@@ -38,6 +38,7 @@ test-deploy: build curl systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the
 
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist
-test-dist: dist build curl systemd prometheus $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, and apply the chart to a kube-apiserver
+test-dist: dist build curl systemd prometheus chromium $(STAMP)/test-page $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, follow the tutorials with them, and apply the chart to a kube-apiserver
 	NATS_CLI=$(TOOLS)/nats $(DEPLOY_TEST) -tags deploy,dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare') ./test/dist
+	NATS_CLI=$(TOOLS)/nats $(GO_TEST) -tags $(E2E_TAG),dist -v -timeout 20m -run '^TestDist(Tutorials|Example)$$' ./test
 	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist

@@ -18,6 +18,8 @@ import (
 //	<!-- run, needs Elixir -->          a script that only `make test-slow` runs
 //	<!-- run in the background -->      a script that keeps running until the page ends
 //	<!-- printed in the background -->  expected output of the last background script
+//	<!-- run, sets variables -->        in a tutorial: its variables apply to later scripts
+//	<!-- run, worker -->                in a tutorial: a worker that Chromium approves and cancels
 //
 // A ```text block after a script is its expected output. The lines must appear in that order,
 // possibly among others, and … matches any text.
@@ -27,6 +29,10 @@ type snippet struct {
 	text      string
 	want      []string // expected output lines
 }
+
+// tutorialDir has the pages that start their own server and install packages. They run in
+// `make test-dist`.
+const tutorialDir = "../docs/tutorial/"
 
 func (s snippet) needsElixir() bool { return strings.Contains(s.directive, "needs Elixir") }
 

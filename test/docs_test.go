@@ -41,7 +41,7 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 func runPages(t *testing.T, choose func([]snippet) []snippet) int {
 	var pages []string
 	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
-		if filepath.Ext(path) == ".md" {
+		if filepath.Ext(path) == ".md" && !strings.HasPrefix(path, tutorialDir) {
 			pages = append(pages, path)
 		}
 		return err
@@ -289,6 +289,7 @@ func (r *pageRun) waitForBackgroundOutput(want []string) error {
 		return fmt.Errorf("nothing runs in the background")
 	}
 	deadline := time.Now().Add(docsTimeout)
+	want = strings.Split(r.addresses.Replace(strings.Join(want, "\n")), "\n")
 	for pattern := outputPattern(want); !pattern.MatchString(r.background.String()); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("the page promises\n%s\nbut in the background was printed\n%s", strings.Join(want, "\n"), r.background)

@@ -1,0 +1,171 @@
+//go:build e2e && dist
+
+package test
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// TestDistTutorials follows each tutorial with the binary from dist/. Every worker runs twice:
+// Chromium approves the first run and cancels the second.
+func TestDistTutorials(t *testing.T) {
+	for name, wantWorkers := range map[string]int{"quickstart.md": 4, "nats-clients.md": 1} {
+		t.Run(name, func(t *testing.T) {
+			page, port := tutorialDir+name, freePortNumber(t)
+			run, reader := newInstalledRun(t, "5173", port), startReader(t)
+			variables, workers := "", 0
+			for _, s := range readSnippets(t, page) {
+				if strings.HasPrefix(s.directive, "run") {
+					s.text = variables + s.text
+				}
+				switch {
+				case s.directive == "run, worker":
+					if workers++; workers == 1 {
+						reader.do(t, "seeStatus")
+					}
+					reader.decide(t, run, s, "approve")
+					reader.decide(t, run, s, "cancel")
+				case !run.execute(t, page, s):
+					return
+				case s.directive == "run, sets variables":
+					variables = s.text
+				case slices.Contains(s.want, "http://localhost:5173/"):
+					reader.do(t, "open http://localhost:"+port+"/")
+				}
+			}
+			if workers != wantWorkers {
+				t.Errorf("the page has %d workers, want %d", workers, wantWorkers)
+			}
+		})
+	}
+}
+
+// TestDistExample pastes the commands that init --example prints.
+func TestDistExample(t *testing.T) {
+	port := freePortNumber(t)
+	run, url := newInstalledRun(t), "http://127.0.0.1:"+port+"/"
+	run.env = append(run.env, "PORT="+port, "EXPORT_PAGES=6000", "MODEL=", "STATUSWIRE_TOKEN=from-the-tutorial")
+	commands := printedCommands(t, run, `statuswire init --example "Ann's app"`)
+	envFile := filepath.Join(run.dir, "Ann's app", ".env")
+	written, err := os.ReadFile(envFile)
+	testkit.Must(t, err)
+	_, variables, _ := strings.Cut(string(written), "\n")
+	fromWindows := "\ufeff" + strings.ReplaceAll(variables, "\n", "\r\n")
+	start := func(t *testing.T, script, wantEnv string) {
+		testkit.Must(t, run.start(t, snippet{text: script, want: []string{url}}))
+		startReader(t).do(t, "useExample "+url)
+		if text, _ := os.ReadFile(envFile); wantEnv != "" && string(text) != wantEnv {
+			t.Error("the start changed .env")
+		}
+	}
+	restart := commands[0] + "\nnode start.js"
+
+	if !t.Run("first start", func(t *testing.T) {
+		start(t, strings.Join(commands, "\n"), string(written))
+		for script, want := range map[string]string{restart: "another server is using", "export DATA=other\n" + restart: "Choose another port"} {
+			testkit.Must(t, run.run(t, snippet{directive: "run, fails", text: script, want: []string{want}}))
+		}
+		testkit.Must(t, run.run(t, snippet{text: commands[0] + "\nstatuswire conversation list\nnpm run check", want: []string{"case-"}}))
+	}) {
+		return
+	}
+	t.Run("with a BOM and CRLF in .env", func(t *testing.T) {
+		testkit.Must(t, os.WriteFile(envFile, []byte(fromWindows), 0o600))
+		start(t, restart, fromWindows)
+	})
+	for _, lost := range []string{".env", "data"} {
+		t.Run("without "+lost, func(t *testing.T) { start(t, commands[0]+"\nrm -r "+lost+"\nnode start.js", "") })
+	}
+}
+
+// newInstalledRun returns an empty directory, and a PATH with the unpacked release archive and
+// the nats CLI. A server that is started there uses free ports.
+func newInstalledRun(t *testing.T, replacements ...string) *pageRun {
+	t.Helper()
+	archives, _ := filepath.Glob(fmt.Sprintf("../dist/statuswire_*_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH))
+	// PyPI may be out of reach, so pip gets httpx and hatchling from the Python tools.
+	tools, err := filepath.Abs("../.tools")
+	testkit.Must(t, err)
+	packages, _ := filepath.Glob(tools + "/python/lib/python3.??/site-packages")
+	if len(archives) != 1 || len(packages) != 1 {
+		t.Fatalf("found the archives %q and the Python packages %q, want one of each: run `make test-dist`", archives, packages)
+	}
+	bin := t.TempDir()
+	testkit.Must(t, exec.Command("tar", "-xzf", archives[0], "-C", bin).Run())
+	testkit.Must(t, os.Symlink(cmp.Or(os.Getenv("NATS_CLI"), tools+"/bin/nats"), filepath.Join(bin, "nats")))
+	http, nats := freeAddress(t), freeAddress(t)
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "STATUSWIRE_") })
+	return &pageRun{
+		dir: t.TempDir(),
+		env: append(env, "PATH="+bin+":"+tools+"/python/bin:"+os.Getenv("PATH"), "NO_COLOR=1", "npm_config_audit=false",
+			"PYTHONPATH="+packages[0], "PIP_NO_INDEX=1", "PIP_NO_BUILD_ISOLATION=0", // 0 disables the isolation
+			"STATUSWIRE_HTTP="+http, "STATUSWIRE_NATS_LISTEN="+nats, "STATUSWIRE_ADMIN_HTTP=127.0.0.1:0"),
+		addresses: strings.NewReplacer(append(replacements, "127.0.0.1:8080", http, "127.0.0.1:4222", nats)...),
+	}
+}
+
+func freePortNumber(t *testing.T) string {
+	_, port, err := net.SplitHostPort(freeAddress(t))
+	testkit.Must(t, err)
+	return port
+}
+
+// tutorialReader is page/configured/reader.mjs, which does a reader's steps in Chromium.
+type tutorialReader struct {
+	steps   io.Writer
+	replies *bufio.Scanner
+	log     *logtest.Log
+}
+
+func startReader(t *testing.T) *tutorialReader {
+	t.Helper()
+	needNodeModules(t, "page")
+	cmd, log := exec.Command("node", "page/configured/reader.mjs"), &logtest.Log{}
+	cmd.Stderr = log
+	steps, err := cmd.StdinPipe()
+	testkit.Must(t, err)
+	replies, err := cmd.StdoutPipe()
+	testkit.Must(t, err)
+	testkit.Must(t, cmd.Start())
+	t.Cleanup(func() { steps.Close(); _ = cmd.Wait() })
+	return &tutorialReader{steps, bufio.NewScanner(replies), log}
+}
+
+func (r *tutorialReader) do(t *testing.T, step string) {
+	t.Helper()
+	if _, err := fmt.Fprintln(r.steps, step); err != nil || !r.replies.Scan() {
+		t.Fatalf("%s: %s", step, r.log)
+	}
+}
+
+// decide starts a worker, does the step, and waits for the worker's exit.
+func (r *tutorialReader) decide(t *testing.T, run *pageRun, worker snippet, step string) {
+	t.Helper()
+	wantExit := "exit 0"
+	if step == "cancel" && strings.Contains(worker.text, "statuswire exec") {
+		wantExit = "exit 1" // or 143, if the signal ends the script before ask fails
+	}
+	worker.text = "trap 'echo exit $?' EXIT\n" + worker.text
+	testkit.Must(t, run.start(t, worker))
+	defer func() {
+		if t.Failed() {
+			t.Logf("the worker in line %d printed:\n%s", worker.line, run.background)
+		}
+	}()
+	r.do(t, step)
+	testkit.Must(t, run.waitForBackgroundOutput([]string{wantExit}))
+}
