@@ -9,7 +9,11 @@ export function startChild(program, args, ready) {
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
   child.on("error", (error) => console.error(`Cannot start ${program}: ${error.message}. See the variables in README.md.`));
   child.on("close", (code) => process.exit(code === 0 ? 0 : 1));
-  for (const event of ["exit", "SIGINT", "SIGTERM", "SIGHUP"]) process.on(event, () => child.killed || child.kill());
+  // Ctrl-C reaches the child too, and a second signal would cut its shutdown short.
+  /** @type {NodeJS.Timeout | undefined} */
+  let delayed;
+  process.on("SIGINT", () => (delayed ??= setTimeout(() => child.kill(), 3_000)));
+  for (const event of ["exit", "SIGTERM", "SIGHUP"]) process.on(event, () => delayed || child.killed || child.kill());
   return new Promise((resolve) => {
     createInterface(child.stdout).on("line", (line) => {
       console.log(line);
