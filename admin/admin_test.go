@@ -346,7 +346,7 @@ func TestMicroServiceDiscovery(t *testing.T) {
 	for _, verb := range []string{"add", "create", "delete", "import", "list", "put", "remove", "show"} {
 		want = append(want, "admin.conversation."+verb+".*")
 	}
-	want = append(want, "admin.node.list.*", "admin.node.overview.*", "admin.session.kick.*", "admin.session.list.*", "admin.why.*")
+	want = append(want, "admin.node.failures.*", "admin.node.list.*", "admin.node.overview.*", "admin.node.traffic.*", "admin.session.kick.*", "admin.session.list.*", "admin.why.*")
 	if info.Version != "1.2.3" || !slices.Equal(subjects, want) {
 		t.Errorf("info is %+v", info)
 	}

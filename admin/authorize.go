@@ -15,7 +15,7 @@ import (
 // quorum.
 func (e endpoint) isWrite() bool {
 	switch e.verb {
-	case "", "show", "list", "overview", "presence", "kick":
+	case "", "show", "list", "overview", "traffic", "failures", "presence", "kick":
 		return false
 	}
 	return true

@@ -54,6 +54,8 @@
 //	                           Both are audited as reads of the conversation.
 //	admin.status.publish       {"id","status":{"category","text",…}} → {"seq","duplicate"}
 //	admin.node.overview        {} → a clusteradmin.Overview
+//	admin.node.traffic         {} → a clusteradmin.Traffic
+//	admin.node.failures        {"conversation","key"} → a clusteradmin.Failures
 //	admin.node.list            {} → {"nodes":[{"node","version","address","since","role",
 //	                           "not_ready","browsers","silent_since"}]}; see clusteradmin.Member
 //	admin.node.remove          {"name"} → {"name"}

@@ -5,7 +5,9 @@ import (
 	"errors"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Members manages the storage nodes of the cluster.
@@ -31,4 +33,20 @@ func (s *Service) removeNode(ctx context.Context, r NodeRequest) (any, error) {
 // NodeRequest is both the request and the reply of node.remove.
 type NodeRequest struct {
 	Name string `json:"name"` // server_name in its nats.conf
+}
+
+func (s *Service) traffic(ctx context.Context, _ struct{}) (any, error) {
+	return clusteradmin.CollectTraffic(ctx, s.opts.Fleet), nil
+}
+
+type failuresRequest struct {
+	Conversation status.ConversationID `json:"conversation"`
+	Key          string                `json:"key"`
+}
+
+func (s *Service) listFailures(ctx context.Context, r failuresRequest) (any, error) {
+	if _, err := status.ParseConversationID(string(r.Conversation)); err != nil && r.Conversation != "" {
+		return nil, ErrBadRequest.Withf("%s", err)
+	}
+	return clusteradmin.CollectFailures(ctx, s.opts.Fleet, clusteradmin.FailureQuery{Conversation: r.Conversation, Key: r.Key, Bytes: s.maxPageBytes()}), nil
 }

@@ -122,6 +122,8 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"session", "kick", withRequest(s.kick), `{"user","reason"}`, `{"user","kicked","silent"}`},
 			endpoint{"node", "list", withRequest(s.listNodes), `{}`, `{"nodes":[{"node","version","address","since","role","not_ready","browsers","silent_since"}]}`},
 			endpoint{"node", "overview", withRequest(s.overview), `{}`, `{"time","node","ready","latency_bounds","nodes":[],"meta_leader","streams":[],"silent"}`},
+			endpoint{"node", "traffic", withRequest(s.traffic), `{}`, `{"latency_bounds","samples":[],"silent"}`},
+			endpoint{"node", "failures", withRequest(s.listFailures), `{"conversation","key"}`, `{"publishes":[],"webhooks":[],"receivers":[],"more","silent"}`},
 			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {

@@ -37,6 +37,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/observability/tracing"
@@ -114,6 +115,8 @@ type App struct {
 	broadcaster       *broadcaster.Broadcaster
 	runs              *runs.Service
 	webhooks          *webhooks.Service // nil without receivers
+	rejections        failures.Log
+	webhookFailures   failures.Log
 	edge              *edge.Service
 	audit             *audit.Recorder
 	presence          *presence.Tracker
@@ -347,7 +350,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if err := a.startRuns(ctx, nc); err != nil {
 		return err
 	}
-	opts.Runs, opts.Hold = a.runs, a.keyGuard.Hold
+	opts.Runs, opts.Hold, opts.OnRejected = a.runs, a.keyGuard.Hold, a.recordRejection
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
@@ -368,7 +371,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
-		Fleet:      clusteradmin.New(a.peers, node{a.gateway, a, a.explainEvidence()}),
+		Fleet:      a.startFleet(),
 		Members:    clusteradmin.NewRemover(a.peers, a.engine),
 		SyncPurges: a.syncPurges,
 		DeleteRuns: a.runs.Delete,

@@ -1,22 +1,49 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/buildinfo"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/status"
 )
 
+// startFleet serves the administrative requests of other nodes, and samples this node's traffic.
+func (a *App) startFleet() *clusteradmin.Fleet {
+	self := node{a.gateway, a, a.explainEvidence()}
+	fleet := clusteradmin.New(a.peers, self)
+	var tasks lifecycle.Group
+	tasks.Go(func() {
+		clusteradmin.SampleTraffic(fleet, tasks.Done(), func() (clusteradmin.Counters, int) { return self.counters(), metrics.OpenConnections(a.metrics) })
+	})
+	a.steps.add("stop sampling the traffic", func(context.Context) error {
+		tasks.Stop()
+		return nil
+	})
+	return fleet
+}
+
 // Report implements clusteradmin.Reporter.
 func (n node) Report() clusteradmin.Report {
+	build := buildinfo.Read()
+	return clusteradmin.Report{
+		State: n.State(), Counters: n.counters(), Usage: n.app.engine.Usage(),
+		Build: cmp.Or(build.Commit[:min(len(build.Commit), 12)], build.Version),
+	}
+}
+
+func (n node) counters() clusteradmin.Counters {
 	published := n.app.broadcaster.Stats()
 	counters := clusteradmin.Counters{Statuses: published.Forwarded, Totals: n.app.metrics.Totals()}
 	for _, count := range published.Refused {
 		counters.Rejected += count
 	}
-	return clusteradmin.Report{State: n.State(), Counters: counters, Usage: n.app.engine.Usage()}
+	return counters
 }
 
 // observeLatency measures a live delivery from the time at which the stream stored the status.

@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
@@ -24,9 +25,14 @@ func (a *App) startActing(ctx context.Context) error {
 		if !status.CanReply(m.Reply, status.ReplyKey, status.ReplyImport) { // this connection may also write to the stream
 			return
 		}
-		reply := func(data []byte) { _ = nc.Publish(m.Reply, data) } // if this fails, the service retries
 		id, name := runop.ParseMappedActSubject(m.Subject)
 		c, err := status.ParseConversationID(id)
+		reply := func(data []byte) {
+			if refusal := status.ErrorOf(data); refusal != nil {
+				a.recordRejectionOfKey(name, ingest.Rejection{Conversation: c, Category: status.RunRequests, Data: m.Data, Err: refusal})
+			}
+			_ = nc.Publish(m.Reply, data) // if this fails, the service retries
+		}
 		if err != nil {
 			reply(status.ErrBadRequest.Withf("%v", err).Response())
 			return

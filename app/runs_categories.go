@@ -47,8 +47,12 @@ func (a *App) requesterKeyName(m *nats.Msg) string {
 		name, _, _ := strings.Cut(rest, ".")
 		return name
 	}
+	info := m.Header.Values(server.ClientInfoHdr)
+	if len(info) != 1 {
+		return ""
+	}
 	var client server.ClientInfo
-	if info := m.Header.Values(server.ClientInfoHdr); len(info) != 1 || json.Unmarshal([]byte(info[0]), &client) != nil {
+	if json.Unmarshal([]byte(info[0]), &client) != nil {
 		return ""
 	}
 	if k, ok := a.keyring.ByPublic(client.User); ok {

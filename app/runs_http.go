@@ -13,7 +13,7 @@ import (
 // newRunsAPI returns the HTTP routes of runs. users is the gateway's API.
 func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 	return runsapi.New(runsapi.Deps{
-		Auth: a.bearer, Permits: a.publishPermissions(), Users: users,
+		Auth: a.bearer, Permits: a.publishPermissions(), Users: users, Rejections: &a.rejections,
 		Do: func(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
 			if refusal := a.broadcaster.AdmitRunRequest(ctx, c); refusal != nil {
 				return nil, refusal

@@ -20,7 +20,7 @@ func (a *App) openWebhooks() (func(context.Context, runs.Event) error, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.webhooks, err = webhooks.New(nc, a.opts.Webhooks, webhooks.Options{Logger: loglimit.Always(a.log)}); err != nil {
+	if a.webhooks, err = webhooks.New(nc, a.opts.Webhooks, webhooks.Options{OnFailed: a.recordWebhookFailure, Logger: loglimit.Always(a.log)}); err != nil {
 		return nil, err
 	}
 	return a.enqueueWebhook, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/span"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,6 +37,9 @@ type Options struct {
 	// OnBacklog is called for each status that is received while the NATS server has many more
 	// queued for the connection. It must not block. Default: nothing.
 	OnBacklog func()
+	// OnRejected is called for each NATS status or run request that is rejected or dropped. It must
+	// not block. Default: nothing.
+	OnRejected func(ingest.Rejection)
 	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
 	// called for every status and must not block. Default: always nil.
 	Storable func() error
@@ -61,6 +65,7 @@ func DefaultOptions() Options {
 		MaxInFlight:     384,
 		Undelivered:     func() int { return 0 },
 		OnBacklog:       func() {},
+		OnRejected:      func(ingest.Rejection) {},
 		Storable:        func() error { return nil },
 		Logger:          slog.New(slog.DiscardHandler),
 	}

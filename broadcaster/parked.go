@@ -116,7 +116,7 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 		p.count--
 		p.bytes -= m.size
 		if refusal := m.release(); refusal != nil {
-			b.reject(m.Subject, m.Reply, m.Data, refusal)
+			b.rejectMsg(m.Msg, refusal)
 			continue
 		}
 		b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })

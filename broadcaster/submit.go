@@ -22,7 +22,7 @@ func isAllowedReplySubject(reply string) bool {
 }
 
 // submit checks a submission and forwards it to the stream.
-func (b *Broadcaster) submit(m submission, lookup lookupFunc) *status.Error {
+func (b *Broadcaster) submit(m submission, lookup lookupFunc) (refusal *status.Error) {
 	if m.Reply != "" && !isAllowedReplySubject(m.Reply) {
 		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
 	}
@@ -36,10 +36,16 @@ func (b *Broadcaster) submit(m submission, lookup lookupFunc) *status.Error {
 	if m.malformed { // the id would be lost, so a retry would be stored twice
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")
 	}
-	delete(m.Header, headerRequestInfo)
+	if info := m.Header[headerRequestInfo]; info != nil {
+		delete(m.Header, headerRequestInfo)
+		defer func() {
+			if refusal != nil { // it names the key for Options.OnRejected
+				m.Header[headerRequestInfo] = info
+			}
+		}()
+	}
 	s := ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}
 	var checked *nats.Msg
-	var refusal *status.Error
 	if m.span != nil {
 		checked, refusal = b.validateInSpan(m.span, s, lookup)
 	} else {
@@ -160,7 +166,14 @@ func originalSubject(subject string) string {
 
 // reject sends the error to the publisher, or logs it if there is no usable reply subject.
 func (b *Broadcaster) reject(subject, reply string, data []byte, refusal *status.Error) {
+	b.rejectMsg(&nats.Msg{Subject: subject, Reply: reply, Data: data}, refusal)
+}
+
+// rejectMsg is like reject, for a message whose headers may identify its publisher.
+func (b *Broadcaster) rejectMsg(m *nats.Msg, refusal *status.Error) {
+	subject, reply, data := m.Subject, m.Reply, m.Data
 	b.counts.countRejection(refusal)
+	b.reportRejection(m, refusal)
 	if refusal.Retryable() {
 		b.reportLoss(subject, reply, data)
 	}

@@ -82,12 +82,24 @@ func TestAdminAPICoversClusterWithEdge(t *testing.T) {
 		t.Errorf("the overview has %+v", o.Nodes)
 	}
 
+	// An edge forwards a run's statuses, so another node rejects this one.
+	service := edge.service(t).Conn()
+	testkit.Eventually(t, "the run's owner rejects a delta", func() bool {
+		_, _ = service.Request("status.c1._run", []byte(`{"op":"start","run":"r","attempt":2}`), testkit.WaitLimit)
+		m, err := service.Request("status.c1.engine", []byte(`{"run":"r","append":"a","text":"x","attempt":1}`), testkit.WaitLimit)
+		return err == nil && strings.Contains(string(m.Data), "has replaced attempt")
+	})
+	await(edge, "GET /failures?key=service&conversation=c1", "", "has replaced attempt")
+	await(edge, "GET /runs?state=running", "", `"attempt":2`)
+	await(edge, "GET /conversations?activity=true", "", `"last_activity"`)
+	await(edge, "GET /traffic", "", `"connections":1`)
+
 	await(edge, "DELETE /users/alice/sessions", "", `"kicked":`)
 	await(edge, "GET /audit?order=newest&actor=olga&kind=kicked", "", `"user":"alice"`, `"node":"n2"`)
 
 	edge.Kill()
 	await(n2, "GET /overview", "", `"ready":false`, `"silent":["edge"]`)
-	for _, path := range []string{"/sessions?q=a", "/conversations/c1/presence", "/diagnosis?user=alice&conversation=c1"} {
+	for _, path := range []string{"/failures", "/traffic", "/sessions?q=a", "/conversations/c1/presence", "/diagnosis?user=alice&conversation=c1"} {
 		await(n2, "GET "+path, "", `"silent":["edge"]`)
 	}
 }

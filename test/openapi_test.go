@@ -163,6 +163,8 @@ var routeRows = []routeRow{
 	{route: "GET /v1/admin/keys", allowed: forViewers, want: 200},
 	{route: "POST /v1/admin/keys/{name}/rotate", allowed: forOperator, want: 200, url: "/v1/admin/keys/ci/rotate"},
 	{route: "DELETE /v1/admin/keys/{name}", allowed: forOperator, want: 200, url: "/v1/admin/keys/ci"},
+	{route: "GET /v1/admin/traffic", allowed: forViewers, want: 200},
+	{route: "GET /v1/admin/failures", allowed: forViewers, want: 200},
 	{route: "GET /v1/admin/overview", allowed: forViewers, want: 200},
 	{route: "GET /v1/admin/diagnosis", allowed: forViewers, want: 200, url: "/v1/admin/diagnosis?user=alice&conversation=c1"},
 	{route: "GET /v1/admin/audit/kinds", allowed: forViewers, want: 200},

@@ -11,7 +11,7 @@ import (
 type Search struct {
 	Owner  status.UserID
 	Member status.UserID // the owner or a member
-	Text   string        // part of the id, the owner or a member, in any letter case
+	Text   string        // part of the id, the title, the owner or a member, in any letter case
 }
 
 // Matcher returns a function that reports whether the search selects a conversation.
@@ -21,6 +21,6 @@ func (s Search) Matcher() func(Conversation) bool {
 	userHas := func(u status.UserID) bool { return has(string(u)) }
 	return func(c Conversation) bool {
 		return (s.Owner == "" || c.Owner == s.Owner) && (s.Member == "" || c.Admits(s.Member)) &&
-			(has(string(c.ID)) || userHas(c.Owner) || slices.ContainsFunc(c.Members, userHas))
+			(has(string(c.ID)) || has(c.Title) || userHas(c.Owner) || slices.ContainsFunc(c.Members, userHas))
 	}
 }

@@ -49,6 +49,7 @@ type backlog struct {
 	warnFailed, warnExpired, warnFull, warnStream rate.Sometimes
 
 	delivered, failed, expired, displaced atomic.Uint64
+	lastDelivered                         atomic.Pointer[time.Time]
 
 	mu     sync.Mutex // guards the fields below
 	size   uint64

@@ -104,6 +104,7 @@ func (b *backlog) deliver(m jetstream.Msg) {
 	if err == nil {
 		b.unavailable.Store(0)
 		b.settle(m)
+		b.lastDelivered.Store(new(time.Now().UTC()))
 		b.delivered.Add(1)
 		return
 	}
@@ -112,9 +113,13 @@ func (b *backlog) deliver(m jetstream.Msg) {
 		return
 	}
 	var retryAfter time.Duration
+	var httpStatus int
 	rejection, replied := errors.AsType[*rejection](err)
 	if replied {
-		retryAfter = rejection.retryAfter
+		retryAfter, httpStatus = rejection.retryAfter, rejection.code
+	}
+	if b.opts.OnFailed != nil {
+		b.opts.OnFailed(b.name, m.Data(), httpStatus, err)
 	}
 	if time.Since(meta.Timestamp) < b.opts.RetryFor {
 		_ = m.NakWithDelay(max(b.opts.retryDelay(meta.NumDelivered), retryAfter))

@@ -31,6 +31,9 @@ const (
 
 // Options configures a Service. Zero means the default.
 type Options struct {
+	// OnFailed, if set, is called for each failed request, with its body. httpStatus is 0 if the
+	// receiver did not reply.
+	OnFailed func(receiver string, event []byte, httpStatus int, err error)
 	// Timeout limits a request. Default 15 s.
 	Timeout time.Duration
 	// FirstRetry is the delay after an event's first failure. Each later one is twice as long, up to

@@ -46,6 +46,16 @@ func (s *Service) Stats() (all []Stats) {
 	return all
 }
 
+// LastDelivered returns when the receiver last accepted an event from this node, or zero.
+func (s *Service) LastDelivered(receiver string) time.Time {
+	for _, b := range s.backlogs {
+		if at := b.lastDelivered.Load(); at != nil && b.name == receiver {
+			return *at
+		}
+	}
+	return time.Time{}
+}
+
 // watch measures the backlog until Stop. After an error the last values stay.
 func (b *backlog) watch() {
 	for ok := true; ok; ok = pause.For(b.loops.Done(), watchInterval) {

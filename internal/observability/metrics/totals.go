@@ -49,6 +49,9 @@ func (m *Metrics) Totals() Totals {
 	return t
 }
 
+// OpenConnections reads the number of client connections, without visiting each.
+func OpenConnections(m *Metrics) int { return int(sample(m.connections).GetGauge().GetValue()) }
+
 func count(c prometheus.Counter) uint64 { return uint64(sample(c).GetCounter().GetValue()) }
 
 func sample(m prometheus.Metric) *dto.Metric {

@@ -17,47 +17,56 @@ type nextAfter func(after json.RawMessage, items []json.RawMessage) (any, error)
 // paged handles a list of the admin service, whose reply has its items in the named field.
 func paged(field string, next nextAfter) func(*call) error {
 	return func(c *call) error {
-		limit, err := c.query.Count("limit", maxPage, maxPage)
+		reply, _, err := c.readPage(field, next)
 		if err != nil {
 			return err
-		}
-		after, err := httpapi.DecodeCursor[json.RawMessage](c.operation, c.query)
-		if err != nil {
-			return err
-		}
-		request := c.urlFields()
-		delete(request, "cursor")
-		request["limit"] = limit
-		if after != nil {
-			request["after"] = after
-		}
-		var page map[string]json.RawMessage
-		if err := c.request(c.operation, request, &page); err != nil {
-			return err
-		}
-		items := []json.RawMessage{}
-		if string(page[field]) != "null" {
-			if err := json.Unmarshal(page[field], &items); err != nil {
-				return err
-			}
-		}
-		reply := fields{field: items}
-		for _, name := range []string{"silent", "total"} {
-			if value, ok := page[name]; ok {
-				reply[name] = value
-			}
-		}
-		if string(page["more"]) == "true" && len(items) > 0 {
-			position, err := next(after, items)
-			if err != nil {
-				return err
-			}
-			if reply["next_cursor"], err = httpapi.EncodeCursor(c.operation, position); err != nil {
-				return err
-			}
 		}
 		return c.r.Reply(http.StatusOK, reply)
 	}
+}
+
+// readPage returns the reply for one page, and its items.
+func (c *call) readPage(field string, next nextAfter) (fields, []json.RawMessage, error) {
+	limit, err := c.query.Count("limit", maxPage, maxPage)
+	if err != nil {
+		return nil, nil, err
+	}
+	after, err := httpapi.DecodeCursor[json.RawMessage](c.operation, c.query)
+	if err != nil {
+		return nil, nil, err
+	}
+	request := c.urlFields()
+	delete(request, "cursor")
+	request["limit"] = limit
+	if after != nil {
+		request["after"] = after
+	}
+	var page map[string]json.RawMessage
+	if err := c.request(c.operation, request, &page); err != nil {
+		return nil, nil, err
+	}
+	items := []json.RawMessage{}
+	if string(page[field]) != "null" {
+		if err := json.Unmarshal(page[field], &items); err != nil {
+			return nil, nil, err
+		}
+	}
+	reply := fields{field: items}
+	for _, name := range []string{"silent", "total"} {
+		if value, ok := page[name]; ok {
+			reply[name] = value
+		}
+	}
+	if string(page["more"]) == "true" && len(items) > 0 {
+		position, err := next(after, items)
+		if err != nil {
+			return nil, nil, err
+		}
+		if reply["next_cursor"], err = httpapi.EncodeCursor(c.operation, position); err != nil {
+			return nil, nil, err
+		}
+	}
+	return reply, items, nil
 }
 
 // afterEntry continues after the last item itself.

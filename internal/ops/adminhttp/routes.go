@@ -44,8 +44,10 @@ func routes() []route {
 	return []route{
 		on(get, "/whoami", "", whoami),
 		on(get, "/overview", "node.overview", forward),
+		on(get, "/traffic", "node.traffic", forward),
+		on(get, "/failures?conversation key", "node.failures", forward),
 
-		on(get, "/conversations?owner member q limit cursor", "conversation.list", paged("conversations", afterField("id"))),
+		on(get, "/conversations?owner member q activity limit cursor", "conversation.list", listConversations),
 		on(post, "/conversations", "conversation.create", withBody(http.StatusCreated)),
 		on(get, "/conversations/{id}", "conversation.show", forward),
 		on(put, "/conversations/{id}", "conversation.put", putConversation),

@@ -29,8 +29,9 @@ type Node interface {
 
 // Fleet runs requests on this node and all others. It is safe for concurrent use.
 type Fleet struct {
-	peers *peers.Peers
-	local Node
+	peers   *peers.Peers
+	local   Node
+	samples *sampleLog
 }
 
 // Request kinds.
@@ -45,7 +46,7 @@ const (
 
 // New registers handlers for the other nodes' requests and returns a Fleet.
 func New(p *peers.Peers, local Node) *Fleet {
-	f := &Fleet{p, local}
+	f := &Fleet{p, local, new(sampleLog)}
 	for _, kind := range []string{kindSessions, kindSearch} {
 		peers.Handle(p, kind, func(_ context.Context, q Page) (Sessions, error) { return f.sessions(q) })
 	}
@@ -54,6 +55,8 @@ func New(p *peers.Peers, local Node) *Fleet {
 		return newUsageReply(local.ConversationUse(id)), nil
 	})
 	peers.Handle(p, kindReport, func(context.Context, struct{}) (Report, error) { return f.report(), nil })
+	peers.Handle(p, kindTraffic, func(context.Context, struct{}) ([]Sample, error) { return f.samples.all(), nil })
+	peers.Handle(p, kindFailures, func(_ context.Context, q FailureQuery) (Failures, error) { return f.failures(q), nil })
 	peers.Handle(p, kindWhy, f.explainIfConnected)
 	peers.Handle(p, kindState, func(context.Context, struct{}) (State, error) { return local.State(), nil })
 	return f

@@ -26,6 +26,8 @@ type Report struct {
 	State    State        `json:"state"`
 	Counters Counters     `json:"counters"`
 	Usage    engine.Usage `json:"usage"`
+	// Build stands in for the version of a node that has none, such as its commit.
+	Build string `json:"build,omitempty"`
 }
 
 // Reporter is a Node that contributes to overviews.
@@ -61,7 +63,7 @@ func (f *Fleet) Overview(ctx context.Context) Overview {
 	own := peers.Reply[Report]{Node: o.Node, Value: f.report()} // before the requests, so that it matches Time
 	others, silent := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
-	states, counters := map[string]State{}, map[string]*Counters{}
+	states, counters, builds := map[string]State{}, map[string]*Counters{}, map[string]string{}
 	if len(silent) > len(f.Silent()) { // older versions report only their state
 		replies, _ := peers.Request[State](ctx, f.peers, kindState, struct{}{})
 		for _, r := range replies {
@@ -69,9 +71,10 @@ func (f *Fleet) Overview(ctx context.Context) Overview {
 		}
 	}
 	for _, r := range reports {
-		states[r.Node], counters[r.Node] = r.Value.State, &r.Value.Counters
+		states[r.Node], counters[r.Node], builds[r.Node] = r.Value.State, &r.Value.Counters, r.Value.Build
 	}
 	for _, m := range f.members(states) {
+		m.Version = cmp.Or(m.Version, builds[m.Name])
 		o.Nodes = append(o.Nodes, NodeLoad{m, counters[m.Name]})
 		_, answered := states[m.Name]
 		if !answered {

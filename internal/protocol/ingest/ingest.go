@@ -52,3 +52,15 @@ type Sink interface {
 	// Rejected counts a status that was refused before Store.
 	Rejected(*status.Error)
 }
+
+// Rejection describes a NATS message that was rejected or dropped. Reply and Data may point into a
+// reused buffer.
+type Rejection struct {
+	Conversation status.ConversationID // empty if it is invalid
+	Category     status.Category       // status.RunRequests for a run request
+	// Reply and Header can identify the publisher. Header and Data are nil under overload.
+	Reply  string
+	Header nats.Header
+	Data   []byte
+	Err    *status.Error
+}

@@ -581,6 +581,29 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}}
 
+  /v1/admin/traffic:
+    get:
+      <<: *asAdmin
+      operationId: getTraffic
+      summary: Get the traffic of all nodes in the last 15 minutes
+      x-roles: [operator, viewer]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Traffic"}}}}
+
+  /v1/admin/failures:
+    get:
+      <<: *asAdmin
+      operationId: listFailures
+      summary: List recent rejected publishes and failed webhooks, newest first
+      x-roles: [operator, viewer]
+      parameters:
+        - {name: conversation, in: query, description: "Only those of this conversation.", schema: *conversationID}
+        - {name: key, in: query, description: "Only the publishes of this key.", schema: *string}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Failures"}}}}
+
   /v1/admin/conversations:
     get:
       <<: *asAdmin
@@ -590,7 +613,8 @@ paths:
       parameters:
         - {name: owner, in: query, description: "Only those of this owner.", schema: *userID}
         - {name: member, in: query, description: "Only those that this user owns or is a member of.", schema: *userID}
-        - {name: q, in: query, description: "Part of the id, the owner or a member, in any letter case.", schema: *search}
+        - {name: q, in: query, description: "Part of the id, the title, the owner or a member, in any letter case.", schema: *search}
+        - {name: activity, in: query, description: "True adds `last_activity`. Not for managers.", schema: *boolean}
         - *limit
         - *cursor
       responses:
@@ -1438,7 +1462,7 @@ components:
         ended_at: *time
         error: *anyValue
         result: *anyValue
-        questions: {type: object, additionalProperties: {$ref: "#/components/schemas/RunQuestion"}}
+        questions: {type: object, additionalProperties: {$ref: "#/components/schemas/RunQuestion"}, description: "Lists omit them, but operators get the oldest open one, shortened."}
         parts: {type: object, additionalProperties: *string, description: "Only from getRun: the text of each part."}
         progress: {$ref: "#/components/schemas/Status"}
         up_to_seq: {<<: *count, description: "Only from getRun: subscribe after this sequence to follow the run."}
@@ -1481,7 +1505,14 @@ components:
     Conversation:
       type: object
       required: [id]
-      properties: {id: *conversationID, title: *conversationTitle, owner: *userID, members: *users, categories: *customCategories, created: *time}
+      properties:
+        id: *conversationID
+        title: *conversationTitle
+        owner: *userID
+        members: *users
+        categories: *customCategories
+        created: *time
+        last_activity: {<<: *time, description: "Only from listConversations with `activity`: when the newest retained status was stored."}
     NewConversation:
       type: object
       required: [id, owner]
@@ -1512,6 +1543,7 @@ components:
       required: [conversations]
       properties:
         conversations: {type: array, items: {$ref: "#/components/schemas/Conversation"}}
+        activity_partial: {type: boolean, description: "The stream could not be read, so `last_activity` may be missing."}
         next_cursor: *nextCursor
     Deleted:
       type: object
@@ -1715,6 +1747,55 @@ components:
                   refusals: {<<: *counts, description: "Rejected client operations, by reason."}
                   latency: {type: array, items: *count, description: "Deliveries per bucket of `latency_bounds`, not cumulative, and then those above all bounds."}
                   latency_seconds: {type: number, description: Their sum.}
+    Traffic:
+      type: object
+      required: [latency_bounds, samples]
+      properties:
+        latency_bounds: {type: array, items: {type: number}, description: In seconds.}
+        samples:
+          type: array
+          description: One for every 5 seconds, oldest first. Rates are per second.
+          items:
+            type: object
+            required: [time, connections, published, delivered, refused, rejected]
+            properties:
+              time: *time
+              connections: *count
+              published: {type: number}
+              delivered: {type: number}
+              refused: {type: number, description: Refusals of clients.}
+              rejected: {type: number, description: Rejected statuses.}
+              latency: {type: array, items: *count, description: "Deliveries up to each of `latency_bounds`, and above the last."}
+        silent: *silent
+    Failure:
+      type: object
+      required: [operation, reason, count, first, last]
+      properties:
+        key: {type: string, description: "The publisher's key, if it is known."}
+        receiver: {type: string, description: The webhook receiver's name.}
+        transport: {type: string, description: "`http` or `nats`."}
+        operation: {type: string, description: "`publish`, a run operation such as `run.start`, or a webhook's event type."}
+        code: {type: integer, description: "The `err_code` of a rejection, or the HTTP status of a receiver."}
+        conversation: *conversationID
+        other_conversations: {type: boolean, description: This adds up the conversations that no longer have their own entry.}
+        reason: {type: string, description: Of the last failure.}
+        count: *count
+        first: *time
+        last: *time
+    Failures:
+      type: object
+      required: [publishes, webhooks, receivers]
+      properties:
+        publishes: {type: array, items: {$ref: "#/components/schemas/Failure"}}
+        webhooks: {type: array, items: {$ref: "#/components/schemas/Failure"}}
+        receivers:
+          type: array
+          items:
+            type: object
+            required: [name, backlog, dropped]
+            properties: {name: *string, backlog: *count, dropped: *count, last_delivered: *time}
+        more: {type: boolean, description: Older entries were left out.}
+        silent: *silent
     Overview:
       type: object
       required: [time, node, ready, latency_bounds, nodes, streams]

@@ -209,7 +209,7 @@ func (r record) checkSeen(id string, seen status.Attempt) *status.Error {
 // r.writeMu and mu.
 func (o *owner) beginAttempt(r *run, before status.RunState) {
 	for _, f := range r.deferred {
-		o.finish(f, checkAttempt(r.rec.Run, f.attempt).Response())
+		o.reject(r.c, f, checkAttempt(r.rec.Run, f.attempt))
 	}
 	r.deferred, r.closing, r.interruption = nil, false, ""
 	r.timeout, r.exclusive = durationOr(r.rec.Timeout, defaultTimeout), r.rec.Exclusive

@@ -188,7 +188,7 @@ func (o *owner) setRecord(r *run, rec record) {
 		if seq, _ := r.ids.retryOf(f); seq != 0 {
 			o.finish(f, duplicateAck(seq))
 		} else {
-			o.finish(f, runEndedError(r.id).Response())
+			o.reject(r.c, f, runEndedError(r.id))
 		}
 	}
 	r.deferred = nil

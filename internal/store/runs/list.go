@@ -3,15 +3,20 @@ package runs
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/status"
 )
 
-const defaultListLimit = 50
+const (
+	defaultListLimit       = 50
+	maxListedQuestionBytes = 200
+)
 
 // listing is the reply to list.
 type listing struct {
@@ -56,6 +61,9 @@ func (o *owner) list(ctx context.Context, c call) (any, error) {
 			return nil, err
 		}
 		if v := o.summary(r, c); states == nil || slices.Contains(states, v.State) {
+			if c.Role == RoleOperator && v.State == status.RunWaiting {
+				v.Questions = oldestOpenQuestion(o.view(r, c).Questions)
+			}
 			reply.Runs = append(reply.Runs, v)
 		}
 	}
@@ -85,4 +93,19 @@ func (o *owner) newest(c call, before int64, n int, matches func(*entry) bool) (
 		add(in)
 	}
 	return found
+}
+
+// oldestOpenQuestion returns what a run is waiting for, short enough for a page of runs.
+func oldestOpenQuestion(all map[string]status.Question) map[string]status.Question {
+	open := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(id string) bool { return all[id].State != status.QuestionOpen })
+	if len(open) == 0 {
+		return nil
+	}
+	id := slices.MinFunc(open, func(a, b string) int { return all[a].AskedAt.Compare(all[b].AskedAt) })
+	q := all[id]
+	if len(q.Text) > maxListedQuestionBytes {
+		q.Text = shorten.Text(q.Text, maxListedQuestionBytes) + "…"
+	}
+	q.Options, q.Metadata = nil, nil
+	return map[string]status.Question{id: q}
 }

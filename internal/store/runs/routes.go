@@ -175,7 +175,7 @@ func (o *owner) handleForwarded(m *nats.Msg) {
 	switch {
 	case statusErr != nil:
 		o.bursts.fail(reply, statusErr)
-		o.finish(&pendingStatus{reply: reply}, statusErr.Response())
+		o.reject(c, &pendingStatus{category: cat, reply: reply}, statusErr)
 	case !taken:
 		o.storeAndRelay(out, relayToken)
 	}

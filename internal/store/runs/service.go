@@ -26,6 +26,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -98,8 +99,11 @@ type Deps struct {
 	// published. It may be repeated after a crash. An error ends the owner's term, and the next
 	// owner calls it again.
 	OnEvent func(context.Context, Event) error
-	Audit   func(audit.Event)
-	Logger  *slog.Logger
+	// OnRejected, if set, is called for a NATS status that is rejected after Submit has taken it.
+	// It must not block.
+	OnRejected func(ingest.Rejection)
+	Audit      func(audit.Event)
+	Logger     *slog.Logger
 }
 
 // Service serves runs on one node. It is safe for concurrent use.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
@@ -228,6 +229,14 @@ func (o *owner) finish(f *pendingStatus, response []byte) {
 	if f.reply != "" {
 		_ = o.deps.Ingest.Publish(f.reply, response) // without it, the publisher retries
 	}
+}
+
+// reject is finish with an error. An HTTP request reports its own rejection.
+func (o *owner) reject(c status.ConversationID, f *pendingStatus, reason *status.Error) {
+	if o.deps.OnRejected != nil && burstOf(f.reply) == "" {
+		o.deps.OnRejected(ingest.Rejection{Conversation: c, Category: f.category, Reply: f.reply, Err: reason})
+	}
+	o.finish(f, reason.Response())
 }
 
 // drain waits for the statuses that the run has sent so far. The caller must hold r.writeMu.

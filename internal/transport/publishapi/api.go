@@ -20,6 +20,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
@@ -55,6 +56,8 @@ type Options struct {
 	// AwaitKeys, if set, is called before each burst. It returns an error if this node may have
 	// missed a key revocation.
 	AwaitKeys func(context.Context) *status.Error
+	// Rejections records failed requests and batch items. Default: none.
+	Rejections *failures.Log
 	// KeptPerSubject is the stream's retention limit per subject. Default: no limit.
 	KeptPerSubject int64
 	// BodyTimeout limits the time for a JSON body, or for one line of a stream. Default 20 s.
@@ -114,11 +117,12 @@ func (a *API) Mount(router *httpapi.Router) {
 // serve authenticates a request, and calls handle with a context that ends on revocation and shutdown.
 func (a *API) serve(r *httpapi.Request, handle func(context.Context, *httpapi.Request, bearer.Identity) error) error {
 	id, denied := a.auth.Authenticate(r.Request)
-	if denied != nil {
-		return denied
+	if denied == nil && id.Key.Role != keyring.RoleService {
+		denied = a.auth.Forbid(r.Request, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
 	}
-	if id.Key.Role != keyring.RoleService {
-		return a.auth.Forbid(r.Request, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
+	if denied != nil {
+		a.record(id, r.PathValue("conversation"), denied)
+		return denied
 	}
 	r.Authenticated = true
 	// Do not use r.Context: the count in the reply must also be correct for a client that has
@@ -127,6 +131,7 @@ func (a *API) serve(r *httpapi.Request, handle func(context.Context, *httpapi.Re
 	defer cancel()
 	r.CancelReadsWith(ctx)
 	if err := handle(ctx, r, id); err != nil {
+		a.record(id, r.PathValue("conversation"), err)
 		r.Fail(err) // before cancel, which would cut short the reading of the remaining body
 	}
 	return nil

@@ -54,7 +54,9 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 		wg.Go(func() {
 			p := &publication{api: a, ctx: ctx, request: r, identity: id}
 			if f := p.runItem(item); f != nil {
-				results[i] = p.httpError(f).Encode(http.Header{})
+				err := p.httpError(f)
+				a.record(id, item.conversation, err)
+				results[i] = err.Encode(http.Header{})
 			} else {
 				results[i] = p.result()
 			}

@@ -1,9 +1,12 @@
 package publishapi
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/status"
@@ -65,4 +68,15 @@ func (p *publication) httpError(f *failure) *httpapi.Error {
 		fields += fmt.Sprintf(`,"stored":%d`, p.stored)
 	}
 	return &httpapi.Error{Err: e, Fields: fields}
+}
+
+// record adds a failed request or batch item to Options.Rejections.
+func (a *API) record(id bearer.Identity, conversation string, err error) {
+	refusal, ok := errors.AsType[*status.Error](err)
+	if !ok { // the reply could not be sent
+		return
+	}
+	c, _ := status.ParseConversationID(conversation) // empty if it is invalid
+	kind := failures.Kind{Key: string(id.Key.Name), Transport: failures.HTTP, Operation: failures.Publish, Code: refusal.ErrCode}
+	a.opts.Rejections.Record(kind, c, refusal.Description)
 }

@@ -7,12 +7,14 @@ package runsapi
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -30,6 +32,8 @@ type Deps struct {
 	Do func(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error)
 	// Users serves the requests of users, and CORS preflights.
 	Users http.Handler
+	// Rejections records the failed requests of services, other than reads.
+	Rejections *failures.Log
 }
 
 // API serves the requests of services, and passes those of users to Deps.Users. It is safe for
@@ -73,12 +77,13 @@ func (a *API) Authenticated(r *http.Request) bool {
 	return ok && key.Role == keyring.RoleService
 }
 
-func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
+func (a *API) serve(r *httpapi.Request, op runop.Operation) (err error) {
 	if op.Allows("user") && !bearer.IsKeyToken(r.Request) {
 		a.deps.Users.ServeHTTP(r.Writer, r.Request)
 		return nil
 	}
 	id, denied := a.deps.Auth.Authenticate(r.Request)
+	defer func() { a.record(r, op, id.Key, err) }()
 	if denied != nil {
 		return denied
 	}
@@ -91,6 +96,15 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) error {
 		return err
 	}
 	return r.ReplyStreamed(func(w io.Writer) ([]byte, error) { return a.execute(r.Context(), w, id, req) })
+}
+
+// record adds a request to Deps.Rejections if it has failed.
+func (a *API) record(r *httpapi.Request, op runop.Operation, key keyring.Key, err error) {
+	if refusal, ok := errors.AsType[*status.Error](err); ok && op.Effect != runop.Reads {
+		c, _ := r.Conversation() // empty if it is invalid
+		kind := failures.Kind{Key: string(key.Name), Transport: failures.HTTP, Operation: "run." + op.Name, Code: refusal.ErrCode}
+		a.deps.Rejections.Record(kind, c, refusal.Description)
+	}
 }
 
 // forbiddenReason returns why the key may not make the request, or "" if it may.

@@ -1,0 +1,65 @@
+package app
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/failures"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// recordRejection records a rejected NATS message.
+func (a *App) recordRejection(r ingest.Rejection) {
+	a.recordRejectionOfKey(a.requesterKeyName(&nats.Msg{Reply: publisherInbox(r.Reply), Header: r.Header}), r)
+}
+
+func (a *App) recordRejectionOfKey(key string, r ingest.Rejection) {
+	kind := failures.Kind{Key: key, Transport: failures.NATS, Operation: failures.Publish, Code: r.Err.ErrCode}
+	if r.Category == status.RunRequests {
+		var request struct{ Op string }
+		_ = json.Unmarshal(r.Data, &request) // an invalid request has no operation
+		switch op, known := runop.Find(request.Op); {
+		case !known:
+			kind.Operation = "run"
+		case op.Effect == runop.Reads:
+			return
+		default:
+			kind.Operation = "run." + op.Name
+		}
+	}
+	a.rejections.Record(kind, r.Conversation, r.Err.Description)
+}
+
+// publisherInbox removes the prefixes with which the broadcaster redirects an acknowledgement.
+func publisherInbox(reply string) string {
+	if strings.HasPrefix(reply, "_INBOX_broadcaster.") {
+		return reply[strings.LastIndex(reply, "."+status.ReplyDefault)+1:]
+	}
+	return reply
+}
+
+// Failures returns this node's part of clusteradmin.CollectFailures.
+func (n node) Failures() clusteradmin.Failures {
+	f := clusteradmin.Failures{Publishes: n.app.rejections.Recent(), Webhooks: n.app.webhookFailures.Recent()}
+	for _, s := range n.app.webhooks.Stats() {
+		f.Receivers = append(f.Receivers, clusteradmin.Receiver{
+			Name: s.Receiver, Backlog: s.Backlog, Dropped: s.Expired + s.Displaced, LastDelivered: n.app.webhooks.LastDelivered(s.Receiver),
+		})
+	}
+	return f
+}
+
+// recordWebhookFailure implements webhooks.Options.OnFailed.
+func (a *App) recordWebhookFailure(receiver string, event []byte, httpStatus int, err error) {
+	var e struct {
+		Type string
+		Data struct{ Conversation status.ConversationID }
+	}
+	_ = json.Unmarshal(event, &e) // the failure counts even without these
+	a.webhookFailures.Record(failures.Kind{Receiver: receiver, Operation: e.Type, Code: httpStatus}, e.Data.Conversation, err.Error())
+}
