@@ -4,6 +4,7 @@ package test
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -13,7 +14,9 @@ import (
 // screenshots there.
 func TestConsoleInChromium(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, "--admin-http", "127.0.0.1:0")
+	receiver := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(receiver.Close)
+	c := startCluster(t, 3, "--config", webhookConfig(t, receiver.URL), "--admin-http", "127.0.0.1:0")
 	first := c.Nodes[0]
 	env := append(nodeEnv(t, c.Nodes[1].statuswire), "STATUSWIRE_ADMIN="+first.Admin, "STATUSWIRE_OTHER_WS="+c.Nodes[2].WS)
 	runNodeTests(t, "page", env, "configured/console.mjs")

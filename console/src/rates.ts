@@ -1,6 +1,6 @@
-// Turns the counters of two consecutive overviews into the values of the charts.
+// Turns the recorded traffic, and the counters of two consecutive overviews, into the values of the charts.
 
-import type { Counters, OverviewReply } from "./api/types.ts";
+import type { Counters, OverviewReply, Traffic } from "./api/types.ts";
 
 /** Rates are per second and latencies in seconds. Null is a gap in the chart. */
 export interface Sample {
@@ -51,4 +51,10 @@ export function sampleOf(now: OverviewReply, before: OverviewReply | undefined):
     p50: quantile(0.5, now.latency_bounds, latency),
     p99: quantile(0.99, now.latency_bounds, latency),
   };
+}
+
+export function recordedSamples({ samples, latency_bounds: bounds }: Traffic): Sample[] {
+  return samples.map(({ time, connections, published, delivered, refused, rejected, latency = [] }) => (
+    { time: Date.parse(time) / 1000, connections, published, delivered, refused, rejected, p50: quantile(0.5, bounds, latency), p99: quantile(0.99, bounds, latency) }
+  ));
 }

@@ -30,6 +30,7 @@ export function href(path: string, params: Params = {}): string {
 // A user id is in the query because it can be anything, such as "..".
 export const userHref = (user: string): string => href("users", { user });
 export const conversationHref = (id: string, tab?: string): string => href(`conversations/${encodeURIComponent(id)}${tab ? `/${tab}` : ""}`);
+export const runHref = (conversation: string, run: string): string => conversationHref(conversation, `runs/${encodeURIComponent(run)}`);
 
 export function navigate(url: string, { replace = false } = {}): void {
   if (replace || url === location.pathname + location.search) history.replaceState(null, "", url);

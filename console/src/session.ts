@@ -11,7 +11,7 @@ export interface Rights {
   readonly inspect: boolean;
   /** Create and delete conversations, and change their members. */
   readonly manage: boolean;
-  /** Publish, kick, block, revoke and change keys. */
+  /** Publish, end runs, kick, block, revoke and change keys. */
   readonly operate: boolean;
 }
 

@@ -13,8 +13,10 @@ import { Empty } from "./ui/states.tsx";
 import { Audit } from "./views/audit.tsx";
 import { ConversationView } from "./views/conversation.tsx";
 import { Conversations } from "./views/conversations.tsx";
+import { Failures } from "./views/failures.tsx";
 import { Keys } from "./views/keys.tsx";
 import { Overview } from "./views/overview.tsx";
+import { AllRuns } from "./views/runs.tsx";
 import { UserView } from "./views/user.tsx";
 import { Users } from "./views/users.tsx";
 import { Why } from "./views/why.tsx";
@@ -22,6 +24,8 @@ import { Why } from "./views/why.tsx";
 const sections = [
   { path: "", name: "Overview", icon: "overview" },
   { path: "conversations", name: "Conversations", icon: "conversations" },
+  { path: "runs", name: "Runs", icon: "runs" },
+  { path: "failures", name: "Failures", icon: "failures" },
   { path: "users", name: "Users", icon: "users" },
   { path: "why", name: "Why", icon: "why" },
   { path: "audit", name: "Audit", icon: "audit" },
@@ -46,6 +50,8 @@ function View({ route: { path, query } }: { route: Route }): VNode {
   if (!sections.some((known) => known.path === section)) return <Unavailable title="Not found" text="The console has no such view." />;
   if (!may.inspect) return <Unavailable title="Not allowed" text="This view needs an operator or viewer key." />;
   if (section === "users") return user ? <UserView key={user} user={user} /> : <Users tab={id} query={query} />;
+  if (section === "runs") return <AllRuns query={query} />;
+  if (section === "failures") return <Failures tab={id} query={query} />;
   if (section === "why") return <Why query={query} />;
   if (section === "audit") return <Audit tab={id} query={query} />;
   return section === "keys" ? <Keys /> : <Overview />;

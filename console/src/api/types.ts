@@ -11,6 +11,9 @@ export type OverviewReply = Schemas["Overview"];
 export type NodeInfo = Item<OverviewReply["nodes"]>;
 export type StreamInfo = Item<OverviewReply["streams"]>;
 export type Counters = NonNullable<NodeInfo["counters"]>;
+export type Traffic = Schemas["Traffic"];
+export type Failure = Schemas["Failure"];
+export type FailuresReply = Schemas["Failures"];
 
 export type Conversation = Schemas["Conversation"];
 export type ConversationReply = Schemas["ConversationReply"];

@@ -3,7 +3,6 @@ import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import type { Sample } from "../rates.ts";
 
-export const chartSeconds = 300;
 const leastSeconds = 30;
 const height = 140;
 const seriesColors = ["--accent", "--focus"];

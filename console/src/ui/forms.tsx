@@ -158,7 +158,7 @@ export function ActionButton(props: ActionProps): VNode {
   );
 }
 
-function Confirmation({ label, look, perform, onDone, close, children }: ActionProps & { close: () => void }): VNode {
+export function Confirmation({ label, look, perform, onDone, close, children }: Omit<ActionProps, "title"> & { close: () => void }): VNode {
   const { notify } = useSession();
   const action = useAction();
   const confirm = (value: Values): void => action.run(async () => {

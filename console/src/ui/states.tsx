@@ -47,5 +47,5 @@ export function Loaded<T>({ from: { data, error, reload }, children }: { from: R
 
 /** Warns that a reply lacks the nodes that did not answer. */
 export function Silent({ nodes }: { nodes: readonly string[] | undefined }): VNode | null {
-  return nodes?.length ? <Notice tone="wait">No reply from {nodes.join(", ")}, so this may be incomplete. Check the nodes in the overview.</Notice> : null;
+  return nodes?.length ? <Notice tone="wait">No reply from {nodes.join(", ")}, so this may be incomplete. Check the nodes’ state and version in the overview.</Notice> : null;
 }

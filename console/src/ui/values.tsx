@@ -5,6 +5,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { hueClass } from "../../../web/src/view/badge.ts";
 import { conversationHref, userHref } from "../router.ts";
 import { useSession } from "../session.ts";
+import { duration } from "./format.ts";
 
 export type Tone = "good" | "wait" | "bad" | "plain";
 
@@ -34,6 +35,13 @@ export function Time({ at }: { at: string | undefined }): VNode | null {
   const date = new Date(at ?? NaN);
   if (Number.isNaN(date.getTime())) return null;
   return <time dateTime={date.toISOString()} title={at}>{(isToday(date) ? clock : calendar).format(date)}</time>;
+}
+
+const secondsSince = (at: string): number => Math.max(1, Math.round((Date.now() - Date.parse(at)) / 1000));
+
+/** For views that refresh. */
+export function Ago({ at }: { at: string }): VNode {
+  return <time dateTime={at} title={at}>{duration(secondsSince(at))} ago</time>;
 }
 
 /** A string as it is, anything else as JSON. */

@@ -43,6 +43,7 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
   }
   const lead = conversation && (
     <>
+      {conversation.title && <><code>{id}</code> · </>}
       {conversation.owner && <>Owned by <UserLink user={conversation.owner} /> · </>}
       {plural(subscribers?.connections ?? 0, "connection")} from {plural(subscribers?.users ?? 0, "user")}
     </>
@@ -50,11 +51,12 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
   const actions = conversation && (
     <>
       {may.inspect && <a class="button" href={href("why", { conversation: id })}>Explain access</a>}
-      {may.manage && <Delete id={id} />}
+      {may.inspect && <a class="button" href={href("failures", { conversation: id })}>Show failures</a>}
+      {may.manage && tab !== "runs" && <Delete id={id} />}
     </>
   );
   return (
-    <Page title={id} parent={parent} lead={lead} actions={actions}>
+    <Page title={conversation?.title ?? id} parent={parent} lead={lead} actions={actions}>
       {may.inspect && <Tabs label="Conversation" tabs={tabs.map(([to, name]) => ({ name, href: conversationHref(id, to), current: to === tab }))} />}
       <Silent nodes={reply.data?.silent} />
       {/* A conversation that is deleted and created again has none of the old statuses. */}
@@ -80,7 +82,7 @@ function Delete({ id }: { id: string }): VNode {
     return `Deleted ${id}.`;
   };
   return (
-    <ActionButton label="Delete" target={id} title={`Delete ${id}?`} look="danger" perform={remove} onDone={() => navigate(href("conversations"))}>
+    <ActionButton label="Delete conversation" target={id} title={`Delete ${id}?`} look="danger" perform={remove} onDone={() => navigate(href("conversations"))}>
       <p>Its statuses and runs are deleted, and its members lose access. This cannot be undone.</p>
     </ActionButton>
   );

@@ -1,15 +1,18 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useResource } from "../api/hooks.ts";
-import type { NodeInfo, OverviewReply, StreamInfo } from "../api/types.ts";
-import { type Sample, sampleOf } from "../rates.ts";
-import { Chart, chartSeconds, type ChartSpec } from "../ui/chart.tsx";
+import type { NodeInfo, OverviewReply, StreamInfo, Traffic } from "../api/types.ts";
+import { recordedSamples, type Sample, sampleOf } from "../rates.ts";
+import { Chart, type ChartSpec } from "../ui/chart.tsx";
 import { bytes, count, duration, figure, plural, sentence } from "../ui/format.ts";
 import { Card, Page, Table } from "../ui/layout.tsx";
-import { Empty, Loaded } from "../ui/states.tsx";
+import { Empty, FormError, Loaded, Notice } from "../ui/states.tsx";
 import { Tag, Time } from "../ui/values.tsx";
 
 const pollMillis = 2000;
+const trafficMillis = 15_000;
+/** The newest part of a chart comes from the overviews, and the rest from the server's record. */
+const liveSeconds = 30;
 
 const charts: readonly ChartSpec[] = [
   { title: "Connections", series: [{ name: "Open", field: "connections" }], format: figure, least: 4 },
@@ -18,28 +21,32 @@ const charts: readonly ChartSpec[] = [
   { title: "Refusals per second", series: [{ name: "Clients", field: "refused" }, { name: "Publishers", field: "rejected" }], format: figure, least: 1 },
 ];
 
-function useSamples(reply: OverviewReply): readonly Sample[] {
+function useSamples(reply: OverviewReply, traffic: Traffic | undefined): readonly Sample[] {
   const previousRef = useRef<OverviewReply | undefined>(undefined);
   const [samples, setSamples] = useState<readonly Sample[]>([]);
   useEffect(() => {
     const sample = sampleOf(reply, previousRef.current);
     previousRef.current = reply;
-    setSamples((old) => [...old.filter(({ time }) => time < sample.time && time >= sample.time - chartSeconds), sample]);
+    setSamples((old) => [...old.filter(({ time }) => time < sample.time && time >= sample.time - liveSeconds), sample]);
   }, [reply]);
-  return samples;
+  const recorded = traffic ? recordedSamples(traffic) : [];
+  const live = samples.filter(({ published }) => published !== null || recorded.length === 0); // the first has no rates
+  return [...recorded.filter(({ time }) => time < (live[0]?.time ?? Infinity)), ...live];
 }
 
 export function Overview(): VNode {
   const overview = useResource<OverviewReply>("/overview", pollMillis);
   return (
-    <Page title="Overview" lead="The charts add up all nodes and cover up to five minutes, from when you opened this view.">
+    <Page title="Overview" lead="The charts add up all nodes and cover the last 15 minutes.">
       <Loaded from={overview}>{(reply) => <Figures reply={reply} current={!overview.error} />}</Loaded>
     </Page>
   );
 }
 
 function Figures({ reply, current }: { reply: OverviewReply; current: boolean }): VNode {
-  const samples = useSamples(reply);
+  const traffic = useResource<Traffic>("/traffic", trafficMillis);
+  const samples = useSamples(reply, traffic.data);
+  const silent = traffic.data?.silent ?? [];
   const ready = reply.nodes.filter((node) => !node.not_ready && !node.silent_since).length;
   const serving = ready > 0 && Boolean(reply.streams?.every(({ leader }) => leader));
   const [verdict, tone] = reply.ready ? ["Ready", "good"] : serving ? ["Degraded", "wait"] : ["Not ready", "bad"];
@@ -51,6 +58,8 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
           <p>{ready} of {plural(reply.nodes.length, "node")} ready.{!reply.ready && " See the nodes below, and the log of any that is not."}</p>
         </div>
       )}
+      {current && <FormError error={traffic.error} />}
+      {silent.length > 0 && <Notice tone="wait">The charts lack the history of {silent.join(", ")}. Check the nodes’ state and version below.</Notice>}
       <div class="columns">{charts.map((spec) => <Chart key={spec.title} spec={spec} samples={samples} />)}</div>
       <Card title="Nodes">
         <Table
@@ -61,7 +70,7 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
             { name: "Node", render: ({ node }) => <><strong>{node}</strong> {node === reply.meta_leader && <Tag>cluster leader</Tag>}</> },
             { name: "State", render: (node) => <NodeState node={node} /> },
             { name: "Role", kind: "short", render: ({ role }) => role },
-            reply.nodes.some(({ version }) => version) && { name: "Version", render: ({ version }) => version },
+            { name: "Version", render: ({ version }) => version ?? <span class="quiet">unknown</span> },
             { name: "Started", kind: "short", render: ({ since }) => <Time at={since} /> },
             { name: "Connections", kind: "number", render: ({ browsers, silent_since }) => !silent_since && count(browsers) },
           ]}

@@ -1,18 +1,23 @@
 // A conversation's statuses: the live tail, the history, and publishing a test status.
 
 import type { VNode } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, path } from "../api/client.ts";
 import { useFeed } from "../api/feed.ts";
 import { useAction } from "../api/hooks.ts";
 import type { StatusPage, StoredStatus, TestPublished } from "../api/types.ts";
-import { conversationHref } from "../router.ts";
+import { runHref } from "../router.ts";
 import { useSession } from "../session.ts";
+import { type Joined, joinDeltas, textOf } from "../text/deltas.ts";
+import { isTerminalOutput } from "../text/terminal.ts";
 import { LiveSwitch, NoMatch, periodFields, periodOf } from "../ui/feed.tsx";
+import { plural } from "../ui/format.ts";
 import { Field, Filters, Form, type Values } from "../ui/forms.tsx";
 import { Card, Pager } from "../ui/layout.tsx";
 import { Empty, FormError, Loaded } from "../ui/states.tsx";
+import { Terminal } from "../ui/text.tsx";
 import { Category, Json, Tag, Time } from "../ui/values.tsx";
+import { JoinedText } from "./joined.tsx";
 
 interface Props {
   readonly conversation: string;
@@ -20,6 +25,7 @@ interface Props {
 }
 
 const statusesOf = (reply: StatusPage): readonly StoredStatus[] => reply.statuses;
+const countJoined = (statuses: readonly StoredStatus[]): number => joinDeltas(statuses).length;
 const audited = "Newest first. Reading statuses is recorded in the audit log.";
 /** A longer text is cut in the list; the details have all of it. */
 const maxShownText = 600;
@@ -27,7 +33,7 @@ const maxShownText = 600;
 export function Live({ conversation, categories }: Props): VNode {
   const { may } = useSession();
   const [live, setLive] = useState(true);
-  const feed = useFeed(path`/conversations/${conversation}/history`, {}, statusesOf, live);
+  const feed = useFeed(path`/conversations/${conversation}/history`, {}, statusesOf, live, countJoined);
   return (
     <div class={may.operate ? "with-aside" : undefined}>
       {may.operate && <Publish conversation={conversation} categories={categories} />}
@@ -45,7 +51,9 @@ export function Live({ conversation, categories }: Props): VNode {
 
 export function History({ conversation, categories, query }: Props & { query: URLSearchParams }): VNode {
   const filters = Object.fromEntries(["q", "categories", "min_priority", "run"].map((name) => [name, query.get(name) ?? ""]));
-  const feed = useFeed(path`/conversations/${conversation}/history`, { ...filters, ...periodOf(query) }, statusesOf, false);
+  const separate = query.get("deltas") === "separate";
+  const filtered = Boolean(filters.q || filters.categories || filters.min_priority);
+  const feed = useFeed(path`/conversations/${conversation}/history`, { ...filters, ...periodOf(query) }, statusesOf, false, separate ? undefined : countJoined);
   return (
     <Card title="History" lead={audited} actions={<button type="button" class="small" onClick={feed.reload}>Refresh</button>}>
       <Filters path={`conversations/${conversation}/history`} query={query} fields={[
@@ -54,32 +62,40 @@ export function History({ conversation, categories, query }: Props & { query: UR
         { name: "min_priority", label: "Priority", options: [["", "All"], ["normal", "normal or higher"], ["high", "high or urgent"], "urgent"] },
         { name: "run", label: "Run id" },
         ...periodFields,
+        { name: "deltas", label: "Deltas", options: [["", "Joined"], ["separate", "One per row"]] },
       ]} />
-      <Loaded from={feed}>{(statuses) => (statuses.length > 0 ? <Statuses conversation={conversation} statuses={statuses} /> : <NoMatch what="status" paging={feed} />)}</Loaded>
+      <Loaded from={feed}>{(statuses) => (statuses.length > 0 ? <Statuses conversation={conversation} statuses={statuses} separate={separate} filtered={filtered} /> : <NoMatch what="status" paging={feed} />)}</Loaded>
       <Pager paging={feed} />
     </Card>
   );
 }
 
-function Statuses({ conversation, statuses }: { conversation: string; statuses: readonly StoredStatus[] }): VNode {
-  return <ol class="statuses" aria-label="Statuses">{statuses.map((stored) => <Status key={stored.seq} conversation={conversation} stored={stored} />)}</ol>;
+function Statuses({ conversation, statuses, separate = false, filtered = false }: { conversation: string; statuses: readonly StoredStatus[]; separate?: boolean; filtered?: boolean }): VNode {
+  const rows = useMemo(() => (separate ? statuses : joinDeltas(statuses)), [statuses, separate]);
+  return (
+    <ol class="statuses" aria-label="Statuses">
+      {rows.map((row) => ("deltas" in row
+        ? <Status key={row.key} conversation={conversation} stored={row.deltas[0]} joined={row} filtered={filtered} />
+        : <Status key={row.seq} conversation={conversation} stored={row} />))}
+    </ol>
+  );
 }
 
-function Status({ conversation, stored: { seq, time, category, status } }: { conversation: string; stored: StoredStatus }): VNode {
+function Status({ conversation, stored: { seq, time, category, status }, joined, filtered = false }: { conversation: string; stored: StoredStatus; joined?: Joined; filtered?: boolean }): VNode {
   const [open, setOpen] = useState(false);
-  // A service with direct access to the stream can store any JSON, including null.
-  const field = (name: string): string => (typeof status?.[name] === "string" ? status[name] : "");
-  const [text, priority, run] = [field("text"), field("priority"), field("run")];
+  const [text, priority, run] = [textOf(status, "text"), textOf(status, "priority"), textOf(status, "run")];
+  const shown = text.length > maxShownText ? `${text.slice(0, maxShownText)}…` : text;
   return (
     <li>
       <Time at={time} />
       <span class="category"><Category name={category} /></span>
       <p>
-        <bdi>{text.length > maxShownText ? `${text.slice(0, maxShownText)}…` : text}</bdi>{" "}
+        {joined ? <span class="quiet">{plural(joined.deltas.length, "delta")}{joined.attempt > 1 && ` of attempt ${joined.attempt}`}</span> : isTerminalOutput(shown) ? <Terminal text={shown} /> : <bdi>{shown}</bdi>}{" "}
         {priority && priority !== "normal" && <Tag tone={priority === "low" ? "plain" : "wait"}>{priority}</Tag>}{" "}
-        {/^[\w-]+$/.test(run) && <a class="tag" href={conversationHref(conversation, `runs/${run}`)}>run {run}</a>}
+        {/^(?!\.\.?$)[^\p{Cc}\p{Cs}]{1,256}$/u.test(run) && <a class="tag" href={runHref(conversation, run)}>run <bdi>{run}</bdi></a>}
       </p>
       <button type="button" class="seq" aria-expanded={open} aria-label={`Details of #${seq}`} onClick={() => setOpen(!open)}>#{seq}</button>
+      {joined && <JoinedText conversation={conversation} joined={joined} filtered={filtered} />}
       {open && <Json value={status} />}
     </li>
   );

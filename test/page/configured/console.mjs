@@ -131,7 +131,7 @@ before(async () => {
   for (const [name, role] of [["on-call", "operator"], ["support", "viewer"], ["backend", "manager"]]) {
     tokens[name] = (await operate("POST", "/keys", { name, role })).token;
   }
-  await operate("POST", "/conversations", { id: conversation, owner: "alice", members: ["bob", markupUser] });
+  await operate("POST", "/conversations", { id: conversation, title: "Double payment", owner: "alice", members: ["bob", markupUser] });
   await operate("POST", "/imports", Array.from({ length: 52 }, (_, i) => ({ id: `ticket-${1000 + i}`, owner: `user-${i}` })));
   await operate("PUT", "/users/spammer/block", { reason: markup });
   await operate("POST", "/revocations", { user: "carol" });
@@ -244,6 +244,63 @@ test("a kick by keyboard closes a session on another node, and is audited under 
   await row("member_added").filter({ hasText: "dave" }).waitFor();
 });
 
+const work = (id, method, path, body) => call(tokens.service, method, `${http}/v1/conversations/${id}${path}`, body);
+/** Appends a text in deltas of a few characters, which splits its records and escape codes. */
+const stream = (id, fields, text, size) => work(id, "POST", "/statuses", text.match(new RegExp(`.{1,${size}}`, "gs")).map((piece) => ({ category: "engine", id: crypto.randomUUID(), text: piece, ...fields })));
+const record = (event) => `\u001e${JSON.stringify(event)}\n`;
+async function hasTexts(selector, want) {
+  let got;
+  await until(async () => JSON.stringify((got = await page.locator(selector).allTextContents())) === JSON.stringify(want), () => `${JSON.stringify(want)}, not ${JSON.stringify(got)}`, patience);
+}
+
+test("chat turns of both formats read as messages", async () => {
+  const turns = {
+    "ai-sdk": [{ parts: [{ type: "text", text: markup }] }, `${record({ type: "tool-input-available", toolCallId: "t", toolName: "track", input: { order: 7 } })}${record({ type: "tool-output-available", toolCallId: "t", output: "packed" })}${record({ type: "text-delta", id: "0", delta: "" })}It ships today.`],
+    "ag-ui": [{ content: "Thanks" }, `${record({ type: "TEXT_MESSAGE_CONTENT", messageId: "a", delta: "" })}You are welcome.${record({ type: "RUN_FINISHED" })}`],
+  };
+  for (const [run, [message, answer]] of Object.entries(turns)) {
+    await work("ticket-1001", "PUT", `/runs/${run}`, { timeout: "1h", metadata: { format: run } });
+    await stream("ticket-1001", { run, append: "input" }, record({ type: "input", messages: [{ role: "user", content: "earlier" }, { role: "user", ...message }] }), 30);
+    await stream("ticket-1001", { run, append: "chat" }, answer, 5);
+  }
+  await visit("conversations/ticket-1001", "It ships today.");
+  await hasTexts(".message > *", ["User", "Thanks", "Assistant", "You are welcome.", "User", markup, "Tool track", '{"order":7}', "Tool result", "packed", "Assistant", "It ships today."]);
+});
+
+test("deltas are joined by attempt and part, in colour, and a stuck run can be ended", async () => {
+  const [id, run] = ["ticket-1002", "build/7 #a"];
+  const start = (attempt) => work(id, "PUT", `/runs/${encodeURIComponent(run)}`, { title: "Build", timeout: "1h", attempt, replace: true });
+  await start(1);
+  await stream(id, { run, append: "log" }, "\u001b[1;31mFAIL\u001b[0m out of memory", 3);
+  await start(2);
+  await stream(id, { run, attempt: 2, append: "log" }, `\u001b]0;title\u0007 10%\r\u001b[K100%\r\n\u001b(B${markup}\n\u001b[3`, 3);
+  await stream(id, { run, attempt: 2, append: "step", replace: true }, "1/22/2", 3);
+  await visit(`conversations/${id}`, "A later attempt");
+  const texts = ".run-text :is(samp, .prose)";
+  await hasTexts(texts, [`100%\n${markup}\n`, "2/2", "FAIL out of memory"]);
+  await stream(id, { run, attempt: 2, append: "log" }, "2mPASS", 2);
+  const whole = [`100%\n${markup}\nPASS`, "2/2"];
+  await hasTexts(texts, [...whole, "FAIL out of memory"]);
+  assert.equal(await page.getByText("PASS", { exact: true }).evaluate((span) => getComputedStyle(span).color), "rgb(128, 221, 128)");
+  await visit(`conversations/${id}/history?q=SS`, "1 delta"); // a page that has only a part of the deltas
+  await hasTexts(texts, whole);
+
+  await visit("runs", "Build");
+  await shows(row("Build").locator("td"), /running\s+2\n.* ago\n.* ago/, patience);
+  await act(`End run ${run}`, { Reason: "stuck since noon" }, "End run");
+  await row("Build").waitFor({ state: "detached" });
+  await field("State").selectOption("cancelled");
+  await link("Build").click();
+  await sees("stuck since noon");
+  await hasTexts(texts, whole);
+});
+
+test("a publish that another node rejected is listed with its key", async () => {
+  await assert.rejects(publish("billing", "Invoice sent"));
+  await visit(`failures?conversation=${conversation}`, "Unknown category");
+  await row("Unknown category").filter({ hasText: "service" }).filter({ hasText: conversation }).waitFor();
+});
+
 // Each view, with a text that shows that it has loaded.
 const views = [
   ["overview", "", "3 of 3 nodes ready"],
@@ -252,6 +309,11 @@ const views = [
   ["history", `conversations/${conversation}/history`, markup],
   ["runs", `conversations/${conversation}/runs`, markup],
   ["run", `conversations/${conversation}/runs/refund`, "The order was paid twice. I can refund the second payment."],
+  ["all-runs", "runs", "Refund 49.90 EUR?"],
+  ["chat", "conversations/ticket-1001", "It ships today."],
+  ["log", "conversations/ticket-1002/history", "A later attempt"],
+  ["failures", "failures", "Unknown category"],
+  ["webhooks", "failures/webhooks", "HTTP status 404"],
   ["members", `conversations/${conversation}/members`, markupUser],
   ["sessions", "users", markupUser],
   ["user", `users?user=${encodeURIComponent(markupUser)}`, `status.${conversation}.*`],
@@ -328,8 +390,8 @@ test("a cluster that serves without one node is degraded, not down", async () =>
 
 test("a search continues past an empty page", async () => {
   await page.route(/v1\/admin\/audit\?.*user=sparse.*order=newest/, (route) => {
-    const record = { seq: 1, time: "2020-01-01T00:00:00Z", kind: "kicked", count: 1, reason: "long ago" };
-    return route.fulfill({ json: { up_to_seq: 1, ...(route.request().url().includes("cursor=older") ? { records: [record] } : { records: [], next_cursor: "older" }) } });
+    const found = { seq: 1, time: "2020-01-01T00:00:00Z", kind: "kicked", count: 1, reason: "long ago" };
+    return route.fulfill({ json: { up_to_seq: 1, ...(route.request().url().includes("cursor=older") ? { records: [found] } : { records: [], next_cursor: "older" }) } });
   });
   await visit("audit?user=sparse", "long ago");
   assert.equal(await button("Next").count(), 0);
@@ -398,7 +460,7 @@ test("an operator blocks, unblocks and revokes, and manages members and keys", a
   await act("Add member", { "User id": "dave" });
   await act("Remove dave", {}, "Remove");
   await row("dave").waitFor({ state: "detached" });
-  await act("Delete scratch", {}, "Delete");
+  await act("Delete conversation scratch", {}, "Delete conversation");
   await page.waitForURL(/conversations$/);
 
   await link("Keys").click();
@@ -427,7 +489,7 @@ test("a viewer sees every view and no action, and is signed out when the key is 
   for (const [name, path, text] of views) {
     await visit(path, name === "live" || name === "history" ? "tick" : text);
     const buttons = await main().getByRole("button").allTextContents();
-    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Try again)$/.test(label)), [], name);
+    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Try again|Show earlier text|Show records)$/.test(label)), [], name);
   }
   await operate("DELETE", "/keys/support");
   await sees("You were signed out");
