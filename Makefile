@@ -320,8 +320,8 @@ bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
 	go run ./bench/cmd feed -statuswire $(BIN)
 
 .PHONY: bench-console
-bench-console: build ## time the admin lists and searches with 100,000 conversations and 2,000 sessions (about 1 minute)
-	go run ./bench/cmd console -statuswire $(BIN)
+bench-console: build $(STAMP)/test-page chromium ## time the admin lists and the console's views with 100,000 conversations, 2,000 sessions and 10,000 open runs (about 3 minutes)
+	go run ./bench/cmd console -statuswire $(BIN) -runs 10000 -browser test/page/chromium.mjs
 
 .PHONY: bench-publish
 bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)

@@ -11,9 +11,9 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 
-// RunConsole times the admin API's lists and searches on a server with many conversations,
-// sessions, statuses and audit records. It creates a conversation before each round, so that the
-// results do not depend on an unchanging directory.
+// RunConsole times the admin API's lists and the console's views on a server with many
+// conversations, sessions, runs, statuses and audit records. It creates a conversation before each
+// round of requests, so that the results do not depend on an unchanging directory.
 func RunConsole(ctx context.Context, opts ConsoleOptions) (report ConsoleReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)
@@ -30,7 +30,13 @@ func RunConsole(ctx context.Context, opts ConsoleOptions) (report ConsoleReport,
 	if err := s.populateConsole(ctx, opts); err != nil {
 		return report, err
 	}
+	if err := s.populateConsoleRuns(ctx, opts); err != nil {
+		return report, err
+	}
 	report.Rows, err = s.timeAdminRequests(ctx, consoleRequests(opts), opts.Rounds)
+	if err == nil && opts.Browser != "" {
+		report.Views, err = e.timeConsoleViews(ctx, s, opts)
+	}
 	return report, err
 }
 
@@ -42,6 +48,7 @@ func consoleRequests(opts ConsoleOptions) []consoleRequest {
 	return []consoleRequest{
 		{"overview", "/overview", "nodes"},
 		{"conversations", "/conversations?limit=50", "conversations"},
+		{"conversations with last activity", "/conversations?limit=50&activity=true", "conversations"},
 		{"search for one id", "/conversations?limit=50&q=" + conversationOf(opts.Conversations-1), "conversations"},
 		{"search for part of a user id", "/conversations?limit=50&q=" + user[3:], "conversations"},
 		{"search without a match", "/conversations?limit=50&q=absent", "conversations"},
@@ -51,6 +58,10 @@ func consoleRequests(opts ConsoleOptions) []consoleRequest {
 		{"history, newest first", "/conversations/" + first + "/history?limit=50&order=newest", "statuses"},
 		{"history search without a match", "/conversations/" + first + "/history?limit=50&order=newest&q=absent", "statuses"},
 		{"runs", "/conversations/" + first + "/runs?limit=50", "runs"},
+		{"open runs of all conversations", "/runs?limit=50&state=running,waiting", "runs"},
+		{"run filter without a match", "/runs?limit=50&state=failed", "runs"},
+		{"traffic", "/traffic", "samples"},
+		{"failures", "/failures", "publishes"},
 		{"sessions", "/sessions?limit=50", "sessions"},
 		{"session search", "/sessions?limit=50&q=" + user[3:], "sessions"},
 		{"diagnosis", "/diagnosis?conversation=" + first + "&user=" + personName(0), "sessions"},
@@ -86,6 +97,33 @@ func (s *statuswireServer) populateConsole(ctx context.Context, opts ConsoleOpti
 		context.AfterFunc(ctx, func() { _ = events.Close() })
 	}
 	return nil
+}
+
+func consoleRun(i int) string { return fmt.Sprint("job-", i) }
+
+// populateConsoleRuns starts the runs, writes a coloured log to the second, and has statuses rejected.
+func (s *statuswireServer) populateConsoleRuns(ctx context.Context, opts ConsoleOptions) error {
+	const deltas, rejected = 2000, 100
+	for i := range opts.Runs {
+		err := s.startRun(ctx, i, consoleRun(i))
+		if err == nil && i%10 == 0 {
+			err = s.requestOnRun(ctx, i, consoleRun(i), `"op":"ask","question":"q","text":"Continue?"`)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for i := range deltas {
+		if err := s.publish(1, fmt.Appendf(nil, `{"run":%q,"append":"output","text":"\u001b[32mok\u001b[0m step %d\n"}`, consoleRun(1), i)); err != nil {
+			return err
+		}
+	}
+	for i := range rejected {
+		if _, err := s.nc.Request(subjectOf(i%opts.Conversations), []byte("{}"), deliveryTimeout); err != nil {
+			return err
+		}
+	}
+	return s.flush(ctx)
 }
 
 func (s *statuswireServer) timeAdminRequests(ctx context.Context, requests []consoleRequest, rounds int) ([]ConsoleRow, error) {

@@ -25,7 +25,7 @@ func TestSubcommandsKeepReleasedFlags(t *testing.T) {
 	for name, want := range map[string]string{
 		"allocs":        "sockets statuses",
 		"cluster":       "duration nodes rate rounds statuswire v",
-		"console":       "conversations rounds sessions statuswire v",
+		"console":       "browser conversations rounds runs sessions statuswire v",
 		"deliver":       "before bytes duration rate rounds row servers sockets statuswire subjects v warm-up",
 		"directory":     "at-once conversations logins postgres statuswire users v",
 		"feed":          "conversations settle statuswire users v",

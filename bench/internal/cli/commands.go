@@ -15,7 +15,7 @@ import (
 var commands = []command{
 	{"allocs", "Statuswire's own allocations per status", runAllocs},
 	{"cluster", "latency and throughput of a cluster, against one node", runCluster},
-	{"console", "the admin API's lists and searches", runConsole},
+	{"console", "the admin API's lists and the console's views", runConsole},
 	{"deliver", "CPU time per delivery, against write(2) and nats-server", runDeliver},
 	{"directory", "the PostgreSQL directory, against the built-in one", runDirectory},
 	{"feed", "memory per user of the latest feed", runFeed},
@@ -58,6 +58,8 @@ func runConsole(ctx context.Context, f *flags) error {
 	f.common(&opts.Statuswire, &opts.Log)
 	f.int(&opts.Conversations, "conversations", "number of conversations")
 	f.int(&opts.Sessions, "sessions", "number of sessions, each of another user")
+	f.int(&opts.Runs, "runs", "number of open runs")
+	f.StringVar(&opts.Browser, "browser", "", "path of test/page/chromium.mjs, to also load every view")
 	f.rounds(&opts.Rounds)
 	return runAndPrint(ctx, f, &opts, bench.RunConsole, bench.ConsoleReport.Print)
 }
