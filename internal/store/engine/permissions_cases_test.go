@@ -96,6 +96,8 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"admin.user.list.viewer", "admin.user.list.viewer"},
 			{"admin.token.list.viewer", "admin.token.list.viewer"},
 			{"admin.node.overview.viewer", "admin.node.overview.viewer"},
+			{"admin.node.traffic.viewer", "admin.node.traffic.viewer"},
+			{"admin.node.failures.viewer", "admin.node.failures.viewer"},
 			{"admin.user.show.viewer", "admin.user.show.viewer"},
 			{"admin.session.presence.viewer", "admin.session.presence.viewer"},
 			{"admin.run.list.viewer", "admin.run.list.viewer"},
