@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -20,7 +21,7 @@ import (
 // file is a site file, ready to send.
 type file struct {
 	body        []byte
-	gzipped     []byte // nil if compression saves nothing
+	gzipped     func() []byte // compresses on first use; returns nil if that saves nothing
 	contentType string
 	etag        string // weak: both encodings share it
 	immutable   bool
@@ -67,9 +68,9 @@ func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, not
 	w.Header().Set("Cache-Control", f.cacheControl())
 	w.Header().Set("Vary", "Accept-Encoding")
 	body := f.body
-	if f.gzipped != nil && acceptsGzip(r) {
+	if acceptsGzip(r) && f.gzipped() != nil {
 		w.Header().Set("Content-Encoding", "gzip")
-		body = f.gzipped
+		body = f.gzipped()
 	}
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
 }
@@ -78,7 +79,7 @@ func newFile(name string, body []byte) file {
 	sum := sha256.Sum256(body)
 	return file{
 		body:        body,
-		gzipped:     compress(body),
+		gzipped:     sync.OnceValue(func() []byte { return compress(body) }),
 		contentType: contentType(name),
 		etag:        `W/"` + hex.EncodeToString(sum[:8]) + `"`,
 		immutable:   strings.HasPrefix(name, "assets/"),
