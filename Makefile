@@ -49,6 +49,11 @@ STRESS    := ^Test(Stress|AccessChangesUnderLoad|ChaosWithLittleRetention|Cluste
 BUNDLING  := ^Test(FrameworkExamples|ClientPackage)$$
 # End-to-end tests that drive a browser.
 IN_BROWSER := InChromium$$|^Test(PageErrorStates|TabsShareConnection|Hooks|Compression|PhoenixClients|BackendExamples)$$
+# Costly variants of end-to-end tests that test-e2e runs: with an older library, another setting or
+# on a cluster. test-variants runs them.
+VARIANTS  := ^TestChat(Transport|Turns)$$/^sdk6$$|^Test(UnmodifiedBrowserClientsOverTLS|ChaosWithSmallReplayCache|FloodOfCluster|ClusterExample|GeneratedClient$$)
+# Browser tests that only test-browser runs: older libraries, the small examples, and details of the built-in page.
+BROWSER_ONLY := ^TestAgentsInChromium$$/^sdk6$$|^TestPageInChromium$$/^(access|page)$$|^Test(PageErrorStates|PeerRangesInChromium|BackendExamples)$$
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -64,6 +69,8 @@ GO_TEST   := go test -vet=off -count=1 -toolexec 'env $(LESS_GC)'
 # Debian's python3-* packages belong to this interpreter, which need not be the first on the PATH.
 export STATUSWIRE_PYTHON ?= $(if $(wildcard /etc/debian_version),/usr/bin/python3,python3)
 E2E_ENV   := STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats
+# For tests that download nothing. Node parses these certificates at each start, which more than doubles its time.
+OFFLINE   := env -u NODE_EXTRA_CA_CERTS
 GATE      := go run ./internal/testutil/gate
 # Without --prefer-offline, npm asks the registry about every package. With it, a cached list of versions may be too old.
 NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci --no-audit --no-fund; }
@@ -123,7 +130,7 @@ test: system-deps ## run what must pass before a merge: linters, and unit, clien
 test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(GATE) stages lint-systems check-python test-python-versions test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
+	@$(GATE) stages lint-systems check-python test-python-versions test-variants test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
 test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
@@ -180,9 +187,10 @@ test-go: test-unit test-unit-race ## run the unit tests, some with the race dete
 test-unit: postgresql
 	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $$(grep -vxF "$$others" <<<"$$all")
 
+# With -short, property tests try a quarter of their seeds. test-race tries all.
 .PHONY: test-unit-race
 test-unit-race: gcc libc6-dev
-	$(UNIT_TEST) $(RACE) $(RACED)
+	$(UNIT_TEST) $(RACE) -short $(RACED)
 
 .PHONY: test-race
 test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
@@ -204,7 +212,7 @@ test-web: $(STAMP)/web ## run the page's unit tests
 
 .PHONY: test-client
 test-client: $(STAMP)/client ## run the npm client's unit tests and check its size
-	cd client && npm test --silent
+	cd client && $(OFFLINE) npm test --silent
 
 .PHONY: e2e-deps
 e2e-deps: setup-go node-deps postgresql strace
@@ -212,7 +220,11 @@ e2e-deps: setup-go node-deps postgresql strace
 
 .PHONY: test-e2e
 test-e2e: e2e-deps ## test the built binary with real clients, Chromium and the nats CLI
-	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)' -parallel $(E2E_PARALLEL) ./test/...
+	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -tags $(E2E_TAG) -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)|$(VARIANTS)|$(BROWSER_ONLY)' -parallel $(E2E_PARALLEL) ./test/...
+
+.PHONY: test-variants
+test-variants: e2e-deps ## repeat some end-to-end tests with AI SDK 6, TLS, a small cache or a cluster, and test the generated TypeScript client
+	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(VARIANTS)' -parallel $(E2E_PARALLEL) ./test
 
 .PHONY: test-stress
 test-stress: build node-deps postgresql curl ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
@@ -244,8 +256,8 @@ test-browser test-frameworks: export CHROMIUM ?= /usr/bin/chromium
 test-browser test-frameworks: export MOTION ?= no-preference
 
 .PHONY: test-browser
-test-browser: e2e-deps ## repeat the browser tests of test-e2e in the full Chromium, with animations
-	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(IN_BROWSER)' -parallel 3 ./test
+test-browser: e2e-deps ## run all browser tests in the full Chromium, with animations
+	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -run '$(IN_BROWSER)' -parallel 3 ./test
 
 .PHONY: test-frameworks
 test-frameworks: build node-deps $(FRAMEWORKS:%=$(STAMP)/example-%) client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)

@@ -5,6 +5,7 @@ package test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -18,7 +19,10 @@ func TestPageInChromium(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := startStatuswire(t, "--demo", "--config", config)
-	runNodeTests(t, "page", nodeEnv(t, s), fileNames(t, "page/*.test.mjs")...)
+	env := nodeEnv(t, s)
+	for _, file := range fileNames(t, "page/*.test.mjs") {
+		t.Run(strings.TrimSuffix(file, ".test.mjs"), func(t *testing.T) { runNodeTests(t, "page", env, file) })
+	}
 }
 
 // TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func threeNodes(t *testing.T) checkpoint.Nodes {
@@ -43,7 +44,7 @@ func TestResumeAcrossNodes(t *testing.T) {
 // A tab that lives for days has many predecessors, whose closes are noticed immediately, late
 // or never.
 func TestRoamingWithNodeCrashesLimitsDuplicates(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range testkit.Seeds(30) {
 		synctest.Test(t, func(t *testing.T) { simulateRoaming(t, rand.New(rand.NewPCG(seed, 0))) })
 		if t.Failed() {
 			t.Fatalf("failed with seed %d", seed)

@@ -601,11 +601,7 @@ func (l *simulation) finish() {
 func TestSimulationDeliversExactlyOnceInOrder(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{})
-	iterations := 400
-	if testing.Short() {
-		iterations = 50
-	}
-	for seed := range uint64(iterations) {
+	for seed := range testkit.Seeds(400) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		program := make([]byte, 2*(20+random.IntN(200)))
 		for i := range program {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -82,7 +83,7 @@ func apply(messages []presence.Message) *presence.Replica {
 
 func TestReplicasConvergeDespiteReorderingAndDuplicates(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(2000) {
+	for seed := range testkit.Seeds(2000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		l := randomHistory(r, 1+r.IntN(3))
 		subset := slices.DeleteFunc(slices.Clone(l.messages), func(presence.Message) bool { return r.IntN(4) == 0 })
@@ -103,7 +104,7 @@ func TestReplicasConvergeDespiteReorderingAndDuplicates(t *testing.T) {
 
 func TestSnapshotRepairsLostMessages(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(2000) {
+	for seed := range testkit.Seeds(2000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		l := randomHistory(r, 1+r.IntN(3))
 		last := len(l.messages) - 2 // the final snapshot's two parts

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -339,7 +340,7 @@ func (w *simulation) check(nonEmptyOnly bool) {
 
 func TestClusterConvergesAfterRandomFaults(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(80) {
+	for seed := range testkit.Seeds(80) {
 		w := newSimulation(t, seed, 1+int(seed%4))
 		w.lossy = seed%2 == 1
 		w.nodes["n1"].withoutHeaders = seed%5 == 0

@@ -73,7 +73,7 @@ func TestTextCutAtAnyUTF16Unit(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	const whole = `a😀😁\ud83dé👍🏽` + "\ufffd"
 	units := utf16.Encode([]rune(whole))
-	for seed := range uint64(12) {
+	for seed := range testkit.Seeds(12) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		s.do("", nil, `{"op":"start","run":%d}`, seed)
 		for i, rest := 0, units; len(rest) > 0; i++ {

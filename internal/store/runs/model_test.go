@@ -386,7 +386,7 @@ func (x *modelTest) compare(m *modelRun) {
 func TestRandomOperationsMatchModel(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	backups := s.startBackups()
-	for seed := range uint64(8) {
+	for seed := range testkit.Seeds(8) {
 		s.c = status.ConversationID(fmt.Sprint("seed", seed))
 		x := &modelTest{server: s, backups: backups, random: rand.New(rand.NewPCG(seed, 0))}
 		for i := range 4 {

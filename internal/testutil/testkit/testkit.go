@@ -28,6 +28,14 @@ func Must(t testing.TB, err error) {
 	}
 }
 
+// Seeds returns how many seeds a property test tries: all of them, or a quarter with -short.
+func Seeds(all uint64) uint64 {
+	if testing.Short() {
+		return max(1, all/4)
+	}
+	return all
+}
+
 // Eventually waits until condition returns true, and fails the test after WaitLimit.
 // The failure message includes what.
 func Eventually(t testing.TB, what string, condition func() bool) {
