@@ -330,7 +330,7 @@ func TestViewerRoleIsReadOnly(t *testing.T) {
 	if err := json.Unmarshal(reply.Data, &service); err != nil || len(service.Endpoints) < 30 {
 		t.Fatalf("the admin service has %d endpoints: %v", len(service.Endpoints), err)
 	}
-	reads := regexp.MustCompile(`(^why|\.list|\.show|\.overview|\.presence)$`)
+	reads := regexp.MustCompile(`(^why|\.list|\.show|\.overview|\.traffic|\.failures|\.presence)$`)
 	for _, e := range service.Endpoints {
 		operation := strings.TrimSuffix(strings.TrimPrefix(e.Subject, "admin."), ".*")
 		allowed("POST /rpc/"+operation, reads.MatchString(operation))
