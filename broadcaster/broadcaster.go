@@ -91,7 +91,6 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 	}
 	b.markers = &markers{b: b, pending: map[int64]time.Time{}}
 	b.rejecter = &rejecter{b: b, queue: newQueue()}
-	b.rejecter.queue.onPop = b.reportOverloads
 	b.acks.redirected = map[string]func(uint64, []byte){
 		tracedToken: func(number uint64, reply []byte) { b.endStoreSpan(number, parseOutcome(reply)) },
 		markerToken: func(marker uint64, _ []byte) { b.markers.confirm(int64(marker)) },

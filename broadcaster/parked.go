@@ -67,7 +67,7 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 		b.process(m, b.dir.Categories)
 		return
 	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
-		b.reject(m.Subject, m.Reply, m.Data, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
+		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
 	p.queues[id] = append(waiting, parkedSubmission{m, b.hold(id, cat)})

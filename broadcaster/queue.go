@@ -40,7 +40,6 @@ func (c *chunk) recycle() {
 // of its own.
 type queue struct {
 	ready chan struct{} // signaled when there is a chunk or the queue is closed
-	onPop func(*chunk)  // if set, pop calls it without holding mu
 
 	mu          sync.Mutex // guards the fields below
 	first, last *chunk
@@ -82,13 +81,6 @@ func (q *queue) growLocked(need int) {
 // pop removes and returns the oldest chunk, or nil if there is none. more is false once the
 // queue is closed and empty.
 func (q *queue) pop() (c *chunk, more bool) {
-	if c, more = q.removeFirst(); c != nil && q.onPop != nil {
-		q.onPop(c)
-	}
-	return c, more
-}
-
-func (q *queue) removeFirst() (c *chunk, more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if c = q.first; c != nil {

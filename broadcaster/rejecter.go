@@ -53,6 +53,7 @@ func (j *rejecter) run() {
 			j.pendingBytes.Add(-int64(r.size()))
 			if reply := unsafeString(r.reply); isAllowedReplySubject(reply) {
 				j.b.counts.countRejection(errOverloaded)
+				j.b.reportOverload(r)
 				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out
 			} else {
 				j.b.reject(r.subject, string(r.reply), nil, errOverloaded)

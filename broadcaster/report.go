@@ -23,12 +23,3 @@ func (b *Broadcaster) reportRejection(m *nats.Msg, refusal *status.Error) {
 func (b *Broadcaster) reportOverload(r *rawSubmission) {
 	b.opts.OnRejected(ingest.Rejection{Conversation: r.conversation, Category: r.category, Reply: unsafeString(r.reply), Err: errOverloaded})
 }
-
-// reportOverloads reports the statuses that the rejecter takes from its queue, on its goroutine.
-func (b *Broadcaster) reportOverloads(c *chunk) {
-	for i := range c.items {
-		if r := &c.items[i]; isAllowedReplySubject(unsafeString(r.reply)) { // reject reports the others
-			b.reportOverload(r)
-		}
-	}
-}
