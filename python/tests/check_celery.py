@@ -1,5 +1,6 @@
 """examples/celery with a real prefork worker and Redis. Run by `make check-python`."""
 
+import gc
 import os
 import signal
 import sys
@@ -19,6 +20,8 @@ def queue(server, tmp_path_factory):
         until(socket.exists)
         with running(*worker, cwd=ROOT / "examples" / "celery", env=env), Celery(broker=url, backend=url) as app:
             yield app
+            # A result unsubscribes when it is collected. Without Redis, that blocks a later test for 20 s.
+            gc.collect()
 
 
 def waiting(sw, c, attempt):
