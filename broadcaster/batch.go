@@ -3,6 +3,7 @@ package broadcaster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -40,7 +41,7 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 	defer run.close()
 	backoff := p.backoff()
 	for {
-		retries := run.sendPending(ctx)
+		retries := slices.DeleteFunc(run.sendPending(ctx), run.finished)
 		if len(retries) == 0 {
 			break
 		}
@@ -58,7 +59,7 @@ type batchRun struct {
 	p        *Publisher
 	messages []*preparedMessage // nil for messages that failed local validation
 	results  []Result
-	pending  []int // indexes of messages without a result
+	pending  []int // indexes of the messages to send in this round
 
 	inbox   string // the reply to messages[i] arrives on <inbox>.<i>
 	sub     *nats.Subscription
@@ -112,6 +113,9 @@ func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
 			i := run.pending[next]
 			sentAt[next] = time.Now()
 			next++
+			if run.finished(i) {
+				continue
+			}
 			if err := run.send(i); err != nil {
 				retries = run.recordResult(i, Ack{}, err, retries)
 				continue
@@ -127,9 +131,13 @@ func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
 		timer.Reset(time.Until(sentAt[oldest].Add(run.p.opts.AttemptTimeout)))
 		select {
 		case m := <-run.replies:
-			if i, ok := run.index(m); ok && inFlight[i] {
+			i, ok := run.index(m)
+			if !ok || run.finished(i) {
+				continue
+			}
+			// A final reply counts even after its attempt has timed out.
+			if ack, err := run.parseReply(i, m); inFlight[i] || !retryable(err) {
 				delete(inFlight, i)
-				ack, err := run.parseReply(i, m)
 				retries = run.recordResult(i, ack, err, retries)
 			}
 		case <-timer.C:
@@ -145,6 +153,11 @@ func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
 			return append(retries, run.pending[next:]...)
 		}
 	}
+}
+
+// finished reports whether status i has a result.
+func (run *batchRun) finished(i int) bool {
+	return run.results[i].Err != nil || run.results[i].Ack != Ack{}
 }
 
 func (run *batchRun) send(i int) error {

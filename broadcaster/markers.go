@@ -83,11 +83,9 @@ func (m *markers) confirm(marker int64) {
 	delete(m.pending, marker)
 }
 
-// waitIdle waits a short time for the replies that still have to be relayed. They never come if
-// the stream has lost its leader.
+// waitIdle waits for the replies that still have to be relayed, for as long as their publishers do.
+// They never come if the stream has lost its leader.
 func (m *markers) waitIdle(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*ackGracePeriod)
-	defer cancel()
 	for {
 		m.mu.Lock()
 		m.expireLocked()

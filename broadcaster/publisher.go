@@ -24,7 +24,7 @@ type PublisherOptions struct {
 	// could store the status twice.
 	Timeout time.Duration
 	// AttemptTimeout is how long to wait for an acknowledgement before retrying with the same id.
-	// Default 2 s.
+	// A later acknowledgement still counts. Default 2 s.
 	AttemptTimeout time.Duration
 	// RetryWait is the delay before the first retry. It doubles with each retry, up to 2 s.
 	// Default 100 ms.
@@ -120,27 +120,18 @@ func (p *Publisher) backoff() pause.Backoff {
 func (p *Publisher) send(ctx context.Context, out *preparedMessage) (Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
-	backoff := p.backoff()
-	for {
-		ack, err := p.attempt(ctx, out)
-		if err == nil || !retryable(err) {
-			return ack, err
+	ack, err := retry(ctx, p.opts.AttemptTimeout, p.backoff(), func(ctx context.Context) (Ack, error) {
+		reply, err := p.nc.RequestMsgWithContext(ctx, out.natsMsg(""))
+		if err != nil {
+			return Ack{}, fmt.Errorf("publish %s: %w", out.subject, err)
 		}
+		return out.parseAck(reply.Data)
+	})
+	if retryable(err) || errors.Is(err, context.Canceled) {
 		out.lastErr = err
-		if !backoff.Wait(ctx.Done()) {
-			return Ack{}, out.noAckError(ctx)
-		}
+		return Ack{}, out.noAckError(ctx)
 	}
-}
-
-func (p *Publisher) attempt(ctx context.Context, out *preparedMessage) (Ack, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.opts.AttemptTimeout)
-	defer cancel()
-	reply, err := p.nc.RequestMsgWithContext(ctx, out.natsMsg(""))
-	if err != nil {
-		return Ack{}, fmt.Errorf("publish %s: %w", out.subject, err)
-	}
-	return out.parseAck(reply.Data)
+	return ack, err
 }
 
 // preparedMessage is a validated, encoded message that can be sent repeatedly.

@@ -33,20 +33,26 @@ func (p *Publisher) rawRunRequest(ctx context.Context, subject string, request s
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout+wait)
 	defer cancel()
-	backoff := p.backoff()
-	for {
-		attempt, cancel := context.WithTimeout(ctx, p.opts.AttemptTimeout+wait)
-		m, err := p.nc.RequestWithContext(attempt, subject, body)
-		cancel()
-		if err == nil {
-			refusal := status.ErrorOf(m.Data)
-			if refusal == nil {
-				return m.Data, nil
-			}
-			err = refusal
+	attempt := func(ctx context.Context) ([]byte, error) {
+		m, err := p.nc.RequestWithContext(ctx, subject, body)
+		if err != nil {
+			return nil, err
 		}
-		if !retryable(err) || request.Cursor != "" || !backoff.Wait(ctx.Done()) {
-			return nil, fmt.Errorf("run %q: %s: %w", request.Run, request.Op, err)
+		if refusal := status.ErrorOf(m.Data); refusal != nil {
+			return nil, refusal
 		}
+		return m.Data, nil
 	}
+	var reply []byte
+	if request.Cursor == "" {
+		reply, err = retry(ctx, p.opts.AttemptTimeout+wait, p.backoff(), attempt)
+	} else { // the caller starts again from the first page
+		once, cancel := context.WithTimeout(ctx, p.opts.AttemptTimeout+wait)
+		defer cancel()
+		reply, err = attempt(once)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("run %q: %s: %w", request.Run, request.Op, err)
+	}
+	return reply, nil
 }
