@@ -56,7 +56,7 @@ func value(raw json.RawMessage, maxBytes int) json.RawMessage {
 		data, _ := strictjson.Encode(limited(decoded, stringBytes)) // decoded JSON always encodes
 		return data
 	}
-	if d.Decode(&decoded) != nil || len(encode(minStringBytes)) > maxBytes {
+	if d.Decode(&decoded) != nil || raw[0] != '"' && len(encode(minStringBytes)) > maxBytes {
 		decoded = string(raw)
 	}
 	return encode(sort.Search(maxBytes, func(n int) bool { return len(encode(n+1)) > maxBytes }))

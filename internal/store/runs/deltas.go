@@ -11,12 +11,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
-
-// maxProgressBytes is the size of the largest progress status that a run keeps.
-const maxProgressBytes = 1 << 10
 
 // headerHalf marks a delta whose text the owner has changed because of a split surrogate pair. Its
 // value is pendingStatus.half, in hexadecimal.
@@ -38,8 +36,8 @@ func (r *run) newPendingStatus(cat status.Category, fields status.RunFields, id 
 		statusErr = status.ErrBadRequest.Withf(`run %q does not accept replacements: start it with "replace":true`, r.id)
 	}
 	f.identify(id, data)
-	if cat == "progress" && f.part == "" && len(data) <= maxProgressBytes {
-		f.progress = bytes.Clone(data)
+	if cat == "progress" && f.part == "" {
+		f.progress = shorten.Progress(data)
 	}
 	return f, statusErr
 }
@@ -72,7 +70,7 @@ func (r *run) canonical(f *pendingStatus, fields status.RunFields, m *nats.Msg) 
 	}
 	out.Data, _ = strictjson.WithFields([]byte("{}"), all)
 	if f.size = max(f.size, len(out.Data)); f.progress != nil {
-		f.progress = out.Data
+		f.progress = shorten.Progress(out.Data)
 	}
 	return out
 }

@@ -179,6 +179,12 @@ func TestRunFieldValidationAndProgressStatuses(t *testing.T) {
 	if got := s.get("r"); len(got.Parts) != 0 || !strings.Contains(string(got.Progress), "step 4") || s.countRunsMessages() != before {
 		t.Errorf("parts %q, progress %s, %d more messages in RUNS", got.Parts, got.Progress, s.countRunsMessages()-before)
 	}
+	s.check("large progress", s.publish("progress", `{"text":"step 5","run":"r","metadata":{"step":5,"log":"`+strings.Repeat("x", 2000)+`"}}`), nil)
+	live := string(s.get("r").Progress)
+	s.restart()
+	if restored := string(s.get("r").Progress); !strings.Contains(live, `{"step":5}`) || restored != live {
+		t.Errorf("progress is %s, and %s after a restart", live, restored)
+	}
 }
 
 func TestLimits(t *testing.T) {
