@@ -87,6 +87,8 @@ type App struct {
 	gatewayUp atomic.Bool
 	// calloutUp is set once the callout can be notified of key changes.
 	calloutUp atomic.Bool
+	// broadcasterUp is set once the broadcaster exists.
+	broadcasterUp atomic.Bool
 	// componentsUp is set while a scrape can read the components' statistics.
 	componentsUp atomic.Bool
 
@@ -356,6 +358,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
 		return err
 	}
+	a.broadcasterUp.Store(true)
 	return a.steps.start(ctx, a.broadcaster, "drain the broadcaster")
 }
 

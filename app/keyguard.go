@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -24,6 +25,14 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 		Disconnect: func() {
 			if a.calloutUp.Load() { // otherwise no named key can have logged in
 				a.callout.KeysChanged()
+			}
+		},
+		Drain: func(ctx context.Context) {
+			if !a.broadcasterUp.Load() {
+				return
+			}
+			if err := a.broadcaster.Barrier(ctx); errors.Is(err, context.DeadlineExceeded) {
+				a.log.Warn("statuses of a revoked key may still be queued", "error", err)
 			}
 		},
 		ApplyOnPeers: func(ctx context.Context, name keyring.Name) {

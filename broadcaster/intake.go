@@ -122,6 +122,7 @@ func (in *intake) enqueue(r rawSubmission) {
 	in.forwarder.flush()
 	b.window.Queued(r.cost())
 	w.needsFlush = true
+	w.enqueued.Add(1)
 	w.unfinished.Add(1)
 	b.pendingBytes.Add(int64(r.size()))
 	w.queue.push(r)

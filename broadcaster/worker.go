@@ -12,6 +12,8 @@ type worker struct {
 	forwarder *forwarder
 	parked    *parkedStatuses
 
+	enqueued, processed atomic.Int64 // totals; a parked submission counts as processed
+
 	unfinished atomic.Int64 // submissions that are queued, parked or not yet published
 	needsFlush bool         // work was queued since the intake last found the worker idle; guarded by intake.mu
 }
@@ -56,5 +58,6 @@ func (w *worker) process(c *chunk) {
 	}
 	b.window.Queued(-cost)
 	w.forwarder.flush()
+	w.processed.Add(int64(len(c.items)))
 	c.recycle()
 }

@@ -3,13 +3,10 @@
 //
 //   - A queued write carries a credential.Key, which is checked again before it commits.
 //   - A NATS message does not identify its sender. A queued message is tied to all named keys
-//
-// that could have sent it, and fails with a temporary error if any is revoked (logins.go).
+//     that could have sent it, and fails with a temporary error if any is revoked (logins.go).
 //   - An ordinary status is not checked. Instead, a node that was partitioned or stalled
-//     accepts
-//
-// none until it has caught up with the keys (fence.go), and a revocation is acknowledged only
-// when every node has applied it or is partitioned (Guard.Enforce).
+//     accepts none until it has caught up with the keys (fence.go), and a revocation is
+//     acknowledged only when every node has applied it or is partitioned (Guard.Enforce).
 package keyguard
 
 import (
@@ -38,6 +35,8 @@ type Deps struct {
 	Bearer *bearer.Authenticator
 	// Disconnect closes this node's NATS connections of keys that are no longer in Ring.
 	Disconnect func()
+	// Drain returns when the NATS messages routed so far have been checked, or passed to Hold.
+	Drain func(context.Context)
 	// ApplyOnPeers returns when every other node has called Apply or is partitioned.
 	ApplyOnPeers func(context.Context, keyring.Name)
 }

@@ -11,8 +11,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// drainTime is how long the last messages of a closed connection get to reach the broadcaster.
-const drainTime = 50 * time.Millisecond
+const (
+	// drainTime is how long nats-server gets to route what it has already read from a closed
+	// connection. It does not report when it has finished.
+	drainTime = 50 * time.Millisecond
+	// staleDrainTime applies to a node that learns of the revocation late. It is busy catching
+	// up, and the key may have sent those messages after the revocation was acknowledged.
+	staleDrainTime = time.Second
+)
 
 // ErrSenderUnknown rejects a NATS message that a revoked key may have sent.
 var ErrSenderUnknown = status.ErrUnavailable.Withf("a key was revoked while the request was waiting: retry, and publish with the same id")
@@ -74,17 +80,19 @@ func mayPublish(all []publisher, c status.ConversationID, cat status.Category) (
 func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *status.Error {
 	before := g.publishers.Load()
 	return func() *status.Error {
+		fault := g.Fault() // read first, because a sweep changes the publishers and so clears it
 		if g.publishers.Load() != before && !g.Valid(mayPublish(*before, c, cat)...) {
 			return ErrSenderUnknown
 		}
-		if g.Fault() != nil {
+		if fault != nil {
 			return errFenced
 		}
 		return nil
 	}
 }
 
-// sweep disconnects the revoked keys and forgets them as publishers.
+// sweep disconnects the revoked keys and forgets them as publishers once their last messages have
+// been checked.
 func (g *Guard) sweep() {
 	g.sweepMu.Lock()
 	defer g.sweepMu.Unlock()
@@ -100,7 +108,14 @@ func (g *Guard) sweep() {
 	if len(revoked) == 0 {
 		return
 	}
-	pause.For(g.tasks.Done(), drainTime)
+	wait := drainTime
+	if g.stale.Load() != nil {
+		wait = staleDrainTime
+	}
+	pause.For(g.tasks.Done(), wait)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), maxWait)
+	defer cancel()
+	g.deps.Drain(ctx)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	rest := slices.DeleteFunc(slices.Clone(*g.publishers.Load()), func(p publisher) bool {
