@@ -1,9 +1,12 @@
 package engine_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -25,4 +28,17 @@ func TestAllComponentsConnectWithCalloutEnabled(t *testing.T) {
 			t.Errorf("%s: %v", component, err)
 		}
 	}
+}
+
+// ingest publishes as the broadcaster does.
+func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) error {
+	t.Helper()
+	js, err := jetstream.New(nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	_, err = js.Publish(ctx, "ingest.c1.engine", []byte(data), jetstream.WithRetryAttempts(0))
+	return err
 }

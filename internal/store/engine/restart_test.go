@@ -28,19 +28,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// ingest publishes as the broadcaster does.
-func ingest(t *testing.T, nc *nats.Conn, timeout time.Duration, data string) error {
-	t.Helper()
-	js, err := jetstream.New(nc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
-	defer cancel()
-	_, err = js.Publish(ctx, "ingest.c1.engine", []byte(data), jetstream.WithRetryAttempts(0))
-	return err
-}
-
 // On a busy machine, nats-server's health check can time out and report that it accepts no
 // connections. That must not restart a working server and disconnect all clients.
 func TestSkippedHealthCheckIsNotFault(t *testing.T) {
