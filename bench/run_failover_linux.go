@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"strconv"
 	"strings"
@@ -96,7 +97,11 @@ func (b *runRecovery) failover(ctx context.Context, name string) error {
 func untilAccepted(ctx context.Context, timeout time.Duration, request func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, failoverTimeout)
 	defer cancel()
-	_, err := leader.Retry(ctx, leader.Policy{Timeout: timeout, Delay: failoverProbe, Retryable: leader.IsTransient},
+	retryable := func(err error) bool {
+		rejection, ok := errors.AsType[*status.Error](err)
+		return leader.IsNoReply(err) || ok && rejection.Retryable()
+	}
+	_, err := leader.Retry(ctx, leader.Policy{Timeout: timeout, Delay: failoverProbe, Retryable: retryable},
 		func(ctx context.Context) (struct{}, error) { return struct{}{}, request(ctx) })
 	return err
 }
