@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
-import { MAY_HANG, until } from "../node/until.mjs";
+import { MAY_HANG, sleep, until } from "../node/until.mjs";
 
 const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
 // The same engine without the browser's user interface, which costs CPU time for every new context.
@@ -50,6 +50,15 @@ export async function newContext(browser, options) {
   return context;
 }
 
+/** Tells a blocked script from a browser that has stopped drawing. Both make a click time out. */
+function healthOf(page) {
+  const drawn = page.evaluate(() => new Promise((resolve) => {
+    requestAnimationFrame(() => resolve("the page responds"));
+    setTimeout(resolve, 5_000, "scripts run, but no frame is drawn");
+  }));
+  return Promise.race([drawn.catch(String), sleep(10_000).then(() => "scripts are blocked")]);
+}
+
 /**
  * Opens the page, or another address, in a window of its own; it closes with the test. A script error
  * or a breach of the Content-Security-Policy fails the test.
@@ -64,6 +73,7 @@ export async function openPage(t, browser, { before, url = http, ...options } = 
     if (/content.security.policy/i.test(message.text())) complaints.push(message.text());
   });
   t.after(async () => {
+    if (!t.passed && !page.isClosed()) t.diagnostic(`${page.url()}: ${await healthOf(page)}`);
     await context.close();
     if (complaints.length > 0) throw new Error(`the page complains: ${complaints.join("; ")}`);
   });
