@@ -26,7 +26,7 @@ ALL_TAGS  := $(E2E_TAG),compat,deploy,dist,slow
 # Tests spend much of their time waiting, so more of them run at once than there are cores:
 # stages of `make test`, end-to-end tests, unit test packages, and tests within one package.
 STAGE_JOBS    ?= 2
-E2E_PARALLEL  ?= 5
+E2E_PARALLEL  ?= 6
 UNIT_PACKAGES ?= 3
 UNIT_PARALLEL ?= 4
 # test-quick leaves out the tests of these packages. The first line needs PostgreSQL; the rest are slow.
@@ -43,6 +43,10 @@ RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/e
 RACED     := ./broadcaster $(addprefix ./internal/,store/runs store/kvcache delivery/fanout/... delivery/checkpoint \
 	delivery/flow delivery/latest delivery/presence delivery/webhooks cluster/... transport/... auth/access protocol/inproc platform/textbuffer \
 	ops/follow ops/linepub ops/runexec)
+# Tests of RACED packages that check how much work a lot of data takes. `make test` runs them
+# without the race detector.
+BULK_PACKAGES := ./internal/store/runs ./internal/delivery/fanout
+BULK      := ^Test(Replace.*NotAddUp|RecoveryMakesNoRequestPerRun|DeltasOfManyRuns|LargeConversations|BusyStreamIsNotScanned|LookupsAreProportional|LargeStatusesEndScan|OneIntervalRecovers|PurgedStatusesCause)
 # End-to-end tests that need the machine to themselves. test-stress runs them.
 STRESS    := ^Test(Stress|AccessChangesUnderLoad|ChaosWithLittleRetention|ClusterChaos)
 # End-to-end tests that spend minutes in compilers and bundlers. test-frameworks runs them.
@@ -51,9 +55,13 @@ BUNDLING  := ^Test(FrameworkExamples|ClientPackage)$$
 IN_BROWSER := InChromium$$|^Test(PageErrorStates|TabsShareConnection|Hooks|Compression|PhoenixClients|BackendExamples)$$
 # Costly variants of end-to-end tests that test-e2e runs: with an older library, another setting or
 # on a cluster. test-variants runs them.
-VARIANTS  := ^TestChat(Transport|Turns)$$/^sdk6$$|^Test(UnmodifiedBrowserClientsOverTLS|ChaosWithSmallReplayCache|FloodOfCluster|ClusterExample|GeneratedClient$$)
+VARIANT_TESTS := UnmodifiedBrowserClientsOverTLS ChaosWithSmallReplayCache ClientsWithPostgresDirectory GeneratedClient$$ \
+	FloodOfCluster ClusterExample RoamingClients ApprovalSurvivesFailover EdgesReconnect NodesHandleTheirOwn NodeRemovalThroughEdge \
+	NodeIsNotReadyWithoutReplica ExplicitDefaults HTTPPublishOnEdge AdminAPICoversCluster ClusterAcceptsWritesWithOneFullDisk \
+	TraceContinuesAcrossNodes CommandsWithRemoteServer
+VARIANTS  := ^TestChat(Transport|Turns)$$/^sdk6$$|^Test($(subst $() ,|,$(VARIANT_TESTS)))
 # Browser tests that only test-browser runs: older libraries, the small examples, and details of the built-in page.
-BROWSER_ONLY := ^TestAgentsInChromium$$/^sdk6$$|^TestPageInChromium$$/^(access|page)$$|^Test(PageErrorStates|PeerRangesInChromium|BackendExamples)$$
+BROWSER_ONLY := ^TestPageInChromium$$/^(access|page)$$|^Test(PageErrorStates|(Agents|EventSource|PeerRanges)InChromium|BackendExamples)$$
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
 CHAOS_TIME ?= 5m
@@ -119,11 +127,12 @@ check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is
 		diff -rq $$site/dist "$$fresh/$$site" || { echo "$$site/dist is stale: run make page and commit the result"; exit 1; }; \
 	done
 
-# The longest stages come first, so that the others fill their idle time.
+# Light stages run beside test-e2e first, because its servers and browsers use more CPU time when
+# they are slowed down.
 .PHONY: test
 test: system-deps ## run what must pass before a merge: linters, and unit, client, end-to-end and compatibility tests
 	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps then \
-		test-e2e test-unit-race test-unit test-compat test-python test-client test-monitoring lint-go test-web lint-js check-page
+		test-e2e lint-go lint-js check-page test-monitoring test-web test-client test-python test-unit test-unit-race test-compat
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
@@ -173,10 +182,10 @@ lint-systems: ## run go vet for the other platforms
 
 UNIT_TEST = $(GO_TEST) -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
 # Most tests start a server. That takes less CPU with their files in memory, if there is room,
-# and in unit tests with fewer collections. test-compat and test-release use the disk.
+# and with fewer collections. test-compat and test-release use the disk and the default GOGC.
 MEMORY_DIR = $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
 test-unit test-unit-race test-e2e: export TMPDIR ?= $(or $(MEMORY_DIR),/tmp)
-test-unit test-unit-race: export GOGC ?= 400
+test-unit test-unit-race test-e2e: export GOGC ?= 400
 # With the race detector, tests compute more than they wait.
 test-unit-race test-race: UNIT_PARALLEL = 2
 
@@ -186,11 +195,12 @@ test-go: test-unit test-unit-race ## run the unit tests, some with the race dete
 .PHONY: test-unit
 test-unit: postgresql
 	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $$(grep -vxF "$$others" <<<"$$all")
+	$(UNIT_TEST) -run '$(BULK)' $(BULK_PACKAGES)
 
 # With -short, property tests try a quarter of their seeds. test-race tries all.
 .PHONY: test-unit-race
 test-unit-race: gcc libc6-dev
-	$(UNIT_TEST) $(RACE) -short $(RACED)
+	$(UNIT_TEST) $(RACE) -short -skip '$(BULK)' $(RACED)
 
 .PHONY: test-race
 test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
@@ -204,7 +214,7 @@ SLOW_FILES = $(shell grep -lE '^//go:build (.* )?slow( |$$)' $(GO_SOURCE) </dev/
 .PHONY: test-slow
 test-slow: e2e-deps elixir shells redis proxies $(STAMP)/test-queue $(STAMP)/test-copilotkit ## run the tests with the build tag slow: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, proxies, the generated Go client
 	@names=$$(grep -hoE '^func Test\w+' $(SLOW_FILES) </dev/null | cut -c6- | paste -sd'|' -) && set -x && \
-		$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG),slow -v -timeout 25m -run "^($$names)$$" $(addprefix ./,$(sort $(dir $(SLOW_FILES))))
+		$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG),slow -v -timeout 25m -parallel 3 -run "^($$names)$$" $(addprefix ./,$(sort $(dir $(SLOW_FILES))))
 
 .PHONY: test-web
 test-web: $(STAMP)/web ## run the page's unit tests
@@ -220,7 +230,7 @@ e2e-deps: setup-go node-deps postgresql strace
 
 .PHONY: test-e2e
 test-e2e: e2e-deps ## test the built binary with real clients, Chromium and the nats CLI
-	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -tags $(E2E_TAG) -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)|$(VARIANTS)|$(BROWSER_ONLY)' -parallel $(E2E_PARALLEL) ./test/...
+	$(E2E_ENV) STATUSWIRE_SHORT=1 $(OFFLINE) $(GO_TEST) -tags $(E2E_TAG) -timeout 25m -run '^Test' -skip '$(STRESS)|$(BUNDLING)|$(VARIANTS)|$(BROWSER_ONLY)' -parallel $(E2E_PARALLEL) ./test/...
 
 .PHONY: test-variants
 test-variants: e2e-deps ## repeat some end-to-end tests with AI SDK 6, TLS, a small cache or a cluster, and test the generated TypeScript client

@@ -23,6 +23,9 @@ const quiet = [
 /** The server that all tests of a file share; those with servers of their own have none. */
 export const http = process.env.STATUSWIRE_HTTP;
 
+/** Set by `make test-e2e`, which leaves the costliest checks to `make test-browser`. */
+export const isShort = Boolean(process.env.STATUSWIRE_SHORT);
+
 export const launch = () => chromium.launch({ executablePath: headlessShell, headless: true, args: quiet });
 
 /** A browser window whose tabs can be frozen, which Playwright's focus emulation prevents. It closes with the test. */

@@ -14,7 +14,7 @@ import { root } from "../../node/client/peers.mjs";
 import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
 import { MAY_HANG, until } from "../../node/until.mjs";
-import { launch, openPage, shows, takeShot } from "../chromium.mjs";
+import { isShort, launch, openPage, shows, takeShot } from "../chromium.mjs";
 
 const example = join(root, "examples", "assistant");
 const slow = { timeout: 6 * MAY_HANG.timeout };
@@ -276,7 +276,7 @@ describe("the assistant", { concurrency: true }, () => {
     for (const cancel of cancels) assert.ok(cancels.filter((one) => one === cancel).length <= stops.filter((one) => one === cancel).length, `${cancel} was cancelled without Stop`);
   });
 
-  test("one command starts it, it looks right, and 100 clicks through 20 conversations meet no limit", slow, async (t) => {
+  test("one command starts it, it looks right, and 100 clicks through 20 conversations meet no limit", { ...slow, skip: isShort && "test-browser and check-python run it" }, async (t) => {
     const application = await Application.start(t, "start.js", await freePort(), { EXPORT_PAGES: process.env.STATUSWIRE_SHOTS ? 60 : 6_000 });
     const { metrics } = JSON.parse(await readFile(join(application.data, "endpoints.json"), "utf8"));
     const refusals = async () => (await (await fetch(metrics)).text()).match(/^statuswire_refusals_total\{.*$/gm).filter((line) => !line.endsWith(" 0"));

@@ -8,7 +8,7 @@ import axe from "axe-core";
 import { clients } from "../../node/clients.mjs";
 import { inSeconds, signToken } from "../../node/server.mjs";
 import { MAY_HANG, sleep, until } from "../../node/until.mjs";
-import { http, launch, newContext, shows } from "../chromium.mjs";
+import { http, isShort, launch, newContext, shows } from "../chromium.mjs";
 
 const admin = process.env.STATUSWIRE_ADMIN;
 const shots = process.env.STATUSWIRE_SHOTS;
@@ -86,6 +86,8 @@ let inspected = 0;
 
 /** Checks what is shown with axe, for width and for injected markup: in one look, or in all for screenshots. */
 async function inspect(name) {
+  assert.equal(await page.locator("body :is(img, b, i)").count(), 0, `${name} renders markup`);
+  if (isShort) return;
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
   for (const [look, colorScheme, viewport] of shots ? looks : [looks[inspected++ % looks.length]]) {
     await page.emulateMedia({ colorScheme });
@@ -98,7 +100,6 @@ async function inspect(name) {
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name}, ${look}: it scrolls sideways`);
   }
   await page.setViewportSize(wide);
-  assert.equal(await page.locator("body :is(img, b, i)").count(), 0, `${name} renders markup`);
 }
 
 /** Presses Tab until every visible control has had the focus. */
@@ -339,10 +340,10 @@ async function visit(path, text) {
 }
 
 for (const [name, path, text] of views) {
-  test(`${name}: markup is text, axe finds nothing, and Tab reaches everything`, async () => {
+  test(`${name}: markup is text${isShort ? "" : ", axe finds nothing, and Tab reaches everything"}`, async () => {
     await visit(path, text);
     await inspect(name);
-    await tabThroughEverything(name);
+    if (!isShort) await tabThroughEverything(name);
   });
 }
 
