@@ -181,6 +181,9 @@ lint-systems: ## run go vet for the other platforms
 	$(LESS_GC) go run ./test/systems $(SYSTEMS)
 
 UNIT_TEST = $(GO_TEST) -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
+# Go's build cache has no test binaries, but one that is kept is linked again only when it changes.
+# The root package is tested separately, because its binary has the same name as that of cmd/statuswire.
+KEEP_BINARIES = -ldflags='-s -w' -o bin/$@/
 # Most tests start a server. That takes less CPU with their files in memory, if there is room,
 # and with fewer collections. test-compat and test-release use the disk and the default GOGC.
 MEMORY_DIR = $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
@@ -194,13 +197,14 @@ test-go: test-unit test-unit-race ## run the unit tests, some with the race dete
 
 .PHONY: test-unit
 test-unit: postgresql
-	others=$$(go list -e $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $$(grep -vxF "$$others" <<<"$$all")
-	$(UNIT_TEST) -run '$(BULK)' $(BULK_PACKAGES)
+	others=$$(go list -e . $(RACED) ./bench/...) && all=$$(go list -e ./...) && $(UNIT_TEST) $(KEEP_BINARIES) $$(grep -vxF "$$others" <<<"$$all")
+	$(UNIT_TEST) $(KEEP_BINARIES) -run '$(BULK)' $(BULK_PACKAGES)
+	$(UNIT_TEST) .
 
 # With -short, property tests try a quarter of their seeds. test-race tries all.
 .PHONY: test-unit-race
 test-unit-race: gcc libc6-dev
-	$(UNIT_TEST) $(RACE) -short -skip '$(BULK)' $(RACED)
+	$(UNIT_TEST) $(KEEP_BINARIES) $(RACE) -short -skip '$(BULK)' $(RACED)
 
 .PHONY: test-race
 test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
