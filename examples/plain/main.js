@@ -5,11 +5,13 @@ const [line, here, bar, select, list] = ["[role=status]", "span", "progress", "s
 
 const client = createClient({ servers: "/ws", token: getToken, onEvent: () => showConnection() });
 const showConnection = () => (line.textContent = `${client.state} ${client.reason?.message ?? ""}`);
+const isFilteredOut = (category) => select.value !== "" && category !== select.value;
 
 function show({ category, text, metadata, append }) {
   if (append) return; // a piece of a run's text
   const item = Object.assign(document.createElement("li"), { textContent: `${category}: ${text}` });
   item.dataset.category = category;
+  item.hidden = isFilteredOut(category); // setCategories takes a moment
   list.append(item);
   if (metadata.total_steps) Object.assign(bar, { hidden: false, max: metadata.total_steps, value: metadata.step });
 }
@@ -25,5 +27,5 @@ await conversation.presence({ onChange: ({ members }) => (here.textContent = mem
 
 select.onchange = () => {
   void statuses.setCategories(select.value ? [select.value] : undefined);
-  for (const item of list.children) item.hidden = select.value !== "" && item.dataset.category !== select.value;
+  for (const item of list.children) item.hidden = isFilteredOut(item.dataset.category);
 };
