@@ -64,7 +64,7 @@ func TestDistExample(t *testing.T) {
 	written, err := os.ReadFile(envFile)
 	testkit.Must(t, err)
 	_, variables, _ := strings.Cut(string(written), "\n")
-	fromWindows := "\ufeff" + strings.ReplaceAll(variables, "\n", "\r\n")
+	fromWindows := "\ufeff" + strings.ReplaceAll(variables, "\n", "\r\n  \r\n")
 	start := func(t *testing.T, script, wantEnv string) {
 		testkit.Must(t, run.start(t, snippet{text: script, want: []string{url}}))
 		startReader(t).do(t, "useExample "+url)
@@ -83,7 +83,7 @@ func TestDistExample(t *testing.T) {
 	}) {
 		return
 	}
-	t.Run("with a BOM and CRLF in .env", func(t *testing.T) {
+	t.Run("with a BOM, CRLF and lines of spaces in .env", func(t *testing.T) {
 		testkit.Must(t, os.WriteFile(envFile, []byte(fromWindows), 0o600))
 		start(t, restart, fromWindows)
 	})

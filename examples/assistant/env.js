@@ -4,7 +4,8 @@ import { parseEnv } from "node:util";
 
 // A key is valid for one data directory, so another directory has its own file.
 const file = `${process.env.DATA ?? "."}/.env`;
-const read = () => (existsSync(file) ? readFileSync(file, "utf8").replace(/^\uFEFF/, "").split(/\r?\n/) : []);
+// Node 20 misreads the variable after a line of spaces. Trimming also removes a byte order mark.
+const read = () => (existsSync(file) ? readFileSync(file, "utf8").split(/\r\n?|\n/).map((line) => line.trim()) : []);
 
 /** The variables in the file. */
 export const saved = /** @type {Record<string, string | undefined>} */ (parseEnv(read().join("\n")));
