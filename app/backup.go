@@ -23,7 +23,7 @@ func (a *App) restoreDir() string { return filepath.Join(a.opts.DataDir, "restor
 
 // startBackup starts the backup and restore service.
 func (a *App) startBackup(ctx context.Context) error {
-	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.onRestored, Sync: a.durable.Sync}
+	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.onRestored, Sync: a.durable.SyncRestored}
 	var err error
 	if deps.Status, err = a.connect(natsconf.ComponentBackup); err != nil {
 		return err

@@ -35,7 +35,7 @@ type Deps struct {
 	// OnRestored is called after a complete or partial restore, because cached data may now be
 	// stale.
 	OnRestored func(context.Context)
-	// Sync returns when the acknowledged writes to a stream are on disk. It may be nil.
+	// Sync returns when a restored stream is on disk, in a cluster on a majority. It may be nil.
 	Sync func(ctx context.Context, stream string) error
 }
 

@@ -14,6 +14,9 @@ const (
 	syncKind = "sync"
 	// syncTimeout is long enough for an election.
 	syncTimeout = 10 * time.Second
+	// copyTimeout is how long followers may go without copying any of a restored stream. They
+	// retry after 5 to 10 s.
+	copyTimeout = 30 * time.Second
 	// The pause between two rounds doubles from firstRetry to maxRetry.
 	firstRetry = 2 * time.Millisecond
 	maxRetry   = 250 * time.Millisecond
@@ -28,6 +31,8 @@ type Replica struct {
 	Committed uint64 `json:"committed,omitempty"`
 	LastTerm  uint64 `json:"last_term,omitempty"` // term of the last entry in its log
 	LastIndex uint64 `json:"last_index,omitempty"`
+	Group     string `json:"group,omitempty"`  // a restored stream has a new Raft group
+	Stored    uint64 `json:"stored,omitempty"` // last sequence in the stream's own files
 }
 
 // Node is the local server.
@@ -54,9 +59,27 @@ func NewStreams(node Node, p *peers.Peers) *Streams {
 // a cluster, in the Raft log of a majority that includes the leader. While nodes of a version that
 // cannot sync are running, it is enough that all the other nodes have synced.
 func (s *Streams) Sync(ctx context.Context, stream string) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	return s.collect(ctx, stream, &syncVotes{}, syncTimeout)
+}
+
+// SyncRestored is like Sync for a stream that was just restored. nats-server restores it on the
+// leader only, and the followers then copy it outside the Raft log. SyncRestored also waits until
+// a majority has done so, for as long as they make progress.
+func (s *Streams) SyncRestored(ctx context.Context, stream string) error {
+	count := syncVotes{restored: true}
+	for {
+		before := count.copied()
+		err := s.collect(ctx, stream, &count, copyTimeout)
+		if err == nil || ctx.Err() != nil || count.copied() <= before {
+			return err
+		}
+	}
+}
+
+// collect makes the nodes sync until count has a majority.
+func (s *Streams) collect(ctx context.Context, stream string, count *syncVotes, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var count syncVotes
 	backoff := pause.Backoff{First: firstRetry, Max: maxRetry}
 	for {
 		own, err := s.syncLocal(ctx, stream)
@@ -115,8 +138,17 @@ func (s *Streams) others() (capable []string, mixed bool) {
 
 // syncVotes collects the replies to one Sync.
 type syncVotes struct {
-	leader Replica // the first reply of the newest leader, so the target does not move under load
-	synced map[string]Replica
+	leader   Replica // the first reply of the newest leader, so the target does not move under load
+	synced   map[string]Replica
+	restored bool // a replica must also have stored the leader's messages
+}
+
+// copied grows while followers copy the leader's messages, but not with later writes.
+func (v *syncVotes) copied() (n uint64) {
+	for _, r := range v.synced {
+		n += min(r.Stored, v.leader.Stored)
+	}
+	return n
 }
 
 // add reports whether a majority has synced all that the leader had committed. Logs that end in
@@ -127,10 +159,14 @@ func (v *syncVotes) add(node string, r Replica) bool {
 	}
 	v.synced[node] = r
 	if r.Leader && (!v.leader.Leader || r.Term > v.leader.Term) {
+		r.Stored = max(r.Stored, v.leader.Stored) // a new leader may not have copied the stream yet
 		v.leader = r
 	}
 	n := 0
 	for _, r := range v.synced {
+		if v.restored && (r.Group != v.leader.Group || r.Stored < v.leader.Stored) {
+			continue
+		}
 		if r.Term == v.leader.Term && r.LastTerm >= v.leader.LastTerm && r.LastIndex >= v.leader.Committed {
 			n++
 		}

@@ -31,3 +31,37 @@ func TestMajorityCountsOnlyUpToDateLogs(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredStreamNeedsMajorityOfCopies(t *testing.T) {
+	leader := Replica{Leader: true, Quorum: 2, Term: 1, Group: "new", Stored: 100}
+	for name, c := range map[string]struct {
+		others []Replica
+		want   bool
+	}{
+		"one copied":          {[]Replica{{Term: 1, Group: "new"}, {Term: 1, Group: "new", Stored: 100}}, true},
+		"still copying":       {[]Replica{{Term: 1, Group: "new"}, {Term: 1, Group: "new", Stored: 99}}, false},
+		"the replaced stream": {[]Replica{{Term: 1, Group: "old", Stored: 200}}, false},
+		"empty new leader":    {[]Replica{{Leader: true, Quorum: 2, Term: 2, Group: "new"}, {Term: 2, Group: "new"}}, false},
+	} {
+		count := syncVotes{restored: true}
+		got := count.add("leader", leader)
+		for i, r := range c.others {
+			got = count.add(strconv.Itoa(i), r)
+		}
+		if got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyCopyingCountsAsProgress(t *testing.T) {
+	count := syncVotes{restored: true}
+	count.add("leader", Replica{Leader: true, Quorum: 2, Stored: 100})
+	before := count.copied()
+	if count.add("leader", Replica{Leader: true, Quorum: 2, Stored: 150}); count.copied() != before {
+		t.Error("a write to the leader counts as progress")
+	}
+	if count.add("follower", Replica{Stored: 1}); count.copied() <= before {
+		t.Error("a copied message does not count as progress")
+	}
+}

@@ -53,6 +53,7 @@ func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
 			r = durable.Replica{
 				Leader: r.Leader && group.State == server.Leader.String(), Quorum: group.QuorumNeeded,
 				Term: group.Term, Committed: group.Committed, LastTerm: group.PTerm, LastIndex: group.PIndex,
+				Group: own.RaftGroup, Stored: own.State.LastSeq,
 			}
 			// Sync the log first: an entry is removed from it only after it was written to a
 			// block.
