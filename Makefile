@@ -58,7 +58,7 @@ IN_BROWSER := InChromium$$|^Test(PageErrorStates|TabsShareConnection|Hooks|Compr
 VARIANT_TESTS := UnmodifiedBrowserClientsOverTLS ChaosWithSmallReplayCache ClientsWithPostgresDirectory GeneratedClient$$ \
 	FloodOfCluster ClusterExample RoamingClients ApprovalSurvivesFailover EdgesReconnect NodesHandleTheirOwn NodeRemovalThroughEdge \
 	NodeIsNotReadyWithoutReplica ExplicitDefaults HTTPPublishOnEdge AdminAPICoversCluster ClusterAcceptsWritesWithOneFullDisk \
-	TraceContinuesAcrossNodes CommandsWithRemoteServer RestoredDataSurvives
+	TraceContinuesAcrossNodes CommandsWithRemoteServer RestoredDataSurvives RestoreThroughEdge
 VARIANTS  := ^TestChat(Transport|Turns)$$/^sdk6$$|^Test($(subst $() ,|,$(VARIANT_TESTS)))
 # Browser tests that only test-browser runs: older libraries, the small examples, and details of the built-in page.
 BROWSER_ONLY := ^TestPageInChromium$$/^(access|page)$$|^Test(PageErrorStates|(Agents|EventSource|PeerRanges)InChromium|BackendExamples)$$

@@ -1,6 +1,6 @@
 // Package leader retries JetStream requests that only a leader can answer. During an election,
 // which takes 4 to 9 s, they are dropped silently or fail with a temporary error (nats-server
-// 2.15.2). The packages of internal/store and admin use it.
+// 2.15.2).
 package leader
 
 import (

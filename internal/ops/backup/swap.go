@@ -19,7 +19,7 @@ import (
 )
 
 // closedSubject is the prefix of the subject that replaces a stream's subjects while the stream
-// is being swapped. Only beginSwap publishes to it.
+// is being swapped. Only closeStream publishes to it.
 const closedSubject = "backup.closed."
 
 const (
@@ -55,18 +55,10 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	}
 	s := &swap{nc: nc, js: js, config: info.Config}
 	s.config.Metadata = withEpoch(info.Config.Metadata, history.EpochOf(info.Created, info.Config.Metadata))
-	closed := s.config
-	closed.Subjects, closed.SubjectTransform = []string{closedSubject + name}, nil
-	if _, err := js.UpdateStream(ctx, closed); err != nil {
-		return nil, fmt.Errorf("close the stream %s: %w", name, err)
+	if err := s.closeStream(ctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("close the stream %s: %w", name, err), s.reopen(ctx))
 	}
-	// Earlier messages may still be queued. Once this one is acknowledged, they have all been
-	// stored.
-	_, err = js.Publish(ctx, closedSubject+name, nil)
-	if err == nil {
-		err = s.saveCopy(ctx, dir)
-	}
-	if err != nil {
+	if err := s.saveCopy(ctx, dir); err != nil {
 		return nil, errors.Join(err, s.reopen(ctx), s.End())
 	}
 	return s, nil
@@ -183,18 +175,19 @@ const rollbackTimeout = 10 * time.Minute
 var errRollbackFailed = errors.New("rolling back to the previous contents also failed")
 
 // replace deletes the stream, if it exists, and creates it from the output of write. It
-// retries, because the deletion may not have reached the whole cluster yet, or a starting
-// server may have created an empty stream.
+// retries, because the deletion may not have reached the whole cluster yet, a starting
+// server may have created an empty stream, or the node chosen to receive it may be down.
 func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state snapshot.State, write func(*snapshot.Writer) error) error {
 	for attempt := 1; ; attempt++ {
-		if err := s.js.DeleteStream(ctx, config.Name); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
+		if err := s.deleteStream(ctx); err != nil {
 			return fmt.Errorf("delete the stream %s: %w", config.Name, err)
 		}
 		err := s.sendSnapshot(ctx, config, state, write)
 		if err == nil {
 			return s.finalize(ctx, config)
 		}
-		retry := errors.Is(err, snapshot.ErrExists) && attempt < putAttempts || errors.Is(err, snapshot.ErrNotCreated) && attempt < sendAttempts
+		unsent := errors.Is(err, snapshot.ErrExists) || errors.Is(err, snapshot.ErrNotStarted)
+		retry := unsent && attempt < putAttempts || errors.Is(err, snapshot.ErrNotCreated) && attempt < sendAttempts
 		if !retry || !pause.For(ctx.Done(), putRetryDelay) {
 			return err
 		}
@@ -207,7 +200,7 @@ func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 func (s *swap) finalize(ctx context.Context, config jetstream.StreamConfig) error {
 	err := s.awaitGroup(ctx, config)
 	if err == nil {
-		_, err = s.js.UpdateStream(ctx, config)
+		err = s.updateStream(ctx, config)
 	}
 	if err != nil {
 		return fmt.Errorf("settle the stream %s: %w", config.Name, err)
@@ -257,8 +250,7 @@ func (s *swap) sendSnapshot(ctx context.Context, config jetstream.StreamConfig, 
 func (s *swap) reopen(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
-	_, err := s.js.UpdateStream(ctx, s.config)
-	return err
+	return s.updateStream(ctx, s.config)
 }
 
 // End removes the copy of the old stream, unless a failed rollback still needs it.

@@ -28,6 +28,11 @@ var ErrExists = &status.Error{Code: 400, ErrCode: 10130, Description: "a stream 
 // last stream.
 var ErrNotCreated = &status.Error{Code: 500, ErrCode: 10062, Description: "the stream could not be created"}
 
+// ErrNotStarted is returned by Put if no node of a cluster offered to receive the snapshot. The
+// cluster picks one at random, and for minutes after a crash it may pick the node that is down
+// (nats-server 2.15.3, setPreferred).
+var ErrNotStarted = errors.New("no node accepted the stream")
+
 // interestTimeout is how long a new subscription may take to propagate through a cluster.
 const interestTimeout = 3 * time.Second
 
@@ -45,7 +50,7 @@ func Put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, stat
 }
 
 func put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, state State, r io.Reader) error {
-	response, err := apiRequest(ctx, nc, "$JS.API.STREAM.RESTORE."+config.Name, putRequest{config, state})
+	response, err := beginPut(ctx, nc, config, state)
 	if err != nil {
 		return err
 	}
@@ -73,6 +78,20 @@ func put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, stat
 			return err
 		}
 	}
+}
+
+// beginPut asks where to send the snapshot.
+func beginPut(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, state State) (*nats.Msg, error) {
+	if config.Replicas > 1 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, beginTimeout, ErrNotStarted)
+		defer cancel()
+	}
+	response, err := apiRequest(ctx, nc, "$JS.API.STREAM.RESTORE."+config.Name, putRequest{config, state})
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return response, err
 }
 
 // sendChunk sends one chunk and waits for its acknowledgement. It retries on "no responders",
