@@ -119,14 +119,17 @@ func TestPublisherRetriesWhileUnavailable(t *testing.T) {
 func TestPublisherRetryAfterLostAckStoresOnce(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	h.dir.mu.Lock()
-	h.dir.beforeLookup = func(ctx context.Context, _ status.ConversationID) {
-		for h.broadcaster.Stats().Received < 2 && ctx.Err() == nil { // block the first attempt until the second arrives
-			time.Sleep(time.Millisecond)
+	relay, service, first := connectWithoutStream(t), h.service(t), true
+	_, err := relay.Subscribe("status.>", func(m *nats.Msg) { // drops the first acknowledgement
+		reply, err := service.RequestMsgWithContext(t.Context(), &nats.Msg{Subject: m.Subject, Header: m.Header, Data: m.Data})
+		if err == nil && !first {
+			_ = m.Respond(reply.Data)
 		}
-	}
-	h.dir.mu.Unlock()
-	p := newTestPublisher(t, h, broadcaster.PublisherOptions{AttemptTimeout: 200 * time.Millisecond, RetryWait: time.Millisecond})
+		first = false
+	})
+	testkit.Must(t, err)
+	p, err := broadcaster.NewPublisher(relay, broadcaster.PublisherOptions{AttemptTimeout: 200 * time.Millisecond, RetryWait: time.Millisecond})
+	testkit.Must(t, err)
 	ack, err := p.Publish(t.Context(), "c1", status.Message{Category: "engine", Text: "hi"})
 	testkit.Must(t, err)
 	if !ack.Duplicate || ack.Sequence != 1 {
