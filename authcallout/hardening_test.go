@@ -394,9 +394,7 @@ func TestNativeListenerIsolatesInboxes(t *testing.T) {
 func testOwnInbox(t *testing.T, user status.UserID) {
 	addr := addresstest.Free(t)
 	start(t, fixtureOptions{native: addr, opts: authcallout.Options{NativeWebSocket: true}})
-	denied := make(chan error, 10)
-	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, user, time.Hour)), nats.Timeout(testkit.WaitLimit),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { denied <- err }))
+	nc, err := nats.Connect("ws://"+addr, nats.Token(token(t, user, time.Hour)), nats.Timeout(testkit.WaitLimit))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -405,18 +403,15 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 		"_INBOX.>", "_INBOX_alice.>", "_INBOX_edge.>", "_INBOX_operator.>", "_INBOX_key.>", "_INBOX_user.>", "_INBOX_user.alice.>",
 		"_INBOX_user." + string(user) + ".1",
 	} {
+		before := nc.LastError()
 		if _, err := nc.SubscribeSync(subject); err != nil {
 			t.Fatal(err)
 		}
-		if err := nc.Flush(); err != nil {
+		if err := nc.Flush(); err != nil { // a permission error arrives before the PONG
 			t.Fatal(err)
 		}
-		var got error
-		select {
-		case got = <-denied:
-		case <-time.After(200 * time.Millisecond): // no permission error
-		}
-		if want := subject != "_INBOX_user."+string(user)+".1"; (got != nil) != want {
+		got := nc.LastError()
+		if want := subject != "_INBOX_user."+string(user)+".1"; (got != before) != want {
 			t.Errorf("%s: %v, want refused: %v", subject, got, want)
 		}
 	}
