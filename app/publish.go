@@ -28,6 +28,7 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),
 		CheckRun:       a.runs.Check,
+		UsesAttempts:   a.runs.UsesAttempts,
 		Rejections:     &a.rejections,
 		AwaitKeys:      a.awaitKeys,
 		KeptPerSubject: a.engine.Retention().MaxPerSubject,

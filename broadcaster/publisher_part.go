@@ -127,6 +127,9 @@ func (w *partWriter) send(ctx context.Context, text []byte, replace bool) error 
 	if !status.ValidRunID(w.name) {
 		return status.ErrBadRequest.Withf("part %s: use 1 to 256 bytes of text without control characters", status.Quote(w.name))
 	}
+	if replace && !w.run.canReplace { // the server would append the text
+		return status.ErrBadRequest.Withf("run %q does not accept replacements: start it with RunOptions.Replace", w.run.id)
+	}
 	m := status.Message{Category: w.run.category, Text: strings.ToValidUTF8(string(text), string(utf8.RuneError))}
 	_, err := w.run.publish(ctx, m, runFields{Append: w.name, Replace: replace})
 	return err

@@ -77,7 +77,8 @@ type Run struct {
 	c           status.ConversationID
 	id          string
 	category    status.Category
-	attempt     status.Attempt  // 0 if RunOptions has none
+	attempt     status.Attempt // 0 if RunOptions has none
+	canReplace  bool
 	startCtx    context.Context // as given to StartRun
 	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
 	stop        context.CancelCauseFunc
@@ -117,6 +118,7 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	default:
 		r.attempt = state.Attempt
 	}
+	r.canReplace = state.Replace
 	timeout, err := time.ParseDuration(state.Timeout)
 	if err != nil {
 		return nil, fmt.Errorf("run %q: %w", id, err)

@@ -5,6 +5,8 @@ package shorten
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"sort"
 	"unicode/utf8"
@@ -24,12 +26,28 @@ const (
 	ellipsis = "…"
 )
 
-// Request cuts the title, the question's text and the error of a request.
+// Request cuts the title, the question's text and the error of a request. Questions that differ
+// only in what is cut must stay different, so a long one ends with the SHA-256 of its whole text.
+// Cutting a request again changes nothing. The npm and Python libraries produce the same form.
 func Request(r *status.RunRequest) {
 	r.Title, r.Error = Text(r.Title, maxTitleBytes), value(r.Error, maxErrorBytes)
-	if len(r.Text) > maxQuestionBytes {
-		r.Text = Text(r.Text, maxQuestionBytes-len(ellipsis)) + ellipsis
+	if len(r.Text) > maxQuestionBytes+hex.EncodedLen(sha256.Size) {
+		r.Text = Text(r.Text, maxQuestionBytes) + digestOf(r.Text)
 	}
+}
+
+// Question takes a text that Request has left, and returns what users see of it. If that is not
+// all, digest identifies the whole text.
+func Question(text string) (shown, digest string) {
+	if len(text) <= maxQuestionBytes {
+		return text, ""
+	}
+	return Text(text, maxQuestionBytes-len(ellipsis)) + ellipsis, digestOf(text)
+}
+
+func digestOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:])
 }
 
 // Text returns the whole characters in the first maxBytes of s.

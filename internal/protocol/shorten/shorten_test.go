@@ -41,6 +41,12 @@ func FuzzRequest(f *testing.F) {
 		text = strings.Repeat(text, int(repeat))
 		r := status.RunRequest{Title: text, Text: text, Error: []byte("[" + strings.Repeat(string(value)+",", int(repeat)) + "0]")}
 		shorten.Request(&r)
+		again, longer := r, status.RunRequest{Text: text + "."}
+		shorten.Request(&again)
+		if shorten.Request(&longer); again.Text != r.Text || longer.Text == r.Text {
+			t.Errorf("a question of %d bytes loses its identity", len(text))
+		}
+		r.Text, _ = shorten.Question(r.Text)
 		if !strings.HasPrefix(text, r.Title) || !utf8.ValidString(r.Title+r.Text) || len(r.Title) > 512 || len(r.Text) > 4096 ||
 			r.Text != text && !strings.HasSuffix(r.Text, "…") || len(r.Error) > 4096 || !json.Valid(r.Error) {
 			t.Errorf("%+v", r)

@@ -15,10 +15,6 @@ import (
 // A run has one current attempt, and only that attempt's worker may write. A start with a higher
 // attempt is an event, which first drains the statuses of the previous one. See ADR 0035.
 
-// restartRevGap is added to the rev by a restart. Viewers reload a run whose rev jumps, also those
-// of release db59649, which would otherwise append the new text to the old.
-const restartRevGap = 2
-
 // maxDropped bounds record.Dropped. Questions beyond it are forgotten, in no particular order.
 const maxDropped = 1024
 
@@ -75,29 +71,12 @@ func (o *owner) startAgain(ctx context.Context, r *run, c call) error {
 		return o.restart(r, req, o.permitFor(ctx, c))
 	case max(req.Attempt, 1) < rec.attempt():
 		return checkAttempt(rec.Run, req.Attempt)
-	case req.Worker == "", isRetry, rec.State.Ended():
+	case isRetry, rec.State.Ended():
 		return nil
-	case rec.Worker != "":
+	case req.Worker != "" && rec.Worker != "":
 		return status.ErrAttemptTaken.Withf("another worker has started attempt %d of run %q: stop, or start a higher attempt", req.Attempt, rec.ID)
 	}
-	return o.claim(r, req, o.permitFor(ctx, c))
-}
-
-// claim gives the current attempt to the first worker that asks for it. Whoever enqueued the job
-// may have started the run before.
-func (o *owner) claim(r *run, req status.RunRequest, authorize permit) error {
-	if statusErr := authorize.check(); statusErr != nil {
-		return statusErr
-	}
-	rec := r.rec
-	rec.Attempt, rec.Worker = req.Attempt, req.Worker
-	if err := o.writeRecord(r, &rec, authorize); err != nil {
-		return err
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	r.rec = rec
-	return nil
+	return o.join(r, req, o.permitFor(ctx, c))
 }
 
 func (o *owner) restart(r *run, req status.RunRequest, authorize permit) error {
@@ -110,24 +89,21 @@ func (o *owner) restart(r *run, req status.RunRequest, authorize permit) error {
 			return err
 		}
 	}
-	if statusErr := o.reserveRestart(r, next.Exclusive, req); statusErr != nil {
+	if statusErr := o.reserveStart(r, next.Exclusive, req); statusErr != nil {
 		return statusErr
 	}
-	err := o.commit(r, event{
-		Kind: eventRestarted, Rev: r.rec.Rev + restartRevGap, Attempt: req.Attempt, Resume: req.Resume,
-		Title: next.Title, Cancelable: &next.Cancelable, Exclusive: next.Exclusive, start: &req,
-	}, authorize)
-	o.mu.Lock()
-	r.reopeningAs = ""
-	o.mu.Unlock()
+	e := next.settingsEvent(eventRestarted)
+	e.Attempt, e.Resume = req.Attempt, req.Resume
+	err := o.commitStart(r, e, req, authorize)
 	if err == nil && generation != r.generation {
 		o.purgeText(r, generation)
 	}
 	return err
 }
 
-// reserveRestart checks the limits of a restart, and keeps other runs from taking its label.
-func (o *owner) reserveRestart(r *run, label string, req status.RunRequest) *status.Error {
+// reserveStart checks the limits for another start of the run, and keeps other runs from taking
+// its label until commitStart returns.
+func (o *owner) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	statusErr := o.checkExclusive(r.c, label, req)
@@ -175,19 +151,20 @@ func (r record) restarted(req status.RunRequest, e event) record {
 			delete(dropped, key)
 		}
 	}
-	for id, q := range r.Questions {
-		key, sum := questionHashes(id, q)
+	for id := range r.Questions {
+		key, sum := r.questionHashes(id)
 		if earlier, ok := dropped[key]; ok && earlier != sum {
 			sum = 0
 		}
 		dropped[key] = sum
 	}
-	r.Questions, r.Dropped = nil, dropped
+	r.Questions, r.Digests, r.Dropped = nil, nil, dropped
 	return r
 }
 
-func questionHashes(id string, q status.Question) (key, sum uint32) {
-	content, _ := strictjson.Encode([]any{q.Text, q.Options, decodeJSON(q.Metadata)}) // validated before
+func (r record) questionHashes(id string) (key, sum uint32) {
+	q := r.Questions[id]
+	content, _ := strictjson.Encode([]any{q.Text + r.Digests[id], q.Options, decodeJSON(q.Metadata)}) // validated before
 	return crc32.ChecksumIEEE([]byte(id)), max(crc32.ChecksumIEEE(content), 1)
 }
 
@@ -195,7 +172,7 @@ func questionHashes(id string, q status.Question) (key, sum uint32) {
 // seen is the attempt that the user saw, or 0 if the client does not say.
 func (r record) checkSeen(id string, seen status.Attempt) *status.Error {
 	q := r.Questions[id]
-	key, sum := questionHashes(id, q)
+	key, sum := r.questionHashes(id)
 	switch earlier, reused := r.Dropped[key]; {
 	case seen != 0 && seen < q.Attempt:
 		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: attempt %d has asked again", id, seen, q.Attempt)
@@ -212,7 +189,6 @@ func (o *owner) beginAttempt(r *run, before status.RunState) {
 		o.reject(r.c, f, checkAttempt(r.rec.Run, f.attempt))
 	}
 	r.deferred, r.closing, r.interruption = nil, false, ""
-	r.timeout, r.exclusive = durationOr(r.rec.Timeout, defaultTimeout), r.rec.Exclusive
 	if before.Ended() {
 		r.seq = min(r.seq, o.lastSeq) // STATUS may have been re-created since the end
 		o.reopen(r)

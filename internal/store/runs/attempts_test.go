@@ -136,6 +136,28 @@ func TestAnswerCountsOnlyForTheQuestionSeen(t *testing.T) {
 	s.do("alice", nil, `{"op":"answer","run":"r","question":"q","value":1,"attempt":2}`)
 }
 
+func TestLongQuestionsDoNotShareAnAnswer(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for _, size := range []int{4094, 4100, 5000, 500_000} {
+		ask := func(want *status.Error, attempt int, end string) status.Question {
+			t.Helper()
+			return s.do("", want, `{"op":"ask","run":%d,"attempt":%d,"question":"q","text":%q}`, size, attempt, strings.Repeat("x", size)+end).Questions["q"]
+		}
+		s.do("", nil, `{"op":"start","run":%d}`, size)
+		ask(nil, 1, "staging")
+		s.do("alice", nil, `{"op":"answer","run":%d,"question":"q","value":"yes"}`, size)
+		s.restart()
+		s.do("", nil, `{"op":"start","run":%d,"attempt":2,"resume":true}`, size)
+		ask(status.ErrQuestionExists, 2, "production")
+		if q := ask(nil, 2, "staging"); q.Answer == nil || q.Text != strings.Repeat("x", 4093)+"…" {
+			t.Errorf("the same question of %d bytes: %d bytes, answer %v", size, len(q.Text), q.Answer)
+		}
+		s.do("", nil, `{"op":"start","run":%d,"attempt":3}`, size)
+		ask(nil, 3, "production")
+		s.do("alice", status.ErrQuestionClosed, `{"op":"answer","run":%d,"question":"q","value":"yes"}`, size)
+	}
+}
+
 func TestIfNewest(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	start := func(want *status.Error, run, newest string, attempt int) {

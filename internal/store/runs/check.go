@@ -31,6 +31,12 @@ func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status
 	return statusErr
 }
 
+// UsesAttempts reports whether the run exists and was started with an attempt.
+func (s *Service) UsesAttempts(ctx context.Context, c status.ConversationID, run string) (bool, *status.Error) {
+	rec, _, statusErr := s.readRecord(ctx, c, run)
+	return rec.Attempt != 0, statusErr
+}
+
 // readRecord reads a run's record from storage, on any node.
 func (s *Service) readRecord(ctx context.Context, c status.ConversationID, run string) (rec record, started bool, statusErr *status.Error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

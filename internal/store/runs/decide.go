@@ -2,6 +2,7 @@ package runs
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -32,7 +33,7 @@ func decide(rec record, c call, maxQuestions int) (*event, error) {
 	case runop.End:
 		return decideEnd(rec, c.Request)
 	case runop.Ask:
-		return decideAsk(rec, c.Request, maxQuestions)
+		return decideAsk(rec, c.Request, c.TextDigest, maxQuestions)
 	case runop.Cancel:
 		return decideCancel(rec, c.User)
 	case runop.Answer:
@@ -52,11 +53,12 @@ func decideEnd(rec record, req status.RunRequest) (*event, error) {
 	return &event{Kind: eventEnded, State: req.State, Error: req.Error, Result: req.Result}, nil
 }
 
-func decideAsk(rec record, req status.RunRequest, maxQuestions int) (*event, error) {
+func decideAsk(rec record, req status.RunRequest, digest string, maxQuestions int) (*event, error) {
 	expires := time.Now().UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
-	e := &event{Kind: eventAsked, Question: req.Question, Text: req.Text, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
+	e := &event{Kind: eventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
 	q, asked := rec.Questions[req.Question]
-	switch same := asked && q.Text == req.Text && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
+	sameText := q.Text == req.Text && cmp.Or(rec.Digests[req.Question], digest) == digest
+	switch same := asked && sameText && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
 	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested: // an earlier attempt ended
 		return e, nil
 	case same:

@@ -27,13 +27,12 @@ func (r *run) newPendingStatus(cat status.Category, fields status.RunFields, id 
 	f = &pendingStatus{category: cat, size: len(data), attempt: r.rec.laterAttempt()}
 	f.part, f.text, statusErr = fields.Delta()
 	switch replace := string(fields.Raw("replace")); {
+	case !r.rec.Replace: // the field is the publisher's own data
 	case f.part == "", replace == "", replace == "false":
-	case replace == "true" && r.rec.Replace:
-		f.replace = true
-	case r.rec.Replace:
-		statusErr = status.ErrBadRequest.Withf("replace is %s: use true or false", status.Quote(replace))
 	case replace == "true":
-		statusErr = status.ErrBadRequest.Withf(`run %q does not accept replacements: start it with "replace":true`, r.id)
+		f.replace = true
+	default:
+		statusErr = status.ErrBadRequest.Withf("replace is %s: use true or false", status.Quote(replace))
 	}
 	f.identify(id, data)
 	if cat == "progress" && f.part == "" {

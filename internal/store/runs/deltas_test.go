@@ -65,8 +65,23 @@ func TestReplacementsInFlightDoNotAddUp(t *testing.T) {
 func TestReplaceNeedsOptIn(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
-	s.replace(status.ErrBadRequest, "a", "1", "x")
-	s.wantText("r", "a", "")
+	for i, own := range []string{`"all"`, `true`, `{"a":1}`} {
+		s.check(own, s.publish("engine", `{"replace":`+own+","+delta("r", "a", fmt.Sprint(i), "x")[1:]), nil)
+	}
+	s.restart()
+	s.wantText("r", "a", "xxx")
+}
+
+func TestRepeatedStatusMayHaveOtherMetadata(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	for elapsed := range 2 {
+		s.check("a retry", s.publish("info", fmt.Sprintf(`{"run":"r","id":"1","text":"Built","metadata":{"ms":%d}}`, elapsed)), nil)
+	}
+	s.check("other text", s.publish("info", `{"run":"r","id":"1","text":"Deployed"}`), status.ErrRunIDReused)
+	if got := s.stored("r"); len(got) != 2 {
+		t.Errorf("want the start and one status, got %+v", got)
+	}
 }
 
 func TestTextCutAtAnyUTF16Unit(t *testing.T) {

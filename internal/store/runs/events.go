@@ -85,7 +85,7 @@ func EventKinds() []string {
 }
 
 func (o *owner) notify(r *run, e event, state status.RunState) error {
-	if o.deps.OnEvent == nil {
+	if o.deps.OnEvent == nil || e.Kind == eventUpdated { // receivers of all events expect only EventKinds
 		return nil
 	}
 	metadata, err := strictjson.Encode(e)
@@ -169,13 +169,15 @@ func (o *owner) publishPending(r *run, rec record) (err error) {
 // setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
 func (o *owner) setRecord(r *run, rec record) {
 	before, restarted := r.state, rec.attempt() != r.rec.attempt()
+	newTimeout := rec.Timeout != r.rec.Timeout
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})
+	r.timeout, r.exclusive = durationOr(rec.Timeout, defaultTimeout), rec.Exclusive
 	o.update(r.entry, func() { r.state, r.keepFor = rec.State, rec.KeepFor })
 	if restarted {
 		o.beginAttempt(r, before)
 	}
-	if (r.state != before || restarted) && o.lastTick.Load() != 0 { // after recovery, every run has a grace period
+	if (r.state != before || restarted || newTimeout) && o.lastTick.Load() != 0 { // after recovery, every run has a grace period
 		o.recordActivity(r, time.Now())
 	}
 	if left, e := o.remaining(r); e != nil {

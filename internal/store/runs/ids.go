@@ -76,8 +76,8 @@ func (r *recentIDs) load(pairs, sums []byte) {
 }
 
 // identify sets the hashes of the message ID and of the content. The content is a delta's part
-// and text, or another status's text and metadata. A retry may differ in its timestamp, field
-// order and escapes.
+// and text, or another status's text. A retry may differ in everything else, such as the elapsed
+// time in its metadata.
 func (p *pendingStatus) identify(id string, payload []byte) {
 	if id == "" {
 		return
@@ -89,12 +89,9 @@ func (p *pendingStatus) identify(id string, payload []byte) {
 		content[len(p.part)] = '='
 	}
 	if p.part == "" {
-		var s struct {
-			Text     string
-			Metadata map[string]any `json:",omitempty"`
-		}
+		var s struct{ Text string }
 		_ = json.Unmarshal(payload, &s) // already validated
-		content, _ = json.Marshal(s)
+		content = append(content, s.Text...)
 	}
 	p.id, p.sum = h.Sum64(), max(crc32.ChecksumIEEE(content), 1)
 }

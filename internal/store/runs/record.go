@@ -35,6 +35,9 @@ type record struct {
 	// Dropped maps the hash of each question id that a restart removed to the hash of its content,
 	// or to 0 if the id has had several.
 	Dropped map[uint32]uint32 `json:"dropped,omitempty"`
+	// Digests identifies the whole text of each question whose text is cut. Release 59c6670 stored
+	// none.
+	Digests map[string]string `json:"digests,omitempty"`
 	// KeepFor is Options.MaxAge at the end of the run.
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 }
@@ -83,6 +86,7 @@ type chunk struct {
 const (
 	eventStarted   = "started"
 	eventRestarted = "restarted"
+	eventUpdated   = "updated"
 	eventCancel    = "cancel_requested"
 	eventAsked     = "asked"
 	eventAnswered  = "answered"
@@ -110,15 +114,24 @@ type event struct {
 	Attempt    status.Attempt  `json:"attempt,omitempty"` // only after the first
 	Resume     bool            `json:"resume,omitempty"`
 	Exclusive  string          `json:"exclusive,omitempty"`
+	Replace    bool            `json:"replace,omitempty"`
+	TextDigest string          `json:"text_digest,omitempty"` // only if Text is cut
 
 	// These are not published.
 	key   string             // the key that acts for User
-	start *status.RunRequest // the request that restarts the run
+	start *status.RunRequest // the request that restarts or updates the run
 }
 
 // apply returns the record after the event. It does not modify r's questions.
 func (r record) apply(e event) record {
-	if e.start != nil {
+	switch {
+	case e.TextDigest != "":
+		digests := map[string]string{e.Question: e.TextDigest}
+		maps.Copy(digests, r.Digests)
+		r.Digests = digests
+	case e.start != nil && e.Kind == eventUpdated:
+		r = r.joined(*e.start)
+	case e.start != nil:
 		r = r.restarted(*e.start, e)
 	}
 	r.Interrupted = e.Rev >= r.Rev+interruptRevGap
@@ -161,6 +174,8 @@ func (e event) statusText() string {
 		return "Run started"
 	case eventRestarted:
 		return "Run restarted"
+	case eventUpdated:
+		return "Run updated"
 	case eventCancel:
 		return "Cancellation requested"
 	case eventAsked:

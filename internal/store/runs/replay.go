@@ -22,7 +22,7 @@ type replay struct {
 	after    uint64 // sequence of STATUS up to which the record and the chunks are complete
 	missing  int    // bytes of acknowledged text that were not found so far
 	found    []replayedStatus
-	outdated bool // STATUS has a restart that the record lacks, which cannot be replayed
+	outdated bool // STATUS has a restart or an update that the record lacks, which cannot be replayed
 }
 
 // replayedStatus is a run's status read back from STATUS.
@@ -102,7 +102,7 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
 		var m struct{ Metadata *event }
 		if json.Unmarshal(data, &m) == nil && m.Metadata != nil {
-			p.outdated = p.outdated || m.Metadata.Kind == eventRestarted && m.Metadata.Rev > p.record.Rev
+			p.outdated = p.outdated || (m.Metadata.Kind == eventRestarted || m.Metadata.Kind == eventUpdated) && m.Metadata.Rev > p.record.Rev
 			p.found = append(p.found, replayedStatus{&pendingStatus{}, seq, m.Metadata})
 		}
 		return

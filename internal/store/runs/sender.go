@@ -42,6 +42,8 @@ type call struct {
 	Conversation status.ConversationID `json:"conversation"`
 	Sender
 	Request status.RunRequest `json:"request"`
+	// TextDigest identifies the whole text of a question that Request holds only the beginning of.
+	TextDigest string `json:"text_digest,omitempty"`
 	// Conversations replaces Conversation for roleFeed.
 	Conversations []status.ConversationID `json:"conversations,omitempty"`
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -244,7 +245,9 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender
 	if request.User != "" {
 		return s.doForUser(ctx, c, sender.Key, request)
 	}
-	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request})
+	var digest string
+	request.Text, digest = shorten.Question(request.Text)
+	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request, TextDigest: digest})
 }
 
 // End executes an operator's end request, which applies to whichever attempt is current.

@@ -23,7 +23,7 @@ func (o *owner) start(ctx context.Context, c call) (any, error) {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
 	if rec := r.rec; rec.Rev == 0 {
-		err = o.commit(r, event{Kind: eventStarted, Title: rec.Title, Cancelable: &rec.Cancelable, Exclusive: rec.Exclusive}, o.permitFor(ctx, c))
+		err = o.commit(r, rec.settingsEvent(eventStarted), o.permitFor(ctx, c))
 	}
 	if err == nil && !added {
 		err = o.startAgain(ctx, r, c)
@@ -68,30 +68,6 @@ func (o *owner) findOrAdd(c call) (e *entry, added bool, statusErr *status.Error
 	e.size, e.run = runOverhead, newRun(e, rec)
 	o.add(e)
 	return e, true, nil
-}
-
-// withSettings returns the record with the settings that a start request gives.
-func (r record) withSettings(req status.RunRequest) record {
-	if req.Title != "" {
-		r.Title = req.Title
-	}
-	if req.Timeout != "" {
-		r.Timeout = durationOr(req.Timeout, defaultTimeout).String()
-	}
-	if req.Cancelable != nil {
-		r.Cancelable = *req.Cancelable
-	}
-	if req.Controllers != nil {
-		r.Controllers = req.Controllers
-	}
-	if req.Metadata != nil {
-		r.Metadata = req.Metadata
-	}
-	if req.Exclusive != "" {
-		r.Exclusive = req.Exclusive
-	}
-	r.Replace, r.Worker = r.Replace || req.Replace, req.Worker
-	return r
 }
 
 // checkOpenRuns returns an error unless the conversation may have another open run. The caller

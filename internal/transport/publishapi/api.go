@@ -53,6 +53,8 @@ type Options struct {
 	// CheckRun returns the error with which a run would reject the content of a normalized status.
 	// It is called before any status of an array is stored. Default: none.
 	CheckRun func(context.Context, status.ConversationID, status.Category, []byte) *status.Error
+	// UsesAttempts reports whether a run exists and was started with an attempt. Default: always.
+	UsesAttempts func(ctx context.Context, c status.ConversationID, run string) (bool, *status.Error)
 	// AwaitKeys, if set, is called before each burst. It returns an error if this node may have
 	// missed a key revocation.
 	AwaitKeys func(context.Context) *status.Error

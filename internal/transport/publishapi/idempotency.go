@@ -116,6 +116,9 @@ func (p *publication) findProgress() (progress, *status.Error) {
 
 // skip counts the next status as a duplicate of the one that an earlier attempt has stored.
 func (p *publication) skip(earlier progress, runSum string) *status.Error {
+	if p.lookupErr != nil {
+		return p.lookupErr
+	}
 	if stored := earlier.sums[p.stored]; stored != "" && stored != runSum {
 		p.stored, p.duplicates, p.sequence = 0, 0, 0 // any earlier status may differ
 		return errContentMismatch

@@ -41,6 +41,10 @@ type publication struct {
 	permitted    status.Category // the last category that passed the permission check
 	epoch        string
 
+	lookedUp   string // the last run that was passed to Options.UsesAttempts
+	ownAttempt bool   // that run has no attempts
+	lookupErr  *status.Error
+
 	statusesRead int         // statuses read so far
 	runSum       uint32      // checksum of the statuses that name a run
 	pending      []*nats.Msg // checked, but not sent yet
@@ -154,7 +158,9 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 			return refusal
 		}
 	}
-	p.setRunHeaders(m)
+	if p.setRunHeaders(m); p.lookupErr != nil {
+		return p.lookupErr
+	}
 	p.statusesRead++
 	p.pending, p.positions = append(p.pending, m), append(p.positions, position)
 	return nil

@@ -3,6 +3,7 @@ package publishapi
 import (
 	"hash/crc32"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -24,15 +25,24 @@ var errContentMismatch = status.ErrRunIDReused.Withf("the Idempotency-Key belong
 // The payload's syntax must be valid.
 func (p *publication) scopeKey(payload []byte) {
 	if p.key != "" && !p.keyScoped && p.format != formatSingle {
-		p.key += laterAttempt(status.RunFieldsOf(httpapi.TrimJSON(payload)))
+		p.key += p.laterAttempt(status.RunFieldsOf(httpapi.TrimJSON(payload)))
 	}
 	p.keyScoped = true
 }
 
-// laterAttempt returns a suffix for a run's status that names an attempt after the first.
-func laterAttempt(fields status.RunFields) string {
+// laterAttempt returns a suffix for a run's status that names an attempt after the first. In a run
+// without attempts, the field is the publisher's own data. A failed lookup sets p.lookupErr.
+func (p *publication) laterAttempt(fields status.RunFields) string {
 	var attempt status.Attempt
 	if raw := fields.Raw("attempt"); fields.Run == "" || raw == nil || attempt.UnmarshalJSON(raw) != nil || attempt < 2 {
+		return ""
+	}
+	if uses := p.api.opts.UsesAttempts; uses != nil && p.lookupErr == nil && fields.Run != p.lookedUp {
+		var fenced bool
+		fenced, p.lookupErr = uses(p.ctx, p.conversation, fields.Run)
+		p.lookedUp, p.ownAttempt = strings.Clone(fields.Run), !fenced
+	}
+	if p.ownAttempt {
 		return ""
 	}
 	return "#" + strconv.Itoa(int(attempt))
@@ -55,7 +65,7 @@ func (p *publication) setRunHeaders(m *nats.Msg) {
 
 func (p *publication) addToRunSum(fields status.RunFields) string {
 	part, text, _ := fields.Delta() // the run service rejects invalid deltas
-	text += laterAttempt(fields)
+	text += p.laterAttempt(fields)
 	p.runSum = crc32.Update(p.runSum, crc32.IEEETable, []byte(fields.Run+" "+part+" "+text+"\n"))
 	return strconv.FormatUint(uint64(p.runSum), 36)
 }
