@@ -52,6 +52,20 @@ func (s runsServer) public(token string) adminCaller {
 	return adminCaller{s.app.Endpoints().HTTP + "/v1/conversations", token, s.operator.client}
 }
 
+// postStatuses publishes to the conversation "c" with one more header, and returns the HTTP status.
+func (s runsServer) postStatuses(t *testing.T, body io.Reader, header, value string) int {
+	r, _ := http.NewRequest(http.MethodPost, s.service.base+"/c/statuses", body) // the URL is valid
+	r.Header.Set("Authorization", "Bearer "+s.service.token)
+	r.Header.Set(header, value)
+	response, err := s.service.client.Do(r)
+	if err != nil {
+		t.Error(err)
+		return 0
+	}
+	defer response.Body.Close()
+	return response.StatusCode
+}
+
 // poll starts a long poll, and returns a channel for its status and body.
 func poll(t *testing.T, c adminCaller, path string) <-chan string {
 	done := make(chan string, 1)

@@ -129,3 +129,16 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 		service.want(t, "POST /c/statuses", delta(`"tpyo"`, `,"text":""`), 400, "is not found")
 	})
 }
+
+func TestOwnAttemptFieldDoesNotChangeIdempotencyKey(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{})
+	s.service.want(t, "PUT /c/runs/r", "", 200, "")
+	for _, try := range []string{"1", "2"} {
+		body := `[{"category":"engine","run":"r","append":"a","text":"once","attempt":` + try + `}]`
+		if code := s.postStatuses(t, strings.NewReader(body), "Idempotency-Key", "k"); code != 200 {
+			t.Errorf("try %s: %d", try, code)
+		}
+	}
+	s.alice.want(t, "GET /c/runs/r", "", 200, `"a":"once"`)
+}

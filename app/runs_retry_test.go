@@ -90,6 +90,20 @@ func TestRunLibraryRetries(t *testing.T) {
 		}
 	})
 
+	t.Run("long questions differ by their ends", func(t *testing.T) {
+		run, plan := begin(t, "plan", broadcaster.RunOptions{}, "x"), strings.Repeat("é", 100_000)
+		s.service.want(t, "PUT /c/runs/plan/questions/q", `{"text":"`+plan+`staging"}`, 200, "é…")
+		for end, want := range map[string]error{"staging": nil, "production": status.ErrQuestionExists} {
+			_, err := run.AskWithoutWaiting(t.Context(), broadcaster.Question{ID: "q", Text: plan + end})
+			wantErr(t, err, want)
+		}
+	})
+
+	t.Run("a replacement needs the option", func(t *testing.T) {
+		wantErr(t, begin(t, "plain", broadcaster.RunOptions{}, "draft").Replace("a", "final"), status.ErrBadRequest)
+		s.alice.want(t, "GET /c/runs/plain", "", 200, `"a":"draft"`)
+	})
+
 	t.Run("a cancelled run is not retried", func(t *testing.T) {
 		begin(t, "cancelled", broadcaster.RunOptions{Attempt: 1}, "x")
 		s.alice.want(t, "POST /c/runs/cancelled/cancel", "[]", 200, "")

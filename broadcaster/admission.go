@@ -56,7 +56,8 @@ func (in *intake) admit(r *rawSubmission) bool {
 		used -= used / 8
 	}
 	switch {
-	case used > limit && canReply, canReply && !light && in.backlog.Rejects(conversation, now):
+	case used > limit && canReply:
+		b.reportRawLoss(r)
 		b.rejecter.add(r.target, r.reply)
 		b.overload.Report(1, 0, in.backlog.Longest)
 		return false
@@ -67,7 +68,7 @@ func (in *intake) admit(r *rawSubmission) bool {
 	all := slices.Concat(r.reply, r.header, r.data)
 	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{
 		Value: waitingSubmission{r.target, all, int32(len(r.reply)), int32(len(r.reply) + len(r.header)), b.hold(r.conversation, r.category)},
-		Bytes: len(all) + waitingOverhead, Arrived: now, Rejectable: canReply && isStatus, Light: light,
+		Bytes: len(all) + waitingOverhead, Arrived: now, Light: light,
 	})
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
@@ -114,20 +115,15 @@ func (in *intake) serveBacklog() {
 func (in *intake) releaseTurn() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	now, rejected, delayed := time.Now(), 0, false
-	in.backlog.Take(now, func(e *flow.Entry[waitingSubmission], expired bool) {
+	now, delayed := time.Now(), false
+	in.backlog.Take(func(e *flow.Entry[waitingSubmission]) {
 		r := e.Value.raw()
-		if expired {
-			in.b.rejecter.add(r.target, r.reply)
-			rejected++
-			return
-		}
 		r.refusal = e.Value.release()
 		delayed = delayed || now.Sub(e.Arrived) > flow.LongWait
 		in.enqueue(r)
 	})
-	if delayed || rejected > 0 {
-		in.b.overload.Report(rejected, 0, in.backlog.Longest)
+	if delayed {
+		in.b.overload.Report(0, 0, in.backlog.Longest)
 	}
 	in.backlogChanged()
 }

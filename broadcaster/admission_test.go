@@ -170,7 +170,9 @@ type stalledRuns struct {
 	lost   atomic.Uint64
 }
 
-func (r *stalledRuns) Lost(status.ConversationID, []byte) { r.lost.Add(1) }
+func (r *stalledRuns) Lost(status.ConversationID, status.Category, *nats.Msg, *status.Error) {
+	r.lost.Add(1)
+}
 
 func (r *stalledRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
 	<-r.resume

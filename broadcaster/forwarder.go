@@ -55,7 +55,7 @@ func (f *forwarder) tryForward(r *rawSubmission) bool {
 		return b.send(r.ingest, reply, func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
 	})
 	if refusal != nil {
-		b.reject(r.subject, string(r.reply), r.data, refusal)
+		b.reject(r, refusal)
 	}
 	return true
 }

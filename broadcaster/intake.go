@@ -112,7 +112,7 @@ func (in *intake) receive(m *inproc.Msg) {
 func (in *intake) drop(r *rawSubmission) {
 	in.b.counts.dropped.Add(1)
 	in.b.reportOverload(r)
-	in.b.reportLoss(r.subject, unsafeString(r.reply), r.data)
+	in.b.reportRawLoss(r)
 	in.b.overload.Report(0, 1, func() string { return cmp.Or(in.backlog.Longest(), string(r.conversation)) })
 }
 

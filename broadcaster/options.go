@@ -17,7 +17,7 @@ type Options struct {
 	// Workers is the number of goroutines that validate statuses. All statuses of a conversation
 	// use the same worker, which preserves their order. Default 4.
 	Workers int
-	// QueueLength is how many statuses per worker may wait for a directory lookup. Default 1024.
+	// QueueLength is how many statuses per worker may wait for a directory lookup. Default 32768.
 	QueueLength int
 	// MaxPendingBytes separately limits the data waiting for the stream, for the workers and for
 	// the directory. Statuses above the limit are rejected with status.ErrOverloaded. Those that
@@ -60,7 +60,7 @@ type Options struct {
 func DefaultOptions() Options {
 	return Options{
 		Workers:         4,
-		QueueLength:     1024,
+		QueueLength:     32768,
 		MaxPendingBytes: 64 << 20,
 		MaxInFlight:     384,
 		Undelivered:     func() int { return 0 },

@@ -14,6 +14,8 @@ const (
 	// maxConcurrentLookups limits concurrent directory lookups, so that services publishing to
 	// unknown conversations cannot starve the lookups for clients.
 	maxConcurrentLookups = 4
+	// maxParkedConversations limits the lookups of one worker, each of which has a goroutine.
+	maxParkedConversations = 4096
 	// lookupTimeout limits a directory lookup, including the wait for a free slot.
 	lookupTimeout = 5 * time.Second
 )
@@ -66,7 +68,7 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 	case err != nil || !isWaiting && b.dir.Remembers(id) && !b.mayFindCategory(id, cat):
 		b.process(m, b.dir.Categories)
 		return
-	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers:
+	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers, !isWaiting && len(p.queues) >= maxParkedConversations:
 		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}

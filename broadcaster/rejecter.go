@@ -56,7 +56,7 @@ func (j *rejecter) run() {
 				j.b.reportOverload(r)
 				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out
 			} else {
-				j.b.reject(r.subject, string(r.reply), nil, errOverloaded)
+				j.b.reject(r, errOverloaded)
 			}
 		}
 		_ = out.Flush()

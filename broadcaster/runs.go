@@ -1,7 +1,6 @@
 package broadcaster
 
 import (
-	"bytes"
 	"strings"
 	"time"
 
@@ -28,30 +27,6 @@ type Runs interface {
 type msgRequester interface {
 	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
 }
-
-// lossReceiver is an optional interface that Runs may implement. Lost takes the normalized payload
-// of a delta that was dropped without its worker's knowledge, and must not wait for storage.
-type lossReceiver interface {
-	Lost(c status.ConversationID, payload []byte)
-}
-
-// reportLoss keeps a run from completing without a valid delta that is not stored. A publisher
-// with a reply subject learns of that itself.
-func (b *Broadcaster) reportLoss(subject, reply string, data []byte) {
-	runs, ok := b.opts.Runs.(lossReceiver)
-	if !ok || reply != "" || !mayBeDelta(data) {
-		return
-	}
-	c, cat, err := status.ParseSubmitSubject(subject)
-	if err != nil {
-		return
-	}
-	if stored, err := status.Normalize(data, cat, time.Now()); err == nil {
-		runs.Lost(c, stored.Data)
-	}
-}
-
-func mayBeDelta(payload []byte) bool { return bytes.Contains(payload, []byte("append")) }
 
 // parse is like status.ParseSubmitSubject, but also accepts status.RunRequests as the category.
 func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Category, error) {

@@ -165,17 +165,17 @@ func originalSubject(subject string) string {
 }
 
 // reject sends the error to the publisher, or logs it if there is no usable reply subject.
-func (b *Broadcaster) reject(subject, reply string, data []byte, refusal *status.Error) {
-	b.rejectMsg(&nats.Msg{Subject: subject, Reply: reply, Data: data}, refusal)
+func (b *Broadcaster) reject(r *rawSubmission, refusal *status.Error) {
+	b.rejectMsg(r.copy().Msg, refusal)
 }
 
-// rejectMsg is like reject, for a message whose headers may identify its publisher.
+// rejectMsg is like reject, for a parsed message.
 func (b *Broadcaster) rejectMsg(m *nats.Msg, refusal *status.Error) {
-	subject, reply, data := m.Subject, m.Reply, m.Data
+	subject, reply := m.Subject, m.Reply
 	b.counts.countRejection(refusal)
 	b.reportRejection(m, refusal)
 	if refusal.Retryable() {
-		b.reportLoss(subject, reply, data)
+		b.reportLoss(m, refusal)
 	}
 	if !isAllowedReplySubject(reply) {
 		b.counts.unanswered.Add(1)

@@ -47,7 +47,7 @@ func (w *worker) process(c *chunk) {
 		switch {
 		case b.tasks.Context().Err() != nil: // Stop timed out
 		case r.refusal != nil, b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
-			b.reject(r.subject, string(r.reply), r.data, cmp.Or(r.refusal, errOverloaded))
+			b.reject(r, cmp.Or(r.refusal, errOverloaded))
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()

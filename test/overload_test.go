@@ -107,7 +107,7 @@ func (f *flood) publish(t *testing.T, count, bytes int, wantReplies bool) {
 	}
 }
 
-// untilRejected keeps the backlog growing, on a machine of any speed, until a status is rejected.
+// untilRejected keeps the backlog growing, on a machine of any speed, until its memory is used up.
 func (f *flood) untilRejected(t *testing.T) {
 	t.Helper()
 	for start := time.Now(); time.Since(start) < testkit.WaitLimit; time.Sleep(time.Millisecond) {
@@ -115,7 +115,7 @@ func (f *flood) untilRejected(t *testing.T) {
 		if rejected > 0 {
 			return
 		}
-		f.publish(t, min(50*int(time.Since(start).Milliseconds()), 150_000)-open, 150, true)
+		f.publish(t, min(20*int(time.Since(start).Milliseconds()), 50_000)-open, 1800, true)
 	}
 	t.Fatal("no status was rejected")
 }

@@ -3,7 +3,7 @@
 //
 //	status ─▶ Window open, or light sender (Meter) ─▶ stream ─▶ fan-out
 //	   └────▶ Backlog ─▶ in turn, when the Window opens  │         │
-//	             └─────▶ rejected, in a flood            └─ Window ◀┘
+//	             └─────▶ rejected, if it is full         └─ Window ◀┘
 //
 // Pressure shares the length of the fan-out's queues between nodes, and Monitor reports
 // overload to operators. Below the limit, Linger lowers the cost of each status.

@@ -16,12 +16,11 @@ import (
 type load struct {
 	conversations, perMilli, millis int
 	window                          int // limit of waiting statuses; 0 for none
-	noReply                         bool
 }
 
 type outcome struct {
-	sent, taken, rejected, late int // late: taken after more than 250 ms
-	quietWait, drain            time.Duration
+	sent, taken      int
+	quietWait, drain time.Duration
 }
 
 // simulate runs the load beside a light conversation, and checks the order of each conversation.
@@ -34,45 +33,35 @@ func simulate(t *testing.T, l load) (o outcome) {
 		now = now.Add(time.Millisecond)
 		for i := 0; ms < l.millis && i < l.perMilli && (l.window == 0 || b.Len() < l.window); i++ {
 			o.sent++
-			if c := strconv.Itoa(o.sent % l.conversations); !l.noReply && b.Rejects(c, now) {
-				o.rejected++
-			} else {
-				b.Push(c, &flow.Entry[int]{Value: o.sent, Bytes: 200, Arrived: now, Rejectable: !l.noReply})
-			}
+			b.Push(strconv.Itoa(o.sent%l.conversations), &flow.Entry[int]{Value: o.sent, Bytes: 200, Arrived: now})
 		}
 		if ms%50 == 0 {
-			b.Push("quiet", &flow.Entry[int]{Value: quiet, Arrived: now, Rejectable: true, Light: true})
+			b.Push("quiet", &flow.Entry[int]{Value: quiet, Arrived: now, Light: true})
 		}
 		for budget = min(budget, 0) + 20; budget > 0 && b.Len() > 0; {
-			b.Take(now, func(e *flow.Entry[int], expired bool) {
+			b.Take(func(e *flow.Entry[int]) {
 				switch wait := now.Sub(e.Arrived); {
 				case e.Value == quiet:
 					o.quietWait = max(o.quietWait, wait)
-				case expired:
-					o.rejected++
 				case e.Value <= last[e.Value%l.conversations]:
 					t.Fatalf("status %d is out of order", e.Value)
 				default:
 					last[e.Value%l.conversations] = e.Value
 					o.taken, budget = o.taken+1, budget-1
-					if wait > 250*time.Millisecond {
-						o.late++
-					}
 				}
 			})
 		}
 		o.drain = time.Duration(ms-l.millis) * time.Millisecond
 	}
-	if o.taken+o.rejected != o.sent || b.Bytes() != 0 || o.quietWait > 10*time.Millisecond {
+	if o.taken != o.sent || b.Bytes() != 0 || o.quietWait > 10*time.Millisecond {
 		t.Errorf("%+v: %+v, with %d bytes left", l, o, b.Bytes())
 	}
 	return o
 }
 
-func TestFloodIsRejectedWhileServerStaysBusy(t *testing.T) {
+func TestFloodIsDelayedWhileServerStaysBusy(t *testing.T) {
 	for _, conversations := range []int{1, 10, 100, 1000, 100_000} {
-		o := simulate(t, load{conversations: conversations, perMilli: 50, millis: 3000})
-		if o.taken < 3000*19 || o.late > o.taken/100 || o.drain > 250*time.Millisecond {
+		if o := simulate(t, load{conversations: conversations, perMilli: 50, millis: 3000}); o.drain > 4500*time.Millisecond {
 			t.Errorf("%d conversations: %+v", conversations, o)
 		}
 	}
@@ -80,12 +69,11 @@ func TestFloodIsRejectedWhileServerStaysBusy(t *testing.T) {
 
 func TestLimitedLoadIsOnlyDelayed(t *testing.T) {
 	for name, l := range map[string]load{
-		"burst":               {conversations: 10, perMilli: 300, millis: 100},
-		"two default windows": {conversations: 10, perMilli: 30, millis: 3000, window: 8000},
-		"large window":        {conversations: 1000, perMilli: 300, millis: 3000, window: 20_000},
-		"no reply subjects":   {conversations: 1000, perMilli: 50, millis: 2000, noReply: true},
+		"burst":                {conversations: 10, perMilli: 300, millis: 100},
+		"four default windows": {conversations: 10, perMilli: 30, millis: 3000, window: 16_000},
+		"large window":         {conversations: 1000, perMilli: 300, millis: 3000, window: 20_000},
 	} {
-		if o := simulate(t, l); o.rejected > 0 {
+		if o := simulate(t, l); o.drain > 1500*time.Millisecond {
 			t.Errorf("%s: %+v", name, o)
 		}
 	}

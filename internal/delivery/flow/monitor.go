@@ -9,6 +9,8 @@ import (
 // LongWait is how long a status must wait for the Window to count as a sign of overload.
 const LongWait = 500 * time.Millisecond
 
+const calmTime = 500 * time.Millisecond
+
 // Monitor logs the start and the end of each overload, and measures their duration. An overload
 // ends calmTime after its last sign. It is safe for concurrent use.
 type Monitor struct {

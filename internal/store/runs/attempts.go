@@ -89,6 +89,12 @@ func (o *owner) restart(r *run, req status.RunRequest, authorize permit) error {
 			return err
 		}
 	}
+	o.mu.Lock()
+	gap := req.Resume && r.hasGap()
+	o.mu.Unlock()
+	if gap {
+		return notResumableError(r.id)
+	}
 	if statusErr := o.reserveStart(r, next.Exclusive, req); statusErr != nil {
 		return statusErr
 	}
@@ -116,6 +122,10 @@ func (o *owner) reserveStart(r *run, label string, req status.RunRequest) *statu
 	return statusErr
 }
 
+func notResumableError(id string) *status.Error {
+	return status.ErrRunEnded.Withf("run %q cannot be resumed, because text or answers may be missing: start the attempt without resume", id)
+}
+
 // reloadText prepares an ended run for more text, if it has all of its text so far.
 func (o *owner) reloadText(r *run) error {
 	loaded := newRun(r.entry, r.rec)
@@ -127,7 +137,7 @@ func (o *owner) reloadText(r *run) error {
 		return err
 	}
 	if r.rec.Evicted || r.rec.Interrupted || loaded.interruption != "" {
-		return status.ErrRunEnded.Withf("run %q cannot be resumed, because text or answers may be missing: start the attempt without resume", r.id)
+		return notResumableError(r.id)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -188,7 +198,7 @@ func (o *owner) beginAttempt(r *run, before status.RunState) {
 	for _, f := range r.deferred {
 		o.reject(r.c, f, checkAttempt(r.rec.Run, f.attempt))
 	}
-	r.deferred, r.closing, r.interruption = nil, false, ""
+	r.deferred, r.closing, r.interruption, r.missing = nil, false, "", nil
 	if before.Ended() {
 		r.seq = min(r.seq, o.lastSeq) // STATUS may have been re-created since the end
 		o.reopen(r)

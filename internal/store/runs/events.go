@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -122,6 +123,11 @@ func (o *owner) writeRecord(r *run, rec *record, authorize permit) (err error) {
 	}
 	o.mu.Lock()
 	rec.ChunkBytes, rec.Progress, rec.Generation = r.chunkBytes, r.progress, r.generation
+	rec.Missing = nil
+	if rec.attempt() == r.rec.attempt() {
+		rec.Missing = maps.Clone(r.stillMissing())
+	}
+	r.savedMissing = rec.Missing
 	o.mu.Unlock()
 	var size int
 	if r.stateSeq, size, err = o.write(runSubject(r.c, r.id, kindState), r.stateSeq, rec, authorize); err != nil {

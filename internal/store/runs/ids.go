@@ -82,8 +82,6 @@ func (p *pendingStatus) identify(id string, payload []byte) {
 	if id == "" {
 		return
 	}
-	h := fnv.New64a()
-	h.Write([]byte(id))
 	content := []byte(p.part + " " + p.text)
 	if p.replace {
 		content[len(p.part)] = '='
@@ -93,5 +91,11 @@ func (p *pendingStatus) identify(id string, payload []byte) {
 		_ = json.Unmarshal(payload, &s) // already validated
 		content = append(content, s.Text...)
 	}
-	p.id, p.sum = h.Sum64(), max(crc32.ChecksumIEEE(content), 1)
+	p.id, p.sum = hashID(id), max(crc32.ChecksumIEEE(content), 1)
+}
+
+func hashID(id string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(id))
+	return h.Sum64()
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -71,6 +72,7 @@ func (x *index) lookup(c status.ConversationID, id string) *entry {
 
 func newRun(e *entry, rec record) *run {
 	return &run{
+		missing: maps.Clone(rec.Missing), savedMissing: rec.Missing,
 		entry: e, rec: rec, seq: rec.Seq, text: newText(rec.Generation, rec.Progress), changed: make(chan struct{}),
 		timeout: durationOr(rec.Timeout, defaultTimeout), scope: fmt.Sprintf(":%s:%x", status.SafeToken(e.id), e.started),
 	}

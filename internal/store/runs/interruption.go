@@ -15,6 +15,7 @@ const (
 	reasonPowerCut = "the server lost recent writes, as in a power cut, so the run may be incomplete"
 	reasonExpired  = "retention removed statuses of the run before they were saved"
 	reasonDamaged  = "stored text of the run is missing or unreadable"
+	reasonMissing  = "a delta was rejected with a temporary error, and was not published again with the same id"
 	reasonRejected = "a delta that was published without a reply subject was rejected: "
 )
 

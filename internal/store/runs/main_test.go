@@ -145,13 +145,18 @@ func (s *server) get(id string) status.Run {
 	return run
 }
 
-// submit passes a status on as the broadcaster does.
-func (s *server) submit(cat status.Category, payload, reply string) *status.Error {
+// message returns a status as the broadcaster passes it on.
+func (s *server) message(cat status.Category, payload, reply string) *nats.Msg {
 	n, err := status.Normalize([]byte(payload), cat, time.Now())
 	testkit.Must(s.t, err)
 	header, err := status.NormalizeHeader(nil, n, s.c, cat)
 	testkit.Must(s.t, err)
-	m := &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
+	return &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
+}
+
+// submit passes a status on as the broadcaster does.
+func (s *server) submit(cat status.Category, payload, reply string) *status.Error {
+	m := s.message(cat, payload, reply)
 	taken, statusErr := s.Submit(s.c, cat, m)
 	if !taken && statusErr == nil {
 		testkit.Must(s.t, s.deps.Ingest.PublishMsg(m))

@@ -19,6 +19,9 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	switch {
 	case c.Role == roleAdmin:
 		return struct{}{}, o.deleteAll(c.Conversation)
+	case c.Losses != nil:
+		o.recordLosses(runKey{c.Conversation, c.Request.Run}, c.Losses...)
+		return struct{}{}, nil
 	case c.Role == roleFeed:
 		return o.summaries(ctx, c)
 	case c.Request.Op == runop.List:
@@ -61,6 +64,11 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		o.mu.Unlock()
 		if statusErr != nil {
 			return nil, statusErr
+		}
+	}
+	if e != nil && e.State == status.RunCompleted {
+		if err := o.failIfIncomplete(r); err != nil {
+			return nil, err
 		}
 	}
 	if e != nil {

@@ -63,11 +63,8 @@ func (o *owner) track(f *pendingStatus) {
 // shed returns an error for a forwarded status if too many wait behind it.
 func (o *owner) shed(queue *nats.Subscription, s *submission) *status.Error {
 	count, bytes, _ := queue.Pending() // negative once it is closed
-	switch {
-	case bytes+count*statusOverhead <= maxForwardedBytes, s.m.Reply == "" && count <= maxQueuedStatuses && bytes <= maxQueuedBytes:
+	if bytes+count*statusOverhead <= maxForwardedBytes || s.m.Reply == "" && count <= maxQueuedStatuses && bytes <= maxQueuedBytes {
 		return nil
-	case s.m.Reply == "":
-		o.interruptAfterLoss(s.c, s.fields)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -76,31 +73,4 @@ func (o *owner) shed(queue *nats.Subscription, s *submission) *status.Error {
 		o.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some", "conversation", string(s.c))
 	}
 	return errOverloaded
-}
-
-// Lost fails the run of a delta that the broadcaster has dropped without its worker's knowledge.
-func (s *Service) Lost(c status.ConversationID, payload []byte) {
-	if o := s.owner.Load(); o != nil {
-		o.interruptAfterLoss(c, status.RunFieldsOf(payload))
-	} else if s.deps.Clustered { // the broadcaster logs the loss even if no owner receives this
-		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(c)}}, Data: payload})
-	}
-}
-
-func (o *owner) handleLost(m *nats.Msg) {
-	if o.owner.Load() == o {
-		o.interruptAfterLoss(status.ConversationID(m.Header.Get(headerSubject)), status.RunFieldsOf(m.Data))
-	}
-}
-
-// interruptAfterLoss fails the run of a delta that was dropped without its worker's knowledge.
-func (o *owner) interruptAfterLoss(c status.ConversationID, fields status.RunFields) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	e := o.lookup(c, fields.Run)
-	if e == nil || e.state == "" || e.state.Ended() || fields.Raw("append") == nil || e.run.rec.checkStatusAttempt(fields) != nil {
-		return
-	}
-	e.run.interrupt(reasonRejected + "the server was overloaded or unavailable")
-	o.scheduleMaintenance(e.run)
 }

@@ -67,7 +67,7 @@ func TestRunFailsIfBroadcasterDropsItsDelta(t *testing.T) {
 	deps.Clustered = true
 	for id, node := range map[string]*runs.Service{"here": s.Service, "elsewhere": runs.New(deps, runs.Options{})} {
 		s.do("", nil, `{"op":"start","run":%q}`, id)
-		node.Lost("c", []byte(delta(id, "a", "1", "lost")))
+		node.Lost("c", "engine", s.message("engine", delta(id, "a", "1", "lost"), ""), status.ErrOverloaded)
 		testkit.Eventually(t, "the run ends", func() bool { return s.get(id).State.Ended() })
 		s.wantFailed(id, "", "overloaded")
 	}

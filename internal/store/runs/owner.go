@@ -55,17 +55,18 @@ type run struct {
 	*entry
 	writeMu sync.Mutex // held during writes to RUNS and snapshots; taken before owner.mu
 
-	rec               record // Rev is 0 until it has started; changed under writeMu and owner.mu
-	timeout           time.Duration
-	scope             string // makes message ids unique to this run
-	stateSeq, textSeq uint64 // last sequences in RUNS; guarded by writeMu
-	recordBytes       int
-	seq               uint64        // last sequence in STATUS
-	lastActivity      time.Duration // measured on owner.clock
-	lastHeartbeat     time.Time     // zero if there was none in this term
-	changed           chan struct{} // closed by the next event
-	maintenanceQueued bool          // scheduleMaintenance is waiting for writeMu
-	interruption      string        // if set, why it must end as failed
+	rec                   record // Rev is 0 until it has started; changed under writeMu and owner.mu
+	timeout               time.Duration
+	scope                 string // makes message ids unique to this run
+	stateSeq, textSeq     uint64 // last sequences in RUNS; guarded by writeMu
+	recordBytes           int
+	seq                   uint64        // last sequence in STATUS
+	lastActivity          time.Duration // measured on owner.clock
+	lastHeartbeat         time.Time     // zero if there was none in this term
+	changed               chan struct{} // closed by the next event
+	maintenanceQueued     bool          // scheduleMaintenance is waiting for writeMu
+	interruption          string        // if set, why it must end as failed
+	missing, savedMissing missingDeltas // the latter as in the stored record
 
 	text
 	awaitingJournal int              // statuses that wait for the journal
@@ -130,6 +131,7 @@ func (o *owner) close() {
 func (o *owner) abandon(r *run, reason *status.Error) {
 	for _, f := range slices.Concat(r.queue, r.deferred) {
 		delete(o.pending, f.token)
+		o.reportUnstored(r, f, reason)
 		o.finish(f, reason.Response())
 	}
 	r.queue, r.deferred = nil, nil
@@ -189,6 +191,9 @@ func (o *owner) scheduleMaintenance(r *run) {
 		err := o.saveAndCompact(r)
 		if err == nil {
 			err = o.failIfInterrupted(r)
+		}
+		if err == nil {
+			err = o.saveMissing(r)
 		}
 		for err == nil { // a failure has ended the term
 			o.mu.Lock()

@@ -38,6 +38,8 @@ type record struct {
 	// Digests identifies the whole text of each question whose text is cut. Release 59c6670 stored
 	// none.
 	Digests map[string]string `json:"digests,omitempty"`
+	// Missing is run.missing when the record was stored.
+	Missing missingDeltas `json:"missing,omitempty"`
 	// KeepFor is Options.MaxAge at the end of the run.
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 }

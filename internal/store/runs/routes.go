@@ -175,6 +175,7 @@ func (o *owner) handleForwarded(m *nats.Msg) {
 	switch {
 	case statusErr != nil:
 		o.bursts.fail(reply, statusErr)
+		o.Lost(c, cat, out, statusErr)
 		o.reject(c, &pendingStatus{category: cat, reply: reply}, statusErr)
 	case !taken:
 		o.storeAndRelay(out, relayToken)

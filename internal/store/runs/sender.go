@@ -44,6 +44,8 @@ type call struct {
 	Request status.RunRequest `json:"request"`
 	// TextDigest identifies the whole text of a question that Request holds only the beginning of.
 	TextDigest string `json:"text_digest,omitempty"`
+	// Losses are deltas of the request's run that the calling node has rejected.
+	Losses []loss `json:"losses,omitempty"`
 	// Conversations replaces Conversation for roleFeed.
 	Conversations []status.ConversationID `json:"conversations,omitempty"`
 }

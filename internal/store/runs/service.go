@@ -122,6 +122,7 @@ type Service struct {
 	slots            chan struct{}       // semaphore for requests in progress
 	forwardedReads   *semaphore.Weighted // see maxForwardedReads
 	routes           routes
+	losses           lossQueue
 	relayInbox       string // subject prefix for the acknowledgements of storeAndRelay
 
 	mu      sync.Mutex // guards the fields below
@@ -152,6 +153,7 @@ func (s *Service) Start(context.Context) error {
 		s.takeOver()
 	}
 	s.tasks.Go(s.loop)
+	s.tasks.Go(s.deliverLosses)
 	return nil
 }
 
@@ -310,6 +312,11 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 	wait, _ := parseWait(c.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
+	if op := c.Request.Op; op == runop.Start || op == runop.End {
+		if statusErr := s.flushLosses(ctx, runKey{c.Conversation, c.Request.Run}); statusErr != nil {
+			return nil, statusErr
+		}
+	}
 	for forward := s.remote; ; forward = s.retryRemote {
 		data, statusErr := s.local(ctx, c)
 		if statusErr == errNotOwner && s.deps.Clustered {

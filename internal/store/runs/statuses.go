@@ -69,9 +69,8 @@ func (o *owner) submit(s *submission) (bool, *status.Error) {
 		return false, statusErr
 	}
 	id := m.Header.Get(status.HeaderMsgID)
-	if id != "" && m.Header[status.HeaderRun] == nil { // publisher IDs never have a colon at this position
-		prefix := len(s.c) + 1 + len(s.cat)
-		id = id[:prefix] + r.statusScope() + id[prefix:]
+	if id != "" && m.Header[status.HeaderRun] == nil {
+		id = r.scopedID(s.cat, id)
 	}
 	f, statusErr := r.newPendingStatus(s.cat, s.fields, id, m.Data)
 	f.reply, f.sent = m.Reply, time.Now()
@@ -130,6 +129,12 @@ func (o *owner) checkLimits(r *run, f *pendingStatus) *status.Error {
 		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.id, o.opts.TextBytes)
 	}
 	return o.admit(r.c, len(f.text))
+}
+
+// scopedID returns the message id under which a status of the run is stored.
+func (r *run) scopedID(cat status.Category, id string) string {
+	prefix := min(len(r.c)+1+len(cat), len(id)) // publisher IDs never have a colon at this position
+	return id[:prefix] + r.statusScope() + id[prefix:]
 }
 
 // statusScope makes the message ids of statuses unique to the attempt. A retried job sends the
@@ -203,6 +208,7 @@ func (o *owner) handleAck(m *inproc.Msg) {
 			}
 		} else {
 			o.release(r, f)
+			o.reportUnstored(r, f, a.Error)
 		}
 		if len(r.unsaved) > 1 { // a chunk is complete
 			o.scheduleMaintenance(r)

@@ -1,0 +1,170 @@
+package runs
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Any node can reject a delta, also while no node owns the runs. It keeps the loss until an owner
+// has taken it (missing.go), and passes it on before the worker's next start or end.
+
+const (
+	// maxQueuedLosses bounds the losses that are kept with their ids. As many again are kept
+	// without, which takes one for each run.
+	maxQueuedLosses = 1 << 16
+	// lossesPerCall keeps a forwarded call within one message.
+	lossesPerCall = 500
+)
+
+// loss is a NATS delta that a temporary error kept from being stored.
+type loss struct {
+	Attempt status.Attempt `json:"attempt,omitempty"`
+	// A delta with a message id has either that, as the broadcaster sets it, or the owner's Hash.
+	Category status.Category `json:"category,omitempty"`
+	ID       string          `json:"id,omitempty"`
+	Hash     uint64          `json:"hash,omitempty"`
+	// Unanswered means that it had no reply subject.
+	Unanswered bool `json:"unanswered,omitempty"`
+}
+
+type runKey struct {
+	c  status.ConversationID
+	id string
+}
+
+// countsAsLoss reports whether the rejection of a delta keeps its run from completing. The sender of
+// an HTTP request waits for the error. A delta without an id may be retried unrecognized, so it
+// counts only under overload, which is where its publisher has not waited for replies.
+func countsAsLoss(reply string, hasID bool, reason *status.Error) bool {
+	return reason != nil && reason.Retryable() && burstOf(reply) == "" && (hasID || reply == "" || reason.Is(status.ErrOverloaded))
+}
+
+// Lost takes a status that was rejected or dropped, in the form that Submit takes. It does not wait
+// for storage.
+func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error) {
+	fields := status.RunFieldsOf(m.Data)
+	l := loss{Category: cat, ID: m.Header.Get(status.HeaderMsgID), Unanswered: m.Reply == ""}
+	part, text, _ := fields.Delta()
+	if fields.Run == "" || part == "" || text == "" && string(fields.Raw("replace")) != "true" || !countsAsLoss(m.Reply, l.ID != "", reason) {
+		return
+	}
+	if raw := fields.Raw("attempt"); raw != nil && l.Attempt.UnmarshalJSON(raw) != nil {
+		l.Attempt = 0 // it is the publisher's own data
+	}
+	key := runKey{c, strings.Clone(fields.Run)}
+	if o := s.owner.Load(); o != nil && o.ctx.Err() == nil {
+		o.recordLosses(key, l)
+		return
+	}
+	s.losses.add(key, l)
+	if l.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 59c6670 reads it
+		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(c)}}, Data: m.Data})
+	}
+}
+
+func (o *owner) handleLost(m *nats.Msg) {
+	if o.owner.Load() == o {
+		o.Lost(status.ConversationID(m.Header.Get(headerSubject)), "", &nats.Msg{Data: m.Data}, errUnavailable)
+	}
+}
+
+// reportUnstored is Lost for a status that the owner has taken. The caller must hold mu.
+func (o *owner) reportUnstored(r *run, f *pendingStatus, reason *status.Error) {
+	if f.part != "" && (f.text != "" || f.replace) && countsAsLoss(f.reply, f.id != 0, reason) {
+		o.losses.add(runKey{r.c, r.id}, loss{Attempt: f.attempt, Hash: f.id, Unanswered: f.reply == ""})
+	}
+}
+
+// deliverLosses passes the queued losses to the owner, until the service stops.
+func (s *Service) deliverLosses() {
+	for pause.For(s.tasks.Done(), tickInterval) {
+		for _, key := range s.losses.runs() {
+			if s.flushLosses(s.tasks.Context(), key) != nil {
+				break
+			}
+		}
+	}
+}
+
+// flushLosses returns when the owner has the run's queued losses. They travel with a read, which
+// an owner of any release can execute.
+func (s *Service) flushLosses(ctx context.Context, key runKey) *status.Error {
+	for {
+		batch := s.losses.peek(key, lossesPerCall)
+		if batch == nil {
+			return nil
+		}
+		read := status.RunRequest{Op: runop.Get, Run: key.id, Parts: new(false)}
+		_, statusErr := s.do(ctx, call{Conversation: key.c, Sender: Sender{Role: RoleOperator}, Request: read, Losses: batch})
+		if statusErr != nil && statusErr.Retryable() {
+			return statusErr
+		}
+		s.losses.remove(key, batch)
+	}
+}
+
+// lossQueue holds the losses that no owner has taken yet. It is safe for concurrent use.
+type lossQueue struct {
+	mu    sync.Mutex // guards the fields below; taken after owner.mu
+	byRun map[runKey]map[loss]bool
+	count int
+}
+
+func (q *lossQueue) add(key runKey, l loss) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.count >= maxQueuedLosses && !q.byRun[key][l] {
+		l = loss{Attempt: l.Attempt, Unanswered: l.Unanswered}
+	}
+	if q.count >= 2*maxQueuedLosses || q.byRun[key][l] {
+		return
+	}
+	if q.count == 0 {
+		q.byRun = map[runKey]map[loss]bool{}
+	}
+	if q.byRun[key] == nil {
+		q.byRun[key] = map[loss]bool{}
+	}
+	q.byRun[key][l] = true
+	q.count++
+}
+
+func (q *lossQueue) runs() []runKey {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.Collect(maps.Keys(q.byRun))
+}
+
+// peek returns up to limit losses of a run.
+func (q *lossQueue) peek(key runKey, limit int) (batch []loss) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for l := range q.byRun[key] {
+		if batch = append(batch, l); len(batch) == limit {
+			break
+		}
+	}
+	return batch
+}
+
+func (q *lossQueue) remove(key runKey, batch []loss) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	ofRun := q.byRun[key]
+	q.count -= len(ofRun)
+	for _, l := range batch {
+		delete(ofRun, l)
+	}
+	if q.count += len(ofRun); len(ofRun) == 0 {
+		delete(q.byRun, key)
+	}
+}
