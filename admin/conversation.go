@@ -19,9 +19,6 @@ func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	if err := s.purgeLeftovers(ctx, r.ID); err != nil {
-		return nil, err
-	}
 	if err := s.dir.Create(ctx, c); err != nil {
 		return nil, err
 	}

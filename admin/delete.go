@@ -16,6 +16,13 @@ import (
 // maxPurges limits how many times delete repeats the purge while statuses keep arriving.
 const maxPurges = 10
 
+var errReused = errors.New("another conversation has the id")
+
+// reuseGuard is a Directory that calls purge before it gives a deleted conversation's id to a new one.
+type reuseGuard interface {
+	BeforeReuse(purge func(context.Context, status.ConversationID) error)
+}
+
 func (s *Service) delete(ctx context.Context, r DeleteRequest) (any, error) {
 	deleteErr := s.dir.Delete(ctx, r.ID)
 	if deleteErr != nil && !s.isDeleteRetry(ctx, r.ID, deleteErr) {
@@ -46,15 +53,15 @@ func (s *Service) isDeleteRetry(ctx context.Context, id status.ConversationID, e
 
 // purgeLeftovers purges any data left by a deleted conversation with the same id.
 func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) error {
-	wasDeleted, err := s.dir.WasDeleted(ctx, id)
-	if err != nil || !wasDeleted {
-		return err
+	var purged uint64
+	err := s.opts.DiscardQueued(ctx, id)
+	if err == nil {
+		purged, err = s.purge(ctx, id)
 	}
-	purged, err := s.purge(ctx, id)
 	if err == nil && purged > 0 {
 		err = s.syncPurges(ctx)
 	}
-	if err != nil {
+	if err != nil && err != errReused {
 		s.opts.Logger.Error("admin: failed to purge statuses of a deleted conversation with the same id", "conversation", id, "error", err)
 		return ErrUnavailable
 	}
@@ -63,8 +70,17 @@ func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) 
 
 // purgeAll repeats the purge until no more statuses arrive, and returns the total purged.
 func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum uint64, err error) {
+	_, guarded := s.dir.(reuseGuard) // then nobody can read what this leaves behind
+	discardErr := s.opts.DiscardQueued(ctx, id)
+	if discardErr != nil && guarded {
+		s.opts.Logger.Warn("admin: statuses of a deleted conversation may still be queued", "conversation", id, "error", discardErr)
+		discardErr = nil
+	}
 	for i := range maxPurges {
 		n, err := s.purge(ctx, id)
+		if err == errReused && (guarded || i > 0) {
+			break
+		}
 		if err != nil {
 			return sum, err
 		}
@@ -76,7 +92,7 @@ func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum u
 			return sum, ctx.Err()
 		}
 	}
-	return sum, s.syncPurges(ctx)
+	return sum, errors.Join(discardErr, s.syncPurges(ctx))
 }
 
 func (s *Service) syncPurges(ctx context.Context) error {
@@ -87,7 +103,7 @@ func (s *Service) syncPurges(ctx context.Context) error {
 }
 
 // purge removes a conversation's statuses from the stream and returns their count, which Purge
-// in nats.go does not report.
+// in nats.go does not report. It returns errReused if the conversation exists again.
 func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, error) {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return 0, err // an id such as "*" would purge other conversations
@@ -97,7 +113,18 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 			return 0, fmt.Errorf("delete runs: %w", err)
 		}
 	}
-	request, err := json.Marshal(map[string]string{"filter": status.ConversationSubjects(id)})
+	selection := map[string]any{"filter": status.ConversationSubjects(id)}
+	if s.opts.PurgeLimit != nil {
+		last, exists, err := s.opts.PurgeLimit(ctx, id)
+		if err == nil && exists {
+			err = errReused
+		}
+		if err != nil {
+			return 0, err
+		}
+		selection["seq"] = last + 1
+	}
+	request, err := json.Marshal(selection)
 	if err != nil {
 		return 0, err
 	}

@@ -74,16 +74,11 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 			continue
 		}
 		var l importLine
-		err := parse(line, &l)
-		c := l.conversation()
-		if err == nil {
-			err = s.purgeLeftovers(ctx, c.ID)
-		}
-		if err != nil {
+		if err := parse(line, &l); err != nil {
 			failures[i+1] = err
 			continue
 		}
-		list, numbers = append(list, c), append(numbers, i+1)
+		list, numbers = append(list, l.conversation()), append(numbers, i+1)
 	}
 	for i, o := range s.dir.Import(ctx, list) {
 		switch o.Result {

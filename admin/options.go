@@ -21,6 +21,12 @@ import (
 type Options struct {
 	// DeleteRuns removes a conversation's runs when its statuses are purged. Optional.
 	DeleteRuns func(context.Context, status.ConversationID) error
+	// DiscardQueued returns when no node has a deleted conversation's statuses waiting to be stored.
+	// Optional.
+	DiscardQueued func(context.Context, status.ConversationID) error
+	// PurgeLimit returns the stream's last sequence, and whether the conversation existed after that
+	// was read. Without it, a purge can remove statuses of a conversation that reuses the id.
+	PurgeLimit func(context.Context, status.ConversationID) (last uint64, exists bool, err error)
 	// SyncPurges blocks until purges of statuses and runs would survive a power failure.
 	// Optional.
 	SyncPurges func(context.Context) error
@@ -100,6 +106,7 @@ func (o Options) Validate() error {
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
 	d.KeyAvailable, d.Audit = func(keyring.Key) error { return nil }, nopRecorder{}
+	d.DiscardQueued = func(context.Context, status.ConversationID) error { return nil }
 	return options.Fill(o, d)
 }
 

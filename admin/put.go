@@ -25,9 +25,6 @@ func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
 		return nil, ErrInvalid.Withf("%s", err)
 	}
-	if err := s.purgeLeftovers(ctx, r.ID); err != nil {
-		return nil, err
-	}
 	c := directory.Conversation{ID: r.ID, Title: r.Title, Owner: r.Owner, Members: r.Members, Categories: r.Categories}
 	var reply putResponse
 	switch outcome := s.dir.Import(ctx, []directory.Conversation{c})[0]; outcome.Result {

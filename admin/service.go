@@ -65,7 +65,11 @@ func New(nc *nats.Conn, dir Directory, opts Options) (*Service, error) {
 		return nil, fmt.Errorf("admin options: %w", err)
 	}
 	opts = opts.withDefaults()
-	return &Service{nc: nc, dir: dir, opts: opts, reads: audit.NewReads(opts.Audit.Record)}, nil
+	s := &Service{nc: nc, dir: dir, opts: opts, reads: audit.NewReads(opts.Audit.Record)}
+	if d, ok := dir.(reuseGuard); ok {
+		d.BeforeReuse(s.purgeLeftovers)
+	}
+	return s, nil
 }
 
 // endpoint describes the handler of admin.<noun>.<verb>.

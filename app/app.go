@@ -51,7 +51,6 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/engine"
-	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
@@ -99,6 +98,7 @@ type App struct {
 	quorum            *quorum.Watcher // nil without a cluster
 	directory         directoryBackend
 	conversations     *kv.Directory       // the built-in directory; nil if it is external
+	directoryBucket   *kv.Directory       // conversations, or the deletions of an external directory
 	externalDirectory *external.Directory // the external directory; nil if it is built in
 	durable           *durable.Streams
 	keyring           *keyring.Ring
@@ -321,7 +321,7 @@ func (a *App) startFanout(ctx context.Context) error {
 			return err
 		}
 	}
-	read := historyadapter.StreamReader{Reader: history.NewReader(reads), ReplayReader: history.NewReader(replays[:]...)}
+	read := historyadapter.StreamReader{Reader: a.newHistoryReader(reads), ReplayReader: a.newHistoryReader(replays[:]...)}
 	read.Reader.OnSequence(a.engine.SawSequence)
 	read.ReplayReader.OnSequence(a.engine.SawSequence)
 	opts := a.opts.Fanout
@@ -359,6 +359,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 		return err
 	}
 	a.broadcasterUp.Store(true)
+	a.serveDiscards()
 	return a.steps.start(ctx, a.broadcaster, "drain the broadcaster")
 }
 
@@ -374,17 +375,19 @@ func (a *App) startAdmin(ctx context.Context) error {
 	service, err := admin.New(nc, a.directory, admin.Options{
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
-		Fleet:      a.startFleet(),
-		Members:    clusteradmin.NewRemover(a.peers, a.engine),
-		SyncPurges: a.syncPurges,
-		DeleteRuns: a.runs.Delete,
-		ReadRuns:   a.readRuns,
-		EndRun:     a.endRun,
-		Presence:   a.presence.List,
-		Statuses:   a.broadcaster.Local(),
-		Audit:      a.audit,
-		Version:    serviceVersion(),
-		Logger:     loglimit.Always(a.log), // not rate-limited: only operators can trigger it
+		Fleet:         a.startFleet(),
+		Members:       clusteradmin.NewRemover(a.peers, a.engine),
+		SyncPurges:    a.syncPurges,
+		DeleteRuns:    a.runs.Delete,
+		DiscardQueued: a.discardQueued,
+		PurgeLimit:    a.purgeLimit,
+		ReadRuns:      a.readRuns,
+		EndRun:        a.endRun,
+		Presence:      a.presence.List,
+		Statuses:      a.broadcaster.Local(),
+		Audit:         a.audit,
+		Version:       serviceVersion(),
+		Logger:        loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})
 	if err != nil {
 		return err

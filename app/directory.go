@@ -26,32 +26,38 @@ type directoryBackend interface {
 	authcallout.Directory
 	edge.Directory
 	broadcaster.Directory
-	KnowsCategory(status.ConversationID, status.Category) bool // the broadcaster uses this if present
+	KnowsCategory(status.ConversationID, status.Category) bool   // the broadcaster uses this if present
+	Generation(status.ConversationID) string                     // likewise
+	Exists(context.Context, status.ConversationID) (bool, error) // bypasses the cache
 	OnChange(func(directory.Change))
 	Start(context.Context) error
 	Stop(context.Context) error
 }
 
 func (a *App) startDirectory(ctx context.Context) error {
-	if a.opts.Directory.Elsewhere() {
-		a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.ComponentDirectoryClient) }
-		var err error
-		if a.externalDirectory, err = external.New(a.opts.Directory, a.log); err != nil {
-			return err
-		}
-		return a.useDirectory(ctx, a.externalDirectory)
-	}
 	nc, err := a.connect(natsconf.ComponentDirectory)
 	if err != nil {
 		return err
 	}
-	a.conversations = kv.New(nc, kv.Options{
+	a.directoryBucket = kv.New(nc, kv.Options{
 		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketDirectory)),
 		Sync:          a.durable.Sync,
 		Peers:         clusteradmin.PeerWriters(a.peers, engine.BucketDirectory),
 		Logger:        a.log,
 	})
-	return a.useDirectory(ctx, a.conversations)
+	if !a.opts.Directory.Elsewhere() {
+		a.conversations = a.directoryBucket
+		return a.useDirectory(ctx, a.conversations)
+	}
+	if err := a.steps.start(ctx, a.directoryBucket, "stop watching deletions"); err != nil {
+		return err
+	}
+	a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.ComponentDirectoryClient) }
+	if a.externalDirectory, err = external.New(a.opts.Directory, a.log); err != nil {
+		return err
+	}
+	a.externalDirectory.Deletions = a.directoryBucket
+	return a.useDirectory(ctx, a.externalDirectory)
 }
 
 func (a *App) useDirectory(ctx context.Context, d directoryBackend) error {

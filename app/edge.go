@@ -7,7 +7,6 @@ import (
 
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
-	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -34,7 +33,7 @@ func (a *App) startEdge(ctx context.Context) error {
 		Subscriptions:             a.opts.Callout.MaxSubscriptions,
 		PayloadBytes:              a.opts.Callout.MaxPayloadBytes,
 	}
-	reader := history.NewReader(reads...)
+	reader := a.newHistoryReader(reads...)
 	reader.UseRecent(historyadapter.Recent(a.fanout))
 	reader.OnSequence(a.engine.SawSequence)
 	reader.UseSeenSequence(a.fanout.Newest)

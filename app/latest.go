@@ -10,14 +10,13 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
-	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 
 // startLatest creates the hub of the latest feeds, which shares the fan-out's connections.
 func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(context.Context) error) {
-	reader := history.NewReader(reads...)
+	reader := a.newHistoryReader(reads...)
 	deps := latest.Deps{Conn: live, Stream: reader, Await: await, Logger: a.log}
 	deps.Summaries = func(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error) {
 		return a.runs.Summaries(ctx, ids, previews) // the service starts later, but before any feed

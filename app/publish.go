@@ -22,13 +22,14 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 	if err != nil {
 		return nil, err
 	}
-	reader := history.NewReader(reads)
+	reader := a.newHistoryReader(reads)
 	reader.UseSeenSequence(a.fanout.Newest)
 	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
 		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),
 		CheckRun:       a.runs.Check,
 		UsesAttempts:   a.runs.UsesAttempts,
+		Generation:     a.directory.Generation,
 		Rejections:     &a.rejections,
 		AwaitKeys:      a.awaitKeys,
 		KeptPerSubject: a.engine.Retention().MaxPerSubject,

@@ -24,6 +24,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 		MayPublish:    a.runPublishCheck(), ReaderOf: a.requesterKeyName,
 		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		Exists:     a.directory.Exists,
 		OnRejected: a.recordRejection,
 		Publishers: a.keyGuard.Publishers,
 		Authorize:  a.authorizeRun, Audit: a.audit.Record, Logger: a.log,

@@ -61,7 +61,8 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 			t.Errorf("subscribers get %s", history)
 		}
 		service.want(t, "POST /c/statuses", `{"category":"engine","run":42,"text":""}`, 400, "text is empty")
-		service.want(t, "POST /c/statuses", "["+delta("42", `,"text":"x"`)+","+delta("42", `,"text":"y","replace":true`)+"]", 400, `"stored":0`)
+		service.want(t, "PUT /c/runs/table", `{"replace":true}`, 200, "")
+		service.want(t, "POST /c/statuses", "["+delta(`"table"`, `,"text":"x"`)+","+delta(`"table"`, `,"text":"y","replace":"yes"`)+"]", 400, `"stored":0`)
 	})
 
 	t.Run("a retried job sends the same Idempotency-Key", func(t *testing.T) {

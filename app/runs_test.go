@@ -72,7 +72,8 @@ func TestRunLifecycleSurvivesRetentionAndRestart(t *testing.T) {
 		want["a"] += fmt.Sprint(i, strings.Repeat("é", 500))
 	}
 	send("status.c.workflow", `{"text":"x","run":"r","metadata":{"state":"completed"}}`, status.ErrRunReserved)
-	send(engine, `{"text":"x","run":"r","append":"a","replace":true}`, status.ErrBadRequest)
+	send(engine, `{"text":"x","run":"r","append":"a","replace":true}`, nil) // the publisher's own field
+	want["a"] += "x"
 	send(worker, `{"op":"ask","run":"r","question":"q","text":"Go?","options":["yes"]}`, nil)
 
 	stop(t, a)

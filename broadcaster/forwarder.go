@@ -80,7 +80,7 @@ func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	if err != nil {
 		return nil, false
 	}
-	stored, err := f.normalizer.Header(f.fields, r.conversation, r.category)
+	stored, err := f.normalizer.Header(f.fields, r.conversation, f.b.idScope(r.conversation, r.category))
 	for _, field := range stored {
 		f.header = natsproto.AppendField(f.header, field.Name, bytes.Trim(field.Value, " \t")) // as nats.go does
 	}

@@ -31,12 +31,14 @@ type parkedStatuses struct {
 	queues       map[status.ConversationID][]parkedSubmission
 	count, bytes int // totals over all queues
 	results      chan lookupResult
+	waiters      chan parkedWaiter
 }
 
 // parkedSubmission is a submission that waits for a directory lookup.
 type parkedSubmission struct {
 	submission
 	release func() *status.Error // returned by Options.Hold
+	waiters []chan struct{}      // closed when it is forwarded or rejected
 }
 
 // hold calls Options.Hold, if it is set.
@@ -56,7 +58,7 @@ type lookupResult struct {
 }
 
 func newParkedStatuses() *parkedStatuses {
-	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult)}
+	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult), waiters: make(chan parkedWaiter)}
 }
 
 // processOrPark processes a submission, or adds it to its conversation's queue if it has to
@@ -72,7 +74,7 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	p.queues[id] = append(waiting, parkedSubmission{m, b.hold(id, cat)})
+	p.queues[id] = append(waiting, parkedSubmission{submission: m, release: b.hold(id, cat)})
 	p.count++
 	p.bytes += m.size
 	if !isWaiting {
@@ -119,9 +121,12 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 		p.bytes -= m.size
 		if refusal := m.release(); refusal != nil {
 			b.rejectMsg(m.Msg, refusal)
-			continue
+		} else {
+			b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 		}
-		b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+		for _, done := range m.waiters {
+			close(done)
+		}
 	}
 	delete(p.queues, a.id)
 }

@@ -81,11 +81,12 @@ func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Ms
 		published = nats.Header{status.HeaderMsgID: {s.DefaultID}}
 		maps.Copy(published, s.Header)
 	}
-	header, err := status.NormalizeHeader(published, stored, c, cat)
+	refusal := b.checkCategory(lookup, c, cat) // first, because the lookup may find a new generation
+	header, err := status.NormalizeHeader(published, stored, c, b.idScope(c, cat))
 	if err != nil {
 		return nil, wireError(err)
 	}
-	if refusal := b.checkCategory(lookup, c, cat); refusal != nil {
+	if refusal != nil {
 		return nil, refusal
 	}
 	return &nats.Msg{Subject: status.IngestSubject(c, cat), Header: header, Data: stored.Data}, nil

@@ -35,6 +35,8 @@ func (w *worker) run() {
 			}
 		case a := <-w.parked.results:
 			w.b.finishLookup(w.parked, a)
+		case waiter := <-w.parked.waiters:
+			w.parked.addWaiter(waiter)
 		}
 		w.unfinished.Add(int64(w.parked.count - outstanding))
 	}

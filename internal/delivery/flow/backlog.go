@@ -113,6 +113,23 @@ func (b *Backlog[T]) Take(visit func(*Entry[T])) {
 	}
 }
 
+// Remove removes and returns the entries of a conversation that had arrived by the given time.
+func (b *Backlog[T]) Remove(conversation string, arrivedBy time.Time) (removed []*Entry[T]) {
+	q := b.queues[conversation]
+	if q == nil {
+		return nil
+	}
+	for q.first != nil && !q.first.Arrived.After(arrivedBy) {
+		removed = append(removed, b.pop(q))
+	}
+	if q.first == nil {
+		delete(b.queues, conversation)
+		b.light.Remove(q.element) // a list ignores an element of the other
+		b.heavy.Remove(q.element)
+	}
+	return removed
+}
+
 // nextQueue removes a queue from its list. The lists alternate, so that neither starves.
 func (b *Backlog[T]) nextQueue() *conversationQueue[T] {
 	from := &b.light

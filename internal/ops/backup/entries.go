@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
@@ -49,8 +51,13 @@ type entry struct {
 
 func (e entry) deleted() bool { return bytes.Contains(e.header, []byte(operationHeader)) }
 
+func (e entry) generation() string {
+	header, _ := natsproto.ParseHeader(e.header) // a damaged one has no generation
+	return nats.Header(header.Map()).Get(kvcache.GenerationHeader)
+}
+
 func (e entry) equal(o entry) bool {
-	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value)
+	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value) && e.generation() == o.generation()
 }
 
 // openBucket reads the bucket's current entries.
@@ -138,6 +145,9 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	// Drop the other headers, which name an expected revision that no longer applies.
 	if e.deleted() {
 		m.Header.Set(operationHeader, deleteOperation)
+	}
+	if generation := e.generation(); generation != "" {
+		m.Header.Set(kvcache.GenerationHeader, generation)
 	}
 	if err := b.waitPending(ctx, maxPendingWrites-1); err != nil {
 		return err

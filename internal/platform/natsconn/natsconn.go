@@ -25,3 +25,21 @@ func Unsubscribe(sub *nats.Subscription) error {
 	}
 	return nil
 }
+
+// AwaitHandlers is like Flush, and then waits until the handlers of nc's subscriptions have
+// processed the messages that arrived so far.
+func AwaitHandlers(ctx context.Context, nc *nats.Conn, timeout time.Duration) error {
+	if err := Flush(ctx, nc, timeout); err != nil {
+		return err
+	}
+	handled := make(chan struct{})
+	if err := nc.Barrier(func() { close(handled) }); err != nil {
+		return err
+	}
+	select {
+	case <-handled:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

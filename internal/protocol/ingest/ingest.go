@@ -64,3 +64,8 @@ type Rejection struct {
 	Data   []byte
 	Err    *status.Error
 }
+
+// Deleted returns the error for a status whose conversation was deleted while it was on its way.
+func Deleted(c status.ConversationID) *status.Error {
+	return status.ErrUnknownConversation.Withf("unknown conversation %q: it was deleted", c)
+}

@@ -29,7 +29,7 @@ func (read *readResult) lastSequence() uint64 { return read.chunks[len(read.chun
 // not worthwhile, or the segments do not cover the next sequence.
 func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, error) {
 	ps := p.pass
-	if !p.r.segments.shouldShare(ps.next, ps.target, ps.upTo) {
+	if p.r.wasPurged != nil && p.r.wasPurged(p.filter.conversation) || !p.r.segments.shouldShare(ps.next, ps.target, ps.upTo) {
 		return readResult{}, false, nil
 	}
 	read := readResult{upTo: p.after}

@@ -30,8 +30,9 @@ type Reader struct {
 	latency      latencyAverage
 	epoch        epochCache
 	segments     *segments
-	recent       RecentFunc    // may be nil
-	seenSequence func() uint64 // may be nil
+	recent       RecentFunc                       // may be nil
+	seenSequence func() uint64                    // may be nil
+	wasPurged    func(status.ConversationID) bool // may be nil
 	onSequence   func(uint64)
 
 	sharedUpdates *coalescer[updatesQuery, Snapshot]
@@ -48,6 +49,10 @@ type RecentFunc func(subject string, position streampos.Position, newest map[str
 
 // UseRecent makes replays try recent before reading the stream. Call it before the first read.
 func (r *Reader) UseRecent(recent RecentFunc) { r.recent = recent }
+
+// BypassSegments makes the replays of purged conversations always read the stream, because the
+// shared segments may still have their statuses. Call it before the first read.
+func (r *Reader) BypassSegments(wasPurged func(status.ConversationID) bool) { r.wasPurged = wasPurged }
 
 // UseSeenSequence sets a function that returns the highest sequence this node has seen by other
 // means, such as live delivery. Reads then never return an older state than clients have

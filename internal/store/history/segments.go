@@ -39,8 +39,8 @@ const (
 	// maxSegmentBytes limits the cached data, to the same ten seconds of 200-byte statuses. The
 	// oldest segments are evicted first.
 	maxSegmentBytes = 32 << 20
-	// segmentLife is how long a segment may be served. It also limits how long a purged status,
-	// such as one of a deleted conversation, can still be returned.
+	// segmentLife is how long a segment may be served. It also limits how long a purged status
+	// can still be returned, unless Reader.BypassSegments knows of the purge.
 	segmentLife = 2 * time.Second
 	// messageOverheadBytes estimates the memory that a cached message uses in addition to its
 	// subject, data and header.

@@ -257,6 +257,24 @@ func TestPurgedStatusesExpireFromSegments(t *testing.T) {
 	}
 }
 
+func TestRecreatedConversationIsNotServedFromSegments(t *testing.T) {
+	t.Parallel()
+	nc, st := startStream(t)
+	store(t, nc, "status.c2.engine", "status.c1.engine", "status.c2.engine")
+	r := history.NewReader(nc)
+	r.ForceSharing()
+	r.SetSegmentLimits(1<<20, time.Hour)
+	r.BypassSegments(func(c status.ConversationID) bool { return c == "c1" })
+	drain(t, r.Replay(history.Query{Conversation: "c2", Place: position(1)}), 200)
+	if err := st.Purge(t.Context(), jetstream.WithPurgeSubject("status.c1.*")); err != nil {
+		t.Fatal(err)
+	}
+	want := store(t, nc, "status.c1.engine")
+	if got := drain(t, r.Replay(history.Query{Conversation: "c1", Place: position(1)}), 200).sequences; !slices.Equal(got, []uint64{want}) {
+		t.Errorf("got %v, want only %d", got, want)
+	}
+}
+
 func TestSegmentsAreDroppedWhenStreamIsRecreated(t *testing.T) {
 	t.Parallel()
 	nc, _ := startStream(t)

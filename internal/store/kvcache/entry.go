@@ -1,7 +1,9 @@
 package kvcache
 
 import (
+	"cmp"
 	"encoding/json"
+	"strconv"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -14,6 +16,10 @@ const (
 	operationHeader = "KV-Operation"
 	deleteOperation = "DEL"
 )
+
+// GenerationHeader stores Entry.Generation. It is not part of the value, because release 3b1b47a
+// rejects unknown fields there.
+const GenerationHeader = "Statuswire-Generation"
 
 // State is the kind of entry stored under a key.
 type State int
@@ -31,6 +37,8 @@ type Entry[T any] struct {
 	State    State
 	Revision uint64 // for a deleted key, that of the delete marker
 	Value    T
+	// Generation changes each time the key is deleted, and is empty if it never was.
+	Generation string
 
 	// unknown holds the stored JSON fields that T lacks, so that a rewrite keeps them.
 	unknown map[string]json.RawMessage
@@ -55,14 +63,16 @@ func (c Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revis
 	if err := c.ValidateKey(key); err != nil {
 		return nil, err
 	}
+	generation := header.Get(GenerationHeader)
 	if header.Get(operationHeader) != "" || header.Get(jetstream.MarkerReasonHeader) != "" {
-		return &Entry[T]{State: Absent, Revision: revision}, nil
+		generation = cmp.Or(generation, strconv.FormatUint(revision, 10)) // other writers set none
+		return &Entry[T]{State: Absent, Revision: revision, Generation: generation}, nil
 	}
 	value, err := c.Decode(key, data)
 	if err != nil {
 		return &Entry[T]{State: Broken, Revision: revision}, err
 	}
-	return &Entry[T]{State: Live, Revision: revision, Value: value, unknown: strictjson.Unknown[T](data)}, nil
+	return &Entry[T]{State: Live, Revision: revision, Value: value, Generation: generation, unknown: strictjson.Unknown[T](data)}, nil
 }
 
 func (c Codec[T]) equalEntries(e, f *Entry[T]) bool {

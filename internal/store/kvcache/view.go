@@ -89,6 +89,16 @@ func (t *table[T]) get(key string) *Entry[T] {
 	return &Entry[T]{}
 }
 
+// Generation is Get(key).Generation, without allocating.
+func (b *Bucket[T]) Generation(key string) string {
+	b.view.mu.RLock()
+	defer b.view.mu.RUnlock()
+	if e := b.view.table.entries[key]; e != nil {
+		return e.Generation
+	}
+	return ""
+}
+
 // get returns the key's entry. It never returns nil.
 func (v *view[T]) get(key string) *Entry[T] {
 	v.mu.RLock()

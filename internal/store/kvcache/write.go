@@ -167,7 +167,11 @@ func (b *Bucket[T]) message(key string, e *Entry[T], decision Decision[T], revis
 	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(revision, 10))
 	if decision.Delete {
 		msg.Header.Set(operationHeader, deleteOperation)
+		msg.Header.Set(GenerationHeader, strconv.FormatUint(rand.Uint64(), 36)) // a revision can recur after a restore
 		return msg, nil
+	}
+	if e.Generation != "" {
+		msg.Header.Set(GenerationHeader, e.Generation)
 	}
 	data, err := b.codec.Encode(decision.Next)
 	if err != nil {

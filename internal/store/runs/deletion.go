@@ -2,9 +2,11 @@ package runs
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -122,21 +124,45 @@ func (o *owner) evictText(e *entry) error {
 	return purge(o.ctx, o.deps.State, r.textSubject(r.generation))
 }
 
-func (o *owner) deleteAll(c status.ConversationID) error {
-	o.deleteMu.Lock()
+func (s *Service) isReused(ctx context.Context, c status.ConversationID) (bool, error) {
+	if s.deps.Exists == nil {
+		return false, nil
+	}
+	return s.deps.Exists(ctx, c)
+}
+
+// deleteAll is Service.Delete on the owner. When it returns, STATUS has every status that other
+// nodes had forwarded before.
+func (o *owner) deleteAll(ctx context.Context, c status.ConversationID) error {
+	inJournal, err := o.deleteUnlessReused(ctx, c)
+	if err == nil && inJournal {
+		err = o.checkpoint()
+	}
+	if err != nil || !o.deps.Clustered {
+		return err
+	}
+	if err = natsconn.AwaitHandlers(ctx, o.deps.Ingest, requestTimeout); err == nil {
+		_, err = o.LastSequence(ctx)
+	}
+	return err
+}
+
+func (o *owner) deleteUnlessReused(ctx context.Context, c status.ConversationID) (inJournal bool, err error) {
+	o.deleteMu.Lock() // no run can start between the check and the deletion
+	defer o.deleteMu.Unlock()
 	var all []*entry
 	o.mu.Lock()
 	if in := o.conversations[c]; in != nil {
 		all = slices.Clone(in.order)
 	}
-	inJournal := slices.ContainsFunc(all, func(e *entry) bool { return e.run != nil })
+	inJournal = slices.ContainsFunc(all, func(e *entry) bool { return e.run != nil })
 	o.mu.Unlock()
-	err := o.delete(all, subjectsOf(c, "*"))
-	o.deleteMu.Unlock()
-	if err == nil && inJournal {
-		err = o.checkpoint()
+	if len(all) > 0 {
+		if reused, err := o.isReused(ctx, c); err != nil || reused {
+			return false, err
+		}
 	}
-	return err
+	return inJournal, o.delete(all, subjectsOf(c, "*"))
 }
 
 // delete removes runs from memory, and their subjects from RUNS. The caller must hold deleteMu.

@@ -18,7 +18,7 @@ func runEndedError(id string) *status.Error { return status.ErrRunEnded.Withf("r
 func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	switch {
 	case c.Role == roleAdmin:
-		return struct{}{}, o.deleteAll(c.Conversation)
+		return struct{}{}, o.deleteAll(ctx, c.Conversation)
 	case c.Losses != nil:
 		o.recordLosses(runKey{c.Conversation, c.Request.Run}, c.Losses...)
 		return struct{}{}, nil

@@ -53,14 +53,14 @@ func (o *owner) awaitEarlierWrites(first bool) (info jetstream.StreamInfo, runsS
 	if runsSeq, err = barrier(ctx, o.deps.State, runSubject("_", "_", kindState)); err != nil {
 		return info, 0, err
 	}
-	want, err := barrier(ctx, o.deps.Ingest, status.IngestSubject("_", "_"))
+	want, err := o.LastSequence(ctx)
 	for err == nil {
 		if info, err = o.readRetention(); err != nil || info.State.LastSeq >= want {
 			break
 		}
 		pause.For(ctx.Done(), tickInterval/10)
 		var seq uint64
-		seq, err = barrier(ctx, o.deps.Ingest, status.IngestSubject("_", "_"))
+		seq, err = o.LastSequence(ctx)
 		want = min(want, seq)
 	}
 	return info, runsSeq, err

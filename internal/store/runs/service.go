@@ -94,6 +94,8 @@ type Deps struct {
 	// calls it just before it stores the event of a request, and before each retry of that
 	// write.
 	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
+	// Exists, if set, reports whether a conversation exists now, bypassing caches.
+	Exists func(context.Context, status.ConversationID) (bool, error)
 	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
 	Publishers func(status.ConversationID, status.Category) []credential.Key
 	// OnEvent, if set, is called on the owner for each event, after it is stored and before it is
@@ -294,9 +296,17 @@ func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error))
 	}()
 }
 
-// Delete removes the runs of a conversation.
+// LastSequence returns the last sequence of STATUS, after everything that Deps.Ingest has sent.
+func (s *Service) LastSequence(ctx context.Context) (uint64, error) {
+	return barrier(ctx, s.deps.Ingest, status.IngestSubject("_", "_"))
+}
+
+// Delete removes the runs of a deleted conversation, unless another has its id by now.
 func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 	if s.deps.Clustered && !s.deps.HasOwner() { // the leader may be a version without runs
+		if reused, err := s.isReused(ctx, c); err != nil || reused {
+			return err
+		}
 		// An owner that appears later subscribes before it reads the records.
 		if err := purge(ctx, s.deps.State, subjectsOf(c, "*")); err != nil || !s.deps.HasOwner() {
 			return err

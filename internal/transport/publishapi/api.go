@@ -55,6 +55,9 @@ type Options struct {
 	CheckRun func(context.Context, status.ConversationID, status.Category, []byte) *status.Error
 	// UsesAttempts reports whether a run exists and was started with an attempt. Default: always.
 	UsesAttempts func(ctx context.Context, c status.ConversationID, run string) (bool, *status.Error)
+	// Generation changes when a conversation is deleted. A request ends then, even if the id is in use
+	// again. It must not block. Default: it never changes.
+	Generation func(status.ConversationID) string
 	// AwaitKeys, if set, is called before each burst. It returns an error if this node may have
 	// missed a key revocation.
 	AwaitKeys func(context.Context) *status.Error
@@ -87,6 +90,9 @@ func New(auth *bearer.Authenticator, sink ingest.Sink, history History, opts Opt
 	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 60*time.Second)
 	if opts.Permits == nil {
 		opts.Permits = func(keyring.Key, status.ConversationID, status.Category) bool { return true }
+	}
+	if opts.Generation == nil {
+		opts.Generation = func(status.ConversationID) string { return "" }
 	}
 	a := &API{auth: auth, sink: sink, history: history, opts: opts, started: time.Now()}
 	// A retry recognizes the last burst by its stored statuses, so they must all be retained.

@@ -40,6 +40,7 @@ type publication struct {
 	keyScoped    bool            // scopeKey has seen the first status
 	permitted    status.Category // the last category that passed the permission check
 	epoch        string
+	generation   string // of the conversation, when the request began
 
 	lookedUp   string // the last run that was passed to Options.UsesAttempts
 	ownAttempt bool   // that run has no attempts
@@ -99,6 +100,7 @@ func (p *publication) validateRequest(conversation string) *status.Error {
 	if !p.identity.Key.CoversConversation(p.conversation) {
 		return p.forbid("conversation " + status.Quote(string(p.conversation)))
 	}
+	p.generation = p.api.opts.Generation(p.conversation)
 	if err := r.CheckEncoding(); err != nil {
 		return asStatusError(err)
 	}
@@ -166,7 +168,7 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 	return nil
 }
 
-// authorize checks that the key is still valid.
+// authorize checks that the key is still valid, and the conversation still the same.
 func (p *publication) authorize() *status.Error {
 	var stale *status.Error
 	if await := p.api.opts.AwaitKeys; await != nil {
@@ -177,6 +179,9 @@ func (p *publication) authorize() *status.Error {
 	}
 	if err := p.api.auth.Check(p.ctx, p.identity); err != nil {
 		return asStatusError(err)
+	}
+	if p.api.opts.Generation(p.conversation) != p.generation {
+		return ingest.Deleted(p.conversation)
 	}
 	return stale
 }

@@ -34,6 +34,9 @@ type Directory struct {
 	kind    Kind
 	source  Source
 	monitor *monitor // nil for an HTTP source
+
+	// Deletions is optional. Set it before Start.
+	Deletions Deletions
 }
 
 // New returns a directory of the configured kind, which must not be KV. It sends no requests.

@@ -48,8 +48,8 @@ func (d *Directory) Page(ctx context.Context, user status.UserID, after status.C
 	return list, nil
 }
 
-// WasDeleted implements admin.Directory. It always returns false, because deletions are not
-// tracked.
+// WasDeleted implements admin.Directory. It always returns false, because Delete can be
+// repeated.
 func (d *Directory) WasDeleted(context.Context, status.ConversationID) (bool, error) {
 	return false, nil
 }
@@ -65,7 +65,24 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 	if err == nil && exists {
 		err = status.ErrBadRequest.Withf("conversation %q still exists in the external directory (directory { kind: %s }): delete it there first, then delete its statuses here", id, d.kind)
 	}
-	return err
+	if err != nil || d.Deletions == nil {
+		return err
+	}
+	return d.Deletions.MarkDeleted(ctx, id)
+}
+
+// Deletions stores which ids were passed to Delete, because the external directory may reuse them.
+type Deletions interface {
+	MarkDeleted(context.Context, status.ConversationID) error
+	Generation(status.ConversationID) string
+}
+
+// Generation changes with each Delete of the id, and is empty before the first. It does not block.
+func (d *Directory) Generation(id status.ConversationID) string {
+	if d.Deletions == nil {
+		return ""
+	}
+	return d.Deletions.Generation(id)
 }
 
 // AddMember implements admin.Directory.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 
@@ -19,13 +20,14 @@ import (
 // use.
 type Directory struct {
 	bucket       *kvcache.Bucket[directory.Conversation]
-	singleWriter bool // no other node writes, so the cache is complete
+	singleWriter bool                                                               // no other node writes, so the cache is complete
+	purge        atomic.Pointer[func(context.Context, status.ConversationID) error] // see BeforeReuse
 }
 
 // New returns a Directory that is not yet started. nc must be allowed to read and write the
 // bucket "directory"; the caller keeps ownership of it.
 func New(nc *nats.Conn, opts Options) *Directory {
-	return &Directory{kvcache.New(nc, bucketName, codec(), newUserIndex, opts), opts.Peers == nil}
+	return &Directory{bucket: kvcache.New(nc, bucketName, codec(), newUserIndex, opts), singleWriter: opts.Peers == nil}
 }
 
 // Start loads the bucket and returns when the cache is complete. It retries until ctx is done
@@ -199,13 +201,6 @@ func (d *Directory) Search(_ context.Context, s directory.Search, after status.C
 		}
 	})
 	return list, nil
-}
-
-// WasDeleted reports whether the conversation existed and was deleted, in which case some of
-// its data may remain.
-func (d *Directory) WasDeleted(_ context.Context, id status.ConversationID) (bool, error) {
-	e := d.bucket.Get(string(id))
-	return e.State == kvcache.Absent && e.Revision > 0, nil
 }
 
 func notFound(id status.ConversationID) error {

@@ -1,11 +1,18 @@
 package kv
 
 import (
+	"cmp"
 	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 )
+
+// concurrentPurges is how many deleted ids an import prepares for reuse at a time.
+const concurrentPurges = 16
 
 // Import creates missing conversations and replaces the title, owner, members and categories
 // of existing ones. An existing Created is kept unless the import sets one. Writes are pipelined,
@@ -13,18 +20,36 @@ import (
 // order, once the cache reflects all writes.
 func (d *Directory) Import(ctx context.Context, list []directory.Conversation) []directory.Outcome {
 	outcomes := make([]directory.Outcome, len(list))
-	keys := make([]string, len(list))
-	for i, c := range list {
-		keys[i] = string(c.ID)
+	reuses, todo := make([]reuse, len(list)), make([]int, len(list))
+	for i := range todo {
+		todo[i] = i
 	}
-	errs := d.bucket.EditMany(ctx, keys, func(i int, e *entry) (action decision, err error) {
-		action, outcomes[i].Result, err = importDecision(list[i], e)
-		return action, err
-	})
-	for i, err := range errs {
-		if err != nil {
-			outcomes[i] = directory.Outcome{Err: translateError(list[i].ID, err)}
+	for len(todo) > 0 {
+		keys := make([]string, len(todo))
+		for n, i := range todo {
+			keys[n] = string(list[i].ID)
 		}
+		errs := d.bucket.EditMany(ctx, keys, func(n int, e *entry) (action decision, err error) {
+			i := todo[n]
+			action, outcomes[i].Result, err = importDecision(list[i], e)
+			return action, cmp.Or(err, d.checkReuse(&reuses[i], e))
+		})
+		var reused []int
+		var purges errgroup.Group
+		purges.SetLimit(concurrentPurges)
+		for n, i := range todo {
+			if errs[n] == errNotPurged {
+				reused = append(reused, i)
+				purges.Go(func() error {
+					outcomes[i] = directory.Outcome{Err: d.prepareReuse(ctx, list[i].ID, &reuses[i])}
+					return nil
+				})
+			} else if errs[n] != nil {
+				outcomes[i] = directory.Outcome{Err: translateError(list[i].ID, errs[n])}
+			}
+		}
+		_ = purges.Wait() // the errors are in outcomes
+		todo = slices.DeleteFunc(reused, func(i int) bool { return outcomes[i].Err != nil })
 	}
 	return outcomes
 }

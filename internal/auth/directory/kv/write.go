@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,13 +22,20 @@ func (d *Directory) Create(ctx context.Context, c directory.Conversation) error 
 		return err
 	}
 	c = withCreatedTime(c)
-	_, err := d.edit(ctx, c.ID, func(e *entry) (decision, error) {
-		if e.State == kvcache.Live {
-			return decision{}, fmt.Errorf("%w: %q", directory.ErrExists, c.ID)
+	for r := new(reuse); ; {
+		_, err := d.edit(ctx, c.ID, func(e *entry) (decision, error) {
+			if e.State == kvcache.Live {
+				return decision{}, fmt.Errorf("%w: %q", directory.ErrExists, c.ID)
+			}
+			return decision{Write: true, Next: c, SkipSync: true}, cmp.Or(checkNotCorrupt(c.ID, e), d.checkReuse(r, e))
+		})
+		if err != errNotPurged {
+			return err
 		}
-		return decision{Write: true, Next: c, SkipSync: true}, checkNotCorrupt(c.ID, e)
-	})
-	return err
+		if err := d.prepareReuse(ctx, c.ID, r); err != nil {
+			return err
+		}
+	}
 }
 
 // AddMember adds members in one atomic write. Adding the owner or an existing member changes

@@ -1,0 +1,67 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+// This file connects the steps that keep a deleted conversation apart from the next one with its
+// id. See ADR 0039.
+
+const kindConversationDeleted = "conversation-deleted"
+
+// discardQueued implements admin.Options.DiscardQueued.
+func (a *App) discardQueued(ctx context.Context, id status.ConversationID) error {
+	ctx, cancel := context.WithTimeout(ctx, enforceTimeout)
+	defer cancel()
+	if err := a.discardLocally(ctx, id); err != nil {
+		return err
+	}
+	if pending := a.peers.Barrier(ctx, kindConversationDeleted, id); len(pending) > 0 {
+		return fmt.Errorf("no confirmation from %s", strings.Join(pending, ", "))
+	}
+	return nil
+}
+
+func (a *App) serveDiscards() {
+	peers.Handle(a.peers, kindConversationDeleted, func(ctx context.Context, id status.ConversationID) (struct{}, error) {
+		return struct{}{}, a.discardLocally(ctx, id)
+	})
+}
+
+// discardLocally returns when this node has the id's new generation, and the stream has every
+// status that the node has accepted for the old one.
+func (a *App) discardLocally(ctx context.Context, id status.ConversationID) error {
+	if a.conversations == nil { // otherwise Exists does this
+		if err := a.directoryBucket.Confirm(ctx, id); err != nil {
+			return err
+		}
+	}
+	if err := a.broadcaster.Discard(ctx, id, a.directory.Exists); err != nil {
+		return err
+	}
+	_, err := a.runs.LastSequence(ctx)
+	return err
+}
+
+// purgeLimit implements admin.Options.PurgeLimit.
+func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
+	if last, err = a.runs.LastSequence(ctx); err == nil {
+		exists, err = a.directory.Exists(ctx, id)
+	}
+	return last, exists, err
+}
+
+// newHistoryReader returns a reader whose cache never serves a deleted conversation's statuses.
+func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
+	reader := history.NewReader(conns...)
+	reader.BypassSegments(func(c status.ConversationID) bool { return a.directory.Generation(c) != "" })
+	return reader
+}

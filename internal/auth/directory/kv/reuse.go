@@ -1,0 +1,60 @@
+package kv
+
+import (
+	"context"
+	"errors"
+
+	"github.com/statuswire/statuswire/internal/store/kvcache"
+	"github.com/statuswire/statuswire/status"
+)
+
+var errNotPurged = errors.New("the id belongs to a deleted conversation")
+
+// BeforeReuse registers purge, which must remove a deleted conversation's data. Create and Import
+// reuse an id only if purge has succeeded since its latest deletion. It may be called concurrently.
+func (d *Directory) BeforeReuse(purge func(context.Context, status.ConversationID) error) {
+	d.purge.Store(&purge)
+}
+
+// reuse tracks one write of an id that may have been deleted, by the revisions of delete markers.
+type reuse struct{ found, purged uint64 }
+
+// checkReuse returns errNotPurged if a write over e has to call prepareReuse first.
+func (d *Directory) checkReuse(r *reuse, e *entry) error {
+	if !isDeleteMarker(e) || e.Revision == r.purged || d.purge.Load() == nil {
+		return nil
+	}
+	r.found = e.Revision
+	return errNotPurged
+}
+
+func (d *Directory) prepareReuse(ctx context.Context, id status.ConversationID, r *reuse) error {
+	r.purged = r.found
+	return (*d.purge.Load())(ctx, id)
+}
+
+func isDeleteMarker(e *entry) bool { return e.State == kvcache.Absent && e.Revision > 0 }
+
+// WasDeleted reports whether the conversation existed and was deleted, in which case some of
+// its data may remain.
+func (d *Directory) WasDeleted(_ context.Context, id status.ConversationID) (bool, error) {
+	return isDeleteMarker(d.bucket.Get(string(id))), nil
+}
+
+// Exists reports whether the conversation exists now, whichever node has created it.
+func (d *Directory) Exists(ctx context.Context, id status.ConversationID) (bool, error) {
+	err := d.Confirm(ctx, id)
+	return d.bucket.Get(string(id)).State != kvcache.Absent, translateError(id, err)
+}
+
+// Generation tells apart the conversations that have had an id. It is empty for the first, and does
+// not block.
+func (d *Directory) Generation(id status.ConversationID) string {
+	return d.bucket.Generation(string(id))
+}
+
+// MarkDeleted begins a new generation of an id, for a conversation of an external directory.
+func (d *Directory) MarkDeleted(ctx context.Context, id status.ConversationID) error {
+	_, err := d.edit(ctx, id, func(*entry) (decision, error) { return decision{Write: true, Delete: true}, nil })
+	return err
+}
