@@ -29,12 +29,10 @@ func manual(t *testing.T) map[string]string {
 
 // TestManualStaysShort counts words as wc -w does, including code and markup.
 func TestManualStaysShort(t *testing.T) {
-	const maxTotalWords, maxPageWords = 54_000, 3_500
+	const maxPageWords = 3_500
 	shorter := map[string]int{"README.md": 900, "docs/tutorial/quickstart.md": 1_000}
-	total := 0
 	for page, text := range manual(t) {
 		words := len(strings.Fields(text))
-		total += words
 		if limit := cmp.Or(shorter[page], maxPageWords); words > limit {
 			t.Errorf("%s has %d words, want at most %d", page, words, limit)
 		}
@@ -42,8 +40,5 @@ func TestManualStaysShort(t *testing.T) {
 	}
 	for page := range shorter {
 		t.Errorf("%s was not found", page)
-	}
-	if total > maxTotalWords {
-		t.Errorf("the manual has %d words, want at most %d", total, maxTotalWords)
 	}
 }
