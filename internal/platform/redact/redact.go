@@ -1,6 +1,7 @@
 // Package redact removes secrets from messages that quote what an operator wrote: a
 // setting, a flag, a file name. People put secrets in the wrong place, and error
-// messages end up in logs and tickets.
+// messages end up in logs and tickets. Secrets hides known values in what the command line
+// publishes.
 package redact
 
 import (

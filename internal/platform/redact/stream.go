@@ -1,0 +1,96 @@
+package redact
+
+import "io"
+
+const (
+	// maxReleasedBytes is the most of a secret's beginning that Release can reveal.
+	maxReleasedBytes = 3
+	// minCutBytes is the length from which the beginning of a secret at the very end is hidden.
+	minCutBytes = 16
+)
+
+// Stream is Secrets.Text for text that arrives in pieces. It holds back only an end that may be
+// the beginning of a secret. A result is valid until the next call.
+type Stream struct {
+	secrets  *Secrets
+	pending  []byte
+	hidden   int // bytes of pending that the last Hidden stands for
+	released int // bytes of pending that Release has returned
+	out      []byte
+}
+
+// NewStream returns a stream, which is not safe for concurrent use.
+func (s *Secrets) NewStream() *Stream { return &Stream{secrets: s} }
+
+// Next returns what can be published once the piece has arrived.
+func (s *Stream) Next(piece []byte) []byte {
+	s.pending = append(s.pending, piece...)
+	return s.scan(false)
+}
+
+// End returns the rest.
+func (s *Stream) End() []byte { return s.scan(true) }
+
+// Release returns what is held back if that is only a few bytes, such as the last letter of a
+// prompt. Call it when the text pauses. If they do begin a secret, its remainder is still hidden.
+func (s *Stream) Release() []byte {
+	if len(s.pending) > min(maxReleasedBytes, s.secrets.shortest/2) {
+		return nil
+	}
+	rest := s.pending[max(s.hidden, s.released):]
+	s.released = len(s.pending)
+	return rest
+}
+
+func (s *Stream) scan(final bool) []byte {
+	text, out := s.pending, s.out[:0]
+	i, done := 0, max(s.hidden, s.released)
+	for ; i < len(text); i++ {
+		if i+1 < len(text) && !s.secrets.beginnings[text[i]][text[i+1]] {
+			continue
+		}
+		length, incomplete := s.secrets.match(text[i:])
+		if incomplete && !final {
+			break
+		}
+		if incomplete && len(text)-i >= minCutBytes {
+			length = len(text) - i
+		}
+		if length == 0 {
+			continue
+		}
+		if i >= s.hidden { // overlapping secrets share one Hidden
+			out = append(append(out, text[min(done, i):i]...), Hidden...)
+		}
+		s.hidden = max(s.hidden, i+length)
+		done = max(done, s.hidden)
+	}
+	s.out = append(out, text[min(done, i):i]...)
+	s.pending = append(text[:0], text[i:]...)
+	s.hidden, s.released = max(s.hidden-i, 0), max(s.released-i, 0)
+	return s.out
+}
+
+// NewReader passes r through a Stream.
+func (s *Secrets) NewReader(r io.Reader) io.Reader { return &reader{from: r, stream: s.NewStream()} }
+
+type reader struct {
+	from   io.Reader
+	stream *Stream
+	ready  []byte
+	err    error // of from
+}
+
+func (r *reader) Read(p []byte) (n int, err error) {
+	for len(r.ready) == 0 && len(p) > 0 {
+		if r.err == nil {
+			n, r.err = r.from.Read(p)
+			r.ready = r.stream.Next(p[:n])
+		} else if r.ready = r.stream.End(); len(r.ready) == 0 {
+			return 0, r.err
+		}
+	}
+	n = copy(p, r.ready)
+	r.ready = r.ready[n:]
+	return n, nil
+}
