@@ -26,8 +26,9 @@ func (c *askCommand) Run(ctx context.Context, std streams) error {
 	if !ok {
 		return &usageError{"ask needs a run: call it from a command that `statuswire exec` has started"}
 	}
-	question := runexec.Question{ID: string(c.ID), Text: c.Text, Options: c.Option, Timeout: c.Timeout}
-	answer, err := parent.Ask(ctx, c.target().client(parent.Conversation), question)
+	target := c.target()
+	question := runexec.Question{ID: target.credentials().ID(string(c.ID)), Text: c.Text, Options: c.Option, Timeout: c.Timeout}
+	answer, err := parent.Ask(ctx, target.client(parent.Conversation), target.secrets(), question)
 	if err != nil {
 		return err
 	}

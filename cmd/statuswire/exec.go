@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 type execCommand struct {
 	shellFlags
+	maskFlags
 	Conversation conversationID `arg:"" help:"Conversation id."`
 	Command      []string       `arg:"" optional:"" help:"The command and its arguments, after --."`
 	ID           runID          `placeholder:"ID" help:"Id of the run. An id that has failed or is still open gets a new attempt. Default: random."`
@@ -45,10 +47,13 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 	); err != nil {
 		return err
 	}
+	if c.hasUnknownName() {
+		std.warn(errors.New("a --mask-env matches no variable: give the name of an exported variable, not its value"))
+	}
 	target := c.target()
 	exit := runexec.Exec(ctx, target.client(status.ConversationID(c.Conversation)), runexec.Job{
-		Args: command, Env: target.environment(),
-		ID: string(c.ID), Title: c.Title, Category: status.Category(c.Category), Controllers: users(c.Controller),
+		Args: command, Env: append(target.environment(), c.maskFlags.environment()), Secrets: c.addVariables(target.credentials()),
+		ID: target.credentials().ID(string(c.ID)), Title: c.Title, Category: status.Category(c.Category), Controllers: users(c.Controller),
 		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
 	})
 	if exit.Err != nil {

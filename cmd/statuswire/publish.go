@@ -25,12 +25,14 @@ type publishCommand struct {
 
 // Run publishes the text or the lines.
 func (c *publishCommand) Run(ctx context.Context, std streams) error {
+	target, id := c.target(), status.ConversationID(c.Conversation)
+	secrets := target.secrets()
+	c.Metadata, c.ID = secrets.JSON(c.Metadata), target.credentials().ID(c.ID)
 	template, err := c.template()
 	if err != nil {
 		return err
 	}
-	target, id := c.target(), status.ConversationID(c.Conversation)
-	p := linepub.Publisher{Client: target.client(id), Template: template, Timeout: c.Timeout, Warn: std.warn}
+	p := linepub.Publisher{Client: target.client(id), Template: template, Secrets: secrets, Timeout: c.Timeout, Warn: std.warn}
 	if parent, ok := runexec.FindParent(); ok && parent.Conversation == id {
 		p.Run = parent.Run
 	}

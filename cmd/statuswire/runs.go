@@ -127,7 +127,7 @@ type runEndCommand struct {
 // Run ends the run.
 func (c *runEndCommand) Run(ctx context.Context, std streams) error {
 	return c.withClient(func(client *adminclient.Client) error {
-		r, err := client.EndRun(ctx, status.ConversationID(c.ID), c.RunID, status.RunState(c.State), c.Reason)
+		r, err := client.EndRun(ctx, status.ConversationID(c.ID), c.RunID, status.RunState(c.State), c.secrets().Text(c.Reason))
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -14,9 +15,9 @@ import (
 )
 
 // readLines passes each line that is not blank to emit, as valid UTF-8. CR ends a line too, as in
-// a progress bar. What exceeds the size of a status is dropped.
-func readLines(r io.Reader, emit func(string)) error {
-	in := bufio.NewReader(textenc.NewReader(r))
+// a progress bar. What exceeds the size of a status is dropped, after the secrets are hidden.
+func readLines(r io.Reader, secrets *redact.Secrets, emit func(string)) error {
+	in := bufio.NewReader(secrets.NewReader(textenc.NewReader(r)))
 	var line []byte
 	for {
 		b, err := in.ReadByte()

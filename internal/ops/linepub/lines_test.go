@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
@@ -19,7 +20,7 @@ func TestLineIsReadBeforeMoreInputArrives(t *testing.T) {
 			r, w := io.Pipe()
 			defer w.Close()
 			var got []string
-			go readLines(r, func(text string) { got = append(got, text) })
+			go readLines(r, redact.NewSecrets(), func(text string) { got = append(got, text) })
 			io.WriteString(w, input)
 			if synctest.Wait(); !slices.Equal(got, []string{"a"}) {
 				t.Errorf("%q: got %q", input, got)
@@ -55,7 +56,7 @@ func FuzzLines(f *testing.F) {
 	f.Add("\ufeffone\r\n\xff\x00\x00\x00\x00\néééééééééé")
 	f.Add("\xff\xfea\x00\x00\xd8")
 	f.Fuzz(func(t *testing.T, input string) {
-		_ = readLines(strings.NewReader(input), func(text string) { // invalid UTF-16 is an error
+		_ = readLines(strings.NewReader(input), redact.NewSecrets(), func(text string) { // invalid UTF-16 is an error
 			text = fit(text, 16)
 			encoded, _ := strictjson.Encode(text)
 			if len(encoded) > 16 || strings.TrimSpace(text) == "" || !utf8.ValidString(text) || strings.ContainsAny(text, "\r\n") {

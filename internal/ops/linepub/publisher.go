@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,6 +29,8 @@ type Publisher struct {
 	Client *apiclient.Client
 	// Template has the other fields. Lines appends "-N" to its ID, if it has one.
 	Template status.Message
+	// Secrets are hidden in each text.
+	Secrets *redact.Secrets
 	// Timeout is how long to retry once the input has ended, and how long a server that makes
 	// no progress may hold up the input.
 	Timeout time.Duration
@@ -43,7 +46,7 @@ type Publisher struct {
 func (p *Publisher) Text(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
-	return p.send(ctx, []apiclient.Status{p.status(text)}, nil)
+	return p.send(ctx, []apiclient.Status{p.status(p.Secrets.Text(text))}, nil)
 }
 
 // Lines publishes each line as it arrives, and returns an error unless all were stored. It always
@@ -54,7 +57,7 @@ func (p *Publisher) Lines(ctx context.Context, in io.Reader) error {
 	var read, stored int
 	var readErr, sendErr error
 	go func() {
-		readErr = readLines(in, func(text string) {
+		readErr = readLines(in, p.Secrets, func(text string) {
 			read++
 			q.add(line{read, text, len(text) + len(p.Template.Metadata) + usualEnvelopeBytes})
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -29,9 +30,14 @@ type Question struct {
 }
 
 // Ask waits for the answer, and returns it as text, or as JSON if it is not a string. An answer
-// counts only while the attempt may continue.
-func (p Parent) Ask(ctx context.Context, client *apiclient.Client, q Question) (string, error) {
+// counts only while the attempt may continue. Users see the question without its secrets, and a
+// chosen option is returned as it was given.
+func (p Parent) Ask(ctx context.Context, client *apiclient.Client, secrets *redact.Secrets, q Question) (string, error) {
 	q.ID = cmp.Or(q.ID, randomID())
+	given, err := q.hide(secrets)
+	if err != nil {
+		return "", fmt.Errorf("cannot ask: %w", err)
+	}
 	run, err := p.store(ctx, client, q)
 	if err != nil {
 		return "", fmt.Errorf("cannot ask: %w", err)
@@ -52,9 +58,24 @@ func (p Parent) Ask(ctx context.Context, client *apiclient.Client, q Question) (
 		return "", fmt.Errorf("no answer: the question has %s", cmp.Or(asked.State, "disappeared"))
 	}
 	if text, ok := strictjson.Text(asked.Answer.Value); ok {
-		return text, nil
+		return cmp.Or(given[text], text), nil
 	}
 	return string(asked.Answer.Value), nil
+}
+
+// hide masks the text and the options. It returns the given options by their published form.
+func (q *Question) hide(secrets *redact.Secrets) (map[string]string, error) {
+	given := map[string]string{}
+	var options []string
+	for _, option := range q.Options {
+		shown := secrets.Text(option)
+		if other, ok := given[shown]; ok && other != option {
+			return nil, errors.New("two options differ only in a hidden secret: rename them, or give exec --no-mask-env")
+		}
+		given[shown], options = option, append(options, shown)
+	}
+	q.Text, q.Options = secrets.Text(q.Text), options
+	return given, nil
 }
 
 func (p Parent) store(ctx context.Context, client *apiclient.Client, q Question) (run status.Run, err error) {

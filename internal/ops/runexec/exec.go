@@ -2,7 +2,7 @@
 // subprocess, and reports it as a run through package apiclient.
 //
 //	command ─▶ pipes ─▶ standard output and error
-//	             └────▶ buffer ─▶ window ─▶ reporter ─▶ server
+//	             └────▶ mask ─▶ buffer ─▶ window ─▶ reporter ─▶ server
 //
 // Only a cancel travels the other way. Every failure to report is a warning.
 package runexec
@@ -12,6 +12,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/platform/subprocess"
 	"github.com/statuswire/statuswire/status"
 )
@@ -28,6 +30,8 @@ type Job struct {
 	Args []string
 	// Env is added to the command's environment.
 	Env []string
+	// Secrets are hidden in the output, the title and the error. Exec adds its own.
+	Secrets *redact.Secrets
 	// ID defaults to a random one.
 	ID string
 	// Title defaults to the program's name. Its arguments may contain secrets.
@@ -46,18 +50,31 @@ type Job struct {
 
 // Exec runs the command with this process's standard streams.
 func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exit {
-	job.ID, job.Title = cmp.Or(job.ID, randomID()), cmp.Or(job.Title, filepath.Base(job.Args[0]))
+	job.ID = cmp.Or(job.ID, randomID())
+	job.Title = cmp.Or(job.Secrets.Text(job.Title), filepath.Base(job.Secrets.Text(job.Args[0])))
 	r := newReporter(client, job)
 	parent := Parent{Conversation: client.Conversation, run: job.ID}
 	listener, err := parent.listen()
+	parent.AddSecretTo(job.Secrets)
+	var streams []*maskedStream
+	newStream := func() io.WriteCloser {
+		streams = append(streams, newMaskedStream(job.Secrets, r.output.newStream()))
+		return streams[len(streams)-1]
+	}
 	process := subprocess.Start(subprocess.Command{
-		Args: job.Args, Env: append(parent.environment(), job.Env...), Copy: r.output.newStream, Grace: job.Grace,
+		Args: job.Args, Env: append(parent.environment(), job.Env...), Copy: newStream, Grace: job.Grace,
 	})
 	defer process.Close()
+	flush := func() {
+		process.Flush()
+		for _, s := range streams {
+			s.release()
+		}
+	}
 	if err != nil {
 		job.Warn(fmt.Errorf("the command cannot ask questions: %w", err))
 	} else {
-		server := &http.Server{Handler: parent.handler(r, process.Flush), ReadTimeout: 10 * time.Second}
+		server := &http.Server{Handler: parent.handler(r, flush), ReadTimeout: 10 * time.Second}
 		defer server.Close()
 		go server.Serve(listener)
 	}

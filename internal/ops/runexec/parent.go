@@ -18,6 +18,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -56,6 +57,9 @@ func FindParent() (Parent, bool) {
 func (p Parent) environment() []string {
 	return []string{envConversation + "=" + string(p.Conversation), envRun + "=" + p.run, envParent + "=" + p.secret + "@" + p.address}
 }
+
+// AddSecretTo adds the secret with which nested commands authenticate.
+func (p Parent) AddSecretTo(secrets *redact.Secrets) { secrets.AddUnlessTrivial(p.secret) }
 
 // Run returns the run for a status, once the output before it is stored. It returns "" if the
 // command is not being reported.

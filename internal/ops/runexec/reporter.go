@@ -47,6 +47,9 @@ func newReporter(client *apiclient.Client, job Job) *reporter {
 }
 
 func (r *reporter) commandExited(exit subprocess.Exit) {
+	if exit.Err != nil { // it may quote the command
+		exit.Err = errors.New(r.job.Secrets.Text(exit.Err.Error()))
+	}
 	r.exit, r.exitedAt = exit, time.Now()
 	close(r.exited)
 }
