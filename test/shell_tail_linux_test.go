@@ -72,6 +72,18 @@ func TestShellTailJoinsRunInProgress(t *testing.T) {
 	}
 }
 
+func TestShellTailAppendsDeltasWithWorkersOwnFields(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.wantRunReply(t, "", "PUT runs/r", "", "running")
+	for _, fields := range []string{`"a"`, `"b","replace":"true"`, `"c","replace":true`, `"d","replace":true,"attempt":3`} {
+		r.wantRunReply(t, "", "POST statuses", `{"category":"engine","run":"r","append":"p","text":`+fields+`}`, "seq")
+	}
+	for _, tail := range r.startTails(t, r.HTTP, "--no-follow | tail -n +2") {
+		tail.want(t, 0, "[r/p] abcd\n", "")
+	}
+}
+
 func TestShellTailReportsGapsAndResets(t *testing.T) {
 	t.Parallel()
 	config := writeConfig(t, "retention { max_per_subject: 2 }")

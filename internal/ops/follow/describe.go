@@ -49,6 +49,11 @@ func (m message) beginsText() bool {
 	return m.event == "started" || m.event == "restarted" && m.metadata.text("resume") != "true"
 }
 
+// mayReplace reports whether this delta replaces its part, provided that the run allows it.
+func (m message) mayReplace() bool {
+	return m.text("append") != "" && string(m.fields["replace"]) == "true"
+}
+
 func (m message) describe() string {
 	text := m.text("text")
 	add := func(format, name string) {
@@ -66,6 +71,8 @@ func (m message) describe() string {
 		text = describeQuestion(m.metadata.text("question"), text, options)
 	case "started", "restarted":
 		add(" as attempt %s", "attempt")
+		add(": %s", "title")
+	case "updated":
 		add(": %s", "title")
 	default:
 		add(" by %s", "user")

@@ -31,6 +31,8 @@ type runView struct {
 	complete  bool            // no earlier text is missing
 	upTo      uint64          // deltas up to this sequence were printed from the stored run
 	lastUse   int
+	// Unless the run allows replacing, a delta's replace is the worker's own field.
+	canReplace, checkedReplace bool
 }
 
 type partView struct {
@@ -85,6 +87,9 @@ func (p *TextPrinter) print(ctx context.Context, e entry) error {
 			return err
 		}
 	}
+	if err := p.learnReplace(ctx, run, m, stored); err != nil {
+		return err
+	}
 	if m.beginsText() {
 		if p.screen.line(m.describe()); e.Seq > run.upTo {
 			clear(run.parts)
@@ -110,7 +115,7 @@ func (p *TextPrinter) printInRun(run *runView, seq uint64, m message) {
 	case part == "":
 		p.screen.lineWhenFree(m.describe())
 	case seq <= run.upTo:
-	case m.text("replace") == "true":
+	case m.mayReplace() && run.canReplace:
 		p.setText(run, part, m.text("text"))
 	default:
 		p.appendText(run, part, m.text("text"))

@@ -63,6 +63,21 @@ func (p *TextPrinter) load(ctx context.Context, id string) (run status.Run, err 
 	return run, err
 }
 
+// learnReplace finds out whether the run allows replacing. The event that says so may come later
+// or not at all, and an older server's does not say. Then the run is read, once per attempt.
+func (p *TextPrinter) learnReplace(ctx context.Context, run *runView, m message, stored status.Run) (err error) {
+	switch {
+	case m.event == "started", m.event == "restarted", m.event == "updated":
+		run.canReplace, run.checkedReplace = m.metadata.text("replace") == "true", false
+	case m.mayReplace() && !run.canReplace && !run.checkedReplace:
+		if stored.ID == "" {
+			stored, err = p.load(ctx, run.id)
+		}
+		run.canReplace, run.checkedReplace = stored.Replace, err == nil
+	}
+	return err
+}
+
 // ignoreUnreadable drops the error for a run that has expired, was never started, or is outside
 // the grant. Its statuses are printed as they come.
 func ignoreUnreadable(err error) error {
