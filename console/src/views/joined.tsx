@@ -20,9 +20,11 @@ interface Props {
   readonly joined: Joined;
   /** A filter may have left out deltas between these. */
   readonly filtered: boolean;
+  /** Called if the run turns out to be beyond its first attempt. */
+  readonly onRestarted: (run: string) => void;
 }
 
-export function JoinedText({ conversation, joined: { run: id, attempt, deltas }, filtered }: Props): VNode {
+export function JoinedText({ conversation, joined: { run: id, attempt, canReplace, deltas }, filtered, onRestarted }: Props): VNode {
   const { api } = useSession();
   const boxRef = useRef<HTMLDivElement>(null);
   // While this stays the same, no delta is missing between the loaded run and the list.
@@ -38,7 +40,9 @@ export function JoinedText({ conversation, joined: { run: id, attempt, deltas },
       } catch (thrown) { // The note below explains what is shown instead.
         if (!request.signal.aborted && isTemporary(toApiError(thrown))) retry = setTimeout(() => void load(), refreshMillis);
       }
-      if (!request.signal.aborted) setLoaded({ anchor, run });
+      if (request.signal.aborted) return;
+      if ((run?.attempt ?? 1) > 1) onRestarted(id);
+      setLoaded({ anchor, run });
     };
     // A run may have megabytes of text, so it is loaded only when its row comes into view.
     const observer = new IntersectionObserver((entries) => {
@@ -52,15 +56,16 @@ export function JoinedText({ conversation, joined: { run: id, attempt, deltas },
       request.abort();
       clearTimeout(retry);
     };
-  }, [api, conversation, id, anchor]);
+  }, [api, conversation, id, anchor, onRestarted]);
 
   const run = loaded?.run;
   const isWhole = run !== undefined && (run.attempt ?? 1) === attempt && Date.parse(run.started_at) <= Date.parse(deltas[0].time);
   const continues = loaded?.anchor === anchor;
   const parts = useMemo(() => {
-    if (!isWhole) return applyDeltas({}, deltas, filtered ? " … " : "");
-    return applyDeltas(run.parts ?? {}, continues ? deltas.filter(({ seq }) => seq > (run.up_to_seq ?? 0)) : []);
-  }, [isWhole, run, continues, deltas, filtered]);
+    const replaces = canReplace || run?.replace === true;
+    if (!isWhole) return applyDeltas({}, deltas, replaces, filtered ? " … " : "");
+    return applyDeltas(run.parts ?? {}, continues ? deltas.filter(({ seq }) => seq > (run.up_to_seq ?? 0)) : [], replaces);
+  }, [isWhole, run, continues, canReplace, deltas, filtered]);
   return (
     <div ref={boxRef} class="joined" aria-busy={!loaded}>
       <RunText parts={parts} lines={shownLines} />

@@ -1,7 +1,7 @@
 // A conversation's statuses: the live tail, the history, and publishing a test status.
 
 import type { VNode } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useCallback, useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, path } from "../api/client.ts";
 import { useFeed } from "../api/feed.ts";
 import { useAction } from "../api/hooks.ts";
@@ -71,17 +71,19 @@ export function History({ conversation, categories, query }: Props & { query: UR
 }
 
 function Statuses({ conversation, statuses, separate = false, filtered = false }: { conversation: string; statuses: readonly StoredStatus[]; separate?: boolean; filtered?: boolean }): VNode {
-  const rows = useMemo(() => (separate ? statuses : joinDeltas(statuses)), [statuses, separate]);
+  const [restarted, setRestarted] = useState<ReadonlySet<string>>(() => new Set());
+  const onRestarted = useCallback((run: string) => setRestarted((known) => (known.has(run) ? known : new Set(known).add(run))), []);
+  const rows = useMemo(() => (separate ? statuses : joinDeltas(statuses, restarted)), [statuses, separate, restarted]);
   return (
     <ol class="statuses" aria-label="Statuses">
       {rows.map((row) => ("deltas" in row
-        ? <Status key={row.key} conversation={conversation} stored={row.deltas[0]} joined={row} filtered={filtered} />
+        ? <Status key={row.key} conversation={conversation} stored={row.deltas[0]} joined={row}><JoinedText conversation={conversation} joined={row} filtered={filtered} onRestarted={onRestarted} /></Status>
         : <Status key={row.seq} conversation={conversation} stored={row} />))}
     </ol>
   );
 }
 
-function Status({ conversation, stored: { seq, time, category, status }, joined, filtered = false }: { conversation: string; stored: StoredStatus; joined?: Joined; filtered?: boolean }): VNode {
+function Status({ conversation, stored: { seq, time, category, status }, joined, children }: { conversation: string; stored: StoredStatus; joined?: Joined; children?: VNode }): VNode {
   const [open, setOpen] = useState(false);
   const [text, priority, run] = [textOf(status, "text"), textOf(status, "priority"), textOf(status, "run")];
   const shown = text.length > maxShownText ? `${text.slice(0, maxShownText)}…` : text;
@@ -95,7 +97,7 @@ function Status({ conversation, stored: { seq, time, category, status }, joined,
         {/^(?!\.\.?$)[^\p{Cc}\p{Cs}]{1,256}$/u.test(run) && <a class="tag" href={runHref(conversation, run)}>run <bdi>{run}</bdi></a>}
       </p>
       <button type="button" class="seq" aria-expanded={open} aria-label={`Details of #${seq}`} onClick={() => setOpen(!open)}>#{seq}</button>
-      {joined && <JoinedText conversation={conversation} joined={joined} filtered={filtered} />}
+      {children}
       {open && <Json value={status} />}
     </li>
   );
