@@ -35,10 +35,11 @@ test("what comes while it is held still is counted, and shown when it goes on", 
   assert.deepEqual([names(list.shown(undefined, 10)), list.unseen(undefined)], ["a1 a2 b3", 0]);
 });
 
-test("deltas displace only deltas, and a reload does not replay the dropped ones", () => {
+test("deltas displace at most half of the other statuses, and a reload does not replay the dropped ones", () => {
   const deltas = [3, 4, 5, 6].map((sequence) => ({ ...status("tool", sequence), run: "r", append: "answer" }));
   const list = listOf(2, status("tool", 1), status("error", 2), ...deltas);
-  assert.equal(names(list.shown(undefined, 2)), "tool1 error2 tool5 tool6");
+  assert.equal(names(list.shown(undefined, 2)), "error2 tool6");
+  assert.deepEqual([false, true].map((wanted) => names(list.shown(undefined, 2, wanted))), ["tool1 error2", "tool5 tool6"]);
   assert.deepEqual(list.place("e", 2), { epoch: "e", after: 1, seen: { tool: 4, error: 1 } });
   for (const sequence of [7, 8]) list.add(status("tool", sequence), 2);
   assert.equal(names(list.shown(undefined, 2)), "tool7 tool8");

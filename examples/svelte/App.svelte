@@ -5,7 +5,7 @@
 
   setStatuswire({ servers: "/ws", token: getToken });
   let category = $state("");
-  const timeline = useStatuses("demo", toStore(() => ({ categories: category ? [category] : undefined, persist: true })));
+  const timeline = useStatuses("demo", toStore(() => ({ categories: category ? [category] : undefined, deltas: false, persist: true })));
   const progress = useProgress("demo");
   const presence = usePresence("demo");
   const connection = useConnection();
@@ -18,5 +18,5 @@
   {#each ["", "engine", "tool", "workflow", "progress", "error", "info"] as name}<option value={name}>{name || "all"}</option>{/each}
 </select>
 <ol>
-  {#each $timeline.statuses.filter(({ append }) => !append) as status (status.sequence)}<li>{status.category}: {status.text}</li>{/each}
+  {#each $timeline.statuses as status (status.sequence)}<li>{status.category}: {status.text}</li>{/each}
 </ol>

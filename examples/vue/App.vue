@@ -3,7 +3,7 @@ import { ref } from "vue";
 import { useConnection, usePresence, useProgress, useStatuses } from "@statuswire/client/vue";
 
 const category = ref("");
-const timeline = useStatuses("demo", () => ({ categories: category.value ? [category.value] : undefined, persist: true }));
+const timeline = useStatuses("demo", () => ({ categories: category.value ? [category.value] : undefined, deltas: false, persist: true }));
 const progress = useProgress("demo");
 const presence = usePresence("demo");
 const connection = useConnection();
@@ -17,6 +17,6 @@ const connection = useConnection();
     <option v-for="name in ['', 'engine', 'tool', 'workflow', 'progress', 'error', 'info']" :key="name" :value="name">{{ name || "all" }}</option>
   </select>
   <ol>
-    <li v-for="status in timeline.statuses.filter(({ append }) => !append)" :key="status.sequence">{{ status.category }}: {{ status.text }}</li>
+    <li v-for="status in timeline.statuses" :key="status.sequence">{{ status.category }}: {{ status.text }}</li>
   </ol>
 </template>

@@ -94,7 +94,7 @@ export class Backfill<M> {
     try {
       const statuses = await readNewest<M>(this.#site, this.#conversation, { categories, last }, abort.signal, report);
       if (abort.signal.aborted) return;
-      // Deltas do not count toward the limit.
+      // Deltas must not displace all other statuses.
       const isShort = statuses.length === last && statuses.some(isDelta);
       const earlier = isShort ? await readNewest<M>(this.#site, this.#conversation, { categories, last, deltas: false }, abort.signal, report) : [];
       if (abort.signal.aborted) return;

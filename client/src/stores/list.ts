@@ -42,10 +42,17 @@ export class StatusList<M> {
     this.#unseen = [];
   }
 
-  /** The newest of these categories, the last one at the end, and the earlier ones that deltas would displace. */
-  shown(categories: readonly string[] | undefined, limit: number): readonly Status<M>[] {
+  /** At most `limit` of these categories, the newest at the end. `deltas` is the option of a timeline. */
+  shown(categories: readonly string[] | undefined, limit: number, deltas?: boolean): readonly Status<M>[] {
     const all = only(this.#held ?? this.#all, categories);
-    const wanted = new Set([...all.slice(-limit), ...all.filter((status) => !isDelta(status)).slice(-limit)]);
+    const newest = all.slice(-limit);
+    if (deltas === true) return newest;
+    const plain = all.filter((status) => !isDelta(status));
+    if (deltas === false) return plain.slice(-limit);
+    // The page may hide deltas or show them, so neither kind displaces all of the other.
+    const size = newest.length;
+    const kept = newest.filter(isDelta).slice(-Math.max(size - plain.length, Math.floor(size / 2), 1));
+    const wanted = new Set([...kept, ...plain.slice(plain.length - (size - kept.length))]);
     return all.filter((status) => wanted.has(status));
   }
 
@@ -62,8 +69,8 @@ export class StatusList<M> {
   }
 
   /** How many have come of these categories since it is held still. */
-  unseen(categories: readonly string[] | undefined): number {
-    return only(this.#unseen, categories).length;
+  unseen(categories: readonly string[] | undefined, deltas = true): number {
+    return only(this.#unseen, categories).filter((status) => deltas || !isDelta(status)).length;
   }
 }
 

@@ -13,8 +13,13 @@ import { idle, live, type Running, type Store } from "./store.ts";
 export interface TimelineOptions {
   /** Only these; default all. A category that comes in brings what it had meanwhile. */
   readonly categories?: readonly string[] | undefined;
-  /** The newest so many. Default 100. Deltas of runs do not count: those among the newest `limit` statuses come in addition. */
+  /** So many at most, and the newest. Default 100. */
   readonly limit?: number | undefined;
+  /**
+   * False leaves out the deltas of runs, and true treats them like any status. By default they are
+   * included, but displace other statuses from at most half of the list.
+   */
+  readonly deltas?: boolean | undefined;
   /** Holds the list still, for who reads it. What comes meanwhile is counted. */
   readonly paused?: boolean | undefined;
   /**
@@ -113,8 +118,8 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         // It is not live before the stored statuses are there.
         const isFilling = following.state === "live" && (backfill.isLoading || (!isReady && following.reason === undefined));
         return {
-          statuses: list.shown(categories, limit()),
-          unseen: list.unseen(categories),
+          statuses: list.shown(categories, limit(), this.#options.deltas),
+          unseen: list.unseen(categories, this.#options.deltas),
           truncated: this.#truncated,
           state: isFilling ? "catching up" : following.state,
           reason: following.reason ?? backfill.reason,
