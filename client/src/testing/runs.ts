@@ -3,7 +3,7 @@
 import { RequestError } from "../errors.ts";
 import { runCodeOf } from "../runs/codes.ts";
 import { checkId } from "../runs/ids.ts";
-import type { RunState } from "../runs/run.ts";
+import { hasEnded, type RunState } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import type { PublishOptions } from "./options.ts";
 import type { Stream } from "./stream.ts";
@@ -16,7 +16,7 @@ export interface TestRunOptions {
   /** The users who may cancel and answer. Default all members. */
   readonly controllers?: readonly string[];
   readonly metadata?: Metadata;
-  /** A higher attempt restarts a run that is open, `failed` or `timed_out`. Default 1. */
+  /** A higher attempt restarts a run that is open, `failed` or `timed_out`. The first start with an attempt applies its settings to a run that was started without. Default 1. */
   readonly attempt?: number | "next";
   /** A restart keeps the text, questions and answers. */
   readonly resume?: boolean;
@@ -64,6 +64,13 @@ const refusal = (code: number, errCode: number, description: string): object => 
 
 const conflict = (errCode: number, message: string): Error => new RequestError("refused", message, { code: runCodeOf(errCode), errCode });
 
+/** A later start keeps the settings that it leaves out, and cannot take back `replace`. */
+function merged(before: TestRunOptions, given: TestRunOptions): TestRunOptions {
+  return { ...before, ...Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined && value !== "")), ...(before.replace && { replace: true }) };
+}
+
+const settingsKeyOf = ({ title, cancelable, controllers, metadata, exclusive, replace = false }: TestRunOptions): string => JSON.stringify([title, cancelable, controllers, metadata, exclusive, replace]);
+
 export class MemoryRuns {
   readonly #publisher: Publisher;
   readonly #runs: MemoryRun[] = []; // newest first
@@ -77,7 +84,8 @@ export class MemoryRuns {
     const id = checkId("run", given);
     const known = this.#find(conversation, id);
     const attempt = options.attempt === "next" ? (known?.attempt ?? 0) + 1 : (options.attempt ?? 1);
-    if (known && (known.state === "completed" || known.state === "cancelled" || known.cancelRequested || attempt === known.attempt)) return workerOf(known);
+    if (known && (known.state === "completed" || known.state === "cancelled" || known.cancelRequested)) return workerOf(known);
+    if (known?.attempt === attempt) return this.#join(known, options);
     if (known && attempt < known.attempt) throw conflict(20311, `run ${JSON.stringify(id)} is at attempt ${known.attempt}`);
     this.#checkExclusive(conversation, id, options.exclusive ?? known?.exclusive, options.ifNewest);
     known?.restart(attempt, options);
@@ -90,6 +98,16 @@ export class MemoryRuns {
   /** The runs of a conversation for a user's latest feed, newest first. */
   outlines(conversation: string, user: string): Outline[] {
     return this.#runs.filter((run) => run.conversation === conversation).map((run) => run.outline(user));
+  }
+
+  /** Another start of the current attempt. */
+  #join(run: MemoryRun, options: TestRunOptions): TestRun {
+    if (hasEnded(run.state)) return workerOf(run);
+    const settings = run.settingsAfterJoin(options);
+    if (settings.exclusive !== run.exclusive) this.#checkExclusive(run.conversation, run.id, settings.exclusive, options.ifNewest);
+    run.update(settings);
+    this.#publisher.updateFeeds();
+    return workerOf(run);
   }
 
   #checkExclusive(conversation: string, id: string, label: string | undefined, ifNewest: string | null | undefined): void {
@@ -168,16 +186,38 @@ class MemoryRun {
     this.id = id;
     this.attempt = attempt;
     this.#options = { title, cancelable, ...others };
-    this.position = this.#announce("started", "Run started", { state: "running", title, cancelable, exclusive: this.exclusive });
+    this.position = this.#announce("started", "Run started", { state: "running", ...this.#announcedSettings });
   }
 
   get exclusive(): string | undefined {
     return this.#options.exclusive;
   }
 
+  get #announcedSettings(): object {
+    const { title, cancelable, exclusive, replace } = this.#options;
+    return { title, cancelable, exclusive, replace: replace || undefined };
+  }
+
+  /** The start that claims the attempt applies its settings. Any other can only restrict the controllers. */
+  settingsAfterJoin(given: TestRunOptions): TestRunOptions {
+    const { attempt: claimed, controllers: before } = this.#options;
+    if (given.attempt !== undefined && claimed === undefined) return merged(this.#options, given);
+    const { controllers } = given;
+    if (!controllers?.every((user) => this.isControlledBy(user))) return this.#options;
+    return !before || (claimed === undefined && controllers.length < before.length) ? { ...this.#options, controllers } : this.#options;
+  }
+
+  update(settings: TestRunOptions): void {
+    const isSame = settingsKeyOf(settings) === settingsKeyOf(this.#options);
+    this.#options = settings;
+    if (isSame) return;
+    this.#rev++; // as for a restart
+    this.#announce("updated", "Run updated", this.#announcedSettings);
+  }
+
   restart(attempt: number, options: TestRunOptions): void {
     this.attempt = attempt;
-    this.#options = { ...this.#options, ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) };
+    this.#options = merged(this.#options, options);
     this.#outcome = undefined;
     if (!options.resume) {
       this.#parts.clear();
@@ -186,8 +226,7 @@ class MemoryRun {
     }
     this.state = this.#isWaiting ? "waiting" : "running";
     this.#rev++; // the skipped rev makes clients get the run again
-    const { title, cancelable } = this.#options;
-    this.#announce("restarted", "Run restarted", { state: this.state, title, cancelable, resume: options.resume || undefined });
+    this.#announce("restarted", "Run restarted", { state: this.state, ...this.#announcedSettings, resume: options.resume || undefined });
   }
 
   get cancelRequested(): boolean {
