@@ -20,7 +20,7 @@ func TestClient(t *testing.T) {
 	for _, file := range []string{
 		"create.mjs", "follow.mjs", "filter.mjs", "stores.mjs", "recover.mjs", "refusal.mjs",
 		"token.mjs", "presence.mjs", "testing.mjs", "http.mjs", "latest.mjs", "runs.mjs",
-		"attempts.mjs", "backend.mjs", "inbox.mjs", "batch.mjs",
+		"attempts.mjs", "backend.mjs", "inbox.mjs", "batch.mjs", "released.mjs",
 	} {
 		t.Run(strings.TrimSuffix(file, ".mjs"), func(t *testing.T) {
 			t.Parallel()

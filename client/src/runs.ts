@@ -23,6 +23,12 @@ export interface LiveOptions<View> {
   readonly onChange?: (view: View) => void;
   /** Stops it. */
   readonly signal?: AbortSignal;
+  /**
+   * Stays `waiting` for a missing conversation without a time limit. Otherwise it is `ended` after
+   * seven seconds, and resumes when access arrives unless `closed` is in use. Default: true for a
+   * follower with `onReset`, else false.
+   */
+  readonly waitForAccess?: boolean;
 }
 
 /** A value that is kept up to date, across reconnects. */
@@ -83,29 +89,34 @@ export function runsOf(client: Client, conversation: string): Runs {
         };
         const follower: RunFollower = new RunFollower(host, conversation, id, onChange, options);
         return follower;
-      }, options);
+      }, options, options.onReset !== undefined);
     },
-    watch: (options = {}) => liveOf((changed) => new RunList(host, conversation, options, changed), options),
+    watch: (options = {}) => liveOf((changed) => new RunList(host, conversation, options, changed), options, false),
   };
 }
 
 const maxDormant = 10;
 const dormant = new WeakMap<Client, RunFollower[]>();
 
-/** Applications need not stop a follower after its end, so those of failed runs must not use up the connection's subscriptions. */
+/** Applications need not stop a follower after its end, so those of failed runs must not pile up. */
 function limitDormant(client: Client, follower: RunFollower): void {
   const all = [...(dormant.get(client) ?? []).filter((other) => other.isDormant && other !== follower), follower];
   if (all.length > maxDormant) all.shift()?.stop();
   dormant.set(client, all);
 }
 
-function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & { readonly view: View }, { onChange, signal }: LiveOptions<View>): Live<View> {
+function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & { readonly view: View }, options: LiveOptions<View>, waitsByDefault: boolean): Live<View> {
+  const { onChange, signal, waitForAccess = waitsByDefault } = options;
+  check("waitForAccess", waitForAccess, typeof waitForAccess === "boolean", "a boolean");
   checkCallbacks({ onChange });
   checkSignal(signal);
   const closed = deferred<StatuswireError | undefined>();
+  let isAwaited = false;
   const update = (): void => {
+    // An application that gets the error from `closed` moves on, and may follow the run again.
+    if (isAwaited && tracker.isOverdue) tracker.giveUp();
     current = tracker.view;
-    if (current.state === "ended") closed.resolve(current.reason);
+    if (current.state === "ended" && !tracker.isOverdue) closed.resolve(current.reason);
     if (current.state === "ended" && current.reason === undefined && !tracker.isDormant) signal?.removeEventListener("abort", stop);
   };
   const stop = (): void => {
@@ -116,6 +127,7 @@ function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & 
     update();
     callSafely(() => onChange?.(current));
   });
+  tracker.waitsForAccess = waitForAccess;
   let current = tracker.view;
   signal?.addEventListener("abort", stop);
   if (signal?.aborted) stop();
@@ -124,7 +136,11 @@ function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & 
     get current() {
       return current;
     },
-    closed: closed.promise,
+    get closed() {
+      isAwaited = true;
+      if (tracker.isOverdue) update();
+      return closed.promise;
+    },
     stop,
   };
 }

@@ -24,9 +24,9 @@ export interface Status<M = Metadata> {
   readonly run?: string;
   /** The part of that run to which `text` is appended, if any. */
   readonly append?: string;
-  /** `text` replaces that part instead. */
+  /** `text` replaces that part instead, if the run has `replace`. Otherwise it is the worker's own field. */
   readonly replace?: true;
-  /** The attempt of the run that sent it. Absent means the first. */
+  /** The attempt of the run that sent it. Absent means the first. In a run that was started without `attempt`, it is the worker's own field. */
   readonly attempt?: number;
   /** Its place in the stream: grows, in a conversation and over all of them. */
   readonly sequence: number;

@@ -167,6 +167,19 @@ test("followers of failed runs that nobody stops do not pile up", mayHang, async
   assert.deepEqual(all.slice(0, 3).map(({ current }) => [current.state, current.run?.attempt]), [["ended", 2], ["ended", 1], ["ended", 1]]);
 });
 
+test("the first claim's settings apply, also for a delta that overtakes their event", mayHang, async (t) => {
+  const { server, runs, hold } = begin(t);
+  server.startRun("c", "r", { title: "Queued" }).append("a", "old");
+  const heard = consumer();
+  const live = runs.follow("r", heard);
+  await until(() => live.current.state === "live");
+  hold("workflow");
+  server.startRun("c", "r", { attempt: 1, controllers: ["bob"], replace: true }).replace("a", "new");
+  server.startRun("c", "r", { title: "Late", controllers: ["alice", "bob"] });
+  await until(() => heard.history.length === 2);
+  assert.deepEqual([heard.history, live.current.run?.title, live.current.run?.canControl], [["old", "new"], "Queued", false]);
+});
+
 test("a list selects runs by their label", mayHang, async (t) => {
   const { server, runs } = begin(t);
   const list = runs.watch({ exclusive: "chat" });

@@ -89,7 +89,7 @@ for (const isOlder of [false, true]) {
       assert.deepEqual(texts, wanted);
     }
     await assert.rejects(client.conversation("demo").history({ deltas: "no" as never }).next(), { kind: "bad_request" });
-    assert.deepEqual(textsOf((await when(new TimelineStore(site, "demo"), isLive)).statuses), [...plain.slice(0, -1), ...range(1_001, 1_100), "after"]);
+    assert.deepEqual(textsOf((await when(new TimelineStore(site, "demo"), isLive)).statuses), [...plain.slice(0, -1), ...range(1_005, 1_100), "after"]);
   });
 
   test(`a timeline is live with the newest statuses of ${of}, for each filter and limit`, options, async (t) => {
@@ -181,13 +181,13 @@ for (const feed of ["a feed", "no feed"]) {
     requests = 0;
     await run(3_600, 1_000);
     assert.ok(requests <= 60 * (feed === "a feed" ? 2 : 15), `${requests} requests`);
-    assert.deepEqual([timeline.get().state, timeline.get().reason?.kind, members.get().reason?.kind], ["waiting", "not_theirs", "not_theirs"]);
+    assert.deepEqual([timeline.get().state, timeline.get().reason?.kind, members.get().reason?.kind], ["ended", "not_theirs", "not_theirs"]);
     server.createConversation("late", ["alice"]);
     await run(feed === "a feed" ? 0.5 : 9, 50);
-    assert.deepEqual([timeline.get().state, members.get().members.length, other.get().state], ["live", 1, "waiting"]);
+    assert.deepEqual([timeline.get().state, members.get().members.length, other.get().state], ["live", 1, "ended"]);
     await client.close();
     await run(0.5, 50);
-    assert.equal(other.get().state, "ended");
+    assert.deepEqual([other.get().state, other.get().reason?.kind], ["ended", "closed"]);
   });
 }
 

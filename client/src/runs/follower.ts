@@ -8,6 +8,7 @@ import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
 import { checkId } from "./ids.ts";
 import { isNotFound, RunRequests, type Snapshot } from "./requests.ts";
+import { watchForRestart } from "./restarts.ts";
 import { afterEvent, attemptOf, canRestart, entryOf, hasEnded, revOf, type Run, withText } from "./run.ts";
 import { type Host, Tracker } from "./tracker.ts";
 
@@ -35,6 +36,9 @@ export interface RunCallbacks {
 
 const textOf = (run: Run | undefined, part: string): string => (run && entryOf(run.parts, part)) ?? "";
 
+/** The fields of a delta that have a meaning only if a start of the run had them too. */
+type OptInField = "attempt" | "replace";
+
 export class RunFollower extends Tracker {
   readonly #requests: RunRequests;
   readonly #id: string;
@@ -46,6 +50,8 @@ export class RunFollower extends Tracker {
   #loading: AbortController | undefined;
   #held: Status[] = []; // while loading
   #seen: { attempt: number | undefined } = { attempt: undefined }; // of #answer
+  readonly #ordinary = new Set<OptInField>(); // those that are known to be the worker's own data
+  #unwatch: (() => void) | undefined; // while it is dormant
 
   constructor(host: Host, conversation: string, id: string | number, changed: () => void, callbacks: RunCallbacks = {}) {
     const requests = new RunRequests(host.client, conversation);
@@ -79,6 +85,7 @@ export class RunFollower extends Tracker {
 
   override stop(): void {
     super.stop();
+    this.#unwatch?.();
     this.#loading?.abort();
   }
 
@@ -87,7 +94,7 @@ export class RunFollower extends Tracker {
   }
 
   protected onStatus(status: Status): void {
-    if (status.run !== this.#id || this.session.signal.aborted) return;
+    if (status.run !== this.#id || this.session.signal.aborted || this.isDormant) return;
     if (this.#loading) this.#held.push(status);
     else if (this.#run) this.#take(this.#run, status);
     else if (revOf(status) !== undefined) void this.#load();
@@ -104,6 +111,17 @@ export class RunFollower extends Tracker {
       if (isNotFound(error) && !this.#run) this.#awaitStart(error as StatuswireError);
       else this.end(isNotFound(error) && this.isDormant ? undefined : error);
     }
+  }
+
+  /** Gets the run without its text, while statuses are held. Loads it if it differs, and calls `proceed` otherwise. */
+  async #verify(differs: (stored: Run) => boolean, proceed?: () => void): Promise<void> {
+    this.#loading?.abort();
+    const { signal } = (this.#loading = new AbortController());
+    const stored = await this.persist(() => this.#requests.get(this.#id, false, signal), signal).catch(() => {}); // the load reports an error that lasts
+    if (signal.aborted) return;
+    if (!stored || differs(stored.run)) return this.#load();
+    this.#loading = undefined;
+    proceed?.();
   }
 
   #beginLoading(): AbortController {
@@ -130,6 +148,7 @@ export class RunFollower extends Tracker {
     this.#run = run;
     this.#seen.attempt ??= run.attempt;
     if (this.#seen.attempt !== run.attempt) this.#answer = this.#answerer();
+    if (run.attempt !== before?.attempt) this.#ordinary.clear();
     this.#place = place;
     this.#applied.clear();
     this.#appended.clear();
@@ -138,30 +157,59 @@ export class RunFollower extends Tracker {
     this.#settle();
   }
 
-  /** Continues after a load or an end. A run that can be restarted stays subscribed. */
+  /** Continues after a load or an end. */
   #settle(): void {
     const run = this.#run as Run;
     this.#loading = undefined;
     this.isLoading = false;
     if (this.session.signal.aborted || (hasEnded(run.state) && !(canRestart(run) && this.#canReset))) return this.end();
+    this.#unwatch?.();
+    if (hasEnded(run.state)) return this.#awaitRestart(run);
     if (!this.isSubscribed) this.subscribe(undefined, this.#place);
-    if (hasEnded(run.state)) this.becomeDormant();
-    else this.changed();
+    this.changed();
     for (const status of this.#held.splice(0)) this.onStatus(status);
+  }
+
+  #awaitRestart(run: Run): void {
+    const check = (): void => void this.#verify(({ rev, state }) => rev !== run.rev || state !== run.state);
+    const hasRestarted = this.#held.splice(0).some((status) => (revOf(status) ?? 0) > run.rev);
+    this.becomeDormant();
+    if (!this.isDormant) return; // the application has stopped it
+    this.#unwatch = watchForRestart(this.host.client, run, check);
+    if (hasRestarted) check();
   }
 
   #take(run: Run, status: Status): void {
     if (!this.#isNew(status)) return;
     const rev = revOf(status);
-    // Categories are not ordered among each other, so a delta can overtake the event of its restart.
-    const isAhead = rev === undefined ? status.append !== undefined && attemptOf(status.attempt) > run.attempt : rev > run.rev + 1 || this.isDormant;
-    if (isAhead) void this.#load();
-    else if (this.isDormant || (status.append !== undefined && attemptOf(status.attempt) < run.attempt)) return;
+    const unexpected = this.#unexpectedFields(run, status);
+    if (rev !== undefined && rev > run.rev + 1) void this.#load();
+    else if (unexpected.length > 0) this.#classify(run, status, unexpected);
+    else if (status.append !== undefined && attemptOf(status.attempt) < run.attempt) return;
     else if (rev === run.rev + 1 && status.metadata.run_event === "ended") void this.#finish(status);
     else {
       this.#apply(status);
       if (!this.session.signal.aborted) this.changed();
     }
+  }
+
+  #unexpectedFields(run: Run, { append, attempt, replace }: Status): OptInField[] {
+    const fields: OptInField[] = [];
+    if (attemptOf(attempt) > run.attempt) fields.push("attempt");
+    if (replace && !run.replace) fields.push("replace");
+    return fields.filter((field) => append !== undefined && !this.#ordinary.has(field));
+  }
+
+  /**
+   * Categories are not ordered among each other, so a delta can overtake the news of the start that
+   * gave these fields a meaning. If the stored run has no such start, they are the worker's own.
+   */
+  #classify(run: Run, delta: Status, fields: readonly OptInField[]): void {
+    this.#held.push(delta);
+    void this.#verify(({ attempt, replace }) => attempt !== run.attempt || replace !== run.replace, () => {
+      for (const field of fields) this.#ordinary.add(field);
+      this.#settle();
+    });
   }
 
   #isNew({ category, sequence }: Status): boolean {
@@ -198,7 +246,9 @@ export class RunFollower extends Tracker {
       for await (const status of tail) {
         if (!isComplete || status.sequence >= ended.sequence) break;
         if (signal.aborted) return;
-        if (status.run === this.#id && this.#isNew(status)) this.#apply(status);
+        if (status.run !== this.#id || !this.#isNew(status)) continue;
+        if (this.#unexpectedFields(this.#run as Run, status).includes("replace")) isComplete = false;
+        else this.#apply(status);
       }
     } catch {
       isComplete = false; // the get reports an error that lasts

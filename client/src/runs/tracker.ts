@@ -6,8 +6,9 @@ import { pause, throwIfAborted, unlessAborted } from "../deferred.ts";
 import { ClosedError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
-import { accessOf, isNotTheirs } from "../stores/access.ts";
+import { isNotTheirs } from "../stores/access.ts";
 import { Following, type Standing } from "../stores/following.ts";
+import { MissingConversation } from "../stores/missing.ts";
 import type { Site } from "../stores/site.ts";
 import type { SubscriptionState } from "../subscription.ts";
 
@@ -23,8 +24,11 @@ export abstract class Tracker implements Standing {
   protected obstacle: StatuswireError | undefined;
   /** The value is not complete yet. */
   protected isLoading = true;
-  /** It is reported as ended, but stays subscribed because the value may change again. */
+  /** It is reported as ended, and has no subscription, but the value may change again. */
   isDormant = false;
+  /** Whether a missing conversation stays `waiting`, instead of being reported as `ended` when it is overdue. */
+  waitsForAccess = true;
+  readonly #missing: MissingConversation;
   #following: Following<Status["metadata"]> | undefined;
   #failure: StatuswireError | undefined;
 
@@ -32,6 +36,7 @@ export abstract class Tracker implements Standing {
     this.host = host;
     this.conversation = conversation;
     this.#changed = changed;
+    this.#missing = new MissingConversation(host, conversation, () => this.changed());
   }
 
   /** Loads the value and keeps it up to date. Called again by `retry`. */
@@ -40,10 +45,15 @@ export abstract class Tracker implements Standing {
   /** The subscription has begun, waits for a limit, or has missed statuses for good. */
   protected abstract onGap(): void;
 
+  /** It is reported as ended because the conversation is missing, but begins if access arrives. */
+  get isOverdue(): boolean {
+    return !this.waitsForAccess && ((this.#missing.isOverdue && isNotTheirs(this.obstacle)) || this.#following?.isOverdue === true);
+  }
+
   get state(): SubscriptionState {
-    if (this.session.signal.aborted || this.isDormant) return "ended";
+    if (this.session.signal.aborted || this.isDormant || this.isOverdue) return "ended";
     if (this.host.client.state !== "connected") return "offline";
-    if (this.obstacle) return "waiting";
+    if (this.obstacle || this.#following?.isOverdue) return "waiting";
     const state = this.#following?.state ?? "offline";
     return state === "offline" || (state === "live" && this.isLoading) ? "catching up" : state;
   }
@@ -53,6 +63,10 @@ export abstract class Tracker implements Standing {
   }
 
   readonly retry = (): void => {
+    if (this.isOverdue) {
+      this.#missing.retry();
+      this.#following?.retry();
+    }
     if (this.#failure === undefined) return;
     this.session = new AbortController();
     this.#failure = this.obstacle = undefined;
@@ -65,6 +79,18 @@ export abstract class Tracker implements Standing {
     this.#failure = undefined;
     this.isDormant = false;
     this.session.abort();
+    this.#missing.reset();
+    this.#unsubscribe();
+  }
+
+  /** Makes the reported end of an overdue wait permanent, until `retry`. */
+  giveUp(): void {
+    const { reason } = this;
+    this.stop();
+    this.#failure = reason;
+  }
+
+  #unsubscribe(): void {
     this.#following?.stop();
     this.#following = undefined;
   }
@@ -84,6 +110,7 @@ export abstract class Tracker implements Standing {
   protected becomeDormant(): void {
     if (this.isDormant) return;
     this.isDormant = true;
+    this.#unsubscribe();
     this.#changed();
   }
 
@@ -94,8 +121,8 @@ export abstract class Tracker implements Standing {
   /** Subscribes after a place, or with the last status of each category. */
   protected subscribe(categories: readonly string[] | undefined, from?: Place): void {
     const changed = (): void => {
-      const { state, reason } = this.#following ?? {};
-      if (state !== "ended") this.changed();
+      const { state, reason, isOverdue } = this.#following ?? {};
+      if (state !== "ended" || isOverdue) this.changed();
       else this.end(reason);
     };
     const onReady = (): void => (from ? undefined : this.onGap());
@@ -104,21 +131,25 @@ export abstract class Tracker implements Standing {
 
   /** Repeats a request until it succeeds or fails for good. Rejects once the signal is aborted. */
   protected async persist<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    for (let attempt = 0, refusals = 0; ; ) {
+    for (let attempt = 0; ; ) {
       try {
         await unlessAborted(this.host.client.connected, signal);
         const reply = await request();
         throwIfAborted(signal);
         this.obstacle = undefined;
+        this.#missing.reset();
         return reply;
       } catch (error) {
         throwIfAborted(signal);
         const { state } = this.host.client;
         if (!(error instanceof StatuswireError) || state === "closed" || state === "refused") throw error;
-        if (againOf(error) === "never" && !isNotTheirs(error)) throw error;
+        if (againOf(error) === "never" && (!isNotTheirs(error) || this.isDormant)) {
+          this.#missing.reset();
+          throw error;
+        }
         this.obstacle = error;
         this.changed();
-        if (isNotTheirs(error)) await accessOf(this.host.client).wait(this.conversation, refusals++, signal);
+        if (isNotTheirs(error)) await this.#missing.wait(signal);
         else await pause(retryMillis(attempt++, error.retryAfterMillis), signal);
       }
     }

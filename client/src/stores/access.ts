@@ -21,6 +21,8 @@ const pollMillis = 4_000;
 const backstopMillis = 30_000;
 /** Opening and ending the feed are subscription changes, and one new chat often follows another. */
 const feedLingerMillis = 20_000;
+/** The hooks of one page become overdue within this time, and share one request. */
+const confirmationMillis = 250;
 
 export const isNotTheirs = (error: unknown): boolean => (error as StatuswireError | undefined)?.kind === "not_theirs";
 
@@ -48,6 +50,7 @@ class Access {
   /** Aborted to end the current pause early. */
   #pause = new AbortController();
   #isPolling = false;
+  readonly #confirmations = new Map<string, Promise<boolean>>();
 
   constructor(client: Client) {
     this.#client = client;
@@ -67,6 +70,17 @@ class Access {
     waiters.delete(resolve);
     if (waiters.size === 0 && this.#waiting.get(conversation) === waiters) this.#waiting.delete(conversation);
     if (this.#waiting.size === 0) this.#pause.abort();
+  }
+
+  /** Confirms it before it is reported: the shared requests may not have come to this conversation lately. */
+  async isStillMissing(conversation: string): Promise<boolean> {
+    if (this.#isAnnounced) return true;
+    const known = this.#confirmations.get(conversation);
+    if (known) return known;
+    const confirmation = this.#askAbout(conversation);
+    this.#confirmations.set(conversation, confirmation);
+    setTimeout(() => this.#confirmations.delete(conversation), confirmationMillis);
+    return confirmation;
   }
 
   wake(conversation: string): void {
@@ -137,13 +151,14 @@ class Access {
     this.#waiting.delete(conversation);
     this.#waiting.set(conversation, waiters);
     if (this.#client.state !== "connected") return;
-    try {
-      await this.#client.request(`edge.${conversation}.join`, "");
-      this.wake(conversation);
-    } catch (error) {
-      if (!isNotTheirs(error) && !(error as StatuswireError).retryable) this.wake(conversation); // its own request reports it
-      else if (this.#canList && this.#feeds.size === 0 && this.#waiting.size > 0) void this.#follow();
-    }
+    if ((await this.#askAbout(conversation)) && this.#canList && this.#feeds.size === 0 && this.#waiting.size > 0) void this.#follow();
+  }
+
+  /** Resolves with true if the waiters must go on waiting, and wakes them otherwise. Their own requests report any other error. */
+  async #askAbout(conversation: string): Promise<boolean> {
+    const isMissing = await this.#client.request(`edge.${conversation}.join`, "").then(() => false, (error: StatuswireError) => isNotTheirs(error) || error.retryable);
+    if (!isMissing) this.wake(conversation);
+    return isMissing;
   }
 
   async #follow(): Promise<void> {

@@ -7,7 +7,8 @@ import type { Truncation } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Subscription, SubscriptionState } from "../subscription.ts";
-import { accessArrived, accessOf, isNotTheirs } from "./access.ts";
+import { accessArrived, isNotTheirs } from "./access.ts";
+import { MissingConversation } from "./missing.ts";
 import type { Site } from "./site.ts";
 import { endOthers } from "./store.ts";
 
@@ -36,11 +37,12 @@ export class Following<M> implements Standing {
   readonly #conversation: string;
   readonly #leaving = new AbortController();
   readonly #followed: Followed<M>;
+  readonly #missing: MissingConversation;
   #from: Place | undefined;
   #categories: readonly string[] | undefined;
   #subscription: Subscription<M> | undefined;
   #wasLimited = false;
-  state: SubscriptionState = "offline";
+  #state: SubscriptionState = "offline";
   reason: StatuswireError | undefined;
 
   /** Begins with the last status of each category, or behind a place. */
@@ -50,7 +52,17 @@ export class Following<M> implements Standing {
     this.#categories = categories;
     this.#from = from;
     this.#followed = followed;
+    this.#missing = new MissingConversation(site, conversation, () => followed.changed());
     void this.#begin();
+  }
+
+  get state(): SubscriptionState {
+    return this.isOverdue ? "ended" : this.#state;
+  }
+
+  /** It is reported as ended because the conversation is missing, but begins if access arrives. */
+  get isOverdue(): boolean {
+    return this.#missing.isOverdue && this.#state === "waiting" && isNotTheirs(this.reason);
   }
 
   /** How far everything was handed over; undefined while that is not known. */
@@ -59,9 +71,11 @@ export class Following<M> implements Standing {
   }
 
   readonly retry = (): void => {
-    if (this.state !== "ended" || this.#leaving.signal.aborted) return;
+    this.#missing.retry();
+    if (this.#state !== "ended" || this.#leaving.signal.aborted) return;
     this.#from = this.place;
     this.#subscription = undefined;
+    this.#missing.reset();
     this.#stands("offline", undefined);
     void this.#begin();
   };
@@ -84,6 +98,7 @@ export class Following<M> implements Standing {
         return this.#subscribe(categories);
       });
       this.#subscription = subscription;
+      this.#missing.reset();
       accessArrived(this.#site.client, this.#conversation);
       if (subscription.state === "ended") this.#stands("ended", await subscription.closed);
       else if (categories !== this.#categories) await this.#filter(subscription);
@@ -95,7 +110,7 @@ export class Following<M> implements Standing {
 
   async #subscribe(categories: readonly string[] | undefined): Promise<Subscription<M>> {
     const followed = this.#followed;
-    const isAgain = this.state === "waiting"; // and stays so until it has begun
+    const isAgain = this.#state === "waiting"; // and stays so until it has begun
     return this.#site.client.conversation<M>(this.#conversation).subscribe(categories, {
       snapshot: true,
       from: this.#from ?? null,
@@ -132,15 +147,15 @@ export class Following<M> implements Standing {
    */
   async #whenThereIsRoom<T>(act: () => Promise<T>): Promise<T> {
     const { signal } = this.#leaving;
-    for (let attempt = 0, refusals = 0; ; ) {
+    for (let attempt = 0; ; ) {
       endOthers(this.#site.lingering, this.#conversation);
       try {
         return await act();
       } catch (error) {
-        if (!(error instanceof LimitError || isNotTheirs(error)) || this.state === "ended") throw error;
+        if (!(error instanceof LimitError || isNotTheirs(error)) || this.#state === "ended") throw error;
         this.#stands(this.#subscription?.state ?? "waiting", error as StatuswireError);
         if (error instanceof LimitError) await pause(retryMillis(attempt++, error.retryAfterMillis), signal);
-        else await accessOf(this.#site.client).wait(this.#conversation, refusals++, signal);
+        else await this.#missing.wait(signal);
         throwIfAborted(signal);
       }
     }
@@ -152,7 +167,7 @@ export class Following<M> implements Standing {
 
   #stands(state: SubscriptionState, reason: StatuswireError | undefined): void {
     if (this.#leaving.signal.aborted) return;
-    this.state = state;
+    this.#state = state;
     this.reason = reason;
     this.#followed.changed();
     if (this.#wasLimited || this.#subscription || state !== "waiting" || !(reason instanceof LimitError)) return;

@@ -2,7 +2,8 @@
 
 import type { StatuswireError } from "../errors.ts";
 import type { Member } from "../presence.ts";
-import { accessOf, isNotTheirs } from "./access.ts";
+import { isNotTheirs } from "./access.ts";
+import { MissingConversation } from "./missing.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
@@ -23,18 +24,20 @@ export const membersOf = (site: Site, conversation: string | undefined): Store<M
       const leaving = new AbortController();
       const { signal } = leaving;
       let isEnded = false;
+      const missing = new MissingConversation(site, conversation, () => {});
       const retry = (): void => {
+        missing.retry();
         if (!isEnded || signal.aborted) return;
         isEnded = false;
         set([], undefined);
-        void watch(0);
+        void watch();
       };
       let value: Members = { ...nobody, retry };
       const set = (members: readonly Member[], reason: StatuswireError | undefined): void => {
         value = { members, reason, retry };
         if (!signal.aborted) changed();
       };
-      const watch = async (retries: number): Promise<void> => {
+      const watch = async (): Promise<void> => {
         let reason: StatuswireError | undefined;
         try {
           const presence = await site.client.conversation(conversation).presence({ signal, onChange: ({ members }) => set(members, undefined) });
@@ -43,14 +46,15 @@ export const membersOf = (site: Site, conversation: string | undefined): Store<M
           reason = error as StatuswireError;
           if (isNotTheirs(error)) {
             set([], reason);
-            await accessOf(site.client).wait(conversation, retries, signal);
-            return signal.aborted ? undefined : watch(retries + 1);
+            await missing.wait(signal);
+            return signal.aborted ? undefined : watch();
           }
         }
+        missing.reset();
         isEnded = true;
         set([], reason);
       };
-      void watch(0);
+      void watch();
       return { value: () => value, stop: () => leaving.abort() };
     }, site.lingering, conversation),
   );

@@ -1,10 +1,10 @@
 // What was published, a page at a time.
 
-import type { Client } from "../client.ts";
 import type { StatuswireError } from "../errors.ts";
 import type { HistoryOptions } from "../history.ts";
 import type { Status } from "../status.ts";
-import { accessOf, isNotTheirs } from "./access.ts";
+import { isNotTheirs } from "./access.ts";
+import { MissingConversation } from "./missing.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
@@ -45,14 +45,15 @@ const nothing: Pages<never> = { statuses: [], isLoading: true, hasMore: false, r
 export const pagesOf = <M>(site: Site, conversation: string | undefined, options: PagesOptions = {}): Store<Pages<M>> =>
   conversation === undefined ? idle<Pages<M>>(nothing) : site.shared(["history", conversation, options], () =>
     live<Pages<M>>(nothing, (changed) => {
-      const reader = new Reader<M>(() => site.client, conversation, options, changed);
+      const reader = new Reader<M>(site, conversation, options, changed);
       reader.more();
       return { value: () => reader.value, stop: () => reader.stop() };
     }),
   );
 
 class Reader<M> {
-  readonly #client: () => Client;
+  readonly #site: Site;
+  readonly #missing: MissingConversation;
   readonly #conversation: string;
   readonly #options: PagesOptions;
   readonly #changed: () => void;
@@ -64,18 +65,20 @@ class Reader<M> {
   #hasMore = true;
   #reason: StatuswireError | undefined;
 
-  constructor(client: () => Client, conversation: string, options: PagesOptions, changed: () => void) {
-    this.#client = client;
+  constructor(site: Site, conversation: string, options: PagesOptions, changed: () => void) {
+    this.#site = site;
+    this.#missing = new MissingConversation(site, conversation, changed);
     this.#conversation = conversation;
     this.#options = options;
     this.#changed = changed;
   }
 
   get value(): Pages<M> {
-    return { statuses: this.#statuses, isLoading: this.#isLoading, hasMore: this.#hasMore, reason: this.#reason, more: this.more };
+    return { statuses: this.#statuses, isLoading: this.#isLoading && !this.#missing.isOverdue, hasMore: this.#hasMore, reason: this.#reason, more: this.more };
   }
 
   readonly more = (): void => {
+    this.#missing.retry();
     if (this.#isLoading || !this.#hasMore) return;
     this.#isLoading = true;
     this.#changed();
@@ -86,16 +89,16 @@ class Reader<M> {
     this.#leaving.abort();
   }
 
-  async #read(retries = 0): Promise<void> {
+  async #read(): Promise<void> {
     const { pageSize = 50, last, ...options } = this.#options;
     const page = this.#ahead.splice(0);
-    this.#reason = undefined;
+    if (!this.#missing.isOverdue) this.#reason = undefined;
     try {
       // After an error it goes on behind what has come.
       const after = (page[0] ?? this.#statuses.at(-1))?.sequence ?? options.after;
       const count = this.#statuses.length + page.length;
       const end = last === undefined ? {} : count === 0 ? { last } : { limit: last - count };
-      this.#rest ??= this.#client()
+      this.#rest ??= this.#site.client
         .conversation<M>(this.#conversation)
         .history({ ...options, ...end, ...(after === undefined ? {} : { after }), signal: this.#leaving.signal });
       while (page.length <= pageSize && this.#hasMore) {
@@ -104,18 +107,20 @@ class Reader<M> {
         else page.push(value);
       }
       this.#ahead = page.splice(pageSize);
+      this.#reason = undefined;
     } catch (error) {
       this.#rest = undefined;
       this.#reason = error as StatuswireError;
       if (this.#statuses.length + page.length === 0 && isNotTheirs(error)) {
         this.#changed();
-        await accessOf(this.#client()).wait(this.#conversation, retries, this.#leaving.signal);
-        return this.#leaving.signal.aborted ? undefined : this.#read(retries + 1);
+        await this.#missing.wait(this.#leaving.signal);
+        return this.#leaving.signal.aborted ? undefined : this.#read();
       }
     }
     if (this.#leaving.signal.aborted) return;
     this.#statuses = [...this.#statuses, ...page];
     this.#isLoading = false;
+    this.#missing.reset();
     this.#changed();
   }
 }

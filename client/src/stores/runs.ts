@@ -32,6 +32,7 @@ function track<View extends Standing>(empty: View, make: () => Tracker & { reado
   changed();
   try {
     const tracker = make();
+    tracker.waitsForAccess = false;
     tracker.start();
     return { value: () => tracker.view, stop: () => tracker.stop() };
   } catch (error) {

@@ -206,10 +206,10 @@ describe("an inbox", { concurrency: true }, () => {
       const { user, site } = await open(t, Socket);
       const [created, shared] = [`of-${user}`, await server.newConversation("other")];
       const pages = [show(site, created), show(site, shared)];
-      const isRefused = (values) => Object.values(values).every(({ reason, state = "waiting" }) => reason?.kind === "not_theirs" && state === "waiting");
+      const isRefused = (values) => Object.values(values).every(({ reason }) => reason?.kind === "not_theirs");
       for (const page of pages) await page.reaches(isRefused);
-      await sleep(9_000); // longer than the quick retries
-      for (const page of pages) await page.reaches(isRefused);
+      const isOverdue = ({ timeline, latest, runs, run, turns }) => [timeline, latest, runs, run].every(({ state }) => state === "ended") && turns.state === "waiting";
+      for (const page of pages) await page.reaches((values) => isRefused(values) && isOverdue(values));
       const used = (await site.client.subscriptions()).limits.grant_changes?.used ?? 0;
       assert.ok(used <= 30, `${used} grant changes`);
       await server.run("conversation", "create", created, "--owner", user);
@@ -240,7 +240,7 @@ describe("an inbox", { concurrency: true }, () => {
         for (const page of [live, reloaded]) {
           await page.reaches(({ timeline, latest }) => timeline.state === "live" && timeline.statuses.at(-1)?.text === `${count} ` && latest.progress?.step === 1);
           assert.deepEqual(textsOf(page.timeline), expected);
-          assert.equal(page.timeline.get().statuses.length, expected.length + 100); // and the newest deltas
+          assert.equal(page.timeline.get().statuses.length, 100); // with the newest deltas
         }
         reloaded.leave();
       }

@@ -1,0 +1,102 @@
+// Notices the restart of a failed run. A subscription to its conversation would keep the user
+// present there, so the followers of one client share a latest feed instead. The feed may be
+// missing, cut short or polled, so the runs are also checked in turn.
+
+import type { Client } from "../client.ts";
+import { pause } from "../deferred.ts";
+import type { LatestState } from "../latest.ts";
+import type { Status } from "../status.ts";
+import { revOf, type RunSummary } from "./run.ts";
+
+/** Most followers are stopped right after the end, and need no feed. */
+const firstMillis = 100;
+/** The pause between two checks of runs that the feed does not cover. */
+const pollMillis = 2_000;
+/** After so many pauses a run that the feed covers is checked too. */
+const backstopPolls = 15;
+/** For so many pauses the feed outlives its last user, because opening and ending it are subscription changes. */
+const lingerPolls = 5;
+
+interface Waiter {
+  readonly run: RunSummary;
+  readonly check: () => void;
+}
+
+const byClient = new WeakMap<Client, Restarts>();
+
+/** Calls `check` whenever the run may have changed or the client has ended, until the result is called. */
+export function watchForRestart(client: Client, run: RunSummary, check: () => void): () => void {
+  const restarts = byClient.get(client) ?? new Restarts(client);
+  byClient.set(client, restarts);
+  return restarts.add({ run, check });
+}
+
+class Restarts {
+  readonly #client: Client;
+  readonly #closing = new AbortController();
+  /** The first one is polled next. */
+  readonly #waiters = new Set<Waiter>();
+  #feed: LatestState | undefined;
+  #isRunning = false;
+
+  constructor(client: Client) {
+    this.#client = client;
+    void client.closed.then(() => this.#closing.abort());
+  }
+
+  add(waiter: Waiter): () => void {
+    this.#waiters.add(waiter);
+    if (this.#feed) this.#compare(waiter, undefined, this.#feed);
+    if (!this.#isRunning) void this.#run();
+    return () => this.#waiters.delete(waiter);
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    const { signal } = this.#closing;
+    await pause(firstMillis, signal);
+    if (this.#waiters.size > 0 && !signal.aborted) {
+      const following = new AbortController();
+      void this.#follow(following.signal);
+      for (let polls = 1, idle = 0; idle < lingerPolls && !signal.aborted; polls++) {
+        await pause(pollMillis, signal);
+        idle = this.#waiters.size === 0 ? idle + 1 : 0;
+        if (this.#client.state === "connected") this.#poll(polls % backstopPolls === 0);
+      }
+      following.abort();
+    }
+    this.#isRunning = false;
+    for (const { check } of this.#waiters) check(); // only a client that has ended leaves any
+  }
+
+  #poll(isBackstop: boolean): void {
+    const waiter = [...this.#waiters].find(({ run }) => isBackstop || !this.#feed?.conversations.has(run.conversation));
+    if (!waiter) return;
+    this.#waiters.delete(waiter);
+    this.#waiters.add(waiter);
+    waiter.check();
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const onChange = (now: LatestState): void => {
+      for (const waiter of this.#waiters) this.#compare(waiter, this.#feed, now);
+      this.#feed = now;
+    };
+    try {
+      await (await this.#client.latest(["workflow"], { signal, onChange })).closed;
+    } catch {
+      // The directory cannot list, or the grant or an older server has no feed.
+    }
+    this.#feed = undefined;
+  }
+
+  #compare({ run, check }: Waiter, before: LatestState | undefined, now: LatestState): void {
+    const lastIn = (feed: LatestState | undefined): Status | undefined => feed?.conversations.get(run.conversation);
+    const isOpenIn = (feed: LatestState | undefined): boolean => feed?.summaries.get(run.conversation)?.runs.some(({ id }) => id === run.id) === true;
+    const last = lastIn(now);
+    if (last?.run === run.id && revOf(last) === run.rev) return; // its end is still the newest event
+    // Only a live status that follows a known one proves that no event was missed.
+    const mayConcernRun = !lastIn(before) || !last || last.snapshot || last.run === run.id;
+    if ((last !== lastIn(before) && mayConcernRun) || (isOpenIn(now) && !isOpenIn(before))) check();
+  }
+}
