@@ -215,3 +215,17 @@ def test_runs_share_requests(server, proxy, c, fault):
     for request in proxy.seen("/v1/statuses"):
         ids = [item["status"]["run"] for item in json.loads(request.body)]
         assert len(ids) == len(set(ids)) > 1
+
+
+def test_replacing_needs_the_option(sw, c):
+    with sw.run(c) as run, pytest.raises(statuswire.BadRequestError, match="replace=True"):
+        run.replace("text")
+
+
+@pytest.mark.parametrize("length", [2_000, 500_000])
+def test_questions_that_differ_only_in_their_cut_end_conflict(sw, c, length):
+    with sw.run(c) as run:
+        for _ in range(2):
+            assert run.ask_without_waiting("€" * length + "staging", id="q").text.endswith("€…")
+        with pytest.raises(statuswire.ConflictError):
+            run.ask_without_waiting("€" * length + "production", id="q")

@@ -1,6 +1,7 @@
 """Converts applications' values to JSON, and fits text into the server's limits."""
 
 import dataclasses
+import hashlib
 import json
 import math
 from collections.abc import Mapping, Sequence, Set, ValuesView
@@ -19,6 +20,7 @@ MAX_TEXT_BYTES = 60_000
 """Leaves room for the other fields in a status's 65,536 bytes."""
 
 _MAX_DEPTH = 128
+_MAX_QUESTION_BYTES = 4_096
 
 _dumps = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
@@ -117,3 +119,12 @@ def fitting(text: str, start: int = 0, max_bytes: int = MAX_TEXT_BYTES) -> str:
     while len(piece) * 6 + 2 > max_bytes and (size := len(encode_exactly(piece))) > max_bytes:
         piece = piece[: len(piece) * max_bytes // size]
     return piece
+
+
+def cut_question(text: str) -> str:
+    """Cuts a long question as the server does. The hash of the whole text keeps different questions different."""
+    data = text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+    digest = hashlib.sha256(data).hexdigest()
+    if len(data) <= _MAX_QUESTION_BYTES + len(digest):
+        return text
+    return data[:_MAX_QUESTION_BYTES].decode(errors="ignore") + digest

@@ -23,7 +23,7 @@ from ._errors import (
     RunReplacedError,
     StatuswireError,
 )
-from ._json import Object, encode, fitting, given, plain
+from ._json import Object, cut_question, encode, fitting, given, plain
 from ._models import Acknowledgement, Question, RunState, StoredRun, read_run
 from ._outbox import Outbox
 from ._session import Session
@@ -150,7 +150,8 @@ class Worker:
         if isinstance(options, str):
             raise BadRequestError('options must be a list, such as ["yes", "no"]')
         options = None if options is None else list(options)
-        body = plain(given(text=fitting(str(text)), options=options, timeout=timeout_of(timeout), metadata=metadata))
+        text = cut_question(str(text))
+        body = plain(given(text=text, options=options, timeout=timeout_of(timeout), metadata=metadata))
         return self._ask(id_of("question id", id), body | self._fence)
 
     async def end(self, result: object = None, error: object = None, cancelled: bool = False) -> RunState:
