@@ -13,11 +13,11 @@ func TestShellExecHidesCredentials(t *testing.T) {
 	t.Parallel()
 	r := newShellRig(t)
 	token := strings.TrimSpace(r.start(t, `echo $SERVICE`).wait(t, 0).out.String())
-	r.start(t, `rm data; STATUSWIRE_URL=$URL STATUSWIRE_TOKEN=$(echo $SERVICE) $EXEC --id trace --no-mask-env '*' -- bash -c 'set -x; test -n "$STATUSWIRE_TOKEN"'`).
+	r.start(t, `rm data; STATUSWIRE_URL=$URL STATUSWIRE_TOKEN=$(echo $SERVICE) $EXEC --id trace -- bash -c 'set -x; test -n "$STATUSWIRE_TOKEN"'`).
 		want(t, 0, "", "+ test -n "+token+"\n")
 	r.wantOutput(t, "trace", status.RunCompleted, "+ test -n [hidden]\n")
 
-	r.start(t, `echo $ALICE > file; STATUSWIRE_TOKEN_FILE=file $EXEC --id files -- bash -c '
+	r.start(t, `echo $ALICE > file; STATUSWIRE_TOKEN_FILE=file $EXEC --id files --no-mask-env '*' -- bash -c '
 		echo $(cat file data/keys/{operator.nk,token.secret}) ${STATUSWIRE_EXEC%@*} $(statuswire key create ci --role service --bearer 2>/dev/null)'`).wait(t, 0)
 	r.wantOutput(t, "files", status.RunCompleted, "[hidden] [hidden] [hidden] [hidden] [hidden]\n")
 

@@ -296,6 +296,16 @@ test("deltas are joined by attempt and part, in colour, and a stuck run can be e
   await hasTexts(texts, whole);
 });
 
+test("a worker's own attempt and replace do not change the joined text", async () => {
+  const id = "ticket-1000";
+  await work(id, "PUT", "/runs/own", { timeout: "1h" });
+  await stream(id, { run: "own", append: "log", attempt: 2 }, "fetched", 4);
+  await visit(`conversations/${id}`, "fetched");
+  await stream(id, { run: "own", append: "log", attempt: 3, replace: true }, " and saved", 4);
+  await hasTexts(".run-text :is(samp, .prose)", ["fetched and saved"]);
+  await work(id, "POST", "/runs/own/end", { state: "completed" });
+});
+
 test("a publish that another node rejected is listed with its key", async () => {
   await assert.rejects(publish("billing", "Invoice sent"));
   await visit(`failures?conversation=${conversation}`, "Unknown category");
