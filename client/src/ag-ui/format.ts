@@ -44,5 +44,17 @@ export function interruptsOf(event: AgentEvent | undefined): Record<string, unkn
 /** The answer to an interrupt's question. */
 export const answerOf = ({ status, payload }: Partial<ResumeEntry>): unknown => (status === "cancelled" ? "no" : (payload ?? "yes"));
 
-export const resumeEntryOf = (interruptId: string, answer: unknown): ResumeEntry =>
-  answer === "no" ? { interruptId, status: "cancelled" } : { interruptId, status: "resolved", payload: answer };
+const entryField = "statuswire_resume";
+
+/** The answer in a chat with `controllers`. There, `"no"` must not also stand for an entry that an agent could take for consent. */
+export function exactAnswerOf(entry: Partial<ResumeEntry>): unknown {
+  const { status, payload } = entry;
+  const isAmbiguous = status === "cancelled" ? payload != null : payload === "no" || entryField in fieldsOf(payload);
+  return isAmbiguous ? { [entryField]: [status, payload] } : answerOf(entry);
+}
+
+export function resumeEntryOf(interruptId: string, answer: unknown): ResumeEntry {
+  const entry = fieldsOf(answer)[entryField];
+  if (Array.isArray(entry)) return { interruptId, status: entry[0] === "resolved" ? "resolved" : "cancelled", payload: entry[1] };
+  return answer === "no" ? { interruptId, status: "cancelled" } : { interruptId, status: "resolved", payload: answer };
+}

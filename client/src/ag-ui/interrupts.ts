@@ -2,10 +2,10 @@
 // first answer counts. The answer reaches the agent as `resume` in the next turn.
 
 import { hasCode } from "../runs/codes.ts";
-import { canRestart, entryOf } from "../runs/run.ts";
+import { canRestart, entryOf, type Run } from "../runs/run.ts";
 import type { TurnFollower, TurnsView } from "../turns/follower.ts";
 import { approvalRunOf, inputOf, refusalOf } from "../turns/turn.ts";
-import { answerOf, interruptsOf, listOf, type ResumeEntry, resumeEntryOf } from "./format.ts";
+import { answerOf, exactAnswerOf, interruptsOf, listOf, type ResumeEntry, resumeEntryOf } from "./format.ts";
 import { finishOf } from "./reader.ts";
 
 const maxAnswerBytes = 4_096;
@@ -37,17 +37,26 @@ export function answeredOf(view: TurnsView): ResumeEntry[] | undefined {
 /** Stores a request's answers. Rejects with `turn_outdated` if a different one came first. */
 export async function answerInterrupts({ requests, view }: TurnFollower, resume: readonly ResumeEntry[]): Promise<void> {
   // The follower may not have the questions yet.
-  const id = view.newest ? approvalRunOf(view.newest) : view.approvals?.id;
-  if (id === undefined) return;
-  for (const entry of resume) {
-    const answer = JSON.stringify(answerOf(entry));
-    // A larger one travels only in the request, and still counts once because only one turn can follow.
-    if (new TextEncoder().encode(answer).length > maxAnswerBytes) continue;
-    await requests.answer(id, entry.interruptId, answerOf(entry), undefined).catch(async (error: unknown) => {
-      if (hasCode(error, "run_not_found")) return;
-      if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended")) throw error;
-      const stored = entryOf((await requests.get(id, false)).run.questions, entry.interruptId)?.answer?.value ?? "no";
-      if (JSON.stringify(stored) !== answer) throw refusalOf("turn_outdated");
-    });
+  const id = view.approvals?.id ?? (view.newest && approvalRunOf(view.newest));
+  if (id === undefined || resume.length === 0) return;
+  try {
+    const { run } = await requests.get(id, false);
+    // After a restore, the back end decides, or asks again.
+    if (run.state === "failed" && run.canControl) return;
+    for (const entry of resume) await answerInterrupt(requests, run, entry);
+  } catch (error) {
+    if (!hasCode(error, "run_not_found")) throw error;
   }
+}
+
+async function answerInterrupt(requests: TurnFollower["requests"], { id, questions }: Run, entry: ResumeEntry): Promise<void> {
+  const value = entryOf(questions, entry.interruptId)?.metadata.controllers_digest === undefined ? answerOf(entry) : exactAnswerOf(entry);
+  const answer = JSON.stringify(value);
+  // A larger one travels only in the request, and still counts once because only one turn can follow.
+  if (new TextEncoder().encode(answer).length > maxAnswerBytes) return;
+  await requests.answer(id, entry.interruptId, value, undefined).catch(async (error: unknown) => {
+    if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended")) throw error;
+    const stored = entryOf((await requests.get(id, false)).run.questions, entry.interruptId)?.answer?.value ?? "no";
+    if (JSON.stringify(stored) !== answer) throw refusalOf("turn_outdated");
+  });
 }

@@ -2,17 +2,18 @@
 // none of the AG-UI packages.
 
 import { bad, check } from "../checks.ts";
+import { hasCode } from "../runs/codes.ts";
 import { isRunId } from "../runs/ids.ts";
 import { canRestart } from "../runs/run.ts";
 import type { ChatRun } from "../server/chat.ts";
 import type { Publisher } from "../server/publisher.ts";
 import type { RunOptions, WorkerRun } from "../server/run.ts";
 import { logError, report, untilAborted } from "../server/source.ts";
-import { endTurn, lineOf, previewLength, startTurn, type TurnOptions, type TurnOutcome } from "../server/turn.ts";
+import { endTurn, lineOf, newestBefore, previewLength, startTurn, type TurnOptions, type TurnOutcome } from "../server/turn.ts";
 import { fieldsOf, isObject } from "../status.ts";
 import { inputOf, turnLabel } from "../turns/turn.ts";
 import { EventFilter, storable } from "./filter.ts";
-import { type AgentEvent, agUiFormat, answerOf, interruptsOf, listOf, type ResumeEntry } from "./format.ts";
+import { type AgentEvent, agUiFormat, answerOf, exactAnswerOf, interruptsOf, listOf, type ResumeEntry } from "./format.ts";
 import { type AgUiEvents, sourceOf } from "./sources.ts";
 import { EventWriter } from "./writer.ts";
 
@@ -60,7 +61,8 @@ export async function streamAgUi(publisher: Publisher, options: StreamAgUiOption
   const title = options.title ?? titleOf(input.messages);
   const { run, isNew } = await startTurn(publisher, input.threadId, {
     ...rest,
-    ...(await conditionsOf(publisher, input, after)),
+    ...(await conditionsOf(publisher, input, runId ?? input.runId, after)),
+    hasStrayApproval: hasStrayResume(input),
     id: runId ?? input.runId,
     format: agUiFormat,
     input: filter.input(input),
@@ -87,14 +89,24 @@ function titleOf(messages: AgUiInput["messages"]): string | undefined {
   return lineOf(typeof content === "string" ? content : listOf(content).map(({ text }) => text).join(" ")) || undefined;
 }
 
+/** LangGraph also resumes from `forwardedProps.command.resume`, and takes the names in other spellings. */
+function hasStrayResume(input: AgUiInput): boolean {
+  const valuesOf = (holder: unknown, wanted: string): unknown[] =>
+    Object.entries(fieldsOf(holder)).flatMap(([name, value]) => (value != null && name.replaceAll("_", "").toLowerCase() === wanted ? [value] : []));
+  const strays = valuesOf(input, "forwardedprops").flatMap((props) => valuesOf(props, "command")).flatMap((command) => valuesOf(command, "resume"));
+  return strays.some((value) => !input.resume?.length || input.resume.some(({ payload }) => JSON.stringify(payload) !== JSON.stringify(value)));
+}
+
 /** The answers of a turn that failed were checked then. They may be repeated or taken back, but not changed. */
-async function conditionsOf(publisher: Publisher, { threadId, resume }: AgUiInput, after: TurnOptions["after"]): Promise<Pick<TurnOptions, "after" | "decisions">> {
-  const decisions = resume?.map((entry) => ({ id: entry.interruptId, value: answerOf(entry) })) ?? [];
-  const [newest] = decisions.length === 0 ? [] : (await publisher.listRuns(threadId, { exclusive: turnLabel, limit: 1 })).runs;
+async function conditionsOf(publisher: Publisher, { threadId, resume }: AgUiInput, runId: string, after: TurnOptions["after"]): Promise<Pick<TurnOptions, "after" | "decisions">> {
+  const decisions = resume?.map((entry) => ({ id: entry.interruptId, value: answerOf(entry), exactValue: exactAnswerOf(entry) })) ?? [];
+  const newest = decisions.length === 0 ? undefined : await newestBefore(publisher, threadId, turnLabel, runId);
   if (newest === undefined || !canRestart({ ...newest, canControl: false })) return { after, decisions };
-  const earlier = listOf(inputOf(await publisher.getRun(threadId, newest.id))?.resume);
-  const isRepeat = ({ id, value }: (typeof decisions)[number]): boolean =>
-    earlier.some((entry) => entry.interruptId === id && (value === "no" || JSON.stringify(answerOf(entry)) === JSON.stringify(storable(value))));
+  // Its text may have been evicted.
+  const failed = await publisher.getRun(threadId, newest.id).catch((error: unknown) => (hasCode(error, "run_not_found") ? newest : Promise.reject(error)));
+  const earlier = listOf(inputOf(failed)?.resume);
+  const isRepeat = ({ id, exactValue }: (typeof decisions)[number]): boolean =>
+    earlier.some((entry) => entry.interruptId === id && (exactValue === "no" || JSON.stringify(exactAnswerOf(entry)) === JSON.stringify(storable(exactValue))));
   return { after: after === undefined ? newest.id : after, decisions: decisions.filter((decision) => !isRepeat(decision)) };
 }
 

@@ -143,7 +143,7 @@ export class Thread {
       const after = newest?.id ?? null;
       await answerInterrupts(this.turns, input.resume ?? []);
       const start = async (): Promise<unknown> => ((own.isSent = true), send({ input, runId, after }));
-      await requestTurn(this.turns, { runId, after, send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: own.left.signal, stopped: this.#stopped });
+      await requestTurn(this.turns, { runId, after, hasDecisions: Boolean(input.resume?.length), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: own.left.signal, stopped: this.#stopped });
       return runId;
     } finally {
       if (this.#own === own) this.#own = undefined;

@@ -2,32 +2,50 @@
 
 import type { Client } from "../client.ts";
 import { StatuswireError } from "../errors.ts";
-import { runsOf } from "../runs.ts";
+import { type Run, type Runs, runsOf } from "../runs.ts";
 import { hasCode } from "../runs/codes.ts";
+import { isNotFound } from "../runs/requests.ts";
 import { entryOf } from "../runs/run.ts";
-import { approvalIdsOf, approvalLabel, continuationIdOf, refusalOf } from "../turns/turn.ts";
+import { approvalIdsOf, approvalLabel, continuationIdOf, newUnansweredId, refusalOf } from "../turns/turn.ts";
 import { decisionsOf } from "./approvals.ts";
 
 /**
- * Returns the id that every page gives the continuation of this message. Undefined if it has no
- * decisions, or the back end asked no questions. Rejects if another decision came first.
+ * Returns the id for the continuation of this message, which is the same in every page if there are
+ * questions. Undefined if it has no decisions. Rejects if another decision came first, or this user may not decide.
  */
 export async function answerApprovals(client: Client, chatId: string, message: unknown): Promise<string | undefined> {
   const decisions = decisionsOf(message);
   if (decisions.length === 0) return undefined;
   const runs = runsOf(client, chatId);
-  // An older server has no labels, and a narrow grant does not cover runs.
-  const page = await runs.list({ exclusive: approvalLabel }).catch((error: unknown) => (error instanceof StatuswireError && !error.retryable ? undefined : Promise.reject(error)));
-  const asked = page?.runs.find(({ state, metadata }) => state !== "failed" && decisions.some(({ id }) => approvalIdsOf(metadata).includes(id)));
-  if (asked === undefined) return undefined;
-  for (const { id, value } of decisions.filter((decision) => approvalIdsOf(asked.metadata).includes(decision.id))) {
+  const asked = await findApprovals(runs, decisions.map(({ id }) => id));
+  if (asked === undefined) return newUnansweredId();
+  const isAdvisory = asked.metadata.advisory === true;
+  if (asked.state === "failed" && asked.canControl && !isAdvisory) return newUnansweredId();
+  for (const { id, value } of decisions.filter((decision) => hasApproval(asked, decision.id))) {
     try {
       await runs.answer(asked.id, id, value);
     } catch (error) {
-      if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended")) throw error;
+      if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended") && !(isAdvisory && hasCode(error, "question_not_found"))) throw error;
       const { questions, cancelRequested } = await runs.get(asked.id, { parts: false });
-      if (cancelRequested || entryOf(questions, id)?.answer?.value !== value) throw refusalOf("turn_outdated");
+      const answer = entryOf(questions, id)?.answer;
+      if (cancelRequested || (answer === undefined ? !isAdvisory : answer.value !== value)) throw refusalOf("turn_outdated");
     }
   }
   return continuationIdOf(asked.id);
+}
+
+const hasApproval = ({ metadata, questions }: Run, id: string): boolean => entryOf(questions, id) !== undefined || approvalIdsOf(metadata).includes(id);
+
+const undefinedIfNotFound = (error: unknown): Promise<never> | undefined => (isNotFound(error) ? undefined : Promise.reject(error));
+
+/** The newest approval run with one of these ids. Its metadata lists them only if they fit. */
+async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | undefined> {
+  // An older server has no labels, and a narrow grant does not cover runs.
+  const page = await runs.list({ exclusive: approvalLabel }).catch((error: unknown) => (error instanceof StatuswireError && !error.retryable ? undefined : Promise.reject(error)));
+  for (const { id: candidate, metadata } of page?.runs ?? []) {
+    if (metadata.approvals !== undefined && !ids.some((id) => approvalIdsOf(metadata).includes(id))) continue;
+    const run = await runs.get(candidate, { parts: false }).catch(undefinedIfNotFound);
+    if (run !== undefined && ids.some((id) => hasApproval(run, id))) return run;
+  }
+  return undefined;
 }

@@ -10,10 +10,11 @@ import type { StatuswireError } from "../errors.ts";
 import { hasCode } from "../runs/codes.ts";
 import { entryOf, hasEnded } from "../runs/run.ts";
 import type { Host } from "../runs/tracker.ts";
+import { fieldsOf } from "../status.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalRunOf, inputOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
+import { approvalIdsOf, approvalRunOf, inputOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
 import { answerOf, type ToolPart, toolPartsOf } from "./approvals.ts";
 import { chatFormat } from "./format.ts";
 import { onAbort } from "./output.ts";
@@ -108,13 +109,13 @@ export class Session<M extends UIMessage> {
       const { runId } = own;
       const after = this.#after ?? null;
       const start = async (): Promise<unknown> => ((own.isSent = true), send({ ...request, messages, runId, after }));
-      await requestTurn(this.#turns, { runId, after, send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: left.signal, stopped: this.#stopped });
+      await requestTurn(this.#turns, { runId, after, hasDecisions: this.#isDecided(last), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: left.signal, stopped: this.#stopped });
       this.#moveTo(runId);
       this.#attempt = attemptKeyOf(this.#turns.view);
       return streamTurn(this.#turns, runId, last?.role === "assistant" ? "continuation" : "new message", left.signal);
     } catch (error) {
-      // Another tab has asked for the same continuation.
-      if (left.signal.aborted || (isTurnRefusal(error) && last?.role === "assistant")) throw quietEnd();
+      // Another tab has asked for the same continuation, unless it is refused to the last.
+      if (left.signal.aborted || (isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations)) throw quietEnd();
       this.#tell({ unsent: own.message });
       throw error;
     }
@@ -159,7 +160,7 @@ export class Session<M extends UIMessage> {
     const isAsked = ({ turns, approvals, state }: TurnsView): boolean => {
       const last = turns.at(-1);
       const asked = last && approvalRunOf(last);
-      const isHere = asked === undefined || (approvals?.id === asked && Object.keys(approvals.questions).length > 0) || approvals?.state === "failed";
+      const isHere = asked === undefined || (approvals?.id === asked && Object.keys(approvals.questions).length >= approvalIdsOf(last?.result).length) || (approvals !== undefined && hasEnded(approvals.state));
       return state === "ended" || (approvals !== undefined && entryOf(approvals.questions, id) !== undefined) || last === undefined || (hasEnded(last.state) && isHere);
     };
     // The request is shown a moment before its question is stored.
@@ -169,7 +170,8 @@ export class Session<M extends UIMessage> {
     if (reason !== undefined) this.#local.reasons.set(id, reason);
     const after = this.#after;
     try {
-      if (approvals === undefined || approvals.state === "failed" || !entryOf(approvals.questions, id)) this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
+      // Without a question, the back end decides. A user who may not answer gets the server's refusal.
+      if (approvals === undefined || (approvals.canControl && (approvals.state === "failed" || !entryOf(approvals.questions, id)))) this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
       else await this.#turns.requests.answer(approvals.id, id, answerOf(approved), approvals.attempt);
       this.#local.hasDecided = after === this.#after;
       this.#error = undefined;
@@ -274,7 +276,11 @@ export class Session<M extends UIMessage> {
   #withLocal(message: M, { approvals }: TurnsView): M {
     const { outputs, reasons } = this.#local;
     const answered = approvals === undefined ? message : this.#stopped.has(approvals.id) ? concluded(message) : withAnswers(message, approvals, reasons);
-    return withToolParts(answered, ({ toolCallId, state }) => (state === "input-available" || state === "approval-requested" ? outputs.get(toolCallId) : undefined));
+    return withToolParts(answered, (part) => {
+      const local = part.state === "input-available" || part.state === "approval-requested" ? outputs.get(part.toolCallId) : undefined;
+      const isAskedAgain = fieldsOf(local).state === "approval-responded" && approvals !== undefined && !hasEnded(approvals.state) && approvals.metadata.controlled === true;
+      return isAskedAgain ? undefined : local;
+    });
   }
 
   /** Whether a message has decisions, and waits for nothing else. */

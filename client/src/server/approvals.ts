@@ -1,9 +1,12 @@
 // The run that holds a turn's approvals while no worker waits for them. It makes the
 // conversation show as waiting, and lets the server count each answer once.
 
-import { entryOf, hasEnded } from "../runs/run.ts";
+import { hasCode } from "../runs/codes.ts";
+import { hasEnded } from "../runs/run.ts";
 import type { Metadata } from "../status.ts";
-import { approvalIdsOf, approvalLabel, newApprovalRunId } from "../turns/turn.ts";
+import { approvalLabel, newApprovalRunId } from "../turns/turn.ts";
+import { digestOf } from "./digest.ts";
+import { utf8 } from "./hmac.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import type { StoredRun } from "./stored.ts";
@@ -14,17 +17,26 @@ export interface Approval {
   /** The valid answers. Default: any value. */
   readonly options?: readonly string[];
   readonly metadata?: Metadata;
+  readonly call?: ToolCall | undefined;
 }
 
-/** What a request says that the user answered. */
-export interface Decision {
-  readonly id: string;
-  /** `"no"` is accepted even if the question has expired or was closed. */
-  readonly value: unknown;
+export interface ToolCall {
+  readonly id: unknown;
+  readonly tool: unknown;
+  readonly input: unknown;
 }
 
+export interface AskingOptions extends Pick<RunOptions, "title" | "controllers"> {
+  /** The back end takes requests in any order and does not see their decisions, so a later message withdraws nothing. */
+  readonly isAdvisory?: boolean | undefined;
+}
+
+/** The server's limit for a run. */
+const maxMetadataBytes = 1_024;
 /** After the last answer or a cancel, the run ends by this timeout unless a turn ends it first. */
 const timeoutMillis = 10_000;
+
+export const notStored = "The approvals could not be stored.";
 
 export async function newestApprovals(publisher: Publisher, conversation: string): Promise<StoredRun | undefined> {
   const [newest] = (await publisher.listRuns(conversation, { exclusive: approvalLabel, limit: 1 })).runs;
@@ -32,16 +44,42 @@ export async function newestApprovals(publisher: Publisher, conversation: string
 }
 
 /** Asks the questions, and returns the id of their run. */
-export async function askApprovals(publisher: Publisher, turn: WorkerRun, approvals: readonly Approval[], { title, controllers }: RunOptions): Promise<string> {
+export async function askApprovals(publisher: Publisher, turn: WorkerRun, approvals: readonly Approval[], options: AskingOptions): Promise<string> {
+  const { controllers, isAdvisory } = options;
+  const questions = controllers?.length ? await Promise.all(approvals.map((approval) => withDigests(approval, controllers))) : approvals;
+  const required = { turn: turn.id, attempt: turn.attempt, ...(controllers?.length && { controlled: true }), ...(isAdvisory && { advisory: true }) };
+  const listing = { ...required, approvals: approvals.map(({ id }) => id) };
+  const metadata = utf8(JSON.stringify(listing)).length <= maxMetadataBytes ? listing : required;
   await closeApprovals(publisher, await newestApprovals(publisher, turn.conversation));
-  const metadata = { turn: turn.id, attempt: turn.attempt, approvals: approvals.map(({ id }) => id), ...(controllers?.length && { controlled: true }) };
-  const run = await publisher.startRun(turn.conversation, { id: newApprovalRunId(), exclusive: approvalLabel, title, controllers, timeoutMillis, metadata });
+  return ask(publisher, turn.conversation, questions, { ...options, metadata }, turn.signal);
+}
+
+/**
+ * Asks the questions of a run that a restore has failed. An application may choose `controllers` by who
+ * sent the request, so this does nothing unless they are the ones that were asked before.
+ */
+export async function askAgain(publisher: Publisher, { conversation, title, metadata, questions }: StoredRun, { controllers = [] }: AskingOptions): Promise<void> {
+  const approvals = Object.values(questions);
+  if (approvals[0]?.metadata.controllers_digest !== (await digestOfUsers(controllers))) return;
+  await ask(publisher, conversation, approvals, { title, controllers, metadata }).catch((error: unknown) => hasCode(error, "run_exclusive") || Promise.reject(error));
+}
+
+const digestOfUsers = (users: readonly (string | number)[]): Promise<string> => digestOf(Object.fromEntries(users.map((user) => [user, true])));
+
+async function withDigests(approval: Approval, controllers: readonly (string | number)[]): Promise<Approval> {
+  const { metadata, call } = approval;
+  return { ...approval, metadata: { ...metadata, controllers_digest: await digestOfUsers(controllers), call_digest: call && (await digestOf(call)) } };
+}
+
+async function ask(publisher: Publisher, conversation: string, approvals: readonly Approval[], { title, controllers, metadata }: RunOptions, stop?: AbortSignal): Promise<string> {
+  const run = await publisher.startRun(conversation, { id: newApprovalRunId(), exclusive: approvalLabel, title, controllers, timeoutMillis, metadata });
   try {
     for (const { text, ...question } of approvals) await run.askWithoutWaiting(text, { ...question, timeout: "30d" });
-    await (turn.signal.aborted ? run.end({ state: "cancelled" }) : run.release());
+    await (stop?.aborted ? run.end({ state: "cancelled" }) : run.release());
   } catch (error) {
-    await run.end({ error: "The approvals could not be stored." }).catch(() => {});
-    throw error;
+    await run.end({ error: notStored }).catch(() => {});
+    // A user has stopped the run, or a later request has closed it.
+    if (!run.signal.aborted && !hasCode(error, "run_ended")) throw error;
   }
   return run.id;
 }
@@ -52,13 +90,3 @@ export async function closeApprovals(publisher: Publisher, run: StoredRun | unde
 }
 
 export const hasAnswer = ({ questions, cancelRequested }: StoredRun): boolean => !cancelRequested && Object.values(questions).some(({ state }) => state === "answered");
-
-/** Whether a decision agrees with what is stored: the approval run if it is current, and the newest turn. */
-export function isValid({ id, value }: Decision, approvals: StoredRun | undefined, newest: StoredRun | undefined): boolean {
-  const question = approvals?.state === "failed" ? undefined : approvals && entryOf(approvals.questions, id);
-  if (question === undefined) return newest === undefined ? approvals === undefined : approvalIdsOf(newest.result).includes(id);
-  if (approvals?.cancelRequested) return false;
-  if (question.state === "answered") return JSON.stringify(question.answer?.value) === JSON.stringify(value);
-  // Pages of the previous release decide without answering. That must not bypass `controllers`.
-  return question.state === "open" ? approvals?.metadata.controlled !== true : value === "no";
-}

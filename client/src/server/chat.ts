@@ -2,11 +2,12 @@
 
 import { decisionsOf, OpenApprovals } from "../ai/approvals.ts";
 import { type Chunk, chatFormat } from "../ai/format.ts";
+import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";
 import { StatuswireError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { fieldsOf } from "../status.ts";
-import { isRequested, isTurnRefusal } from "../turns/turn.ts";
+import { isRequested, isTurnRefusal, isUnansweredId, refusalOf } from "../turns/turn.ts";
 import { closeApprovals, newestApprovals } from "./approvals.ts";
 import { ChunkWriter } from "./chunks.ts";
 import type { Publisher } from "./publisher.ts";
@@ -24,7 +25,8 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly runId?: string | undefined;
   /**
    * From the page's request. The last one is stored with the turn, for every member to see, unless it
-   * is a system message. Its approvals are checked against the stored answers. The user's last text is the default `title`.
+   * is a system message. Its approvals are checked against the stored answers, so pass it with `controllers`.
+   * The user's last text is the default `title`.
    */
   readonly messages?: readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
   /** From a shared chat's request: the newest turn that the user saw. */
@@ -85,12 +87,17 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   const { id, role, parts } = fieldsOf(last);
   if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) bad("the last of messages is no UIMessage: it needs an id and parts");
   const input = messages && { messages: role === "user" || role === "assistant" ? [last] : [] };
-  const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, decisions: decisionsOf(last), category });
+  const claims = { decisions: decisionsOf(last), hasStrayApproval: hasStrayApproval(messages ?? []) };
+  const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, ...claims, category });
   if (messages !== undefined || after !== undefined) return asTurn();
 
   // The caller was written before turns. It expects no refusal, and its server or its own Publisher may be as old.
   if (typeof publisher.listRuns !== "function") return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
   try {
+    if (!parallel && run.controllers?.length && isUnansweredId(String(runId))) {
+      await newestApprovals(publisher, chatId); // an old server rejects this, and never had questions
+      throw refusalOf("turn_outdated");
+    }
     if (!parallel && runId !== undefined && isRequested(runId)) return await asTurn();
     const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
     if (started.isNew && !parallel) await newestApprovals(publisher, chatId).then((asked) => closeApprovals(publisher, asked)).catch((error: unknown) => report(onError, error));

@@ -8,20 +8,20 @@ import { hasCode } from "../runs/codes.ts";
 import { checkId } from "../runs/ids.ts";
 import { hasEnded } from "../runs/run.ts";
 import { recordOf } from "../turns/records.ts";
-import { inputPart, isCurrent, isTurnRefusal, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
-import { type Approval, askApprovals, closeApprovals, type Decision, hasAnswer, isValid, newestApprovals } from "./approvals.ts";
+import { approvalLabel, inputPart, isTurnRefusal, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
+import { type Approval, askAgain, askApprovals, type AskingOptions, closeApprovals, hasAnswer, newestApprovals, notStored } from "./approvals.ts";
+import { areValid, type Claims, currentApprovals, hasClaims, isControlled } from "./decisions.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import type { StoredRun } from "./stored.ts";
 
-export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" | "resume"> {
+export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" | "resume">, Claims {
   /** Stored as `metadata.format`. */
   readonly format: string;
   /** The newest turn that the user saw; null if there was none. Without it, the turn follows whichever is the newest. */
   readonly after?: string | null | undefined;
   /** The fields of the record in the part `input`. Every member of the conversation can read them. */
   readonly input?: object | undefined;
-  readonly decisions?: readonly Decision[] | undefined;
   /** Of the deltas. Default `engine`. */
   readonly category?: string | undefined;
 }
@@ -55,7 +55,7 @@ const pollMillis = 100;
 
 /** Rejects with the code `turn_in_progress` or `turn_outdated`. Resolves once the input is stored. */
 export async function startTurn(publisher: Publisher, conversation: string, options: TurnOptions): Promise<Turn> {
-  const { format, after, input, decisions: _decisions, category, metadata, ...rest } = options;
+  const { format, after, input, decisions: _decisions, hasStrayApproval: _stray, category, metadata, ...rest } = options;
   check("after", after, after === null || typeof after === "string", "the id of a run, or null");
   if ("resume" in options && options.resume) bad("a turn cannot resume: each attempt writes the whole answer");
   const id = checkId("run", options.id ?? newRunId());
@@ -65,11 +65,20 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
     publisher.startRun(conversation, { ...rest, id, exclusive: turnLabel, ifNewest, metadata: { ...metadata, format, worker } }).catch((error: unknown) => {
       throw hasCode(error, "run_exclusive") ? refusalOf("turn_in_progress") : hasCode(error, "run_not_newest") ? refusalOf("turn_outdated") : error;
     });
-  const exists = async (): Promise<boolean> => (await find(publisher, conversation, id)) !== undefined;
-  // A request that comes again was checked the first time. A restart only needs its turn to be the newest.
-  const run = options.attempt !== undefined && (await exists())
-    ? await start(id)
-    : await admit(publisher, conversation, options).then(start).catch(async (error: unknown) => (isTurnRefusal(error) && (await exists()) ? start(id) : Promise.reject(error)));
+  /** Undefined if the run does not exist. */
+  const startAgain = async (): Promise<WorkerRun | undefined> => {
+    const known = await find(publisher, conversation, id);
+    if (known === undefined) return undefined;
+    await admitAgain(publisher, known, options);
+    return start(id);
+  };
+  const startFirst = (): Promise<WorkerRun> =>
+    admit(publisher, conversation, options).then(start).catch(async (error: unknown) => {
+      const repeated = isTurnRefusal(error) ? await startAgain() : undefined;
+      if (repeated === undefined) throw error;
+      return repeated;
+    });
+  const run = (options.attempt === undefined ? undefined : await startAgain()) ?? (await startFirst());
   if (run.alreadyEnded || run.metadata.worker !== worker) {
     await run.release();
     return { run, isNew: false };
@@ -86,13 +95,14 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
 
 /**
  * Asks for the approvals before it ends the turn, so the conversation is never idle in between.
- * If they cannot be asked, `onError` learns why, and pages decide without a question.
+ * If they cannot be asked, `onError` learns why. Pages then decide without a question, unless
+ * `controllers` require an answer: that turn fails.
  */
 export async function endTurn(
   publisher: Publisher,
   run: WorkerRun,
   { error, approvals = [], result, text = "" }: TurnOutcome,
-  options: RunOptions & Pick<TurnOptions, "category">,
+  options: AskingOptions & Pick<TurnOptions, "category">,
   onError: (error: unknown) => void,
 ): Promise<void> {
   try {
@@ -103,7 +113,8 @@ export async function endTurn(
   let asked = {};
   if (approvals.length > 0 && error === undefined && !run.signal.aborted) {
     const id = await run.get({ parts: false }).then(() => askApprovals(publisher, run, approvals, options)).catch(onError);
-    asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
+    if (id === undefined && options.controllers?.length && !options.isAdvisory) error = notStored;
+    else asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
   }
   const all = { ...result, ...asked };
   await run.end({ error, result: Object.keys(all).length > 0 ? all : undefined }).catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
@@ -114,21 +125,40 @@ async function find(publisher: Publisher, conversation: string, id: string): Pro
 }
 
 /** Returns the turn to follow, or throws a refusal. The start checks again that it is the newest and has ended. */
-async function admit(publisher: Publisher, conversation: string, { id, after, decisions = [] }: TurnOptions): Promise<string | null> {
+async function admit(publisher: Publisher, conversation: string, options: TurnOptions): Promise<string | null> {
+  const { id, after, decisions = [] } = options;
   const [listed] = (await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 1 })).runs;
-  if (listed !== undefined && listed.id === id) return listed.id;
+  if (listed !== undefined && listed.id === id) throw refusalOf("turn_outdated"); // as a new turn; it may still start again
   if (listed !== undefined && after !== undefined && listed.id !== after) throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
   const newest = listed && (await ended(publisher, conversation, listed.id));
-  if (decisions.length === 0 && after === undefined) return newest?.id ?? null;
-  const asked = await newestApprovals(publisher, conversation);
-  const approvals = asked && isCurrent(asked, newest) ? asked : undefined;
-  if (!decisions.every((decision) => isValid(decision, approvals, newest))) throw refusalOf("turn_outdated");
-  if (decisions.length === 0 && approvals !== undefined && !hasEnded(approvals.state)) {
+  if (!hasClaims(options) && after === undefined) return newest?.id ?? null;
+  const records = { turn: newest, asked: await newestApprovals(publisher, conversation) };
+  const approvals = currentApprovals(records);
+  if (!(await areValid(options, records))) {
+    if (approvals?.state === "failed" && !approvals.cancelRequested && (newest === undefined || newest.state === "completed")) await askAgain(publisher, approvals, options);
+    throw refusalOf("turn_outdated");
+  }
+  if (decisions.length === 0 && after !== undefined && approvals !== undefined && !hasEnded(approvals.state)) {
     // A new message withdraws the questions, unless an answer comes first: that one must be acted on.
     if (!hasAnswer(approvals)) await closeApprovals(publisher, approvals);
     if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false }))) throw refusalOf("turn_in_progress");
   }
   return newest?.id ?? null;
+}
+
+/** A browser chooses the id, so a restart may have other decisions than the first attempt. They face the same records. */
+async function admitAgain(publisher: Publisher, { conversation, id, state, cancelRequested, exclusive }: StoredRun, options: TurnOptions): Promise<void> {
+  if (exclusive === approvalLabel) throw refusalOf("turn_outdated");
+  if (options.attempt === undefined || state === "completed" || state === "cancelled" || cancelRequested || !hasClaims(options)) return;
+  const [turn, asked] = await Promise.all([turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)));
+  if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked }))) throw refusalOf("turn_outdated");
+}
+
+/** The newest run with the label that is neither this turn nor one of its approval runs. */
+export async function newestBefore(publisher: Publisher, conversation: string, label: string, turn: string): Promise<StoredRun | undefined> {
+  const { runs } = await publisher.listRuns(conversation, { exclusive: label, limit: 10 });
+  const before = runs.find(({ id, metadata }) => (label === approvalLabel ? metadata.turn : id) !== turn);
+  return before && find(publisher, conversation, before.id);
 }
 
 /** The turn once it has ended. One that is open is waited for only if a user stops it. */

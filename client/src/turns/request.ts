@@ -10,6 +10,7 @@ export interface TurnRequest {
   readonly runId: string;
   /** The newest turn that the user has seen, or null. */
   readonly after: string | null;
+  readonly hasDecisions: boolean;
   /** Calls the back end. */
   readonly send: () => Promise<unknown>;
   /** How long the run may take to start after `send`, in a queue for instance. */
@@ -22,12 +23,14 @@ export interface TurnRequest {
 
 /**
  * Resolves when the follower has the turn, even if `send` failed after reaching the back end.
- * Rejects with a turn refusal if another turn came first, whatever the back end replied.
+ * Rejects with a turn refusal if another turn came first or the approvals are asked again, whatever the back end replied.
  */
-export async function requestTurn(turns: TurnFollower, { runId, after, send, startMillis, stopped, signal }: TurnRequest): Promise<void> {
+export async function requestTurn(turns: TurnFollower, { runId, after, hasDecisions, send, startMillis, stopped, signal }: TurnRequest): Promise<void> {
+  const before = turns.view.approvals;
   const isDecided = (): boolean => {
-    const { newest } = turns.view;
-    return turns.get(runId) !== undefined || (newest !== undefined && newest.id !== after);
+    const { newest, approvals } = turns.view;
+    const isAskedAgain = hasDecisions && before?.state === "failed" && approvals !== undefined && approvals.id !== before.id;
+    return turns.get(runId) !== undefined || isAskedAgain || (newest !== undefined && newest.id !== after);
   };
   const done = new AbortController();
   const fail = async (): Promise<void> => {

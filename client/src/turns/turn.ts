@@ -29,6 +29,13 @@ export const newApprovalRunId = (): string => `approval-${randomId()}`;
 /** Pages that know no `after` give a continuation this id, so that all of them ask for the same run. */
 export const continuationIdOf = (approvalRun: string): string => approvalRun.replace(/^approval-/, "chat-");
 
+const unansweredPrefix = "chat-dec1ded0";
+
+/** The id for a request with decisions that the page could not store. It is all that a back end without `messages` learns of them. */
+export const newUnansweredId = (): string => unansweredPrefix + newRunId().slice(unansweredPrefix.length);
+
+export const isUnansweredId = (id: string): boolean => id.startsWith(unansweredPrefix);
+
 /** Undefined if the turn has none, or none yet. */
 export const inputOf = ({ parts }: Pick<Run, "parts">): Record<string, unknown> | undefined => readRecord(entryOf(parts, inputPart));
 
