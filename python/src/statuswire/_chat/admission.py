@@ -14,6 +14,7 @@ from .._models import StoredRun
 from .._session import Session
 from .._worker import Worker
 from . import approvals
+from .decisions import Claims, Records, are_valid, is_controlled
 from .records import record_of
 
 LABEL = "chat"
@@ -22,17 +23,15 @@ _STOP_SECONDS = 1.5  # a Stop and the next message travel separately
 
 
 @dataclass(kw_only=True)
-class TurnRequest:
+class TurnRequest(Claims):
     conversation: str
     id: str
     after: str | EllipsisType | None
     """The newest turn that the user saw; None if there was none, and ... if the page does not say."""
     input: Object | None
-    decisions: list[approvals.Decision]
     attempt: _runs.Attempt | None
     title: str | None
     timeout: Duration
-    controllers: list[str] | None
     metadata: Object
     category: str
 
@@ -65,14 +64,30 @@ async def start_turn(session: Session, request: TurnRequest) -> Worker:
 
 
 async def _start_once(session: Session, request: TurnRequest) -> Worker:
-    # A request that comes again was checked the first time. A restart only needs its turn to be the newest.
-    if request.attempt is None or not await approvals.find(session, request.conversation, request.id):
+    known = None if request.attempt is None else await approvals.find(session, request.conversation, request.id)
+    if known is None:
         try:
             return await _start(session, request, await _admit(session, request))
         except TurnRefusedError:
-            if not await approvals.find(session, request.conversation, request.id):
+            if (known := await approvals.find(session, request.conversation, request.id)) is None:
                 raise
+    await _admit_again(session, request, known)
     return await _start(session, request, request.id)
+
+
+async def _admit_again(session: Session, request: TurnRequest, known: StoredRun) -> None:
+    """A browser chooses the id, so a restart may have other decisions than the first attempt."""
+    if known.id.startswith("approval-") and "turn" in known.metadata:
+        raise _refusal(False)
+    is_final = known.state in ("completed", "cancelled") or known.cancel_requested
+    if request.attempt is None or is_final or not request.has_claims:
+        return
+    records = Records(
+        await approvals.newest_before(session, request.conversation, LABEL, request.id),
+        await approvals.newest_before(session, request.conversation, approvals.LABEL, request.id),
+    )
+    if is_controlled(request, records) and not are_valid(request, records):
+        raise _refusal(False)
 
 
 async def _start(session: Session, request: TurnRequest, previous: str) -> Worker:
@@ -109,12 +124,12 @@ async def _admit(session: Session, request: TurnRequest) -> str:
     """Returns the id of the turn to follow, or "". The start checks again that it is the newest and has ended."""
     turn = await approvals.newest(session, request.conversation, LABEL)
     if turn and turn.id == request.id:
-        return turn.id
+        raise _refusal(False)  # as a new turn; it may still start again
     if turn and request.after not in (..., turn.id):
         raise _refusal(not turn.ended)
     if turn and not turn.ended:
         turn = await _await_stop(session, turn)
-    if request.decisions or request.after is not ...:
+    if request.has_claims or request.after is not ...:
         await _check_decisions(session, request, turn)
     return turn.id if turn else ""
 
@@ -134,12 +149,13 @@ async def _await_stop(session: Session, turn: StoredRun) -> StoredRun | None:
 
 
 async def _check_decisions(session: Session, request: TurnRequest, turn: StoredRun | None) -> None:
-    asked = await approvals.newest(session, request.conversation, approvals.LABEL)
-    if asked and not approvals.is_current(asked, turn):
-        asked = None
-    if not all(approvals.is_valid(decision, asked, turn) for decision in request.decisions):
+    records = Records(turn, await approvals.newest(session, request.conversation, approvals.LABEL))
+    asked = records.current_approvals
+    if not are_valid(request, records):
+        if asked and asked.state == "failed" and not asked.cancel_requested and (not turn or turn.state == "completed"):
+            await approvals.ask_again(session, asked, request.controllers)
         raise _refusal(False)
-    if asked and not asked.ended and not request.decisions:
+    if asked and not asked.ended and not request.decisions and request.after is not ...:
         # A new message withdraws the questions, unless an answer comes first: that one must be acted on.
         if not approvals.has_answer(asked):
             await approvals.end_without_worker(session, asked)

@@ -12,9 +12,12 @@ from .._session import Session
 from .._worker import Worker
 from .admission import LABEL, TurnRequest, start_turn
 from .ag_ui_filter import DELTA_FIELDS, EventFilter, clean, normalized, subject_of
-from .approvals import Approval, Decision, find, newest, same
+from .approvals import Approval, find, newest_before
+from .decisions import Decision, same
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, read_record, record_of
 from .turn import Answer
+
+_ENTRY_FIELD = "statuswire_resume"
 
 
 def ag_ui(
@@ -43,7 +46,11 @@ def ag_ui(
         id=id_of("runId", body.get("runId") or input["runId"]),
         after=body.get("after", ...),
         input=events.input(input),
-        decisions=[Decision(entry["interruptId"], _answer_of(entry)) for entry in input.get("resume", [])],
+        decisions=[
+            Decision(entry["interruptId"], _answer_of(entry), _exact_answer_of(entry))
+            for entry in input.get("resume", [])
+        ],
+        has_stray_approval=_has_stray_resume(body, input),
         attempt=attempt,
         title=title or _title_of(input["messages"]),
         timeout=timeout,
@@ -88,19 +95,35 @@ def _answer_of(entry: Object) -> Any:
     return "yes" if entry.get("payload") is None else entry["payload"]
 
 
+def _exact_answer_of(entry: Object) -> Any:
+    """With `controllers`, "no" must not also stand for an entry that an agent could take for consent."""
+    status, payload = entry.get("status"), entry.get("payload")
+    ambiguous = payload is not None if status == "cancelled" else payload == "no" or _ENTRY_FIELD in fields_of(payload)
+    return {_ENTRY_FIELD: [status, payload]} if ambiguous else _answer_of(entry)
+
+
+def _has_stray_resume(body: Object, input: Object) -> bool:
+    """LangGraph also resumes from `forwardedProps.command.resume`, and takes the names in other spellings."""
+    values: list[Any] = [body, input]
+    for wanted in ("forwardedprops", "command", "resume"):
+        fields = [field for holder in values for field in fields_of(holder).items()]
+        values = [value for name, value in fields if value is not None and name.replace("_", "").lower() == wanted]
+    return any(not same(entry.get("payload"), value) for value in values for entry in input.get("resume") or [{}])
+
+
 async def _accept_repeated_decisions(session: Session, request: TurnRequest) -> None:
     """The decisions of a turn that failed were checked then. They may be repeated or withdrawn, but not changed."""
-    turn = await newest(session, request.conversation, LABEL) if request.decisions else None
+    turn = await newest_before(session, request.conversation, LABEL, request.id) if request.decisions else None
     if turn is None or turn.state not in ("failed", "timed_out") or turn.cancel_requested:
         return
     turn = await find(session, request.conversation, turn.id, parts=True) or turn
     entries = objects_in(read_record(turn.parts.get("input", "")).get("resume"))
-    earlier = {entry.get("interruptId"): _answer_of(entry) for entry in entries}
+    earlier = {entry.get("interruptId"): _exact_answer_of(entry) for entry in entries}
     request.decisions = [
         decision
         for decision in request.decisions
         if decision.id not in earlier
-        or not (decision.value == "no" or same(earlier[decision.id], clean(decision.value)))
+        or not (decision.exact_value == "no" or same(earlier[decision.id], clean(decision.exact_value)))
     ]
     if request.after is ...:
         request.after = turn.id

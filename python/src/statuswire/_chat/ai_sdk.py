@@ -10,7 +10,8 @@ from .._runs import Attempt
 from .._session import Session
 from .._worker import Worker
 from .admission import TurnRequest, start_turn
-from .approvals import Approval, Decision
+from .approvals import Approval
+from .decisions import Decision
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, record_of
 from .turn import Answer
 
@@ -49,6 +50,7 @@ def chat(
         after=body.get("after", ...),
         input={"messages": [last] if last.get("role") in ("user", "assistant") else []} if messages else None,
         decisions=_decisions_in(last),
+        has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
         attempt=attempt,
         title=title or _title_of(messages),
         timeout=timeout,
@@ -73,18 +75,44 @@ def _tool_parts(message: Object) -> list[Object]:
     return [part for part in parts if isinstance(part.get("toolCallId"), str)]
 
 
+def _call_of(part: Object) -> Object:
+    kind = str(part.get("type"))
+    tool = part.get("toolName") if kind == "dynamic-tool" else kind.removeprefix("tool-")
+    return {"id": part.get("toolCallId"), "tool": tool, "input": part.get("input")}
+
+
 def _decisions_in(message: Object) -> list[Decision]:
     """Returns what users have decided and the back end has not acted on. An automatic denial was no question."""
-    responses = [
-        fields_of(p.get("approval")) for p in objects_in(message.get("parts")) if p.get("state") == "approval-responded"
-    ]
+    parts = [part for part in objects_in(message.get("parts")) if part.get("state") == "approval-responded"]
+    responses = [fields_of(part.get("approval")) for part in parts]
     if not all(isinstance(response.get("approved"), bool) for response in responses):
         raise BadRequestError("an approval's `approved` must be true or false")
     return [
-        Decision(str(response.get("id")), "yes" if response["approved"] else "no")
-        for response in responses
+        Decision(str(response.get("id")), "yes" if response["approved"] else "no", call=_call_of(part))
+        for part, response in zip(parts, responses, strict=True)
         if response["approved"] or response.get("isAutomatic") is not True
     ]
+
+
+def _steps_of(message: Object) -> list[list[Object]]:
+    """Returns the tool parts of each step."""
+    steps: list[list[Object]] = [[]]
+    for part in objects_in(message.get("parts")):
+        if part.get("type") == "step-start":
+            steps.append([])
+        elif "toolCallId" in part or "approval" in part:
+            steps[-1].append(part)
+    return steps
+
+
+def _has_stray(step: list[Object], is_last: bool) -> bool:
+    """Reports an approved call that has no result and is no decision, or whose ids could stand for another call."""
+    states = [part.get("state") for part in step if fields_of(part.get("approval")).get("approved")]
+    allowed = ["output-available", "output-error", "output-denied", *(["approval-responded"] if is_last else [])]
+    calls = [str(part.get("toolCallId")) for part in step]
+    ids = [str(fields_of(part["approval"]).get("id")) for part in step if part.get("approval")]
+    has_duplicate = len(set(calls)) < len(calls) or len(set(ids)) < len(ids)
+    return any(state not in allowed or has_duplicate for state in states)
 
 
 def _subject_of(chunk: Object) -> str | None:
@@ -104,9 +132,11 @@ class _Chunks(Answer):
         self._snapshots: dict[str, tuple[str, Object]] = {}  # the part and the last version, by subject
         self._free_parts: list[str] = []
         self._tools: dict[str, str] = {}  # the name, by tool call
+        self._calls: dict[str, Object] = {}  # those whose input is known
         self._open: dict[str, str] = {}  # the approval's id, by tool call
         for part in _tool_parts(continued):
-            self._tools[part["toolCallId"]] = part.get("toolName") or str(part.get("type")).removeprefix("tool-")
+            call = self._calls[part["toolCallId"]] = _call_of(part)
+            self._tools[part["toolCallId"]] = call["tool"]
             if part.get("state") == "approval-requested":
                 self._open[part["toolCallId"]] = str(fields_of(part.get("approval")).get("id"))
 
@@ -126,7 +156,11 @@ class _Chunks(Answer):
         names = self._tools
         return [
             Approval(
-                id, f"Allow {names.get(call, 'this tool')}?", ["yes", "no"], given(tool_call=call, tool=names.get(call))
+                id,
+                f"Allow {names.get(call, 'this tool')}?",
+                ["yes", "no"],
+                given(tool_call=call, tool=names.get(call)),
+                self._calls.get(call),
             )
             for call, id in self._open.items()
         ]
@@ -139,7 +173,13 @@ class _Chunks(Answer):
         call = str(chunk.get("toolCallId"))
         if "toolName" in chunk:
             self._tools[call] = chunk["toolName"]
-        if chunk["type"] == "tool-approval-request":
+        if chunk["type"] == "tool-input-available":
+            self._calls[call] = {
+                "id": chunk.get("toolCallId"),
+                "tool": chunk.get("toolName"),
+                "input": chunk.get("input"),
+            }
+        elif chunk["type"] == "tool-approval-request":
             self._open[call] = str(chunk.get("approvalId"))
         elif chunk["type"] == "tool-approval-response":
             self._open = {other: id for other, id in self._open.items() if id != chunk.get("approvalId")}

@@ -3,20 +3,22 @@
 It makes the conversation show as waiting, and lets the server count each answer once.
 """
 
-import json
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from .. import _runs
 from .._arguments import random_id, run_path
 from .._conversations import unless
 from .._errors import RunCancelledError, RunEndedError, StatuswireError
-from .._json import Object, fields_of, given
+from .._json import Object, encode_exactly, given
 from .._models import StoredRun, read_run
 from .._session import Session
 from .._worker import Worker
+from .digest import digest_of
 
 LABEL = "chat-approval"
+
+_MAX_METADATA_BYTES = 1024  # the server's limit for a run
 
 
 class Approval(NamedTuple):
@@ -24,13 +26,8 @@ class Approval(NamedTuple):
     text: str
     options: list[str] | None
     metadata: Object
-
-
-class Decision(NamedTuple):
-    """What a request says that the user answered."""
-
-    id: str
-    value: Any
+    call: Object | None = None
+    """The `id`, `tool` and `input` of the tool call."""
 
 
 async def find(session: Session, conversation: str, id: str, parts: bool = False) -> StoredRun | None:
@@ -40,6 +37,13 @@ async def find(session: Session, conversation: str, id: str, parts: bool = False
 async def newest(session: Session, conversation: str, label: str) -> StoredRun | None:
     page = await _runs.list_runs(session, conversation, exclusive=label, limit=1)
     return await find(session, conversation, page.runs[0].id) if page.runs else None
+
+
+async def newest_before(session: Session, conversation: str, label: str, turn: str) -> StoredRun | None:
+    """Returns the newest run with the label that is neither this turn nor one of its approval runs."""
+    page = await _runs.list_runs(session, conversation, exclusive=label, limit=10)
+    others = [run for run in page.runs if (run.metadata.get("turn") if label == LABEL else run.id) != turn]
+    return await find(session, conversation, others[0].id) if others else None
 
 
 async def end_without_worker(session: Session, run: StoredRun | None) -> None:
@@ -57,22 +61,57 @@ async def withdraw(session: Session, conversation: str) -> None:
 async def ask(turn: Worker, approvals: list[Approval], controllers: list[str] | None) -> str:
     """Asks the questions, and returns the id of their run."""
     await withdraw(turn.session, turn.run.conversation)
-    ids = [approval.id for approval in approvals]
-    holder = await _runs.run(
-        turn.session,
-        turn.run.conversation,
+    metadata = given(turn=turn.run.id, attempt=turn.run.attempt, controlled=bool(controllers) or None)
+    listing = metadata | {"approvals": [approval.id for approval in approvals]}
+    if len(encode_exactly(listing)) <= _MAX_METADATA_BYTES:
+        metadata = listing
+    if controllers:
+        approvals = [_with_digests(approval, controllers) for approval in approvals]
+    return await _ask(await _start_holder(turn.session, turn.run, controllers, metadata), approvals, turn)
+
+
+async def ask_again(session: Session, failed: StoredRun, controllers: list[str] | None) -> None:
+    """Asks the questions of a run that a restore has failed.
+
+    An application may choose `controllers` by who sent the request, so this does nothing unless they are the
+    ones that were asked before.
+    """
+    approvals = [Approval(one.id, one.text, one.options or None, one.metadata) for one in failed.questions.values()]
+    if not approvals or approvals[0].metadata.get("controllers_digest") != _digest_of_users(controllers or []):
+        return
+    if holder := await unless("run_exclusive", _start_holder(session, failed, controllers, failed.metadata)):
+        await _ask(holder, approvals, None)
+
+
+def _digest_of_users(users: list[str]) -> str:
+    return digest_of(dict.fromkeys(users, True))
+
+
+def _with_digests(approval: Approval, controllers: list[str]) -> Approval:
+    call = digest_of(approval.call) if approval.call else None
+    digests = given(controllers_digest=_digest_of_users(controllers), call_digest=call)
+    return approval._replace(metadata=approval.metadata | digests)
+
+
+async def _start_holder(session: Session, origin: StoredRun, controllers: list[str] | None, metadata: Object) -> Worker:
+    return await _runs.run(
+        session,
+        origin.conversation,
         id=f"approval-{random_id()}",
         exclusive=LABEL,
-        title=turn.run.title,
+        title=origin.title,
         controllers=controllers,
         timeout=10,  # ends the run after its last answer or a cancel, unless a turn does so first
-        metadata=given(turn=turn.run.id, attempt=turn.run.attempt, approvals=ids, controlled=bool(controllers) or None),
+        metadata=metadata,
     )
+
+
+async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -> str:
     try:
         with suppress(RunCancelledError):
-            for id, text, options, metadata in approvals:
+            for id, text, options, metadata, _ in approvals:
                 await holder.ask_without_waiting(text, id=id, options=options, metadata=metadata, timeout="30d")
-        await (holder.end(cancelled=True) if turn.reason or holder.reason else holder.release())
+        await (holder.end(cancelled=True) if (turn and turn.reason) or holder.reason else holder.release())
     except StatuswireError:
         with suppress(StatuswireError):
             await holder.end(error="The approvals could not be stored.")
@@ -91,21 +130,3 @@ def has_answer(approvals: StoredRun | None) -> bool:
     if approvals is None or approvals.cancel_requested:
         return False
     return any(question.state == "answered" for question in approvals.questions.values())
-
-
-def same(a: Any, b: Any) -> bool:
-    """Compares JSON values. In Python, True equals 1."""
-    return json.dumps(a, sort_keys=True) == json.dumps(b, sort_keys=True)
-
-
-def is_valid(decision: Decision, approvals: StoredRun | None, turn: StoredRun | None) -> bool:
-    """Reports whether a decision agrees with the current approval run and the newest turn."""
-    if approvals is None or approvals.state == "failed" or decision.id not in approvals.questions:
-        return decision.id in fields_of(turn.result).get("approvals", []) if turn else approvals is None
-    question = approvals.questions[decision.id]
-    if approvals.cancel_requested:
-        return False
-    if question.state == "answered":
-        return same(question.answer, decision.value)
-    # Older pages decide without answering. That must not bypass `controllers`.
-    return not approvals.metadata.get("controlled") if question.state == "open" else same(decision.value, "no")

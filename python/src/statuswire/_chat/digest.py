@@ -1,0 +1,22 @@
+"""The digest of a JSON value, which stays the same on its way through pages and other languages."""
+
+import hashlib
+import json
+import struct
+import sys
+
+
+def _canonical(value: object) -> str:
+    if isinstance(value, list):
+        return "[" + ",".join(map(_canonical, value)) + "]"
+    if isinstance(value, dict):
+        names = sorted(value, key=lambda name: name.encode("utf-16-be", "surrogatepass"))
+        return "{" + ",".join(f"{_canonical(name)}:{_canonical(value[name])}" for name in names) + "}"
+    if isinstance(value, int | float) and not isinstance(value, bool):
+        # As a page sends it back: 1.0 as 1, -0.0 as 0, and what is no finite double as null.
+        return struct.pack(">d", value or 0).hex() if abs(value) <= sys.float_info.max else "null"
+    return json.dumps(value, ensure_ascii=False)
+
+
+def digest_of(value: object) -> str:
+    return hashlib.sha256(_canonical(json.loads(json.dumps(value))).encode(errors="backslashreplace")).hexdigest()
