@@ -6,6 +6,7 @@ import type { Run } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import { approvalRunOf, continuationIdOf, inputOf } from "../turns/turn.ts";
 import { ChunkReader } from "./reader.ts";
+import { sdkVersion } from "./version.ts";
 
 /** The chat run before another one. Its text is needed only with `parts`. */
 export type Previous = (run: Run, parts: boolean) => Promise<Run | undefined>;
@@ -36,12 +37,9 @@ export async function beginningOf(run: Run, chunks: readonly UIMessageChunk[], p
     const message = sentMessageOf(run);
     return message?.role === "assistant" ? { id: message.id, chunks: chunksOf(message) } : undefined;
   }
-  const summary = await previous(run, false);
   const named = chunks.find((chunk) => chunk.type === "start")?.messageId;
   const foreign = foreignCallsOf(chunks);
-  if (summary === undefined) return undefined;
-  const isLinked = run.id === continuationIdOf(approvalRunOf(summary) ?? "") || (named !== undefined && (named === summary.id || named === fieldsOf(summary.result).message));
-  const before = isLinked || foreign.size > 0 ? await previous(run, true) : undefined;
+  const before = await continuedRun(run, named, foreign, previous);
   if (before === undefined) return undefined;
   const own = new ChunkReader().read(before);
   const earlier = await beginningOf(before, own, previous);
@@ -49,11 +47,44 @@ export async function beginningOf(run: Run, chunks: readonly UIMessageChunk[], p
   const denied = new Set(chunks.flatMap((chunk) => (chunk.type === "tool-output-denied" ? [chunk.toolCallId] : [])));
   const restored = all.flatMap((chunk): UIMessageChunk[] => {
     if (chunk.type.startsWith("data-") && fieldsOf(chunk).transient === true) return [];
-    if (chunk.type === "tool-input-available" && all.some((other) => other.type === "tool-output-available" && other.toolCallId === chunk.toolCallId)) return quietCall(fieldsOf(chunk));
     if (chunk.type !== "tool-approval-request" || !foreign.has(chunk.toolCallId)) return [chunk];
     return [chunk, as({ type: "tool-approval-response", approvalId: chunk.approvalId, approved: !denied.has(chunk.toolCallId) })];
   });
   return { id: named ?? earlier?.id ?? messageIdOf(before, own), chunks: restored };
+}
+
+/** Answers to other requests may lie in between. Only a tool's output shows that it is worth looking past them. */
+async function continuedRun(run: Run, named: string | undefined, foreign: ReadonlySet<unknown>, previous: Previous): Promise<Run | undefined> {
+  const isLinked = (other: Run): boolean => run.id === continuationIdOf(approvalRunOf(other) ?? "") || (named !== undefined && (named === other.id || named === fieldsOf(other.result).message));
+  if (foreign.size === 0) {
+    const summary = await previous(run, false);
+    return summary && isLinked(summary) ? previous(run, true) : undefined;
+  }
+  const hasCall = (other: Run): boolean => [...(sentMessageOf(other)?.parts ?? []), ...new ChunkReader().read(other)].some((one) => foreign.has(fieldsOf(one).toolCallId));
+  let before = await previous(run, true);
+  while (before !== undefined && !isLinked(before) && !hasCall(before)) before = await previous(before, true);
+  return before;
+}
+
+/**
+ * A beginning as a page's chat may get it. The page has had these calls before, and at `tool-input-available`
+ * the SDK would call `onToolCall` again. A call whose result only the page knew is left out: it would stay open for ever.
+ */
+export async function withoutToolCallbacks(beginning: readonly UIMessageChunk[], following: readonly UIMessageChunk[]): Promise<UIMessageChunk[]> {
+  const callsWith = (type: RegExp): Set<unknown> => new Set([...beginning, ...following].filter((chunk) => type.test(chunk.type)).map((chunk) => fieldsOf(chunk).toolCallId));
+  const continued = callsWith(/^tool-(output-|approval-request)/);
+  const succeeded = callsWith(/^tool-output-available/);
+  const calls = beginning.flatMap((chunk) => (chunk.type === "tool-input-available" && !chunk.providerExecuted ? [chunk] : []));
+  const ids = new Set<unknown>(calls.map(({ toolCallId }) => toolCallId));
+  // SDK 7 keeps streamed input as `rawInput` until the tool succeeds. An input error drops it, and the next chunk sets the state.
+  const keepsRawInput = calls.some(({ toolCallId }) => continued.has(toolCallId) && !succeeded.has(toolCallId)) && (await sdkVersion()) === 7;
+  return beginning.flatMap((chunk) => {
+    const { toolCallId, toolName, input } = fieldsOf(chunk);
+    if (!ids.has(toolCallId)) return [chunk];
+    if (!continued.has(toolCallId)) return [];
+    if (chunk.type !== "tool-input-available") return [chunk];
+    return [...streamedCall(fieldsOf(chunk)), ...(keepsRawInput && !succeeded.has(toolCallId) ? [as({ type: "tool-input-error", toolCallId, toolName, input })] : [])];
+  });
 }
 
 /** The tool calls that get an output in these chunks without having begun in them. */
@@ -66,8 +97,7 @@ function foreignCallsOf(chunks: readonly UIMessageChunk[]): Set<unknown> {
 /** Some of these chunks exist only in version 7 of the SDK. Version 6 skips them. */
 const as = (chunk: object): UIMessageChunk => Object.fromEntries(Object.entries(chunk).filter(([, value]) => value !== undefined)) as UIMessageChunk;
 
-/** A call that has its result. At `tool-input-available`, the SDK would have the page run the tool again. */
-const quietCall = ({ input, ...call }: Record<string, unknown>): UIMessageChunk[] => [
+const streamedCall = ({ input, ...call }: Record<string, unknown>): UIMessageChunk[] => [
   as({ ...call, type: "tool-input-start" }),
   as({ type: "tool-input-delta", toolCallId: call.toolCallId, inputTextDelta: JSON.stringify(input) ?? "" }),
 ];
@@ -88,7 +118,7 @@ function toolChunksOf(part: Record<string, unknown>): UIMessageChunk[] {
   const dynamic = type === "dynamic-tool" || undefined;
   const toolName = dynamic ? part.toolName : String(type).slice("tool-".length);
   const call = { toolCallId, toolName, input, dynamic, title, toolMetadata, providerExecuted, providerMetadata: part.callProviderMetadata };
-  const chunks = state === "output-available" || state === "output-error" || state === "input-streaming" ? quietCall(call) : [as({ ...call, type: "tool-input-available" })];
+  const chunks = state === "input-streaming" ? streamedCall(call) : [as({ ...call, type: "tool-input-available" })];
   const { id: approvalId, approved, reason, requestReason, descriptor, ...request } = fieldsOf(part.approval);
   if (approvalId !== undefined) chunks.push(as({ ...request, type: "tool-approval-request", toolCallId, approvalId, reason: requestReason, approvalDescriptor: descriptor }));
   if (approved !== undefined) chunks.push(as({ type: "tool-approval-response", approvalId, approved, reason }));

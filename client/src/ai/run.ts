@@ -10,7 +10,7 @@ import { chatFormat } from "./format.ts";
 import { Parts, withoutId } from "./message.ts";
 import type { Output } from "./output.ts";
 import { ChunkReader } from "./reader.ts";
-import { beginningOf, isTelling, messageIdOf, type Previous } from "./replay.ts";
+import { beginningOf, isTelling, messageIdOf, type Previous, withoutToolCallbacks } from "./replay.ts";
 
 export const isChatRun = ({ id, metadata }: RunSummary): boolean => metadata.format === chatFormat || (isRequested(id) && metadata.worker === undefined);
 
@@ -61,7 +61,7 @@ function replayTo(output: Output, previous: Previous): Write {
       const beginning = await beginningOf(run, held, previous);
       if (beginning === undefined && inputOf(run) === undefined && !isTelling(held) && !hasEnded(run.state) && (await previous(run, false))) return;
       output.push({ type: "start", messageId: beginning?.id ?? messageIdOf(run, held) });
-      chunks = [...(beginning?.chunks ?? []), ...held];
+      chunks = [...(await withoutToolCallbacks(beginning?.chunks ?? [], held)), ...held];
       held = undefined;
     }
     for (const chunk of chunks.flatMap((one) => parts.accept(withoutId(one)))) output.push(chunk);
