@@ -1,0 +1,175 @@
+// A conversation with tabs and a back end for the chat tests: the AI SDK's own chat, `streamText` and a real server.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { WebSocket } from "ws";
+import { MAY_HANG, until } from "../until.mjs";
+import { newProject, sdkVersion } from "./peers.mjs";
+import { Server } from "./statuswire.mjs";
+
+export const project = await newProject(sdkVersion);
+const { AbstractChat, convertToModelMessages, jsonSchema, streamText, tool, validateUIMessages } = await project.load("ai");
+const { MockLanguageModelV3 } = await project.load("ai/test");
+const { connect } = await project.load("@statuswire/client");
+const { chatTransport } = await project.load("@statuswire/client/ai");
+const { shareChat } = await project.load("@statuswire/client/ai/shared");
+const { runsOf } = await project.load("@statuswire/client/runs");
+const { createPublisher, streamChat } = await project.load("@statuswire/client/server");
+globalThis.AI_SDK_LOG_WARNINGS = false;
+
+export const eventually = (holds, what = String(holds)) => until(holds, what, MAY_HANG.timeout / 2);
+export const plain = (value) => JSON.parse(JSON.stringify(value));
+
+export let server;
+export let service;
+export let publisher;
+before(async () => {
+  server = await Server.start();
+  service = { url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") };
+  publisher = createPublisher(service);
+}, MAY_HANG);
+after(() => Promise.all([server.close(), project.remove()]));
+
+class Chat extends AbstractChat {
+  constructor({ messages = [], ...init }) {
+    const state = {
+      status: "ready",
+      messages,
+      pushMessage: (message) => (state.messages = [...state.messages, structuredClone(message)]),
+      popMessage: () => (state.messages = state.messages.slice(0, -1)),
+      replaceMessage: (index, message) => (state.messages = state.messages.with(index, structuredClone(message))),
+      snapshot: structuredClone,
+    };
+    super({ ...init, state });
+  }
+}
+
+/** A message in one line: its texts, and each tool with its state. */
+export const lineOf = ({ parts }) => parts.flatMap((part) => part.text ?? (part.toolCallId ? `[${part.type.slice(5)} ${part.state}]` : [])).join("");
+
+let count = 0;
+
+/**
+ * A conversation of Alice and Bob, and its back end. The model echoes the user. It calls a tool for each word that names
+ * one. After the word "slowly" it, and after "refund" the tool, waits for `release`, if `hold` was called.
+ */
+export class Room {
+  id = `room-${++count}`;
+  refunds = 0;
+  prompts = [];
+  #gate;
+  #open;
+
+  /** `stores`: the back end passes the messages on, which programs from before turns do not. */
+  static async create(t, { stores = true, exists = true, run = {} } = {}) {
+    const room = Object.assign(new Room(), { t, stores, run });
+    if (exists) await room.create();
+    t.after(() => room.release());
+    return room;
+  }
+
+  user(name) {
+    return `${name}-${this.id}`;
+  }
+
+  async create(members = [this.user("bob")]) {
+    const operator = (await readFile(join(server.data, "keys", "operator.token"), "utf8")).trim();
+    const { admin } = JSON.parse(await readFile(join(server.data, "endpoints.json"), "utf8"));
+    const body = JSON.stringify({ owner: this.user("alice"), members });
+    const response = await fetch(`${admin}/v1/admin/conversations/${this.id}`, { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body });
+    assert.ok(response.ok, await response.text());
+  }
+
+  hold() {
+    this.#gate = new Promise((resolve) => (this.#open = resolve));
+  }
+
+  release() {
+    this.#open?.();
+  }
+
+  async *#speak(prompt) {
+    const last = prompt.at(-1);
+    const words = last.role === "user" ? last.content[0].text.split(" ") : ["done"];
+    const calls = words.filter((word) => word === "refund" || word === "locate");
+    yield { type: "text-start", id: "0" };
+    for (const word of words) {
+      yield { type: "text-delta", id: "0", delta: `${word}.` };
+      if (word === "slowly") await this.#gate;
+    }
+    yield { type: "text-end", id: "0" };
+    for (const toolName of calls) yield { type: "tool-call", toolCallId: `call-${++count}`, toolName, input: '{"order":7}' };
+    yield { type: "finish", finishReason: { unified: calls.length > 0 ? "tool-calls" : "stop" }, usage: { inputTokens: {}, outputTokens: {} } };
+  }
+
+  send = async (request, options = {}) => {
+    const { chatId, runId, messages, after: seen } = plain(request);
+    const model = new MockLanguageModelV3({ doStream: async ({ prompt }) => (this.prompts.push(prompt), { stream: ReadableStream.from(this.#speak(prompt)) }) });
+    const inputSchema = jsonSchema({ type: "object" });
+    const execute = async () => (this.refunds++, await this.#gate, "refunded");
+    const tools = { refund: tool({ inputSchema, needsApproval: true, execute }), locate: tool({ inputSchema }) };
+    const prompt = await convertToModelMessages(await validateUIMessages({ messages }));
+    return streamChat(options.publisher ?? publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen }), ...this.run, ...options.run }, (run) =>
+      streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream());
+  };
+
+  async #connect(name, socket = WebSocket) {
+    const client = await connect({ servers: server.ws, token: await server.sign(this.user(name), 3_600), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
+    this.t.after(() => client.close());
+    return client;
+  }
+
+  async shared(name = "alice", { socket, ...options } = {}) {
+    const client = await this.#connect(name, socket);
+    const shared = shareChat(Chat, { client, id: this.id, send: this.send, ...options });
+    this.t.after(() => shared.close());
+    return this.#tab(client, shared.chat, { shared, loaded: () => eventually(() => !shared.current.isLoading) });
+  }
+
+  async plain(name = "alice", { messages, onToolCall, ...options } = {}) {
+    const client = await this.#connect(name);
+    const transport = chatTransport({ client, send: this.send, ...options });
+    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, transport }), { transport });
+  }
+
+  #tab(client, chat, more) {
+    const lines = () => chat.messages.map(lineOf);
+    return {
+      chat,
+      runs: runsOf(client, this.id),
+      shows: (wanted, status = "ready") => eventually(() => isDeepStrictEqual([lines(), chat.status], [wanted, status]), () => `${wanted} (${status}); it shows ${lines()} (${chat.status}, ${chat.error})`),
+      decide: (approved, index = 0) => chat.addToolApprovalResponse({ id: chat.lastMessage.parts.filter((part) => part.approval)[index].approval.id, approved }),
+      ...more,
+    };
+  }
+
+  async states() {
+    return (await publisher.listRuns(this.id)).runs.map(({ state }) => state).toReversed();
+  }
+
+  /** Waits until the tabs, and one that opens now, have the same valid messages. */
+  async converges(tabs, wanted, status) {
+    const all = [...tabs, await this.shared("bob")];
+    for (const tab of all) await tab.shows(wanted, status);
+    const messages = () => all.map(({ chat }) => plain(chat.messages));
+    await eventually(() => messages().every((one, _, [first]) => isDeepStrictEqual(one, first)), () => JSON.stringify(messages(), null, 1));
+    await validateUIMessages({ messages: all[0].chat.messages });
+  }
+}
+
+/** A publisher whose turns stay open until `resume` is called. */
+export function holdEnds() {
+  let resume;
+  const resumed = new Promise((resolve) => (resume = resolve));
+  const hold = async (url, init) => {
+    if (/chat-\w+\/end$/.test(url)) await resumed;
+    return fetch(url, init);
+  };
+  return { holding: createPublisher({ ...service, fetch: hold }), resume };
+}
+
+export const asked = ["refund", "refund.[refund approval-requested]"];
+export const refunded = ["refund", "refund.[refund output-available]done."];
+export const denied = ["refund", "refund.[refund output-denied]done."];
