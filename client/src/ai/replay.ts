@@ -6,7 +6,6 @@ import type { Run } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import { approvalRunOf, continuationIdOf, inputOf } from "../turns/turn.ts";
 import { ChunkReader } from "./reader.ts";
-import { sdkVersion } from "./version.ts";
 
 /** The chat run before another one. Its text is needed only with `parts`. */
 export type Previous = (run: Run, parts: boolean) => Promise<Run | undefined>;
@@ -70,21 +69,28 @@ async function continuedRun(run: Run, named: string | undefined, foreign: Readon
  * A beginning as a page's chat may get it. The page has had these calls before, and at `tool-input-available`
  * the SDK would call `onToolCall` again. A call whose result only the page knew is left out: it would stay open for ever.
  */
-export async function withoutToolCallbacks(beginning: readonly UIMessageChunk[], following: readonly UIMessageChunk[]): Promise<UIMessageChunk[]> {
+export function withoutToolCallbacks(beginning: readonly UIMessageChunk[], following: readonly UIMessageChunk[]): UIMessageChunk[] {
   const callsWith = (type: RegExp): Set<unknown> => new Set([...beginning, ...following].filter((chunk) => type.test(chunk.type)).map((chunk) => fieldsOf(chunk).toolCallId));
   const continued = callsWith(/^tool-(output-|approval-request)/);
   const succeeded = callsWith(/^tool-output-available/);
-  const calls = beginning.flatMap((chunk) => (chunk.type === "tool-input-available" && !chunk.providerExecuted ? [chunk] : []));
-  const ids = new Set<unknown>(calls.map(({ toolCallId }) => toolCallId));
-  // SDK 7 keeps streamed input as `rawInput` until the tool succeeds. An input error drops it, and the next chunk sets the state.
-  const keepsRawInput = calls.some(({ toolCallId }) => continued.has(toolCallId) && !succeeded.has(toolCallId)) && (await sdkVersion()) === 7;
+  const ids = new Set<unknown>(beginning.flatMap((chunk) => (chunk.type === "tool-input-available" && !chunk.providerExecuted ? [chunk.toolCallId] : [])));
   return beginning.flatMap((chunk) => {
-    const { toolCallId, toolName, input } = fieldsOf(chunk);
+    const { toolCallId } = fieldsOf(chunk);
     if (!ids.has(toolCallId)) return [chunk];
     if (!continued.has(toolCallId)) return [];
     if (chunk.type !== "tool-input-available") return [chunk];
-    return [...streamedCall(fieldsOf(chunk)), ...(keepsRawInput && !succeeded.has(toolCallId) ? [as({ type: "tool-input-error", toolCallId, toolName, input })] : [])];
+    return succeeded.has(toolCallId) ? streamedCall(fieldsOf(chunk)) : [unreportedCall(chunk)];
   });
+}
+
+/**
+ * Streamed input stays in the message as `rawInput` unless the tool succeeds, and no chunk removes it. SDK 6 and 7
+ * read `providerExecuted` once for the message, and then again to skip `onToolCall`. before-turns.mjs tests this with both.
+ */
+function unreportedCall(chunk: UIMessageChunk): UIMessageChunk {
+  const { providerExecuted } = fieldsOf(chunk);
+  let reads = 0;
+  return Object.defineProperty({ ...chunk }, "providerExecuted", { get: () => reads++ > 0 || providerExecuted });
 }
 
 /** The tool calls that get an output in these chunks without having begun in them. */

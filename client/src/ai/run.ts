@@ -12,7 +12,8 @@ import type { Output } from "./output.ts";
 import { ChunkReader } from "./reader.ts";
 import { beginningOf, isTelling, messageIdOf, type Previous, withoutToolCallbacks } from "./replay.ts";
 
-export const isChatRun = ({ id, metadata }: RunSummary): boolean => metadata.format === chatFormat || (isRequested(id) && metadata.worker === undefined);
+export const isChatRun = ({ id, exclusive, metadata }: RunSummary): boolean =>
+  metadata.format === chatFormat || (isRequested(id) && (exclusive === undefined || metadata.worker === undefined));
 
 /** `continuation`: the answer extends an assistant message that the chat has. */
 export type Mode = "new message" | "continuation" | "replay";
@@ -61,7 +62,7 @@ function replayTo(output: Output, previous: Previous): Write {
       const beginning = await beginningOf(run, held, previous);
       if (beginning === undefined && inputOf(run) === undefined && !isTelling(held) && !hasEnded(run.state) && (await previous(run, false))) return;
       output.push({ type: "start", messageId: beginning?.id ?? messageIdOf(run, held) });
-      chunks = [...(await withoutToolCallbacks(beginning?.chunks ?? [], held)), ...held];
+      chunks = [...withoutToolCallbacks(beginning?.chunks ?? [], held), ...held];
       held = undefined;
     }
     for (const chunk of chunks.flatMap((one) => parts.accept(withoutId(one)))) output.push(chunk);

@@ -3,7 +3,6 @@
 // It does so only for a chat that it has made itself, whose transport it wraps.
 
 import { onAbort } from "./output.ts";
-import { sdkVersion } from "./version.ts";
 
 let detected: Promise<boolean> | undefined;
 
@@ -30,8 +29,15 @@ function isCalledByChat(method: string): boolean {
   return probe.wrapper() && /\bmakeRequest(Impl)?\b/.test(callerOf(method));
 }
 
-/** False if it is unknown: a lost Stop costs less than a lost answer. */
-const isVersion6 = async (): Promise<boolean> => (await sdkVersion()) === 6;
+/** The SDK is an optional peer, so it is not imported statically. Version 7.0.0 added this export. */
+async function isVersion6(): Promise<boolean> {
+  try {
+    const { isReasoningFileUIPart } = (await import("ai")) as { isReasoningFileUIPart?: unknown };
+    return isReasoningFileUIPart === undefined;
+  } catch {
+    return false; // a lost Stop costs less than a lost answer
+  }
+}
 
 /** How one request of a chat ends early. */
 export class Ending {
