@@ -4,6 +4,7 @@
 
 import type { ChatTransport, UIMessage } from "ai";
 import { withDecisions } from "./ai/parts.ts";
+import { LateStops, RejectedDecisions } from "./ai/previous.ts";
 import { resume } from "./ai/resume.ts";
 import { isChatRun } from "./ai/run.ts";
 import { Sender } from "./ai/send.ts";
@@ -31,7 +32,8 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
   readonly silenceMillis?: number;
   /**
    * Whether the SDK's `stop()` cancels the answer. By default it does wherever it can be told from
-   * leaving, for which React's `useChat` of SDK 7 also calls it. Set it if only users stop your chat.
+   * leaving, for which React's `useChat` of SDK 7 also calls it, and otherwise at the chat's next message.
+   * Set it if only users stop your chat.
    */
   readonly stopCancels?: boolean;
 }
@@ -53,6 +55,8 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
   const sender = new Sender(settings);
   const sends = new Map<string, Ending>(); // by chat, the newest call
   const resumes = new Map<string, object>(); // the same
+  const lateStops = stopCancels === undefined ? new LateStops() : undefined;
+  const rejected = new RejectedDecisions();
   const isStopIn = (method: string): (() => Promise<boolean>) => (stopCancels === undefined ? stopTest(method) : async () => stopCancels);
   return {
     resumeStreamIsReplay: true,
@@ -60,7 +64,12 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
     async sendMessages(request) {
       const ending = new Ending(request.abortSignal, isStopIn("sendMessages"));
       sends.set(request.chatId, ending);
-      return sender.send({ ...request, ending }, (runId) => send({ ...request, messages: request.messages.map(withDecisions), runId: (ending.runId = runId) }));
+      lateStops?.sent(request.chatId, ending, request.messages);
+      const start = (runId: string): Promise<unknown> => send({ ...request, messages: rejected.withdraw(request.messages).map(withDecisions), runId: (ending.runId = runId) });
+      return sender.send({ ...request, ending }, start).catch((error: unknown) => {
+        rejected.add(request.messages.at(-1));
+        throw error;
+      });
     },
 
     async reconnectToStream({ chatId, abortSignal }) {
@@ -69,7 +78,9 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
       if (longestRunMillis <= 0) return null;
       const isStop = isStopIn("reconnectToStream");
       // The SDK also aborts a resume just before it begins another. That is not a stop.
-      return resume(settings, chatId, new Ending(abortSignal, async () => (await isStop()) && resumes.get(chatId) === call));
+      const ending = new Ending(abortSignal, async () => (await isStop()) && resumes.get(chatId) === call);
+      lateStops?.resumed(chatId, ending);
+      return resume(settings, chatId, ending);
     },
 
     async cancel(chatId) {

@@ -6,7 +6,7 @@ import { type Run, type Runs, runsOf } from "../runs.ts";
 import { hasCode } from "../runs/codes.ts";
 import { isNotFound } from "../runs/requests.ts";
 import { entryOf } from "../runs/run.ts";
-import { approvalIdsOf, approvalLabel, continuationIdOf, newUnansweredId, refusalOf } from "../turns/turn.ts";
+import { approvalIdsOf, approvalLabel, chatPart, continuationIdOf, newUnansweredId, refusalOf } from "../turns/turn.ts";
 import { decisionsOf } from "./approvals.ts";
 
 /**
@@ -31,12 +31,19 @@ export async function answerApprovals(client: Client, chatId: string, message: u
       if (cancelRequested || (answer === undefined ? !isAdvisory : answer.value !== value)) throw refusalOf("turn_outdated");
     }
   }
-  return continuationIdOf(asked.id);
+  return isAdvisory ? afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);
+}
+
+/** A continuation that failed before its first chunk may be requested again. All pages count on to the same id. */
+async function afterFailures(runs: Runs, id: string): Promise<string> {
+  const run = await find(runs, id, true);
+  if (run?.state !== "failed" || entryOf(run.parts, chatPart)) return id;
+  return afterFailures(runs, id.slice(0, -4) + (Number.parseInt(id.slice(-4), 16) + 0x10001).toString(16).slice(-4));
 }
 
 const hasApproval = ({ metadata, questions }: Run, id: string): boolean => entryOf(questions, id) !== undefined || approvalIdsOf(metadata).includes(id);
 
-const undefinedIfNotFound = (error: unknown): Promise<never> | undefined => (isNotFound(error) ? undefined : Promise.reject(error));
+const find = (runs: Runs, id: string, parts: boolean): Promise<Run | undefined> => runs.get(id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
 
 /** The newest approval run with one of these ids. Its metadata lists them only if they fit. */
 async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | undefined> {
@@ -44,7 +51,7 @@ async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | 
   const page = await runs.list({ exclusive: approvalLabel }).catch((error: unknown) => (error instanceof StatuswireError && !error.retryable ? undefined : Promise.reject(error)));
   for (const { id: candidate, metadata } of page?.runs ?? []) {
     if (metadata.approvals !== undefined && !ids.some((id) => approvalIdsOf(metadata).includes(id))) continue;
-    const run = await runs.get(candidate, { parts: false }).catch(undefinedIfNotFound);
+    const run = await find(runs, candidate, false);
     if (run !== undefined && ids.some((id) => hasApproval(run, id))) return run;
   }
   return undefined;

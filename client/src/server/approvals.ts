@@ -33,6 +33,8 @@ export interface AskingOptions extends Pick<RunOptions, "title" | "controllers">
 
 /** The server's limit for a run. */
 const maxMetadataBytes = 1_024;
+/** Answers that run side by side may ask at the same moment. */
+const maxTries = 10;
 /** After the last answer or a cancel, the run ends by this timeout unless a turn ends it first. */
 const timeoutMillis = 10_000;
 
@@ -50,8 +52,14 @@ export async function askApprovals(publisher: Publisher, turn: WorkerRun, approv
   const required = { turn: turn.id, attempt: turn.attempt, ...(controllers?.length && { controlled: true }), ...(isAdvisory && { advisory: true }) };
   const listing = { ...required, approvals: approvals.map(({ id }) => id) };
   const metadata = utf8(JSON.stringify(listing)).length <= maxMetadataBytes ? listing : required;
-  await closeApprovals(publisher, await newestApprovals(publisher, turn.conversation));
-  return ask(publisher, turn.conversation, questions, { ...options, metadata }, turn.signal);
+  for (let tries = 1; ; tries++) {
+    await closeApprovals(publisher, await newestApprovals(publisher, turn.conversation));
+    try {
+      return await ask(publisher, turn.conversation, questions, { ...options, metadata }, turn.signal);
+    } catch (error) {
+      if (!hasCode(error, "run_exclusive") || tries === maxTries) throw error;
+    }
+  }
 }
 
 /**

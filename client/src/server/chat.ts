@@ -31,7 +31,10 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly messages?: readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
   /** From a shared chat's request: the newest turn that the user saw. */
   readonly after?: string | null | undefined;
-  /** Lets this answer run beside others. It is then no turn: nothing is refused, and approvals do not show as waiting. */
+  /**
+   * `true`: this answer is no turn, so nothing is refused and approvals do not show as waiting. `false`: it is refused while
+   * a turn is open, as it is with `messages`, `after` or `attempt`. Without any of these, it then runs beside that turn.
+   */
   readonly parallel?: boolean | undefined;
   /** The chat shows an error when the worker is silent for so long. Default 30 s. */
   readonly timeoutMillis?: number | undefined;
@@ -52,6 +55,9 @@ type Produce = (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>;
 /** `isOldServer`: it has neither labels nor replacing deltas. */
 type Started = Turn & { readonly isOldServer?: boolean };
 
+/** Whether the caller uses an option that came with turns. Programs from before expect every request to be answered. */
+const takesTurns = ({ messages, after, attempt, parallel }: StreamChatOptions): boolean => messages !== undefined || after !== undefined || attempt !== undefined || parallel === false;
+
 const badRequest = 20101;
 const isBadRequest = (error: unknown): boolean => error instanceof StatuswireError && error.errCode === badRequest;
 
@@ -61,7 +67,8 @@ const isBadRequest = (error: unknown): boolean => error instanceof StatuswireErr
  * unless `attempt` is higher.
  *
  * If another turn came first, `produce` is not called. With `messages` or `after`, this then rejects
- * with an error that `isTurnRefusal` recognizes. Without them, the run fails with that error's text.
+ * with an error that `isTurnRefusal` recognizes. With `attempt` or `parallel: false`, the run fails with that
+ * error's text. A call without any of these options is not refused for it.
  */
 export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
   const { messages, after, parallel } = options;
@@ -88,17 +95,20 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) bad("the last of messages is no UIMessage: it needs an id and parts");
   const input = messages && { messages: role === "user" || role === "assistant" ? [last] : [] };
   const claims = { decisions: decisionsOf(last), hasStrayApproval: hasStrayApproval(messages ?? []) };
-  const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, ...claims, category });
+  const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, ...claims, awaitsStop: takesTurns(options), category });
   if (messages !== undefined || after !== undefined) return asTurn();
 
-  // The caller was written before turns. It expects no refusal, and its server or its own Publisher may be as old.
+  // The caller may have been written before turns. It expects no rejection, and its server or its own Publisher may be as old.
   if (typeof publisher.listRuns !== "function") return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
   try {
     if (!parallel && run.controllers?.length && isUnansweredId(String(runId))) {
       await newestApprovals(publisher, chatId); // an old server rejects this, and never had questions
       throw refusalOf("turn_outdated");
     }
-    if (!parallel && runId !== undefined && isRequested(runId)) return await asTurn();
+    if (!parallel && runId !== undefined && isRequested(runId)) {
+      const turn = await asTurn().catch((error: unknown) => (isTurnRefusal(error) && !takesTurns(options) ? undefined : Promise.reject(error)));
+      if (turn !== undefined) return turn;
+    }
     const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
     if (started.isNew && !parallel) await newestApprovals(publisher, chatId).then((asked) => closeApprovals(publisher, asked)).catch((error: unknown) => report(onError, error));
     return started;
@@ -121,7 +131,8 @@ async function startUnlabelled(publisher: Publisher, chatId: string, options: Ru
 
 async function answer(publisher: Publisher, { run, isOldServer }: Started, options: StreamChatOptions, produce: Produce): Promise<void> {
   const { category, messages, parallel, onError = logError } = options;
-  const writer = new ChunkWriter(run, category, !isOldServer);
+  const isBasic = isOldServer || typeof run.replace !== "function"; // also a WorkerRun that the caller wrote
+  const writer = new ChunkWriter(run, category, !isBasic);
   const approvals = new OpenApprovals(messages?.at(-1));
   let error: string | undefined;
   let messageId: unknown;
@@ -142,5 +153,6 @@ async function answer(publisher: Publisher, { run, isOldServer }: Started, optio
     if (!run.signal.aborted) error = report(onError, thrown);
   }
   const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
-  await endTurn(publisher, run, { error, result, text, approvals: parallel || isOldServer ? [] : approvals.all }, options, (failure) => void report(onError, failure));
+  const outcome = { error, result, text, approvals: parallel || isBasic ? [] : approvals.all };
+  await endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, (failure) => void report(onError, failure));
 }

@@ -22,6 +22,8 @@ export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" |
   readonly after?: string | null | undefined;
   /** The fields of the record in the part `input`. Every member of the conversation can read them. */
   readonly input?: object | undefined;
+  /** Whether an open turn gets a moment for a Stop to arrive before this one is refused. Default true. */
+  readonly awaitsStop?: boolean;
   /** Of the deltas. Default `engine`. */
   readonly category?: string | undefined;
 }
@@ -55,7 +57,7 @@ const pollMillis = 100;
 
 /** Rejects with the code `turn_in_progress` or `turn_outdated`. Resolves once the input is stored. */
 export async function startTurn(publisher: Publisher, conversation: string, options: TurnOptions): Promise<Turn> {
-  const { format, after, input, decisions: _decisions, hasStrayApproval: _stray, category, metadata, ...rest } = options;
+  const { format, after, input, decisions: _decisions, hasStrayApproval: _stray, awaitsStop: _awaitsStop, category, metadata, ...rest } = options;
   check("after", after, after === null || typeof after === "string", "the id of a run, or null");
   if ("resume" in options && options.resume) bad("a turn cannot resume: each attempt writes the whole answer");
   const id = checkId("run", options.id ?? newRunId());
@@ -126,10 +128,11 @@ async function find(publisher: Publisher, conversation: string, id: string): Pro
 
 /** Returns the turn to follow, or throws a refusal. The start checks again that it is the newest and has ended. */
 async function admit(publisher: Publisher, conversation: string, options: TurnOptions): Promise<string | null> {
-  const { id, after, decisions = [] } = options;
+  const { id, after, decisions = [], awaitsStop = true } = options;
   const [listed] = (await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 1 })).runs;
   if (listed !== undefined && listed.id === id) throw refusalOf("turn_outdated"); // as a new turn; it may still start again
   if (listed !== undefined && after !== undefined && listed.id !== after) throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
+  if (listed !== undefined && !awaitsStop && !hasEnded(listed.state)) throw refusalOf("turn_in_progress");
   const newest = listed && (await ended(publisher, conversation, listed.id));
   if (!hasClaims(options) && after === undefined) return newest?.id ?? null;
   const records = { turn: newest, asked: await newestApprovals(publisher, conversation) };

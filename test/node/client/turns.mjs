@@ -376,8 +376,8 @@ for (const stores of [true, false]) {
       assert.deepEqual([room.refunds, contrary.chat.error.code, await room.states()], [1, "turn_outdated", ["completed", "completed", "completed"]]);
     });
 
-    test("a second message is refused, and a reload shows the first answer", MAY_HANG, async (t) => {
-      const room = await Room.create(t, { stores });
+    test(`a second message is refused${stores ? "" : " with parallel: false"}, and a reload shows the first answer`, MAY_HANG, async (t) => {
+      const room = await Room.create(t, { stores, run: stores ? {} : { parallel: false } });
       const [alice, bob, reloaded] = [await room.plain("alice"), await room.plain("bob"), await room.plain("bob")];
       room.hold();
       void alice.chat.sendMessage({ text: "slowly" });
