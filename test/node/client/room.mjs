@@ -37,7 +37,7 @@ class Chat extends AbstractChat {
     const state = {
       status: "ready",
       messages,
-      pushMessage: (message) => (state.messages = [...state.messages, structuredClone(message)]),
+      pushMessage: (message) => (state.messages = [...state.messages, message.role === "user" ? message : structuredClone(message)]),
       popMessage: () => (state.messages = state.messages.slice(0, -1)),
       replaceMessage: (index, message) => (state.messages = state.messages.with(index, structuredClone(message))),
       snapshot: structuredClone,
@@ -63,8 +63,9 @@ export class Room {
   #open;
 
   /** `stores`: the back end passes the messages on, which programs from before turns do not. */
-  static async create(t, { stores = true, exists = true, run = {} } = {}) {
-    const room = Object.assign(new Room(), { t, stores, run });
+  static async create(t, { stores = true, exists = true, run = {}, on = server } = {}) {
+    const own = createPublisher({ url: on.http, token: await readFile(join(on.data, "keys", "service.token"), "utf8") });
+    const room = Object.assign(new Room(), { t, stores, run, server: on, publisher: own });
     if (exists) await room.create();
     t.after(() => room.release());
     return room;
@@ -75,8 +76,8 @@ export class Room {
   }
 
   async create(members = [this.user("bob")]) {
-    const operator = (await readFile(join(server.data, "keys", "operator.token"), "utf8")).trim();
-    const { admin } = JSON.parse(await readFile(join(server.data, "endpoints.json"), "utf8"));
+    const operator = (await readFile(join(this.server.data, "keys", "operator.token"), "utf8")).trim();
+    const { admin } = JSON.parse(await readFile(join(this.server.data, "endpoints.json"), "utf8"));
     const body = JSON.stringify({ owner: this.user("alice"), members });
     const response = await fetch(`${admin}/v1/admin/conversations/${this.id}`, { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body });
     assert.ok(response.ok, await response.text());
@@ -110,13 +111,13 @@ export class Room {
     const inputSchema = jsonSchema({ type: "object" });
     const execute = async () => (this.refunds++, await this.#gate, "refunded");
     const tools = { refund: tool({ inputSchema, needsApproval: true, execute }), locate: tool({ inputSchema }) };
-    const prompt = await convertToModelMessages(await validateUIMessages({ messages }));
-    return streamChat(options.publisher ?? publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen }), ...this.run, ...options.run }, (run) =>
-      streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream());
+    const prompt = await convertToModelMessages(options.validates === false ? messages : await validateUIMessages({ messages }));
+    return streamChat(options.publisher ?? this.publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen }), ...this.run, ...options.run }, (run) =>
+      streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream(options.stream));
   };
 
   async #connect(name, socket = WebSocket) {
-    const client = await connect({ servers: server.ws, token: await server.sign(this.user(name), 3_600), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
+    const client = await connect({ servers: this.server.ws, token: await this.server.sign(this.user(name), 3_600), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
     this.t.after(() => client.close());
     return client;
   }
@@ -128,10 +129,10 @@ export class Room {
     return this.#tab(client, shared.chat, { shared, loaded: () => eventually(() => !shared.current.isLoading) });
   }
 
-  async plain(name = "alice", { messages, onToolCall, ...options } = {}) {
+  async plain(name = "alice", { messages, onToolCall, wrap = (transport) => transport, ...options } = {}) {
     const client = await this.#connect(name);
     const transport = chatTransport({ client, send: this.send, ...options });
-    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, transport }), { transport });
+    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, transport: wrap(transport) }), { transport });
   }
 
   #tab(client, chat, more) {
@@ -146,7 +147,7 @@ export class Room {
   }
 
   async states() {
-    return (await publisher.listRuns(this.id)).runs.map(({ state }) => state).toReversed();
+    return (await this.publisher.listRuns(this.id)).runs.map(({ state }) => state).toReversed();
   }
 
   /** Waits until the tabs, and one that opens now, have the same valid messages. */
