@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
@@ -28,22 +29,22 @@ func TestDistTutorials(t *testing.T) {
 			page, port := tutorialDir+name, freePortNumber(t)
 			run, reader := newInstalledRun(t, "5173", port), startReader(t)
 			variables, workers := "", 0
-			for _, s := range readSnippets(t, page) {
-				if strings.HasPrefix(s.directive, "run") {
-					s.text = variables + s.text
+			for _, s := range docstest.ReadSnippets(t, page) {
+				if strings.HasPrefix(s.Directive, "run") {
+					s.Text = variables + s.Text
 				}
 				switch {
-				case s.directive == "run, worker":
+				case s.Directive == "run, worker":
 					if workers++; workers == 1 {
 						reader.do(t, "seeStatus")
 					}
 					reader.decide(t, run, s, "approve")
 					reader.decide(t, run, s, "cancel")
-				case !run.execute(t, page, s):
+				case !run.Execute(t, page, s):
 					return
-				case s.directive == "run, sets variables":
-					variables = s.text
-				case slices.Contains(s.want, "http://localhost:5173/"):
+				case s.Directive == "run, sets variables":
+					variables = s.Text
+				case slices.Contains(s.Want, "http://localhost:5173/"):
 					reader.do(t, "open http://localhost:"+port+"/")
 				}
 			}
@@ -58,15 +59,15 @@ func TestDistTutorials(t *testing.T) {
 func TestDistExample(t *testing.T) {
 	port := freePortNumber(t)
 	run, url := newInstalledRun(t), "http://127.0.0.1:"+port+"/"
-	run.env = append(run.env, "PORT="+port, "EXPORT_PAGES=6000", "MODEL=", "STATUSWIRE_TOKEN=from-the-tutorial")
+	run.Env = append(run.Env, "PORT="+port, "EXPORT_PAGES=6000", "MODEL=", "STATUSWIRE_TOKEN=from-the-tutorial")
 	commands := printedCommands(t, run, `statuswire init --example "Ann's app"`)
-	envFile := filepath.Join(run.dir, "Ann's app", ".env")
+	envFile := filepath.Join(run.Dir, "Ann's app", ".env")
 	written, err := os.ReadFile(envFile)
 	testkit.Must(t, err)
 	_, variables, _ := strings.Cut(string(written), "\n")
 	fromWindows := "\ufeff" + strings.ReplaceAll(variables, "\n", "\r\n  \r\n")
 	start := func(t *testing.T, script, wantEnv string) {
-		testkit.Must(t, run.start(t, snippet{text: script, want: []string{url}}))
+		testkit.Must(t, run.Start(t, docstest.Snippet{Text: script, Want: []string{url}}))
 		startReader(t).do(t, "useExample "+url)
 		if text, _ := os.ReadFile(envFile); wantEnv != "" && string(text) != wantEnv {
 			t.Error("the start changed .env")
@@ -77,9 +78,9 @@ func TestDistExample(t *testing.T) {
 	if !t.Run("first start", func(t *testing.T) {
 		start(t, strings.Join(commands, "\n"), string(written))
 		for script, want := range map[string]string{restart: "another server is using", "export DATA=other\n" + restart: "Choose another port"} {
-			testkit.Must(t, run.run(t, snippet{directive: "run, fails", text: script, want: []string{want}}))
+			testkit.Must(t, run.Run(t, docstest.Snippet{Directive: "run, fails", Text: script, Want: []string{want}}))
 		}
-		testkit.Must(t, run.run(t, snippet{text: commands[0] + "\nstatuswire conversation list\nnpm run check", want: []string{"case-"}}))
+		testkit.Must(t, run.Run(t, docstest.Snippet{Text: commands[0] + "\nstatuswire conversation list\nnpm run check", Want: []string{"case-"}}))
 	}) {
 		return
 	}
@@ -94,7 +95,7 @@ func TestDistExample(t *testing.T) {
 
 // newInstalledRun returns an empty directory, and a PATH with the unpacked release archive and
 // the nats CLI. A server that is started there uses free ports.
-func newInstalledRun(t *testing.T, replacements ...string) *pageRun {
+func newInstalledRun(t *testing.T, replacements ...string) *docstest.PageRun {
 	t.Helper()
 	archives, _ := filepath.Glob(fmt.Sprintf("../dist/statuswire_*_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH))
 	// PyPI may be out of reach, so pip gets httpx and hatchling from the Python tools.
@@ -109,12 +110,12 @@ func newInstalledRun(t *testing.T, replacements ...string) *pageRun {
 	testkit.Must(t, os.Symlink(cmp.Or(os.Getenv("NATS_CLI"), tools+"/bin/nats"), filepath.Join(bin, "nats")))
 	http, nats := freeAddress(t), freeAddress(t)
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "STATUSWIRE_") })
-	return &pageRun{
-		dir: t.TempDir(),
-		env: append(env, "PATH="+bin+":"+tools+"/python/bin:"+os.Getenv("PATH"), "NO_COLOR=1", "npm_config_audit=false",
+	return &docstest.PageRun{
+		Dir: t.TempDir(),
+		Env: append(env, "PATH="+bin+":"+tools+"/python/bin:"+os.Getenv("PATH"), "NO_COLOR=1", "npm_config_audit=false",
 			"PYTHONPATH="+packages[0], "PIP_NO_INDEX=1", "PIP_NO_BUILD_ISOLATION=0", // 0 disables the isolation
 			"STATUSWIRE_HTTP="+http, "STATUSWIRE_NATS_LISTEN="+nats, "STATUSWIRE_ADMIN_HTTP=127.0.0.1:0"),
-		addresses: strings.NewReplacer(append(replacements, "127.0.0.1:8080", http, "127.0.0.1:4222", nats)...),
+		Addresses: strings.NewReplacer(append(replacements, "127.0.0.1:8080", http, "127.0.0.1:4222", nats)...),
 	}
 }
 
@@ -153,19 +154,19 @@ func (r *tutorialReader) do(t *testing.T, step string) {
 }
 
 // decide starts a worker, does the step, and waits for the worker's exit.
-func (r *tutorialReader) decide(t *testing.T, run *pageRun, worker snippet, step string) {
+func (r *tutorialReader) decide(t *testing.T, run *docstest.PageRun, worker docstest.Snippet, step string) {
 	t.Helper()
 	wantExit := "exit 0"
-	if step == "cancel" && strings.Contains(worker.text, "statuswire exec") {
+	if step == "cancel" && strings.Contains(worker.Text, "statuswire exec") {
 		wantExit = "exit 1" // or 143, if the signal ends the script before ask fails
 	}
-	worker.text = "trap 'echo exit $?' EXIT\n" + worker.text
-	testkit.Must(t, run.start(t, worker))
+	worker.Text = "trap 'echo exit $?' EXIT\n" + worker.Text
+	testkit.Must(t, run.Start(t, worker))
 	defer func() {
 		if t.Failed() {
-			t.Logf("the worker in line %d printed:\n%s", worker.line, run.background)
+			t.Logf("the worker in line %d printed:\n%s", worker.Line, run.Background)
 		}
 	}()
 	r.do(t, step)
-	testkit.Must(t, run.waitForBackgroundOutput([]string{wantExit}))
+	testkit.Must(t, run.WaitForBackgroundOutput([]string{wantExit}))
 }

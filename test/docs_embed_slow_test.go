@@ -2,22 +2,26 @@
 
 package test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
+)
 
 // The example links the whole server, which takes too long for `make test`.
 func TestEmbedGuideServesCommands(t *testing.T) {
 	t.Parallel()
 	const page = "how-to/embed.md"
 	run := newPageRun(t, startStatuswire(t))
-	for _, s := range []snippet{
-		{directive: "file: embed.go", text: docCodeBlock(t, page, "package main")},
-		{directive: "run", text: "go build embed.go"},
-		{directive: "run in the background", text: "./embed", want: []string{"serving http://127.0.0.1:"}},
-		{directive: "run", text: "statuswire conversation create c1 --owner alice --data embedded"},
-		{directive: "run", text: "statuswire publish c1 info Hello --data embedded"},
-		{directive: "run", text: "statuswire tail c1 --no-follow --data embedded", want: []string{"Hello"}},
+	for _, s := range []docstest.Snippet{
+		{Directive: "file: embed.go", Text: docCodeBlock(t, page, "package main")},
+		{Directive: "run", Text: "go build embed.go"},
+		{Directive: "run in the background", Text: "./embed", Want: []string{"serving http://127.0.0.1:"}},
+		{Directive: "run", Text: "statuswire conversation create c1 --owner alice --data embedded"},
+		{Directive: "run", Text: "statuswire publish c1 info Hello --data embedded"},
+		{Directive: "run", Text: "statuswire tail c1 --no-follow --data embedded", Want: []string{"Hello"}},
 	} {
-		if !run.execute(t, page, s) {
+		if !run.Execute(t, page, s) {
 			return
 		}
 	}

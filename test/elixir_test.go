@@ -5,13 +5,15 @@ package test
 import (
 	"slices"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 )
 
 // Each page runs in full, because its Elixir snippets may depend on earlier snippets.
 func TestElixirSnippetsProduceDocumentedOutput(t *testing.T) {
 	t.Parallel()
-	found := runPages(t, func(all []snippet) []snippet {
-		if slices.ContainsFunc(all, snippet.needsElixir) {
+	found := runPages(t, func(all []docstest.Snippet) []docstest.Snippet {
+		if slices.ContainsFunc(all, docstest.Snippet.NeedsElixir) {
 			return all
 		}
 		return nil

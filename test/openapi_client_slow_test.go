@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -18,11 +19,11 @@ func TestGeneratedGoClient(t *testing.T) {
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	run := newPageRun(t, s)
-	run.env = append(run.env, "GOWORK=off")
-	testkit.Must(t, os.CopyFS(run.dir, os.DirFS("testdata/oapiclient")))
+	run.Env = append(run.Env, "GOWORK=off")
+	testkit.Must(t, os.CopyFS(run.Dir, os.DirFS("testdata/oapiclient")))
 	generate := "mkdir statuswire && cd statuswire && go tool " + regexp.MustCompile(`(?m)^oapi-codegen .*`).FindString(string(text))
-	if run.execute(t, page, snippet{directive: "run", text: generate}) {
-		run.execute(t, page, snippet{directive: "run", text: `go run . http://127.0.0.1:8080 $(cat data/keys/service.token) $(statuswire token --user alice)`,
-			want: []string{"waiting cancelled ✅ Done yes 404", `"count":2`, "event: ready", "data: …✅ Done"}})
+	if run.Execute(t, page, docstest.Snippet{Directive: "run", Text: generate}) {
+		run.Execute(t, page, docstest.Snippet{Directive: "run", Text: `go run . http://127.0.0.1:8080 $(cat data/keys/service.token) $(statuswire token --user alice)`,
+			Want: []string{"waiting cancelled ✅ Done yes 404", `"count":2`, "event: ready", "data: …✅ Done"}})
 	}
 }

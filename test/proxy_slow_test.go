@@ -19,6 +19,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -56,7 +57,7 @@ func TestSubPathWithBrowserAndLibraries(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := p.inFrontOf(t, startStatuswire(t, "--demo", "--config", writeConfig(t, proxiedSettings)), block, "/status")
 			runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_ADMIN="+s.Admin, "NODE_EXTRA_CA_CERTS="+s.CA), "configured/sub-path.mjs")
-			newPageRun(t, s).execute(t, "the CLI and Python", snippet{directive: "run", want: []string{"demo"}, text: fmt.Sprintf(`
+			newPageRun(t, s).Execute(t, "the CLI and Python", docstest.Snippet{Directive: "run", Want: []string{"demo"}, Text: fmt.Sprintf(`
 export SSL_CERT_FILE=%q
 for slash in "" /; do
   statuswire conversation list --token-file data/keys/operator.token --server %s$slash

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -71,7 +72,7 @@ func (r *shellRig) start(t *testing.T, text string) *shellJob {
 		select {
 		case <-j.exited:
 		default:
-			killProcessGroup(j.cmd)
+			docstest.KillProcessGroup(j.cmd)
 		}
 		if t.Failed() {
 			t.Logf("%s\nstdout: %.2000s\nstderr: %.2000s", text, &j.out, &j.err)

@@ -1,6 +1,6 @@
-//go:build e2e
-
-package test
+// Package docstest runs the marked code blocks of a manual page. The end-to-end tests use it for
+// the current manual, and test/compat for those of the releases.
+package docstest
 
 import (
 	"os"
@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// snippet is a fenced code block in the manual that is preceded by a directive in an HTML
+// Snippet is a fenced code block in the manual that is preceded by a directive in an HTML
 // comment:
 //
 //	<!-- file: watch.mjs -->            the block is written to that file
@@ -23,33 +23,30 @@ import (
 //
 // A ```text block after a script is its expected output. The lines must appear in that order,
 // possibly among others, and … matches any text.
-type snippet struct {
-	line      int // line number of the opening fence
-	directive string
-	text      string
-	want      []string // expected output lines
+type Snippet struct {
+	Line      int // line number of the opening fence
+	Directive string
+	Text      string
+	Want      []string // expected output lines
 }
 
-// tutorialDir has the pages that start their own server and install packages. They run in
-// `make test-dist`.
-const tutorialDir = "../docs/tutorial/"
-
-func (s snippet) needsElixir() bool { return strings.Contains(s.directive, "needs Elixir") }
+// NeedsElixir reports whether only `make test-slow` runs the snippet.
+func (s Snippet) NeedsElixir() bool { return strings.Contains(s.Directive, "needs Elixir") }
 
 var (
 	directiveLine = regexp.MustCompile(`^<!-- (.+) -->$`)
 	fenceLine     = regexp.MustCompile("^```([a-z]*)$")
 )
 
-// readSnippets returns a page's snippets in order. An unknown directive is an error, so that a
+// ReadSnippets returns a page's snippets in order. An unknown directive is an error, so that a
 // typo does not leave a snippet untested.
-func readSnippets(t *testing.T, page string) []snippet {
+func ReadSnippets(t *testing.T, page string) []Snippet {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var all []snippet
+	var all []Snippet
 	lines := strings.Split(string(text), "\n")
 	directive := ""
 	last := "" // directive of the snippet that a following text block belongs to
@@ -74,13 +71,13 @@ func readSnippets(t *testing.T, page string) []snippet {
 		body := lines[begin+1 : min(i, len(lines))]
 		switch {
 		case directive == "" && fence[1] == "text" && strings.HasPrefix(last, "run"):
-			all[len(all)-1].want = body
+			all[len(all)-1].Want = body
 			last = ""
 		case directive == "printed in the background":
-			all = append(all, snippet{line: begin + 1, directive: directive, want: body})
+			all = append(all, Snippet{Line: begin + 1, Directive: directive, Want: body})
 			last = ""
 		case directive != "":
-			all = append(all, snippet{line: begin + 1, directive: directive, text: strings.Join(body, "\n") + "\n"})
+			all = append(all, Snippet{Line: begin + 1, Directive: directive, Text: strings.Join(body, "\n") + "\n"})
 			last = directive
 		default:
 			last = ""
