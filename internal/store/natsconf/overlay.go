@@ -21,6 +21,8 @@ var (
 	released3B1B47A []byte
 	//go:embed released/db59649.conf
 	releasedDB59649 []byte
+	//go:embed released/59c6670.conf
+	released59C6670 []byte
 )
 
 // original is a file that an operator may have copied.
@@ -37,6 +39,7 @@ var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
+	{release: "59c6670", tree: parseOnce(released59C6670)},
 	{release: "db59649", tree: parseOnce(releasedDB59649)},
 	{release: "3b1b47a", tree: parseOnce(released3B1B47A)},
 	{release: "eef58af", tree: parseOnce(releasedEEF58AF), upgrade: (*upgrader).fromEEF58AF},
