@@ -1,4 +1,4 @@
-// The client's peer ranges name only major versions that are tested. ai.mjs has the AI SDK and React; here is Svelte.
+// The client's README names only major versions of its peers that are tested. ai.mjs has the AI SDK and React; here is Svelte.
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -21,9 +21,11 @@ before(async () => {
 }, MAY_HANG);
 after(() => Promise.all([browser?.close(), server?.close()]));
 
-test("each peer range is the major versions that are installed for tests", () => {
-  for (const [name, range] of Object.entries(manifestOf(join(root, "client")).peerDependencies)) {
-    const allowed = range.split(" || ").map((one) => Number(/^\^(\d+)(\.\d+)*$/.exec(one)?.[1]));
+test("the supported versions of each peer are the major versions that are installed for tests", () => {
+  const [supported] = /import a peer support .*/.exec(readFileSync(join(root, "client", "README.md"), "utf8"));
+  for (const name of Object.keys(manifestOf(join(root, "client")).peerDependencies)) {
+    const range = supported.split(`\`${name}\` `)[1]?.split(",")[0];
+    const allowed = range?.split(" and ").map((version) => Number.parseInt(version, 10));
     const places = [...Object.values(peerSets), join(root, "test", "node", "node_modules")].filter((modules) => existsSync(join(modules, name)));
     assert.deepEqual(new Set(allowed), new Set(places.map((modules) => majorOf(modules, name))), `${name}: ${range}`);
   }
