@@ -6,6 +6,7 @@
 
 import { Adopted } from "./adopted.ts";
 import { bad, check, checkSignal, shown } from "./checks.ts";
+import type { Added } from "./compatible.ts";
 import { ask, type Context, type Participant, whileOpen } from "./context.ts";
 import { Credential } from "./credential.ts";
 import { leavingQuietly, throwIfAborted, unlessAborted } from "./deferred.ts";
@@ -33,7 +34,7 @@ export interface Usage {
 }
 
 /** A connection to Statuswire that comes back by itself. */
-export interface Client extends AsyncDisposable {
+export interface Client extends AsyncDisposable, Added<LatestCalls> {
   readonly state: ClientState;
   /** Why there is no connection just now: `reason.message` says it to a person. Undefined while there is one. */
   readonly reason: StatuswireError | undefined;
@@ -45,9 +46,6 @@ export interface Client extends AsyncDisposable {
   on(listener: (event: ClientEvent) => void): () => void;
   /** A conversation by its id, whose statuses have such metadata. Nothing is sent yet. */
   conversation<M = Metadata>(id: string): Conversation<M>;
-  /** The latest status of each of the user's conversations, including later ones. Resolves with the initial state. */
-  latest<M = Metadata>(options?: LatestOptions<M>): Promise<LatestFeed<M>>;
-  latest<M = Metadata>(categories: readonly string[] | undefined, options?: LatestOptions<M>): Promise<LatestFeed<M>>;
   /** Asks the server what this connection is subscribed to, and what is left of its limits. */
   subscriptions(): Promise<Usage>;
   /**
@@ -60,6 +58,12 @@ export interface Client extends AsyncDisposable {
   request(subject: string, payload: string, signal?: AbortSignal): Promise<unknown>;
   /** Ends it and all that lives on it. Twice is fine. */
   close(): Promise<void>;
+}
+
+interface LatestCalls {
+  /** The latest status of each of the user's conversations, including later ones. Resolves with the initial state. */
+  latest<M = Metadata>(options?: LatestOptions<M>): Promise<LatestFeed<M>>;
+  latest<M = Metadata>(categories: readonly string[] | undefined, options?: LatestOptions<M>): Promise<LatestFeed<M>>;
 }
 
 /** A conversation, by its id. */

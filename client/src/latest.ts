@@ -1,6 +1,7 @@
 // The latest status of each of the user's conversations, kept up to date.
 
 import { checkCategories } from "./checks.ts";
+import type { Added } from "./compatible.ts";
 import type { Context } from "./context.ts";
 import type { Message } from "./nats/message.ts";
 import { fieldsOf, type Metadata, parseJson, readStatus, type Status } from "./status.ts";
@@ -25,13 +26,16 @@ export interface ConversationSummary {
   readonly runs: readonly OpenRun[];
 }
 
-export interface LatestState<M = Metadata> {
+export interface LatestState<M = Metadata> extends Added<Summaries> {
   /** By conversation id: the latest status, or undefined if there is none. A change makes a new map. */
   readonly conversations: ReadonlyMap<string, Status<M> | undefined>;
-  /** By the same ids. A summary can change while the status stays. */
-  readonly summaries: ReadonlyMap<string, ConversationSummary>;
   /** The user has more conversations than the server's `limits.latest`. */
   readonly truncated: boolean;
+}
+
+interface Summaries {
+  /** By the ids in `conversations`. A summary can change while the status stays. */
+  readonly summaries: ReadonlyMap<string, ConversationSummary>;
 }
 
 export interface LatestChange<M = Metadata> extends LatestState<M> {

@@ -164,7 +164,7 @@ test("a replacement supersedes unsent text, and a long one continues as appends"
   assert.deepEqual(sent.map(({ text, replace }) => [text.slice(0, 2), replace]), [["3+", true], ["", true], ["éé", true], ["éé", undefined]]);
   assert.equal(sent.slice(2).map(({ text }) => text).join(""), "é".repeat(40_000));
   const plain = await publisher.startRun("c1");
-  assert.throws(() => plain.replace("plan", "x"), /replace: true/);
+  assert.throws(() => plain.replace("plan", "x"), { kind: "bad_request", code: "bad_request", errCode: 20101, message: /replace: true/ });
   assert.equal(await plain.end(), "completed");
 });
 

@@ -2,6 +2,7 @@
 // order; text that is written meanwhile, or within the same window, is coalesced.
 
 import { bad, check, shown } from "../checks.ts";
+import type { Widened } from "../compatible.ts";
 import { type Deferred, deferred } from "../deferred.ts";
 import { RequestError } from "../errors.ts";
 import type { Acknowledgement, OutgoingStatus, RunFields } from "./api.ts";
@@ -23,9 +24,9 @@ export function checkBufferOptions({ flushMillis, bufferLength }: BufferOptions)
   check("bufferLength", bufferLength, typeof bufferLength === "number" && bufferLength >= 1, "a number from 1");
 }
 
-export interface PartWriter {
+export interface PartWriter<Text = Widened> {
   /** Queues text; empty or missing text is skipped. Throws if the run has ended, an earlier write has failed or `bufferLength` is exceeded. */
-  write(text: string | null | undefined): void;
+  write(text: Text): void;
   /** Resolves when everything written to the run so far is stored. */
   flush(): Promise<void>;
 }
@@ -33,7 +34,7 @@ export interface PartWriter {
 type Send = (status: OutgoingStatus & RunFields, batchMillis?: number) => Promise<Acknowledgement>;
 
 interface Part {
-  readonly writer: PartWriter;
+  readonly writer: PartWriter<string | null | undefined>;
   replace(text: string): void;
   finish(): void;
 }

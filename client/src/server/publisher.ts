@@ -1,18 +1,22 @@
+import type { Added, Widened } from "../compatible.ts";
 import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
 import { type ConversationCalls, conversationCalls } from "./conversations.ts";
 import { type RunOptions, startRun, type WorkerRun } from "./run.ts";
 import { type RunCalls, runCalls } from "./stored.ts";
 
-/** A back end's access to Statuswire. It holds no connection, so there is nothing to close. */
-export interface Publisher extends RunCalls, ConversationCalls {
+/**
+ * A back end's access to Statuswire. It holds no connection, so there is nothing to close. A hand-written
+ * one needs only `publish` and `startRun`, unless it is used for shared chats or AG-UI.
+ */
+export interface Publisher<Id = Widened, Text = Widened> extends Added<RunCalls & ConversationCalls> {
   /** Resolves when the status is stored. */
   publish(conversation: string, status: OutgoingStatus, options?: { readonly signal?: AbortSignal }): Promise<Acknowledgement>;
   /** Starts a run, which sends heartbeats until you call `end` or `release`. */
-  startRun(conversation: string, options?: RunOptions): Promise<WorkerRun>;
+  startRun(conversation: string, options?: RunOptions<Id>): Promise<WorkerRun<Id, Text>>;
 }
 
 /** Throws a RequestError for invalid options. Sends nothing yet. */
-export function createPublisher(options: PublisherOptions): Publisher {
+export function createPublisher(options: PublisherOptions): Publisher<string | number, string | null | undefined> {
   const api = new Api({ ...options });
   return {
     publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),

@@ -1,6 +1,8 @@
 // Starts a run, and gives the application the worker's side of it.
 
 import { bad, check, isSequence } from "../checks.ts";
+import type { Added, Widened } from "../compatible.ts";
+import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { checkId, textOfId } from "../runs/ids.ts";
 import type { Question } from "../runs/run.ts";
@@ -14,9 +16,10 @@ import { type Answer, type AskOptions, type EndState, type Outcome, Worker } fro
 
 export type { Answer, AskOptions, EndState, Outcome };
 
-export interface RunOptions extends BufferOptions {
+/** An `Id` is a string or an integer. */
+export interface RunOptions<Id = Widened> extends BufferOptions {
   /** Default: a random one. Without `attempt`, an existing id continues that run. */
-  readonly id?: string | number | undefined;
+  readonly id?: Id | undefined;
   readonly title?: string | undefined;
   /** The run times out when its worker is silent for so long. Default five minutes. */
   readonly timeoutMillis?: number | undefined;
@@ -25,7 +28,7 @@ export interface RunOptions extends BufferOptions {
   /** Default true. */
   readonly cancelable?: boolean | undefined;
   /** The users who may cancel and answer. Default: everyone who sees the conversation. */
-  readonly controllers?: readonly (string | number)[] | undefined;
+  readonly controllers?: readonly Id[] | undefined;
   readonly metadata?: Metadata | undefined;
   /**
    * The queue's count of tries, from 1, or `"next"`. A higher attempt restarts a run that is open, `failed` or
@@ -42,24 +45,14 @@ export interface RunOptions extends BufferOptions {
   readonly replace?: boolean | undefined;
 }
 
-export interface WorkerRun {
-  readonly id: string;
-  readonly conversation: string;
+/** What the run of a hand-written Publisher may lack. */
+interface RunExtras {
   readonly attempt: number;
   /**
    * Set if there is nothing to do, because the run had ended or, with the option `attempt`, a user had
    * cancelled it. Skip the work: the signal is aborted, writes throw, and `end` is not needed.
    */
   readonly alreadyEnded: EndState | undefined;
-  /** As stored by the first start of this id, or by the last restart that gave any. */
-  readonly metadata: Metadata;
-  /**
-   * Aborted when a user cancels (an `AbortError`), a later attempt takes over (an `AbortError` with the
-   * code `stale_attempt`), the run times out (a `TimeoutError`) or it cannot continue.
-   */
-  readonly signal: AbortSignal;
-  /** The writer of a part. Its deltas are published in `category`, by default `engine`. */
-  part(name: string | number, options?: { readonly category?: string | undefined }): PartWriter;
   /**
    * Queues text that replaces the part; needs the option `replace`. It supersedes the part's unsent text.
    * Viewers get more than 60 kB in several pieces.
@@ -70,14 +63,28 @@ export interface WorkerRun {
    * slow a fast source down. Rejects if the run takes no more text.
    */
   ready(): Promise<void>;
+  /** Resolves once the question is stored, with its answer if it has one by now. To wait without a worker, call `release` next. */
+  askWithoutWaiting(text: string, options?: AskOptions<string | number>): Promise<Question>;
+  /** The stored run, after the text written so far. After a resume it has the kept text, questions and answers. */
+  get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
+}
+
+export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras> {
+  readonly id: string;
+  readonly conversation: string;
+  /** As stored by the first start of this id, or by the last restart that gave any. */
+  readonly metadata: Metadata;
+  /**
+   * Aborted when a user cancels (an `AbortError`), a later attempt takes over (an `AbortError` with the
+   * code `stale_attempt`), the run times out (a `TimeoutError`) or it cannot continue.
+   */
+  readonly signal: AbortSignal;
+  /** The writer of a part. Its deltas are published in `category`, by default `engine`. */
+  part(name: Id, options?: { readonly category?: string | undefined }): PartWriter<Text>;
   /** Publishes a status of the run, after the text written so far. */
   publish(status: OutgoingStatus): Promise<Acknowledgement>;
   /** Resolves with the first answer. Rejects with the signal's reason, or with kind `timeout` when the question expires. */
-  ask(text: string, options?: AskOptions): Promise<Answer>;
-  /** Resolves once the question is stored, with its answer if it has one by now. To wait without a worker, call `release` next. */
-  askWithoutWaiting(text: string, options?: AskOptions): Promise<Question>;
-  /** The stored run, after the text written so far. After a resume it has the kept text, questions and answers. */
-  get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
+  ask(text: string, options?: AskOptions<Id>): Promise<Answer>;
   /**
    * Sends the remaining text and ends the run. Resolves with its final state, which is the
    * earlier one if it had ended. If text was lost or the outcome is invalid, the run fails
@@ -89,7 +96,7 @@ export interface WorkerRun {
   release(): Promise<void>;
 }
 
-export async function startRun(api: Api, conversation: string, options: RunOptions): Promise<WorkerRun> {
+export async function startRun(api: Api, conversation: string, options: RunOptions<string | number>): Promise<WorkerRun<string | number, string | null | undefined> & RunExtras> {
   const id = checkId("run", options.id === undefined ? randomId() : options.id);
   const path = runPath(conversation, id);
   checkBufferOptions(options);
@@ -105,7 +112,8 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
     signal: worker.aborted.signal,
     part: (name, { category } = {}) => partOf(name, category).writer,
     replace(name, text, { category } = {}) {
-      if (started.replace !== true) bad("the run does not allow replacing: start it with `replace: true`");
+      // The server would append the text.
+      if (started.replace !== true) throw new RequestError("bad_request", "the run does not allow replacing: start it with `replace: true`", { code: "bad_request", errCode: 20101 });
       partOf(name, category).replace(text);
     },
     ready: () => worker.outbox.ready(),
@@ -122,7 +130,7 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
 }
 
 /** Options that are not in use are left out, because older servers reject them. */
-function startRequestOf(options: RunOptions): object {
+function startRequestOf(options: RunOptions<string | number>): object {
   const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace } = options;
   check("attempt", attempt, attempt === "next" || (isSequence(attempt) && attempt >= 1), `an integer from 1, or "next"`);
   if (resume && attempt === undefined) bad(`resume needs an attempt: add \`attempt: "next"\``);

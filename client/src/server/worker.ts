@@ -2,6 +2,7 @@
 // timeouts and later attempts.
 
 import { shown } from "../checks.ts";
+import type { Widened } from "../compatible.ts";
 import { deferred, pause, reasonOf, throwIfAborted, unlessAborted } from "../deferred.ts";
 import { ClosedError, RequestError, StatuswireError } from "../errors.ts";
 import { randomId } from "../id.ts";
@@ -14,9 +15,9 @@ import { millisOf, timeoutOf } from "./durations.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
 import { maxTextBytes, shortened } from "./text.ts";
 
-export interface AskOptions {
+export interface AskOptions<Id = Widened> {
   /** Default: a random one. Asking again with the same id and content, also after a resume, gives the same question. */
-  readonly id?: string | number;
+  readonly id?: Id;
   /** The valid answers. Default: any value. */
   readonly options?: readonly string[];
   /** Default a day, at most 30 days. */
