@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { type Client, type ClientOptions, createClient, type Status } from "../src/mod.ts";
+import { type Client, type ClientOptions, createClient, type LatestOptions, type Status } from "../src/mod.ts";
+import { conversationsOf } from "../src/stores/conversations.ts";
 import { latestOf } from "../src/stores/latest.ts";
 import { Site } from "../src/stores/site.ts";
 import type { Store } from "../src/stores/store.ts";
@@ -102,4 +103,14 @@ test("a token that is not valid yet is retried, not replaced, until it is valid"
     assert.deepEqual(waits, [1, 2, 3, 4].map((attempt) => [attempt, "token_not_yet_valid"]));
   }
   assert.equal(asked, 1);
+});
+
+test("conversations are listed from a hand-written feed without summaries", { timeout: 20_000 }, async (t) => {
+  const latest = async ({ onChange }: LatestOptions) => {
+    onChange?.(untyped({ conversations: new Map([["42", undefined]]), truncated: false }));
+    return { closed: new Promise(() => {}) };
+  };
+  const store = conversationsOf(new Site({ client: untyped<Client>({ ...begin(t).client, latest }) }));
+  await new Promise<void>((resolve) => t.after(store.subscribe(resolve)));
+  assert.deepEqual(store.get().conversations, [{ id: "42", status: undefined, title: undefined, preview: undefined, runs: [] }]);
 });

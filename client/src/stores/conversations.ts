@@ -68,7 +68,8 @@ export const conversationsOf = <M>(site: Site, categories?: readonly string[]): 
   );
 
 function newestFirst<M>(state: LatestState<M> | undefined): Conversations<M>["conversations"] {
-  const list = Array.from(state?.conversations ?? [], ([id, status]) => ({ id, status, title: undefined, preview: undefined, runs: [], ...state?.summaries.get(id) }));
+  // The feed of a hand-written Client may lack summaries.
+  const list = Array.from(state?.conversations ?? [], ([id, status]) => ({ id, status, title: undefined, preview: undefined, runs: [], ...state?.summaries?.get(id) }));
   // oxlint-disable-next-line unicorn/no-array-sort -- the array is new, and React Native lacks toSorted
   return list.sort((a, b) => (b.status?.sequence ?? 0) - (a.status?.sequence ?? 0) || (a.id < b.id ? -1 : 1));
 }
