@@ -53,3 +53,10 @@ func (k bearerKeys) check(t *testing.T, n *node) {
 	n.call(t, 403, k["dashboard"], "DELETE admin/v1/admin/conversations/c1", "")
 	n.call(t, 403, k["backend"], "GET admin/v1/admin/keys", "")
 }
+
+// backEndKey creates a key that manages the conversations c… and acts for their users, as is
+// possible since 59c6670. It returns the bearer token.
+func (n *node) backEndKey(t *testing.T) string {
+	t.Helper()
+	return n.cli(t, "key", "create", "application", "--role", "service", "--conversation", "c", "--manage-conversations", "--act-for-users", "--bearer")
+}

@@ -104,7 +104,7 @@ func (runs storedRuns) check(t *testing.T, w worker) {
 // checkAndContinue checks the runs and then modifies them. It returns the new expected state,
 // so that a rollback also reads records that the current code has rewritten. The fixture has
 // enough open questions for two calls.
-func (runs storedRuns) checkAndContinue(t *testing.T, n *node, service string, users map[string]string) storedRuns {
+func (runs storedRuns) checkAndContinue(t *testing.T, r *release, n *node, service string, users map[string]string) storedRuns {
 	w := worker{t, n, service}
 	runs.check(t, w)
 	next := storedRuns{}
@@ -126,7 +126,10 @@ func (runs storedRuns) checkAndContinue(t *testing.T, n *node, service string, u
 	}
 	for id, part := range map[string]string{"open": "answer", "chat": "chat"} {
 		w.do("POST", id+"/heartbeat", "")
-		w.append(id, part, "first", "a retry is not appended")
+		w.append(id, part, "first", map[string]string{"open": "größer 🙂\n", "chat": chatText}[id]) // a retry is not appended
+		if !r.atLeast("59c6670") {                                                                 // which stores checksums, and rejects other text
+			w.append(id, part, "first", "other text")
+		}
 		w.append(id, part, "continued-"+round, " and more")
 		next[id][".parts."+part] = fmt.Sprint(runs[id][".parts."+part], " and more")
 	}

@@ -39,6 +39,9 @@ type fixture struct {
 	// Since db59649.
 	bearer bearerKeys
 	runs   storedRuns
+
+	// Since 59c6670.
+	chatRounds int
 }
 
 func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
@@ -102,6 +105,12 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 	if r.atLeast("db59649") {
 		f.bearer = populateBearerKeys(t, n)
 		f.runs = populateRuns(t, n, f.bearer["service"], f.tokens)
+	}
+	if r.atLeast("59c6670") {
+		populateAttempts(worker{t, n, f.bearer["service"]}, f.runs)
+		f.bearer["chat"] = n.backEndKey(t)
+		n.call(t, 201, f.bearer["chat"], "PUT /v1/conversations/chat", `{"title":"Größe <b>","owner":"alice","members":["bob"]}`)
+		f.useSharedChat(t, n)
 	}
 
 	service := n.connect(t, "service")
@@ -188,7 +197,11 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 	}
 	if f.release.atLeast("db59649") {
 		f.bearer.check(t, n)
-		f.runs = f.runs.checkAndContinue(t, n, f.bearer["service"], f.tokens)
+		f.runs = f.runs.checkAndContinue(t, f.release, n, f.bearer["service"], f.tokens)
+	}
+	if f.release.atLeast("59c6670") {
+		checkAttempts(t, worker{t, n, f.bearer["service"]}, f.tokens["alice"])
+		f.useSharedChat(t, n)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,6 +42,9 @@ func TestUpgradeDetectsEarlierPowerCut(t *testing.T) {
 				case "reboot":
 					testkit.Must(t, os.Chtimes(filepath.Join(n.dir, "endpoints.json"), time.Unix(1e9, 0), time.Unix(1e9, 0)))
 				}
+				if lost && r.atLeast("59c6670") {
+					changeBootID(t, n)
+				}
 				stream, err := n.start(t, currentBinary(t)).operator(t).Stream(t.Context(), "STATUS")
 				testkit.Must(t, err)
 				if m := stream.CachedInfo().Config.Metadata; (m[history.EpochKey] != "") != lost || history.WritesLostAt(m).IsZero() == lost {
@@ -49,6 +53,16 @@ func TestUpgradeDetectsEarlierPowerCut(t *testing.T) {
 			})
 		}
 	})
+}
+
+// changeBootID makes the marker of a killed server look like one from before a reboot. Releases
+// before 59c6670 write none.
+func changeBootID(t *testing.T, n *node) {
+	marker := filepath.Join(n.dir, "streams", "running.json")
+	info, err := os.Stat(marker)
+	testkit.Must(t, err)
+	writeFile(t, marker, strings.Replace(readFile(t, marker), `"boot_id":"`, `"boot_id":"earlier-`, 1))
+	testkit.Must(t, os.Chtimes(marker, info.ModTime(), info.ModTime()))
 }
 
 func TestAllClientVersionsDetectPowerCut(t *testing.T) {

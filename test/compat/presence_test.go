@@ -17,8 +17,8 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A release cannot request a snapshot, and ignores requests for one. The two nodes here are
-// joined by a relay that loses every diff, so only periodic snapshots can carry a change.
+// The two nodes here are joined by a relay that loses every diff, so only snapshots can carry a
+// change. Before 59c6670, a release cannot request one and ignores requests, so they must be periodic.
 func TestPresenceRepairsLostDiffsBesideRelease(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, "3b1b47a", func(t *testing.T, r *release) {
@@ -27,7 +27,11 @@ func TestPresenceRepairsLostDiffsBesideRelease(t *testing.T) {
 		e := enginetest.Start(t, enginetest.Options(t))
 		newSide := enginetest.Connect(t, e, natsconf.ComponentPresence, nats.NoEcho())
 		for from, to := range map[*nats.Conn]*nats.Conn{oldSide: newSide, newSide: oldSide} {
-			_, err := from.Subscribe("presence.node.snapshot", func(m *nats.Msg) { _ = to.PublishMsg(m) })
+			_, err := from.Subscribe("presence.node.*", func(m *nats.Msg) {
+				if m.Subject == "presence.node.snapshot" || r.atLeast("59c6670") && m.Header.Get("Presence-Resync") != "" {
+					_ = to.PublishMsg(m)
+				}
+			})
 			testkit.Must(t, err)
 			testkit.Must(t, from.FlushTimeout(testkit.WaitLimit))
 		}

@@ -20,14 +20,19 @@ import (
 // storedRecords lists the Go type of each record that is stored as JSON. When a type moves or
 // is renamed, add its new name and keep the old one, which the releases use.
 var storedRecords = map[string][]string{
-	"run":             {"internal/store/runs.record"},
-	"run text":        {"internal/store/runs.chunk"},
-	"run journal":     {"internal/store/runs.journalEntry"},
-	"conversation":    {"internal/auth/directory.Conversation"},
-	"key":             {"internal/auth/keyring.Key"},
-	"revocation":      {"internal/auth/revocation.Entry"},
-	"checkpoint":      {"internal/delivery/checkpoint.wireRecord"},
-	"backup manifest": {"internal/ops/backup.Manifest"},
+	"run":              {"internal/store/runs.record"},
+	"run text":         {"internal/store/runs.chunk"},
+	"run journal":      {"internal/store/runs.journalEntry"},
+	"conversation":     {"internal/auth/directory.Conversation"},
+	"key":              {"internal/auth/keyring.Key"},
+	"revocation":       {"internal/auth/revocation.Entry"},
+	"checkpoint":       {"internal/delivery/checkpoint.wireRecord"},
+	"backup manifest":  {"internal/ops/backup.Manifest"},
+	"Phoenix socket":   {"internal/delivery/checkpoint.wireSocket"},
+	"webhook event":    {"internal/delivery/webhooks.Event"},
+	"restore journal":  {"internal/ops/backup.journal"},
+	"power cut marker": {"internal/store/powercut.marker"},
+	"node identity":    {"internal/store/datadir.Identity"},
 }
 
 // Decoding ignores unknown fields, and some fields matter only after a crash. A fixture cannot

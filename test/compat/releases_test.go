@@ -21,6 +21,7 @@ var releases = []*release{
 	{Name: "eef58af", Commit: "eef58af1228b155b11c6037047414acf439047bc", Format: 1},
 	{Name: "3b1b47a", Commit: "3b1b47a12654c2e2b884fa0d7e237d5e8ec63b2d", Format: 2},
 	{Name: "db59649", Commit: "db59649bc8e1ba7302775a2699a0dfffbf7edd05", Format: 2},
+	{Name: "59c6670", Commit: "59c6670b28fee03c474d921bdb348daa664cf92b", Format: 2},
 }
 
 // release is a released commit.

@@ -26,7 +26,7 @@ const directoryRoute = "POST /v1/directory/changed"
 
 // routeRequest is a line of testdata/routes/<release>.txt.
 type routeRequest struct {
-	caller string // nobody, user, service or operator
+	caller string // nobody, user, service, backend (see backEndKey) or operator
 	code   int
 	// compare selects what must match the release's reply: "type" (the media type only, for a
 	// body that depends on timing), "fields" (also the JSON fields) or "text" (the whole body).
@@ -41,6 +41,9 @@ func TestReleasedHTTPRoutesAreServed(t *testing.T) {
 	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
 		requests := readRouteRequests(t, r)
 		released, current := startRouteServer(t, r.Binary(t)), startRouteServer(t, currentBinary(t))
+		if r.atLeast("59c6670") {
+			released.tokens["backend"], current.tokens["backend"] = released.backEndKey(t), current.backEndKey(t)
+		}
 		documented := released.documentedRoutes(t)
 		for _, route := range missingFrom(append(requestedRoutes(documented, requests), directoryRoute), documented) {
 			t.Errorf("testdata/routes/%s.txt has no request for %s", r.Name, route)
@@ -88,7 +91,7 @@ func TestOptionalHTTPRoutesAreServed(t *testing.T) {
 	}
 }
 
-var routeLine = regexp.MustCompile(`^(nobody|user|service|operator) +(\d{3}) (type|fields|text) +([A-Z]+) +(\S*/\S*) ?(.*)$`)
+var routeLine = regexp.MustCompile(`^(nobody|user|service|backend|operator) +(\d{3}) (type|fields|text) +([A-Z]+) +(\S*/\S*) ?(.*)$`)
 
 func readRouteRequests(t *testing.T, r *release) []routeRequest {
 	var requests []routeRequest

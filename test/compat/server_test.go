@@ -243,6 +243,13 @@ func tempFile(t *testing.T, name, text string) string {
 	return path
 }
 
+// writeFile writes a file and creates its directory.
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	testkit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
+}
+
 // file returns a file of the release's source tree.
 func (r *release) file(t *testing.T, name string) string {
 	t.Helper()
