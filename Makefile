@@ -245,7 +245,8 @@ test-stress: build node-deps postgresql curl ## run the end-to-end tests under l
 	$(E2E_ENV) $(GO_TEST) -tags $(E2E_TAG) -timeout 15m -p 1 -run '$(STRESS)' ./app ./test
 
 .PHONY: test-compat
-test-compat: build client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, Go API; needs the git history
+test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, library APIs; needs the git history
+	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl
 	$(E2E_ENV) $(GO_TEST) -tags compat -timeout 15m -parallel $(E2E_PARALLEL) ./test/compat
 
 .PHONY: test-load

@@ -22,18 +22,25 @@ func TestGoAPIIsBackwardCompatible(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		found := incompatibleChanges(loadAPI(t, r.Source(t)), loadAPI(t, repoRoot(t)))
-		for _, exception := range apiExceptions[r.Name] {
-			for _, change := range exception.changes {
-				if _, ok := found[change]; !ok {
-					t.Errorf("stale exception %q (%s): remove it from apiExceptions", change, exception.reason)
-				}
-				delete(found, change)
-			}
-		}
-		for _, change := range slices.Sorted(maps.Keys(found)) {
-			t.Errorf("%s\nKeep it and mark it deprecated. Only if no outside program can use it, add %q to apiExceptions.", found[change], change)
-		}
+		checkChanges(t, found, apiExceptions[r.Name])
 	})
+}
+
+// checkChanges reports the incompatible changes that are not among the exceptions. found maps the
+// stable part of each message to the whole.
+func checkChanges(t *testing.T, found map[string]string, exceptions []apiException) {
+	t.Helper()
+	for _, exception := range exceptions {
+		for _, change := range exception.changes {
+			if _, ok := found[change]; !ok {
+				t.Errorf("stale exception %q (%s): remove it from apiexceptions_test.go", change, exception.reason)
+			}
+			delete(found, change)
+		}
+	}
+	for _, change := range slices.Sorted(maps.Keys(found)) {
+		t.Errorf("%s\nKeep it and mark it deprecated. Only if no outside program can use it, add %q to apiexceptions_test.go.", found[change], change)
+	}
 }
 
 // changeDetail matches the end of an apidiff message, which names current types and changes

@@ -97,3 +97,14 @@ var adminDirectoryMethods = apiException{"unusable: implementing admin.Directory
 	"admin.Directory.RemoveMember: changed",
 	"admin.Directory.RetireCategory: changed",
 }}
+
+// npmExceptions are the apiExceptions of the npm client.
+var npmExceptions = map[string][]apiException{
+	"eef58af": {
+		{"conflict: programs of 3b1b47a supply these wider types", []string{
+			"Client.__@asyncDispose(): is",
+			"ConnectOptions.servers: is",
+			"ConnectOptions.token(): is",
+		}},
+	},
+}

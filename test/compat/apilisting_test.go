@@ -3,41 +3,16 @@
 package compat
 
 import (
-	"flag"
-	"fmt"
 	"go/token"
 	"go/types"
-	"os"
 	"slices"
-	"strings"
 	"testing"
-
-	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-var update = flag.Bool("update", false, "rewrite the listing of the public Go API")
-
-const apiListingFile = "testdata/api.txt"
 
 // A released export can never be removed, so each addition must show in a review.
 func TestGoAPIMatchesListing(t *testing.T) {
 	t.Parallel()
-	current := listAPI(publicPackages(t, repoRoot(t)))
-	if *update {
-		testkit.Must(t, os.WriteFile(apiListingFile, []byte(strings.Join(current, "\n")+"\n"), 0o644))
-	}
-	listed := strings.Split(strings.TrimSpace(readFile(t, apiListingFile)), "\n")
-	var diff strings.Builder
-	for _, line := range missingFrom(current, listed) {
-		fmt.Fprintln(&diff, "-", line)
-	}
-	for _, line := range missingFrom(listed, current) {
-		fmt.Fprintln(&diff, "+", line)
-	}
-	if diff.Len() > 0 {
-		t.Errorf("the public Go API differs from test/compat/%s:\n%sPut new code under internal/. If the change is deliberate, run this and commit the result:\n"+
-			"go test -tags compat ./test/compat -run %s -update", apiListingFile, &diff, t.Name())
-	}
+	checkListing(t, "testdata/api.txt", listAPI(publicPackages(t, repoRoot(t))), "Put new code under internal/.")
 }
 
 // listAPI returns a sorted line for each exported name, field and method. It includes the

@@ -26,14 +26,14 @@ func TestClientServerVersionSkew(t *testing.T) {
 		})
 		t.Run("released server", func(t *testing.T) {
 			t.Parallel()
-			runClientTests(t, r, filepath.Join(repoRoot(t), "client"), r.Binary(t))
+			runClientTests(t, r, currentClient(t), r.Binary(t))
 		})
 	})
 }
 
 func TestReleasedNPMExportsStillExist(t *testing.T) {
 	t.Parallel()
-	current, err := output(".", "node", "exports.mjs", filepath.Join(repoRoot(t), "client"))
+	current, err := output(".", "node", "exports.mjs", currentClient(t))
 	testkit.Must(t, err)
 	forEachRelease(t, func(t *testing.T, r *release) {
 		released := r.clientExports(t)
@@ -60,6 +60,9 @@ func (r *release) clientExports(t *testing.T) []string {
 		return os.WriteFile(path, []byte(list), 0o644)
 	})), "\n")
 }
+
+// currentClient returns the directory of the npm package under test.
+func currentClient(t *testing.T) string { return filepath.Join(repoRoot(t), "client") }
 
 // client returns the directory of the release's npm package, built with its own lock file.
 func (r *release) client(t *testing.T) string {

@@ -5,7 +5,6 @@ package compat
 import (
 	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,17 +36,15 @@ func TestReleasedGoProgramsStillRun(t *testing.T) {
 	})
 }
 
+// asPackage turns a program into a package, which needs no linking.
+var asPackage = strings.NewReplacer("package main", "package program", "func main()", "func Main()")
+
 // buildPrograms builds the releases' programs against a source tree. To link only once,
 // each becomes a package of one binary, whose second argument names the release.
 func buildPrograms(t *testing.T, library string, targets ...*release) string {
-	dir := t.TempDir()
-	write := func(name, text string) {
-		path := filepath.Join(dir, name)
-		testkit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		testkit.Must(t, os.WriteFile(path, []byte(text), 0o600))
-	}
+	dir := outsideModule(t, library)
+	write := func(name, text string) { writeFile(t, filepath.Join(dir, name), text) }
 	write("main.go", `package main; import "os"; var programs = map[string]func(){}; func main() { programs[os.Args[2]]() }`)
-	asPackage := strings.NewReplacer("package main", "package program", "func main()", "func Main()")
 	for _, r := range targets {
 		write(r.Name+".go", fmt.Sprintf(`package main; import "example.com/outside/%s"; func init() { programs[%[1]q] = program.Main }`, r.Name))
 		for _, source := range []string{r.Name, "shared"} {
@@ -58,14 +55,43 @@ func buildPrograms(t *testing.T, library string, targets ...*release) string {
 			}
 		}
 	}
-	// Reusing the library's requirements avoids downloading or recompiling dependencies.
-	for _, name := range []string{"go.mod", "go.sum"} {
-		write(name, readFile(t, library, name))
-	}
-	_, err := output(dir, "go", "mod", "edit", "-module=example.com/outside", "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
-	testkit.Must(t, err)
 	// Only the programs themselves are compiled without optimization, which is faster.
-	_, err = output(dir, "go", "build", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "programs", ".")
+	_, err := output(dir, "go", "build", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "programs", ".")
 	testkit.Must(t, err)
 	return filepath.Join(dir, "programs")
 }
+
+// outsideModule returns the directory of an empty module that requires the source tree.
+func outsideModule(t *testing.T, library string) string {
+	dir := t.TempDir()
+	// Reusing the library's requirements avoids downloading or recompiling dependencies.
+	for _, name := range []string{"go.mod", "go.sum"} {
+		writeFile(t, filepath.Join(dir, name), readFile(t, library, name))
+	}
+	_, err := output(dir, "go", "mod", "edit", "-module=example.com/outside", "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
+	testkit.Must(t, err)
+	return dir
+}
+
+// The examples and the manual have programs that need a browser or a cluster to run.
+func TestReleasedGoExamplesStillCompile(t *testing.T) {
+	t.Parallel()
+	dir := outsideModule(t, repoRoot(t))
+	for _, r := range releases {
+		found := 0
+		for name, text := range r.documentedCode(t, ".go") {
+			isWhole := strings.Contains(text, "package main\n") || strings.HasSuffix(name, "_test.go")
+			if isWhole && !strings.Contains(text, modulePath+"/internal/") {
+				writeFile(t, filepath.Join(dir, r.Name, strings.Replace(name, "_test.go", ".go", 1)), asPackage.Replace(withoutEmbeds.Replace(text)))
+				found++
+			}
+		}
+		if found < 3 {
+			t.Errorf("found only %d programs of %s", found, r.Name)
+		}
+	}
+	_, err := output(dir, "go", "build", "./...")
+	testkit.Must(t, err)
+}
+
+var withoutEmbeds = strings.NewReplacer("//go:embed", "//")
