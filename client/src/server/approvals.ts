@@ -48,8 +48,8 @@ export async function newestApprovals(publisher: Publisher, conversation: string
 /** Asks the questions, and returns the id of their run. */
 export async function askApprovals(publisher: Publisher, turn: WorkerRun, approvals: readonly Approval[], options: AskingOptions): Promise<string> {
   const { controllers, isAdvisory } = options;
-  const questions = controllers?.length ? await Promise.all(approvals.map((approval) => withDigests(approval, controllers))) : approvals;
-  const required = { turn: turn.id, attempt: turn.attempt, ...(controllers?.length && { controlled: true }), ...(isAdvisory && { advisory: true }) };
+  const questions = controllers ? await Promise.all(approvals.map((approval) => withDigests(approval, controllers))) : approvals;
+  const required = { turn: turn.id, attempt: turn.attempt, ...(controllers && { controlled: true }), ...(isAdvisory && { advisory: true }) };
   const listing = { ...required, approvals: approvals.map(({ id }) => id) };
   const metadata = utf8(JSON.stringify(listing)).length <= maxMetadataBytes ? listing : required;
   for (let tries = 1; ; tries++) {

@@ -13,7 +13,7 @@ import { ChunkWriter } from "./chunks.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import { logError, report, untilAborted } from "./source.ts";
-import { endTurn, lineOf, previewLength, startTurn, type Turn } from "./turn.ts";
+import { endTurn, find, lineOf, previewLength, refuseTakeover, startTurn, type Turn } from "./turn.ts";
 
 /** What `toUIMessageStream` or `createUIMessageStream` returns. */
 export type ChatChunks = ReadableStream<Chunk> | AsyncIterable<Chunk>;
@@ -101,7 +101,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   // The caller may have been written before turns. It expects no rejection, and its server or its own Publisher may be as old.
   if (typeof publisher.listRuns !== "function") return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
   try {
-    if (!parallel && run.controllers?.length && isUnansweredId(String(runId))) {
+    if (!parallel && run.controllers && isUnansweredId(String(runId))) {
       await newestApprovals(publisher, chatId); // an old server rejects this, and never had questions
       throw refusalOf("turn_outdated");
     }
@@ -122,6 +122,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
 }
 
 async function startUnlabelled(publisher: Publisher, chatId: string, options: RunOptions): Promise<Turn> {
+  if (options.attempt !== undefined && options.id !== undefined) refuseTakeover(await find(publisher, chatId, options.id));
   const worker = randomId();
   const run = await publisher.startRun(chatId, { ...options, metadata: { ...options.metadata, format: chatFormat, worker } });
   const isNew = !run.alreadyEnded && run.metadata.worker === worker;

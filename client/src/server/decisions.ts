@@ -36,7 +36,7 @@ const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.str
 
 export const hasClaims = ({ decisions = [], hasStrayApproval = false }: Claims): boolean => decisions.length > 0 || hasStrayApproval;
 
-export const isControlled = ({ controllers }: Claims, { asked }: Records): boolean => Boolean(controllers?.length) || asked?.metadata.controlled === true;
+export const isControlled = ({ controllers }: Claims, { asked }: Records): boolean => Boolean(controllers) || asked?.metadata.controlled === true;
 
 export const currentApprovals = ({ turn, asked }: Records): StoredRun | undefined => (asked && isCurrent(asked, turn) ? asked : undefined);
 

@@ -15,4 +15,6 @@ function canonical(value: unknown): string {
   return hexOf(bits);
 }
 
-export const digestOf = async (value: unknown): Promise<string> => hexOf(await crypto.subtle.digest("SHA-256", utf8(canonical(JSON.parse(JSON.stringify(value ?? null))))));
+export const sha256Of = async (text: string): Promise<string> => hexOf(await crypto.subtle.digest("SHA-256", utf8(text)));
+
+export const digestOf = async (value: unknown): Promise<string> => sha256Of(canonical(JSON.parse(JSON.stringify(value ?? null))));

@@ -1,5 +1,7 @@
 // Fits UTF-16 text into the server's limits, which count bytes of JSON.
 
+import { sha256Of } from "./digest.ts";
+
 /** The server cuts titles and questions further. This only keeps the request within its size limit. */
 export const maxTextBytes = 32_768;
 
@@ -25,3 +27,14 @@ function jsonBytesOf(character: string): number {
 
 /** Cuts a string; returns any other value as it is. */
 export const shortened = (value: unknown, maxBytes: number): unknown => (typeof value === "string" ? prefixWithin(wellFormed(value.slice(0, maxBytes)), maxBytes) : value);
+
+/** What the server keeps of a question, in bytes of UTF-8. */
+const maxQuestionBytes = 4_096;
+
+/** Cuts a question as the server does: its beginning and the digest of all, so that questions with the same beginning stay different. */
+export async function shortenedQuestion(value: unknown): Promise<unknown> {
+  if (typeof value !== "string") return value;
+  const text = wellFormed(value);
+  if (prefixWithin(text, maxTextBytes) === text) return text;
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxQuestionBytes)).read) + (await sha256Of(text));
+}

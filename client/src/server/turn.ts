@@ -115,14 +115,19 @@ export async function endTurn(
   let asked = {};
   if (approvals.length > 0 && error === undefined && !run.signal.aborted) {
     const id = await run.get({ parts: false }).then(() => askApprovals(publisher, run, approvals, options)).catch(onError);
-    if (id === undefined && options.controllers?.length && !options.isAdvisory) error = notStored;
+    if (id === undefined && options.controllers && !options.isAdvisory) error = notStored;
     else asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
   }
   const all = { ...result, ...asked };
   await run.end({ error, result: Object.keys(all).length > 0 ? all : undefined }).catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
 }
 
-async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
+/** A browser chooses the id, and a start with an attempt sets the run's controllers. It must not name a run that holds other questions. */
+export function refuseTakeover(run: StoredRun | undefined): void {
+  if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined)) throw refusalOf("turn_outdated");
+}
+
+export async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
   return publisher.getRun(conversation, id, { parts: false }).catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
 }
 
@@ -150,8 +155,9 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
 }
 
 /** A browser chooses the id, so a restart may have other decisions than the first attempt. They face the same records. */
-async function admitAgain(publisher: Publisher, { conversation, id, state, cancelRequested, exclusive }: StoredRun, options: TurnOptions): Promise<void> {
-  if (exclusive === approvalLabel) throw refusalOf("turn_outdated");
+async function admitAgain(publisher: Publisher, known: StoredRun, options: TurnOptions): Promise<void> {
+  const { conversation, id, state, cancelRequested } = known;
+  refuseTakeover(known);
   if (options.attempt === undefined || state === "completed" || state === "cancelled" || cancelRequested || !hasClaims(options)) return;
   const [turn, asked] = await Promise.all([turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)));
   if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked }))) throw refusalOf("turn_outdated");

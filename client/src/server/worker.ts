@@ -13,7 +13,7 @@ import { fieldsOf, type Metadata } from "../status.ts";
 import { type Api, attemptMillis, questionPath, runPath } from "./api.ts";
 import { millisOf, timeoutOf } from "./durations.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
-import { maxTextBytes, shortened } from "./text.ts";
+import { shortened, shortenedQuestion } from "./text.ts";
 
 export interface AskOptions<Id = Widened> {
   /** Default: a random one. Asking again with the same id and content, also after a resume, gives the same question. */
@@ -103,9 +103,9 @@ export class Worker {
   async openQuestion(text: string, asking: AskOptions): Promise<Question> {
     const { id: given = randomId(), options, metadata } = asking;
     const id = checkId("question", given);
-    const body = { text: shortened(text, maxTextBytes), options, timeout: timeoutOf(asking), metadata, ...this.#fence };
+    const body = { options, timeout: timeoutOf(asking), metadata, ...this.#fence };
     await this.outbox.flush();
-    const run = await this.#write(() => this.#api.call("PUT", questionPath(this.#path, id), { body, signal: this.aborted.signal }));
+    const run = await this.#write(async () => this.#api.call("PUT", questionPath(this.#path, id), { body: { text: await shortenedQuestion(text), ...body }, signal: this.aborted.signal }));
     this.#update(run);
     throwIfAborted(this.aborted.signal);
     return readQuestion(fieldsOf(run.questions)[id], id);

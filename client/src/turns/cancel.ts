@@ -30,6 +30,7 @@ export function cancelOnceStarted(client: Client, conversation: string, id: stri
   const timer = setTimeout(() => watch.abort(), lateStartMillis);
   const { closed } = runsOf(client, conversation).follow(id, {
     signal: watch.signal,
+    waitForAccess: true,
     onChange({ run }) {
       if (run === undefined) return;
       watch.abort();

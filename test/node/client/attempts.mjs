@@ -179,6 +179,8 @@ describe("attempts", { concurrency: true }, () => {
     const run = await start({ id: 42, title: long, timeout: "7d" });
     for (const text of ["", null, "Hi \ud83d", undefined, "\ude00"]) await write(run, text);
     const question = await run.askWithoutWaiting(long);
+    await run.askWithoutWaiting(long, { id: question.id });
+    await assert.rejects(run.askWithoutWaiting(`${long}production`, { id: question.id }), /has another question/);
     assert.equal(await run.end({ error: new Error(long) }), "failed");
     const { id, title, error, parts } = await publisher.getRun(c, 42);
     assert.deepEqual([id, parts], ["42", { answer: "Hi 😀" }]);

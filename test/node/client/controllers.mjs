@@ -164,3 +164,23 @@ test("a refused decision is not claimed again by the next message", MAY_HANG, as
   await bob.chat.sendMessage({ text: "next" });
   assert.deepEqual([lineOf(sent.messages[1]), lineOf(bob.chat.lastMessage), room.refunds], ["refund.[refund output-error]", "next.", 0]);
 });
+
+test("an empty list of controllers lets nobody approve", MAY_HANG, async (t) => {
+  const room = await Room.create(t);
+  room.run = { controllers: [] };
+  const bob = await room.plain("bob");
+  await bob.chat.sendMessage({ text: "refund" });
+  await isRefused(room, { messages: approving(plain(bob.chat.messages)) });
+});
+
+test("a request that names a waiting job does not become its controller", MAY_HANG, async (t) => {
+  const room = await Room.create(t);
+  const job = await room.publisher.startRun(room.id, { id: "deploy", controllers: [room.user("alice")] });
+  await job.askWithoutWaiting("Deploy?", { id: "q" });
+  await job.release();
+  for (const messages of [[], undefined]) {
+    const request = { chatId: room.id, runId: "deploy", messages, attempt: 1, controllers: [room.user("bob")] };
+    await assert.rejects(streamChat(room.publisher, request, () => assert.fail("it was answered")), isTurnRefusal);
+  }
+  await assert.rejects((await room.plain("bob")).runs.answer("deploy", "q", "yes"), /not yours/);
+});

@@ -79,6 +79,8 @@ async def _admit_again(session: Session, request: TurnRequest, known: StoredRun)
     """A browser chooses the id, so a restart may have other decisions than the first attempt."""
     if known.id.startswith("approval-") and "turn" in known.metadata:
         raise _refusal(False)
+    if known.state == "waiting" and "format" not in known.metadata:  # a start could change who may answer that job
+        raise _refusal(False)
     is_final = known.state in ("completed", "cancelled") or known.cancel_requested
     if request.attempt is None or is_final or not request.has_claims:
         return

@@ -61,11 +61,11 @@ async def withdraw(session: Session, conversation: str) -> None:
 async def ask(turn: Worker, approvals: list[Approval], controllers: list[str] | None) -> str:
     """Asks the questions, and returns the id of their run."""
     await withdraw(turn.session, turn.run.conversation)
-    metadata = given(turn=turn.run.id, attempt=turn.run.attempt, controlled=bool(controllers) or None)
+    metadata = given(turn=turn.run.id, attempt=turn.run.attempt, controlled=controllers is not None or None)
     listing = metadata | {"approvals": [approval.id for approval in approvals]}
     if len(encode_exactly(listing)) <= _MAX_METADATA_BYTES:
         metadata = listing
-    if controllers:
+    if controllers is not None:
         approvals = [_with_digests(approval, controllers) for approval in approvals]
     return await _ask(await _start_holder(turn.session, turn.run, controllers, metadata), approvals, turn)
 

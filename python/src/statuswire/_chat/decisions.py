@@ -54,7 +54,7 @@ def same(a: Any, b: Any) -> bool:
 
 
 def is_controlled(claims: Claims, records: Records) -> bool:
-    return bool(claims.controllers or (records.asked and records.asked.metadata.get("controlled")))
+    return claims.controllers is not None or bool(records.asked and records.asked.metadata.get("controlled"))
 
 
 def are_valid(claims: Claims, records: Records) -> bool:

@@ -59,7 +59,7 @@ class Answer(ABC):
         try:
             self.result["approval_run"] = await approvals.ask(self.worker, pending, self._controllers)
         except StatuswireError as error:
-            if self._controllers:  # without the questions, nobody could approve
+            if self._controllers is not None:  # without the questions, nobody could approve
                 raise
             log.warning("could not store the approvals of the turn %r: %s", self.worker.run.id, error)
 
