@@ -51,7 +51,7 @@ class Recording implements Publisher {
   }
 }
 
-const publishers: (typeof service)[] = [double, new Recording()];
+const publishers: (typeof service)[] = [double, new Recording(), { ...service, startRun: new Recording().startRun }];
 for (const publisher of publishers) {
   const { finished } = await streamChat(publisher, { chatId: "c1", controllers: ["alice"], onError: (error) => String(ends.push(error)) }, answer);
   await finished;
