@@ -303,7 +303,8 @@ paths:
       summary: Start a run
       description: |
         A higher `attempt` restarts a run that is open, `failed` or `timed_out`, unless a user has
-        cancelled it. Otherwise an existing run is returned unchanged.
+        cancelled it. The start that claims an attempt applies its settings. Any other can only
+        restrict `controllers`.
       tags: [runs]
       security: [{keyToken: []}]
       x-roles: [service]
