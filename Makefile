@@ -288,15 +288,15 @@ test-console: build node-deps chromium ## check every view of the console in lig
 	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags $(E2E_TAG) -count=1 -run '^TestConsoleInChromium' ./test
 
 .PHONY: bench
-bench: ## compare with Centrifugo, bare JetStream and release db59649 (about 30 minutes)
+bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
 BENCH_RELEASE = $(TOOLS)/statuswire-db59649
 OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-overload
-bench-overload: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure delivered against offered rate, and plot it in bin/overload.svg (about 9 minutes)
-	$(OVERLOAD) -before $(BENCH_RELEASE) -svg bin/overload.svg
+bench-overload: build $(TOOLS)/centrifugo $(TOOLS)/statuswire-59c6670 ## measure delivered against offered rate, and plot it in bin/overload.svg (about 9 minutes)
+	$(OVERLOAD) -before $(TOOLS)/statuswire-59c6670 -svg bin/overload.svg
 	$(OVERLOAD) -servers statuswire -rates 50000 -window 4000
 	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
 
