@@ -95,7 +95,8 @@ func TestReusedIDWithDifferentContentConflicts(t *testing.T) {
 		{`"id":"1","append":"b","text":"é"`, 409},
 		{`"id":"2","text":"Called","metadata":{"a":1,"b":2}`, 200},
 		{`"id":"2","text":"Called","metadata":{"b":2,"a":1}`, 200},
-		{`"id":"2","text":"Called","metadata":{"a":3}`, 409},
+		{`"id":"2","text":"Called","metadata":{"a":3}`, 200},
+		{`"id":"2","text":"Failed","metadata":{"a":3}`, 409},
 		{`"id":"2","append":"a","text":"Called"`, 409},
 	} {
 		p.wantPostCode(t, tt.code, `{"category":"tool","run":"r",`+tt.fields+`}`)
