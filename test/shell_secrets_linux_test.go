@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,7 +24,9 @@ func TestShellExecHidesCredentials(t *testing.T) {
 
 	// The nested publish makes exec read and flush the first half.
 	job := r.start(t, `$EXEC --id split -- bash -c 'printf files; read; printf " ${SERVICE:0:30}"; statuswire publish c1 info half; echo ${SERVICE:30}'`)
-	awaitPrinted(t, &r.start(t, `exec statuswire tail c1`).out, "[split/output] files")
+	testkit.Eventually(t, "the last letter, which could begin a token, is published", func() bool {
+		return r.awaitRun(t, "split", status.RunRunning).Parts["output"] == "files"
+	})
 	job.send(t, "\n")
 	job.want(t, 0, "files "+token+"\n", "")
 	r.wantOutput(t, "split", status.RunCompleted, "files [hidden]\n")
