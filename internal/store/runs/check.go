@@ -33,8 +33,19 @@ func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status
 
 // UsesAttempts reports whether the run exists and was started with an attempt.
 func (s *Service) UsesAttempts(ctx context.Context, c status.ConversationID, run string) (bool, *status.Error) {
+	if o := s.owner.Load(); o != nil && o.hasAttempt(c, run) {
+		return true, nil
+	}
 	rec, _, statusErr := s.readRecord(ctx, c, run)
 	return rec.Attempt != 0, statusErr
+}
+
+// hasAttempt reports whether the term is running, and has the run in memory with an attempt.
+func (o *owner) hasAttempt(c status.ConversationID, run string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	e := o.lookup(c, run)
+	return o.ctx.Err() == nil && e != nil && e.state != "" && e.run != nil && e.run.rec.Attempt != 0
 }
 
 // readRecord reads a run's record from storage, on any node.

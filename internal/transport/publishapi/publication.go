@@ -42,8 +42,7 @@ type publication struct {
 	epoch        string
 	generation   string // of the conversation, when the request began
 
-	lookedUp   string // the last run that was passed to Options.UsesAttempts
-	ownAttempt bool   // that run has no attempts
+	ownAttempt map[string]bool // by run: Options.UsesAttempts has returned false
 	lookupErr  *status.Error
 
 	statusesRead int         // statuses read so far

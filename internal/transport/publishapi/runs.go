@@ -37,15 +37,26 @@ func (p *publication) laterAttempt(fields status.RunFields) string {
 	if raw := fields.Raw("attempt"); fields.Run == "" || raw == nil || attempt.UnmarshalJSON(raw) != nil || attempt < 2 {
 		return ""
 	}
-	if uses := p.api.opts.UsesAttempts; uses != nil && p.lookupErr == nil && fields.Run != p.lookedUp {
-		var fenced bool
-		fenced, p.lookupErr = uses(p.ctx, p.conversation, fields.Run)
-		p.lookedUp, p.ownAttempt = strings.Clone(fields.Run), !fenced
-	}
-	if p.ownAttempt {
+	if p.hasOwnAttempt(fields.Run) {
 		return ""
 	}
 	return "#" + strconv.Itoa(int(attempt))
+}
+
+// maxRememberedRuns bounds publication.ownAttempt, because a stream can name any number of runs.
+const maxRememberedRuns = 1024
+
+func (p *publication) hasOwnAttempt(run string) bool {
+	own, known := p.ownAttempt[run]
+	if known || p.api.opts.UsesAttempts == nil || p.lookupErr != nil {
+		return own
+	}
+	if p.ownAttempt == nil || len(p.ownAttempt) >= maxRememberedRuns {
+		p.ownAttempt = map[string]bool{}
+	}
+	uses, err := p.api.opts.UsesAttempts(p.ctx, p.conversation, run)
+	p.ownAttempt[strings.Clone(run)], p.lookupErr = !uses, err
+	return !uses
 }
 
 // setRunHeaders adds the run headers to a validated status that names a run.
