@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/mesh"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/buildinfo"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -27,7 +28,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	self := peers.Node{Name: a.engine.Node(), Version: serviceVersion(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.sharedSettings()}
+	self := peers.Node{Name: a.engine.Node(), Version: buildinfo.Read().WithCommit(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.sharedSettings()}
 	self.Route = a.engine.RouteAddress()
 	if a.peers, err = peers.New(nc, self, peers.Options{Connected: a.engine.Linked, Logger: a.log}); err != nil {
 		return err

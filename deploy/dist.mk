@@ -1,7 +1,7 @@
 # Release files and deployment checks. Included by the Makefile.
 
-# The version of the release files: the tag of this commit, or else a pre-release that sorts by commit time.
-VERSION ?= $(or $(patsubst v%,%,$(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null)),0.0.0-$(shell TZ=UTC git log -1 --format=%cd.g%h --date=format-local:%Y%m%d%H%M%S))
+# The version of the release files.
+VERSION ?= $(shell cat internal/platform/buildinfo/VERSION)
 
 DEPLOY_TOOLS    := $(CURDIR)/.tools/deploy
 DIST_TOOLS      := $(CURDIR)/.tools/dist

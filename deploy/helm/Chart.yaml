@@ -2,7 +2,7 @@ apiVersion: v2
 name: statuswire
 description: Live status updates from backend services to browsers
 type: application
-# `make dist` sets both versions.
-version: 0.0.0
-appVersion: dev
+# Both versions are copied from internal/platform/buildinfo/VERSION.
+version: 0.5.0
+appVersion: 0.5.0
 home: https://github.com/statuswire/statuswire

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
-	"runtime/debug"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
+	"github.com/statuswire/statuswire/internal/platform/buildinfo"
 )
 
 // Options configures Metrics. A zero field selects the default.
@@ -81,21 +81,13 @@ func (m *Metrics) Handler() http.Handler {
 }
 
 func buildInfo(opts Options) prometheus.Collector {
-	version, revision := opts.Version, opts.Revision
-	if info, ok := debug.ReadBuildInfo(); ok {
-		version = cmp.Or(version, info.Main.Version)
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				revision = cmp.Or(revision, s.Value)
-			}
-		}
-	}
+	build := buildinfo.Read()
 	g := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "statuswire_build_info",
 		Help: "Always 1; the labels identify the build.",
 		ConstLabels: prometheus.Labels{
-			"version":   cmp.Or(version, "unknown"),
-			"revision":  cmp.Or(revision, "unknown"),
+			"version":   cmp.Or(opts.Version, build.Version),
+			"revision":  cmp.Or(opts.Revision, build.Commit, "unknown"),
 			"goversion": runtime.Version(),
 		},
 	})

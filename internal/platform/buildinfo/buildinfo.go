@@ -1,15 +1,21 @@
-// Package buildinfo reports the version and commit of the running program. They come from the
-// linker (make build, release builds), or else from what the go command recorded.
+// Package buildinfo reports the version and commit of the running program. The version comes from
+// the file VERSION, and the commit from what the go command recorded. The linker can set both.
 package buildinfo
 
 import (
 	"cmp"
+	_ "embed"
 	"runtime/debug"
 	"strings"
 
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/semver"
 )
+
+// sourceVersion is the version of this release or, between releases, of the next one.
+//
+//go:embed VERSION
+var sourceVersion string
 
 // Set with -ldflags "-X". The suffix -dirty on commit means uncommitted changes.
 var version, commit string
@@ -19,7 +25,7 @@ const archiveCommit = "$Format:%H$"
 
 // Info describes a build.
 type Info struct {
-	Version  string `json:"version"` // "v1.2.3", a pseudo-version, or "(devel)"
+	Version  string `json:"version"` // such as "v1.2.3"
 	Commit   string `json:"commit"`  // "" if unknown
 	Modified bool   `json:"modified"`
 }
@@ -38,6 +44,7 @@ func resolve(version, commit, archived string, recorded *debug.BuildInfo) Info {
 	for _, s := range recorded.Settings {
 		settings[s.Key] = s.Value
 	}
+	version = cmp.Or(version, strings.TrimSpace(sourceVersion))
 	if semver.IsValid("v" + version) {
 		version = "v" + version
 	}
@@ -47,7 +54,7 @@ func resolve(version, commit, archived string, recorded *debug.BuildInfo) Info {
 	commit, dirty := strings.CutSuffix(commit, "-dirty")
 	installed, _ := module.PseudoVersionRev(recorded.Main.Version) // go install records no other commit
 	return Info{
-		Version:  cmp.Or(version, recorded.Main.Version, "(devel)"),
+		Version:  version,
 		Commit:   cmp.Or(commit, archived, settings["vcs.revision"], installed),
 		Modified: dirty || settings["vcs.modified"] == "true",
 	}
@@ -59,4 +66,14 @@ func (i Info) Semantic() string {
 		return ""
 	}
 	return strings.TrimPrefix(i.Version, "v")
+}
+
+// WithCommit returns Semantic with the commit as build metadata, "1.2.3+0123456789ab". It
+// distinguishes the builds between two releases, which share a version.
+func (i Info) WithCommit() string {
+	v := i.Semantic()
+	if v == "" || i.Commit == "" || strings.Contains(v, "+") {
+		return v
+	}
+	return v + "+" + i.Commit[:min(len(i.Commit), 12)]
 }
