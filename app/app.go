@@ -352,6 +352,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if err := a.startRuns(ctx, nc); err != nil {
 		return err
 	}
+	//lint:ignore SA1019 deprecated only for other modules
 	opts.Runs, opts.Hold, opts.OnRejected = a.runs, a.keyGuard.Hold, a.recordRejection
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
@@ -373,9 +374,12 @@ func (a *App) startAdmin(ctx context.Context) error {
 		return err
 	}
 	service, err := admin.New(nc, a.directory, admin.Options{
+		//lint:ignore SA1019 deprecated only for other modules
 		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
+		//lint:ignore SA1019 deprecated only for other modules
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
-		Fleet:         a.startFleet(),
+		//lint:ignore SA1019 deprecated only for other modules
+		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.broadcaster.Local(), Audit: a.audit,
 		Members:       clusteradmin.NewRemover(a.peers, a.engine),
 		SyncPurges:    a.syncPurges,
 		DeleteRuns:    a.runs.Delete,
@@ -383,9 +387,6 @@ func (a *App) startAdmin(ctx context.Context) error {
 		PurgeLimit:    a.purgeLimit,
 		ReadRuns:      a.readRuns,
 		EndRun:        a.endRun,
-		Presence:      a.presence.List,
-		Statuses:      a.broadcaster.Local(),
-		Audit:         a.audit,
 		Version:       serviceVersion(),
 		Logger:        loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})

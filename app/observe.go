@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/app/figures"
+	"github.com/statuswire/statuswire/app/figures" //lint:ignore SA1019 deprecated only for other modules
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/presence"

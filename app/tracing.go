@@ -24,6 +24,7 @@ func (a *App) startTracing(ctx context.Context) error {
 		a.log.Warn("tracing is off: the exporter failed to start", "error", err)
 		return nil
 	}
+	//lint:ignore SA1019 deprecated only for other modules
 	a.tracing, a.opts.Broadcaster.Tracer = tracer, tracer
 	a.steps.add("export the remaining spans", tracer.Stop)
 	return nil

@@ -12,6 +12,8 @@ import (
 
 // Main calls run with the command-line arguments and a context that SIGINT and SIGTERM cancel.
 // It then exits as Exit does.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Main(name string, run func(ctx context.Context, args []string) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -20,6 +22,8 @@ func Main(name string, run func(ctx context.Context, args []string) error) {
 
 // Exit prints err with the command's name and exits with status 1. If err is nil or
 // flag.ErrHelp, it exits with status 0.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Exit(name string, err error) {
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, name+":", err)

@@ -9,6 +9,8 @@ import (
 )
 
 // Server names, for Options.Servers and in reports.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 const (
 	Floor           = "floor" // the baseline: only write(2) of the same bytes
 	RawNATS         = "nats"
@@ -24,6 +26,8 @@ const (
 )
 
 // Row is a workload.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Row struct {
 	Name        string
 	Sockets     int
@@ -33,6 +37,8 @@ type Row struct {
 }
 
 // Rows returns the delivery workloads shown in docs/reference/benchmarks.md.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Rows() []Row {
 	return []Row{
 		{Name: "fanout", Sockets: 1000, Subjects: 1, Rate: 50},
@@ -64,6 +70,8 @@ func (r Row) Validate() error {
 }
 
 // Options configure Run, RunPublish and RunTracing.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Options struct {
 	// Row is the workload.
 	Row Row
@@ -98,6 +106,8 @@ type Options struct {
 
 // DefaultLatency returns the options of the latency benchmark in docs/reference/benchmarks.md.
 // Each subject has one socket, and the rate is too low for messages to be batched.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultLatency() Options {
 	return Options{
 		Row:      Row{Name: "latency", Sockets: 1000, Subjects: 1000, Rate: 1000},

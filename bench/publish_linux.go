@@ -15,6 +15,8 @@ import (
 
 // RunPublish measures each server's CPU time per published status, without subscribers, and
 // reports it as Measurement.PerDelivery.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunPublish(ctx context.Context, opts Options) (report Report, err error) {
 	e, err := newEnv(func() error { return opts.validate(Statuswire, Before, Centrifugo, HTTP, NDJSON) }, opts.Log)
 	if err != nil {

@@ -22,6 +22,8 @@ const inProcessWait = 20 * time.Millisecond
 
 // Local returns the entry point for Statuswire's own transports, such as the HTTP API. It
 // works between Start and Stop.
+//
+// Deprecated: Only for package app. Use a Publisher.
 func (b *Broadcaster) Local() ingest.Sink { return localSink{b} }
 
 type localSink struct{ b *Broadcaster }

@@ -39,6 +39,8 @@ type Options struct {
 	OnBacklog func()
 	// OnRejected is called for each NATS status or run request that is rejected or dropped. It must
 	// not block. Default: nothing.
+	//
+	// Deprecated: Only package app can set it, because it needs internal types.
 	OnRejected func(ingest.Rejection)
 	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
 	// called for every status and must not block. Default: always nil.
@@ -50,6 +52,8 @@ type Options struct {
 	// Runs handles run requests and statuses. Default: runs are disabled.
 	Runs Runs
 	// Tracer records the validation and storage of sampled statuses. Default: no tracing.
+	//
+	// Deprecated: Only package app can set it, because it needs internal types.
 	Tracer span.Tracer
 	// Logger receives failures, and rejections that could not be sent to the publisher. Payloads
 	// are never logged. Default: discard.

@@ -2,6 +2,8 @@
 
 package test
 
+//lint:file-ignore SA1019 package bench is deprecated only for other modules
+
 import (
 	"context"
 	"strings"

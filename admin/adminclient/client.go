@@ -26,6 +26,8 @@ func New(nc *nats.Conn, name string) *Client {
 }
 
 // NewRemote returns a client that uses the admin HTTP API, for the statuswire command.
+//
+// Deprecated: Other programs cannot create its argument. Use New.
 func NewRemote(remote *adminrpc.Remote) *Client { return &Client{adminrpc.Caller{Remote: remote}} }
 
 // Create creates a conversation.

@@ -1,5 +1,7 @@
 // Package figures converts each component's statistics to the types of package metrics,
 // so that metrics need not import the components. Package app calls it.
+//
+// Deprecated: Only for package app. Read the metrics from /metrics.
 package figures
 
 import (

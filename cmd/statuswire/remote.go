@@ -44,6 +44,7 @@ func (a adminFlags) dialRemote() (*caller, error) {
 	var refusal *status.Error
 	switch {
 	case err == nil:
+		//lint:ignore SA1019 deprecated only for other modules
 		return &caller{remote: remote, client: adminclient.NewRemote(remote), key: name}, nil
 	case errors.Is(err, status.ErrNotGranted):
 		return nil, fmt.Errorf("%w: %s (%w)", errNotAllowed, name, err)

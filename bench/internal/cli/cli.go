@@ -2,6 +2,8 @@
 // options of one benchmark in package bench, runs it and prints the report.
 package cli
 
+//lint:file-ignore SA1019 package bench is deprecated only for other modules
+
 import (
 	"context"
 	"flag"

@@ -1,5 +1,7 @@
 package cli
 
+//lint:file-ignore SA1019 package bench is deprecated only for other modules
+
 import (
 	"cmp"
 	"context"
