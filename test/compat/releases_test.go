@@ -26,7 +26,7 @@ var releases = []*release{
 
 // release is a released commit.
 type release struct {
-	Name   string // short hash, as used in the docs
+	Name   string // names its fixtures; CHANGELOG.md maps the hashes to numbers
 	Commit string // the full hash
 	Format int    // the data format that it writes
 }

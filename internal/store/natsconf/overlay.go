@@ -39,10 +39,10 @@ var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
-	{release: "59c6670", tree: parseOnce(released59C6670)},
-	{release: "db59649", tree: parseOnce(releasedDB59649)},
-	{release: "3b1b47a", tree: parseOnce(released3B1B47A)},
-	{release: "eef58af", tree: parseOnce(releasedEEF58AF), upgrade: (*upgrader).fromEEF58AF},
+	{release: "0.4", tree: parseOnce(released59C6670)},
+	{release: "0.3", tree: parseOnce(releasedDB59649)},
+	{release: "0.2", tree: parseOnce(released3B1B47A)},
+	{release: "0.1", tree: parseOnce(releasedEEF58AF), upgrade: (*upgrader).fromEEF58AF},
 }
 
 // parseOnce reads an embedded file on first use. The tree is shared and must not be changed.

@@ -33,6 +33,7 @@ accounts {
 }
 
 func TestCopiedReleaseFileKeepsOnlyOperatorChanges(t *testing.T) {
+	numbers := map[string]string{"eef58af": "0.1", "3b1b47a": "0.2"}
 	for release, edits := range map[string][]string{
 		"eef58af": {`publish: { allow: ["submit.*.*"] }`, `publish: { allow: ["submit.*.engine"] }`, `"admin.>", "edge`, `"admin.why", "$JS.API.STREAM.PURGE.STATUS", "edge`},
 		"3b1b47a": {`allow: ["submit.*.*.*"]`, `allow: ["submit.*.*.engine"]`, `"admin.key.*.operator", "admin.why.operator"`, `"admin.why.operator", "$JS.API.STREAM.PURGE.STATUS"`},
@@ -50,7 +51,7 @@ func TestCopiedReleaseFileKeepsOnlyOperatorChanges(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "release="+release) || c.Server.MaxPending != 4<<20 {
+			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "release="+numbers[release]) || c.Server.MaxPending != 4<<20 {
 				t.Errorf("max_pending %d, warnings:\n%s", c.Server.MaxPending, &log)
 			}
 			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"submit.*.*.engine"}) || len(p.Sub.Deny) != 2 {
