@@ -1,0 +1,40 @@
+package docs_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+//test:tier check
+func TestInstallCommandWorksInClone(t *testing.T) {
+	t.Parallel()
+	texts, installLine := manual(t), regexp.MustCompile(`(?m)^go install .*$`)
+	command := installLine.FindString(texts["README.md"])
+	if other := installLine.FindString(texts["docs/how-to/install.md"]); command == "" || other != command {
+		t.Fatalf("README.md installs with %q, and install.md with %q", command, other)
+	}
+	if strings.Contains(command, "@") {
+		t.Fatalf("%q needs a published module", command)
+	}
+	bin := t.TempDir()
+	install := exec.Command("go", strings.Fields(command)[1:]...)
+	install.Dir = ".."
+	install.Env = append(install.Environ(), "GOBIN="+bin)
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+
+	version, err := os.ReadFile("../internal/platform/buildinfo/VERSION")
+	testkit.Must(t, err)
+	out, err := exec.Command(filepath.Join(bin, "statuswire"), "--version").Output()
+	testkit.Must(t, err)
+	if want := "statuswire v" + strings.TrimSpace(string(version)) + " (commit "; !strings.HasPrefix(string(out), want) {
+		t.Errorf("got %q, want the prefix %q", out, want)
+	}
+}
