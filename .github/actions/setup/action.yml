@@ -1,0 +1,21 @@
+name: Set up
+description: Installs Go, Node.js and micromamba in a Debian container. make installs the rest.
+runs:
+  using: composite
+  steps:
+    # The workspace belongs to the runner's user, and the container runs as root.
+    - run: git config --system --add safe.directory '*'
+      shell: bash
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.26"
+        check-latest: true
+        cache: false
+    - uses: actions/setup-node@v6
+      with:
+        node-version: "20" # the oldest supported
+        package-manager-cache: false
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        micromamba-binary-path: /usr/local/bin/micromamba
+        init-shell: none

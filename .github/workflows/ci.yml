@@ -1,0 +1,48 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      # make installs Debian's packages. Ubuntu has Chromium only as a snap.
+      image: buildpack-deps:bookworm
+      # The full-disk tests mount in a user namespace, which Docker and Ubuntu's AppArmor deny
+      # without --privileged. --init reaps the processes that tests kill.
+      options: --privileged --init --shm-size=2g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # earlier releases are built from the history
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - id: go
+        run: echo "version=$(go env GOVERSION)" >>"$GITHUB_OUTPUT"
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/go/pkg/mod
+            ~/.cache/go-build
+            ~/.cache/staticcheck
+            ~/.cache/statuswire
+            ~/.npm
+          key: ci-${{ steps.go.outputs.version }}-${{ hashFiles('go.sum', '*/package-lock.json', '*/*/package-lock.json') }}
+      - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: bin/logs
