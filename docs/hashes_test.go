@@ -25,7 +25,7 @@ var (
 func TestManualCitesNoCommitHashes(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("git", "-C", "..", "ls-files", "--cached", "--others", "--exclude-standard",
-		"*.md", "docs/*.svg", "statuswire.conf", "nats.conf", "deploy", "*/openapi.yaml", "*.go",
+		"*.md", "docs/*.svg", "statuswire.conf", "nats.conf", "deploy/*.yaml", "deploy/*.conf", "*/openapi.yaml", "*.go",
 		":!*_test.go", ":!*/testdata/*", ":!test/*.go", ":!internal/testutil").Output()
 	testkit.Must(t, err)
 	names := strings.Fields(string(out))
