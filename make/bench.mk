@@ -1,0 +1,98 @@
+# Benchmarks. Included by the Makefile.
+
+.PHONY: bench
+bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
+	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
+
+BENCH_RELEASE = $(TOOLS)/statuswire-db59649
+OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-overload
+bench-overload: build $(TOOLS)/centrifugo $(TOOLS)/statuswire-59c6670 ## measure delivered against offered rate, and plot it in bin/overload.svg (about 9 minutes)
+	$(OVERLOAD) -before $(TOOLS)/statuswire-59c6670 -svg bin/overload.svg
+	$(OVERLOAD) -servers statuswire -rates 50000 -window 4000
+	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
+
+.PHONY: bench-tokens
+bench-tokens: build client/dist/mod.js $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare CPU per token, with and without merging (about 2 minutes)
+	go run ./bench/cmd tokens -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE) -npm client/dist/server.js
+
+.PHONY: bench-run-recovery
+bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover with many runs, and readers of a long run (about 6 minutes)
+	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
+
+COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
+PRIVATE = $(COMPARE) -publishers 4 -servers jetstream,centrifugo,statuswire
+
+.PHONY: bench-private
+bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with bare JetStream and Centrifugo, at three rates (about 4 minutes)
+	$(PRIVATE) -rate 20000 -redis redis-server
+	$(PRIVATE) -rate 8000
+	$(PRIVATE) -rate 1000
+
+.PHONY: bench-broadcast
+bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subject for all sockets with Centrifugo (about 2 minutes)
+	$(COMPARE) -subjects 1 -sockets 500 -rate 300 -before $(BENCH_RELEASE)
+	$(COMPARE) -subjects 1 -sockets 1000 -rate 50 -before $(BENCH_RELEASE)
+
+.PHONY: bench-store
+bench-store: build ## measure joins, history and memory with 10,000 and 100,000 conversations (about 2 minutes)
+	go run ./bench/cmd store -statuswire $(BIN)
+
+.PHONY: bench-deliver
+bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
+	go run ./bench/cmd deliver -statuswire $(BIN)
+
+.PHONY: bench-allocs
+bench-allocs: ## count allocations per status from publisher to socket (about 30 seconds)
+	go run ./bench/cmd allocs
+
+.PHONY: bench-phoenix
+bench-phoenix: build ## compare CPU per delivery of the Phoenix and NATS transports (about 1 minute)
+	go run ./bench/cmd deliver -statuswire $(BIN) -row fanout -servers statuswire,phoenix -rounds 4 -duration 5s
+
+.PHONY: bench-compression
+bench-compression: build ## compare CPU per delivery of 2 kB statuses with and without compression (about 1 minute)
+	go run ./bench/cmd deliver -statuswire $(BIN) -row fanout -bytes 2000 -servers statuswire,compressed -rounds 4 -duration 5s
+
+.PHONY: bench-feed
+bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
+	go run ./bench/cmd feed -statuswire $(BIN)
+
+.PHONY: bench-console
+bench-console: build $(STAMP)/test-page chromium ## time the admin lists and the console's views with 100,000 conversations, 2,000 sessions and 10,000 open runs (about 3 minutes)
+	go run ./bench/cmd console -statuswire $(BIN) -runs 10000 -browser test/page/chromium.mjs
+
+.PHONY: bench-publish
+bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
+	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-runs
+bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 2 minutes)
+	go run ./bench/cmd runs -statuswire $(BIN) -before "$(BEFORE)"
+
+.PHONY: bench-tracing
+bench-tracing: build ## compare CPU per status at 1 % sampling, with tracing off, and with the optional binary BEFORE=path (about 80 seconds)
+	go run ./bench/cmd tracing -statuswire $(BIN) -before "$(BEFORE)"
+
+.PHONY: bench-baseline
+bench-baseline: build ## compare delivery and idle memory with the binary BEFORE=path (about 4 minutes)
+	@test -n "$(BEFORE)" || { echo "set BEFORE to the path of an older statuswire binary" >&2; exit 2; }
+	go run ./bench/cmd deliver -statuswire $(BIN) -before "$(BEFORE)" -row fanout -servers statuswire
+	go run ./bench/cmd idle -statuswire $(BIN) -before "$(BEFORE)" -row one -only statuswire -after 1s -hold 25s
+
+.PHONY: bench-reconnect
+bench-reconnect: build $(TOOLS)/centrifugo ## compare 2,000 simultaneous reconnects with Centrifugo (about 3 minutes)
+	go run ./bench/cmd reconnect -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-idle
+bench-idle: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare memory and CPU of 2,000 and 20,000 idle connections with Centrifugo (about 6 minutes)
+	go run ./bench/cmd idle -rounds 1 -before $(BENCH_RELEASE) -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-latency
+bench-latency: build $(TOOLS)/centrifugo ## compare single-message latency with Centrifugo (about 2 minutes)
+	go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+
+.PHONY: bench-cluster
+bench-cluster: build ## compare deliveries and acknowledgements on three nodes and on one (about 2 minutes)
+	go run ./bench/cmd cluster -statuswire $(BIN)

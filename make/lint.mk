@@ -1,0 +1,29 @@
+# Linters and type checkers. Included by the Makefile.
+
+# Platforms that lint-systems checks in addition to this one; see docs/reference/platforms.md.
+SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
+
+.PHONY: lint-js
+lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client $(STAMP)/assistant-client ## run oxlint and the TypeScript compiler
+	test/lint/run.sh
+	cd web && npm run --silent check
+	cd console && npm run --silent check
+	cd client && npm run --silent check
+	cd examples/assistant && npm run --silent check
+
+.PHONY: lint-go
+lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck
+	@out=$$(gofmt -l $(GO_SOURCE) </dev/null) && test -z "$$out" || { echo "not formatted, run gofmt -w on:"; echo "$$out"; exit 1; }
+	$(LESS_GC) go vet -tags $(ALL_TAGS) ./...
+	$(LESS_GC) $(TOOLS)/staticcheck -tags $(ALL_TAGS) ./...
+
+.PHONY: lint-systems
+lint-systems: ## run go vet for the other platforms
+	$(LESS_GC) go run ./test/systems $(SYSTEMS)
+
+.PHONY: check-page
+check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is stale
+	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && for site in console web; do \
+		(cd $$site && NODE_ENV=production node_modules/.bin/vite build --logLevel error --outDir "$$fresh/$$site") || exit 1; \
+		diff -rq $$site/dist "$$fresh/$$site" || { echo "$$site/dist is stale: run make page and commit the result"; exit 1; }; \
+	done
