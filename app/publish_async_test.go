@@ -37,6 +37,7 @@ func publishDeltas(t *testing.T, s runsServer, c string, n int) (rejected int) {
 	return rejected
 }
 
+//test:tier check
 func TestAsynchronousPublishersAreSlowedDown(t *testing.T) { // not parallel: it saturates the machine
 	s := startRunsServer(t, app.Options{})
 	const deltas = 30_000

@@ -1,7 +1,9 @@
-// This test sends 250,000 messages, too many for the race detector. `make test` runs this
+// This test sends 250,000 messages, too many for the race detector. `make check` runs this
 // package without it.
 
 //go:build !race
+
+//test:tier check
 
 package app_test
 

@@ -1,5 +1,8 @@
 //go:build e2e
 
+//test:tier release
+//test:group stress
+
 package app_test
 
 import (
@@ -7,7 +10,7 @@ import (
 	"time"
 )
 
-// These tests measure real time, so the build tag keeps them out of the unit tests.
+// These tests measure real time, so the build tag keeps them out of `go test ./...`.
 
 // The margin is small enough to fail if slow headers are caught only by the body deadline.
 func TestStressSlowConnectionsAreClosedOnTime(t *testing.T) {

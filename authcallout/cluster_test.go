@@ -1,3 +1,5 @@
+//test:tier check
+
 package authcallout_test
 
 import (
@@ -19,9 +21,6 @@ import (
 // startCluster starts a three-server cluster.
 func startCluster(t *testing.T) []*fixture {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts three servers")
-	}
 	options := enginetest.Cluster(t, 0)
 	for i := range options {
 		options[i].Config = []byte(withLongAuthTimeout(string(options[i].Config)))

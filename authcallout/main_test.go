@@ -1,3 +1,5 @@
+//test:race
+
 package authcallout_test
 
 import (

@@ -1,3 +1,6 @@
+//test:tier release
+//test:group bench
+
 package bench
 
 import (

@@ -1,3 +1,5 @@
+//test:race
+
 package edge_test
 
 import (

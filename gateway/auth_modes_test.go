@@ -419,6 +419,7 @@ func TestAuthModesApplyAccessLossWhileDirectoryIsDown(t *testing.T) {
 	})
 }
 
+//test:tier check
 func TestAuthModesRenewGrantWhileTokenIsValid(t *testing.T) {
 	t.Parallel()
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{GrantLifetime: 20 * time.Second}, func(t *testing.T, c *calloutFixture) {

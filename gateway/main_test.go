@@ -1,3 +1,5 @@
+//test:race
+
 package gateway_test
 
 import (

@@ -1,5 +1,8 @@
 //go:build e2e
 
+//test:tier release
+//test:group stress
+
 package test
 
 import (

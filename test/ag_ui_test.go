@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import "testing"

@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import "testing"
@@ -36,6 +38,8 @@ func TestChatTurns(t *testing.T) {
 
 // TestPeerRangesInChromium runs page/configured/ranges.mjs, which checks that every major version in the
 // client's peer ranges is installed for tests, and tests the hooks with each React and Svelte.
+//
+//test:browser
 func TestPeerRangesInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -45,6 +49,8 @@ func TestPeerRangesInChromium(t *testing.T) {
 
 // TestAgentsInChromium runs page/configured/ai.mjs, which tests the AI SDK examples of the
 // chat guide and the agent guide verbatim.
+//
+//test:browser
 func TestAgentsInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	runWithEachSDK(t, "page", "configured/ai.mjs")
@@ -53,6 +59,8 @@ func TestAgentsInChromium(t *testing.T) {
 // TestAssistantInChromium runs page/configured/assistant.mjs, which drives examples/assistant: a
 // random walk with faults, and many clicks under the default limits. STATUSWIRE_SEED chooses the
 // walk, and with STATUSWIRE_SHOTS=DIR it saves screenshots there.
+//
+//test:browser
 func TestAssistantInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	needNodeModules(t, "../examples/assistant")

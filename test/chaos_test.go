@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import (
@@ -102,6 +104,9 @@ func TestChaos(t *testing.T) {
 
 // TestChaosWithLittleRetention drops statuses while clients are disconnected. Every missed
 // status must be covered by a reported gap.
+//
+//test:tier release
+//test:group stress
 func TestChaosWithLittleRetention(t *testing.T) { runChaos(t, chaosLowRetention) }
 
 // TestChaosWithSmallReplayCache uses a cache so small that reconnecting clients are served from

@@ -31,6 +31,9 @@ func TestClient(t *testing.T) {
 
 // TestClientPackage runs node/client/package.mjs, which installs the packed npm package into an
 // empty project, type-checks and bundles it, and runs it in Chromium.
+//
+//test:tier release
+//test:group frameworks
 func TestClientPackage(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -39,6 +42,9 @@ func TestClientPackage(t *testing.T) {
 
 // TestTabsShareConnection runs page/configured/shared.mjs, in which several Chromium tabs share
 // one connection.
+//
+//test:tier check
+//test:browser
 func TestTabsShareConnection(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -50,6 +56,9 @@ func TestTabsShareConnection(t *testing.T) {
 
 // TestHooks runs page/configured/hooks.mjs: React, Vue and Svelte in Chromium, with the
 // client's in-memory server.
+//
+//test:tier check
+//test:browser
 func TestHooks(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)

@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import (
@@ -213,6 +215,7 @@ func publishWithFrozenNode(t *testing.T, c *cluster) time.Duration {
 	return median
 }
 
+//test:group stress
 func TestStressFrozenNodeDoesNotSlowPublishing(t *testing.T) {
 	c := startCluster(t, 3)
 	c.Nodes[0].run(t, "conversation", "create", "c1", "--owner", "alice")

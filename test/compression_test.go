@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import (
@@ -10,6 +12,8 @@ import (
 
 // TestCompression runs page/configured/compression.mjs, which counts the bytes that
 // Chromium and ws receive.
+//
+//test:browser
 func TestCompression(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "statuswire.conf")

@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import (
@@ -12,6 +14,8 @@ import (
 // TestConsoleInChromium tests the console of one node in a three-node cluster. With
 // STATUSWIRE_SHOTS=DIR it checks every view in every colour scheme and size, and saves
 // screenshots there.
+//
+//test:browser
 func TestConsoleInChromium(t *testing.T) {
 	t.Parallel()
 	receiver := httptest.NewServer(http.NotFoundHandler())

@@ -1,4 +1,6 @@
-//go:build e2e && slow
+//go:build e2e
+
+//test:tier release
 
 package test
 

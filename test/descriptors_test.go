@@ -93,6 +93,9 @@ func (c *clientFlood) connectOne(t *testing.T, s *statuswire, token string) {
 // TestStressConnectionFloodLosesNoStatuses connects 2,000 clients to a server with 1,024
 // descriptors. Each client is accepted or told to retry, and every published status is
 // acknowledged, stored and delivered.
+//
+//test:tier release
+//test:group stress
 func TestStressConnectionFloodLosesNoStatuses(t *testing.T) {
 	s := launchWithFileLimit(t, 1024, "--config", writeConfig(t, `
 limits { connections_per_address: 100000, connections_per_user: 100000, upgrades_per_address: 100000, upgrades: 100000 }`)).mustBeReady(t)
@@ -201,6 +204,8 @@ limits { connections_per_address: 100000, connections_per_user: 100000, upgrades
 }
 
 // TestLowFileLimitFailsStartup checks that the error reports the limit and how to raise it.
+//
+//test:tier check
 func TestLowFileLimitFailsStartup(t *testing.T) {
 	t.Parallel()
 	s := launchWithFileLimit(t, 64)

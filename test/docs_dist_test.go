@@ -1,5 +1,8 @@
 //go:build e2e && dist
 
+//test:tier release
+//test:group dist
+
 package test
 
 import (

@@ -1,4 +1,6 @@
-//go:build e2e && slow
+//go:build e2e
+
+//test:tier release
 
 package test
 
@@ -8,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
 )
 
-// The example links the whole server, which takes too long for `make test`.
+// The example links the whole server, which takes too long for CI.
 func TestEmbedGuideServesCommands(t *testing.T) {
 	t.Parallel()
 	const page = "how-to/embed.md"

@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import (
@@ -38,6 +40,24 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 	}
 }
 
+// TestQuickStartProducesDocumentedOutput does the same for the README, without the nats CLI.
+//
+//test:tier test
+func TestQuickStartProducesDocumentedOutput(t *testing.T) {
+	t.Parallel()
+	const page = "../README.md"
+	snippets := docstest.ReadSnippets(t, page)
+	if len(snippets) == 0 {
+		t.Fatal("found no snippets: have they lost their directives?")
+	}
+	run := newPageRunWithCLI(t, startStatuswire(t, "--demo"), os.DevNull)
+	for _, s := range snippets {
+		if !run.Execute(t, page, s) {
+			break // later snippets depend on it
+		}
+	}
+}
+
 // runPages runs the snippets that choose returns for each page, and returns their number.
 func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) int {
 	var pages []string
@@ -51,7 +71,7 @@ func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) 
 		t.Fatal(err)
 	}
 	found := 0
-	for _, page := range append([]string{"../README.md", "../client/README.md"}, pages...) {
+	for _, page := range append([]string{"../client/README.md"}, pages...) {
 		snippets := choose(docstest.ReadSnippets(t, page))
 		found += len(snippets)
 		if len(snippets) == 0 {
@@ -138,11 +158,16 @@ func TestConnectGuideRefreshesToken(t *testing.T) {
 
 func newPageRun(t *testing.T, s *statuswire) *docstest.PageRun {
 	t.Helper()
+	return newPageRunWithCLI(t, s, newNATSCLI(t, s).bin)
+}
+
+func newPageRunWithCLI(t *testing.T, s *statuswire, cli string) *docstest.PageRun {
+	t.Helper()
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	nats, err := filepath.Abs(newNATSCLI(t, s).bin)
+	nats, err := filepath.Abs(cli)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,9 @@ import (
 
 // TestBackendExamples sets up each backend in examples/ with the commands from its README, and
 // drives its page in Chromium.
+//
+//test:tier check
+//test:browser
 func TestBackendExamples(t *testing.T) {
 	t.Parallel() // mostly idle
 	pg := pgtest.Start(t)
@@ -32,6 +35,9 @@ func TestBackendExamples(t *testing.T) {
 
 // TestFrameworkExamples drives the timeline pages in examples/ in Chromium, through their
 // development servers.
+//
+//test:tier release
+//test:group frameworks
 func TestFrameworkExamples(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)

@@ -1,5 +1,8 @@
 //go:build e2e
 
+//test:tier release
+//test:group stress
+
 package test
 
 //lint:file-ignore SA1019 package bench is deprecated only for other modules

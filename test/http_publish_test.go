@@ -429,6 +429,7 @@ func TestHTTPPublishIsExemptFromPerAddressLimits(t *testing.T) {
 	}
 }
 
+//test:tier check
 func TestHTTPPublishOnEdgeNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)

@@ -12,6 +12,8 @@ import (
 // TestPageInChromium runs page/, which tests the embedded page in a real browser. With
 // STATUSWIRE_SHOTS=DIR it saves screenshots there. All tests run as one user within a minute,
 // so the subscription change limit is raised.
+//
+//test:browser
 func TestPageInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	config := filepath.Join(t.TempDir(), "statuswire.conf")
@@ -27,6 +29,9 @@ func TestPageInChromium(t *testing.T) {
 
 // TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for
 // server, network, token and limit errors. It also saves screenshots.
+//
+//test:tier check
+//test:browser
 func TestPageErrorStates(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)

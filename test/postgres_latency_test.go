@@ -10,6 +10,9 @@ import (
 )
 
 // TestStressPostgresLatency measures the delays that clients see with a PostgreSQL directory.
+//
+//test:tier release
+//test:group stress
 func TestStressPostgresLatency(t *testing.T) {
 	const slowQuery = 3 * time.Second
 	d := newPostgresFixture(t,
@@ -78,6 +81,7 @@ func TestStressPostgresLatency(t *testing.T) {
 	})
 }
 
+//test:tier check
 func TestPublishingCachesPostgresLookup(t *testing.T) {
 	t.Parallel()
 	// Each query about "busy" takes a new advisory lock, which outlives the rollback.

@@ -1,4 +1,7 @@
-//go:build e2e && slow
+//go:build e2e
+
+//test:tier check
+//test:group stress
 
 package test
 

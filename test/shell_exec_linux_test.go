@@ -1,5 +1,7 @@
 //go:build e2e
 
+//test:tier check
+
 package test
 
 import (
@@ -184,6 +186,8 @@ func TestShellExecOnTerminal(t *testing.T) {
 	}
 }
 
+//test:tier release
+//test:group stress
 func TestStressExecPassesGigabyteInBoundedMemory(t *testing.T) {
 	r := newShellRig(t)
 	job := r.start(t, `$EXEC --id big -- sh -c 'yes "a line of output" | head -c 999999996; echo END; grep VmHWM /proc/$PPID/status >&3' 3>&2 | wc -c`)

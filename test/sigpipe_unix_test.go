@@ -1,5 +1,7 @@
 //go:build e2e && unix
 
+//test:tier check
+
 package test
 
 import (

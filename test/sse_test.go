@@ -382,6 +382,9 @@ func TestSSEStreamsCountTowardPresence(t *testing.T) {
 
 // TestEventSourceInChromium runs page/sse, which tests the native EventSource with a cookie,
 // from the server's origin, an allowed origin and a foreign origin.
+//
+//test:tier check
+//test:browser
 func TestEventSourceInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	page := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -1,4 +1,4 @@
-//go:build slow
+//test:tier release
 
 package main
 

@@ -1,4 +1,7 @@
-//go:build compat && deploy
+//go:build compat
+
+//test:tier release
+//test:group deploy
 
 package compat
 

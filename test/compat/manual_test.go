@@ -1,5 +1,7 @@
 //go:build compat
 
+//test:tier check
+
 package compat
 
 import (

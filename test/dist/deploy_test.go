@@ -1,4 +1,7 @@
-//go:build deploy
+//go:build e2e
+
+//test:tier release
+//test:group deploy
 
 package dist
 

@@ -1,4 +1,4 @@
-//go:build deploy
+//go:build e2e
 
 package dist
 

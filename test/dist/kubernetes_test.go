@@ -1,4 +1,7 @@
-//go:build deploy && dist && linux
+//go:build e2e && dist && linux
+
+//test:tier release
+//test:group dist
 
 package dist
 

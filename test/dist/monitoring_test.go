@@ -1,4 +1,6 @@
-//go:build deploy && linux
+//go:build e2e && linux
+
+//test:tier check
 
 package dist
 
@@ -39,12 +41,14 @@ type ruleFile struct {
 
 var selectedMetric = regexp.MustCompile(`\b(up|statuswire_\w+?)(?:_bucket)?\b(\{[^}]*\})?`)
 
+//test:group monitoring
 func TestAlertUnitTests(t *testing.T) {
 	t.Parallel()
 	run(t, "promtool", "check", "rules", alertsFile)
 	run(t, "promtool", "test", "rules", alertTestsFile)
 }
 
+//test:group monitoring
 func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 	t.Parallel()
 	var alerts ruleFile
@@ -71,6 +75,8 @@ func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 	}
 }
 
+//test:tier release
+//test:group deploy
 func TestChartRendersAlertsAndDashboard(t *testing.T) {
 	t.Parallel()
 	const enabled = "--set=serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.labels.team=ops,grafanaDashboard.enabled=true"
@@ -110,6 +116,7 @@ func TestChartRendersAlertsAndDashboard(t *testing.T) {
 	}
 }
 
+//test:group monitoring
 func TestDashboardQueriesReturnData(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()

@@ -1,4 +1,4 @@
-//go:build deploy && linux
+//go:build e2e && linux
 
 package dist
 

@@ -1,4 +1,7 @@
-//go:build deploy && linux
+//go:build e2e && linux
+
+//test:tier release
+//test:group deploy
 
 package dist
 

@@ -37,7 +37,7 @@ func check(system string) (found int, err error) {
 	all, err := packages.Load(&packages.Config{
 		Mode:       packages.LoadAllSyntax | packages.NeedModule,
 		Tests:      true,
-		BuildFlags: []string{"-tags=e2e,slow"},
+		BuildFlags: []string{"-tags=e2e"},
 		Env:        append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
 	}, "./...")
 	if err != nil {

@@ -1,3 +1,5 @@
+//test:race
+
 package peers_test
 
 import (

@@ -68,6 +68,7 @@ func leaderIndex(t *testing.T, e *engine.Engine) (i int) {
 	return i
 }
 
+//test:tier check
 func TestWatcherReportsQuorumLossAndRecovery(t *testing.T) {
 	options := enginetest.Cluster(t, 1)
 	engines := enginetest.StartAll(t, options)

@@ -78,6 +78,7 @@ func (s *faultyStream) takeWork() (lookups, scanned int) {
 	return lookups, scanned
 }
 
+//test:norace
 func TestLookupsAreProportionalToChange(t *testing.T) {
 	r := newSweepFixture(t)
 	r.watch("status.busy.*")
@@ -94,6 +95,7 @@ func TestLookupsAreProportionalToChange(t *testing.T) {
 	r.wantInterval(0, 0)
 }
 
+//test:norace
 func TestBusyStreamIsNotScanned(t *testing.T) {
 	r := newSweepFixture(t)
 	for range 2 {
@@ -113,6 +115,7 @@ func TestBusyStreamIsNotScanned(t *testing.T) {
 	}
 }
 
+//test:norace
 func TestLargeStatusesEndScan(t *testing.T) {
 	r := newSweepFixture(t)
 	for range 100 {
@@ -123,6 +126,7 @@ func TestLargeStatusesEndScan(t *testing.T) {
 	}
 }
 
+//test:norace
 func TestOneIntervalRecoversLostStatusAmongQuietTopics(t *testing.T) {
 	r := newSweepFixture(t)
 	c := r.watch("status.c1.*")
@@ -164,6 +168,7 @@ func TestOneIntervalRecoversLostStatusAmongQuietTopics(t *testing.T) {
 	c.waitFor(t, lost)
 }
 
+//test:norace
 func TestPurgedStatusesCauseOneRoundOfLookups(t *testing.T) {
 	r := newSweepFixture(t)
 	r.storeMany("elsewhere", 2)

@@ -1,3 +1,5 @@
+//test:race
+
 package presence_test
 
 import (

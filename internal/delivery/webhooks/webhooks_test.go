@@ -143,6 +143,7 @@ func TestEventIsDroppedWhenItFailsTooLong(t *testing.T) {
 	}
 }
 
+//test:tier check
 func TestFullBacklogDropsItsOldestEvents(t *testing.T) {
 	t.Parallel()
 	for name, newEngine := range map[string]func(*testing.T) *engine.Engine{

@@ -1,3 +1,5 @@
+//test:tier check
+
 package backup_test
 
 import (

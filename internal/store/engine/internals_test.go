@@ -32,6 +32,7 @@ func TestNATSReportsWriteErrorInLogAndHealth(t *testing.T) {
 	})
 }
 
+//test:tier check
 func TestNATSLogsFailedRaftWrite(t *testing.T) {
 	t.Parallel()
 	var log logtest.Log

@@ -1,3 +1,5 @@
+//test:tier check
+
 package engine_test
 
 import (

@@ -165,6 +165,8 @@ func TestClusterNodeRejectsStandaloneData(t *testing.T) {
 
 // A cluster node started without its nats.conf must not run standalone, because the writes it
 // acknowledged would be lost when it rejoins.
+//
+//test:tier check
 func TestStandaloneServerRejectsClusterData(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)

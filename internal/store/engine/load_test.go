@@ -154,6 +154,8 @@ func TestRestartFailsUntilReadErrorClears(t *testing.T) {
 
 // When a start fails while nats-server 2.15.3 is opening its Raft logs, it may leave file stores
 // open. The program exits after a failed start, so the test gets a process of its own too.
+//
+//test:tier check
 func TestClusterNodeWithReadErrorDoesNotJoin(t *testing.T) {
 	t.Parallel()
 	runInOwnProcess(t, testClusterNodeWithReadError)
@@ -248,6 +250,7 @@ func TestInterruptedKeyRotationNeedsBothKeys(t *testing.T) {
 	}
 }
 
+//test:tier check
 func TestClusterNodeRotatesItsEncryptionKey(t *testing.T) {
 	t.Parallel()
 	const setting = "sync_interval: 1s"

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+//test:tier check
 func TestRemoveMemberAcceptsOnlyStoppedNodes(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)

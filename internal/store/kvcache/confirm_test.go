@@ -1,3 +1,5 @@
+//test:race
+
 package kvcache_test
 
 import (

@@ -13,6 +13,8 @@ import (
 )
 
 // nats-server checks the precondition in different places for a replicated stream and a single one.
+//
+//test:tier check
 func TestNATSRejectionIncludesLastSequence(t *testing.T) {
 	t.Parallel()
 	const subject = "ingest.c1.engine"

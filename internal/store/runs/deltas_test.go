@@ -19,6 +19,7 @@ func (s *server) replace(want *status.Error, part, id, text string) {
 	s.check("replacement "+id, s.publish("engine", `{"replace":true,`+delta("r", part, id, text)[1:]), want)
 }
 
+//test:norace
 func TestReplacedTextDoesNotAddUp(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{TextBytes: 300 << 10})
 	s.do("", nil, `{"op":"start","run":"r","replace":true}`)
@@ -53,6 +54,7 @@ func TestReplacedTextDoesNotAddUp(t *testing.T) {
 	}
 }
 
+//test:norace
 func TestReplacementsInFlightDoNotAddUp(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{TextBytes: 10 << 10})
 	s.do("", nil, `{"op":"start","run":"r","replace":true}`)

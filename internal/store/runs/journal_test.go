@@ -82,6 +82,7 @@ func TestCheckpointEmptiesJournal(t *testing.T) {
 	}
 }
 
+//test:norace
 func TestDeltasOfManyRunsAreJournaledInBoundedMessages(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	const n = 40

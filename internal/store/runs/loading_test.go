@@ -27,6 +27,7 @@ func (s *server) requestsDuring(f func()) uint64 {
 	return s.state.Stats().OutMsgs + s.client.Stats().OutMsgs - before
 }
 
+//test:norace
 func TestRecoveryMakesNoRequestPerRun(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.PostponeCheckpoints()

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+//test:norace
 func TestLargeConversationsCannotStarveSmallOnes(t *testing.T) {
 	for _, large := range []int{1, 3, 20} {
 		t.Run(fmt.Sprint(large, " large"), func(t *testing.T) {

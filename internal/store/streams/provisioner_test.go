@@ -1,3 +1,5 @@
+//test:tier check
+
 package streams_test
 
 import (

@@ -1,3 +1,5 @@
+//test:race
+
 package readbuf_test
 
 import (

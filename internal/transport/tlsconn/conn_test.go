@@ -1,3 +1,5 @@
+//test:race
+
 package tlsconn_test
 
 import (

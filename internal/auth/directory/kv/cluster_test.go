@@ -1,3 +1,5 @@
+//test:tier check
+
 package kv_test
 
 import (
