@@ -1,5 +1,5 @@
 # Start with `make run` or `make test`; `make help` lists all targets.
-# Each target installs or builds what it needs.
+# Each target installs or builds what it needs. The less common ones are in the included files.
 
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
@@ -16,18 +16,12 @@ GO_SOURCE := $(wildcard $(shell git ls-files --cached --others --exclude-standar
 # For `statuswire version`. A source archive has no git, and carries its commit in the source.
 COMMIT     = $(if $(wildcard .git),$(shell git describe --always --dirty --abbrev=40 --exclude '*' 2>/dev/null))
 BUILDINFO := github.com/statuswire/statuswire/internal/platform/buildinfo
-E2E_TAG   := e2e
-ALL_TAGS  := $(E2E_TAG),compat,deploy,dist,slow
 # Tests spend much of their time waiting, so more of them run at once than there are cores:
-# stages of `make test`, end-to-end tests, unit test packages, and tests within one package.
+# stages, end-to-end tests, unit test packages, and tests within one package.
 STAGE_JOBS    ?= 2
 E2E_PARALLEL  ?= 6
-UNIT_PACKAGES ?= 3
+UNIT_PACKAGES ?= 4
 UNIT_PARALLEL ?= 4
-# test-quick leaves out the tests of these packages. The first line needs PostgreSQL; the rest are slow.
-NOT_QUICK := bench docs internal/auth/directory/external internal/auth/directory/postgres \
-	admin app authcallout cmd/statuswire edge gateway internal/auth/directory/kv internal/cluster/quorum \
-	internal/delivery/fanout internal/ops/backup internal/store/engine internal/store/history internal/store/streams
 # test-changed compares with this commit: where the branch left its upstream, or else the one before the last.
 SINCE     ?= $(or $(shell git merge-base HEAD '@{upstream}' 2>/dev/null),HEAD~1)
 # Compilers and linters use less CPU when they collect garbage less often.
@@ -40,6 +34,10 @@ E2E_ENV   := STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats
 # For tests that download nothing. Node parses these certificates at each start, which more than doubles its time.
 OFFLINE   := env -u NODE_EXTRA_CA_CERTS
 GATE      := go run ./internal/testutil/gate
+# Precedes a `go test` command, and adds the tags, tests and packages of the target's stage.
+# The tests choose their stage with directives; see "Run the tests" in CONTRIBUTING.md.
+SELECT     = $(GATE) test -stage $@
+
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -69,32 +67,42 @@ page: $(STAMP)/web $(STAMP)/console ## rebuild web/dist and console/dist, which 
 	cd web && NODE_ENV=production npm run --silent build
 	cd console && NODE_ENV=production npm run --silent build
 
-# Light stages run beside test-e2e first, because its servers and browsers use more CPU time when
-# they are slowed down.
+# npm downloads while Go compiles.
 .PHONY: test
-test: system-deps ## run what must pass before a merge: linters, and unit, client, end-to-end and compatibility tests
-	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps then \
-		test-e2e lint-go lint-js check-page test-monitoring test-web test-client test-python test-unit test-unit-race test-compat
+test: ## run the unit, library and main end-to-end tests
+	@test -d $(STAMP) || echo "will install npm packages into this clone"
+	@$(REQUIRE) $(TEST_NEEDS)
+	@$(GATE) stages -jobs $(STAGE_JOBS) build main-node-deps test-web then test-unit test-e2e test-client test-python
+
+# Light stages run beside check-e2e first, because its servers and browsers use more CPU time when
+# they are slowed down. check-stress needs the machine to itself.
+.PHONY: check
+check: ## run what must also pass before a merge: linters, the race detector, clusters, old releases, the other end-to-end tests
+	@test -d $(TOOLS) || echo "will install into this clone: npm packages, the nats CLI, staticcheck, and Python's tools and actionlint from conda-forge"
+	@$(REQUIRE) $(CHECK_NEEDS)
+	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps python-tools then \
+		check-e2e lint-go lint-js lint-workflows check-page test-monitoring $(PYTHON_STAGES) check-unit test-unit-race test-compat \
+		then check-stress
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
 test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(GATE) stages lint-systems check-python test-python-versions test-variants test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
+	@$(GATE) stages lint-systems test-python-versions test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
 test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
-	@$(E2E_ENV) $(GATE) changed -limit 4m40s -since '$(SINCE)' -race-flags '$(RACE)' -skip '$(STRESS)|$(BUNDLING)'
+	@$(E2E_ENV) $(GATE) changed -limit 4m40s -since '$(SINCE)' -race-flags '$(RACE)'
 
 .PHONY: test-quick
-test-quick: ## run go vet and the fast unit tests; needs only Go (about 90 seconds)
+test-quick: ## run go vet and the unit tests that need only Go
 	go vet ./...
-	@module=$$(go list -m) && all=$$(go list ./...) && \
-		go test -vet=off -count=1 -short -p 6 -parallel 6 -timeout 5m $$(grep -vxF $(NOT_QUICK:%=-e $$module/%) <<<"$$all")
+	@postgres=$$(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/ .*\/pgtest/ { print $$1 }') && \
+		$(GATE) test -stage test-unit -except "$$postgres" $(KEEP_UNIT) $(UNIT_TEST) -short
 
 .PHONY: lint
-lint: lint-js lint-go lint-python lint-systems ## run all linters
+lint: lint-js lint-go lint-python lint-workflows lint-systems ## run all linters
 
 .PHONY: clean
 clean: ## remove build output and installed tools; keeps data/

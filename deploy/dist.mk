@@ -25,20 +25,19 @@ $(DIST_TEST_TOOLS)/bin/kube-apiserver:
 dist: client wheel uidmap $(DIST_TOOLS)/bin/goreleaser $(DEPLOY_TOOLS)/bin/helm ## write archives, packages, images, the chart, the npm and Python clients, checksums and SBOMs to dist/
 	PATH="$$PATH:$(DIST_TOOLS)/bin:$(DEPLOY_TOOLS)/bin" DIST_TOOLS=$(DIST_TOOLS) VERSION=$(VERSION) deploy/dist.sh
 
-DEPLOY_TEST := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin" $(GO_TEST)
+DEPLOY_ENV := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/usr/sbin:/sbin:$(DIST_TEST_TOOLS)/bin"
 
 .PHONY: test-monitoring
 test-monitoring: build prometheus ## check the alerts and the dashboard with Prometheus
-	$(DEPLOY_TEST) -tags deploy -run 'Alert|Dashboard' -skip '^TestChart' ./test/dist
+	$(DEPLOY_ENV) $(SELECT) $(GO_TEST)
 
 .PHONY: test-deploy
-test-deploy: build curl systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
-	$(DEPLOY_TEST) -tags deploy ./test/dist
-	$(DEPLOY_TEST) -tags compat,deploy -run '^TestHelm' ./test/compat
+test-deploy: test-monitoring build curl systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
+	$(DEPLOY_ENV) $(SELECT) $(GO_TEST)
 
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist
 test-dist: dist build curl systemd prometheus chromium $(STAMP)/test-page $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, follow the tutorials with them, and apply the chart to a kube-apiserver
-	NATS_CLI=$(TOOLS)/nats $(DEPLOY_TEST) -tags deploy,dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare') ./test/dist
-	NATS_CLI=$(TOOLS)/nats $(GO_TEST) -tags $(E2E_TAG),dist -v -timeout 20m -run '^TestDist(Tutorials|Example)$$' ./test
+	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(SELECT) -except test $(GO_TEST) -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare')
+	NATS_CLI=$(TOOLS)/nats $(SELECT) -except test/dist $(GO_TEST) -v -timeout 20m
 	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist

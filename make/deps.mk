@@ -2,6 +2,7 @@
 
 NATS_CLI_VERSION    := v0.5.0
 STATICCHECK_VERSION := v0.8.2
+GOVULNCHECK_VERSION := v1.11.0
 CENTRIFUGO_VERSION  := v6.9.1
 
 CLIENT_FILES := $(shell git ls-files client/src client/scripts 2>/dev/null) client/package.json $(wildcard client/tsconfig*.json) LICENSE
@@ -13,16 +14,17 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 
 # What the tests need; see test/prerequisites.sh. The race detector needs a C compiler.
 REQUIRE       := test/prerequisites.sh
-UNIT_NEEDS    := go gcc libc6-dev postgresql pgbouncer
 PYTHON_NEEDS  := python3 python3-httpx python3-jwt python3-pydantic python3-pytest openssl
-E2E_NEEDS     := node namespaces chromium chromium-headless-shell $(PYTHON_NEEDS) python3-requests curl strace
-TEST_NEEDS    := $(UNIT_NEEDS) $(E2E_NEEDS) history prometheus
-RELEASE_NEEDS := $(TEST_NEEDS) elixir zsh fish redis-server nginx caddy haproxy systemd uidmap conda
+BROWSER_NEEDS := node chromium chromium-headless-shell
+E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests curl strace
+TEST_NEEDS    := go postgresql pgbouncer $(BROWSER_NEEDS) $(PYTHON_NEEDS) curl
+CHANGED_NEEDS := $(sort $(TEST_NEEDS) $(E2E_NEEDS) gcc libc6-dev history)
+CHECK_NEEDS   := $(CHANGED_NEEDS) prometheus redis-server conda
+RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd uidmap
 
 .PHONY: system-deps
 system-deps:
-	@test -d $(STAMP) || echo "will install into this clone: npm packages, the nats CLI and staticcheck"
-	@$(REQUIRE) $(TEST_NEEDS)
+	@$(REQUIRE) $(CHANGED_NEEDS)
 
 .PHONY: setup-go
 setup-go: build $(TOOLS)/nats
@@ -32,8 +34,12 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 	@mkdir -p $(dir $(BIN))
 	@cd client && npm pack --silent --pack-destination $(CURDIR)/$(dir $(BIN))
 
+# What the end-to-end tests of the tier test may use.
+.PHONY: main-node-deps
+main-node-deps: client/dist/mod.js $(STAMP)/test-node $(STAMP)/test-page
+
 .PHONY: node-deps
-node-deps: $(STAMP)/web $(STAMP)/console $(STAMP)/test-node $(STAMP)/test-page $(STAMP)/test-peers $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client client/dist/mod.js ## install the npm dependencies of the page, console, tests and example back ends, and build the client
+node-deps: main-node-deps $(STAMP)/web $(STAMP)/console $(STAMP)/test-peers $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build
@@ -82,6 +88,9 @@ $(TOOLS)/nats:
 
 $(TOOLS)/staticcheck:
 	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
+
+$(TOOLS)/govulncheck:
+	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION)
 
 # Only for comparison in the benchmarks. It takes a few minutes to build.
 $(TOOLS)/centrifugo:

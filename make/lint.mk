@@ -1,5 +1,6 @@
 # Linters and type checkers. Included by the Makefile.
 
+ALL_TAGS  := e2e,compat,dist
 # Platforms that lint-systems checks in addition to this one; see docs/reference/platforms.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 
@@ -20,6 +21,20 @@ lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck
 .PHONY: lint-systems
 lint-systems: ## run go vet for the other platforms
 	$(LESS_GC) go run ./test/systems $(SYSTEMS)
+
+WORKFLOW_TOOLS := $(CURDIR)/.tools/workflows
+
+$(WORKFLOW_TOOLS)/bin/actionlint:
+	@$(call conda-install,$(WORKFLOW_TOOLS),actionlint=1.7)
+
+.PHONY: lint-workflows
+lint-workflows: $(WORKFLOW_TOOLS)/bin/actionlint ## check the GitHub workflows with actionlint
+	$<
+
+# Not a stage of check: it downloads the vulnerability database, so its result changes without a commit.
+.PHONY: vulncheck
+vulncheck: $(TOOLS)/govulncheck ## look for known vulnerabilities in the Go code that is called; needs the network
+	$< ./...
 
 .PHONY: check-page
 check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is stale

@@ -7,6 +7,8 @@ PYTHON_TOOLS    := $(CURDIR)/.tools/python
 PYTHON_VERSIONS := 3.10 3.14
 PYTHON_TEST     := httpx pyjwt pytest 'pydantic>=2'
 PYTHON_ENV      := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PYTHONPATH=$(CURDIR)/python/src
+# Stages of both check and check-python.
+PYTHON_STAGES   := test-python-assistant test-python-current lint-python test-python-install
 WHEEL_DIR       ?= $(CURDIR)/bin/python
 
 $(PYTHON_TOOLS)/bin/ruff:
@@ -31,8 +33,7 @@ test-python: build ## test the Python package with the built binary
 .PHONY: check-python
 check-python: ## lint all Python, and test the wheel and the Celery and LangGraph examples; needs micromamba or conda
 	@$(REQUIRE) conda node chromium chromium-headless-shell openssl redis-server
-	@$(GATE) stages -jobs $(STAGE_JOBS) python-tools build node-deps then \
-		test-python-assistant test-python-current lint-python test-python-install
+	@$(GATE) stages -jobs $(STAGE_JOBS) python-tools build node-deps then $(PYTHON_STAGES)
 
 .PHONY: lint-python
 lint-python: python-tools ## run ruff on all Python, and mypy on the package and the examples

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs `make test` repeatedly on a fully loaded machine, to find tests that depend on timing.
+# Runs `make test` and `make check` repeatedly on a fully loaded machine, to find tests that depend on timing.
 # A busy loop on each core takes all idle CPU time.
 #
 #   test/load.sh RUNS DIR    # saves the output of each run in DIR
@@ -21,7 +21,7 @@ done
 
 for ((run = 1; run <= runs; run++)); do
 	log=$dir/$run.log began=$SECONDS result=passed
-	make test UNIT_PACKAGES=$((3 * cores)) >"$log" 2>&1 || result=failed failed=1
+	make --keep-going test check UNIT_PACKAGES=$((3 * cores)) >"$log" 2>&1 || result=failed failed=1
 	echo "run $run of $runs: $result, $((SECONDS - began)) s, $(uptime | grep -o 'load av.*'), $log"
 	grep -E '^ *--- FAIL|^FAIL.|^make.*\*\*\*' "$log" || true
 done

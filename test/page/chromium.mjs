@@ -23,7 +23,7 @@ const quiet = [
 /** The server that all tests of a file share; those with servers of their own have none. */
 export const http = process.env.STATUSWIRE_HTTP;
 
-/** Set by `make test-e2e`, which leaves the costliest checks to `make test-browser`. */
+/** Set by `make test-e2e` and `make check-e2e`, which leave the costliest checks to `make test-browser`. */
 export const isShort = Boolean(process.env.STATUSWIRE_SHORT);
 
 export const launch = () => chromium.launch({ executablePath: headlessShell, headless: true, args: quiet });

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -23,13 +22,11 @@ func runChanged(ctx context.Context, args []string, out io.Writer) error {
 	limit := flags.Duration("limit", 5*time.Minute, "time limit, compilation included")
 	runs := flags.Int("runs", 20, "most runs of each test")
 	raceFlags := flags.String("race-flags", "-race", "build flags for unit tests")
-	skip := regexp.MustCompile("^$")
-	flags.TextVar(skip, "skip", skip, "Go tests to leave out")
 	if flags.Parse(args) != nil || flags.NArg() > 0 || *runs < 1 {
 		return errUsage
 	}
 	deadline := time.Now().Add(*limit - killDelay)
-	changed, err := selectChanged(ctx, *since, skip)
+	changed, err := selectChanged(ctx, *since)
 	if err != nil {
 		return err
 	}

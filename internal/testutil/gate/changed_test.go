@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -32,15 +32,15 @@ var table = "old"
 	testkit.Must(t, os.Rename("a/from_test.go", "a/to_test.go"))
 	write(t, files{
 		"a/a_test.go":      strings.ReplaceAll(unit, "old", "new"),
-		"a/new_test.go":    "package a; func TestAdded() {}; func TestStressed() {}; func TestMain() {}",
+		"a/new_test.go":    "package a; func TestAdded() {}\n//test:tier release\n//test:group stress\nfunc TestStressed() {}\n//test:norace\nfunc TestBulk() {}; func TestMain() {}",
 		"a/norace_test.go": "//go:build !race\n\npackage a; func TestLarge() {}",
-		"a/slow_test.go":   "//go:build slow\n\npackage a; func TestSlow() {}",
+		"a/other_test.go":  "//go:build !" + runtime.GOOS + "\n\npackage a; func TestElsewhere() {}",
 
 		"a/testdata/scripts/größe 1.txtar": "", "a/testdata/fuzz/FuzzCorpus/1": "", "README.md": "",
 		"client/test/a.test.ts": "", "client/test/b.test.ts": "",
 		"test/node/client/x.mjs": "", "test/node/y.test.mjs": "", "test/node/helper.mjs": "",
 	})
-	selected, err := selectChanged(t.Context(), "HEAD", regexp.MustCompile("^TestStress"))
+	selected, err := selectChanged(t.Context(), "HEAD")
 	testkit.Must(t, err)
 	var got []string
 	for _, s := range selected.suites {
@@ -49,11 +49,11 @@ var table = "old"
 	want := []string{
 		"client race=false [npm test]",
 		"a race=true [FuzzCorpus TestAdded TestEdited TestScripts]",
-		"a race=false [TestLarge]",
+		"a race=false [TestBulk TestLarge]",
 		"test race=false [TestNamed TestPattern]",
 		"a race=true [TestViaHelper]",
-		"a: TestStressed belongs to make test-release",
-		"a: TestSlow needs another build tag or platform",
+		"a: TestStressed belongs to make test-stress",
+		"a: TestElsewhere needs another platform",
 		"test/node/helper.mjs: no Go test names this file",
 	}
 	if got = append(got, selected.omitted...); !slices.Equal(got, want) {

@@ -6,13 +6,12 @@ import (
 	"go/scanner"
 	"go/token"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-)
 
-var testName = regexp.MustCompile(`^(Test|Fuzz|Example)($|[^a-z])`)
+	"github.com/statuswire/statuswire/internal/testutil/tiers"
+)
 
 // declaration is a top-level declaration of a test file.
 type declaration struct {
@@ -45,7 +44,7 @@ func parseDeclarations(file string, source []byte) ([]declaration, error) {
 	ast.Inspect(parsed, func(node ast.Node) bool {
 		switch n := node.(type) {
 		case *ast.FuncDecl:
-			add(n, n.Recv == nil && n.Name.Name != "TestMain" && testName.MatchString(n.Name.Name), n.Name)
+			add(n, tiers.IsTest(n), n.Name)
 		case *ast.ValueSpec:
 			add(n, false, n.Names...)
 		case *ast.TypeSpec:

@@ -3,13 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
-	"go/build"
 	"maps"
 	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/testutil/tiers"
 )
 
 // buildTags are the tags whose prerequisites `make test-changed` installs.
@@ -28,7 +29,7 @@ type selection struct {
 	omitted []string // changed, but not repeated; each with the reason
 }
 
-func selectChanged(ctx context.Context, since string, skip *regexp.Regexp) (*selection, error) {
+func selectChanged(ctx context.Context, since string) (*selection, error) {
 	edited, err := gitFiles(ctx, "diff", "-z", "--name-only", "--no-renames", since, "--")
 	if err != nil {
 		return nil, fmt.Errorf("cannot compare with %q; set SINCE to a commit: %w", since, err)
@@ -38,6 +39,10 @@ func selectChanged(ctx context.Context, since string, skip *regexp.Regexp) (*sel
 		return nil, err
 	}
 	packages, err := loadTests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := loadPlan()
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +81,8 @@ func selectChanged(ctx context.Context, since string, skip *regexp.Regexp) (*sel
 			}
 			return isChanged
 		})
-		s.suites = append(s.suites, s.goSuites(dir, direct, skip)...)
-		later = append(later, s.goSuites(dir, indirect, skip)...)
+		s.suites = append(s.suites, s.goSuites(dir, direct, plan)...)
+		later = append(later, s.goSuites(dir, indirect, plan)...)
 	}
 	s.suites = append(s.suites, later...)
 	for _, file := range slices.Sorted(maps.Keys(inputs)) {
@@ -93,31 +98,26 @@ func topDirectory(file string) string {
 	return top
 }
 
-// goSuites groups tests by how they are built. Unit tests get the race detector unless their
-// file excludes it. End-to-end tests do not: the server is another process.
-func (s *selection) goSuites(dir string, tests []declaration, skip *regexp.Regexp) []*suite {
+// goSuites groups tests by how they are built. Unit tests get the race detector unless they
+// opt out of it. End-to-end tests do not: the server is another process.
+func (s *selection) goSuites(dir string, tests []declaration, plan []plannedTest) []*suite {
 	raced, plain := &suite{dir: dir, race: true}, &suite{dir: dir}
 	for _, d := range tests {
-		switch name := d.names[0]; {
-		case skip.MatchString(name):
-			s.omitted = append(s.omitted, dir+": "+name+" belongs to make test-release")
-		case builds(d.file, "race"):
+		name := d.names[0]
+		i := slices.IndexFunc(plan, func(test plannedTest) bool { return test.File == d.file && test.Name == name })
+		switch {
+		case i < 0: // in a directory that the go command ignores
+		case plan[i].Tier == tiers.Release || plan[i].Group != "":
+			s.omitted = append(s.omitted, dir+": "+name+" belongs to make "+plan[i].stages[0])
+		case !plan[i].NoRace && builds(d.file, "race"):
 			raced.tests = append(raced.tests, name)
 		case builds(d.file, buildTags...):
 			plain.tests = append(plain.tests, name)
 		default:
-			s.omitted = append(s.omitted, dir+": "+name+" needs another build tag or platform")
+			s.omitted = append(s.omitted, dir+": "+name+" needs another platform")
 		}
 	}
 	return slices.DeleteFunc([]*suite{raced, plain}, func(s *suite) bool { return len(s.tests) == 0 })
-}
-
-// builds reports whether the file's build constraints hold on this platform with the tags.
-func builds(file string, tags ...string) bool {
-	buildCtx := build.Default
-	buildCtx.BuildTags = tags
-	ok, err := buildCtx.MatchFile(path.Split(file))
-	return ok && err == nil
 }
 
 // loadTests returns the declarations of all Go test files, by directory.
