@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -335,17 +334,12 @@ func TestAdminListener(t *testing.T) {
 			t.Errorf("endpoints: %+v", a.Endpoints())
 		}
 	})
-	t.Run("TLS, with the default port taken", func(t *testing.T) {
-		taken, err := net.Listen("tcp", app.DefaultAdminHTTP)
-		held := err == nil // otherwise another process has it, and may release it at any moment
-		if held {
-			defer taken.Close()
-		}
+	t.Run("TLS, with the default port taken", func(t *testing.T) { // see TestMain
 		dir := t.TempDir()
 		authority := certificatetest.New(t, dir)
 		cert, key := authority.Write(t, dir, "127.0.0.1")
 		_, operator := startAdminAPI(t, app.Options{HTTP: addresstest.Free(t), Metrics: app.MetricsNone, AdminTLS: certificate.Files{Cert: cert, Key: key}})
-		if !strings.HasPrefix(operator.base, "https://") || held && strings.Contains(operator.base, app.DefaultAdminHTTP+"/") {
+		if !strings.HasPrefix(operator.base, "https://") || strings.Contains(operator.base, app.DefaultAdminHTTP+"/") {
 			t.Fatalf("the API is at %s", operator.base)
 		}
 		operator.client.Transport.(*http.Transport).TLSClientConfig = authority.Client()

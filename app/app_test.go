@@ -20,7 +20,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	app.OccupyDefaultAddresses()
+	goleak.VerifyTestMain(m)
+}
 
 func newApp(t *testing.T, opts app.Options) *app.App {
 	t.Helper()

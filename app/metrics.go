@@ -57,6 +57,9 @@ func (a *App) startComponentMetrics(context.Context) error {
 	return nil
 }
 
+// listenOnDefault binds a setting's default address. Tests replace it.
+var listenOnDefault = net.Listen
+
 // listenPrivate listens on the address of a setting. If that is the default address and it is
 // in use, it picks a free port and calls onFallback. Any other address must be available.
 func (a *App) listenPrivate(setting, addr, defaultAddr string, onFallback func(addr string, cause error)) (net.Listener, error) {
@@ -71,7 +74,7 @@ func (a *App) listenPrivate(setting, addr, defaultAddr string, onFallback func(a
 	if _, port, err := net.SplitHostPort(a.opts.HTTP); err == nil && port == "0" {
 		return net.Listen("tcp", free)
 	}
-	l, err := net.Listen("tcp", addr)
+	l, err := listenOnDefault("tcp", addr)
 	if err == nil {
 		return l, nil
 	}

@@ -77,19 +77,12 @@ func TestMetricsAddressSetting(t *testing.T) {
 }
 
 // Two servers run on one machine with default settings. The second must log the metrics address
-// it falls back to.
+// it falls back to. TestMain simulates the first.
 func TestDefaultMetricsAddressFallsBackToFreePort(t *testing.T) {
 	t.Parallel()
-	serve := func() (*app.App, *logtest.Log) {
-		log := &logtest.Log{}
-		a := newApp(t, app.Options{HTTP: addresstest.Free(t), Logger: slog.New(slog.NewTextHandler(log, nil))})
-		start(t, a)
-		return a, log
-	}
-	a, log := serve()
-	if strings.Contains(a.Endpoints().Metrics, app.DefaultMetrics) {
-		a, log = serve()
-	} // otherwise another process already had the address
+	log := &logtest.Log{}
+	a := newApp(t, app.Options{HTTP: addresstest.Free(t), Logger: slog.New(slog.NewTextHandler(log, nil))})
+	start(t, a)
 	if _, body := get(t, a.Endpoints().Metrics); !strings.Contains(body, sampleMetric) {
 		t.Errorf("%s: %q", a.Endpoints().Metrics, body)
 	}

@@ -15,6 +15,7 @@ import (
 
 	root "github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // cluster is a set of nodes on loopback that share the same keys.
@@ -149,10 +150,32 @@ func copyKeys(t testing.TB, from, to string) {
 	}
 }
 
+// freeListeners are settings for a server with a fixed HTTP port, which would otherwise bind the
+// default ports. A later setting replaces them.
+const freeListeners = "metrics: \"127.0.0.1:0\"\nadmin_http: \"127.0.0.1:0\"\n"
+
+// withFreeListeners returns `serve` flags whose configuration file starts with freeListeners.
+func withFreeListeners(t testing.TB, flags []string) []string {
+	t.Helper()
+	for i, flag := range slices.Backward(flags) {
+		if flag == "--config" {
+			text, err := os.ReadFile(flags[i+1])
+			testkit.Must(t, err)
+			// The copy is in the same directory, because paths are relative to the file.
+			file, err := os.CreateTemp(filepath.Dir(flags[i+1]), "*.conf")
+			testkit.Must(t, err)
+			_, err = file.WriteString(freeListeners + string(text))
+			testkit.Must(t, errors.Join(err, file.Close()))
+			return slices.Replace(slices.Clone(flags), i+1, i+2, file.Name())
+		}
+	}
+	return append(slices.Clone(flags), "--config", writeConfig(t, freeListeners))
+}
+
 // start starts a new process for the node and does not wait for it.
 func (n *clusterNode) start(t testing.TB) {
 	t.Helper()
-	s := launchWrapped(t, n.wrapper, n.DataDir, n.flags...)
+	s := launchWrapped(t, n.wrapper, n.DataDir, withFreeListeners(t, n.flags)...)
 	n.statuswire = s
 	t.Cleanup(func() {
 		s.Stop()

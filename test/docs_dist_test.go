@@ -34,7 +34,8 @@ func TestDistTutorials(t *testing.T) {
 			variables, workers := "", 0
 			for _, s := range docstest.ReadSnippets(t, page) {
 				if strings.HasPrefix(s.Directive, "run") {
-					s.Text = variables + s.Text
+					// No flag or variable moves the metrics listener.
+					s.Text = variables + strings.Replace(s.Text, "\nstatuswire serve", "\necho '"+freeListeners+"' >> statuswire.conf\nstatuswire serve", 1)
 				}
 				switch {
 				case s.Directive == "run, worker":

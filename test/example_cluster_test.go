@@ -31,6 +31,7 @@ func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 	}
 	port := freePorts(t, 25)
 	cmd := exec.Command(program, "-statuswire", binary(t), "-data", t.TempDir(), "-port", fmt.Sprint(port))
+	cmd.Env = append(cmd.Environ(), "STATUSWIRE_CONFIG="+writeConfig(t, freeListeners))
 	keys, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

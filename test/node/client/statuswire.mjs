@@ -17,6 +17,10 @@ import { freePort } from "./port.mjs";
 const bin = process.env.STATUSWIRE_BIN;
 if (!bin) throw new Error("STATUSWIRE_BIN is not set: run these tests by `make test-e2e`");
 
+// With a fixed HTTP port, the server would bind the default ports. A later setting replaces these.
+// The compatibility tests pass those that their release knows.
+const freeListeners = process.env.COMPAT_SETTINGS ? "" : 'metrics: "127.0.0.1:0"\nadmin_http: "127.0.0.1:0"\n';
+
 const unique = () => randomBytes(4).toString("hex");
 
 export class Server {
@@ -34,7 +38,7 @@ export class Server {
     const server = new Server();
     server.#flags = flags;
     server.#config = join(server.#data, "statuswire.conf");
-    writeFileSync(server.#config, config);
+    writeFileSync(server.#config, freeListeners + config);
     await server.launch();
     t?.after(() => server.close());
     return server;
