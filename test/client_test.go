@@ -15,13 +15,22 @@ import (
 // and partition their own servers.
 func TestClient(t *testing.T) {
 	t.Parallel() // mostly idle
+	runClientTests(t, "create.mjs", "follow.mjs", "recover.mjs", "token.mjs", "runs.mjs", "backend.mjs")
+}
+
+// TestClientDetails is TestClient for the package's other features.
+//
+//test:tier check
+func TestClientDetails(t *testing.T) {
+	t.Parallel() // mostly idle
+	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
+		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs")
+}
+
+func runClientTests(t *testing.T, files ...string) {
 	needClient(t)
 	// One subtest per file, so that no long test is left running alone at the end.
-	for _, file := range []string{
-		"create.mjs", "follow.mjs", "filter.mjs", "stores.mjs", "recover.mjs", "refusal.mjs",
-		"token.mjs", "presence.mjs", "testing.mjs", "http.mjs", "latest.mjs", "runs.mjs",
-		"attempts.mjs", "backend.mjs", "inbox.mjs", "batch.mjs", "released.mjs",
-	} {
+	for _, file := range files {
 		t.Run(strings.TrimSuffix(file, ".mjs"), func(t *testing.T) {
 			t.Parallel()
 			runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/"+file)

@@ -5,24 +5,42 @@ package test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// TestPageInChromium runs page/, which tests the embedded page in a real browser. With
-// STATUSWIRE_SHOTS=DIR it saves screenshots there. All tests run as one user within a minute,
-// so the subscription change limit is raised.
+// mainPageTests are the files of page/ that `make test` runs.
+var mainPageTests = []string{"demo.test.mjs", "runs.test.mjs"}
+
+// TestPageInChromium tests the embedded page in a real browser: the demo, and runs with
+// approval and cancellation.
 //
 //test:browser
 func TestPageInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
+	runPageTests(t, mainPageTests)
+}
+
+// TestPageDetailsInChromium runs the other files of page/.
+//
+//test:tier check
+//test:browser
+func TestPageDetailsInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	runPageTests(t, slices.DeleteFunc(fileNames(t, "page/*.test.mjs"), func(file string) bool { return slices.Contains(mainPageTests, file) }))
+}
+
+// runPageTests runs files of page/. With STATUSWIRE_SHOTS=DIR they save screenshots there. All
+// tests run as one user within a minute, so the subscription change limit is raised.
+func runPageTests(t *testing.T, files []string) {
 	config := filepath.Join(t.TempDir(), "statuswire.conf")
 	if err := os.WriteFile(config, []byte("limits { subscription_changes: 10000 }\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	s := startStatuswire(t, "--demo", "--config", config)
 	env := nodeEnv(t, s)
-	for _, file := range fileNames(t, "page/*.test.mjs") {
+	for _, file := range files {
 		t.Run(strings.TrimSuffix(file, ".test.mjs"), func(t *testing.T) { runNodeTests(t, "page", env, file) })
 	}
 }
