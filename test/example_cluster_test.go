@@ -106,7 +106,7 @@ func TestClusterExampleKillsAndRestartsNode(t *testing.T) {
 // freePorts returns the first of count consecutive free ports.
 func freePorts(t *testing.T, count int) int {
 	t.Helper()
-	const from, to = 6700, 9000 // unused by other tests, and not blocked by browsers
+	const from, to = 6700, 7900 // below the default port 8080, unused by other tests, and not blocked by browsers
 next:
 	for range 100 {
 		first := from + rand.IntN(to-from)
