@@ -54,6 +54,7 @@ func TestClusterSyncsAccessRemovalOnMajority(t *testing.T) {
 		trace := newBlockTrace(t)
 		traces, n.wrapper = append(traces, trace), trace.launcher()
 		testkit.Must(t, n.Stop())
+		n.postponeSyncs(t)
 		n.restart(t)
 	}
 	c.joinEdge(t, "edge")
