@@ -20,10 +20,14 @@ import (
 // It checks only properties that do not depend on the machine's speed.
 func TestStressClientsAreServedUnderHostileLoad(t *testing.T) {
 	opts := bench.DefaultSiege()
-	opts.Statuswire = binary(t)
 	opts.Browsers, opts.Changes = 30, 6
 	opts.Hostile = bench.Hostile{JunkTokens: 60, Origins: 100, Idle: 300, HalfRequests: 100, Pings: 2000, Joiners: 20}
 	opts.Duration, opts.Rest = 8*time.Second, 0
+	testHostileLoad(t, opts)
+}
+
+func testHostileLoad(t *testing.T, opts bench.SiegeOptions) {
+	opts.Statuswire = binary(t)
 	opts.Log = testLog{t}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
