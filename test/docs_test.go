@@ -35,7 +35,7 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 	found := runPages(t, func(all []docstest.Snippet) []docstest.Snippet {
 		return slices.DeleteFunc(all, docstest.Snippet.NeedsElixir)
 	})
-	if found < 50 {
+	if found < 80 {
 		t.Errorf("found only %d snippets: have pages moved or lost their directives?", found)
 	}
 }
