@@ -6,6 +6,8 @@ package test
 
 import (
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
@@ -61,11 +63,38 @@ func TestStartSyncsDataOfKilledServer(t *testing.T) {
 
 	trace := newBlockTrace(t)
 	launchWrapped(t, trace.launcher(), s.DataDir, flags...).mustBeReady(t)
-	calls, err := os.ReadFile(string(trace))
+	trace.wantSynced(t, "STATUS/msgs/1.blk", "STATUS/meta.inf", "KV_directory/msgs/1.blk", "running.json.new")
+}
+
+func TestKeysBackupsAndRollbackCopiesAreSynced(t *testing.T) {
+	t.Parallel()
+	server := newBlockTrace(t)
+	s := launchWrapped(t, server.launcher(), t.TempDir()).mustBeReady(t)
+	server.wantSynced(t, `keys/[^/>]+`)
+	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	publishTexts(t, s, "status.c1.engine", "one")
+
+	backup := filepath.Join(t.TempDir(), "nightly")
+	for file, command := range map[string][]string{`\.nightly-\d+`: {"backup", backup}, "keys/ci.nk": {"key", "create", "ci", "--role", "service"}} {
+		trace := newBlockTrace(t)
+		args := slices.Concat(trace.launcher(s.Bin), command, []string{"--data", s.DataDir})
+		if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", command, err, out)
+		}
+		trace.wantSynced(t, file)
+	}
+	s.run(t, "restore", "--replace", backup)
+	server.wantSynced(t, `restore/STATUS-\d+`, `restore/STATUS-\d+\.note`)
+}
+
+// wantSynced checks that each pattern matches the end of a synced file's path.
+func (b blockTrace) wantSynced(t *testing.T, patterns ...string) {
+	t.Helper()
+	calls, err := os.ReadFile(string(b))
 	testkit.Must(t, err)
-	for _, file := range []string{"STATUS/msgs/1.blk", "STATUS/meta.inf", "KV_directory/msgs/1.blk", "running.json.new"} {
-		if !regexp.MustCompile(`fsync\(\d+<[^>]+/` + regexp.QuoteMeta(file) + ">").Match(calls) {
-			t.Errorf("%s was not synced", file)
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(`fsync\(\d+<[^>]+/` + pattern + ">").Match(calls) {
+			t.Errorf("%s was not synced", pattern)
 		}
 	}
 }
