@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
@@ -78,7 +79,13 @@ func TestWatchFencesOnlyIfPeerAndLeaderAreUnreachable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newNode(t)
+			n := newNode(t, func(n *node, deps *keyguard.Deps) {
+				deps.Disconnect = func() { // called before a fence is lifted
+					if !c.fenced && n.Fault() != nil {
+						t.Error("the node was briefly fenced")
+					}
+				}
+			})
 			n.logIn(n.serviceKey("ci"))
 			if c.leaderless {
 				n.nc.Close()
