@@ -28,10 +28,11 @@ var areas = map[string][]string{
 	"cluster":       {"platform"},
 	"store":         {"cluster", "protocol", "observability", "platform"},
 	"auth":          {"store", "protocol", "observability", "platform"},
-	"delivery":      {"store", "protocol", "platform"},
+	"runs":          {"auth", "store", "cluster", "protocol", "observability", "platform"},
+	"delivery":      {"runs", "store", "protocol", "platform"},
 	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
-	"ops":           {"auth", "store", "cluster", "protocol", "observability", "platform"},
-	"testutil":      {"ops", "transport", "delivery", "auth", "store", "cluster", "protocol", "observability", "platform"},
+	"ops":           {"runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
+	"testutil":      {"ops", "transport", "delivery", "runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
 }
 
 // layers orders the product's packages outside internal/. A package may import those of

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
-	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/transport/runsapi"
 	"github.com/statuswire/statuswire/status"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/store/runs"
 )
 
 // openWebhooks returns the function for runs.Deps.OnEvent, or nil if there are no receivers.

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
-	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 

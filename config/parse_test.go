@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/platform/limit"
-	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/runs"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

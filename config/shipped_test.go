@@ -18,8 +18,8 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/engine"
-	"github.com/statuswire/statuswire/internal/store/runs"
 )
 
 func TestDefaultFileMatchesDefaultOptions(t *testing.T) {

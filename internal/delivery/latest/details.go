@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
-	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/history"
-	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/status"
 )
 

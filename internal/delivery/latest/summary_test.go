@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/history"
-	"github.com/statuswire/statuswire/internal/store/runs"
 	"github.com/statuswire/statuswire/status"
 )
 

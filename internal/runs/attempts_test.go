@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/store/runs"
+	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
