@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
-	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -18,7 +18,7 @@ import (
 func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(context.Context) error) {
 	reader := a.newHistoryReader(reads...)
 	deps := latest.Deps{Conn: live, Stream: reader, Await: await, Logger: a.log}
-	deps.Summaries = func(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error) {
+	deps.Summaries = func(ctx context.Context, ids []status.ConversationID, previews bool) ([]catalog.Summary, error) {
 		return a.runs.Summaries(ctx, ids, previews) // the service starts later, but before any feed
 	}
 	if a.conversations != nil {

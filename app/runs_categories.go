@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
-	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -21,7 +21,7 @@ func (a *App) runPublishCheck() func(string, status.ConversationID, status.Categ
 	permits := a.publishPermissions()
 	return func(name string, c status.ConversationID, used, other status.Category) bool {
 		may := func(k keyring.Key, cat status.Category) bool {
-			return k.MayPublish(c, cat) && (cat == runs.AnyCategory || permits(k, c, cat))
+			return k.MayPublish(c, cat) && (cat == text.AnyCategory || permits(k, c, cat))
 		}
 		switch builtIn := (keyring.Key{Role: keyring.RoleService}); name {
 		case builtInService:

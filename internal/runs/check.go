@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/nats-io/nats.go/jetstream"
-
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,7 +28,7 @@ func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status
 	if statusErr != nil || !started { // without a run, its fields have no special meaning
 		return cmp.Or(statusErr, empty)
 	}
-	_, statusErr = newRun(newEntry(rec), rec).newPendingStatus(cat, fields, "", payload)
+	_, statusErr = text.Parse(cat, fields, "", payload, rec.Replace)
 	return statusErr
 }
 
@@ -40,22 +41,13 @@ func (s *Service) UsesAttempts(ctx context.Context, c status.ConversationID, run
 	return rec.Attempt != 0, statusErr
 }
 
-// hasAttempt reports whether the term is running, and has the run in memory with an attempt.
-func (o *owner) hasAttempt(c status.ConversationID, run string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	e := o.lookup(c, run)
-	return o.ctx.Err() == nil && e != nil && e.state != "" && e.run != nil && e.run.rec.Attempt != 0
-}
-
 // readRecord reads a run's record from storage, on any node.
-func (s *Service) readRecord(ctx context.Context, c status.ConversationID, run string) (rec record, started bool, statusErr *status.Error) {
+func (s *Service) readRecord(ctx context.Context, c status.ConversationID, run string) (rec state.Record, started bool, statusErr *status.Error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(c, run, kindState)})
-	if err != nil && !hasCode(err, jetstream.JSErrCodeStreamNotFound) {
+	stored, err := s.store.Record(ctx, journal.Key{Conversation: c, Run: run})
+	if err != nil && !journal.IsNoStream(err) {
 		return rec, false, errUnavailable
 	}
-	rec, started = decodeRecord(m.Data)
-	return rec, started, nil
+	return stored.Record, stored.Record.ID != "", nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -26,7 +27,7 @@ func (s *Service) Elapse(d time.Duration) {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.elapsed += d
+	o.clock.Elapsed += d
 	o.archive(time.Now().Add(d))
 }
 
@@ -35,15 +36,15 @@ func (s *Service) PostponeCheckpoints() {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.journal.checkpointedAt = time.Now().Add(time.Hour)
+	o.batcher.checkpointedAt = time.Now().Add(time.Hour)
 }
 
 // Checkpoint moves the journal into chunks.
-func (s *Service) Checkpoint() error { return s.owner.Load().checkpoint() }
+func (s *Service) Checkpoint() error { return s.owner.Load().batcher.checkpoint() }
 
 // HoldJournal delays writes to the journal until resume is called.
 func (s *Service) HoldJournal() (resume func()) {
-	j := &s.owner.Load().journal
+	j := s.owner.Load().batcher
 	j.writeMu.Lock()
 	return j.writeMu.Unlock
 }
@@ -53,40 +54,25 @@ func (s *Service) Victims() int {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.victims())
+	return len(o.catalog.Victims())
 }
-
-// Purge removes messages from RUNS.
-var Purge = purge
 
 // HoldWrites delays the run's writes to RUNS until resume is called.
 func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()) {
 	o := s.owner.Load()
 	o.mu.Lock()
-	r := o.lookup(c, run).run
+	r := o.loaded[o.catalog.Lookup(c, run)]
 	o.mu.Unlock()
 	r.writeMu.Lock()
 	return r.writeMu.Unlock
 }
 
 // InMemory counts the runs whose records are in memory.
-func (s *Service) InMemory() (n int) {
+func (s *Service) InMemory() int {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, in := range o.conversations {
-		for _, e := range in.runs {
-			if e.run != nil {
-				n++
-			}
-		}
-	}
-	return n
-}
-
-// Scan reads a stream.
-func Scan(ctx context.Context, nc *nats.Conn, stream, filter string, f func(uint64, nats.Header, []byte) bool) error {
-	return scan(ctx, nc, stream, filter, 0, f)
+	return len(o.loaded)
 }
 
 // ScopedID returns the message id under which a run stores a status of the category engine.
@@ -94,14 +80,13 @@ func (s *Service) ScopedID(c status.ConversationID, run, id string) string {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return string(c) + ".engine" + o.lookup(c, run).run.scope + "." + id
+	return string(c) + ".engine" + o.loaded[o.catalog.Lookup(c, run)].scope + "." + id
 }
 
 // Settle waits until both streams have processed what was sent on these connections.
 func Settle(ctx context.Context, deps Deps) error {
-	_, err1 := barrier(ctx, deps.Ingest, "ingest._._")
-	_, err2 := barrier(ctx, deps.State, "run._._._")
-	return errors.Join(err1, err2)
+	_, _, err := journal.New(deps.Ingest, deps.Reads, deps.State, deps.Logger).AwaitEarlierWrites(ctx)
+	return err
 }
 
 // AckTimeout is how long a status may wait while STATUS makes no progress.
@@ -112,7 +97,7 @@ func (s *Service) LoseAcknowledgements() {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	clear(o.pending)
+	clear(o.pipeline.pending)
 }
 
 // AssumeRetention replaces the owner's copy of the age limit of STATUS, until it reads it again.
@@ -120,7 +105,7 @@ func (s *Service) AssumeRetention(maxAge time.Duration) {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.maxAge = maxAge
+	o.catalog.StatusMaxAge = maxAge
 }
 
 // InFlight returns the bytes of the statuses that wait for storage, and their limit.
@@ -128,19 +113,19 @@ func (s *Service) InFlight() (bytes, limit int) {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.inFlightBytes, maxInFlightBytes
+	return o.pipeline.inFlightBytes, maxInFlightBytes
 }
 
 // AcceptForwarded makes a standalone owner serve StatusSubject.
 func (s *Service) AcceptForwarded() (*nats.Subscription, error) {
 	o := s.owner.Load()
-	err := o.subscribe(o.deps.Ingest, StatusSubject, o.handleForwarded)
+	err := o.subscribe(o.deps.Ingest, StatusSubject, (&forwarded{owner: o, service: s}).handleStatus)
 	return o.subs[len(o.subs)-1], errors.Join(err, o.deps.Ingest.Flush())
 }
 
 // AcceptLost subscribes the owner to other nodes' losses, as in a cluster.
 func (s *Service) AcceptLost() error {
 	o := s.owner.Load()
-	_, err := s.deps.State.Subscribe(lostSubject, o.handleLost)
+	_, err := s.deps.State.Subscribe(lostSubject, (&forwarded{owner: o, service: s}).handleLost)
 	return err
 }

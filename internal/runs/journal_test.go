@@ -138,7 +138,7 @@ func TestRunWithTextGapFails(t *testing.T) {
 		s.append(nil, "r", "a", "2", "NOT ")
 		s.Crash()
 		s.dropHistory()
-		testkit.Must(t, runs.Purge(t.Context(), s.state, "run.c.r.text"))
+		testkit.Must(t, purge(t.Context(), s.state, "run.c.r.text"))
 		s.restart()
 		s.wantFailed("r", "", "missing")
 	})

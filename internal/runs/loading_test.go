@@ -127,7 +127,7 @@ func TestDamageFoundOnFirstUseFailsRun(t *testing.T) {
 	}
 	testkit.Must(t, s.Checkpoint()) // recovery loads the runs that are in the journal
 	s.restart()
-	testkit.Must(t, runs.Purge(t.Context(), s.state, "run.c.*.text"))
+	testkit.Must(t, purge(t.Context(), s.state, "run.c.*.text"))
 	s.append(status.ErrRunEnded, "delta", "a", "2", "delete")
 	if got := s.get("get"); got.State != status.RunFailed {
 		t.Errorf("the run is %s", got.State)

@@ -11,11 +11,13 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
 // Any node can reject a delta, also while no node owns the runs. It keeps the loss until an owner
-// has taken it (missing.go), and passes it on before the worker's next start or end.
+// has taken it (text.Missing), and passes it on before the worker's next start or end.
 
 const (
 	// maxQueuedLosses bounds the losses that are kept with their ids. As many again are kept
@@ -34,11 +36,6 @@ type loss struct {
 	Hash     uint64          `json:"hash,omitempty"`
 	// Unanswered means that it had no reply subject.
 	Unanswered bool `json:"unanswered,omitempty"`
-}
-
-type runKey struct {
-	c  status.ConversationID
-	id string
 }
 
 // countsAsLoss reports whether the rejection of a delta keeps its run from completing. The sender of
@@ -60,9 +57,9 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 	if raw := fields.Raw("attempt"); raw != nil && l.Attempt.UnmarshalJSON(raw) != nil {
 		l.Attempt = 0 // it is the publisher's own data
 	}
-	key := runKey{c, strings.Clone(fields.Run)}
+	key := journal.Key{Conversation: c, Run: strings.Clone(fields.Run)}
 	if o := s.owner.Load(); o != nil && o.ctx.Err() == nil {
-		o.recordLosses(key, l)
+		o.writer.recordLosses(key, l)
 		return
 	}
 	s.losses.add(key, l)
@@ -71,22 +68,9 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 	}
 }
 
-func (o *owner) handleLost(m *nats.Msg) {
-	if o.owner.Load() == o {
-		o.Lost(status.ConversationID(m.Header.Get(headerSubject)), "", &nats.Msg{Data: m.Data}, errUnavailable)
-	}
-}
-
-// reportUnstored is Lost for a status that the owner has taken. The caller must hold mu.
-func (o *owner) reportUnstored(r *run, f *pendingStatus, reason *status.Error) {
-	if f.part != "" && (f.text != "" || f.replace) && countsAsLoss(f.reply, f.id != 0, reason) {
-		o.losses.add(runKey{r.c, r.id}, loss{Attempt: f.attempt, Hash: f.id, Unanswered: f.reply == ""})
-	}
-}
-
 // deliverLosses passes the queued losses to the owner, until the service stops.
 func (s *Service) deliverLosses() {
-	for pause.For(s.tasks.Done(), tickInterval) {
+	for pause.For(s.tasks.Done(), state.TickInterval) {
 		for _, key := range s.losses.runs() {
 			if s.flushLosses(s.tasks.Context(), key) != nil {
 				break
@@ -97,14 +81,14 @@ func (s *Service) deliverLosses() {
 
 // flushLosses returns when the owner has the run's queued losses. They travel with a read, which
 // an owner of any release can execute.
-func (s *Service) flushLosses(ctx context.Context, key runKey) *status.Error {
+func (s *Service) flushLosses(ctx context.Context, key journal.Key) *status.Error {
 	for {
 		batch := s.losses.peek(key, lossesPerCall)
 		if batch == nil {
 			return nil
 		}
-		read := status.RunRequest{Op: runop.Get, Run: key.id, Parts: new(false)}
-		_, statusErr := s.do(ctx, call{Conversation: key.c, Sender: Sender{Role: RoleOperator}, Request: read, Losses: batch})
+		read := status.RunRequest{Op: runop.Get, Run: key.Run, Parts: new(false)}
+		_, statusErr := s.do(ctx, call{Conversation: key.Conversation, Sender: Sender{Role: RoleOperator}, Request: read, Losses: batch})
 		if statusErr != nil && statusErr.Retryable() {
 			return statusErr
 		}
@@ -114,12 +98,12 @@ func (s *Service) flushLosses(ctx context.Context, key runKey) *status.Error {
 
 // lossQueue holds the losses that no owner has taken yet. It is safe for concurrent use.
 type lossQueue struct {
-	mu    sync.Mutex // guards the fields below; taken after owner.mu
-	byRun map[runKey]map[loss]bool
+	mu    sync.Mutex // guards the fields below; taken after table.mu
+	byRun map[journal.Key]map[loss]bool
 	count int
 }
 
-func (q *lossQueue) add(key runKey, l loss) {
+func (q *lossQueue) add(key journal.Key, l loss) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.count >= maxQueuedLosses && !q.byRun[key][l] {
@@ -129,7 +113,7 @@ func (q *lossQueue) add(key runKey, l loss) {
 		return
 	}
 	if q.count == 0 {
-		q.byRun = map[runKey]map[loss]bool{}
+		q.byRun = map[journal.Key]map[loss]bool{}
 	}
 	if q.byRun[key] == nil {
 		q.byRun[key] = map[loss]bool{}
@@ -138,14 +122,14 @@ func (q *lossQueue) add(key runKey, l loss) {
 	q.count++
 }
 
-func (q *lossQueue) runs() []runKey {
+func (q *lossQueue) runs() []journal.Key {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return slices.Collect(maps.Keys(q.byRun))
 }
 
 // peek returns up to limit losses of a run.
-func (q *lossQueue) peek(key runKey, limit int) (batch []loss) {
+func (q *lossQueue) peek(key journal.Key, limit int) (batch []loss) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for l := range q.byRun[key] {
@@ -156,7 +140,7 @@ func (q *lossQueue) peek(key runKey, limit int) (batch []loss) {
 	return batch
 }
 
-func (q *lossQueue) remove(key runKey, batch []loss) {
+func (q *lossQueue) remove(key journal.Key, batch []loss) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	ofRun := q.byRun[key]

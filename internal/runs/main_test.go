@@ -15,9 +15,11 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
 
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
@@ -208,7 +210,7 @@ type storedStatus struct {
 }
 
 func (s *server) stored(run string) (all []storedStatus) {
-	testkit.Must(s.t, runs.Scan(s.t.Context(), s.client, "STATUS", status.ConversationSubjects(s.c), func(seq uint64, h nats.Header, data []byte) bool {
+	testkit.Must(s.t, scan(s.t.Context(), s.client, "STATUS", status.ConversationSubjects(s.c), func(seq uint64, h nats.Header, data []byte) bool {
 		if m := (storedStatus{seq: seq}); h.Get(status.HeaderRun) != "" && json.Unmarshal(data, &m) == nil && m.Run == run {
 			all = append(all, m)
 		}
@@ -221,6 +223,28 @@ func (s *server) stored(run string) (all []storedStatus) {
 func (s *server) countRunsMessages() int { return s.count("run.>") }
 
 func (s *server) count(filter string) (n int) {
-	testkit.Must(s.t, runs.Scan(s.t.Context(), s.state, "RUNS", filter, func(uint64, nats.Header, []byte) bool { n++; return true }))
+	testkit.Must(s.t, scan(s.t.Context(), s.state, "RUNS", filter, func(uint64, nats.Header, []byte) bool { n++; return true }))
 	return n
+}
+
+// scan visits the messages of a stream until f returns false.
+func scan(ctx context.Context, nc *nats.Conn, stream, filter string, f func(uint64, nats.Header, []byte) bool) error {
+	for seq := uint64(1); ; {
+		var batch []directget.Message
+		_, err := directget.Get(ctx, nc, stream, directget.Request{Seq: seq, NextFor: filter, Batch: 500, MaxBytes: 256 << 10}, func(m directget.Message) { batch = append(batch, m) })
+		if err != nil || batch == nil {
+			return err
+		}
+		for _, m := range batch {
+			if seq = m.Sequence + 1; !f(m.Sequence, m.Header, m.Data) {
+				return nil
+			}
+		}
+	}
+}
+
+// purge removes messages from RUNS.
+func purge(ctx context.Context, nc *nats.Conn, filter string) error {
+	_, err := leader.Request(ctx, nc, "$JS.API.STREAM.PURGE.RUNS", fmt.Appendf(nil, `{"filter":%q}`, filter))
+	return err
 }

@@ -40,7 +40,7 @@ func TestRunCompletesOnlyAfterRejectedDeltaIsRetried(t *testing.T) {
 		"crash": func(run string) {
 			s.lose(delta(run, "a", "2", "NOT "), status.ErrOverloaded)
 			testkit.Eventually(t, "the loss is stored", func() (stored bool) {
-				testkit.Must(t, runs.Scan(t.Context(), s.state, "RUNS", "run.c."+run+".state", func(_ uint64, _ nats.Header, data []byte) bool {
+				testkit.Must(t, scan(t.Context(), s.state, "RUNS", "run.c."+run+".state", func(_ uint64, _ nats.Header, data []byte) bool {
 					stored = bytes.Contains(data, []byte(`"missing"`))
 					return true
 				}))

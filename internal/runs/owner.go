@@ -2,112 +2,49 @@ package runs
 
 import (
 	"context"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/statuswire/statuswire/status"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/runs/journal"
 )
 
-// owner holds the runs for one term of leadership.
+// owner serves the runs for one term. Each of its parts uses only the ones above it.
 type owner struct {
-	*Service
-	ctx    context.Context // canceled when the term ends
-	resign context.CancelFunc
-	subs   []*nats.Subscription
-	inbox  string // subject prefix for acknowledgements
-	epoch  string
-	// writesLostAt is the last time that a node found at startup that unsynced writes were
-	// lost.
-	writesLostAt time.Time
-	// lastTick is when the loop last ran, in nanoseconds since Service.startedAt; 0 during
-	// recovery.
-	lastTick  atomic.Int64
-	bursts    failedBursts
-	journal   journal
-	textReads *semaphore.Weighted // see maxTextReads; taken after run.writeMu
-
-	deleteMu sync.RWMutex // held for writing while runs are deleted, for reading by start
-
-	mu sync.Mutex // guards the fields below, and those of every entry and run
-	index
-	clock
-	retention
-	backlog
-	sweepState
-	pending    map[uint64]*pendingStatus
-	token      uint64            // of the last status sent
-	lastSeq    uint64            // highest known sequence of STATUS
-	busy       map[*run]struct{} // may have statuses in flight, or unsaved text
-	endedParts map[textKey]parts // cached by partsOf
-	pages      map[pageKey]textPage
-
-	inFlightBytes    int // see maxInFlightBytes
-	overloadLoggedAt time.Time
-}
-
-// run is an open or recently ended run, or a temporary copy of an older one.
-type run struct {
-	*entry
-	writeMu sync.Mutex // held during writes to RUNS and snapshots; taken before owner.mu
-
-	rec                   record // Rev is 0 until it has started; changed under writeMu and owner.mu
-	timeout               time.Duration
-	scope                 string // makes message ids unique to this run
-	stateSeq, textSeq     uint64 // last sequences in RUNS; guarded by writeMu
-	recordBytes           int
-	seq                   uint64        // last sequence in STATUS
-	lastActivity          time.Duration // measured on owner.clock
-	lastHeartbeat         time.Time     // zero if there was none in this term
-	changed               chan struct{} // closed by the next event
-	maintenanceQueued     bool          // scheduleMaintenance is waiting for writeMu
-	interruption          string        // if set, why it must end as failed
-	missing, savedMissing missingDeltas // the latter as in the stored record
-
-	text
-	awaitingJournal int              // statuses that wait for the journal
-	queue           []*pendingStatus // sent to STATUS, in order
-	closing         bool             // an end or a restart is being written
-	deferred        []*pendingStatus // statuses that arrived while closing
+	*table
+	storage  *storage
+	pipeline *pipeline
+	batcher  *batcher
+	writer   *writer
+	intake   *intake
+	reader   *reader
+	sweeper  *sweeper
 }
 
 func newOwner(s *Service) *owner {
-	o := &owner{
-		Service: s, inbox: s.deps.Ingest.NewInbox() + ".", pending: map[uint64]*pendingStatus{}, busy: map[*run]struct{}{},
-		index: index{conversations: map[status.ConversationID]*conversation{}, open: map[*run]struct{}{}, limit: s.opts.StorageBytes},
-	}
-	o.journal.wake, o.textReads = make(chan struct{}, 1), semaphore.NewWeighted(maxTextReads)
-	o.ctx, o.resign = context.WithCancel(s.tasks.Context())
+	t := newTable(newTerm(s))
+	o := &owner{table: t, storage: &storage{t, semaphore.NewWeighted(maxTextReads)}}
+	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
+	o.batcher = &batcher{table: t, storage: o.storage, pipeline: o.pipeline}
+	o.writer = &writer{t, o.storage, o.pipeline}
+	o.intake = &intake{t, o.pipeline, o.writer, &s.relay}
+	o.reader = &reader{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
+	o.sweeper = &sweeper{table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
 	return o
 }
 
-// isLeader returns false if another node may have been elected.
-func (o *owner) isLeader() bool {
-	if !o.deps.Clustered {
-		return true
+// recover begins the term. first is true for the first term of the process.
+func (o *owner) recover(first bool) error {
+	if err := o.pipeline.start(); err != nil {
+		return err
 	}
-	ticked := time.Duration(o.lastTick.Load())
-	return (ticked == 0 || time.Since(o.startedAt)-ticked <= maxStall) && o.deps.IsLeader()
-}
-
-// active reports whether this owner's term is still running.
-func (o *owner) active() bool {
-	if !o.isLeader() {
-		o.resign()
+	journalSeq, err := (&recovery{o.table, o.storage, o.writer}).recover(first)
+	if err != nil {
+		return err
 	}
-	return o.ctx.Err() == nil
-}
-
-// fail ends the term. The next one recovers from the streams.
-func (o *owner) fail(err error) {
-	if err != nil && o.ctx.Err() == nil {
-		o.deps.Logger.Warn("runs are unavailable until they are reloaded from the streams", "error", err)
-	}
-	o.resign()
+	o.batcher.start(journalSeq)
+	return o.ctx.Err()
 }
 
 func (o *owner) close() {
@@ -115,37 +52,41 @@ func (o *owner) close() {
 	for _, sub := range o.subs {
 		_ = sub.Unsubscribe()
 	}
-	o.journal.running.Wait()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, f := range o.journal.waiting {
-		o.finish(f, errUnavailable.Response())
-	}
-	o.journal.waiting = nil
-	for r := range o.open {
-		o.abandon(r, errUnavailable)
-	}
+	o.batcher.running.Wait()
+	o.pipeline.close()
 }
 
-// abandon rejects the run's statuses that have no reply yet. The caller must hold mu.
-func (o *owner) abandon(r *run, reason *status.Error) {
-	for _, f := range slices.Concat(r.queue, r.deferred) {
-		delete(o.pending, f.token)
-		o.reportUnstored(r, f, reason)
-		o.finish(f, reason.Response())
+// execute passes a call to the part that serves it.
+func (o *owner) execute(ctx context.Context, c call) (any, error) {
+	switch {
+	case c.Role == roleAdmin:
+		return struct{}{}, o.sweeper.deleteAll(ctx, c.Conversation)
+	case c.Losses != nil:
+		o.writer.recordLosses(journal.Key{Conversation: c.Conversation, Run: c.Request.Run}, c.Losses...)
+		return struct{}{}, nil
+	case c.Role == roleFeed:
+		return o.reader.summaries(ctx, c)
+	case c.Request.Op == runop.List:
+		return o.reader.list(ctx, c)
+	case c.Request.Op == runop.Start:
+		return o.writer.start(ctx, c)
 	}
-	r.queue, r.deferred = nil, nil
-}
-
-// subscribe subscribes without a queue group, because a stalled former owner would get a share
-// of the messages.
-func (o *owner) subscribe(nc *nats.Conn, subject string, h nats.MsgHandler) error {
-	sub, err := nc.Subscribe(subject, h)
-	if err == nil {
-		o.subs = append(o.subs, sub)
-		err = sub.SetPendingLimits(2*maxQueuedStatuses, 2*maxQueuedBytes)
+	r, err := o.find(ctx, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Request.Op == runop.Heartbeat:
+		return o.writer.heartbeat(r, c)
+	case c.Request.Op == runop.Get:
+		v, err := o.reader.get(ctx, r, c)
+		if err == nil {
+			err = o.reader.redact(ctx, r, c, &v)
+		}
+		return v, err
 	}
-	return err
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	return o.writer.write(ctx, r, c)
 }
 
 // tick starts the work that is due. Its goroutines exit when the term ends, at the latest.
@@ -154,55 +95,23 @@ func (o *owner) tick() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
-	o.advance(now, disrupted)
+	o.clock.Advance(now, disrupted, contact)
 	for r := range o.busy {
 		if len(r.queue) > 0 {
-			o.checkAckTimeout(r.queue[0], now)
+			o.pipeline.checkAckTimeout(r.queue[0], now)
 		}
-		if len(r.queue) == 0 && len(r.unsaved) == 0 && r.writeMu.TryLock() { // no write is in progress
+		if len(r.queue) == 0 && r.text.Drafts() == 0 && r.writeMu.TryLock() { // no write is in progress
 			r.writeMu.Unlock()
 			delete(o.busy, r)
 		}
 	}
-	o.startCheckpoint(now)
-	o.checkTimeouts(contact)
+	o.batcher.startCheckpoint(now)
+	o.writer.checkTimeouts()
 	o.archive(now)
-	o.expirePages(now)
-	o.startSweep(now)
-	if o.deps.Clustered && now.Sub(o.retention.read) > time.Minute { // another node may change it
-		o.retention.read = now
+	o.reader.expirePages(now)
+	o.sweeper.startSweep(now)
+	if o.deps.Clustered && now.Sub(o.retentionReadAt) > time.Minute { // another node may change it
+		o.retentionReadAt = now
 		go func() { _, _ = o.readRetention() }()
 	}
-}
-
-// scheduleMaintenance saves the run's text and applies its interruption and timeouts in the
-// background. The caller must hold mu.
-func (o *owner) scheduleMaintenance(r *run) {
-	if r.maintenanceQueued {
-		return
-	}
-	r.maintenanceQueued = true
-	go func() {
-		r.writeMu.Lock()
-		defer r.writeMu.Unlock()
-		o.mu.Lock()
-		r.maintenanceQueued = false
-		o.mu.Unlock()
-		err := o.saveAndCompact(r)
-		if err == nil {
-			err = o.failIfInterrupted(r)
-		}
-		if err == nil {
-			err = o.saveMissing(r)
-		}
-		for err == nil { // a failure has ended the term
-			o.mu.Lock()
-			e := o.due(r)
-			o.mu.Unlock()
-			if e == nil {
-				return
-			}
-			err = o.commit(r, *e, nil)
-		}
-	}()
 }

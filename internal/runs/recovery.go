@@ -2,162 +2,150 @@ package runs
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/inproc"
-	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	// settleTime lets the last writes of another node's owner arrive.
-	settleTime = 250 * time.Millisecond
-	// workers is how many runs are recovered or saved at a time.
-	workers = 16
-)
-
-// retention caches the age limit of STATUS.
-type retention struct {
-	maxAge time.Duration
-	read   time.Time
+// recovery fills the table from the two streams, at the beginning of a term.
+type recovery struct {
+	*table
+	storage *storage
+	writer  *writer
 }
 
-func (o *owner) readRetention() (info jetstream.StreamInfo, err error) {
-	if err = api(o.ctx, o.deps.Reads, "INFO."+streamStatus, struct{}{}, &info); err != nil {
-		return info, err
+// recover loads the records, and completes the open runs from STATUS. It returns the last sequence
+// of the journal.
+func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
+	var runsSeq uint64
+	if first && !rc.deps.Clustered { // no earlier owner has writes in flight
+		rc.stream, err = rc.store.StatusInfo(rc.ctx)
+	} else {
+		rc.stream, runsSeq, err = rc.store.AwaitEarlierWrites(rc.ctx)
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.retention = retention{info.Config.MaxAge, time.Now()}
-	return info, nil
+	if err != nil {
+		return 0, err
+	}
+	rc.lastSeq = rc.stream.LastSeq
+	unfinished, err := rc.loadRecords()
+	if err != nil {
+		return 0, err
+	}
+	journaled, journalSeq, err := rc.readJournal()
+	if err != nil {
+		return 0, err
+	}
+	if err := rc.recoverTexts(unfinished, journaled, runsSeq); err != nil {
+		return 0, err
+	}
+	if err := rc.catchUp(unfinished, journaled, rc.stream.LastSeq); err != nil {
+		return 0, err
+	}
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	rc.catalog.StatusMaxAge, rc.retentionReadAt = rc.stream.MaxAge, time.Now()
+	if rc.catalog.FinishLoading() {
+		rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.catalog.Bytes())
+	}
+	rc.clock.Advance(time.Now(), true, time.Time{})
+	return journalSeq, nil
 }
 
-// awaitEarlierWrites returns the state of STATUS once it has stored everything that earlier
-// owners sent, and the last sequence of RUNS, which may be 0 on a standalone node.
-func (o *owner) awaitEarlierWrites(first bool) (info jetstream.StreamInfo, runsSeq uint64, err error) {
-	if first && !o.deps.Clustered {
-		info, err = o.readRetention()
-		return info, 0, err
-	}
-	ctx, cancel := context.WithTimeout(o.ctx, requestTimeout)
-	defer cancel()
-	// A write to RUNS that is even later makes a compare-and-set fail.
-	if runsSeq, err = barrier(ctx, o.deps.State, runSubject("_", "_", kindState)); err != nil {
-		return info, 0, err
-	}
-	want, err := o.LastSequence(ctx)
-	for err == nil {
-		if info, err = o.readRetention(); err != nil || info.State.LastSeq >= want {
-			break
+// loadRecords fills the catalog. It returns the runs that are open or have a pending event.
+func (rc *recovery) loadRecords() (unfinished []*run, err error) {
+	entries, recent := map[journal.Key]*catalog.Entry{}, map[*catalog.Entry]*run{}
+	err = rc.store.Records(rc.ctx, "*", func(stored journal.StoredRecord) {
+		rec := &stored.Record
+		e := catalog.NewEntry(rec, stored.Bytes)
+		if !rec.State.Ended() || rec.Pending != nil || time.Since(rec.EndedAt) < catalog.ArchiveAfter {
+			r := newRun(e, *rec)
+			r.stateSeq, r.recordBytes, recent[e] = stored.Seq, stored.Bytes, r
 		}
-		pause.For(ctx.Done(), tickInterval/10)
-		var seq uint64
-		seq, err = o.LastSequence(ctx)
-		want = min(want, seq)
-	}
-	return info, runsSeq, err
-}
-
-// recover loads the records, and completes the open runs from STATUS. first is true for the
-// first term of the process.
-func (o *owner) recover(first bool) error {
-	acks, err := inproc.Subscribe(o.deps.Ingest, o.inbox+"*", "", inproc.Handler{Message: o.handleAck})
-	if err != nil {
-		return err
-	}
-	o.subs = append(o.subs, acks)
-	if o.deps.Clustered {
-		reset := func(m *nats.Msg) {
-			o.resign()
-			_ = m.Respond(nil)
-		}
-		err := errors.Join(o.deps.State.Publish(electedSubject, nil), o.subscribe(o.deps.State, lostSubject, o.handleLost),
-			o.subscribe(o.deps.State, resetSubject, reset), o.subscribe(o.deps.Ingest, StatusSubject, o.handleForwarded))
-		if err != nil {
-			return err
-		}
-		pause.For(o.ctx.Done(), settleTime)
-	}
-	info, runsSeq, err := o.awaitEarlierWrites(first)
-	if err != nil {
-		return err
-	}
-	o.epoch, o.lastSeq = history.EpochOf(info.Created, info.Config.Metadata), info.State.LastSeq
-	o.writesLostAt = history.WritesLostAt(info.Config.Metadata)
-	unfinished, err := o.loadRecords()
-	if err != nil {
-		return err
-	}
-	journal, err := o.readJournal(o.ctx)
-	if err != nil {
-		return err
-	}
-	if err := o.recoverTexts(unfinished, journal, runsSeq); err != nil {
-		return err
-	}
-	if err := o.catchUp(unfinished, journal, info.State.LastSeq); err != nil {
-		return err
-	}
-	o.journal.running.Go(o.writeJournal)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	byEnd := func(a, b *entry) int { return cmp.Compare(a.ended, b.ended) }
-	slices.SortFunc(o.ended, byEnd)
-	slices.SortFunc(o.recent, byEnd)
-	slices.SortFunc(o.inRetryWindow, byEnd)
-	o.journal.checkpointedAt = time.Now()
-	if o.bytes > o.limit && len(o.ended) > 0 { // lowering the setting must not delete runs
-		o.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", o.bytes)
-		o.limit = o.bytes * 100 / rejectAbovePercent
-	}
-	o.advance(time.Now(), true)
-	return o.ctx.Err()
-}
-
-// loadRecords fills the index. It returns the runs that are open or have a pending event.
-func (o *owner) loadRecords() (unfinished []*run, err error) {
-	entries := map[string]*entry{} // a lagging replica, or a backup, may have a record that was replaced
-	err = scan(o.ctx, o.deps.State, streamRuns, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
-		rec, ok := decodeRecord(data)
-		if !ok {
-			o.deps.Logger.Warn("skipping an unreadable run record", "sequence", seq)
-			return true
-		}
-		if rec.CancelRequested && rec.State == status.RunWaiting { // release db59649 left the questions open
-			rec = rec.apply(event{Kind: eventCancel, Rev: rec.Rev, User: rec.CancelledBy})
-		}
-		e := newEntry(rec)
-		e.size, e.textSize = int64(runOverhead+len(data)+rec.ChunkBytes), int64(rec.ChunkBytes)
-		if !rec.State.Ended() || rec.Pending != nil || time.Since(rec.EndedAt) < archiveAfter {
-			e.run = newRun(e, rec)
-			e.run.stateSeq, e.run.recordBytes = seq, len(data)
-		}
-		entries[runSubject(e.c, e.id, kindState)] = e
-		return true
+		entries[journal.Key{Conversation: e.Conversation, Run: e.ID}] = e
 	})
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, e := range slices.SortedFunc(maps.Values(entries), func(a, b *entry) int { return cmp.Compare(a.started, b.started) }) {
-		o.add(e)
-		if e.run == nil {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	for _, e := range slices.SortedFunc(maps.Values(entries), func(a, b *catalog.Entry) int { return cmp.Compare(a.Started, b.Started) }) {
+		rc.catalog.Add(e)
+		r := recent[e]
+		if r == nil {
 			continue
 		}
-		if e.state.Ended() {
-			o.recent = append(o.recent, e)
-		}
-		if e.state.Ended() && e.run.rec.Pending == nil {
-			e.run.deferText(0)
+		if rc.keep(r); e.State.Ended() && r.rec.Pending == nil {
+			r.deferText(0)
 		} else {
-			unfinished = append(unfinished, e.run)
+			unfinished = append(unfinished, r)
 		}
 	}
 	return unfinished, err
+}
+
+// readJournal returns the entries of the open runs, and the journal's last sequence.
+func (rc *recovery) readJournal() (map[*run][]journal.Entry, uint64, error) {
+	all := map[*run][]journal.Entry{}
+	last, err := rc.store.Entries(rc.ctx, func(entries []journal.Entry) {
+		rc.mu.Lock()
+		defer rc.mu.Unlock()
+		for _, e := range entries {
+			r := rc.loaded[rc.catalog.Lookup(e.Conversation, e.Run)]
+			if r != nil && r.Started == e.Started && !r.State.Ended() && e.Attempt == r.rec.LaterAttempt() {
+				all[r] = append(all[r], e)
+			}
+		}
+	})
+	return all, last, err
+}
+
+// Recovery reads the text of running runs in bulk, because their workers are about to write. The
+// text of a waiting or ended run is read on first use, if the record accounts for all of it.
+
+// recoverTexts loads the text of the runs, or marks it as unloaded. current is the last sequence
+// of RUNS, or 0 on a standalone node.
+func (rc *recovery) recoverTexts(runs []*run, journaled map[*run][]journal.Entry, current uint64) error {
+	if len(runs) == 0 {
+		return nil
+	}
+	smallest := slices.MinFunc(runs, func(a, b *run) int { return cmp.Compare(a.recordBytes, b.recordBytes) })
+	reader := rc.store.ChunkReader(current, smallest.key())
+	texts := make([]*journal.Selection, len(runs))
+	for i, r := range runs {
+		texts[i] = rc.store.SelectChunks(r.key(), r.generation, r.loadChunk)
+	}
+	if err := reader.FindLast(rc.ctx, texts); err != nil {
+		return err
+	}
+	var loading []*run
+	var startUnknown []*journal.Selection
+	for i, r := range runs {
+		switch s := texts[i]; {
+		case s.Last == 0:
+		case s.Last < r.stateSeq && r.rec.ChunkBytes > 0 && r.State == status.RunWaiting && journaled[r] == nil:
+			r.deferText(s.Last)
+			s.After = s.Last
+			continue
+		case s.Last > r.stateSeq && r.rec.ChunkBytes == 0:
+			s.After = r.stateSeq
+		default:
+			startUnknown = append(startUnknown, s)
+		}
+		loading = append(loading, r)
+	}
+	err := reader.ReadFirst(rc.ctx, startUnknown)
+	if err == nil {
+		err = reader.Read(rc.ctx, texts)
+	}
+	if err != nil {
+		return err
+	}
+	return journal.InParallel(loading, func(r *run) error {
+		err := rc.storage.finishLoading(r, !r.State.Ended())
+		rc.mu.Lock()
+		defer rc.mu.Unlock()
+		rc.catalog.ResizeText(r.Entry, r.chunkBytes-r.rec.ChunkBytes)
+		return err
+	})
 }

@@ -84,7 +84,7 @@ func TestRestoreDropsTextWithoutRecord(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	b := s.startBackups()
 	s.complete("r", "old")
-	testkit.Must(t, runs.Purge(t.Context(), s.state, "run.c.r.state"))
+	testkit.Must(t, purge(t.Context(), s.state, "run.c.r.state"))
 	b.restore(b.take(), false)
 	s.complete("r", "new")
 	if got := s.get("r").Parts["a"]; got != "new" {

@@ -3,16 +3,15 @@ package runs
 import (
 	"context"
 	"maps"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -98,7 +97,7 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 		return false, status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
 	if o := s.owner.Load(); o != nil && o.active() {
-		return o.submit(&sub)
+		return o.intake.submit(&sub)
 	}
 	if !s.deps.Clustered || !s.deps.HasOwner() {
 		return s.submitWithoutOwner(&sub)
@@ -133,94 +132,13 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	}
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
-	m, err := fetch(ctx, s.deps.State, streamRuns, query{Last: runSubject(sub.c, run, kindState)})
+	m, err := s.store.Record(ctx, journal.Key{Conversation: sub.c, Run: run})
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
-	if err == nil && m.Seq == 0 || hasCode(err, jetstream.JSErrCodeStreamNotFound) && !s.hadOwner.Load() {
-		return s.storeWithoutRun(sub)
+	if err == nil && m.Seq == 0 || journal.IsNoStream(err) && !s.hadOwner.Load() {
+		return s.relay.storeWithoutRun(sub)
 	}
 	if err != nil {
 		s.skipLookupsUntil.Store(int64(time.Since(s.startedAt) + lookupTimeout))
 	}
 	return false, errUnavailable
-}
-
-// knows reports whether the term is running and its index has the run.
-func (o *owner) knows(c status.ConversationID, run string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.ctx.Err() == nil && o.lookup(c, run) != nil
-}
-
-// handleForwarded handles a status forwarded by another node.
-func (o *owner) handleForwarded(m *nats.Msg) {
-	c, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
-	if err != nil || !o.isLeader() { // the new owner receives it too
-		return
-	}
-	reply := m.Header.Get(headerReply)
-	out := &nats.Msg{Subject: status.IngestSubject(c, cat), Reply: reply, Header: m.Header, Data: m.Data}
-	m.Header[ingest.HeaderKey] = m.Header[headerSubject][1:]
-	delete(m.Header, headerSubject)
-	delete(m.Header, headerReply)
-	sub, taken, statusErr := newSubmission(c, cat, out), false, o.bursts.failure(reply)
-	switch {
-	case statusErr != nil:
-	case o.owner.Load() == o && o.ctx.Err() == nil:
-		if statusErr = o.shed(m.Sub, &sub); statusErr == nil {
-			taken, statusErr = o.submit(&sub)
-		}
-	default:
-		taken, statusErr = o.submitWithoutOwner(&sub)
-	}
-	switch {
-	case statusErr != nil:
-		o.bursts.fail(reply, statusErr)
-		o.Lost(c, cat, out, statusErr)
-		o.reject(c, &pendingStatus{category: cat, reply: reply}, statusErr)
-	case !taken:
-		o.storeAndRelay(out, relayToken)
-	}
-}
-
-// failedBursts extends the rejection of a status to the rest of its HTTP request, which the
-// other node has already sent. Only handleForwarded uses it.
-type failedBursts struct {
-	failures map[string]*status.Error
-	last     time.Time
-}
-
-// burstOf returns what the reply subjects of one burst share, and "" for other subjects. They end
-// with _INBOX_broadcaster.<connection>.<burst>.<index>.
-func burstOf(reply string) string {
-	i := strings.LastIndex(reply, "_INBOX_broadcaster.")
-	if i < 0 {
-		return ""
-	}
-	tokens := strings.Split(reply[i:], ".")
-	if _, err := strconv.ParseUint(tokens[len(tokens)-2], 10, 64); err != nil {
-		return ""
-	}
-	return strings.Join(tokens[:len(tokens)-1], ".")
-}
-
-func (b *failedBursts) failure(reply string) *status.Error {
-	if b.failures != nil && time.Since(b.last) > ackTimeout {
-		b.failures = nil
-	}
-	if b.failures == nil {
-		return nil
-	}
-	return b.failures[burstOf(reply)]
-}
-
-func (b *failedBursts) fail(reply string, reason *status.Error) {
-	const maxEntries = 1 << 12
-	burst := burstOf(reply)
-	if burst == "" {
-		return
-	}
-	if b.failures == nil || len(b.failures) >= maxEntries {
-		b.failures = map[string]*status.Error{}
-	}
-	b.failures[burst], b.last = reason, time.Now()
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,13 +29,13 @@ type counts struct {
 	ended   map[status.RunState]uint64
 }
 
-func (c *counts) count(e event) {
+func (c *counts) count(e state.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch e.Kind {
-	case eventStarted:
+	case state.EventStarted:
 		c.started++
-	case eventEnded:
+	case state.EventEnded:
 		c.ended[e.State]++
 	}
 }
@@ -48,7 +49,7 @@ func (s *Service) Stats() Stats {
 	if o := s.owner.Load(); o != nil {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		stats.Open, stats.Bytes = len(o.open), o.bytes
+		stats.Open, stats.Bytes = len(o.open), o.catalog.Bytes()
 	}
 	return stats
 }

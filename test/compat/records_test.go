@@ -22,9 +22,9 @@ import (
 // storedRecords lists the Go type of each record that is stored as JSON. When a type moves or
 // is renamed, add its new name and keep the old one, which the releases use.
 var storedRecords = map[string][]string{
-	"run":              {"internal/store/runs.record", "internal/runs.record"},
-	"run text":         {"internal/store/runs.chunk", "internal/runs.chunk"},
-	"run journal":      {"internal/store/runs.journalEntry", "internal/runs.journalEntry"},
+	"run":              {"internal/store/runs.record", "internal/runs/state.Record"},
+	"run text":         {"internal/store/runs.chunk", "internal/runs/text.Chunk"},
+	"run journal":      {"internal/store/runs.journalEntry", "internal/runs/journal.Entry"},
 	"conversation":     {"internal/auth/directory.Conversation"},
 	"key":              {"internal/auth/keyring.Key"},
 	"revocation":       {"internal/auth/revocation.Entry"},

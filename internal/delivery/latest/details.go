@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
-	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/status"
 )
 
 // details is what an entry shows besides its status.
 type details struct {
-	summary    *runs.Summary // nil if the conversation has no runs, or they are not known
-	summarized bool          // the first summary has arrived or failed
+	summary    *catalog.Summary // nil if the conversation has no runs, or they are not known
+	summarized bool             // the first summary has arrived or failed
 	// plain is the last plain status until its preview is needed. Only the line is kept after that.
 	plain     *update
 	plainLine string
@@ -75,7 +75,7 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 }
 
 // setSummary gives the entry the result of a request for its summary, which is nil after a failure.
-func (f *Feed) setSummary(e *entry, s *runs.Summary, urgent bool) {
+func (f *Feed) setSummary(e *entry, s *catalog.Summary, urgent bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if e.summarized = true; s != nil && (e.summary != nil || !s.ActiveAt.IsZero()) {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
-	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -54,7 +54,7 @@ type Deps struct {
 	// Title returns a conversation's title from memory. It may be nil.
 	Title func(status.ConversationID) string
 	// Summaries is runs.Service.Summaries. It may be nil.
-	Summaries func(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error)
+	Summaries func(ctx context.Context, ids []status.ConversationID, previews bool) ([]catalog.Summary, error)
 	// Key maps all spellings of an id that the directory treats as equal to one key. Nil
 	// means that ids have one spelling.
 	Key func(id string) string

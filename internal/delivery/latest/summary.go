@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -95,7 +95,7 @@ func (h *Hub) updateSummaries(ctx context.Context, due map[status.ConversationID
 			return
 		}
 		for i, c := range ids {
-			var s *runs.Summary
+			var s *catalog.Summary
 			if err == nil {
 				s = new(found[i])
 			} else {
@@ -108,7 +108,7 @@ func (h *Hub) updateSummaries(ctx context.Context, due map[status.ConversationID
 	}
 }
 
-func (h *Hub) readSummaries(ctx context.Context, ids []status.ConversationID, previews bool) ([]runs.Summary, error) {
+func (h *Hub) readSummaries(ctx context.Context, ids []status.ConversationID, previews bool) ([]catalog.Summary, error) {
 	timed, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
 	found, err := h.deps.Summaries(timed, ids, previews)

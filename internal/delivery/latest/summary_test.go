@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/latest"
-	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -18,12 +18,12 @@ func TestFeedStartsWithoutRunsAndShowsOnlyPermittedOnes(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t, "a-hidden", "a1")
 	var available atomic.Bool
-	summaries := func(_ context.Context, ids []status.ConversationID, _ bool) ([]runs.Summary, error) {
+	summaries := func(_ context.Context, ids []status.ConversationID, _ bool) ([]catalog.Summary, error) {
 		if !available.Load() {
 			return nil, status.ErrUnavailable
 		}
-		waiting := runs.Summary{Open: []runs.OpenRun{{ID: "r", State: status.RunWaiting}}, Question: "Go?", ActiveAt: time.Now()}
-		return slices.Repeat([]runs.Summary{waiting}, len(ids)), nil
+		waiting := catalog.Summary{Open: []catalog.OpenRun{{ID: "r", State: status.RunWaiting}}, Question: "Go?", ActiveAt: time.Now()}
+		return slices.Repeat([]catalog.Summary{waiting}, len(ids)), nil
 	}
 	w.hub = latest.New(latest.Deps{Conn: w.nc, Stream: w, Directory: w, Summaries: summaries, Logger: slog.New(slog.DiscardHandler)})
 	c := w.open("a", 10)
@@ -43,9 +43,9 @@ func TestLateSummariesKeepTheInitialOrder(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t, "a3", "a6", "a1", "a5", "a2", "a4")
 	stream := signallingStream{w, make(chan struct{})}
-	summaries := func(_ context.Context, ids []status.ConversationID, _ bool) ([]runs.Summary, error) {
+	summaries := func(_ context.Context, ids []status.ConversationID, _ bool) ([]catalog.Summary, error) {
 		<-stream.read
-		return make([]runs.Summary, len(ids)), nil
+		return make([]catalog.Summary, len(ids)), nil
 	}
 	w.hub = latest.New(latest.Deps{Conn: w.nc, Stream: stream, Directory: w, Summaries: summaries, Logger: slog.New(slog.DiscardHandler)})
 	w.open("a", 10).expect("empty a1", "empty a2", "empty a3", "empty a4", "empty a5", "empty a6", "ready")

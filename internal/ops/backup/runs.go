@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/runs"
+	runjournal "github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
@@ -66,6 +66,6 @@ func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
 		return errors.Join(err, sw.reopen(ctx))
 	}
 	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error {
-		return runs.Restore(func(f func(snapshot.Message) error) error { return r.each(s.Name, f) }, r.keepRunsOpen, w.Write)
+		return runjournal.Restore(func(f func(snapshot.Message) error) error { return r.each(s.Name, f) }, r.keepRunsOpen, w.Write)
 	})
 }

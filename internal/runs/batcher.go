@@ -1,0 +1,161 @@
+package runs
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/journal"
+)
+
+// Retention can remove a delta from STATUS at any time, also while no node owns the runs. So a
+// delta is acknowledged only when RUNS has it too. The journal makes that one write for the
+// waiting deltas of all runs. A checkpoint moves them into their runs' chunks.
+
+const (
+	// batchBytes is the size at which a journal message is full.
+	batchBytes = 256 << 10
+	// When at least batchingRuns runs are streaming, journal writes are spaced batchWindow
+	// apart to batch more deltas. With fewer runs that would only add latency.
+	batchingRuns = 16
+	batchWindow  = time.Millisecond
+	// With at least crowdedRuns, a batch of crowdedBatch deltas is followed by crowdedWindow. A
+	// worker that waits for each acknowledgement can then still send about 200 deltas a second.
+	crowdedRuns   = 128
+	crowdedBatch  = 8
+	crowdedWindow = 4 * time.Millisecond
+
+	checkpointInterval = 2 * time.Second
+)
+
+// batcher writes the journal and its checkpoints.
+type batcher struct {
+	*table
+	storage  *storage
+	pipeline *pipeline
+	running  sync.WaitGroup
+
+	writeMu sync.Mutex // held during a write or a purge, and guards last
+	last    uint64     // sequence in RUNS; 0 if the journal is empty
+
+	// Guarded by table.mu.
+	dirty          bool // it was written after the latest checkpoint began
+	checkpointing  bool
+	checkpointedAt time.Time
+}
+
+// start continues the journal after the sequence last. It precedes the first tick.
+func (b *batcher) start(last uint64) {
+	b.last, b.dirty, b.checkpointedAt = last, last != 0, time.Now()
+	b.running.Go(b.writeJournal)
+}
+
+// writeJournal writes batches until the term ends.
+func (b *batcher) writeJournal() {
+	for b.ctx.Err() == nil {
+		startedAt := time.Now()
+		more, window := b.writeBatch()
+		if more {
+			continue
+		}
+		time.Sleep(window - time.Since(startedAt))
+		select {
+		case <-b.pipeline.wake:
+		case <-b.ctx.Done():
+		}
+	}
+}
+
+// writeBatch stores waiting deltas and replies to their publishers. It reports whether some did
+// not fit, and the time from this write to the next.
+func (b *batcher) writeBatch() (more bool, window time.Duration) {
+	b.writeMu.Lock()
+	defer b.writeMu.Unlock()
+	batch, entries, more := b.nextBatch()
+	if len(entries) > 0 {
+		var err error
+		if b.last, err = b.store.WriteEntries(b.ctx, b.last, entries); err != nil {
+			b.fail(err)
+		}
+	}
+	active := b.active()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dirty = b.dirty || len(entries) > 0
+	for _, f := range batch {
+		if f.run.awaitingJournal--; !active {
+			f.response = errUnavailable.Response()
+		}
+		b.pipeline.finish(f, f.response)
+	}
+	switch streaming := len(b.busy); {
+	case streaming >= crowdedRuns && len(entries) >= crowdedBatch:
+		window = crowdedWindow
+	case streaming >= batchingRuns:
+		window = batchWindow
+	}
+	return more, window
+}
+
+func (b *batcher) nextBatch() (batch []*pendingStatus, entries []journal.Entry, more bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	batch, b.pipeline.waiting = b.pipeline.waiting, nil
+	size := 0
+	entries = make([]journal.Entry, 0, min(len(batch), batchBytes/journal.EntryOverhead))
+	for i, f := range batch {
+		if size >= batchBytes {
+			b.pipeline.waiting = batch[i:]
+			return batch[:i], entries, true
+		}
+		if r := f.run; f.Seq != 0 && !r.Deleted {
+			entries = append(entries, journal.NewEntry(r.key(), r.Started, f.attempt, &f.Delta))
+			size += f.Size + journal.EntryOverhead
+		}
+	}
+	return batch, entries, false
+}
+
+// startCheckpoint starts a checkpoint in the background if one is due. The caller must hold mu.
+func (b *batcher) startCheckpoint(now time.Time) {
+	if !b.dirty || b.checkpointing || now.Sub(b.checkpointedAt) < checkpointInterval {
+		return
+	}
+	b.dirty, b.checkpointing = false, true
+	b.running.Go(func() {
+		_ = b.checkpoint() // a failure has ended the term
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.checkpointing, b.checkpointedAt = false, time.Now()
+	})
+}
+
+// checkpoint saves the text of all runs, and then purges the journal entries that existed when
+// it began.
+func (b *batcher) checkpoint() error {
+	b.writeMu.Lock()
+	upTo := b.last
+	b.writeMu.Unlock()
+	b.mu.Lock()
+	busy := slices.Collect(maps.Keys(b.busy))
+	b.mu.Unlock()
+	_ = journal.InParallel(busy, func(r *run) error {
+		r.writeMu.Lock()
+		defer r.writeMu.Unlock()
+		_ = b.storage.saveAndCompact(r) // a failure ends the term, unless the run was deleted
+		return nil
+	})
+	b.writeMu.Lock()
+	defer b.writeMu.Unlock()
+	if !b.active() || upTo == 0 {
+		return b.ctx.Err()
+	}
+	err := b.store.PurgeEntries(b.ctx, upTo)
+	if err != nil {
+		b.fail(err)
+	} else if b.last <= upTo {
+		b.last = 0
+	}
+	return err
+}

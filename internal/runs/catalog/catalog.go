@@ -1,0 +1,158 @@
+// Package catalog indexes all existing runs, and answers what depends on more than one of them:
+// lists, summaries, exclusive labels, the storage quota, and which runs to delete.
+//
+// It performs no I/O, reads no clock and takes no locks. Package runs fills it from storage.
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Options are the limits, as in runs.Options.
+type Options struct {
+	Open         int
+	StorageBytes int64
+	MaxAge       time.Duration
+}
+
+type conversation struct {
+	runs      map[string]*Entry
+	order     []*Entry // by start time
+	open      int
+	lastEnded *Entry // it may have been deleted or restarted since
+	usage
+}
+
+// Catalog is the index.
+type Catalog struct {
+	// StatusMaxAge is the age limit of STATUS, which applies if Options.MaxAge is 0.
+	StatusMaxAge time.Duration
+
+	opts          Options
+	conversations map[status.ConversationID]*conversation
+	ended         []*Entry // by end time
+	recent        []*Entry // ended runs that are not archived yet
+	inRetryWindow []*Entry // runs that ended within retryWindow
+	lastStart     int64
+	usage
+	limit int64
+
+	nextEviction time.Time // delayed after a search that found nothing to evict
+	nextExpiry   time.Time // delayed while runs are kept longer than the current setting
+}
+
+// New returns an empty catalog.
+func New(o Options) *Catalog {
+	return &Catalog{opts: o, conversations: map[status.ConversationID]*conversation{}, limit: o.StorageBytes}
+}
+
+// Lookup returns a run's entry, or nil.
+func (x *Catalog) Lookup(c status.ConversationID, id string) *Entry {
+	if in := x.conversations[c]; in != nil {
+		return in.runs[id]
+	}
+	return nil
+}
+
+// Add indexes a run that started after all others.
+func (x *Catalog) Add(e *Entry) {
+	in := x.conversations[e.Conversation]
+	if in == nil {
+		in = &conversation{runs: map[string]*Entry{}}
+		x.conversations[e.Conversation] = in
+	}
+	in.runs[e.ID], in.order = e, append(in.order, e)
+	x.lastStart = e.Started
+	x.usage.add(e.usage(), 1)
+	in.add(e.usage(), 1)
+	if e.State.Ended() {
+		if in.lastEnded == nil || e.ended > in.lastEnded.ended {
+			in.lastEnded = e
+		}
+		x.ended, x.inRetryWindow = append(x.ended, e), append(x.inRetryWindow, e)
+		return
+	}
+	in.open++
+}
+
+// FinishLoading follows the Add of all stored runs. It reports whether they exceed the storage
+// limit. The limit then applies once enough have expired: lowering it must not delete runs.
+func (x *Catalog) FinishLoading() (overLimit bool) {
+	for _, list := range [][]*Entry{x.ended, x.recent, x.inRetryWindow} {
+		slices.SortFunc(list, func(a, b *Entry) int { return cmp.Compare(a.ended, b.ended) })
+	}
+	if overLimit = x.bytes > x.limit && len(x.ended) > 0; overLimit {
+		x.limit = x.bytes * 100 / rejectAbovePercent
+	}
+	return overLimit
+}
+
+// StartTime returns the start of a new run. It is strictly increasing, because it orders lists.
+func (x *Catalog) StartTime(now time.Time) time.Time {
+	return time.Unix(0, max(now.UnixNano(), x.lastStart+1))
+}
+
+// Update follows each change of a run's record.
+func (x *Catalog) Update(e *Entry, rec *state.Record) {
+	wasEnded, in := e.State.Ended(), x.conversations[e.Conversation]
+	x.update(e, func() {
+		e.describe(rec)
+		e.pastRetryWindow = e.pastRetryWindow && e.State.Ended()
+	})
+	switch {
+	case wasEnded == e.State.Ended():
+	case wasEnded:
+		for _, list := range []*[]*Entry{&x.ended, &x.inRetryWindow, &x.recent} {
+			*list = slices.DeleteFunc(*list, func(other *Entry) bool { return other == e })
+		}
+		in.open++
+	default:
+		in.open, in.lastEnded = in.open-1, e
+		x.ended, x.inRetryWindow, x.recent = append(x.ended, e), append(x.inRetryWindow, e), append(x.recent, e)
+	}
+}
+
+// Unarchive records that an ended run is in memory, so that Archive reports it.
+func (x *Catalog) Unarchive(e *Entry) { x.recent = append(x.recent, e) }
+
+// Archive calls drop for the ended runs that need not stay in memory any longer.
+func (x *Catalog) Archive(now time.Time, drop func(*Entry)) {
+	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && x.recent[0].Holders == 0 {
+		drop(x.recent[0])
+		x.recent[0], x.recent = nil, x.recent[1:]
+	}
+	for len(x.inRetryWindow) > 0 && x.inRetryWindow[0].age(now) > retryWindow {
+		x.update(x.inRetryWindow[0], func() { x.inRetryWindow[0].pastRetryWindow = true })
+		x.inRetryWindow[0], x.inRetryWindow = nil, x.inRetryWindow[1:]
+	}
+}
+
+// Remove drops a run from the catalog.
+func (x *Catalog) Remove(e *Entry) {
+	x.update(e, func() { e.Deleted = true })
+	in := x.conversations[e.Conversation]
+	if !e.State.Ended() {
+		in.open--
+	}
+	if i := slices.Index(in.order, e); i == 0 { // the usual case
+		in.order[0], in.order = nil, in.order[1:]
+	} else {
+		in.order = slices.Delete(in.order, i, i+1)
+	}
+	if delete(in.runs, e.ID); len(in.runs) == 0 {
+		delete(x.conversations, e.Conversation)
+	}
+}
+
+// Of returns the runs of a conversation.
+func (x *Catalog) Of(c status.ConversationID) []*Entry {
+	if in := x.conversations[c]; in != nil {
+		return slices.Clone(in.order)
+	}
+	return nil
+}

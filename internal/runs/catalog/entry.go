@@ -1,0 +1,62 @@
+package catalog
+
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// RunOverhead is added to each run's size for Options.StorageBytes, which limits the number
+	// of entries.
+	RunOverhead = 4 << 10
+	// ArchiveAfter is how long an ended run stays in memory, to recognize retried statuses. It
+	// is the duplicate window of STATUS.
+	ArchiveAfter = 2 * time.Minute
+)
+
+// Entry is all that stays in memory of an archived run. Only the catalog changes its fields,
+// except where noted.
+type Entry struct {
+	Conversation status.ConversationID
+	ID           string
+	State        status.RunState // empty until it has started
+	Started      int64           // Unix nanoseconds
+	Deleted      bool
+	Evicted      bool // see state.Record.Evicted
+
+	// The caller sets these.
+	Preview       *text.Preview // once it has ended; nil until it is loaded
+	ReservedLabel string        // the label that a start in progress will give it
+	Holders       int           // starts in progress, during which it is not archived
+
+	ended           int64         // Unix nanoseconds
+	size            int64         // bytes in RUNS, plus RunOverhead
+	textSize        int64         // the part of size that is text, including what is not saved yet
+	pastRetryWindow bool          // it ended more than retryWindow ago
+	keepFor         time.Duration // see state.Record.KeepFor
+	exclusive       string
+}
+
+// NewEntry returns the entry for a record of the given encoded size.
+func NewEntry(rec *state.Record, recordBytes int) *Entry {
+	e := &Entry{
+		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(),
+		size: int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
+	}
+	e.describe(rec)
+	return e
+}
+
+// describe copies the fields that can change during a run.
+func (e *Entry) describe(rec *state.Record) {
+	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
+}
+
+// age returns the time since the run ended.
+func (e *Entry) age(now time.Time) time.Duration { return now.Sub(time.Unix(0, e.ended)) }
+
+// InRetryWindow reports whether an eviction must leave the record of this ended run.
+func (e *Entry) InRetryWindow() bool { return !e.pastRetryWindow }

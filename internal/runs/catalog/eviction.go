@@ -1,0 +1,74 @@
+package catalog
+
+import (
+	"container/heap"
+	"slices"
+)
+
+// evictionCandidate is a conversation's state while an eviction is planned.
+type evictionCandidate struct {
+	bytes int64
+	runs  []*Entry // not yet considered, by start time
+}
+
+// candidateHeap is a heap with the largest conversation first.
+type candidateHeap []evictionCandidate
+
+func (h candidateHeap) Len() int { return len(h) }
+
+func (h candidateHeap) Less(i, j int) bool { return h[i].bytes > h[j].bytes }
+
+func (h candidateHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+
+func (h *candidateHeap) Push(v any) { *h = append(*h, v.(evictionCandidate)) }
+
+func (h *candidateHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
+
+// Victims returns the ended runs to evict: each is the oldest of the conversation that holds the
+// most at that point. Users may still be reading a run that has just ended, so it comes after all
+// older ones, unless its conversation exceeds its share.
+func (x *Catalog) Victims() []*Entry {
+	excess := x.bytes - x.percent(evictTargetPercent)
+	var spareBelow int64 // conversations below this size are skipped
+	if x.bytes-x.pinned < x.percent(minEvictablePercent) && x.limit-x.bytes > minShare {
+		spareBelow = x.mean()
+	}
+	var h candidateHeap
+	for _, in := range x.conversations {
+		if in.bytes > in.pinned && in.bytes >= spareBelow {
+			h = append(h, evictionCandidate{in.bytes, in.order})
+		}
+	}
+	heap.Init(&h)
+	var chosen, recent []*Entry
+	choose := func(e *Entry) (freed int64) {
+		u := e.usage()
+		chosen, excess = append(chosen, e), excess-u.bytes+u.pinned
+		return u.bytes - u.pinned
+	}
+	for len(h) > 0 && excess > 0 {
+		if len(h[0].runs) == 0 {
+			heap.Pop(&h)
+			continue
+		}
+		e := h[0].runs[0]
+		h[0].runs = h[0].runs[1:]
+		switch u := e.usage(); {
+		case u.bytes == u.pinned:
+		case e.pastRetryWindow || h[0].bytes > x.share(x.percent(evictAbovePercent)):
+			h[0].bytes -= choose(e)
+			heap.Fix(&h, 0)
+		default:
+			recent = append(recent, e)
+		}
+	}
+	for ; len(recent) > 0 && excess > 0; recent = recent[1:] {
+		choose(recent[0])
+	}
+	x.ended = slices.DeleteFunc(x.ended, func(e *Entry) bool { return e.Deleted }) // deleted by earlier evictions
+	return chosen
+}

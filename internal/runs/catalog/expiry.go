@@ -1,0 +1,55 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// TakeDue returns the runs to delete now: those that have expired, or else those to evict. Check
+// each with StillDue before deleting it.
+func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
+	if x.limit > x.opts.StorageBytes && x.bytes < x.opts.StorageBytes*evictAbovePercent/100 {
+		x.limit = x.opts.StorageBytes
+	}
+	if due = x.takeExpired(now); due != nil || x.bytes <= x.percent(evictAbovePercent) || !now.After(x.nextEviction) {
+		return due, false
+	}
+	if due = x.Victims(); due == nil {
+		x.nextEviction = now.Add(time.Second)
+	}
+	return due, true
+}
+
+// StillDue returns false for a result of TakeDue that was deleted or restarted since.
+func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
+	return !e.Deleted && e.State.Ended() && (evicting || e.age(now) > x.keep(e) || !slices.Contains(x.ended, e))
+}
+
+// keep returns how long a run is kept after its end. A new runs.max_age never shortens that time
+// for runs that have already ended.
+func (x *Catalog) keep(e *Entry) time.Duration {
+	return max(cmp.Or(e.keepFor, x.StatusMaxAge), cmp.Or(x.opts.MaxAge, x.StatusMaxAge))
+}
+
+// takeExpired removes and returns the runs that have been kept long enough.
+func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
+	if now.Before(x.nextExpiry) {
+		return nil
+	}
+	var kept []*Entry
+	n := 0
+	for ; n < len(x.ended) && x.ended[n].age(now) > cmp.Or(x.opts.MaxAge, x.StatusMaxAge); n++ {
+		if e := x.ended[n]; e.age(now) > x.keep(e) {
+			due = append(due, e)
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	clear(x.ended[:len(due)])
+	x.ended = x.ended[len(due):]
+	if copy(x.ended, kept) > 0 {
+		x.nextExpiry = now.Add(time.Second)
+	}
+	return due
+}

@@ -1,0 +1,27 @@
+// Package runs keeps the state and text of runs. The node that leads the stream STATUS owns all
+// runs; other nodes pass their requests and statuses to it, which gives each run one order.
+//
+//	               ┌──────── ask ────────▶
+//	start ─▶ running                       waiting
+//	          ▲  │ ◀─ last answer, expiry ─┘  │
+//	          │  │    or a cancel             │
+//	          │  ├────────────────────────────┴─ end ─▶ completed, cancelled, failed
+//	          │  └─ no heartbeat ─▶ timed_out                                  │
+//	          │                         │                                      │
+//	          └─────────────────────────┴── a retry, unless a user cancelled ──┘
+//
+// A retry can also replace an attempt that is still open. A cancel only sets cancel_requested:
+// the worker ends the run.
+//
+// Package state has these rules, text the deltas and chunks, catalog the index, and journal the
+// streams. This package gives them a clock, locks and a leader, and orders the writes:
+//
+//	delta ─▶ intake ─▶ pipeline ─▶ STATUS ─▶ batcher ─▶ RUNS (journal) ─▶ acknowledgement
+//	request ─▶ writer ─▶ RUNS (event pending) ─▶ webhook ─▶ STATUS ─▶ RUNS ─▶ reply
+//
+// An owner that cannot tell whether a write succeeded discards its memory and recovers from the
+// two streams, as it does after a restart or an election. See ADR 0031.
+//
+// Locks are taken in this order: table.deleteMu, run.writeMu or batcher.writeMu,
+// storage.textReads, table.mu, lossQueue.mu.
+package runs

@@ -1,0 +1,166 @@
+package runs
+
+import (
+	"maps"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Header values, shared by all messages.
+var (
+	kindDelta  = []string{status.RunHeaderDelta}
+	kindStatus = []string{status.RunHeaderStatus}
+)
+
+// headerHalf marks a delta whose text the owner has changed because of a split surrogate pair. Its
+// value is text.Delta.Half, in hexadecimal.
+const headerHalf = "Status-Run-Half"
+
+var errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
+
+// intake checks the statuses that name a run, and passes those of open runs to the pipeline.
+type intake struct {
+	*table
+	pipeline *pipeline
+	writer   *writer
+	relay    *relay
+}
+
+// submit is Service.Submit on the owner.
+func (in *intake) submit(s *submission) (bool, *status.Error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	e, r := in.awaitRun(s.c, s.fields.Run)
+	if e == nil || !e.State.Ended() {
+		for _, id := range s.claims {
+			if in.catalog.Lookup(s.c, id) != nil {
+				return false, errReserved
+			}
+		}
+	}
+	switch {
+	case e == nil:
+		return in.relay.storeWithoutRun(s)
+	case e.State == "" || in.ctx.Err() != nil:
+		return false, errUnavailable
+	case r == nil:
+		return false, state.EndedError(e.ID)
+	}
+	m := s.m
+	if statusErr := r.rec.CheckStatusAttempt(s.fields); statusErr != nil {
+		return false, statusErr
+	}
+	id := m.Header.Get(status.HeaderMsgID)
+	if id != "" && m.Header[status.HeaderRun] == nil {
+		id = r.scopedID(s.cat, id)
+	}
+	d, statusErr := text.Parse(s.cat, s.fields, id, m.Data, r.rec.Replace)
+	f := &pendingStatus{Delta: d, attempt: r.rec.LaterAttempt(), reply: m.Reply, sent: time.Now()}
+	in.recordHeartbeat(r, f.sent)
+	switch seq, reused := r.text.RetryOf(&f.Delta); {
+	case seq != 0:
+		in.pipeline.replyAfterJournal(r, f, journal.DuplicateAck(seq))
+		return true, nil
+	case e.State.Ended(), r.interruption != "":
+		return false, state.EndedError(e.ID)
+	case statusErr != nil:
+		return false, statusErr
+	case reused != nil:
+		return false, reused
+	case r.closing:
+		in.pipeline.track(f)
+		r.deferred = append(r.deferred, f)
+		return true, nil
+	case f.Part != "" && !f.ChangesText():
+		in.pipeline.replyAfterJournal(r, f, journal.StoredAck(max(r.seq, 1)))
+		return true, nil
+	}
+	m = r.canonical(f, s.fields, m)
+	if statusErr = in.checkPart(r, f, s.key); statusErr != nil {
+		return false, statusErr
+	}
+	if statusErr = in.checkLimits(r, f); statusErr != nil {
+		if f.reply == "" { // the worker gets no error, and would continue after the gap
+			r.interrupt(state.ReasonRejected + statusErr.Description)
+			in.writer.scheduleMaintenance(r)
+		}
+		return false, statusErr
+	}
+	if m.Header == nil {
+		m.Header = nats.Header{}
+	}
+	if m.Header[status.HeaderRun] = kindStatus; f.Part != "" {
+		m.Header[status.HeaderRun] = kindDelta
+	}
+	if id != "" {
+		m.Header[status.HeaderMsgID] = []string{id}
+	}
+	in.reserve(r, &f.Delta)
+	in.pipeline.send(r, f, m)
+	return true, nil
+}
+
+// awaitRun returns the entry and the run, if any, once its text is loaded and it may send another
+// status. The caller must hold mu, which is released while waiting.
+func (in *intake) awaitRun(c status.ConversationID, id string) (*catalog.Entry, *run) {
+	for {
+		e := in.catalog.Lookup(c, id)
+		r := in.loaded[e]
+		if r == nil || !r.unloaded && in.pipeline.hasRoom(r) || in.ctx.Err() != nil {
+			return e, r
+		}
+		unloaded := r.unloaded
+		in.mu.Unlock()
+		if unloaded {
+			_ = in.writer.useText(r) // a failure has ended the term
+		} else {
+			pause.For(in.ctx.Done(), batchWindow)
+		}
+		in.mu.Lock()
+	}
+}
+
+func (in *intake) checkLimits(r *run, f *pendingStatus) *status.Error {
+	switch _, known := r.text.Parts[f.Part]; {
+	case f.Part == "":
+		return nil
+	case !known && len(r.text.Parts) >= in.opts.Parts:
+		return status.ErrRunLimit.Withf("run %q has %d parts, which is the limit (runs.parts)", r.ID, len(r.text.Parts))
+	case r.text.BytesWith(&f.Delta) > in.opts.TextBytes:
+		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.ID, in.opts.TextBytes)
+	}
+	return in.admit(r.Conversation, len(f.Text))
+}
+
+// checkPart rejects a delta for a text part that its key may not extend. The caller must hold
+// mu.
+func (in *intake) checkPart(r *run, f *pendingStatus, key string) *status.Error {
+	for _, cat := range r.text.Parts[f.Part] {
+		if cat != f.Category && !in.deps.MayPublish(key, r.Conversation, f.Category, cat) {
+			return status.ErrNotGranted.Withf("part %q has text of another category: keep each part in one category", f.Part)
+		}
+	}
+	return nil
+}
+
+// canonical applies text.Text.Canonical. It does not modify m. The caller must hold mu.
+func (r *run) canonical(f *pendingStatus, fields status.RunFields, m *nats.Msg) *nats.Msg {
+	data, joined := r.text.Canonical(&f.Delta, fields, r.rec.Attempt, m.Data)
+	if data == nil {
+		return m
+	}
+	out := &nats.Msg{Subject: m.Subject, Header: nats.Header{}, Data: data}
+	if maps.Copy(out.Header, m.Header); joined {
+		out.Header[headerHalf] = []string{strconv.FormatInt(int64(f.Half), 16)}
+	}
+	return out
+}

@@ -1,0 +1,71 @@
+package journal
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
+)
+
+// OpenRecords returns the records that events may still replace. A backup reads them before its
+// snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
+func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
+	err = scan(ctx, s.state, streamRuns, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+		if rec, ok := state.Decode(data); ok && (!rec.State.Ended() || rec.Restartable() || rec.Pending != nil) {
+			open = append(open, snapshot.Message{Subject: keyOf(&rec).subject(kindState), Sequence: seq, Time: rec.StartedAt, Data: data})
+		}
+		return true
+	})
+	return open, err
+}
+
+// Restore passes the RUNS messages of a backup, which each iterates over, to write. Records
+// go through state.Record.FromBackup. Text without a record is dropped, because a new run with the
+// same ID would otherwise start with it.
+func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write func(snapshot.Message) error) error {
+	recorded, chunkBytes := map[string]bool{}, map[string]int{}
+	err := each(func(m snapshot.Message) error {
+		if run, kind := splitSubject(m.Subject); kind == kindState {
+			recorded[run] = true
+		} else {
+			chunkBytes[m.Subject] += len(m.Data) + chunkOverhead
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return each(func(m snapshot.Message) (err error) {
+		switch run, kind := splitSubject(m.Subject); {
+		case strings.HasPrefix(kind, kindText) && !recorded[run]:
+			return nil
+		case kind == kindState:
+			if m.Data, err = markRestored(m.Data, keepOpen, chunkBytes); err != nil {
+				return err
+			}
+		}
+		return write(m)
+	})
+}
+
+// splitSubject separates the last token of a subject of RUNS.
+func splitSubject(subject string) (run, kind string) {
+	i := strings.LastIndexByte(subject, '.') + 1
+	return subject[:i], subject[i:]
+}
+
+func markRestored(data []byte, keepOpen bool, chunkBytes map[string]int) ([]byte, error) {
+	rec, ok := state.Decode(data)
+	if ok {
+		rec, ok = rec.FromBackup(chunkBytes[keyOf(&rec).subject(textKind(rec.Generation))], keepOpen, time.Now())
+	}
+	if !ok {
+		return data, nil
+	}
+	return strictjson.Encode(rec)
+}

@@ -1,0 +1,74 @@
+package journal
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/internal/store/directget"
+	"github.com/statuswire/statuswire/status"
+)
+
+// chunkOverhead estimates the storage that a message needs in addition to its data.
+const chunkOverhead = 160
+
+// StoredChunk is a chunk with its place in RUNS.
+type StoredChunk struct {
+	Chunk   text.Chunk
+	Seq     uint64
+	Bytes   int
+	Damaged bool // it is unreadable, and Chunk is empty
+}
+
+// Storage returns the chunk's share of state.Record.ChunkBytes.
+func (c StoredChunk) Storage() int { return c.Bytes + chunkOverhead }
+
+// WriteChunk stores a chunk after the one at the sequence last, and returns its sequence and
+// its storage. After an error the outcome is unknown.
+func (s *Store) WriteChunk(ctx context.Context, k Key, generation string, last uint64, c text.Chunk) (uint64, int, error) {
+	seq, size, err := s.write(ctx, k.subject(textKind(generation)), last, c, nil)
+	return seq, size + chunkOverhead, err
+}
+
+// Chunks visits the chunks of one generation after a sequence of RUNS, until f returns false. It
+// returns status.ErrInternal if any of them was damaged.
+func (s *Store) Chunks(ctx context.Context, k Key, generation string, after uint64, f func(StoredChunk) bool) error {
+	var damage error
+	err := scan(ctx, s.state, streamRuns, k.subject(textKind(generation)), after, func(seq uint64, _ nats.Header, data []byte) bool {
+		c := s.decodeChunk(k, seq, data)
+		if c.Damaged {
+			damage = status.ErrInternal
+		}
+		return f(c)
+	})
+	return cmp.Or(err, damage)
+}
+
+func (s *Store) decodeChunk(k Key, seq uint64, data []byte) StoredChunk {
+	c := StoredChunk{Seq: seq, Bytes: len(data)}
+	if json.Unmarshal(data, &c.Chunk) != nil {
+		s.log.Error("a run's stored text is unreadable", "conversation", string(k.Conversation), "run", k.Run, "sequence", seq)
+		c.Chunk, c.Damaged = text.Chunk{}, true
+	}
+	return c
+}
+
+// LastChunk returns the sequence of a generation's last chunk, or 0.
+func (s *Store) LastChunk(ctx context.Context, k Key, generation string) (uint64, error) {
+	m, err := fetch(ctx, s.state, streamRuns, query{Last: k.subject(textKind(generation))})
+	return m.Seq, err
+}
+
+// SelectChunks returns a selection of one generation, for ChunkReader.
+func (s *Store) SelectChunks(k Key, generation string, f func(StoredChunk)) *Selection {
+	return &Selection{filter: k.subject(textKind(generation)), visit: func(m directget.Message) { f(s.decodeChunk(k, m.Sequence, m.Data)) }}
+}
+
+// ChunkReader returns a reader of RUNS. current is its last sequence, or 0 on a standalone node.
+// anchor is a run that exists. Each lookup returns its record, which should be small.
+func (s *Store) ChunkReader(current uint64, anchor Key) BulkReader {
+	return BulkReader{nc: s.state, stream: streamRuns, filterOf: func(subject string) string { return subject }, current: current, anchor: anchor.subject(kindState)}
+}

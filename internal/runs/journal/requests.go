@@ -1,0 +1,112 @@
+package journal
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
+)
+
+// api sends a request to a stream's leader and decodes the reply.
+func api(ctx context.Context, nc *nats.Conn, subject string, request, reply any) error {
+	body, err := json.Marshal(request)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	data, err := leader.Request(ctx, nc, "$JS.API.STREAM."+subject, body)
+	if err != nil || reply == nil {
+		return err
+	}
+	return json.Unmarshal(data, reply)
+}
+
+func hasCode(err error, code jetstream.ErrorCode) bool {
+	var e *status.Error
+	return errors.As(err, &e) && e.ErrCode == int(code)
+}
+
+// IsNoStream reports whether a request failed because its stream does not exist.
+func IsNoStream(err error) bool { return hasCode(err, jetstream.JSErrCodeStreamNotFound) }
+
+func purge(ctx context.Context, nc *nats.Conn, filter string) error {
+	err := api(ctx, nc, "PURGE."+streamRuns, map[string]string{"filter": filter}, nil)
+	if IsNoStream(err) {
+		return nil
+	}
+	return err
+}
+
+// storedMessage is a message of a stream.
+type storedMessage struct {
+	Subject string `json:"subject"`
+	Seq     uint64 `json:"seq"`
+	Data    []byte `json:"data"`
+	Header  []byte `json:"hdrs"`
+}
+
+type query struct {
+	Seq  uint64 `json:"seq,omitempty"`
+	Next string `json:"next_by_subj,omitempty"`
+	Last string `json:"last_by_subj,omitempty"`
+}
+
+// fetch asks the leader for one message. Its Seq is 0 if there is none.
+func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (storedMessage, error) {
+	var reply struct{ Message storedMessage }
+	err := api(ctx, nc, "MSG.GET."+stream, q, &reply)
+	if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
+		err = nil
+	}
+	return reply.Message, err
+}
+
+// write stores a value in RUNS if the subject's last sequence is still last. After an error the
+// outcome is unknown. mayRetry, if set, is called before each retry.
+func (s *Store) write(ctx context.Context, subject string, last uint64, value any, mayRetry func() *status.Error) (seq uint64, size int, err error) {
+	data, err := strictjson.Encode(value)
+	if err != nil {
+		return 0, 0, err
+	}
+	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{
+		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
+		status.HeaderMsgID:                  {nuid.Next()},
+	}}
+	if _, ok := value.(*state.Record); ok {
+		m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+	defer cancel()
+	retry := false
+	a, err := leader.RetryDuringElection(ctx, writeTimeout, func(ctx context.Context) (a Ack, err error) {
+		if retry && mayRetry != nil {
+			if statusErr := mayRetry(); statusErr != nil {
+				return a, statusErr
+			}
+		}
+		retry = true
+		reply, err := s.state.RequestMsgWithContext(ctx, m)
+		if err != nil {
+			return a, err
+		}
+		if a = ParseAck(reply.Data); a.Error != nil {
+			return a, a.Error
+		}
+		return a, nil
+	})
+	if err != nil {
+		return 0, 0, fmt.Errorf("write %s: %w", subject, err)
+	}
+	return a.Seq, len(data), nil
+}

@@ -1,0 +1,97 @@
+package journal
+
+import (
+	"context"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/internal/store/directget"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Publish sends a status to STATUS. The Ack goes to its reply subject.
+func (s *Store) Publish(m *nats.Msg) error { return s.ingest.PublishMsg(m) }
+
+// StatusInfo describes STATUS.
+type StatusInfo struct {
+	LastSeq uint64
+	MaxAge  time.Duration
+	Epoch   string
+	// WritesLostAt is the last time that a node found at startup that unsynced writes were lost.
+	WritesLostAt time.Time
+}
+
+// StatusInfo asks the leader of STATUS for its state.
+func (s *Store) StatusInfo(ctx context.Context) (StatusInfo, error) {
+	var info jetstream.StreamInfo
+	if err := api(ctx, s.reads, "INFO."+streamStatus, struct{}{}, &info); err != nil {
+		return StatusInfo{}, err
+	}
+	metadata := info.Config.Metadata
+	return StatusInfo{info.State.LastSeq, info.Config.MaxAge, history.EpochOf(info.Created, metadata), history.WritesLostAt(metadata)}, nil
+}
+
+// LastStatus returns the sequence of a conversation's last status, or 0.
+func (s *Store) LastStatus(ctx context.Context, c status.ConversationID) (uint64, error) {
+	m, err := fetch(ctx, s.reads, streamStatus, query{Last: status.ConversationSubjects(c)})
+	return m.Seq, err
+}
+
+// SelectStatuses returns a selection of the statuses of a conversation's runs, for StatusReader.
+func SelectStatuses(c status.ConversationID, f func(seq uint64, h nats.Header, data []byte)) *Selection {
+	return &Selection{filter: status.ConversationSubjects(c), visit: func(m directget.Message) {
+		if m.Header.Get(status.HeaderRun) != "" {
+			f(m.Sequence, m.Header, m.Data)
+		}
+	}}
+}
+
+// StatusReader returns a reader of STATUS, whose last sequence is current.
+func (s *Store) StatusReader(current uint64) BulkReader {
+	return BulkReader{nc: s.reads, stream: streamStatus, current: current, filterOf: func(subject string) string {
+		c, _, _ := status.ParseSubject(subject) // any other subject matches no selection
+		return status.ConversationSubjects(c)
+	}}
+}
+
+// MayHaveExpired reports whether retention may have removed a status of the conversation after a
+// sequence, on a subject that matters.
+func (s *Store) MayHaveExpired(ctx context.Context, c status.ConversationID, after uint64, matters func(subject string) bool) (bool, error) {
+	var info jetstream.StreamInfo
+	err := api(ctx, s.reads, "INFO."+streamStatus, map[string]string{"subjects_filter": status.ConversationSubjects(c)}, &info)
+	if err != nil || info.State.FirstSeq > after+1 {
+		return true, err
+	}
+	for subject, count := range info.State.Subjects {
+		if limit := info.Config.MaxMsgsPerSubject; limit <= 0 || count < uint64(limit) || !matters(subject) {
+			continue
+		}
+		if oldest, err := fetch(ctx, s.reads, streamStatus, query{Seq: 1, Next: subject}); err != nil || oldest.Seq > after+1 {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// FindCategories looks up in STATUS the categories that chunks written by release db59649 lack.
+// They stay unknown if retention has removed the deltas.
+func (s *Store) FindCategories(ctx context.Context, k Key, p text.Parts) error {
+	if !p.HasUnknown() {
+		return nil
+	}
+	return scan(ctx, s.reads, streamStatus, status.ConversationSubjects(k.Conversation), 0, func(_ uint64, h nats.Header, data []byte) bool {
+		if h.Get(status.HeaderRun) != status.RunHeaderDelta {
+			return true
+		}
+		fields := status.RunFieldsOf(data)
+		if name, _, _ := fields.Delta(); fields.Run == k.Run {
+			cat, _ := status.CategoryOf(data)
+			p.Identify(name, cat)
+		}
+		return true
+	})
+}

@@ -1,0 +1,91 @@
+package runs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/runs/state"
+)
+
+// Subjects between nodes.
+const (
+	StatusSubject   = "runs.status"   // account STATUS: statuses for the owner
+	requestSubject  = "runs.request"  // account STATE
+	extendedSubject = "runs.extended" // account STATE: requests that release db59649 cannot execute
+	electedSubject  = "runs.elected"  // account STATE: there is a new owner
+	lostSubject     = "runs.lost"     // account STATE: a delta that another node has dropped
+	resetSubject    = "runs.reset"    // account STATE: the streams were replaced
+)
+
+// Reload makes the owner read the streams again, after they were replaced. It returns when the
+// owner, on whichever node, has discarded its memory or failed to reply.
+func (s *Service) Reload() {
+	if o := s.latest.Load(); o != nil {
+		o.resign()
+	}
+	if s.deps.Clustered {
+		_, _ = s.deps.State.Request(resetSubject, nil, maxStall) // a stalled owner resigns by itself
+	}
+}
+
+func (s *Service) handleElected(*nats.Msg) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.endTerm()
+	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
+}
+
+func (s *Service) loop() {
+	for pause.For(s.tasks.Done(), state.TickInterval) {
+		o := s.owner.Load()
+		if o == nil {
+			if s.deps.Clustered && !s.hadOwner.Load() && s.deps.HasOwner() {
+				s.hadOwner.Store(true)
+			}
+			if s.deps.IsLeader() {
+				s.takeOver()
+			}
+			continue
+		}
+		if !o.active() {
+			s.owner.Store(nil)
+			o.close()
+			continue
+		}
+		o.markTick()
+		o.tick()
+	}
+	if o := s.owner.Swap(nil); o != nil {
+		o.close()
+	}
+}
+
+func (s *Service) takeOver() {
+	o := newOwner(s)
+	first, peers := s.latest.Swap(o) == nil, &forwarded{service: s, owner: o}
+	var err error
+	if s.deps.Clustered {
+		err = peers.announce()
+	}
+	if err == nil {
+		err = o.recover(first)
+	}
+	if err == nil {
+		o.markTick()
+		s.owner.Store(o)
+		s.hadOwner.Store(true)
+		if s.deps.Clustered {
+			err = errors.Join(o.subscribe(s.deps.State, extendedSubject, peers.handleRequest), o.subscribe(s.deps.State, requestSubject, peers.handleRequest))
+		}
+	}
+	if err == nil {
+		return
+	}
+	s.owner.Store(nil)
+	o.fail(err)
+	o.close()
+	pause.For(s.tasks.Done(), 5*state.TickInterval)
+}

@@ -1,0 +1,202 @@
+package runs
+
+import (
+	"bytes"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Publishers that do not wait for acknowledgements can outrun storage. The owner then stops
+// taking their statuses, which wait in the broadcaster or, if they come from another node, in the
+// subscription to StatusSubject. Both reject what they cannot hold.
+
+const (
+	// maxInFlight is how many statuses of a run may wait for storage.
+	maxInFlight = 8000
+	// maxInFlightBytes limits those of all runs, each counted with statusOverhead. A run without
+	// any may still send one.
+	maxInFlightBytes = 16 << 20
+	statusOverhead   = 1 << 10
+)
+
+// pipeline follows each status of a run from its way to STATUS until its publisher has a reply.
+type pipeline struct {
+	*table
+	inbox       string        // subject prefix for acknowledgements
+	onFullChunk func(*run)    // called under mu
+	wake        chan struct{} // tells the batcher that statuses are waiting
+
+	// Guarded by table.mu.
+	pending       map[uint64]*pendingStatus // by token, until STATUS replies
+	token         uint64                    // of the last status sent
+	waiting       []*pendingStatus          // deltas for the journal, and the replies that must not overtake them
+	inFlightBytes int                       // see maxInFlightBytes
+	backlog
+}
+
+// pendingStatus is a run's status that awaits its acknowledgement.
+type pendingStatus struct {
+	text.Delta
+	run      *run
+	token    uint64
+	attempt  status.Attempt // 0 for the first
+	begins   bool           // it reports the start of an attempt
+	tracked  int            // its share of pipeline.inFlightBytes
+	sent     time.Time
+	reply    string        // the publisher's reply subject
+	response []byte        // nil until known
+	settled  chan struct{} // closed when it leaves the queue; nil if nobody waits
+}
+
+func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
+	return &pipeline{table: t, inbox: t.deps.Ingest.NewInbox() + ".", onFullChunk: onFullChunk, wake: make(chan struct{}, 1), pending: map[uint64]*pendingStatus{}}
+}
+
+func (p *pipeline) start() error {
+	acks, err := inproc.Subscribe(p.deps.Ingest, p.inbox+"*", "", inproc.Handler{Message: p.handleAck})
+	if err == nil {
+		p.subs = append(p.subs, acks)
+	}
+	return err
+}
+
+func (p *pipeline) hasRoom(r *run) bool {
+	n := len(r.queue) + len(r.deferred) + r.awaitingJournal
+	return n == 0 || n < maxInFlight && p.inFlightBytes < maxInFlightBytes
+}
+
+// track counts a status as in flight until finish. The caller must hold mu.
+func (p *pipeline) track(f *pendingStatus) {
+	if f.tracked == 0 {
+		f.tracked = f.Size + statusOverhead
+		p.inFlightBytes += f.tracked
+	}
+}
+
+// send publishes to STATUS. The caller must hold mu, so that the queue has the same order as
+// the stream.
+func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
+	p.track(f)
+	p.token++
+	f.run, f.token = r, p.token
+	if len(r.queue) == 0 && !r.Deleted {
+		p.busy[r] = struct{}{}
+	}
+	p.pending[f.token], r.queue = f, append(r.queue, f)
+	var digits [20]byte
+	m.Reply = p.inbox + string(strconv.AppendUint(digits[:0], f.token, 10))
+	if err := p.store.Publish(m); err != nil {
+		p.fail(err)
+	}
+}
+
+// handleAck applies the statuses at the head of a run's queue, and replies to their publishers.
+// It runs in the read loop of Deps.Ingest, so no goroutine may wait for a reply while holding
+// mu.
+func (p *pipeline) handleAck(m *inproc.Msg) {
+	response := bytes.Clone(m.Data)
+	if len(response) == 0 { // no responders
+		response = errUnavailable.Response()
+	}
+	token, _ := strconv.ParseUint(string(m.Subject[len(p.inbox):]), 10, 64)
+	active := p.active()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.pending[token]
+	if f == nil || !active || p.ctx.Err() != nil { // a deposed owner must not acknowledge
+		return
+	}
+	delete(p.pending, token)
+	f.response = response
+	for r := f.run; len(r.queue) > 0 && r.queue[0].response != nil; {
+		f, a := r.queue[0], journal.ParseAck(r.queue[0].response)
+		if a.Error != nil && a.Error.Code >= 500 {
+			p.fail(a.Error)
+			return
+		}
+		if r.queue[0] = nil; len(r.queue) == 1 {
+			r.queue = r.queue[:0] // keeps its capacity for the next status
+		} else {
+			r.queue = r.queue[1:]
+		}
+		if p.deps.OnSequence != nil {
+			p.deps.OnSequence(a.Seq)
+		}
+		// If the run does not know a duplicate, a deposed owner stored it late, so it is
+		// appended now.
+		if a.Error == nil && (a.Seq > r.seq || r.text.Lacks(&f.Delta, a.Seq)) {
+			if r.append(&f.Delta, a.Seq); f.begins {
+				r.text.Begin(a.Seq)
+			}
+			if a.Seq > p.lastSeq {
+				p.lastSeq, p.stored, p.storedAt = a.Seq, f.token, p.clock.TickedAt
+			}
+		} else {
+			p.release(r, f)
+			p.reportUnstored(r, f, a.Error)
+		}
+		if r.text.Drafts() > 1 { // a chunk is complete
+			p.onFullChunk(r)
+		}
+		f.settle()
+		p.replyAfterJournal(r, f, f.response)
+	}
+}
+
+// release undoes reserve for a status that has left the queue without being stored. The caller
+// must hold mu.
+func (p *pipeline) release(r *run, f *pendingStatus) {
+	r.text.Release(&f.Delta, func(yield func(*text.Delta) bool) {
+		for _, later := range r.queue {
+			if !yield(&later.Delta) {
+				return
+			}
+		}
+	})
+	p.catalog.ResizeText(r.Entry, -len(f.Text))
+}
+
+func (p *pendingStatus) settle() {
+	if p.settled != nil {
+		close(p.settled)
+		p.settled = nil
+	}
+}
+
+// drain waits for the statuses that the run has sent so far. The caller must hold r.writeMu.
+func (p *pipeline) drain(r *run) error {
+	p.mu.Lock()
+	if len(r.queue) == 0 {
+		p.mu.Unlock()
+		return p.ctx.Err()
+	}
+	settled := make(chan struct{})
+	r.queue[len(r.queue)-1].settled = settled
+	p.mu.Unlock()
+	var timeout <-chan time.Time
+	if p.recovering() { // after recovery, tick watches the queue
+		timeout = time.After(requestTimeout)
+	}
+	select {
+	case <-settled:
+	case <-p.ctx.Done():
+	case <-timeout:
+		p.fail(errNoAck)
+	}
+	return p.ctx.Err()
+}
+
+// closeAttempt is drain, and defers later statuses until replyToDeferred.
+func (p *pipeline) closeAttempt(r *run) error {
+	p.mu.Lock()
+	r.closing = true
+	p.mu.Unlock()
+	return p.drain(r)
+}

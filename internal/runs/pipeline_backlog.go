@@ -1,0 +1,54 @@
+package runs
+
+import (
+	"errors"
+	"time"
+)
+
+// A lost acknowledgement ends the owner's term, which makes all runs unavailable until they are
+// recovered. A late one must not. A timeout alone cannot tell them apart, because a stream
+// stores all its queued messages before it acknowledges the first (nats-server 2.15.2).
+
+const (
+	// ackTimeout is how long a status may wait while STATUS makes no progress towards it.
+	ackTimeout = 5 * time.Second
+	// probeInterval is how often the progress of STATUS is read while it sends no
+	// acknowledgements.
+	probeInterval = ackTimeout / 5
+)
+
+var errNoAck = errors.New("the stream STATUS does not acknowledge")
+
+// backlog tracks the progress of STATUS for the owner. It is guarded by table.mu.
+type backlog struct {
+	stored   uint64    // token of the last pending status that STATUS has stored
+	storedAt time.Time // when it last stored a pending status, or a message ahead of one
+	probed   uint64    // token of the last status sent before the latest probe
+	probing  bool
+}
+
+// checkAckTimeout ends the term if the status's acknowledgement is lost. The caller must hold
+// mu.
+func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
+	waited, silence := now.Sub(f.sent), now.Sub(p.storedAt)
+	switch {
+	case waited > ackTimeout && now.Sub(p.clock.StalledAt) > time.Second && (p.stored > f.token || silence > ackTimeout):
+		p.fail(errNoAck)
+	case min(waited, silence) > probeInterval && !p.probing && f.token > p.probed:
+		p.probing, p.probed = true, p.token
+		go func() {
+			if err := p.store.Probe(p.ctx, probeInterval, p.recordProgress); err != nil {
+				p.fail(err)
+			}
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.probing = false
+		}()
+	}
+}
+
+func (p *pipeline) recordProgress() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.storedAt = time.Now()
+}

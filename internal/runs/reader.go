@@ -1,0 +1,123 @@
+package runs
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+// reader serves get and list, and the summaries of the latest feed.
+type reader struct {
+	*table
+	storage  *storage
+	pipeline *pipeline
+	writer   *writer
+
+	// Guarded by table.mu.
+	endedParts map[textKey]text.Parts // cached by partsOf
+	pages      map[pageKey]textPage
+}
+
+// summary is like view, but omits the fields that can be large.
+func (rd *reader) summary(r *run, c call) status.Run {
+	v := rd.view(r, c)
+	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
+	return v
+}
+
+// await implements the long poll of a get request.
+func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
+	wait, _ := state.ParseWait(req.Wait)
+	rd.mu.Lock()
+	done := r.State.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
+	changed := r.changed
+	rd.mu.Unlock()
+	if wait == 0 || done {
+		return
+	}
+	select {
+	case <-changed:
+	case <-time.After(wait):
+	case <-ctx.Done():
+	case <-rd.ctx.Done():
+	}
+}
+
+func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
+	if cursor := c.Request.Cursor; cursor != "" {
+		var after, upTo uint64
+		if _, err := fmt.Sscanf(cursor, "%d-%d", &after, &upTo); err != nil {
+			return status.Run{}, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
+		}
+		rd.mu.Lock()
+		view := textView{r.generation, r.rec.Replace, upTo}
+		rd.mu.Unlock()
+		var err error
+		v := rd.summary(r, c)
+		v.Parts, v.More, err = rd.page(ctx, r, view, after, pageBytes)
+		return v, err
+	}
+	rd.await(ctx, r, c.Request)
+	withText := c.Request.Parts == nil || *c.Request.Parts
+	v, view, err := rd.snapshot(ctx, r, c, withText)
+	if err != nil || !withText {
+		return v, err
+	}
+	rest, err := strictjson.Encode(v) // with many questions, text would not fit into the same message
+	if err == nil {
+		v.Parts, v.More, err = rd.page(ctx, r, view, 0, pageBytes-len(rest))
+	}
+	return v, err
+}
+
+// snapshot returns the run and its text, as of the same sequence of STATUS.
+func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (v status.Run, view textView, err error) {
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	if withText && r.rec.Evicted {
+		return v, view, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", r.ID)
+	}
+	if withText && r.unloaded {
+		if err := rd.writer.failIfInterrupted(r); err != nil {
+			return v, view, err
+		}
+	}
+	var last uint64
+	if withText || c.Request.Wait == "" { // a worker's long poll needs no position
+		if last, err = rd.position(ctx, r.Conversation); err == nil {
+			err = rd.pipeline.drain(r)
+		}
+	}
+	var seq uint64
+	if err == nil {
+		seq, err = rd.storage.save(r)
+	}
+	if err == nil && withText && r.textSeq == 0 && r.chunkBytes > 0 { // it is archived, or ended before this term
+		if r.textSeq, err = rd.store.LastChunk(ctx, r.key(), r.generation); err == nil && r.textSeq == 0 {
+			err = rd.whyMissing(r)
+		}
+	}
+	rd.mu.Lock()
+	defer rd.mu.Unlock()
+	v = r.viewFor(c)
+	// An ended run may be older than STATUS, if that was re-created.
+	v.Progress, v.UpToSeq, v.Epoch = r.text.Progress, max(min(seq, rd.lastSeq), last), rd.stream.Epoch
+	return v, textView{r.generation, r.rec.Replace, r.textSeq}, err
+}
+
+// position returns a sequence after which the conversation has no status, and from which a
+// subscriber can resume without a gap. The run's own last sequence is not enough: retention may
+// have removed that status and all others of the conversation.
+func (rd *reader) position(ctx context.Context, c status.ConversationID) (uint64, error) {
+	last, err := rd.store.LastStatus(ctx, c)
+	if err != nil || last != 0 {
+		return last, err
+	}
+	info, err := rd.readRetention()
+	return info.LastSeq, err
+}

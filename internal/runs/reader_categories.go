@@ -1,0 +1,81 @@
+package runs
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+// A key may read and extend a text part only if it may publish to every category of the part's
+// deltas. Otherwise runs would bypass the key's category limits.
+
+// cachedParts is how many ended runs keep their parts in memory, for the next page of their text.
+const cachedParts = 64
+
+// redact removes the data that the requesting service may not read from a reply.
+func (rd *reader) redact(ctx context.Context, r *run, c call, v *status.Run) error {
+	if c.Role != RoleService {
+		return nil
+	}
+	denied := func(cat status.Category) bool { return !rd.deps.MayPublish(c.Reader, r.Conversation, "workflow", cat) }
+	if v.Progress != nil && denied("progress") {
+		v.Progress = nil
+	}
+	if len(v.Parts) == 0 {
+		return nil
+	}
+	all, err := rd.partsOf(ctx, r)
+	if rd.view(r, c).Attempt != v.Attempt { // these are the parts of another attempt
+		return errTextChanged
+	}
+	maps.DeleteFunc(v.Parts, func(name, _ string) bool { return all[name] == nil || slices.ContainsFunc(all[name], denied) })
+	return err
+}
+
+// textKey identifies the text of an ended run, which a restart can change.
+type textKey struct {
+	*catalog.Entry
+	generation string
+	rev        uint64
+}
+
+// partsOf returns the run's parts, from RUNS if it has ended. The result must not be modified.
+func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
+	if err := rd.storage.textReads.Acquire(ctx, 1); err != nil { // first, so that waiting readers find the result
+		return nil, err
+	}
+	defer rd.storage.textReads.Release(1)
+	rd.mu.Lock()
+	key := textKey{r.Entry, r.generation, r.rec.Rev}
+	all := rd.endedParts[key]
+	if !r.State.Ended() && !r.unloaded {
+		all = maps.Clone(r.text.Parts)
+	}
+	rd.mu.Unlock()
+	if all != nil {
+		return all, nil
+	}
+	all = text.Parts{}
+	err := rd.store.Chunks(ctx, r.key(), key.generation, 0, func(c journal.StoredChunk) bool {
+		all.AddChunk(c.Chunk)
+		return true
+	})
+	if err == nil {
+		err = rd.store.FindCategories(ctx, r.key(), all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	rd.mu.Lock()
+	defer rd.mu.Unlock()
+	if rd.endedParts == nil || len(rd.endedParts) >= cachedParts {
+		rd.endedParts = map[textKey]text.Parts{}
+	}
+	rd.endedParts[key] = all
+	return all, nil
+}

@@ -1,0 +1,42 @@
+package runs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/status"
+)
+
+// listing is the reply to list.
+type listing struct {
+	Runs []status.Run `json:"runs"`
+	Next string       `json:"next,omitempty"`
+}
+
+func (rd *reader) list(ctx context.Context, c call) (any, error) {
+	query, err := catalog.ParseQuery(c.Request)
+	if err != nil {
+		return nil, err
+	}
+	rd.mu.Lock()
+	found, next := rd.catalog.List(c.Conversation, c.Conversation == "" && c.Role == RoleOperator, query)
+	rd.mu.Unlock()
+	reply := listing{[]status.Run{}, next}
+	for _, e := range found {
+		r, err := rd.load(ctx, e)
+		if errors.Is(err, status.ErrRunNotFound) { // it has just expired
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if v := rd.summary(r, c); query.Wants(v.State) {
+			if c.Role == RoleOperator && v.State == status.RunWaiting {
+				v.Questions = catalog.OldestOpenQuestion(rd.view(r, c).Questions)
+			}
+			reply.Runs = append(reply.Runs, v)
+		}
+	}
+	return reply, nil
+}

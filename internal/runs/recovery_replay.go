@@ -1,0 +1,212 @@
+package runs
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+// replay brings one run up to date during recovery. STATUS can be ahead of RUNS because of
+// statuses in flight at a crash, statuses that an owner of release db59649 had not copied yet,
+// or a backup, which copies RUNS first.
+type replay struct {
+	*run
+	next     state.Record // the record after the events found so far
+	changed  bool         // the record has to be written again
+	after    uint64       // sequence of STATUS up to which the record and the chunks are complete
+	missing  int          // bytes of acknowledged text that were not found so far
+	found    []replayedStatus
+	outdated bool // STATUS has a restart or an update that the record lacks, which cannot be replayed
+}
+
+// replayedStatus is a run's status read back from STATUS.
+type replayedStatus struct {
+	text.Delta
+	seq    uint64
+	change *state.Event // nil for a publisher's status
+}
+
+// catchUp applies the journal, and then the statuses that RUNS lacks, up to sequence last. It
+// publishes the pending events that STATUS lacks, and ends the runs that cannot continue.
+func (rc *recovery) catchUp(runs []*run, journaled map[*run][]journal.Entry, last uint64) error {
+	replays := make([]*replay, len(runs))
+	for i, r := range runs {
+		p := &replay{run: r, next: r.rec, after: min(r.seq, last)}
+		p.missing = rc.applyJournal(r, journaled[r]) - r.text.Length
+		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
+		r.seq = min(r.seq, last)
+		if r.rec.Pending != nil {
+			rc.deps.auditPending(&r.rec) // may repeat an earlier audit record
+		}
+		replays[i] = p
+	}
+	if err := rc.findStatuses(replays, last); err != nil {
+		return err
+	}
+	return journal.InParallel(replays, func(p *replay) error {
+		if err := rc.finishReplay(p); err != nil {
+			return fmt.Errorf("recover run %q of conversation %s: %w", p.ID, p.Conversation, err)
+		}
+		return nil
+	})
+}
+
+// applyJournal appends the entries that the run's chunks lack, up to the first that does not
+// continue its text. It returns the length that the text had after the last entry.
+func (rc *recovery) applyJournal(r *run, entries []journal.Entry) (length int) {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	for _, e := range entries {
+		d := e.Delta()
+		if length = e.Offset + d.Length(); e.Offset == r.text.Length {
+			rc.reserve(r, d)
+			r.append(d, e.Seq)
+		}
+	}
+	return length
+}
+
+// findStatuses passes each replay its run's statuses in (replay.after, last].
+func (rc *recovery) findStatuses(replays []*replay, last uint64) error {
+	byConversation := map[status.ConversationID]map[string]*replay{}
+	for _, p := range replays {
+		if byConversation[p.Conversation] == nil {
+			byConversation[p.Conversation] = map[string]*replay{}
+		}
+		byConversation[p.Conversation][p.ID] = p
+	}
+	var all, quiet []*journal.Selection
+	for c, byID := range byConversation {
+		s := journal.SelectStatuses(c, func(seq uint64, h nats.Header, data []byte) {
+			fields := status.RunFieldsOf(data)
+			if p := byID[fields.Run]; p != nil && seq > p.after {
+				p.add(fields, seq, h, data)
+			}
+		})
+		s.After = last
+		for _, p := range byID {
+			if s.After = min(s.After, p.after); p.seq > p.after { // the journal shows that it has later statuses
+				s.Last = last
+			}
+		}
+		if all = append(all, s); s.Last == 0 && s.After < last {
+			quiet = append(quiet, s)
+		}
+	}
+	reader := rc.store.StatusReader(last)
+	if err := reader.FindLast(rc.ctx, quiet); err != nil {
+		return err
+	}
+	for _, s := range quiet {
+		s.Last = min(s.Last, last)
+	}
+	return reader.Read(rc.ctx, all)
+}
+
+func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []byte) {
+	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
+		var m struct{ Metadata *state.Event }
+		if json.Unmarshal(data, &m) == nil && m.Metadata != nil {
+			p.outdated = p.outdated || !m.Metadata.Replayable() && m.Metadata.Rev > p.next.Rev
+			p.found = append(p.found, replayedStatus{seq: seq, change: m.Metadata})
+		}
+		return
+	}
+	if p.next.CheckStatusAttempt(fields) != nil && p.next.CurrentAttempt() > 1 {
+		return // a deposed owner stored it late
+	}
+	cat, _ := status.CategoryOf(data)
+	f, _ := text.Parse(cat, fields, h.Get(status.HeaderMsgID), data, p.rec.Replace)
+	if f.Part != "" && seq <= p.seq { // it was in the journal
+		return
+	}
+	if half, err := strconv.ParseInt(h.Get(headerHalf), 16, 32); err == nil {
+		f.Half, f.Sum = rune(half), 0 // the text that the publisher sent is unknown
+	}
+	if f.Part != "" {
+		p.missing -= f.Length()
+	}
+	p.found = append(p.found, replayedStatus{f, seq, nil})
+}
+
+func (rc *recovery) finishReplay(p *replay) error {
+	gap, err := rc.mayHaveGap(p)
+	if err == nil && (p.changed || p.found != nil) {
+		err = rc.storage.ensureText(p.run)
+	}
+	if err != nil {
+		return err
+	}
+	rc.mu.Lock()
+	damaged := p.missing > 0 || p.interruption != "" // set while its text was loaded
+	switch lost := p.next.LostWrites(rc.stream.WritesLostAt); {
+	case p.outdated:
+		p.interrupt(state.ReasonRestored)
+	case lost != "":
+		p.interrupt(lost)
+	case damaged:
+		p.interrupt(state.ReasonDamaged)
+	case gap:
+		p.interrupt(state.ReasonExpired)
+	}
+	journaled := p.text.Length
+	for _, m := range p.found {
+		rc.applyReplayed(p, m, gap || damaged || p.outdated)
+	}
+	if p.text.Drafts() > 0 {
+		rc.busy[p.run] = struct{}{} // the next checkpoint saves what the journal has
+	}
+	mustSave, interrupted := p.text.Length > journaled, p.interruption != ""
+	rc.mu.Unlock()
+	if mustSave {
+		_, err = rc.storage.save(p.run)
+	}
+	if err == nil && p.changed {
+		err = rc.writer.publishPending(p.run, p.next)
+	}
+	if err != nil || !interrupted {
+		return err
+	}
+	return rc.writer.failIfInterrupted(p.run)
+}
+
+// applyReplayed applies a status, unless it would continue the run after a gap. The caller must
+// hold mu.
+func (rc *recovery) applyReplayed(p *replay, m replayedStatus, gap bool) {
+	switch e := m.change; {
+	case e != nil && e.Rev == p.next.Rev:
+		p.next.Pending = nil
+	case gap, m.Part != "" && p.next.State.Ended(): // the latter is a late write of a deposed owner
+		return
+	case e != nil && e.Rev == p.next.Rev+1:
+		p.next.Pending = nil
+		p.next, p.changed = p.next.Apply(*e), true
+	}
+	rc.reserve(p.run, &m.Delta)
+	p.append(&m.Delta, m.seq)
+}
+
+// mayHaveGap reports whether STATUS has later statuses of the run than RUNS, but retention has
+// removed statuses in between. There is no way to tell whether those belonged to the run.
+func (rc *recovery) mayHaveGap(p *replay) (bool, error) {
+	var subjects []string // subjects of the deltas
+	events := false
+	for _, m := range p.found {
+		events = events || m.change != nil && m.change.Rev > p.next.Rev
+		if subject := status.Subject(p.Conversation, m.Category); m.Part != "" && !slices.Contains(subjects, subject) {
+			subjects = append(subjects, subject)
+		}
+	}
+	if subjects == nil && !events {
+		return false, nil
+	}
+	return rc.store.MayHaveExpired(rc.ctx, p.Conversation, p.seq, func(subject string) bool { return events || slices.Contains(subjects, subject) })
+}

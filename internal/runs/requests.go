@@ -1,0 +1,190 @@
+package runs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Do executes a status.RunRequest. The caller has checked access to the conversation. An
+// operator's list without a conversation covers all of them.
+func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender, body []byte) ([]byte, *status.Error) {
+	request, statusErr := state.ParseRequest(body, sender.Role, sender.ActsForUsers)
+	if statusErr != nil {
+		return nil, statusErr
+	}
+	if request.User != "" {
+		return s.doForUser(ctx, c, sender.Key, request)
+	}
+	var digest string
+	request.Text, digest = shorten.Question(request.Text)
+	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request, TextDigest: digest})
+}
+
+// End executes an operator's end request, which applies to whichever attempt is current.
+func (s *Service) End(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
+	request, statusErr := state.ParseRequest(body, RoleService, false)
+	if statusErr != nil {
+		return nil, statusErr
+	}
+	request.Op = runop.End
+	return s.do(ctx, call{Conversation: c, Sender: Sender{Role: RoleOperator}, Request: request})
+}
+
+// Request is Do for a service's NATS request. It returns at once and calls reply later.
+func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byte)) {
+	s.RequestMsg(c, &nats.Msg{Data: body}, reply)
+}
+
+// RequestMsg is like Request, but takes the whole message, which identifies the recipient of
+// the reply.
+func (s *Service) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
+	body, sender := bytes.Clone(m.Data), Sender{Role: RoleService, Reader: s.deps.ReaderOf(m)}
+	if s.deps.Publishers != nil {
+		sender.PossibleKeys = s.deps.Publishers(c, status.RunRequests)
+	}
+	s.spawn(reply, func() ([]byte, *status.Error) { return s.Do(s.tasks.Context(), c, sender, body) })
+}
+
+// RequestForUser is like Request, for a cancel or an answer from a key that may act for users.
+// It keeps body.
+func (s *Service) RequestForUser(c status.ConversationID, key credential.Key, body []byte, reply func([]byte)) {
+	s.spawn(reply, func() ([]byte, *status.Error) {
+		request, statusErr := state.ParseRequest(body, RoleService, true)
+		switch {
+		case statusErr != nil:
+			return nil, statusErr
+		case request.User == "":
+			return nil, status.ErrBadRequest.Withf("this subject takes only cancel and answer: send %s to %s", request.Op, status.Subject(c, status.RunRequests))
+		}
+		return s.doForUser(s.tasks.Context(), c, &key, request)
+	})
+}
+
+// doForUser executes a key's request as that of the user whom it names. Nobody has checked that
+// user's access yet, and the owner checks it only if the request changes the run.
+func (s *Service) doForUser(ctx context.Context, c status.ConversationID, key *credential.Key, request status.RunRequest) ([]byte, *status.Error) {
+	sender := Sender{Role: RoleUser, User: request.User, Key: key}
+	checkCtx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if statusErr := s.deps.Authorize(checkCtx, c, sender); statusErr != nil {
+		return nil, statusErr
+	}
+	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request})
+}
+
+func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error)) {
+	select {
+	case s.slots <- struct{}{}:
+	default:
+		reply(status.ErrOverloaded.Withf("too many run requests at the moment: retry").Response())
+		return
+	}
+	go func() { // exits on the request's timeout, or on Stop
+		defer func() { <-s.slots }()
+		data, statusErr := work()
+		if statusErr != nil {
+			data = statusErr.Response()
+		}
+		reply(data)
+	}()
+}
+
+func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
+	wait, _ := state.ParseWait(c.Request.Wait)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
+	defer cancel()
+	if op := c.Request.Op; op == runop.Start || op == runop.End {
+		if statusErr := s.flushLosses(ctx, journal.Key{Conversation: c.Conversation, Run: c.Request.Run}); statusErr != nil {
+			return nil, statusErr
+		}
+	}
+	for forward := s.remote; ; forward = s.retryRemote {
+		data, statusErr := s.local(ctx, c)
+		if statusErr == errNotOwner && s.deps.Clustered {
+			data, statusErr = forward(ctx, c)
+		}
+		if statusErr != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), state.TickInterval/2) {
+			if statusErr == errNotOwner && c.subject() == extendedSubject {
+				statusErr = statusErr.Withf("%s; during an upgrade, this request needs an upgraded owner", statusErr.Description)
+			}
+			return data, statusErr
+		}
+	}
+}
+
+func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
+	o := s.owner.Load()
+	if o == nil || !o.active() {
+		return nil, errNotOwner
+	}
+	reply, err := o.execute(ctx, c)
+	var data []byte
+	if err == nil {
+		data, err = strictjson.Encode(reply)
+	}
+	var statusErr *status.Error
+	if err != nil && (!errors.As(err, &statusErr) || statusErr.ErrCode < 20000) { // lower codes are JetStream's
+		statusErr = errUnavailable
+	}
+	if statusErr == errUnavailable && o.ctx.Err() != nil && c.has(runop.Reads) && c.Request.Wait == "" {
+		statusErr = errNotOwner // the next owner can repeat it
+	}
+	return data, statusErr
+}
+
+func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
+	if r := c.Request; r.Op == runop.Get && r.Wait == "" && (r.Parts == nil || *r.Parts) {
+		if s.forwardedReads.Acquire(ctx, 1) != nil {
+			return nil, errUnavailable
+		}
+		defer s.forwardedReads.Release(1)
+	}
+	s.mu.Lock()
+	term := s.term
+	s.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(term, cancel)()
+	body, err := strictjson.Encode(c)
+	if err != nil {
+		return nil, errUnavailable
+	}
+	m, err := s.deps.State.RequestWithContext(ctx, c.subject(), body)
+	if errors.Is(err, nats.ErrNoResponders) {
+		return nil, errNotOwner
+	}
+	if err != nil {
+		return nil, errUnavailable
+	}
+	statusErr := status.ErrorOf(m.Data)
+	if statusErr != nil && *statusErr == *errNotOwner {
+		statusErr = errNotOwner
+	}
+	return m.Data, statusErr
+}
+
+// retryRemote forwards a request that has waited for an owner. It also authorizes a write,
+// because an owner of release db59649 does not.
+func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Error) {
+	if c.has(runop.Writes) {
+		if !s.deps.HasOwner() {
+			return nil, errNotOwner
+		}
+		if statusErr := s.deps.Authorize(ctx, c.Conversation, c.Sender); statusErr != nil {
+			return nil, statusErr
+		}
+	}
+	return s.remote(ctx, c)
+}

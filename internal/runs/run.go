@@ -1,0 +1,104 @@
+package runs
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
+)
+
+// run is an open or recently ended run, or a temporary copy of an older one. Its fields are
+// guarded by table.mu, unless noted otherwise.
+type run struct {
+	*catalog.Entry
+	writeMu sync.Mutex // held during writes to RUNS and snapshots
+
+	rec                   state.Record // Rev is 0 until it has started; changed under writeMu and table.mu
+	scope                 string       // makes message ids unique to this run
+	stateSeq              uint64       // sequence of the record in RUNS; guarded by writeMu
+	recordBytes           int
+	seq                   uint64 // last sequence in STATUS
+	timer                 state.Timer
+	lastHeartbeat         time.Time     // zero if there was none in this term
+	changed               chan struct{} // closed by the next event
+	maintenanceQueued     bool          // scheduleMaintenance is waiting for writeMu
+	interruption          string        // if set, why it must end as failed
+	missing, savedMissing text.Missing  // the latter as in the stored record
+
+	content
+	awaitingJournal int              // statuses that wait for the journal
+	queue           []*pendingStatus // sent to STATUS, in order
+	closing         bool             // an end or a restart is being written
+	deferred        []*pendingStatus // statuses that arrived while closing
+}
+
+// content is a run's text, and where it is stored.
+type content struct {
+	text    text.Text
+	textSeq uint64 // sequence of the last chunk; guarded by writeMu
+
+	// These are changed under writeMu and table.mu.
+	unloaded   bool   // text has only the progress: see storage.ensureText
+	generation string // see state.Record.Generation
+	chunkBytes int    // size of the chunks in RUNS
+}
+
+func newRun(e *catalog.Entry, rec state.Record) *run {
+	r := &run{
+		Entry: e, rec: rec, seq: rec.Seq, changed: make(chan struct{}), scope: scopeOf(&rec),
+		missing: maps.Clone(rec.Missing), savedMissing: rec.Missing,
+		content: content{text: text.New(rec.Progress), generation: rec.Generation},
+	}
+	r.timer.SetTimeout(&rec)
+	return r
+}
+
+func scopeOf(rec *state.Record) string {
+	return fmt.Sprintf(":%s:%x", status.SafeToken(rec.ID), rec.StartedAt.UnixNano())
+}
+
+func (r *run) key() journal.Key { return journal.Key{Conversation: r.Conversation, Run: r.ID} }
+
+// scopedID returns the message id under which a status of the run is stored.
+func (r *run) scopedID(cat status.Category, id string) string {
+	prefix := min(len(r.Conversation)+1+len(cat), len(id)) // publisher IDs never have a colon at this position
+	return id[:prefix] + r.statusScope() + id[prefix:]
+}
+
+// statusScope makes the message ids of statuses unique to the attempt. A retried job sends the
+// same ids again.
+func (r *run) statusScope() string {
+	if attempt := r.rec.LaterAttempt(); attempt != 0 {
+		return r.scope + "#" + strconv.Itoa(int(attempt))
+	}
+	return r.scope
+}
+
+// interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold mu.
+func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
+
+// append applies a status that STATUS has stored. The caller must hold mu.
+func (r *run) append(d *text.Delta, seq uint64) {
+	r.seq = max(r.seq, seq)
+	r.text.Append(d, seq, r.seq)
+}
+
+// stillMissing returns the deltas that the run lacks. The caller must hold mu.
+func (r *run) stillMissing() text.Missing { return r.missing.Remaining(&r.text) }
+
+// viewFor returns the run as the caller may see it. The caller must hold mu.
+func (r *run) viewFor(c call) status.Run {
+	v := r.rec.View(c.Role, c.User)
+	if c.Role == RoleOperator {
+		v.LastHeartbeat = r.lastHeartbeat.UTC()
+	}
+	return v
+}

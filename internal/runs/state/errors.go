@@ -1,0 +1,16 @@
+package state
+
+import "github.com/statuswire/statuswire/status"
+
+// NotFoundError is the error for a run that does not exist.
+func NotFoundError(id string) *status.Error {
+	return status.ErrRunNotFound.Withf("run %q is not found", id)
+}
+
+// EndedError is the error for a write to a run that has ended.
+func EndedError(id string) *status.Error { return status.ErrRunEnded.Withf("run %q has ended", id) }
+
+// NotResumableError is the error for resuming a run that may be incomplete.
+func NotResumableError(id string) *status.Error {
+	return status.ErrRunEnded.Withf("run %q cannot be resumed, because text or answers may be missing: start the attempt without resume", id)
+}

@@ -1,0 +1,145 @@
+package state
+
+import (
+	"encoding/json"
+	"maps"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Kinds of event.
+const (
+	EventStarted   = "started"
+	EventRestarted = "restarted"
+	EventUpdated   = "updated"
+	EventCancel    = "cancel_requested"
+	EventAsked     = "asked"
+	EventAnswered  = "answered"
+	EventExpired   = "question_expired"
+	EventEnded     = "ended"
+)
+
+// Event is a change of a run, and the metadata of the status that reports it.
+type Event struct {
+	Kind       string          `json:"run_event"`
+	Rev        uint64          `json:"rev"`
+	State      status.RunState `json:"state,omitempty"` // only if it changed
+	At         time.Time       `json:"at"`
+	Title      string          `json:"title,omitempty"`
+	Cancelable *bool           `json:"cancelable,omitempty"`
+	User       status.UserID   `json:"user,omitempty"`
+	Question   string          `json:"question,omitempty"`
+	Text       string          `json:"text,omitempty"`
+	Options    []string        `json:"options,omitempty"`
+	Metadata   json.RawMessage `json:"metadata,omitempty"`
+	ExpiresAt  time.Time       `json:"expires_at,omitzero"`
+	Value      json.RawMessage `json:"value,omitempty"`
+	Error      json.RawMessage `json:"error,omitempty"`
+	Result     json.RawMessage `json:"result,omitempty"`
+	Attempt    status.Attempt  `json:"attempt,omitempty"` // only after the first
+	Resume     bool            `json:"resume,omitempty"`
+	Exclusive  string          `json:"exclusive,omitempty"`
+	Replace    bool            `json:"replace,omitempty"`
+	TextDigest string          `json:"text_digest,omitempty"` // only if Text is cut
+
+}
+
+// BeginsAttempt reports whether the event starts or restarts its run.
+func (e Event) BeginsAttempt() bool { return e.Kind == EventStarted || e.Kind == EventRestarted }
+
+// Replayable reports whether Apply can reproduce the event's change. The status of a restart or
+// an update lacks some of the settings.
+func (e Event) Replayable() bool { return e.Kind != EventRestarted && e.Kind != EventUpdated }
+
+// After returns the record after an event that happens now. Its Pending is the event, with the
+// time, rev, attempt and state filled in.
+func (r Record) After(e Event, now time.Time) Record {
+	e.At, e.Rev, e.Attempt = now.UTC(), max(e.Rev, r.Rev+1), r.LaterAttempt()
+	next := r.Apply(e)
+	if next.State != r.State || e.Kind == EventRestarted {
+		e.State = next.State
+	}
+	next.Pending, next.PendingKey = &e, ""
+	return next
+}
+
+// Apply returns the record after a complete event. It does not modify r's questions.
+func (r Record) Apply(e Event) Record {
+	if e.TextDigest != "" {
+		digests := map[string]string{e.Question: e.TextDigest}
+		maps.Copy(digests, r.Digests)
+		r.Digests = digests
+	}
+	r.Interrupted = e.Rev >= r.Rev+interruptRevGap
+	questions := map[string]status.Question{}
+	maps.Copy(questions, r.Questions)
+	r.Rev, r.Questions, r.State = e.Rev, questions, status.RunRunning
+	q := questions[e.Question]
+	switch e.Kind {
+	case EventCancel:
+		r.CancelRequested, r.CancelledBy = true, e.User
+	case EventAsked:
+		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt}
+	case EventAnswered:
+		q.State, q.Answer = status.QuestionAnswered, &status.Answer{User: e.User, Value: e.Value, At: e.At}
+	case EventExpired:
+		q.State = status.QuestionExpired
+	case EventEnded:
+		r.State, r.EndedAt, r.Error, r.Result = e.State, e.At, e.Error, e.Result
+	}
+	if e.Question != "" {
+		questions[e.Question] = q
+	}
+	for id, q := range questions {
+		switch {
+		case q.State != status.QuestionOpen:
+		case r.State.Ended(), r.CancelRequested:
+			q.State = status.QuestionClosed
+			questions[id] = q
+		default:
+			r.State = status.RunWaiting
+		}
+	}
+	return r
+}
+
+// Status returns the payload of the workflow status that reports the event.
+func (e Event) Status(run string) ([]byte, error) {
+	data, err := strictjson.Encode(struct {
+		Category  string    `json:"category"`
+		Text      string    `json:"text"`
+		Run       string    `json:"run"`
+		Timestamp time.Time `json:"timestamp"`
+		Metadata  Event     `json:"metadata"`
+	}{"workflow", e.statusText(), run, e.At, e})
+	if err == nil && len(data) > status.MaxMessageBytes {
+		err = status.ErrTooLarge.Withf("the status that reports this would have %d bytes, at most %d are allowed: shorten it", len(data), status.MaxMessageBytes)
+	}
+	return data, err
+}
+
+// statusText returns the text of the event's status.
+func (e Event) statusText() string {
+	switch e.Kind {
+	case EventStarted:
+		return "Run started"
+	case EventRestarted:
+		return "Run restarted"
+	case EventUpdated:
+		return "Run updated"
+	case EventCancel:
+		return "Cancellation requested"
+	case EventAsked:
+		return e.Text
+	case EventAnswered:
+		return "Question answered"
+	case EventExpired:
+		return "Question expired"
+	}
+	if e.State == status.RunTimedOut {
+		return "Run timed out"
+	}
+	return "Run " + string(e.State)
+}

@@ -1,0 +1,59 @@
+package state
+
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// An open run that may have lost some of its worker's writes must not continue: it could
+// complete with a gap in its text, or accept a second answer. The server ends it as failed,
+// with one of these reasons as its error.
+const (
+	ReasonRestored = "the run was interrupted by a restore from a backup"
+	ReasonPowerCut = "the server lost recent writes, as in a power cut, so the run may be incomplete"
+	ReasonExpired  = "retention removed statuses of the run before they were saved"
+	ReasonDamaged  = "stored text of the run is missing or unreadable"
+	ReasonMissing  = "a delta was rejected with a temporary error, and was not published again with the same id"
+	ReasonRejected = "a delta that was published without a reply subject was rejected: "
+)
+
+// interruptRevGap is added to the rev of an interrupted run, and exceeds the number of events
+// that a run can have. Workers ignore a rev that they have seen, and viewers reload a run whose
+// rev jumps.
+const interruptRevGap = 1 << 20
+
+// Interrupt returns the record of an open run that the server fails now, with the event pending.
+func (r Record) Interrupt(reason string, now time.Time) Record {
+	quoted, _ := strictjson.Encode(reason) // a string can always be encoded
+	return r.After(Event{Kind: EventEnded, Rev: r.Rev + interruptRevGap, State: status.RunFailed, Error: quoted}, now)
+}
+
+// LostWrites returns the reason why the record may be older than what clients were told, or "".
+// powerCut is when the server last found that unsynced writes were lost.
+func (r Record) LostWrites(powerCut time.Time) string {
+	switch {
+	case r.Restored:
+		return ReasonRestored
+	case r.StartedAt.Before(powerCut) && r.KeptAt.Before(powerCut):
+		return ReasonPowerCut
+	}
+	return ""
+}
+
+// FromBackup returns the record that a restore stores, and whether it differs from r. chunkBytes
+// is the size of its chunks in the backup. keepOpen means that nothing was written after the backup.
+func (r Record) FromBackup(chunkBytes int, keepOpen bool, now time.Time) (Record, bool) {
+	if r.State.Ended() && chunkBytes < r.ChunkBytes && r.Restartable() {
+		r.Evicted, r.ChunkBytes = true, 0 // a restart purged its text during the backup
+		return r, true
+	}
+	if r.State.Ended() || r.Restored {
+		return r, false
+	}
+	if r.Restored = !keepOpen; keepOpen {
+		r.KeptAt = now.UTC()
+	}
+	return r, true
+}

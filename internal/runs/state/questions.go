@@ -1,0 +1,111 @@
+package state
+
+import (
+	"cmp"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	defaultQuestionTimeout = 24 * time.Hour
+	// maxQuestionBytes keeps a record, with all its answers, within one NATS message.
+	maxQuestionBytes = 512 << 10
+)
+
+// maxDropped bounds Record.Dropped. Questions beyond it are forgotten, in no particular order.
+const maxDropped = 1024
+
+// decideAsk takes the same id for a retry only if the content is the same too: an answer counts
+// only for the question that the user saw.
+func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
+	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
+	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
+	q, asked := rec.Questions[req.Question]
+	sameText := q.Text == req.Text && cmp.Or(rec.Digests[req.Question], digest) == digest
+	switch same := asked && sameText && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
+	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested: // an earlier attempt ended
+		return e, nil
+	case same:
+		return nil, nil
+	case rec.State.Ended():
+		return nil, EndedError(rec.ID)
+	case asked:
+		return nil, status.ErrQuestionExists.Withf("run %q has another question %q: use a new id", rec.ID, req.Question)
+	}
+	stored, err := strictjson.Encode(rec.Questions)
+	if err != nil {
+		return nil, err
+	}
+	if n := len(rec.Questions); n >= facts.MaxQuestions || len(stored)+n*maxAnswerBytes > maxQuestionBytes {
+		return nil, status.ErrRunLimit.Withf("run %q has %d questions and no room for another (runs.questions)", rec.ID, n)
+	}
+	return e, nil
+}
+
+func decideAnswer(rec Record, req status.RunRequest, user status.UserID) (*Event, error) {
+	q, asked := rec.Questions[req.Question]
+	choice, isText := strictjson.Text(req.Value)
+	if !asked {
+		return nil, status.ErrQuestionNotFound.Withf("run %q has no question %q", rec.ID, req.Question)
+	}
+	if statusErr := rec.checkSeen(req.Question, req.Attempt); statusErr != nil {
+		return nil, statusErr
+	}
+	switch {
+	case q.Answer != nil && q.Answer.User == user && sameJSON(q.Answer.Value, req.Value):
+		return nil, nil
+	case q.State != status.QuestionOpen:
+		return nil, status.ErrQuestionClosed.Withf("question %q is %s", req.Question, q.State)
+	case req.Value == nil || len(q.Options) > 0 && (!isText || !slices.Contains(q.Options, choice)):
+		return nil, status.ErrBadAnswer.Withf("value is missing, or not one of the question's options")
+	}
+	return &Event{Kind: EventAnswered, Question: req.Question, User: user, Value: req.Value}, nil
+}
+
+// checkSeen returns an error if an answer may be meant for an earlier question with the same id.
+// seen is the attempt that the user saw, or 0 if the client does not say.
+func (r Record) checkSeen(id string, seen status.Attempt) *status.Error {
+	q := r.Questions[id]
+	key, sum := r.questionHashes(id)
+	switch earlier, reused := r.Dropped[key]; {
+	case seen != 0 && seen < q.Attempt:
+		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: attempt %d has asked again", id, seen, q.Attempt)
+	case seen == 0 && reused && earlier != sum:
+		return status.ErrQuestionClosed.Withf(`an earlier attempt asked another question with the id %q: add the "attempt" that the user saw`, id)
+	}
+	return nil
+}
+
+// withoutQuestions returns the record with its questions moved to Dropped.
+func (r Record) withoutQuestions() Record {
+	if len(r.Questions) == 0 {
+		return r
+	}
+	dropped := map[uint32]uint32{}
+	maps.Copy(dropped, r.Dropped)
+	for key := range dropped {
+		if len(dropped)+len(r.Questions) > maxDropped {
+			delete(dropped, key)
+		}
+	}
+	for id := range r.Questions {
+		key, sum := r.questionHashes(id)
+		if earlier, ok := dropped[key]; ok && earlier != sum {
+			sum = 0
+		}
+		dropped[key] = sum
+	}
+	r.Questions, r.Digests, r.Dropped = nil, nil, dropped
+	return r
+}
+
+func (r Record) questionHashes(id string) (key, sum uint32) {
+	q := r.Questions[id]
+	content, _ := strictjson.Encode([]any{q.Text + r.Digests[id], q.Options, decodeJSON(q.Metadata)}) // validated before
+	return crc32.ChecksumIEEE([]byte(id)), max(crc32.ChecksumIEEE(content), 1)
+}

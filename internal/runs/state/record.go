@@ -1,0 +1,88 @@
+package state
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// Record is the value of run.<c>.<run>.state. It is replaced by compare-and-set.
+type Record struct {
+	status.Run
+	// Seq is the sequence in STATUS up to which this record and earlier chunks are complete.
+	Seq uint64 `json:"seq"`
+	// Pending is the latest event, if STATUS may not have it yet.
+	Pending *Event `json:"pending,omitempty"`
+	// ChunkBytes is the size of the earlier chunks.
+	ChunkBytes int `json:"chunk_bytes"`
+	// Restored means that the run was open in a backup, and must end as failed.
+	Restored bool `json:"restored,omitempty"`
+	// KeptAt is when a restore kept it open instead. This server's earlier power cuts do not affect it.
+	KeptAt time.Time `json:"kept_at,omitzero"`
+	// Evicted means that the text was deleted to free storage. The record only serves retries.
+	Evicted bool `json:"evicted,omitempty"`
+
+	// PendingKey names the key that caused Pending for a user.
+	PendingKey string `json:"pending_key,omitempty"`
+	// Worker is the token of the worker that has claimed the current attempt.
+	Worker string `json:"worker,omitempty"`
+	// Generation selects the subject of the chunks. It changes when the text is emptied or compacted.
+	Generation string `json:"generation,omitempty"`
+	// Interrupted means that the server ended the run because writes may be missing.
+	Interrupted bool `json:"interrupted,omitempty"`
+	// Dropped maps the hash of each question id that a restart removed to the hash of its content,
+	// or to 0 if the id has had several.
+	Dropped map[uint32]uint32 `json:"dropped,omitempty"`
+	// Digests identifies the whole text of each question whose text is cut. Release 59c6670 stored
+	// none.
+	Digests map[string]string `json:"digests,omitempty"`
+	// Missing is the run's text.Missing when the record was stored.
+	Missing map[uint64]int `json:"missing,omitempty"`
+	// KeepFor is the setting runs.max_age at the end of the run.
+	KeepFor time.Duration `json:"keep_for,omitempty"`
+}
+
+// CurrentAttempt returns the current attempt. Run.Attempt is 0 if no start has given one.
+func (r Record) CurrentAttempt() status.Attempt { return max(r.Attempt, 1) }
+
+// LaterAttempt returns the current attempt, or 0 for the first, which is never written.
+func (r Record) LaterAttempt() status.Attempt {
+	if r.Attempt > 1 {
+		return r.Attempt
+	}
+	return 0
+}
+
+// Decode reads a stored record.
+func Decode(data []byte) (rec Record, ok bool) {
+	ok = json.Unmarshal(data, &rec) == nil && status.ValidRunID(rec.ID)
+	_, err := status.ParseConversationID(string(rec.Conversation))
+	return rec, ok && err == nil
+}
+
+// View returns the run as a caller may see it, without its text.
+func (r Record) View(role Role, user status.UserID) status.Run {
+	v := r.Run
+	v.Progress, v.Attempt = nil, r.CurrentAttempt()
+	if role == RoleUser {
+		v.Controllers, v.CanControl = nil, new(r.controlledBy(user))
+	}
+	return v
+}
+
+// Controls reports whether a user may cancel and answer a run that has these controllers.
+func Controls(controllers []status.UserID, u status.UserID) bool {
+	return controllers == nil || slices.Contains(controllers, u)
+}
+
+func (r Record) controlledBy(u status.UserID) bool { return Controls(r.Controllers, u) }
+
+// Upgraded closes the questions that release db59649 left open after a cancel.
+func (r Record) Upgraded() Record {
+	if r.CancelRequested && r.State == status.RunWaiting {
+		return r.Apply(Event{Kind: EventCancel, Rev: r.Rev, User: r.CancelledBy})
+	}
+	return r
+}

@@ -1,0 +1,198 @@
+package state
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/duration"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	minTimeout         = 100 * time.Millisecond
+	maxTimeout         = 7 * 24 * time.Hour
+	maxQuestionTimeout = 30 * 24 * time.Hour
+	maxWait            = time.Minute
+	maxAnswerBytes     = 4 << 10
+)
+
+// fieldTypes describes the fields that are neither plain strings nor any JSON value.
+var fieldTypes = map[string]string{
+	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`,
+	"controllers": "an array of strings", "options": "an array of strings",
+	"cancelable": "true or false", "parts": "true or false", "resume": "true or false", "replace": "true or false",
+	"rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
+}
+
+// idFields are the fields that accept an integer for a string.
+var idFields = []string{"run", "question", "user", "controllers", "worker", "exclusive", "if_newest"}
+
+// ParseRequest decodes and validates a request. actsForUsers allows a service to cancel and answer.
+func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunRequest, statusErr *status.Error) {
+	limit := status.MaxMessageBytes
+	if role == RoleService {
+		limit = runop.MaxServiceRequestBytes
+	}
+	if len(body) > limit {
+		return r, status.ErrTooLarge.Withf("request has %d bytes, at most %d are allowed", len(body), limit)
+	}
+	r, fields, statusErr := decodeRequest(bytes.TrimPrefix(body, []byte("\ufeff")))
+	if statusErr != nil {
+		return r, statusErr
+	}
+	op, ok := runop.Find(r.Op)
+	if !ok {
+		return r, status.ErrBadRequest.Withf("op is %s: use one of %s", status.Quote(r.Op), strings.Join(runop.Names(), ", "))
+	}
+	if statusErr := checkSender(role, actsForUsers, op, r); statusErr != nil {
+		return r, statusErr
+	}
+	for name := range fields {
+		if name != "op" && !slices.Contains(op.Fields, name) {
+			return r, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), r.Op, strings.Join(op.Fields, ", "))
+		}
+	}
+	for name, id := range map[string]string{"run": r.Run, "question": r.Question, "worker": r.Worker, "exclusive": r.Exclusive} {
+		required := strings.Contains(op.Path, "{"+name+"}")
+		if (required || id != "") && !status.ValidRunID(id) {
+			return r, status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters", name, status.Quote(id))
+		}
+	}
+	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.Value} {
+		var compact bytes.Buffer
+		if json.Compact(&compact, *raw) != nil || compact.String() == "null" {
+			*raw = nil
+			continue
+		}
+		// An event holds the value two levels down.
+		if *raw = compact.Bytes(); !status.WellFormed([]byte(`{"a":[` + compact.String() + `]}`)) {
+			return r, status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
+		}
+	}
+	r.State = status.RunState(strings.ReplaceAll(strings.ToLower(string(r.State)), "canceled", "cancelled"))
+	shorten.Request(&r)
+	return r, checkValues(r, len(fields["options"]))
+}
+
+// decodeRequest decodes the fields, with integers as ids and [] as empty metadata.
+func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.RawMessage, statusErr *status.Error) {
+	fields, err := strictjson.Read(body)
+	if err == nil {
+		for name, raw := range fields {
+			if slices.Contains(idFields, name) {
+				fields[name] = strictjson.QuoteIntegers(raw)
+			} else if name == "metadata" && strictjson.IsEmptyList(raw) {
+				fields[name] = json.RawMessage("null")
+			}
+		}
+		body, err = strictjson.WithFields([]byte("{}"), fields)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &r)
+	}
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		name := strings.ToLower(wrong.Field)
+		return r, nil, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], "a string"))
+	}
+	if err != nil && !errors.As(err, &statusErr) {
+		statusErr = status.ErrBadRequest.Withf("request is invalid: %v", err)
+	}
+	return r, fields, statusErr
+}
+
+// checkSender returns an error unless the sender may make the request.
+func checkSender(role Role, actsForUsers bool, op runop.Operation, r status.RunRequest) *status.Error {
+	forUser := op.Role == string(RoleUser)
+	switch {
+	case forUser && actsForUsers:
+		if _, err := status.ParseUserID(string(r.User)); err != nil {
+			return status.ErrBadRequest.Withf("user must name the user for whom the key acts: %v", err)
+		}
+	case forUser && role == RoleService:
+		return status.ErrNotGranted.Withf("only a user may send %s, or a key created with --act-for-users, which over NATS uses the subject act.<conversation>.<key>", r.Op)
+	case !op.Allows(string(role)):
+		return status.ErrNotGranted.Withf("only a %s may send %s", op.Role, r.Op)
+	case forUser && r.User != "":
+		return status.ErrBadRequest.Withf("only a key may name a user: leave the field user out")
+	case r.Wait != "" && role != RoleService:
+		return status.ErrBadRequest.Withf("only a service may use wait: subscribe instead")
+	}
+	return nil
+}
+
+func checkValues(r status.RunRequest, optionBytes int) *status.Error {
+	metadataBytes := 16 << 10
+	if r.Op == runop.Start {
+		metadataBytes = 1 << 10
+	}
+	for _, l := range []struct {
+		what            string
+		value, maxValue int
+	}{
+		{"controllers", len(r.Controllers), 100},
+		{"bytes of metadata and options", len(r.Metadata) + optionBytes, metadataBytes},
+		{"bytes of result", len(r.Result), 32 << 10},
+		{"options", len(r.Options), 32},
+		{"bytes of value", len(r.Value), maxAnswerBytes}, {"as its limit", r.Limit, 100},
+	} {
+		if l.value < 0 || l.value > l.maxValue {
+			return status.ErrBadRequest.Withf("request has %d %s: 0 to %d are allowed", l.value, l.what, l.maxValue)
+		}
+	}
+	for _, u := range r.Controllers {
+		if _, err := status.ParseUserID(string(u)); err != nil {
+			return status.ErrBadRequest.Withf("controllers: %v", err)
+		}
+	}
+	longest := maxTimeout
+	if r.Op == runop.Ask {
+		longest = maxQuestionTimeout
+	}
+	timeout, err := duration.Parse(r.Timeout)
+	_, waitOK := ParseWait(r.Wait)
+	switch {
+	case r.Timeout != "" && (err != nil || timeout < minTimeout || timeout > longest):
+		return status.ErrBadRequest.Withf(`timeout is %s: use a duration from "100ms" to "%dd"`, status.Quote(r.Timeout), longest/(24*time.Hour))
+	case !waitOK:
+		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(r.Wait))
+	case r.Metadata != nil && r.Metadata[0] != '{':
+		return status.ErrBadMetadata.Withf("metadata is not an object: make it one or leave it out")
+	case r.Op == runop.End && (!r.State.Ended() || r.State == status.RunTimedOut):
+		return status.ErrBadRequest.Withf("state is %s: use completed, failed or cancelled", status.Quote(string(r.State)))
+	case r.Attempt == status.NextAttempt && r.Op != runop.Start:
+		return status.ErrBadRequest.Withf(`attempt is "next": use the number that the start returned`)
+	case r.Attempt == 0 && (r.Resume || r.Worker != ""):
+		return status.ErrBadRequest.Withf(`resume and worker need an attempt: add its number, or "attempt":"next"`)
+	case r.IfNewest != nil && (r.Exclusive == "" || *r.IfNewest != "" && !status.ValidRunID(*r.IfNewest)):
+		return status.ErrBadRequest.Withf(`if_newest must be the id of a run or "", and needs a label in exclusive`)
+	case r.Op == runop.Ask && r.Text == "":
+		return status.ErrNoText.Withf(`text is missing: put the question into "text"`)
+	}
+	return nil
+}
+
+// ParseWait reads a duration or a number of seconds.
+func ParseWait(s string) (time.Duration, bool) {
+	if _, err := strconv.Atoi(s); err == nil {
+		s += "s"
+	}
+	d, err := duration.Parse(s)
+	return min(max(d, 0), maxWait), s == "" || err == nil && d >= 0
+}
+
+// durationOr reads a duration that was validated before.
+func durationOr(s string, fallback time.Duration) time.Duration {
+	if d, err := duration.Parse(s); err == nil {
+		return d
+	}
+	return fallback
+}

@@ -1,0 +1,42 @@
+package state_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// The event of any valid request must be a valid status.
+func FuzzRequest(f *testing.F) {
+	for _, seed := range []string{
+		`{"op":"ask","run":"r","question":"q","text":"Go?","options":["a"],"metadata":{"a":[1]},"timeout":"2s"}`,
+		"\ufeff" + `{"op":"end","run":"r","state":"failed","error":"\ud83d","result":null}`,
+		`{"op":"get","run":"r","wait":"9999999999999999999"}`, `{"op":"list","limit":-1}`, `{"OP":"get"}`, `[]`,
+	} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		request, statusErr := state.ParseRequest(body, state.RoleService, false)
+		if statusErr != nil || request.Op != "ask" && request.Op != "end" || request.Attempt > 1 {
+			return
+		}
+		rec := state.Record{Run: status.Run{ID: request.Run, Conversation: "c", State: status.RunRunning, Rev: 1}}
+		out, err := state.Decide(rec, state.Request{RunRequest: request, Role: state.RoleService}, state.Facts{Now: time.Now(), MaxQuestions: 1})
+		if errors.Is(err, status.ErrTooLarge) {
+			return
+		}
+		testkit.Must(t, err)
+		_, err = strictjson.Encode(out.Record)
+		testkit.Must(t, err)
+		data, err := out.Record.Pending.Status(rec.ID)
+		testkit.Must(t, err)
+		if _, err := status.Normalize(data, "workflow", time.Now()); err != nil {
+			t.Fatalf("%s: %v", data, err)
+		}
+	})
+}

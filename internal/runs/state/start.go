@@ -1,0 +1,66 @@
+package state
+
+import (
+	"math"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+const defaultTimeout = 5 * time.Minute
+
+// start returns the record of a new run.
+func start(req Request, now time.Time) (Record, error) {
+	r := Record{Run: status.Run{
+		ID: req.Run, Conversation: req.Conversation, Timeout: defaultTimeout.String(), Cancelable: true, Attempt: req.Attempt, StartedAt: now.UTC(),
+	}}.withSettings(req.RunRequest)
+	if req.Attempt == status.NextAttempt {
+		r.Attempt = 1
+	}
+	return r.After(r.settingsEvent(EventStarted, 1), now), nil
+}
+
+// startAgain applies a start request to a run that exists.
+func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
+	current, isRetry := r.CurrentAttempt(), req.Worker != "" && req.Worker == r.Worker
+	if req.Attempt == status.NextAttempt {
+		if req.Attempt = current; !isRetry {
+			req.Attempt++
+		}
+	}
+	switch {
+	case !r.Restartable():
+		return r, nil
+	case req.Attempt > current:
+		return r.restart(req, facts)
+	case max(req.Attempt, 1) < current:
+		return r, CheckAttempt(r.Run, req.Attempt)
+	case isRetry, r.State.Ended():
+		return r, nil
+	case req.Worker != "" && r.Worker != "":
+		return r, status.ErrAttemptTaken.Withf("another worker has started attempt %d of run %q: stop, or start a higher attempt", req.Attempt, r.ID)
+	}
+	next := r.joined(req)
+	if next.hasSettingsOf(r) {
+		return next, nil
+	}
+	return next.After(next.settingsEvent(EventUpdated, reloadRevGap), facts.Now), nil
+}
+
+// restart begins the request's attempt.
+func (r Record) restart(req status.RunRequest, facts Facts) (Record, error) {
+	switch {
+	case req.Attempt > math.MaxInt32:
+		return r, status.ErrRunLimit.Withf("run %q has no next attempt", r.ID)
+	case !req.Resume:
+		r = r.withoutQuestions()
+	case r.Evicted, r.Interrupted:
+		return r, NotResumableError(r.ID)
+	}
+	r = r.withSettings(req)
+	r.Attempt, r.EndedAt, r.Error, r.Result = req.Attempt, time.Time{}, nil, nil
+	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
+	e := r.settingsEvent(EventRestarted, reloadRevGap)
+	e.Resume = req.Resume
+	return r.After(e, facts.Now), nil
+}

@@ -1,0 +1,78 @@
+package runs
+
+import (
+	"maps"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/statuswire/statuswire/internal/runs/state"
+)
+
+// storage copies the records and the text of runs between memory and RUNS.
+type storage struct {
+	*table
+	textReads *semaphore.Weighted // see maxTextReads
+}
+
+// save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
+// sequence of STATUS. The caller must hold r.writeMu.
+func (s *storage) save(r *run) (seq uint64, err error) {
+	s.mu.Lock()
+	drafts, seq, gone := r.text.TakeDrafts(), r.seq, r.Deleted
+	s.mu.Unlock()
+	if gone {
+		return 0, state.NotFoundError(r.ID)
+	}
+	size, reserved := 0, 0
+	for _, d := range drafts {
+		var n int
+		r.textSeq, n, err = s.store.WriteChunk(s.ctx, r.key(), r.generation, r.textSeq, r.text.Seal(d))
+		if err != nil {
+			return 0, s.failOn(err)
+		}
+		size, reserved = size+n, reserved+d.Reserved
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.catalog.ResizeText(r.Entry, size-reserved)
+	r.chunkBytes += size
+	if s.ctx.Err() != nil { // an earlier save may have failed
+		err = errUnavailable
+	}
+	return seq, err
+}
+
+// writeRecord saves the run's text, then stores the record. The caller must hold r.writeMu.
+func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err error) {
+	if rec.Seq, err = s.save(r); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	rec.ChunkBytes, rec.Progress, rec.Generation = r.chunkBytes, r.text.Progress, r.generation
+	rec.Missing = nil
+	if rec.CurrentAttempt() == r.rec.CurrentAttempt() {
+		rec.Missing = maps.Clone(r.stillMissing())
+	}
+	r.savedMissing = rec.Missing
+	s.mu.Unlock()
+	var size int
+	if r.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, r.stateSeq, authorize); err != nil {
+		return s.failOn(err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.catalog.ResizeRecord(r.Entry, size-r.recordBytes)
+	r.recordBytes = size
+	return nil
+}
+
+// saveMissing stores the record if the missing deltas have changed. The caller must hold r.writeMu.
+func (s *storage) saveMissing(r *run) error {
+	s.mu.Lock()
+	saved, rec := r.State.Ended() || maps.Equal(r.stillMissing(), r.savedMissing), r.rec
+	s.mu.Unlock()
+	if saved {
+		return nil
+	}
+	return s.writeRecord(r, &rec, nil)
+}

@@ -1,0 +1,76 @@
+package runs
+
+import (
+	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/text"
+)
+
+// Stored chunks never change. To drop text, the owner writes what remains to the subject of a new
+// generation, then names that generation in the record, and then purges the old one. A crash in
+// between leaves chunks that nothing reads, and that are deleted with the run.
+
+// compactedIDs is how many ids a compaction keeps. It covers all deltas that can be in flight.
+const compactedIDs = maxInFlight
+
+// emptyText begins a generation without text. The caller must hold r.writeMu, have drained the
+// run, and store the record next.
+func (s *storage) emptyText(r *run) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.catalog.DropText(r.Entry)
+	r.content = content{text: text.New(nil), generation: nuid.Next()}
+}
+
+// purgeText deletes the chunks of a generation that the stored record no longer names.
+func (s *storage) purgeText(r *run, generation string) {
+	if err := s.store.PurgeText(s.ctx, r.key(), generation); err != nil && s.ctx.Err() == nil {
+		s.deps.Logger.Warn("replaced text stays in storage until its run is deleted", "conversation", string(r.Conversation), "run", r.ID, "error", err)
+	}
+}
+
+// saveAndCompact saves the run's text, and compacts its chunks if most of their text was
+// replaced. The caller must hold r.writeMu.
+func (s *storage) saveAndCompact(r *run) error {
+	if _, err := s.save(r); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	due := !r.State.Ended() && r.interruption == "" && r.text.NeedsCompaction()
+	s.mu.Unlock()
+	if !due {
+		return nil
+	}
+	return s.failOn(s.compact(r))
+}
+
+func (s *storage) compact(r *run) (err error) {
+	chunks, textBytes := text.Compact(func(yield func(text.Chunk) bool) {
+		err = s.store.Chunks(s.ctx, r.key(), r.generation, 0, func(c journal.StoredChunk) bool { return yield(c.Chunk) })
+	}, compactedIDs)
+	if err != nil {
+		return err
+	}
+	old, generation := r.generation, nuid.Next()
+	var seq uint64
+	size := 0
+	for _, c := range chunks {
+		var n int
+		if seq, n, err = s.store.WriteChunk(s.ctx, r.key(), generation, seq, c); err != nil {
+			return err
+		}
+		size += n
+	}
+	s.mu.Lock()
+	s.catalog.ResizeText(r.Entry, size-r.chunkBytes)
+	r.generation, r.textSeq, r.chunkBytes = generation, seq, size
+	r.text.Compacted(textBytes)
+	rec := r.rec
+	s.mu.Unlock()
+	if err := s.writeRecord(r, &rec, nil); err != nil {
+		return err
+	}
+	s.purgeText(r, old)
+	return nil
+}

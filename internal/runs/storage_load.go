@@ -1,0 +1,99 @@
+package runs
+
+import (
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
+)
+
+// deferText leaves the text to ensureText. last is the sequence of its last chunk, if known.
+func (r *run) deferText(last uint64) {
+	r.unloaded, r.chunkBytes, r.textSeq = r.rec.ChunkBytes > 0, r.rec.ChunkBytes, last
+}
+
+// ensureText loads the text if recovery has deferred that. The caller must hold r.writeMu.
+func (s *storage) ensureText(r *run) error {
+	if !r.unloaded {
+		return nil
+	}
+	loaded, open := newRun(r.Entry, r.rec), !r.rec.State.Ended()
+	loaded.stateSeq, loaded.textSeq = r.stateSeq, r.textSeq
+	if err := s.loadText(loaded, open); err != nil {
+		s.fail(err) // otherwise later deltas could overtake the one that is waiting
+		return errUnavailable
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !open { // it only has to recognize retries
+		r.text.TakeIDs(&loaded.text)
+		r.unloaded = false
+		return nil
+	}
+	s.catalog.ResizeText(r.Entry, loaded.chunkBytes-r.chunkBytes)
+	r.content = loaded.content
+	r.interrupt(loaded.interruption)
+	return nil
+}
+
+// reloadText prepares an ended run for more text, if it has all of its text so far.
+func (s *storage) reloadText(r *run) error {
+	loaded := newRun(r.Entry, r.rec)
+	loaded.generation = r.generation
+	s.mu.Lock()
+	loaded.rec.ChunkBytes = max(loaded.rec.ChunkBytes, r.chunkBytes)
+	s.mu.Unlock()
+	if err := s.loadText(loaded, true); err != nil {
+		return err
+	}
+	if loaded.interruption != "" {
+		return state.NotResumableError(r.ID)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	loaded.text.Progress = r.text.Progress
+	r.content = loaded.content
+	return nil
+}
+
+// loadText rebuilds a run's in-memory state from its chunks, up to r.textSeq if that is set. open
+// tells whether the run may get more text. No other goroutine may be using the run yet.
+func (s *storage) loadText(r *run, open bool) error {
+	if err := s.textReads.Acquire(s.ctx, 1); err != nil {
+		return err
+	}
+	defer s.textReads.Release(1)
+	last := r.textSeq
+	r.textSeq = 0
+	err := s.store.Chunks(s.ctx, r.key(), r.generation, 0, func(c journal.StoredChunk) bool {
+		r.loadChunk(c)
+		return c.Seq != last
+	})
+	if err != nil && err != status.ErrInternal { // loadChunk has recorded the damage
+		return err
+	}
+	return s.finishLoading(r, open)
+}
+
+func (r *run) loadChunk(c journal.StoredChunk) {
+	if r.text.Load(c.Chunk); c.Damaged {
+		r.interruption = state.ReasonDamaged
+	}
+	r.textSeq, r.chunkBytes = c.Seq, r.chunkBytes+c.Storage()
+	if c.Seq > r.stateSeq {
+		if r.seq = max(r.seq, c.Chunk.Seq); c.Chunk.Progress != nil {
+			r.text.Progress = c.Chunk.Progress
+		}
+	}
+}
+
+// finishLoading follows the last loadChunk. Damage is not an error, because one corrupt run must
+// not block the others.
+func (s *storage) finishLoading(r *run, open bool) error {
+	if r.chunkBytes < r.rec.ChunkBytes {
+		r.interruption = state.ReasonDamaged
+	}
+	if !open {
+		return nil
+	}
+	return s.store.FindCategories(s.ctx, r.key(), r.text.Parts)
+}

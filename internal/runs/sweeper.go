@@ -1,0 +1,105 @@
+package runs
+
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+)
+
+// sweeper deletes runs: those that the catalog expires or evicts, and those of deleted conversations.
+type sweeper struct {
+	*table
+	storage *storage
+	batcher *batcher
+	writer  *writer
+
+	// Guarded by table.mu.
+	sweeping         bool
+	evictionLoggedAt time.Time
+}
+
+// startSweep deletes expired or evicted runs in the background. The caller must hold mu.
+func (s *sweeper) startSweep(now time.Time) {
+	if s.sweeping {
+		return
+	}
+	due, evicting := s.catalog.TakeDue(now)
+	if due == nil {
+		return
+	}
+	if evicting && now.Sub(s.evictionLoggedAt) > logInterval {
+		s.evictionLoggedAt = now
+		s.deps.Logger.Warn("run storage is nearly full; deleting ended runs before they expire: raise runs.storage to keep them",
+			"conversation", string(due[0].Conversation), "bytes", s.catalog.Bytes(), "limit", s.catalog.Limit())
+	}
+	s.sweeping = true
+	go func() { // exits when the term ends, at the latest
+		for _, e := range due {
+			if err := s.sweep(e, evicting); err != nil {
+				s.fail(err)
+				return
+			}
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.sweeping = false
+	}()
+}
+
+// sweep deletes an ended run. Shortly after its end, an eviction deletes only its text.
+func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
+	s.deleteMu.Lock()
+	defer s.deleteMu.Unlock()
+	s.mu.Lock()
+	before, due := *e, s.catalog.StillDue(e, evicting, time.Now())
+	s.mu.Unlock()
+	if !s.active() || !due {
+		return s.ctx.Err()
+	}
+	if evicting && !before.Evicted {
+		s.counts.evicted.Add(1)
+	}
+	if evicting && before.InRetryWindow() {
+		return s.evictText(e)
+	}
+	return s.delete([]*catalog.Entry{e}, func() error { return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID}) })
+}
+
+// evictText deletes a run's text. It marks the record first, so that the run never looks
+// complete without its text. After a crash in between, the text is purged later with the
+// record. The caller must hold deleteMu.
+func (s *sweeper) evictText(e *catalog.Entry) error {
+	r, err := s.load(s.ctx, e)
+	if err != nil {
+		return err
+	}
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	s.mu.Lock()
+	r.rec.Evicted, r.chunkBytes = true, 0
+	s.catalog.Update(e, &r.rec)
+	s.catalog.DropText(e)
+	rec := r.rec
+	s.mu.Unlock()
+	if err := s.storage.writeRecord(r, &rec, nil); err != nil {
+		return err
+	}
+	return s.store.PurgeText(s.ctx, r.key(), r.generation)
+}
+
+// delete removes runs from memory, and then calls purge. The caller must hold deleteMu.
+func (s *sweeper) delete(entries []*catalog.Entry, purge func() error) error {
+	for _, e := range entries {
+		s.mu.Lock()
+		if r := s.loaded[e]; r != nil { // wait for its writes
+			s.mu.Unlock()
+			r.writeMu.Lock()
+			defer r.writeMu.Unlock()
+			s.mu.Lock()
+		}
+		s.writer.remove(e)
+		s.mu.Unlock()
+	}
+	return s.failOn(purge())
+}

@@ -1,0 +1,59 @@
+package text
+
+import (
+	"encoding/binary"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+)
+
+// minObsoleteBytes is how much replaced text a run's chunks hold before they are compacted.
+const minObsoleteBytes = 256 << 10
+
+// NeedsCompaction reports whether most of the text in the chunks was replaced.
+func (t *Text) NeedsCompaction() bool {
+	return t.starts != nil && t.savedBytes-t.bytes > max(t.bytes, minObsoleteBytes)
+}
+
+// Compacted records that the result of Compact has replaced the stored chunks.
+func (t *Text) Compacted(textBytes int) { t.starts, t.savedBytes = nil, textBytes }
+
+// Compact returns chunks with only the current text of the stored ones, and its size. They keep
+// the newest keepIDs message ids.
+func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int) {
+	texts, halves, categories := map[string][]byte{}, map[string]rune{}, Parts{}
+	var last Chunk
+	var ids, sums []byte
+	var forgotten uint64
+	for c := range stored {
+		for part, text := range c.Parts {
+			if c.replaces(part) {
+				texts[part] = nil
+			}
+			texts[part], halves[part] = append(texts[part], text...), c.Halves[part]
+		}
+		categories.AddChunk(c)
+		ids, sums = append(ids, c.IDs...), append(sums, c.Sums...)
+		sums = append(sums, make([]byte, len(ids)/4-len(sums))...) // release db59649 stored none
+		last, forgotten = c, max(forgotten, c.Forgotten)
+	}
+	if excess := len(ids)/16 - keepIDs; excess > 0 {
+		forgotten = max(forgotten, binary.BigEndian.Uint64(ids[excess*16-8:]))
+		ids, sums = ids[excess*16:], sums[excess*4:]
+	}
+	chunks = []Chunk{{IDs: ids, Sums: sums, Forgotten: forgotten, Seq: last.Seq, Length: last.Length}}
+	for _, part := range slices.Sorted(maps.Keys(texts)) {
+		textBytes += len(texts[part])
+		for rest, first := string(texts[part]), true; first || rest != ""; first = false {
+			piece := shorten.Text(rest, ChunkBytes/2) // an escape takes at most six bytes
+			rest = rest[len(piece):]
+			chunks = append(chunks, Chunk{
+				Parts: map[string]string{part: piece}, Halves: map[string]rune{part: halves[part]}, Categories: Parts{part: categories[part]},
+				Seq: last.Seq, Length: last.Length,
+			})
+		}
+	}
+	return chunks, textBytes
+}

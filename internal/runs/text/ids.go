@@ -1,0 +1,111 @@
+package text
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"hash/crc32"
+	"hash/fnv"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// minRecentIDs is the minimum number of recent message IDs that a run remembers.
+const minRecentIDs = 1 << 16
+
+var errIDReused = status.ErrRunIDReused.Withf("the run has another status with this id: use a new id for new content")
+
+// usedID identifies the status that used a message ID.
+type usedID struct {
+	seq uint64 // 0 until it is stored
+	sum uint32 // content hash; 0 if stored by release db59649
+}
+
+// recentIDs maps the hashes of message ids to their statuses, in two generations.
+type recentIDs struct {
+	current, previous map[uint64]usedID
+	forgotten         uint64 // highest sequence whose id is no longer known
+}
+
+func (r *recentIDs) add(id uint64, used usedID) {
+	if id == 0 {
+		return
+	}
+	if r.current == nil || len(r.current) >= minRecentIDs {
+		for _, old := range r.previous {
+			r.forgotten = max(r.forgotten, old.seq)
+		}
+		r.current, r.previous = map[uint64]usedID{}, r.current
+	}
+	r.current[id] = used
+}
+
+func (r *recentIDs) get(id uint64) usedID {
+	if used, ok := r.current[id]; ok {
+		return used
+	}
+	return r.previous[id]
+}
+
+// release frees the id of a status that was not stored.
+func (r *recentIDs) release(id uint64) {
+	if r.get(id).seq == 0 {
+		delete(r.current, id)
+		delete(r.previous, id)
+	}
+}
+
+// load adds Chunk.IDs with Chunk.Sums.
+func (r *recentIDs) load(pairs, sums []byte) {
+	for ; len(pairs) >= 16; pairs = pairs[16:] {
+		used := usedID{seq: binary.BigEndian.Uint64(pairs[8:])}
+		if len(sums) >= 4 {
+			used.sum, sums = binary.BigEndian.Uint32(sums), sums[4:]
+		}
+		r.add(binary.BigEndian.Uint64(pairs), used)
+	}
+}
+
+// RetryOf returns the sequence of the stored status that d repeats, or 0. It fails if the id
+// belongs to other content.
+func (t *Text) RetryOf(d *Delta) (uint64, *status.Error) {
+	used := t.ids.get(d.ID)
+	if used.sum != 0 && used.sum != d.Sum {
+		return 0, errIDReused
+	}
+	return used.seq, nil
+}
+
+// Has reports whether a status with the id is known to be stored.
+func (t *Text) Has(id uint64) bool { return t.ids.get(id).seq != 0 }
+
+// Lacks reports whether the status that STATUS has at a sequence was certainly never appended.
+func (t *Text) Lacks(d *Delta, seq uint64) bool { return seq > t.ids.forgotten && !t.Has(d.ID) }
+
+// TakeIDs replaces the known ids with those of another text.
+func (t *Text) TakeIDs(from *Text) { t.ids = from.ids }
+
+// identify sets the hashes of the message ID and of the content. The content is a delta's part
+// and text, or another status's text. A retry may differ in everything else, such as the elapsed
+// time in its metadata.
+func (d *Delta) identify(id string, payload []byte) {
+	if id == "" {
+		return
+	}
+	content := []byte(d.Part + " " + d.Text)
+	if d.Replace {
+		content[len(d.Part)] = '='
+	}
+	if d.Part == "" {
+		var s struct{ Text string }
+		_ = json.Unmarshal(payload, &s) // already validated
+		content = append(content, s.Text...)
+	}
+	d.ID, d.Sum = HashID(id), max(crc32.ChecksumIEEE(content), 1)
+}
+
+// HashID returns the Delta.ID of a message id.
+func HashID(id string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(id))
+	return h.Sum64()
+}

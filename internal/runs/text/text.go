@@ -1,0 +1,123 @@
+package text
+
+import (
+	"encoding/json"
+	"iter"
+	"maps"
+	"slices"
+)
+
+// Text is the state of a run's parts. It holds the text itself only until that is saved.
+type Text struct {
+	Parts Parts // including parts of deltas in flight
+	// Length counts the bytes of all stored deltas, and one for an empty one. It never shrinks
+	// within an attempt, so it orders the journal and the chunks.
+	Length   int
+	Progress json.RawMessage
+
+	// stored is the state of the parts after the deltas that STATUS has stored, and planned also
+	// includes those in flight.
+	stored, planned map[string]partState
+	bytes           int  // the sum of the planned sizes
+	newProgress     bool // Progress is not in any chunk yet
+	ids             recentIDs
+	drafts          []*Draft
+	previewer       previewer
+
+	// Seal uses only these, so it may run while deltas are added.
+	starts     map[string]int // see Chunk.Starts
+	savedBytes int            // bytes of text in the chunks, current or not
+}
+
+// New returns an empty text.
+func New(progress json.RawMessage) Text {
+	return Text{Progress: progress, Parts: Parts{}, stored: map[string]partState{}, planned: map[string]partState{}}
+}
+
+// partState describes a part's current text.
+type partState struct {
+	size int
+	half rune // see Delta.Half
+}
+
+func (s partState) after(d *Delta) partState {
+	if d.Replace {
+		s.size = 0
+	}
+	return partState{s.size + len(d.Text), d.Half}
+}
+
+func (t *Text) plan(part string, s partState) {
+	t.bytes += s.size - t.planned[part].size
+	t.planned[part] = s
+}
+
+// BytesWith returns the size of all parts after the reserved deltas and d.
+func (t *Text) BytesWith(d *Delta) int {
+	part := t.planned[d.Part]
+	return t.bytes - part.size + part.after(d).size
+}
+
+// Reserve records a delta that is on its way to STATUS. Append or Release must follow, in the
+// same order.
+func (t *Text) Reserve(d *Delta) {
+	t.ids.add(d.ID, usedID{sum: d.Sum})
+	if d.Part != "" {
+		t.Parts.add(d.Part, d.Category)
+		t.plan(d.Part, t.planned[d.Part].after(d))
+	}
+}
+
+// Release undoes Reserve for a delta that was not stored. later yields those still reserved.
+func (t *Text) Release(d *Delta, later iter.Seq[*Delta]) {
+	if t.ids.release(d.ID); d.Part == "" {
+		return
+	}
+	s := t.stored[d.Part]
+	for next := range later {
+		if next.Part == d.Part {
+			s = s.after(next)
+		}
+	}
+	t.plan(d.Part, s)
+}
+
+// Append applies a delta that STATUS has stored at seq. upTo is the run's highest sequence.
+func (t *Text) Append(d *Delta, seq, upTo uint64) {
+	if d.Progress != nil {
+		t.Progress, t.newProgress = d.Progress, true
+	}
+	t.ids.add(d.ID, usedID{seq, d.Sum})
+	if d.Part == "" {
+		return
+	}
+	if n := len(t.drafts); n == 0 || t.drafts[n-1].size >= ChunkBytes {
+		t.drafts = append(t.drafts, &Draft{parts: map[string]*draftPart{}, categories: Parts{}})
+	}
+	d.Seq, d.Offset, t.Length = seq, t.Length, t.Length+d.Length()
+	t.stored[d.Part] = t.stored[d.Part].after(d)
+	t.previewer.add(d.Part, d.Text, d.Replace, seq)
+	draft := t.drafts[len(t.drafts)-1]
+	draft.seq, draft.length = upTo, t.Length
+	draft.add(d)
+}
+
+// Load applies the next stored chunk, except for its progress. No delta may be reserved.
+func (t *Text) Load(c Chunk) {
+	t.Parts.AddChunk(c)
+	for _, part := range slices.Backward(slices.Sorted(maps.Keys(c.Parts))) { // the order within a chunk is not stored
+		d := Delta{Text: c.Parts[part], Replace: c.replaces(part), Half: c.Halves[part]}
+		t.previewer.add(part, d.Text, d.Replace, c.Seq)
+		t.stored[part] = t.stored[part].after(&d)
+		t.plan(part, t.stored[part])
+		t.Length, t.savedBytes = t.Length+len(d.Text), t.savedBytes+len(d.Text)
+	}
+	if t.starts = c.Starts; c.Length != 0 {
+		t.Length = c.Length
+	}
+	t.ids.load(c.IDs, c.Sums)
+	t.ids.forgotten = max(t.ids.forgotten, c.Forgotten)
+}
+
+// Close frees what only an open run needs. The text still recognizes retries.
+func (t *Text) Close() { t.previewer, t.Parts, t.planned, t.stored = previewer{}, nil, nil, nil }

@@ -1,0 +1,111 @@
+package runs
+
+import (
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+)
+
+// commit stores a record, and publishes its pending event if it has one. Once the record is stored,
+// commit succeeds, because the next owner publishes the event if this one cannot. The caller must
+// hold r.writeMu.
+func (w *writer) commit(r *run, next state.Record, authorize permit) error {
+	if _, err := w.storage.save(r); err != nil { // may wait for an election, so authorize afterwards
+		return err
+	}
+	if statusErr := authorize.check(); statusErr != nil {
+		return statusErr
+	}
+	e, generation := next.Pending, r.generation
+	if e != nil && (e.Kind == state.EventEnded || e.Kind == state.EventRestarted) {
+		if err := w.pipeline.closeAttempt(r); err != nil {
+			return err
+		}
+		if e.Kind == state.EventEnded {
+			next.KeepFor = w.opts.MaxAge
+		} else if !e.Resume {
+			w.storage.emptyText(r)
+		}
+	}
+	if err := w.storage.writeRecord(r, &next, authorize); err != nil {
+		return err
+	}
+	if e == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		r.rec = next
+		return nil
+	}
+	w.deps.auditPending(&next)
+	w.counts.count(*e)
+	if err := w.publishPending(r, next); err != nil {
+		w.fail(err)
+	}
+	if generation != r.generation {
+		w.storage.purgeText(r, generation)
+	}
+	return nil
+}
+
+// publishPending makes the record current and publishes its pending event in one step, so that
+// no reply is older than a delivered event. It then stores the record without the event.
+func (w *writer) publishPending(r *run, rec state.Record) (err error) {
+	var m *nats.Msg
+	if rec.Pending != nil {
+		if m, err = r.message(*rec.Pending); err == nil {
+			err = w.deps.notify(w.ctx, &rec)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	f := &pendingStatus{sent: time.Now(), begins: m != nil && rec.Pending.BeginsAttempt()}
+	rec.Pending, rec.PendingKey = nil, ""
+	w.mu.Lock()
+	w.setRecord(r, rec)
+	if m != nil && w.ctx.Err() == nil {
+		w.pipeline.send(r, f, m)
+	}
+	w.mu.Unlock()
+	if err := w.pipeline.drain(r); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	response := f.response
+	w.mu.Unlock()
+	if statusErr := journal.ParseAck(response).Error; m != nil && statusErr != nil {
+		return statusErr
+	}
+	return w.storage.writeRecord(r, &rec, nil)
+}
+
+// setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
+func (w *writer) setRecord(r *run, rec state.Record) {
+	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt()
+	newTimeout := rec.Timeout != r.rec.Timeout
+	close(r.changed)
+	r.rec, r.changed = rec, make(chan struct{})
+	r.timer.SetTimeout(&r.rec)
+	w.catalog.Update(r.Entry, &r.rec)
+	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
+		w.clock.Restart(&r.timer, time.Now())
+	}
+	w.clock.Watch(&r.rec, r.timer)
+	switch {
+	case restarted:
+		w.pipeline.replyToDeferred(r)
+		r.closing, r.interruption, r.missing = false, "", nil
+		if before.Ended() {
+			r.seq = min(r.seq, w.lastSeq) // STATUS may have been re-created since the end
+			w.open[r] = struct{}{}
+		}
+	case r.State.Ended() && !before.Ended():
+		w.pipeline.replyToDeferred(r)
+		delete(w.open, r)
+		r.Preview = new(r.text.Preview(rec.Title))
+		r.text.Close()
+	}
+}

@@ -1,0 +1,94 @@
+package runs
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
+)
+
+func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
+	w.deleteMu.RLock()
+	defer w.deleteMu.RUnlock()
+	w.mu.Lock()
+	if e := w.catalog.Lookup(c.Conversation, c.Request.Run); e != nil {
+		w.mu.Unlock()
+		return w.startAgain(ctx, e, c)
+	}
+	r, out, err := w.add(c)
+	w.mu.Unlock()
+	if err != nil {
+		return status.Run{}, err
+	}
+	defer r.writeMu.Unlock()
+	err = w.commit(r, out.Record, w.permitFor(ctx, c))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r.rec.Rev == 0 {
+		w.remove(r.Entry)
+	} else {
+		w.recordHeartbeat(r, time.Now())
+	}
+	return r.viewFor(c), err
+}
+
+// add reserves the id of a new run. It returns the run with writeMu locked, so that other starts
+// wait for this one. The caller must hold mu.
+func (w *writer) add(c call) (*run, state.Outcome, error) {
+	out, err := w.decide(state.Record{}, c, w.catalog.StartTime(time.Now()))
+	if err != nil {
+		return nil, out, err
+	}
+	refusal := cmp.Or(w.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.catalog.CheckOpenRuns(c.Conversation))
+	if refusal == nil {
+		refusal = w.admit(c.Conversation, catalog.RunOverhead)
+	}
+	if refusal != nil {
+		return nil, out, refusal
+	}
+	unstarted := out.Record
+	unstarted.State, unstarted.Rev, unstarted.Pending, unstarted.Seq = "", 0, nil, w.lastSeq
+	r := newRun(catalog.NewEntry(&unstarted, 0), unstarted)
+	r.writeMu.Lock() // cannot block, so the lock order does not matter
+	w.catalog.Add(r.Entry)
+	w.keep(r)
+	return r, out, nil
+}
+
+// startAgain executes a start request for a run that is in the catalog.
+func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (status.Run, error) {
+	r, release, err := w.hold(ctx, e)
+	if err != nil {
+		return status.Run{}, err
+	}
+	defer release()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	if r.rec.Rev == 0 { // a concurrent start was denied
+		return status.Run{}, errUnavailable
+	}
+	reply, err := w.write(ctx, r, c)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r.ReservedLabel = ""
+	if err == nil && (c.Request.Attempt == 0 || !r.rec.CancelRequested) { // a retry that skips the work is no heartbeat
+		w.recordHeartbeat(r, time.Now())
+	}
+	return reply, err
+}
+
+// reserveStart checks the limits for another start of the run, and keeps other runs from taking
+// its label until startAgain returns. The caller must hold mu.
+func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
+	refusal := w.catalog.CheckExclusive(r.Conversation, label, req)
+	if refusal == nil && r.State.Ended() {
+		refusal = cmp.Or(w.catalog.CheckOpenRuns(r.Conversation), w.admit(r.Conversation, 0))
+	}
+	if refusal == nil {
+		r.ReservedLabel = label
+	}
+	return refusal
+}
