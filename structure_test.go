@@ -52,6 +52,8 @@ var layers = map[string]int{
 	"web":               1,
 	"status":            0,
 	"":                  0, // the built-in configuration files
+
+	"internal/ops/demo/agent": 2, // uses the public Publisher, as any service does
 }
 
 // nonProductDirs lists the directories that are not part of the product. They may import any
@@ -141,7 +143,8 @@ func TestStructure(t *testing.T) {
 func areaOf(name string) (string, bool) {
 	rest, ok := strings.CutPrefix(name, "internal/")
 	area, _, _ := strings.Cut(rest, "/")
-	return area, ok
+	_, layered := layers[name]
+	return area, ok && !layered
 }
 
 // mayImport applies the tables areas and layers to two packages of this module.

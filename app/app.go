@@ -49,6 +49,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/authorize"
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -116,6 +117,7 @@ type App struct {
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
 	broadcaster       *broadcaster.Broadcaster
 	runs              *runs.Service
+	runAccess         *authorize.Checker
 	webhooks          *webhooks.Service // nil without receivers
 	rejections        failures.Log
 	webhookFailures   failures.Log
@@ -127,7 +129,6 @@ type App struct {
 	checkpoints       *checkpoint.Store
 	checkpointKeeper  *checkpoint.Keeper
 	gateway           *gateway.Gateway
-	demo              *demoRun
 	startup           startupServer
 	httpAddr          net.Addr
 	metricsAddr       net.Addr           // nil unless metrics have their own listener
@@ -202,9 +203,6 @@ func New(opts Options) (*App, error) {
 	a.initQuorumMonitor()
 	a.initReadiness()
 	a.metrics = a.newMetrics()
-	if opts.Demo {
-		a.demo = newDemo(a)
-	}
 	return a, nil
 }
 
@@ -442,11 +440,10 @@ func (a *App) markReady(ctx context.Context) error {
 		a.readiness.SetServing(false)
 		return removeEndpoints(a.opts.DataDir)
 	})
-	if a.demo != nil {
-		if err := a.demo.start(ctx); err != nil {
+	if a.opts.Demo {
+		if err := a.startDemo(ctx); err != nil {
 			return err
 		}
-		a.steps.add("stop the demo", a.demo.stop)
 	}
 	return a.Endpoints().Write(a.opts.DataDir)
 }

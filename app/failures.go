@@ -15,7 +15,7 @@ import (
 
 // recordRejection records a rejected NATS message.
 func (a *App) recordRejection(r ingest.Rejection) {
-	a.recordRejectionOfKey(a.requesterKeyName(&nats.Msg{Reply: publisherInbox(r.Reply), Header: r.Header}), r)
+	a.recordRejectionOfKey(a.runAccess.RequesterKey(&nats.Msg{Reply: publisherInbox(r.Reply), Header: r.Header}), r)
 }
 
 func (a *App) recordRejectionOfKey(key string, r ingest.Rejection) {

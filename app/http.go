@@ -103,7 +103,7 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *
 	mux.Handle("/v1/openapi.json", httpapi.GetOnly(http.HandlerFunc(openapi.Serve)))
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", api)
-	if a.demo != nil {
+	if a.opts.Demo {
 		mux.Handle("/demo.json", httpapi.GetOnly(localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir, a.consoleURL()))))
 	}
 	mux.Handle("/ws", a.gateway)

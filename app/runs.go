@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/readiness"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/authorize"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
@@ -18,16 +19,20 @@ import (
 // startRuns starts the run service on the broadcaster's connection.
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	storable := a.storageCheck(engine.StreamStatus)
+	a.runAccess = &authorize.Checker{
+		Directory: a.directory, Conversations: a.conversations, ExternalDirectory: a.externalDirectory, ExternalCallout: a.opts.ExternalCallout,
+		Keyring: a.keyring, KeyGuard: a.keyGuard, Revocations: a.revocations, Permits: a.publishPermissions(),
+	}
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
-		MayPublish:    a.runPublishCheck(), ReaderOf: a.requesterKeyName,
+		MayPublish:    a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
 		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Exists:     a.directory.Exists,
 		OnRejected: a.recordRejection,
 		Publishers: a.keyGuard.Publishers,
-		Authorize:  a.authorizeRun, Audit: a.audit.Record, Logger: a.log,
+		Authorize:  a.runAccess.Authorize, Audit: a.audit.Record, Logger: a.log,
 	}
 	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
 	shortQueue := nats.SyncQueueLen(128)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
@@ -20,7 +19,6 @@ func (a *App) startActing(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	permits := a.publishPermissions()
 	_, err = nc.Subscribe(runop.MappedActSubject(a.engine.Node(), "*", "*"), func(m *nats.Msg) {
 		if !status.CanReply(m.Reply, status.ReplyKey, status.ReplyImport) { // this connection may also write to the stream
 			return
@@ -37,20 +35,13 @@ func (a *App) startActing(ctx context.Context) error {
 			reply(status.ErrBadRequest.Withf("%v", err).Response())
 			return
 		}
-		key, _ := a.keyring.Get(keyring.Name(name))
-		login, loggedIn := a.keyGuard.Login(name)
-		var reason string
-		switch {
-		case !loggedIn || !key.ActForUsers:
-			reason = "the key may not act for users: use one that was created with --act-for-users"
-		case !key.MayPublish(c, "workflow") || !permits(key, c, status.RunRequests):
-			reason = "the key may not use the runs of conversation " + status.Quote(id)
-		default:
-			a.runs.RequestForUser(c, login, m.Data, reply)
+		login, refusal := a.runAccess.ActingKey(name, c)
+		if refusal != nil {
+			a.audit.Record(audit.Event{Kind: audit.KindRefused, Actor: name, Conversation: c, Reason: refusal.Description})
+			reply(refusal.Response())
 			return
 		}
-		a.audit.Record(audit.Event{Kind: audit.KindRefused, Actor: name, Conversation: c, Reason: reason})
-		reply(status.ErrNotGranted.Withf("%s", reason).Response())
+		a.runs.RequestForUser(c, login, m.Data, reply)
 	})
 	if err != nil {
 		return err

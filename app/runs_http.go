@@ -19,7 +19,7 @@ func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 				return nil, refusal
 			}
 			key := credential.From[credential.Key](ctx)
-			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService, Key: key, Reader: key.Name, ActsForUsers: a.actsForUsers(key)}, body)
+			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService, Key: key, Reader: key.Name, ActsForUsers: a.runAccess.ActsForUsers(key)}, body)
 		},
 	})
 }
