@@ -30,7 +30,7 @@ func TestChatTransport(t *testing.T) {
 
 // TestChatTurns runs node/client/turns.mjs, which tests chats with several tabs and users:
 // turns, approvals, retries and snapshots. controllers.mjs tests who may approve, and
-// before-turns.mjs the programs of release db59649.
+// before-turns.mjs the programs of release 0.3.
 func TestChatTurns(t *testing.T) {
 	t.Parallel() // mostly idle
 	runWithEachSDK(t, "node", "client/turns.mjs", "client/controllers.mjs", "client/before-turns.mjs")

@@ -54,7 +54,7 @@ func (u *userID) UnmarshalText(text []byte) error {
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler. The id names a user in a stored
-// conversation, so it may have U+FFFD, which eef58af stored for each byte that was not UTF-8.
+// conversation, so it may have U+FFFD, which 0.1 stored for each byte that was not UTF-8.
 func (u *storedUserID) UnmarshalText(text []byte) error {
 	id := string([]rune(string(text)))
 	*u = storedUserID(id)

@@ -14,7 +14,7 @@ import (
 const (
 	StatusSubject   = "runs.status"   // account STATUS: statuses for the owner
 	requestSubject  = "runs.request"  // account STATE
-	extendedSubject = "runs.extended" // account STATE: requests that release db59649 cannot execute
+	extendedSubject = "runs.extended" // account STATE: requests that release 0.3 cannot execute
 	electedSubject  = "runs.elected"  // account STATE: there is a new owner
 	lostSubject     = "runs.lost"     // account STATE: a delta that another node has dropped
 	resetSubject    = "runs.reset"    // account STATE: the streams were replaced

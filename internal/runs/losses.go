@@ -63,7 +63,7 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 		return
 	}
 	s.losses.add(key, l)
-	if l.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 59c6670 reads it
+	if l.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 0.4 reads it
 		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(c)}}, Data: m.Data})
 	}
 }

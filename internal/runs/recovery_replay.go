@@ -15,7 +15,7 @@ import (
 )
 
 // replay brings one run up to date during recovery. STATUS can be ahead of RUNS because of
-// statuses in flight at a crash, statuses that an owner of release db59649 had not copied yet,
+// statuses in flight at a crash, statuses that an owner of release 0.3 had not copied yet,
 // or a backup, which copies RUNS first.
 type replay struct {
 	*run

@@ -176,7 +176,7 @@ func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 }
 
 // retryRemote forwards a request that has waited for an owner. It also authorizes a write,
-// because an owner of release db59649 does not.
+// because an owner of release 0.3 does not.
 func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Error) {
 	if c.has(runop.Writes) {
 		if !s.deps.HasOwner() {

@@ -104,7 +104,7 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 	}
 	s.routes.forwardsToOwner(c, sub.namesRun())
 	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
-	if sub.key != "" { // not a separate header, which an owner of release db59649 would store
+	if sub.key != "" { // not a separate header, which an owner of release 0.3 would store
 		header.Add(headerSubject, sub.key)
 	}
 	maps.Copy(header, m.Header)

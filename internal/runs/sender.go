@@ -20,7 +20,7 @@ const (
 )
 
 // Sender is the authenticated sender of a request. It is forwarded to the owner with the
-// request. A node of release db59649 sends only Role and User.
+// request. A node of release 0.3 sends only Role and User.
 type Sender struct {
 	Role state.Role    `json:"role"`
 	User status.UserID `json:"user,omitempty"`
@@ -58,7 +58,7 @@ func (c call) request() state.Request {
 	return req
 }
 
-// subject returns the subject on which the call is forwarded. An owner of release db59649 ignores
+// subject returns the subject on which the call is forwarded. An owner of release 0.3 ignores
 // unknown fields, so it must not get a call that depends on them.
 func (c call) subject() string {
 	r := c.Request

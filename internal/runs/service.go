@@ -84,7 +84,7 @@ func (s *Service) Start(context.Context) error {
 	return nil
 }
 
-// Stop moves the journal into chunks, because a successor of release db59649 cannot read it,
+// Stop moves the journal into chunks, because a successor of release 0.3 cannot read it,
 // and stops all work.
 func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil {

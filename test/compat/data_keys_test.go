@@ -55,7 +55,7 @@ func (k bearerKeys) check(t *testing.T, n *node) {
 }
 
 // backEndKey creates a key that manages the conversations c… and acts for their users, as is
-// possible since 59c6670. It returns the bearer token.
+// possible since 0.4. It returns the bearer token.
 func (n *node) backEndKey(t *testing.T) string {
 	t.Helper()
 	return n.cli(t, "key", "create", "application", "--role", "service", "--conversation", "c", "--manage-conversations", "--act-for-users", "--bearer")

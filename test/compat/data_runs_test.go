@@ -15,7 +15,7 @@ import (
 const (
 	jobsPath = "/v1/conversations/jobs"
 	runsPath = jobsPath + "/runs/"
-	// chatText is the beginning of an answer, as streamChat of db59649 encodes it.
+	// chatText is the beginning of an answer, as streamChat of 0.3 encodes it.
 	chatText = "\x1e" + `{"type":"start"}` + "\n\x1e" + `{"type":"text-start","id":"0"}` + "\n\x1e" + `{"type":"text-delta","id":"0","delta":""}` + "\nHello"
 )
 
@@ -143,7 +143,7 @@ func (runs storedRuns) checkAndContinue(t *testing.T, r *release, n *node, servi
 	return next
 }
 
-// checkPartCategories reads run text with category-restricted keys. Chunks stored by db59649
+// checkPartCategories reads run text with category-restricted keys. Chunks stored by 0.3
 // have no categories.
 func checkPartCategories(t *testing.T, n *node) {
 	for category, reads := range map[string]bool{"engine": true, "tool": false} {

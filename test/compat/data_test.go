@@ -38,11 +38,11 @@ type fixture struct {
 	epoch    string
 	backup   string // a file; format 1 has no backups
 
-	// Since db59649.
+	// Since 0.3.
 	bearer bearerKeys
 	runs   storedRuns
 
-	// Since 59c6670.
+	// Since 0.4.
 	chatRounds int
 }
 

@@ -107,7 +107,7 @@ func TestReleasedMetricsStillExist(t *testing.T) {
 var (
 	metricTable = regexp.MustCompile(`(?s)\| (\w+) \| Description \|\n(.*?)\n\n`)
 	metricName  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)(?:\\{(.*?)\\})?`")
-	// The layout up to db59649 has one table of metrics and one of reasons.
+	// The layout up to 0.3 has one table of metrics and one of reasons.
 	metricRow  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
 	reasonRow  = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|[^|]*\\|$")
 	quotedName = regexp.MustCompile("`(\\w+)`")
@@ -118,7 +118,7 @@ var (
 func documentedMetrics(t *testing.T, source string) []string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(source, "docs", "reference", "metrics.md"))
-	if os.IsNotExist(err) { // its path in eef58af and 3b1b47a
+	if os.IsNotExist(err) { // its path in 0.1 and 0.2
 		page, err = os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
 	}
 	testkit.Must(t, err)

@@ -14,7 +14,7 @@ import (
 )
 
 // npm enforces the range of an optional peer even if the program uses no entry point that needs
-// it. eef58af had no peers and installed beside anything, so only "*" is as wide as every release.
+// it. 0.1 had no peers and installed beside anything, so only "*" is as wide as every release.
 func TestPeerRangesDoNotNarrow(t *testing.T) {
 	t.Parallel()
 	var manifest struct {

@@ -58,7 +58,7 @@ func TestUpgradeDetectsEarlierPowerCut(t *testing.T) {
 }
 
 // changeBootID makes the marker of a killed server look like one from before a reboot. Releases
-// before 59c6670 write none.
+// before 0.4 write none.
 func changeBootID(t *testing.T, n *node) {
 	marker := filepath.Join(n.dir, "streams", "running.json")
 	info, err := os.Stat(marker)

@@ -20,7 +20,7 @@ import (
 )
 
 // The two nodes here are joined by a relay that loses every diff, so only snapshots can carry a
-// change. Before 59c6670, a release cannot request one and ignores requests, so they must be periodic.
+// change. Before 0.4, a release cannot request one and ignores requests, so they must be periodic.
 func TestPresenceRepairsLostDiffsBesideRelease(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, "3b1b47a", func(t *testing.T, r *release) {

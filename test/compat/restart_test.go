@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// The client of db59649 has runs but no attempts.
+// The client of 0.3 has runs but no attempts.
 func TestReleasedClientFollowsRestart(t *testing.T) {
 	t.Parallel()
 	client := releasesSince("db59649")[0].client(t)

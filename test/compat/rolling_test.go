@@ -84,7 +84,7 @@ func TestFormat1ClusterMigratesThroughBackup(t *testing.T) {
 	p := startPublisher(t, nodes)
 	testkit.Eventually(t, "an acknowledged status", func() bool { return p.count() > 0 })
 	acked := p.stop()
-	for _, n := range nodes { // in eef58af, any of them may answer a join
+	for _, n := range nodes { // in 0.1, any of them may answer a join
 		awaitConversation(t, n, token)
 	}
 	epoch := epochOf(t, nodes[0], token)
@@ -114,7 +114,7 @@ func TestFormat1ClusterMigratesThroughBackup(t *testing.T) {
 }
 
 // awaitConversation waits until the node lets the user join c1. Any node may have handled its
-// creation, and the other nodes of eef58af reject it until their directory watch catches up.
+// creation, and the other nodes of 0.1 reject it until their directory watch catches up.
 func awaitConversation(t *testing.T, n *node, token string) {
 	t.Helper()
 	testkit.Eventually(t, "the node to know the conversation", func() bool {

@@ -72,7 +72,7 @@ func TestReleasedHTTPRoutesAreServed(t *testing.T) {
 	})
 }
 
-// These routes of db59649 need settings that conflict with some of the other routes.
+// These routes of 0.3 need settings that conflict with some of the other routes.
 func TestOptionalHTTPRoutesAreServed(t *testing.T) {
 	t.Parallel()
 	backEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"allowed":false}`) }))

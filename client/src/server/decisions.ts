@@ -58,7 +58,7 @@ async function isValid(decision: Decision, claims: Claims, records: Records): Pr
     return mayBeOpen && (isDenial || !needsAnswer);
   }
   if (approvals.cancelRequested) return false;
-  // Pages of release db59649 decide without answering.
+  // Pages of release 0.3 decide without answering.
   if (question.answer === undefined) return question.state === "open" ? !needsAnswer : isDenial;
   if (!same(question.answer.value, question.metadata.controllers_digest === undefined ? value : exactValue)) return false;
   if (!needsAnswer || isDenial) return true;

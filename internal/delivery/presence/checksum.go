@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The checksum protocol uses headers and the existing verbs, because release 3b1b47a rejects
-// unknown fields, and db59649 unknown verbs. Both values are decimal.
+// The checksum protocol uses headers and the existing verbs, because release 0.2 rejects
+// unknown fields, and 0.3 unknown verbs. Both values are decimal.
 const (
 	// headerChecksum is the sum of the checksums of the sender's entries, modulo 2^64. A node
 	// that omits it cannot request snapshots, and needs one in every interval.

@@ -42,7 +42,7 @@ type simNode struct {
 	watch             map[status.ConversationID]*watcher
 	conns             map[connection]bool // the open connections of the node's gateway
 	dropAnnouncements int                 // number of upcoming announcements that its watchers miss
-	withoutHeaders    bool                // it neither sends nor reads headers, like release db59649
+	withoutHeaders    bool                // it neither sends nor reads headers, like release 0.3
 }
 
 type connection struct {

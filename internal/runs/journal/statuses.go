@@ -77,7 +77,7 @@ func (s *Store) MayHaveExpired(ctx context.Context, c status.ConversationID, aft
 	return false, nil
 }
 
-// FindCategories looks up in STATUS the categories that chunks written by release db59649 lack.
+// FindCategories looks up in STATUS the categories that chunks written by release 0.3 lack.
 // They stay unknown if retention has removed the deltas.
 func (s *Store) FindCategories(ctx context.Context, k Key, p text.Parts) error {
 	if !p.HasUnknown() {

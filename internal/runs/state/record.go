@@ -35,7 +35,7 @@ type Record struct {
 	// Dropped maps the hash of each question id that a restart removed to the hash of its content,
 	// or to 0 if the id has had several.
 	Dropped map[uint32]uint32 `json:"dropped,omitempty"`
-	// Digests identifies the whole text of each question whose text is cut. Release 59c6670 stored
+	// Digests identifies the whole text of each question whose text is cut. Release 0.4 stored
 	// none.
 	Digests map[string]string `json:"digests,omitempty"`
 	// Missing is the run's text.Missing when the record was stored.
@@ -79,7 +79,7 @@ func Controls(controllers []status.UserID, u status.UserID) bool {
 
 func (r Record) controlledBy(u status.UserID) bool { return Controls(r.Controllers, u) }
 
-// Upgraded closes the questions that release db59649 left open after a cancel.
+// Upgraded closes the questions that release 0.3 left open after a cancel.
 func (r Record) Upgraded() Record {
 	if r.CancelRequested && r.State == status.RunWaiting {
 		return r.Apply(Event{Kind: EventCancel, Rev: r.Rev, User: r.CancelledBy})

@@ -19,7 +19,7 @@ type Chunk struct {
 	// IDs holds the hash and sequence of each delta with a message id, 8 bytes each. After a
 	// restart, STATUS deduplicates only the messages that retention has left.
 	IDs []byte `json:"ids,omitempty"`
-	// Sums holds the hashes of their contents, 4 bytes each. Chunks written by release db59649
+	// Sums holds the hashes of their contents, 4 bytes each. Chunks written by release 0.3
 	// have neither Sums nor Categories.
 	Sums       []byte `json:"sums,omitempty"`
 	Categories Parts  `json:"categories,omitempty"`

@@ -36,7 +36,7 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 		}
 		categories.AddChunk(c)
 		ids, sums = append(ids, c.IDs...), append(sums, c.Sums...)
-		sums = append(sums, make([]byte, len(ids)/4-len(sums))...) // release db59649 stored none
+		sums = append(sums, make([]byte, len(ids)/4-len(sums))...) // release 0.3 stored none
 		last, forgotten = c, max(forgotten, c.Forgotten)
 	}
 	if excess := len(ids)/16 - keepIDs; excess > 0 {

@@ -17,7 +17,7 @@ var errIDReused = status.ErrRunIDReused.Withf("the run has another status with t
 // usedID identifies the status that used a message ID.
 type usedID struct {
 	seq uint64 // 0 until it is stored
-	sum uint32 // content hash; 0 if stored by release db59649
+	sum uint32 // content hash; 0 if stored by release 0.3
 }
 
 // recentIDs maps the hashes of message ids to their statuses, in two generations.

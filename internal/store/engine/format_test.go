@@ -27,7 +27,7 @@ func withJetStream(settings string) []byte {
 	return []byte(strings.Replace(string(statuswire.DefaultNATSConfig()), "sync_interval: 1s", "sync_interval: 1s\n"+settings, 1))
 }
 
-// writeFormat1 creates streams in data format 1 (as of commit eef58af), with one message each
+// writeFormat1 creates streams in data format 1 (as of release 0.1), with one message each
 // and a consumer on AUDIT.
 func writeFormat1(t *testing.T, o *server.Options, statusBytes int64) (dir string) {
 	t.Helper()
@@ -168,7 +168,7 @@ func TestMigrationResumesAfterCrashAtEachStep(t *testing.T) {
 		opts.Config = withJetStream(settings)
 		streams := func(account string) string { return filepath.Join(opts.StoreDir, "jetstream", account, "streams") }
 		order := []string{"AUDIT", "MARKS", "KV_directory"}
-		for moved := range len(order) + 1 { // a failed start of commit 3b1b47a also leaves all streams moved
+		for moved := range len(order) + 1 { // a failed start of release 0.2 also leaves all streams moved
 			opts.StoreDir = copyOf(t, old)
 			testkit.Must(t, os.MkdirAll(streams("STATE"), 0o700))
 			for _, name := range order[:moved] {

@@ -17,7 +17,7 @@ const (
 	deleteOperation = "DEL"
 )
 
-// GenerationHeader stores Entry.Generation. It is not part of the value, because release 3b1b47a
+// GenerationHeader stores Entry.Generation. It is not part of the value, because release 0.2
 // rejects unknown fields there.
 const GenerationHeader = "Statuswire-Generation"
 

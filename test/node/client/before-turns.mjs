@@ -1,4 +1,4 @@
-// Chats whose page and back end were written before turns, for release db59649.
+// Chats whose page and back end were written before turns, for release 0.3.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { MAY_HANG } from "../until.mjs";
