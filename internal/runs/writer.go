@@ -31,11 +31,11 @@ func (w *writer) heartbeat(r *run, c call) (status.Run, error) {
 
 // write executes a request for a run that has started. The caller must hold r.writeMu.
 func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) {
-	if w.ctx.Err() != nil { // the record in memory may be outdated
-		return status.Run{}, errUnavailable
-	}
 	if err := w.failIfInterrupted(r); err != nil {
 		return status.Run{}, err
+	}
+	if w.ctx.Err() != nil { // the record in memory may be outdated
+		return status.Run{}, errUnavailable
 	}
 	out, err := w.decide(r.rec, c, time.Now())
 	if out.Changed {
@@ -43,7 +43,10 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 			err = w.commit(r, out.Record, w.permitFor(ctx, c))
 		}
 	}
-	return w.view(r, c), err
+	if c.Role == RoleOperator {
+		out.Reply.LastHeartbeat = w.view(r, c).LastHeartbeat
+	}
+	return out.Reply, err
 }
 
 // prepare checks a change against the run's text and the other runs.

@@ -10,8 +10,8 @@ import (
 )
 
 // commit stores a record, and publishes its pending event if it has one. Once the record is stored,
-// commit succeeds, because the next owner publishes the event if this one cannot. The caller must
-// hold r.writeMu.
+// commit succeeds, because the next owner publishes the event if this one cannot. In that case
+// the term has ended, and r.rec may still be the old record. The caller must hold r.writeMu.
 func (w *writer) commit(r *run, next state.Record, authorize permit) error {
 	if _, err := w.storage.save(r); err != nil { // may wait for an election, so authorize afterwards
 		return err
@@ -84,7 +84,7 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 
 // setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
 func (w *writer) setRecord(r *run, rec state.Record) {
-	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt()
+	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
 	newTimeout := rec.Timeout != r.rec.Timeout
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})

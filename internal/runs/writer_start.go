@@ -32,7 +32,7 @@ func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 	} else {
 		w.recordHeartbeat(r, time.Now())
 	}
-	return r.viewFor(c), err
+	return out.Reply, err
 }
 
 // add reserves the id of a new run. It returns the run with writeMu locked, so that other starts

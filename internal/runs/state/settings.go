@@ -42,7 +42,7 @@ func (r Record) withSettings(req status.RunRequest) Record {
 func (r Record) joined(req status.RunRequest) Record {
 	widens := slices.ContainsFunc(req.Controllers, func(u status.UserID) bool { return !r.controlledBy(u) })
 	switch {
-	case req.Worker != "", req.Attempt != 0 && r.Attempt == 0:
+	case r.isClaim(req):
 		r = r.withSettings(req)
 		r.Attempt = req.Attempt
 	case req.Controllers == nil, widens:
@@ -50,6 +50,10 @@ func (r Record) joined(req status.RunRequest) Record {
 		r.Controllers = req.Controllers
 	}
 	return r
+}
+
+func (r Record) isClaim(req status.RunRequest) bool {
+	return req.Worker != "" || req.Attempt != 0 && r.Attempt == 0
 }
 
 func (r Record) hasSettingsOf(other Record) bool {

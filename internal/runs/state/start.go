@@ -35,6 +35,11 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 		return r.restart(req, facts)
 	case max(req.Attempt, 1) < current:
 		return r, CheckAttempt(r.Run, req.Attempt)
+	case r.timedOutInQueue(req):
+		req.Resume = true // as if the worker had joined in time
+		return r.restart(req, facts)
+	case r.State.Ended() && req.Attempt != 0: // a worker would take the ended run as a reason to skip the job
+		return r, status.ErrRunEnded.Withf("attempt %d of run %q has ended as %s: start a higher attempt", current, r.ID, r.State)
 	case isRetry, r.State.Ended():
 		return r, nil
 	case req.Worker != "" && r.Worker != "":
@@ -45,6 +50,13 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 		return next, nil
 	}
 	return next.After(next.settingsEvent(EventUpdated, reloadRevGap), facts.Now), nil
+}
+
+// timedOutInQueue reports whether a start of the current attempt comes from its first worker, after
+// the run has timed out. If the start claims nothing, only the lack of any work shows that.
+func (r Record) timedOutInQueue(req status.RunRequest) bool {
+	untouched := r.ChunkBytes == 0 && r.Progress == nil && len(r.Questions) == 0
+	return r.State == status.RunTimedOut && r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || untouched)
 }
 
 // restart begins the request's attempt.
