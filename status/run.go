@@ -139,7 +139,8 @@ type RunRequest struct {
 	Exclusive   string          `json:"exclusive,omitempty"`
 	IfNewest    *string         `json:"if_newest,omitempty"`
 	Replace     bool            `json:"replace,omitempty"`
-	User        UserID          `json:"user,omitempty"` // for whom a key cancels or answers
+	User        UserID          `json:"user,omitempty"`    // for whom a key cancels or answers
+	AskedAt     time.Time       `json:"asked_at,omitzero"` // of the question that the user saw
 }
 
 // Run is the reply to a RunRequest.

@@ -12,12 +12,13 @@ import (
 
 // Subjects between nodes.
 const (
-	StatusSubject   = "runs.status"   // account STATUS: statuses for the owner
-	requestSubject  = "runs.request"  // account STATE
-	extendedSubject = "runs.extended" // account STATE: requests that release 0.3 cannot execute
-	electedSubject  = "runs.elected"  // account STATE: there is a new owner
-	lostSubject     = "runs.lost"     // account STATE: a delta that another node has dropped
-	resetSubject    = "runs.reset"    // account STATE: the streams were replaced
+	StatusSubject      = "runs.status"      // account STATUS: statuses for the owner
+	requestSubject     = "runs.request"     // account STATE
+	extendedSubject    = "runs.extended"    // account STATE: requests that release 0.3 cannot execute
+	conditionalSubject = "runs.conditional" // account STATE: requests with conditions that release 0.4 would ignore
+	electedSubject     = "runs.elected"     // account STATE: there is a new owner
+	lostSubject        = "runs.lost"        // account STATE: a delta that another node has dropped
+	resetSubject       = "runs.reset"       // account STATE: the streams were replaced
 )
 
 // Reload makes the owner read the streams again, after they were replaced. It returns when the
@@ -78,7 +79,9 @@ func (s *Service) takeOver() {
 		s.owner.Store(o)
 		s.hadOwner.Store(true)
 		if s.deps.Clustered {
-			err = errors.Join(o.subscribe(s.deps.State, extendedSubject, peers.handleRequest), o.subscribe(s.deps.State, requestSubject, peers.handleRequest))
+			for _, subject := range []string{conditionalSubject, extendedSubject, requestSubject} {
+				err = errors.Join(err, o.subscribe(s.deps.State, subject, peers.handleRequest))
+			}
 		}
 	}
 	if err == nil {

@@ -116,7 +116,7 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 			data, statusErr = forward(ctx, c)
 		}
 		if statusErr != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), state.TickInterval/2) {
-			if statusErr == errNotOwner && c.subject() == extendedSubject {
+			if statusErr == errNotOwner && c.subject() != requestSubject {
 				statusErr = statusErr.Withf("%s; during an upgrade, this request needs an upgraded owner", statusErr.Description)
 			}
 			return data, statusErr

@@ -58,10 +58,13 @@ func (c call) request() state.Request {
 	return req
 }
 
-// subject returns the subject on which the call is forwarded. An owner of release 0.3 ignores
+// subject returns the subject on which the call is forwarded. An owner of an earlier release ignores
 // unknown fields, so it must not get a call that depends on them.
 func (c call) subject() string {
 	r := c.Request
+	if !r.AskedAt.IsZero() {
+		return conditionalSubject
+	}
 	if r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != "" || r.Exclusive != "" || r.Replace ||
 		r.Run != status.SafeToken(r.Run) || r.User != "" || c.Conversation == "" || c.Role == RoleOperator && c.has(runop.Writes) {
 		return extendedSubject

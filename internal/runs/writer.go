@@ -18,7 +18,7 @@ type writer struct {
 }
 
 func (w *writer) decide(rec state.Record, c call, now time.Time) (state.Outcome, error) {
-	return state.Decide(rec, c.request(), state.Facts{Now: now, MaxQuestions: w.opts.Questions})
+	return state.Decide(rec, c.request(), state.Facts{Now: now, MaxQuestions: w.opts.Questions, PowerCut: w.stream.WritesLostAt})
 }
 
 // heartbeat replies without waiting for the run's writes. table.find has recorded it.

@@ -1426,6 +1426,7 @@ components:
       properties:
         value: {<<: *anyValue, description: "One of the options, if there are any. At most 4 KiB."}
         attempt: {<<: *attempt, description: The run's attempt when the user saw the question.}
+        asked_at: {<<: *time, description: "The `asked_at` of the question that the user saw. The reply is 409 if another question has its id now."}
         user: *forUser
     RunQuestion:
       type: object

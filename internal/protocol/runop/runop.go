@@ -63,7 +63,7 @@ var All = []Operation{
 	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt"}},
 	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt"}},
 	{Cancel, "user", Writes, http.MethodPost, runPath + "/cancel", []string{"run", "user"}},
-	{Answer, "user", Writes, http.MethodPost, questionPath + "/answer", []string{"run", "question", "value", "attempt", "user"}},
+	{Answer, "user", Writes, http.MethodPost, questionPath + "/answer", []string{"run", "question", "value", "attempt", "asked_at", "user"}},
 }
 
 // Find returns the operation with the name.

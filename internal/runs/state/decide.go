@@ -33,6 +33,8 @@ type Request struct {
 type Facts struct {
 	Now          time.Time
 	MaxQuestions int
+	// PowerCut is when the server last found that unsynced writes were lost, or zero.
+	PowerCut time.Time
 }
 
 // Outcome is the result of an accepted request.

@@ -72,7 +72,7 @@ func (r Record) Apply(e Event) Record {
 		maps.Copy(digests, r.Digests)
 		r.Digests = digests
 	}
-	r.Interrupted = e.Rev >= r.Rev+interruptRevGap
+	r.Interrupted = e.Kind == EventEnded && e.Rev >= r.Rev+interruptRevGap
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
 	r.Rev, r.Questions, r.State = e.Rev, questions, status.RunRunning

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -27,6 +28,7 @@ const interruptRevGap = 1 << 20
 // Interrupt returns the record of an open run that the server fails now, with the event pending.
 func (r Record) Interrupt(reason string, now time.Time) Record {
 	quoted, _ := strictjson.Encode(reason) // a string can always be encoded
+	r.Restored = r.Restored || reason == ReasonRestored
 	return r.After(Event{Kind: EventEnded, Rev: r.Rev + interruptRevGap, State: status.RunFailed, Error: quoted}, now)
 }
 
@@ -42,17 +44,38 @@ func (r Record) LostWrites(powerCut time.Time) string {
 	return ""
 }
 
-// FromBackup returns the record that a restore stores, and whether it differs from r. chunkBytes
+// A run is assumed to begin at most one attempt per attemptInterval, on average, after its first
+// attemptGap attempts.
+const (
+	attemptGap      = 1000
+	attemptInterval = 100 * time.Millisecond
+)
+
+// unusedAttempt returns a number above any that "next" has given out, including those that were
+// lost. Only the time can tell that, because the same backup can be restored twice.
+func (r Record) unusedAttempt(now time.Time) status.Attempt {
+	n := attemptGap + int64(max(now.Sub(r.StartedAt), 0)/attemptInterval)
+	if n <= int64(r.Attempt) { // the application has chosen high numbers
+		n += int64(r.Attempt)
+	}
+	return status.Attempt(min(n, math.MaxInt32))
+}
+
+// isResumable reports whether the record has all the text and answers that clients were told of.
+func (r Record) isResumable(facts Facts) bool {
+	return !r.Evicted && !r.Interrupted && r.LostWrites(facts.PowerCut) == ""
+}
+
+// FromBackup returns the record that a restore stores, and whether it may differ from r. chunkBytes
 // is the size of its chunks in the backup. keepOpen means that nothing was written after the backup.
 func (r Record) FromBackup(chunkBytes int, keepOpen bool, now time.Time) (Record, bool) {
-	if r.State.Ended() && chunkBytes < r.ChunkBytes && r.Restartable() {
-		r.Evicted, r.ChunkBytes = true, 0 // a restart purged its text during the backup
-		return r, true
-	}
-	if r.State.Ended() || r.Restored {
+	if r.State.Ended() && !r.Restartable() {
 		return r, false
 	}
-	if r.Restored = !keepOpen; keepOpen {
+	if r.State.Ended() && chunkBytes < r.ChunkBytes {
+		r.Evicted, r.ChunkBytes, r.Restored = true, 0, true // a restart purged its text during the backup
+	}
+	if r.Restored = r.Restored || !keepOpen; !r.Restored {
 		r.KeptAt = now.UTC()
 	}
 	return r, true

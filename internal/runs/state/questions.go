@@ -53,7 +53,7 @@ func decideAnswer(rec Record, req status.RunRequest, user status.UserID) (*Event
 	if !asked {
 		return nil, status.ErrQuestionNotFound.Withf("run %q has no question %q", rec.ID, req.Question)
 	}
-	if statusErr := rec.checkSeen(req.Question, req.Attempt); statusErr != nil {
+	if statusErr := rec.checkSeen(req); statusErr != nil {
 		return nil, statusErr
 	}
 	switch {
@@ -68,13 +68,21 @@ func decideAnswer(rec Record, req status.RunRequest, user status.UserID) (*Event
 }
 
 // checkSeen returns an error if an answer may be meant for an earlier question with the same id.
-// seen is the attempt that the user saw, or 0 if the client does not say.
-func (r Record) checkSeen(id string, seen status.Attempt) *status.Error {
+func (r Record) checkSeen(req status.RunRequest) *status.Error {
+	id, seen := req.Question, req.Attempt // 0 if the client does not say
 	q := r.Questions[id]
 	key, sum := r.questionHashes(id)
 	switch earlier, reused := r.Dropped[key]; {
 	case seen != 0 && seen < q.Attempt:
 		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: attempt %d has asked again", id, seen, q.Attempt)
+	case seen > r.CurrentAttempt():
+		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: the run is at attempt %d", id, seen, r.CurrentAttempt())
+	case !req.AskedAt.IsZero():
+		if req.AskedAt.Sub(q.AskedAt).Abs() >= time.Millisecond { // JavaScript keeps no smaller unit
+			return status.ErrQuestionClosed.Withf("the question %q that was asked at that time is closed: another one has its id", id)
+		}
+	case seen == 0 && r.UnusedAttempt != 0:
+		return status.ErrQuestionClosed.Withf(`an attempt that was lost in a restore or a power cut may have used the question id %q: add the "attempt" that the user saw`, id)
 	case seen == 0 && reused && earlier != sum:
 		return status.ErrQuestionClosed.Withf(`an earlier attempt asked another question with the id %q: add the "attempt" that the user saw`, id)
 	}

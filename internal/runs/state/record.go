@@ -17,9 +17,10 @@ type Record struct {
 	Pending *Event `json:"pending,omitempty"`
 	// ChunkBytes is the size of the earlier chunks.
 	ChunkBytes int `json:"chunk_bytes"`
-	// Restored means that the run was open in a backup, and must end as failed.
+	// Restored means that the record is from a backup, and the run may have gone on after that.
 	Restored bool `json:"restored,omitempty"`
-	// KeptAt is when a restore kept it open instead. This server's earlier power cuts do not affect it.
+	// KeptAt is when it was last known to be complete: at a restart, or a restore that kept runs
+	// open. This server's earlier power cuts do not affect it.
 	KeptAt time.Time `json:"kept_at,omitzero"`
 	// Evicted means that the text was deleted to free storage. The record only serves retries.
 	Evicted bool `json:"evicted,omitempty"`
@@ -32,6 +33,9 @@ type Record struct {
 	Generation string `json:"generation,omitempty"`
 	// Interrupted means that the server ended the run because writes may be missing.
 	Interrupted bool `json:"interrupted,omitempty"`
+	// UnusedAttempt is set once the run has restarted after lost writes. Attempts and questions that
+	// the record does not know may have existed, all with a lower attempt than this.
+	UnusedAttempt status.Attempt `json:"unused_attempt,omitempty"`
 	// Dropped maps the hash of each question id that a restart removed to the hash of its content,
 	// or to 0 if the id has had several.
 	Dropped map[uint32]uint32 `json:"dropped,omitempty"`

@@ -99,6 +99,9 @@ func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.Raw
 	if err == nil {
 		err = json.Unmarshal(body, &r)
 	}
+	if raw := fields["asked_at"]; err != nil && raw != nil && new(time.Time).UnmarshalJSON(raw) != nil {
+		return r, nil, status.ErrBadRequest.Withf("asked_at is %s: use the asked_at of the question", status.Quote(string(raw)))
+	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		name := strings.ToLower(wrong.Field)
 		return r, nil, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], "a string"))

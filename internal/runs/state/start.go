@@ -22,20 +22,24 @@ func start(req Request, now time.Time) (Record, error) {
 
 // startAgain applies a start request to a run that exists.
 func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
+	if !r.Restartable() {
+		return r, nil
+	}
+	if r.State.Ended() && r.LostWrites(facts.PowerCut) != "" {
+		r.UnusedAttempt = r.unusedAttempt(facts.Now)
+	}
 	current, isRetry := r.CurrentAttempt(), req.Worker != "" && req.Worker == r.Worker
 	if req.Attempt == status.NextAttempt {
 		if req.Attempt = current; !isRetry {
-			req.Attempt++
+			req.Attempt = max(current+1, r.UnusedAttempt)
 		}
 	}
 	switch {
-	case !r.Restartable():
-		return r, nil
 	case req.Attempt > current:
 		return r.restart(req, facts)
 	case max(req.Attempt, 1) < current:
 		return r, CheckAttempt(r.Run, req.Attempt)
-	case r.timedOutInQueue(req):
+	case r.timedOutInQueue(req) && r.isResumable(facts):
 		req.Resume = true // as if the worker had joined in time
 		return r.restart(req, facts)
 	case r.State.Ended() && req.Attempt != 0: // a worker would take the ended run as a reason to skip the job
@@ -66,13 +70,17 @@ func (r Record) restart(req status.RunRequest, facts Facts) (Record, error) {
 		return r, status.ErrRunLimit.Withf("run %q has no next attempt", r.ID)
 	case !req.Resume:
 		r = r.withoutQuestions()
-	case r.Evicted, r.Interrupted:
+	case !r.isResumable(facts):
 		return r, NotResumableError(r.ID)
+	}
+	revGap := uint64(reloadRevGap)
+	if r.LostWrites(facts.PowerCut) != "" && !r.Interrupted {
+		revGap = interruptRevGap
 	}
 	r = r.withSettings(req)
 	r.Attempt, r.EndedAt, r.Error, r.Result = req.Attempt, time.Time{}, nil, nil
 	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
-	e := r.settingsEvent(EventRestarted, reloadRevGap)
+	e := r.settingsEvent(EventRestarted, revGap)
 	e.Resume = req.Resume
 	return r.After(e, facts.Now), nil
 }
