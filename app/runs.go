@@ -42,7 +42,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 	if deps.State, err = a.connect(natsconf.ComponentRuns, nats.NoEcho(), shortQueue); err != nil {
 		return err
 	}
-	if deps.OnEvent, err = a.openWebhooks(); err != nil {
+	if err = a.openWebhooks(&deps); err != nil {
 		return err
 	}
 	a.runs = runs.New(deps, a.opts.Runs)

@@ -8,22 +8,25 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// openWebhooks returns the function for runs.Deps.OnEvent, or nil if there are no receivers.
-func (a *App) openWebhooks() (func(context.Context, runs.Event) error, error) {
+// openWebhooks connects the runs to the receivers, if there are any.
+func (a *App) openWebhooks(deps *runs.Deps) error {
 	if len(a.opts.Webhooks) == 0 {
-		return nil, nil
+		return nil
 	}
 	nc, err := a.connect(natsconf.ComponentWebhooks)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if a.webhooks, err = webhooks.New(nc, a.opts.Webhooks, webhooks.Options{OnFailed: a.recordWebhookFailure, Logger: loglimit.Always(a.log)}); err != nil {
-		return nil, err
+		return err
 	}
-	return a.enqueueWebhook, nil
+	deps.OnEvent = a.enqueueWebhook
+	deps.DeliveredUpTo = a.webhooks.DeliveredUpTo(webhooks.TypePrefix+state.EventAnswered, webhooks.TypePrefix+state.EventExpired)
+	return nil
 }
 
 func (a *App) enqueueWebhook(ctx context.Context, e runs.Event) error {

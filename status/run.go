@@ -139,8 +139,9 @@ type RunRequest struct {
 	Exclusive   string          `json:"exclusive,omitempty"`
 	IfNewest    *string         `json:"if_newest,omitempty"`
 	Replace     bool            `json:"replace,omitempty"`
-	User        UserID          `json:"user,omitempty"`    // for whom a key cancels or answers
-	AskedAt     time.Time       `json:"asked_at,omitzero"` // of the question that the user saw
+	User        UserID          `json:"user,omitempty"`      // for whom a key cancels or answers
+	AskedAt     time.Time       `json:"asked_at,omitzero"`   // of the question that the user saw
+	IfExists    bool            `json:"if_exists,omitempty"` // a start must not create the run
 }
 
 // Run is the reply to a RunRequest.
@@ -166,6 +167,8 @@ type Run struct {
 	Exclusive       string              `json:"exclusive,omitempty"`
 	Replace         bool                `json:"replace,omitempty"`
 	LastHeartbeat   time.Time           `json:"last_heartbeat,omitzero"` // sent only to operators
+	// Resumed is set if the attempt was started with resume. False means that the run did not exist.
+	Resumed *bool `json:"resumed,omitempty"`
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.

@@ -54,7 +54,7 @@ func (s *Service) Victims() int {
 	o := s.owner.Load()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return len(o.catalog.Victims())
+	return len(o.catalog.Victims(time.Now()))
 }
 
 // HoldWrites delays the run's writes to RUNS until resume is called.

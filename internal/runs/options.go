@@ -62,6 +62,9 @@ type Deps struct {
 	// published. It may be repeated after a crash. An error ends the owner's term, and the next
 	// owner calls it again.
 	OnEvent func(context.Context, Event) error
+	// DeliveredUpTo, if set, returns a time before which OnEvent got no answer or expiry of a question
+	// that still awaits its delivery. Such runs do not expire before that time has passed their end.
+	DeliveredUpTo func(context.Context) (time.Time, error)
 	// OnRejected, if set, is called for a NATS status that is rejected after Submit has taken it.
 	// It must not block.
 	OnRejected func(ingest.Rejection)

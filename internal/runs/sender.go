@@ -62,7 +62,7 @@ func (c call) request() state.Request {
 // unknown fields, so it must not get a call that depends on them.
 func (c call) subject() string {
 	r := c.Request
-	if !r.AskedAt.IsZero() {
+	if r.IfExists || !r.AskedAt.IsZero() {
 		return conditionalSubject
 	}
 	if r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != "" || r.Exclusive != "" || r.Replace ||

@@ -15,12 +15,17 @@ type sweeper struct {
 	writer  *writer
 
 	// Guarded by table.mu.
-	sweeping         bool
-	evictionLoggedAt time.Time
+	sweeping          bool
+	readingDeliveries bool
+	evictionLoggedAt  time.Time
 }
 
 // startSweep deletes expired or evicted runs in the background. The caller must hold mu.
 func (s *sweeper) startSweep(now time.Time) {
+	if !s.readingDeliveries && s.catalog.WantsDeliveries(now) {
+		s.readingDeliveries = true
+		go s.readDeliveries()
+	}
 	if s.sweeping {
 		return
 	}
@@ -45,6 +50,15 @@ func (s *sweeper) startSweep(now time.Time) {
 		defer s.mu.Unlock()
 		s.sweeping = false
 	}()
+}
+
+func (s *sweeper) readDeliveries() {
+	upTo, err := s.deps.DeliveredUpTo(s.ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.readingDeliveries = false; err == nil { // otherwise the runs are kept, and the next tick retries
+		s.catalog.RecordDeliveries(upTo, time.Now())
+	}
 }
 
 // sweep deletes an ended run. Shortly after its end, an eviction deletes only its text.

@@ -34,7 +34,7 @@ type table struct {
 func newTable(t *term) *table {
 	return &table{
 		term: t, warnFull: rate.Sometimes{Interval: logInterval},
-		catalog: catalog.New(catalog.Options{Open: t.opts.Open, StorageBytes: t.opts.StorageBytes, MaxAge: t.opts.MaxAge}),
+		catalog: catalog.New(catalog.Options{Open: t.opts.Open, StorageBytes: t.opts.StorageBytes, MaxAge: t.opts.MaxAge, Webhooks: t.deps.DeliveredUpTo != nil}),
 		loaded:  map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{},
 	}
 }

@@ -56,6 +56,29 @@ func (s *Service) LastDelivered(receiver string) time.Time {
 	return time.Time{}
 }
 
+// DeliveredUpTo returns a function that reads when the oldest event was stored that still awaits a
+// receiver of any of the types. Without such an event, that is the current time. The function is
+// nil if there is no such receiver.
+func (s *Service) DeliveredUpTo(types ...string) func(context.Context) (time.Time, error) {
+	backlogs := slices.DeleteFunc(slices.Clone(s.backlogs), func(b *backlog) bool { return !slices.ContainsFunc(types, b.receiver.wants) })
+	if len(backlogs) == 0 {
+		return nil
+	}
+	return func(ctx context.Context) (time.Time, error) {
+		upTo := time.Now()
+		for _, b := range backlogs {
+			_, oldest, err := b.measure(ctx)
+			if err != nil {
+				return time.Time{}, err
+			}
+			if !oldest.IsZero() && oldest.Before(upTo) {
+				upTo = oldest
+			}
+		}
+		return upTo, nil
+	}
+}
+
 // watch measures the backlog until Stop. After an error the last values stay.
 func (b *backlog) watch() {
 	for ok := true; ok; ok = pause.For(b.loops.Done(), watchInterval) {

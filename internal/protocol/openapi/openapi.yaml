@@ -1399,6 +1399,7 @@ components:
         worker: {<<: *optionalRunID, description: "A random token. Another worker that starts the same attempt gets 409."}
         exclusive: {<<: *optionalRunID, description: "A label. The reply is 409 while another run with it is open in the conversation."}
         if_newest: {<<: *optionalRunID, description: "The id of the run that must be the newest with that label, or empty for none."}
+        if_exists: {type: boolean, description: Reply with 404 instead of creating the run.}
         replace: {type: boolean, description: Allow deltas that replace their part.}
     RunEnd:
       type: object
@@ -1452,6 +1453,7 @@ components:
         attempt: {<<: *attempt, description: The current attempt.}
         exclusive: *runID
         replace: *boolean
+        resumed: {type: boolean, description: "Present if the attempt was started with `resume`. False if there was no run to resume."}
         last_heartbeat: {<<: *time, description: "Shown to operators: the worker's last write or heartbeat since the last restart or election."}
         timeout: *duration
         cancelable: *boolean

@@ -18,13 +18,15 @@ type Options struct {
 	Open         int
 	StorageBytes int64
 	MaxAge       time.Duration
+	Webhooks     bool // answers are reported by webhooks
 }
 
 type conversation struct {
 	runs      map[string]*Entry
 	order     []*Entry // by start time
 	open      int
-	lastEnded *Entry // it may have been deleted or restarted since
+	lastEnded *Entry              // it may have been deleted or restarted since
+	approvals map[*Entry]struct{} // the runs that name a turn
 	usage
 }
 
@@ -42,6 +44,7 @@ type Catalog struct {
 	usage
 	limit int64
 
+	deliveries   deliveries
 	nextEviction time.Time // delayed after a search that found nothing to evict
 	nextExpiry   time.Time // delayed while runs are kept longer than the current setting
 }
@@ -68,6 +71,7 @@ func (x *Catalog) Add(e *Entry) {
 	}
 	in.runs[e.ID], in.order = e, append(in.order, e)
 	x.lastStart = e.Started
+	in.trackApproval(e)
 	x.usage.add(e.usage(), 1)
 	in.add(e.usage(), 1)
 	if e.State.Ended() {
@@ -104,6 +108,7 @@ func (x *Catalog) Update(e *Entry, rec *state.Record) {
 		e.describe(rec)
 		e.pastRetryWindow = e.pastRetryWindow && e.State.Ended()
 	})
+	in.trackApproval(e)
 	switch {
 	case wasEnded == e.State.Ended():
 	case wasEnded:
@@ -136,6 +141,7 @@ func (x *Catalog) Archive(now time.Time, drop func(*Entry)) {
 func (x *Catalog) Remove(e *Entry) {
 	x.update(e, func() { e.Deleted = true })
 	in := x.conversations[e.Conversation]
+	in.trackApproval(e)
 	if !e.State.Ended() {
 		in.open--
 	}

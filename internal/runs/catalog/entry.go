@@ -38,6 +38,8 @@ type Entry struct {
 	pastRetryWindow bool          // it ended more than retryWindow ago
 	keepFor         time.Duration // see state.Record.KeepFor
 	exclusive       string
+	turn            string // see turnOf
+	hasDecision     bool   // a question was answered, or has expired
 }
 
 // NewEntry returns the entry for a record of the given encoded size.
@@ -53,6 +55,7 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 // describe copies the fields that can change during a run.
 func (e *Entry) describe(rec *state.Record) {
 	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
+	e.turn, e.hasDecision = turnOf(rec), hasDecision(rec)
 }
 
 // age returns the time since the run ended.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"container/heap"
 	"slices"
+	"time"
 )
 
 // evictionCandidate is a conversation's state while an eviction is planned.
@@ -30,8 +31,9 @@ func (h *candidateHeap) Pop() any {
 
 // Victims returns the ended runs to evict: each is the oldest of the conversation that holds the
 // most at that point. Users may still be reading a run that has just ended, so it comes after all
-// older ones, unless its conversation exceeds its share.
-func (x *Catalog) Victims() []*Entry {
+// older ones, and a run that is referred to comes last. Neither applies while its conversation
+// exceeds its share.
+func (x *Catalog) Victims(now time.Time) []*Entry {
 	excess := x.bytes - x.percent(evictTargetPercent)
 	var spareBelow int64 // conversations below this size are skipped
 	if x.bytes-x.pinned < x.percent(minEvictablePercent) && x.limit-x.bytes > minShare {
@@ -44,7 +46,7 @@ func (x *Catalog) Victims() []*Entry {
 		}
 	}
 	heap.Init(&h)
-	var chosen, recent []*Entry
+	var chosen, recent, referenced []*Entry
 	choose := func(e *Entry) (freed int64) {
 		u := e.usage()
 		chosen, excess = append(chosen, e), excess-u.bytes+u.pinned
@@ -57,17 +59,20 @@ func (x *Catalog) Victims() []*Entry {
 		}
 		e := h[0].runs[0]
 		h[0].runs = h[0].runs[1:]
+		overShare := h[0].bytes > x.share(x.percent(evictAbovePercent))
 		switch u := e.usage(); {
 		case u.bytes == u.pinned:
-		case e.pastRetryWindow || h[0].bytes > x.share(x.percent(evictAbovePercent)):
+		case !overShare && x.isReferenced(e, now):
+			referenced = append(referenced, e)
+		case e.pastRetryWindow || overShare:
 			h[0].bytes -= choose(e)
 			heap.Fix(&h, 0)
 		default:
 			recent = append(recent, e)
 		}
 	}
-	for ; len(recent) > 0 && excess > 0; recent = recent[1:] {
-		choose(recent[0])
+	for rest := append(recent, referenced...); len(rest) > 0 && excess > 0; rest = rest[1:] {
+		choose(rest[0])
 	}
 	x.ended = slices.DeleteFunc(x.ended, func(e *Entry) bool { return e.Deleted }) // deleted by earlier evictions
 	return chosen

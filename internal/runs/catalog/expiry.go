@@ -15,7 +15,7 @@ func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 	if due = x.takeExpired(now); due != nil || x.bytes <= x.percent(evictAbovePercent) || !now.After(x.nextEviction) {
 		return due, false
 	}
-	if due = x.Victims(); due == nil {
+	if due = x.Victims(now); due == nil {
 		x.nextEviction = now.Add(time.Second)
 	}
 	return due, true
@@ -40,7 +40,7 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	var kept []*Entry
 	n := 0
 	for ; n < len(x.ended) && x.ended[n].age(now) > cmp.Or(x.opts.MaxAge, x.StatusMaxAge); n++ {
-		if e := x.ended[n]; e.age(now) > x.keep(e) {
+		if e := x.ended[n]; e.age(now) > x.keep(e) && !x.isReferenced(e, now) {
 			due = append(due, e)
 		} else {
 			kept = append(kept, e)
@@ -49,7 +49,7 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	clear(x.ended[:len(due)])
 	x.ended = x.ended[len(due):]
 	if copy(x.ended, kept) > 0 {
-		x.nextExpiry = now.Add(time.Second)
+		x.nextExpiry = now.Add(time.Second + time.Duration(len(kept))*100*time.Microsecond) // keeps the rescans cheap
 	}
 	return due
 }

@@ -30,7 +30,7 @@ var fieldTypes = map[string]string{
 	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`,
 	"controllers": "an array of strings", "options": "an array of strings",
 	"cancelable": "true or false", "parts": "true or false", "resume": "true or false", "replace": "true or false",
-	"rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
+	"if_exists": "true or false", "rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
 }
 
 // idFields are the fields that accept an integer for a string.

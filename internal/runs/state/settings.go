@@ -31,6 +31,9 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	if req.Exclusive != "" {
 		r.Exclusive = req.Exclusive
 	}
+	if r.Resumed = nil; req.Resume {
+		r.Resumed = new(r.Rev != 0)
+	}
 	r.Replace, r.Worker = r.Replace || req.Replace, req.Worker
 	return r
 }

@@ -11,6 +11,9 @@ const defaultTimeout = 5 * time.Minute
 
 // start returns the record of a new run.
 func start(req Request, now time.Time) (Record, error) {
+	if req.IfExists {
+		return Record{}, status.ErrRunNotFound.Withf("run %q is not found: it has expired, was deleted or never started", req.Run)
+	}
 	r := Record{Run: status.Run{
 		ID: req.Run, Conversation: req.Conversation, Timeout: defaultTimeout.String(), Cancelable: true, Attempt: req.Attempt, StartedAt: now.UTC(),
 	}}.withSettings(req.RunRequest)
@@ -36,12 +39,11 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 	}
 	switch {
 	case req.Attempt > current:
-		return r.restart(req, facts)
+		return r.restart(req, req.Resume, facts)
 	case max(req.Attempt, 1) < current:
 		return r, CheckAttempt(r.Run, req.Attempt)
 	case r.timedOutInQueue(req) && r.isResumable(facts):
-		req.Resume = true // as if the worker had joined in time
-		return r.restart(req, facts)
+		return r.restart(req, true, facts) // as if the worker had joined in time
 	case r.State.Ended() && req.Attempt != 0: // a worker would take the ended run as a reason to skip the job
 		return r, status.ErrRunEnded.Withf("attempt %d of run %q has ended as %s: start a higher attempt", current, r.ID, r.State)
 	case isRetry, r.State.Ended():
@@ -63,12 +65,12 @@ func (r Record) timedOutInQueue(req status.RunRequest) bool {
 	return r.State == status.RunTimedOut && r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || untouched)
 }
 
-// restart begins the request's attempt.
-func (r Record) restart(req status.RunRequest, facts Facts) (Record, error) {
+// restart begins the request's attempt, and keeps the text and the questions if keep is set.
+func (r Record) restart(req status.RunRequest, keep bool, facts Facts) (Record, error) {
 	switch {
 	case req.Attempt > math.MaxInt32:
 		return r, status.ErrRunLimit.Withf("run %q has no next attempt", r.ID)
-	case !req.Resume:
+	case !keep:
 		r = r.withoutQuestions()
 	case !r.isResumable(facts):
 		return r, NotResumableError(r.ID)
@@ -81,6 +83,6 @@ func (r Record) restart(req status.RunRequest, facts Facts) (Record, error) {
 	r.Attempt, r.EndedAt, r.Error, r.Result = req.Attempt, time.Time{}, nil, nil
 	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
 	e := r.settingsEvent(EventRestarted, revGap)
-	e.Resume = req.Resume
+	e.Resume = keep
 	return r.After(e, facts.Now), nil
 }
