@@ -2,10 +2,13 @@ package runs
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -16,7 +19,7 @@ func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 			return err
 		}
 		// An owner that appears later subscribes before it reads the records.
-		if err := s.store.PurgeConversation(ctx, c); err != nil || !s.deps.HasOwner() {
+		if err := s.deleteWithoutOwner(ctx, c); err != nil || !s.deps.HasOwner() {
 			return err
 		}
 	}
@@ -24,6 +27,20 @@ func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 		return statusErr
 	}
 	return nil
+}
+
+func (s *Service) deleteWithoutOwner(ctx context.Context, c status.ConversationID) error {
+	if s.deps.OnEvent != nil {
+		byID := map[string]state.Record{}
+		err := s.store.Records(ctx, c, func(stored journal.StoredRecord) { byID[stored.Record.ID] = stored.Record })
+		if err != nil && !journal.IsNoStream(err) {
+			return err
+		}
+		if err := s.deps.notifyDeletion(ctx, slices.Collect(maps.Values(byID))); err != nil {
+			return err
+		}
+	}
+	return s.store.PurgeConversation(ctx, c)
 }
 
 func (d *Deps) isReused(ctx context.Context, c status.ConversationID) (bool, error) {

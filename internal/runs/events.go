@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
@@ -35,6 +36,11 @@ func EventKinds() []string {
 
 // notify passes the record's pending event to OnEvent.
 func (d *Deps) notify(ctx context.Context, rec *state.Record) error {
+	return d.notifyAs(ctx, rec, rec.Pending.At) // the time tells events apart that have the same rev because of a restore
+}
+
+// notifyAs is notify with the time that goes into Event.ID.
+func (d *Deps) notifyAs(ctx context.Context, rec *state.Record, at time.Time) error {
 	e := rec.Pending
 	if d.OnEvent == nil || e.Kind == state.EventUpdated { // receivers of all events expect only EventKinds
 		return nil
@@ -43,9 +49,22 @@ func (d *Deps) notify(ctx context.Context, rec *state.Record) error {
 	if err != nil {
 		return err
 	}
-	// The time tells events apart that have the same rev because of a restore.
-	id := sha256.Sum256(fmt.Appendf(nil, "%s%s:%d:%d", rec.Conversation, scopeOf(rec), e.Rev, e.At.UnixNano()))
+	id := sha256.Sum256(fmt.Appendf(nil, "%s%s:%d:%d", rec.Conversation, scopeOf(rec), e.Rev, at.UnixNano()))
 	return d.OnEvent(ctx, Event{fmt.Sprintf("%x", id[:16]), rec.Conversation, rec.ID, e.Kind, e.At, rec.State, metadata})
+}
+
+// notifyDeletion reports the ends of the open runs among those that are about to be deleted, and
+// any event that is still pending. A retry reports the same IDs.
+func (d *Deps) notifyDeletion(ctx context.Context, records []state.Record) error {
+	return journal.InParallel(records, func(rec state.Record) (err error) {
+		if rec.Pending != nil {
+			err = d.notify(ctx, &rec)
+		}
+		if err != nil || rec.State.Ended() {
+			return err
+		}
+		return d.notifyAs(ctx, new(rec.Deleted(time.Now())), rec.StartedAt)
+	})
 }
 
 // auditPending records the pending event, if a user caused it.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
 )
 
 // sweeper deletes runs: those that the catalog expires or evicts, and those of deleted conversations.
@@ -102,16 +103,34 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	return s.store.PurgeText(s.ctx, r.key(), r.generation)
 }
 
-// delete removes runs from memory, and then calls purge. The caller must hold deleteMu.
+// delete reports the ends of open runs, removes the runs from memory, and then calls purge. The
+// caller must hold deleteMu.
 func (s *sweeper) delete(entries []*catalog.Entry, purge func() error) error {
+	var open []state.Record
 	for _, e := range entries {
 		s.mu.Lock()
-		if r := s.loaded[e]; r != nil { // wait for its writes
-			s.mu.Unlock()
-			r.writeMu.Lock()
-			defer r.writeMu.Unlock()
-			s.mu.Lock()
+		r := s.loaded[e]
+		s.mu.Unlock()
+		if r == nil {
+			continue
 		}
+		r.writeMu.Lock() // waits for its writes
+		defer r.writeMu.Unlock()
+		if !r.rec.State.Ended() {
+			open = append(open, r.rec)
+		}
+	}
+	if s.ctx.Err() != nil { // the records in memory may be outdated
+		return errUnavailable
+	}
+	if err := s.deps.notifyDeletion(s.ctx, open); err != nil {
+		return s.failOn(err)
+	}
+	for _, rec := range open {
+		s.counts.count(*rec.Deleted(time.Now()).Pending)
+	}
+	for _, e := range entries {
+		s.mu.Lock()
 		s.writer.remove(e)
 		s.mu.Unlock()
 	}

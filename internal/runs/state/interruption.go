@@ -32,6 +32,12 @@ func (r Record) Interrupt(reason string, now time.Time) Record {
 	return r.After(Event{Kind: EventEnded, Rev: r.Rev + interruptRevGap, State: status.RunFailed, Error: quoted}, now)
 }
 
+// Deleted returns the record of an open run that is deleted now, with its end pending. The run
+// fails, because nothing shows that its work has stopped.
+func (r Record) Deleted(now time.Time) Record {
+	return r.After(Event{Kind: EventEnded, State: status.RunFailed, Error: []byte(`"the conversation was deleted"`)}, now)
+}
+
 // LostWrites returns the reason why the record may be older than what clients were told, or "".
 // powerCut is when the server last found that unsynced writes were lost.
 func (r Record) LostWrites(powerCut time.Time) string {
