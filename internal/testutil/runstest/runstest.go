@@ -1,0 +1,100 @@
+// Package runstest checks an implementation of runs against transitions.json. The table runs
+// against package state, the run service on a real NATS server, and the npm client's test server.
+//
+// Each case is a list of steps for one run. A step is a request in its NATS form, without "run".
+// Its "user" sends it, or else a service. The op "time_out" lets the run's timeout pass.
+//
+// "want" has either the err_code in "error", or fields of the run after the step. There, null
+// stands for a missing field, and "questions" maps ids to states. "event" is the one run_event
+// that the step publishes. Without it, the step publishes none.
+package runstest
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+import _ "embed"
+
+//go:embed transitions.json
+var table []byte
+
+// Server is an implementation of runs.
+type Server interface {
+	// Do executes a request of a user, or of a service if user is empty.
+	Do(user status.UserID, body []byte) (status.Run, error)
+	// TimeOut lets a run's timeout pass, and returns the run.
+	TimeOut(run string) status.Run
+	// Events returns the run_event of each event that a run has published.
+	Events(run string) []string
+}
+
+// Run runs the cases one after another, each with a new run.
+func Run(t *testing.T, s Server) {
+	var cases map[string][]map[string]any
+	testkit.Must(t, json.Unmarshal(table, &cases))
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		for i, step := range cases[name] {
+			if err := check(s, name, step); err != nil {
+				t.Errorf("%s, step %d: %v", name, i+1, err)
+				break
+			}
+		}
+	}
+}
+
+func check(s Server, id string, step map[string]any) error {
+	want := map[string]any{"error": nil, "event": ""}
+	maps.Copy(want, step["want"].(map[string]any))
+	before := len(s.Events(id))
+	got, err := fieldsOf(send(s, id, step))
+	if err != nil {
+		return err
+	}
+	got["event"] = strings.Join(s.Events(id)[before:], " ")
+	for name, value := range want {
+		if !reflect.DeepEqual(got[name], value) {
+			return fmt.Errorf("want %s %v, got %v", name, value, got)
+		}
+	}
+	return nil
+}
+
+func send(s Server, id string, step map[string]any) (status.Run, error) {
+	if step["op"] == "time_out" {
+		return s.TimeOut(id), nil
+	}
+	user, _ := step["user"].(string)
+	delete(step, "user")
+	delete(step, "want")
+	step["run"] = id
+	body, err := json.Marshal(step)
+	if err != nil {
+		return status.Run{}, err
+	}
+	return s.Do(status.UserID(user), body)
+}
+
+// fieldsOf returns a reply in the form of "want".
+func fieldsOf(run status.Run, err error) (map[string]any, error) {
+	if refusal, ok := errors.AsType[*status.Error](err); ok {
+		return map[string]any{"error": float64(refusal.ErrCode)}, nil
+	}
+	fields, questions := map[string]any{}, map[string]any{}
+	data, encodeErr := json.Marshal(run)
+	err = errors.Join(err, encodeErr, json.Unmarshal(data, &fields))
+	for id, q := range run.Questions {
+		questions[id] = q.State
+	}
+	fields["questions"] = questions
+	return fields, err
+}
