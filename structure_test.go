@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -60,6 +61,9 @@ var layers = map[string]int{
 // package.
 var nonProductDirs = []string{"bench", "test", "docs", "examples"}
 
+// purePackages compute their results from their arguments alone.
+var purePackages = []string{"internal/runs/state", "internal/runs/text", "internal/runs/catalog"}
+
 // forbidden lists dependencies that certain packages must not have.
 var forbidden = []struct {
 	dependency string
@@ -68,6 +72,7 @@ var forbidden = []struct {
 	// Examples must compile when copied out of this module.
 	{module, func(pkg string) bool { return strings.HasPrefix(pkg, "examples/") }},
 	{"github.com/nats-io/nats-server/v2", func(pkg string) bool { return pkg == "status" || pkg == "broadcaster" }},
+	{"github.com/nats-io", func(pkg string) bool { return slices.Contains(purePackages, pkg) }},
 	// Publishers import the broadcaster and must not pull in the OpenTelemetry SDK.
 	{"go.opentelemetry.io/otel", func(pkg string) bool {
 		_, internal := areaOf(pkg)
@@ -132,6 +137,7 @@ func TestStructure(t *testing.T) {
 		{"the tables match the tree", testTablesMatchPackages},
 		{"every package has a doc comment", testPackageComments},
 		{"no package has a forbidden dependency", testForbiddenDependencies},
+		{"pure packages read no clock, and only the journal of runs uses JetStream", testRunsLayers},
 		{"there is no init function", testNoInit},
 		{"log messages are constant", testLogTextsAreConstant},
 	} {
@@ -202,7 +208,7 @@ func testTablesMatchPackages(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
 		if area, internal := areaOf(name); internal {
-			if name == "internal/"+area {
+			if name == "internal/"+area && area != "runs" { // the service, with its parts below it
 				t.Errorf("%s is a package: an area is only a directory", name)
 			}
 			name = "internal/" + area
@@ -310,4 +316,28 @@ func isLogCall(call *ast.CallExpr) bool {
 		return strings.HasSuffix(strings.ToLower(receiver.Name), "log") || strings.HasSuffix(strings.ToLower(receiver.Name), "logger")
 	}
 	return false
+}
+
+func testRunsLayers(t *testing.T, all []goPackage) {
+	impure := regexp.MustCompile(`\btime\.(Now|Since|Until|After|AfterFunc|Sleep|Tick|NewTimer|NewTicker)\b|"(os|net|sync|context)"`)
+	jetStream := regexp.MustCompile(`/(jetstream|directget)"|\$JS\.`)
+	for _, p := range all {
+		name, _ := relative(p.ImportPath)
+		if area, _ := areaOf(name); area != "runs" || name == "internal/runs/journal" {
+			continue
+		}
+		for _, file := range p.GoFiles {
+			source, err := os.ReadFile(filepath.Join(p.Dir, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			found := jetStream.Find(source)
+			if found == nil && slices.Contains(purePackages, name) {
+				found = impure.Find(source)
+			}
+			if found != nil {
+				t.Errorf("%s/%s uses %s", name, file, found)
+			}
+		}
+	}
 }

@@ -200,30 +200,22 @@ func TestEventIsReportedAgainAfterFailure(t *testing.T) {
 	}
 }
 
-func TestLoweringMaxAgeKeepsEndedRuns(t *testing.T) {
+func TestFirstWorkerContinuesRunThatTimedOutInQueue(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
-	for i, maxAge := range []time.Duration{0, time.Hour, time.Millisecond} {
-		s.opts.MaxAge = maxAge
+	for run, meanwhile := range map[string]func(){"in memory": func() {}, "archived": func() { s.Elapse(time.Hour) }, "recovered": s.restart} {
+		s.do("", nil, `{"op":"start","run":%q}`, run)
+		s.append(nil, run, "a", "1", "Queued. ")
+		s.timeOut(run)
+		meanwhile()
+		s.do("", nil, `{"op":"start","run":%q,"attempt":1,"worker":"w"}`, run)
+		s.append(nil, run, "a", "2", "Done.")
+		if open := s.Stats().Open; open != 1 {
+			t.Errorf("%s: %d runs are open", run, open)
+		}
 		s.restart()
-		s.do("", nil, `{"op":"start","run":%d}`, i)
-		s.do("", nil, `{"op":"end","run":%d,"state":"completed"}`, i)
+		s.do("", nil, `{"op":"end","run":%q,"attempt":1,"state":"completed"}`, run)
+		if got := s.get(run).Parts["a"]; got != "Queued. Done." {
+			t.Errorf("%s: the text is %q", run, got)
+		}
 	}
-	testkit.Eventually(t, "the last run expires", func() bool { return s.count("run.c.2.*") == 0 })
-	s.get("0")
-	s.get("1")
-}
-
-func TestMaxAgeOutlastsStatuses(t *testing.T) {
-	s := newServer(t, streams.Retention{}, runs.Options{})
-	for i, maxAge := range []time.Duration{time.Hour, 0} {
-		s.opts.MaxAge = maxAge
-		s.restart()
-		s.do("", nil, `{"op":"start","run":%d}`, i)
-		s.do("", nil, `{"op":"end","run":%d,"state":"completed"}`, i)
-	}
-	testkit.Eventually(t, "the run without the setting expires", func() bool {
-		s.AssumeRetention(time.Millisecond)
-		return s.count("run.c.1.*") == 0
-	})
-	s.get("0")
 }

@@ -3,6 +3,8 @@ package runs
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -128,4 +130,19 @@ func (s *Service) AcceptLost() error {
 	o := s.owner.Load()
 	_, err := s.deps.State.Subscribe(lostSubject, (&forwarded{owner: o, service: s}).handleLost)
 	return err
+}
+
+// FailWrites makes RUNS reject this term's writes of records and journal entries.
+func (s *Service) FailWrites() {
+	o := s.owner.Load()
+	o.mu.Lock()
+	all := slices.Collect(maps.Values(o.loaded))
+	o.mu.Unlock()
+	for _, r := range all {
+		r.writeMu.Lock()
+		r.stateSeq++
+		r.writeMu.Unlock()
+	}
+	defer s.HoldJournal()()
+	o.batcher.last++
 }

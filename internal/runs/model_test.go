@@ -1,13 +1,13 @@
 package runs_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
@@ -25,6 +25,7 @@ type modelRun struct {
 	ids          map[string]modelDelta
 	rev          uint64
 	restored     bool                     // a restore has ended it
+	fromBackup   bool                     // its attempt is from a backup, which may lack later ones
 	questions    map[string]status.UserID // who answered; empty while open
 	closed       map[string]bool          // questions that an earlier attempt left open at its end
 	attempt      int                      // 0 until it has started
@@ -34,6 +35,14 @@ type modelRun struct {
 	retained map[string]string
 	behind   bool     // retention has removed its last delta
 	events   []string // kind of each event, plus the state if it changed
+}
+
+// forget resets a run that was deleted. STATUS keeps its events.
+func (m *modelRun) forget() {
+	*m = modelRun{
+		id: m.id, shortTimeout: m.shortTimeout, label: m.label, events: m.events, closed: map[string]bool{},
+		parts: map[string]string{}, retained: map[string]string{}, ids: map[string]modelDelta{}, questions: map[string]status.UserID{},
+	}
 }
 
 type modelDelta struct {
@@ -82,33 +91,18 @@ type modelTest struct {
 	backups  *backups
 	file     []byte      // the latest backup
 	saved    []*modelRun // the runs in it
-}
-
-// interrupted sometimes crashes the service while the operation is in progress, and then retries
-// it as a client would.
-func (x *modelTest) interrupted(op func() *status.Error) *status.Error {
-	if x.random.IntN(5) > 0 {
-		return op()
-	}
-	service, crashed := x.Service, make(chan struct{})
-	time.AfterFunc(time.Duration(x.random.IntN(600))*time.Microsecond, func() {
-		service.Crash()
-		close(crashed)
-	})
-	statusErr := op()
-	<-crashed
-	x.restart()
-	if statusErr != nil && statusErr.Retryable() {
-		return op()
-	}
-	return statusErr
+	webhooks *webhooks
+	reply    status.Run // of this step, if it was a successful request
 }
 
 func (x *modelTest) request(user status.UserID, want *status.Error, format string, args ...any) {
 	x.t.Helper()
 	body := fmt.Sprintf(format, args...)
 	statusErr := x.interrupted(func() *status.Error {
-		_, statusErr := x.try(user, body)
+		data, statusErr := x.try(user, body)
+		if statusErr == nil {
+			testkit.Must(x.t, json.Unmarshal(data, &x.reply))
+		}
 		return statusErr
 	})
 	x.check(body, statusErr, want)
@@ -120,7 +114,14 @@ func (x *modelTest) step() {
 	q := "q" + strconv.Itoa(x.random.IntN(3))
 	winner, asked := m.questions[q]
 	want := m.openRunError()
-	switch n := x.random.IntN(128); {
+	x.reply = status.Run{}
+	switch n := x.random.IntN(132); {
+	case n >= 131:
+		x.deleteConversation()
+	case n >= 130:
+		x.expire()
+	case n >= 128:
+		x.backUpOrRestore()
 	case n >= 120:
 		x.writeAsOldWorker(m)
 	case n >= 108:
@@ -194,16 +195,22 @@ func (x *modelTest) step() {
 	default:
 		x.compare(m)
 	}
+	if r := x.reply; r.ID != "" && (r.State != m.state || r.Rev != m.rev || int(r.Attempt) != m.attempt) {
+		x.t.Fatalf("%s: the reply is %+v, want %+v", x.c, r, m)
+	}
 }
 
 // start starts the run, repeats its start, or restarts it.
 func (x *modelTest) start(m *modelRun, attempt int) {
 	resume := x.random.IntN(2) == 0
-	begins := attempt > m.attempt && m.state != status.RunCompleted && m.state != status.RunCancelled && m.cancelled == ""
+	skips := m.state == status.RunCompleted || m.state == status.RunCancelled || m.cancelled != ""
+	begins := attempt > m.attempt && !skips
 	var want *status.Error
 	switch {
+	case !begins && !skips && m.state.Ended():
+		want = status.ErrRunEnded
 	case !begins:
-	case resume && m.restored:
+	case resume && m.fromBackup:
 		want = status.ErrRunEnded
 	case m.label != "" && slices.ContainsFunc(x.runs, func(other *modelRun) bool {
 		return other != m && other.label == m.label && other.openRunError() == nil
@@ -216,13 +223,19 @@ func (x *modelTest) start(m *modelRun, attempt int) {
 	if !begins || want != nil {
 		return
 	}
+	if resumed := x.reply.Resumed; (resumed != nil) != resume || resume && *resumed != (m.state != "") {
+		x.t.Fatalf("%s: resume %t of %+v returned %+v", x.c, resume, m, x.reply)
+	}
+	if m.fromBackup && !m.restored { // viewers may have seen later revs
+		m.rev += 1<<20 - 2
+	}
 	kind := "restarted"
 	if m.state == "" {
 		kind = "started"
 	} else if m.rev++; !resume {
 		m.parts, m.retained, m.questions, m.closed = map[string]string{}, map[string]string{}, map[string]status.UserID{}, map[string]bool{}
 	}
-	m.attempt, m.restored, m.ids = attempt, false, map[string]modelDelta{}
+	m.attempt, m.restored, m.fromBackup, m.ids = attempt, false, false, map[string]modelDelta{}
 	m.event(kind, status.RunRunning)
 }
 
@@ -290,61 +303,6 @@ func (x *modelTest) appendTo(m *modelRun) {
 	}
 }
 
-// outage simulates an outage longer than the retention of statuses.
-func (x *modelTest) outage() {
-	x.Crash()
-	x.dropHistory()
-	x.restart()
-	for _, m := range x.runs {
-		m.events, m.retained, m.behind = nil, map[string]string{}, true
-	}
-}
-
-// backUpOrRestore takes a backup, or restores the one that it took before.
-func (x *modelTest) backUpOrRestore() {
-	if x.file != nil {
-		x.backups.restore(x.file, false)
-		for i, m := range x.saved {
-			if m.openRunError() != nil {
-				continue
-			}
-			m.event("ended", status.RunFailed)
-			if m.rev, m.restored = x.get(m.id).Rev, true; m.rev <= x.runs[i].rev {
-				x.t.Fatalf("%s: the rev of %s went from %d to %d", x.c, m.id, x.runs[i].rev, m.rev)
-			}
-		}
-		x.runs, x.file = x.saved, nil
-		return
-	}
-	x.file, x.saved = x.backups.take(), nil
-	for _, m := range x.runs {
-		saved := *m
-		saved.parts, saved.retained, saved.ids = maps.Clone(m.parts), maps.Clone(m.retained), maps.Clone(m.ids)
-		saved.questions, saved.closed, saved.events = maps.Clone(m.questions), maps.Clone(m.closed), slices.Clone(m.events)
-		x.saved = append(x.saved, &saved)
-	}
-	if x.random.IntN(2) == 0 { // as in a planned migration
-		x.backups.restore(x.file, true)
-	}
-}
-
-func (x *modelTest) elapse() {
-	x.Elapse(time.Hour)
-	x.archived = true
-	for _, m := range x.runs {
-		if m.shortTimeout && m.state == status.RunRunning {
-			testkit.Eventually(x.t, m.id+" ends", func() bool {
-				if x.do("", nil, `{"op":"get","run":%q,"wait":"3s","rev":%d}`, m.id, m.rev).State.Ended() {
-					return true
-				}
-				x.Elapse(time.Hour) // a stall of the test has restarted the timeout
-				return false
-			})
-			m.event("ended", status.RunTimedOut)
-		}
-	}
-}
-
 func (x *modelTest) compare(m *modelRun) {
 	x.t.Helper()
 	if m.state == "" {
@@ -364,7 +322,7 @@ func (x *modelTest) compare(m *modelRun) {
 	var events []string
 	parts := map[string]string{}
 	for _, s := range x.stored(m.id) {
-		if s.Metadata.Event == "restarted" && !s.Metadata.Resume {
+		if s.Metadata.Event == "started" || s.Metadata.Event == "restarted" && !s.Metadata.Resume {
 			clear(parts)
 		}
 		switch {
@@ -385,15 +343,13 @@ func (x *modelTest) compare(m *modelRun) {
 
 func TestRandomOperationsMatchModel(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
-	backups := s.startBackups()
+	backups, webhooks := s.startBackups(), s.recordWebhooks()
 	for seed := range testkit.Seeds(8) {
 		s.c = status.ConversationID(fmt.Sprint("seed", seed))
-		x := &modelTest{server: s, backups: backups, random: rand.New(rand.NewPCG(seed, 0))}
+		x := &modelTest{server: s, backups: backups, webhooks: webhooks, random: rand.New(rand.NewPCG(seed, 0))}
 		for i := range 4 {
-			x.runs = append(x.runs, &modelRun{
-				id: fmt.Sprint("job.r:", i), shortTimeout: i%2 == 0, label: []string{"", "chat"}[i/2], closed: map[string]bool{},
-				parts: map[string]string{}, retained: map[string]string{}, ids: map[string]modelDelta{}, questions: map[string]status.UserID{},
-			})
+			x.runs = append(x.runs, &modelRun{id: fmt.Sprint("job.r:", i), shortTimeout: i%2 == 0, label: []string{"", "chat"}[i/2]})
+			x.runs[i].forget()
 		}
 		for range 180 {
 			x.step()

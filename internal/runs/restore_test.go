@@ -91,3 +91,30 @@ func TestRestoreDropsTextWithoutRecord(t *testing.T) {
 		t.Errorf("the text is %q", got)
 	}
 }
+
+func TestRestoreReusesNothingOfLostAttempt(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	b := s.startBackups()
+	s.do("", nil, `{"op":"start","run":"r","attempt":"next"}`)
+	s.append(nil, "r", "a", "1", "Do ")
+	s.do("", nil, `{"op":"end","run":"r","state":"failed"}`)
+	file := b.take()
+	b.restore(file, true) // a planned move loses nothing
+	s.do("", nil, `{"op":"start","run":"r","attempt":"next","resume":true}`)
+	s.check("a delta", s.publish("engine", `{"run":"r","attempt":2,"append":"a","text":"NOT "}`), nil)
+	lost := s.do("", nil, `{"op":"ask","run":"r","attempt":2,"question":"q","text":"Refund 40?"}`)
+	b.restore(file, false)
+
+	s.do("", status.ErrRunEnded, `{"op":"start","run":"r","attempt":"next","resume":true}`)
+	s.do("", status.ErrRunEnded, `{"op":"start","run":"r","attempt":3,"resume":true}`)
+	next := s.do("", nil, `{"op":"start","run":"r","attempt":"next"}`)
+	if next.Attempt <= lost.Attempt || next.Rev <= lost.Rev {
+		t.Errorf("%+v follows %+v", next, lost)
+	}
+	s.do("", status.ErrWrongAttempt, `{"op":"end","run":"r","attempt":2,"state":"completed"}`)
+	s.do("", nil, `{"op":"ask","run":"r","attempt":%d,"question":"q","text":"Refund 4000?"}`, next.Attempt)
+	s.restart()
+	s.do("alice", status.ErrQuestionClosed, `{"op":"answer","run":"r","question":"q","value":"yes","attempt":2}`)
+	s.do("alice", status.ErrQuestionClosed, `{"op":"answer","run":"r","question":"q","value":"yes"}`)
+	s.do("alice", nil, `{"op":"answer","run":"r","question":"q","value":"no","attempt":%d}`, next.Attempt)
+}

@@ -1,0 +1,62 @@
+package runs_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// awaitExpiry lowers the age limit of STATUS, and waits until the run is gone.
+func (s *server) awaitExpiry(run string) {
+	testkit.Eventually(s.t, run+" expires", func() bool {
+		s.AssumeRetention(time.Nanosecond)
+		return s.count("run."+string(s.c)+"."+status.SafeToken(run)+".*") == 0
+	})
+}
+
+func TestTurnOutlastsItsApproval(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"approval","exclusive":"chat-approval","metadata":{"turn":"turn"}}`)
+	s.do("", nil, `{"op":"ask","run":"approval","question":"q","text":"Pay?","timeout":"30d"}`)
+	s.complete("turn", "I will pay.")
+	s.complete("job", "unrelated")
+	s.restart()
+	s.awaitExpiry("job")
+	if got := s.get("turn").Parts["a"]; got != "I will pay." {
+		t.Errorf("the turn has %q", got)
+	}
+	s.do("", nil, `{"op":"end","run":"approval","state":"completed"}`)
+	s.awaitExpiry("turn")
+}
+
+func TestLoweringMaxAgeKeepsEndedRuns(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for i, maxAge := range []time.Duration{0, time.Hour, time.Millisecond} {
+		s.opts.MaxAge = maxAge
+		s.restart()
+		s.do("", nil, `{"op":"start","run":%d}`, i)
+		s.do("", nil, `{"op":"end","run":%d,"state":"completed"}`, i)
+	}
+	testkit.Eventually(t, "the last run expires", func() bool { return s.count("run.c.2.*") == 0 })
+	s.get("0")
+	s.get("1")
+}
+
+func TestMaxAgeOutlastsStatuses(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for i, maxAge := range []time.Duration{time.Hour, 0} {
+		s.opts.MaxAge = maxAge
+		s.restart()
+		s.do("", nil, `{"op":"start","run":%d}`, i)
+		s.do("", nil, `{"op":"end","run":%d,"state":"completed"}`, i)
+	}
+	testkit.Eventually(t, "the run without the setting expires", func() bool {
+		s.AssumeRetention(time.Millisecond)
+		return s.count("run.c.1.*") == 0
+	})
+	s.get("0")
+}
