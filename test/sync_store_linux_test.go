@@ -82,9 +82,12 @@ func TestKeysBackupsAndRollbackCopiesAreSynced(t *testing.T) {
 			t.Fatalf("%s: %v: %s", command, err, out)
 		}
 		trace.wantSynced(t, file)
+		if command[0] == "backup" {
+			trace.wantSynced(t, filepath.Base(filepath.Dir(backup)))
+		}
 	}
 	s.run(t, "restore", "--replace", backup)
-	server.wantSynced(t, `restore/STATUS-\d+`, `restore/STATUS-\d+\.note`)
+	server.wantSynced(t, `restore/STATUS-\d+`, `restore/STATUS-\d+\.note`, "restore")
 }
 
 // wantSynced checks that each pattern matches the end of a synced file's path.

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/statuswire/statuswire/internal/store/durable"
 )
 
 // ErrNotWritten is returned by Save when its context has ended.
@@ -45,7 +47,11 @@ func Save(ctx context.Context, path string, write func(io.Writer) error, fallbac
 	if err = errors.Join(err, file.Close()); err != nil {
 		return m, err
 	}
-	return m, os.Rename(file.Name(), path)
+	if err = os.Rename(file.Name(), path); err != nil {
+		return m, err
+	}
+	_ = durable.SyncPath(filepath.Dir(path)) // the backup is valid also in a directory that cannot be read
+	return m, nil
 }
 
 func verifyFile(ctx context.Context, file *os.File) (m Manifest, err error) {

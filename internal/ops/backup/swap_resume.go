@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
@@ -39,7 +40,7 @@ func (s *swap) writeJournal() error {
 		return err
 	}
 	_, err = file.Write(text)
-	return errors.Join(err, s.oldCopy.Sync(), file.Sync(), file.Close())
+	return errors.Join(err, s.oldCopy.Sync(), file.Sync(), file.Close(), durable.SyncPath(filepath.Dir(file.Name())))
 }
 
 // removeCopy removes a copy's journal, and then the copy.
