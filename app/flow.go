@@ -32,14 +32,18 @@ func (a *App) startFlowControl(opts *broadcaster.Options) {
 
 // followDelivery makes the broadcaster slow publishers down when the fan-out of any node is behind.
 func (a *App) followDelivery(tasks *lifecycle.Group, opts *broadcaster.Options) {
-	opts.Undelivered = a.fanout.Queued
+	local := a.fanout.Queued
+	if own := opts.Undelivered; own != nil { // of a program that embeds the server
+		local = func() int { return max(a.fanout.Queued(), own()) }
+	}
+	opts.Undelivered = local
 	if !a.engine.Clustered() {
 		return
 	}
 	if opts.MaxInFlight == 0 {
 		opts.MaxInFlight = clusterInFlight
 	}
-	opts.Undelivered = func() int { return max(a.fanout.Queued(), a.pressure.Remote()) }
+	opts.Undelivered = func() int { return max(local(), a.pressure.Remote()) }
 	peers.Subscribe(a.peers, kindPressure, func(_ string, queued int) { a.pressure.Receive(queued) })
 	tasks.Go(func() {
 		a.pressure.Run(tasks.Done(), a.fanout.Queued, func(queued int) { a.peers.Tell(kindPressure, queued) })
