@@ -72,16 +72,25 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 func (s *Service) deliverLosses() {
 	for pause.For(s.tasks.Done(), state.TickInterval) {
 		for _, key := range s.losses.runs() {
-			if s.flushLosses(s.tasks.Context(), key) != nil {
+			if s.sendLosses(s.tasks.Context(), key) != nil {
 				break
 			}
 		}
 	}
 }
 
-// flushLosses returns when the owner has the run's queued losses. They travel with a read, which
-// an owner of any release can execute.
+// flushLosses returns when the owner knows of every delta of the run that this node has received,
+// whether it was forwarded or lost.
 func (s *Service) flushLosses(ctx context.Context, key journal.Key) *status.Error {
+	if statusErr := s.awaitForwarded(ctx, key); statusErr != nil {
+		return statusErr
+	}
+	return s.sendLosses(ctx, key)
+}
+
+// sendLosses returns when the owner has the run's queued losses. They travel with a read, which
+// an owner of any release can execute.
+func (s *Service) sendLosses(ctx context.Context, key journal.Key) *status.Error {
 	for {
 		batch := s.losses.peek(key, lossesPerCall)
 		if batch == nil {

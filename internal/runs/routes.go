@@ -24,6 +24,9 @@ const (
 // lookupTimeout bounds how long a status waits for RUNS while there is no owner.
 const lookupTimeout = 500 * time.Millisecond
 
+// maxForwardTime is far longer than an owner takes to handle a full queue of forwarded statuses.
+const maxForwardTime = 2 * time.Minute
+
 // routes remembers the conversations that recently sent a status to another node's owner. Their
 // plain statuses take the same path, or they would overtake it.
 type routes struct {
@@ -31,6 +34,8 @@ type routes struct {
 	mu    sync.Mutex // guards the fields below
 	until map[status.ConversationID]time.Time
 	swept time.Time
+	// sent has the time of each run's last forwarded NATS status, for awaitForwarded.
+	sent map[journal.Key]time.Time
 }
 
 // forwardsToOwner reports whether the conversation's statuses are forwarded to the owner. If
@@ -50,12 +55,56 @@ func (r *routes) forwardsToOwner(c status.ConversationID, start bool) bool {
 			}
 		}
 		r.until, r.swept = live, now
+		maps.DeleteFunc(r.sent, func(_ journal.Key, at time.Time) bool { return now.Sub(at) > maxForwardTime })
 	}
 	if start {
 		r.until[c] = now.Add(ackTimeout)
 	}
 	r.used.Store(len(r.until) > 0)
 	return r.until[c].After(now)
+}
+
+func (r *routes) noteSent(key journal.Key) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.sent == nil {
+		r.sent = map[journal.Key]time.Time{}
+	}
+	r.sent[key] = time.Now()
+}
+
+func (r *routes) hasSent(key journal.Key) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.sent[key]) <= maxForwardTime
+}
+
+// awaitForwarded returns when the owner has handled the run's statuses that this node has forwarded.
+// Requests take another path, and would overtake them. It sends a status behind them that the stream
+// rejects, which an owner of any release replies to.
+func (s *Service) awaitForwarded(ctx context.Context, key journal.Key) *status.Error {
+	if !s.deps.Clustered || !s.routes.hasSent(key) {
+		return nil
+	}
+	replies := make(chan *nats.Msg, 1)
+	sub, err := s.deps.Ingest.ChanSubscribe(s.deps.Ingest.NewInbox(), replies)
+	if err != nil {
+		return errUnavailable
+	}
+	defer func() { _ = sub.Unsubscribe() }()
+	marker := &nats.Msg{Subject: StatusSubject, Data: []byte("{}"), Header: nats.Header{
+		headerSubject: {status.Subject(key.Conversation, "workflow")}, headerReply: {sub.Subject}, nats.ExpectedStreamHdr: {"none"},
+	}}
+	for s.deps.Ingest.PublishMsg(marker) == nil {
+		select {
+		case <-replies:
+			return nil
+		case <-ctx.Done():
+			return errUnavailable
+		case <-time.After(time.Second): // it is lost if the owner changes
+		}
+	}
+	return errUnavailable
 }
 
 // submission is a validated status.
@@ -103,6 +152,9 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 		return s.submitWithoutOwner(&sub)
 	}
 	s.routes.forwardsToOwner(c, sub.namesRun())
+	if sub.fields.Run != "" && burstOf(m.Reply) == "" { // an HTTP request waits for its statuses
+		s.routes.noteSent(journal.Key{Conversation: c, Run: strings.Clone(sub.fields.Run)})
+	}
 	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
 	if sub.key != "" { // not a separate header, which an owner of release 0.3 would store
 		header.Add(headerSubject, sub.key)
