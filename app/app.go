@@ -347,11 +347,12 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	}
 	opts.Logger = a.log
 	opts.Storable = a.storageCheck(engine.StreamStatus)
-	if err := a.startRuns(ctx, nc); err != nil {
+	nodes := a.newRunNodes()
+	if err := a.startRuns(ctx, nc, nodes); err != nil {
 		return err
 	}
 	//lint:ignore SA1019 deprecated only for other modules
-	opts.Runs, opts.Hold, opts.OnRejected = a.runs, a.keyGuard.Hold, a.recordRejection
+	opts.Runs, opts.Hold, opts.OnRejected = broadcasterHooks{a.runs, nodes.delays}, a.keyGuard.Hold, a.recordRejection
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {

@@ -28,10 +28,7 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 			}
 		},
 		Drain: func(ctx context.Context) {
-			if !a.broadcasterUp.Load() {
-				return
-			}
-			if err := a.broadcaster.Barrier(ctx); errors.Is(err, context.DeadlineExceeded) {
+			if err := a.awaitSubmissions(ctx); errors.Is(err, context.DeadlineExceeded) {
 				a.log.Warn("statuses of a revoked key may still be queued", "error", err)
 			}
 		},

@@ -17,7 +17,7 @@ import (
 )
 
 // startRuns starts the run service on the broadcaster's connection.
-func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
+func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes) (err error) {
 	storable := a.storageCheck(engine.StreamStatus)
 	a.runAccess = &authorize.Checker{
 		Directory: a.directory, Conversations: a.conversations, ExternalDirectory: a.externalDirectory, ExternalCallout: a.opts.ExternalCallout,
@@ -27,6 +27,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn) (err error) {
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
 		MayPublish:    a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
+		Nodes:      nodes,
 		OnSequence: a.engine.SawSequence,
 		HasOwner:   func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Exists:     a.directory.Exists,

@@ -29,6 +29,7 @@ type waitingSubmission struct {
 	bytes               []byte // reply, header and data
 	replyEnd, headerEnd int32
 	release             func() *status.Error // returned by Options.Hold
+	delay               delay
 }
 
 func (w *waitingSubmission) raw() rawSubmission {
@@ -58,7 +59,7 @@ func (in *intake) admit(r *rawSubmission) bool {
 	switch {
 	case used > limit && canReply:
 		b.reportRawLoss(r)
-		b.rejecter.add(r.target, r.reply)
+		b.rejecter.add(r.target, r.reply, b.beginDelay(r.conversation, r.category, r.data))
 		b.overload.Report(1, 0, in.backlog.Longest)
 		return false
 	case used > limit:
@@ -67,7 +68,7 @@ func (in *intake) admit(r *rawSubmission) bool {
 	}
 	all := slices.Concat(r.reply, r.header, r.data)
 	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{
-		Value: waitingSubmission{r.target, all, int32(len(r.reply)), int32(len(r.reply) + len(r.header)), b.hold(r.conversation, r.category)},
+		Value: waitingSubmission{r.target, all, int32(len(r.reply)), int32(len(r.reply) + len(r.header)), b.hold(r.conversation, r.category), b.beginDelay(r.conversation, r.category, r.data)},
 		Bytes: len(all) + waitingOverhead, Arrived: now, Light: light,
 	})
 	if in.backlog.Len() == 1 {
@@ -121,6 +122,7 @@ func (in *intake) releaseTurn() {
 		r.refusal = e.Value.release()
 		delayed = delayed || now.Sub(e.Arrived) > flow.LongWait
 		in.enqueue(r)
+		e.Value.delay.end()
 	})
 	if delayed {
 		in.b.overload.Report(0, 0, in.backlog.Longest)

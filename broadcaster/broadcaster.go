@@ -49,6 +49,8 @@ type Broadcaster struct {
 
 	storeSpans storeSpans
 
+	delays delayReceiver // nil unless Options.Runs implements it
+
 	window   *flow.Window
 	markers  *markers
 	rejecter *rejecter
@@ -89,6 +91,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		subClosed:   make(chan struct{}),
 		done:        make(chan struct{}),
 	}
+	b.delays, _ = opts.Runs.(delayReceiver)
 	b.markers = &markers{b: b, pending: map[int64]time.Time{}}
 	b.rejecter = &rejecter{b: b, queue: newQueue()}
 	b.acks.redirected = map[string]func(uint64, []byte){

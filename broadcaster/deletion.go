@@ -45,6 +45,7 @@ func (b *Broadcaster) Discard(ctx context.Context, c status.ConversationID, exis
 	in.mu.Unlock()
 	refusal := ingest.Deleted(c)
 	for _, e := range waiting {
+		e.Value.delay.end()
 		b.reject(new(e.Value.raw()), refusal)
 	}
 	w := b.workers[shard("submit."+b.node+"."+string(c)+".", len(b.workers))]

@@ -35,6 +35,7 @@ type rawSubmission struct {
 	needsSlowPath bool          // set by a forwarder if the status must go through submit
 	span          span.Span     // validation span, if sampled
 	refusal       *status.Error // set if its key may have been revoked while it waited
+	delay         delay         // set while its rejection waits
 }
 
 // size returns the number of bytes that count against Options.MaxPendingBytes.
@@ -113,6 +114,7 @@ func (in *intake) drop(r *rawSubmission) {
 	in.b.counts.dropped.Add(1)
 	in.b.reportOverload(r)
 	in.b.reportRawLoss(r)
+	in.b.beginDelay(r.conversation, r.category, r.data).end()
 	in.b.overload.Report(0, 1, func() string { return cmp.Or(in.backlog.Longest(), string(r.conversation)) })
 }
 

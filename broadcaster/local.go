@@ -143,7 +143,7 @@ func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline tim
 		cost += flow.Cost(len(msgs[end].Data))
 	}
 	refusal := errOverloaded
-	if l.reserve(msgs, cost, deadline) {
+	if l.reserve(msgs, msgs[first:end], cost, deadline) {
 		defer l.b.window.Queued(-cost)
 		refusal = authorize()
 	}
@@ -165,7 +165,7 @@ func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline tim
 
 // reserve waits for space in the window, unless that leaves no time for the acknowledgements. A
 // small request counts as light, because its sender waits for the reply.
-func (l localSink) reserve(msgs []*nats.Msg, cost int, deadline time.Time) bool {
+func (l localSink) reserve(msgs, turn []*nats.Msg, cost int, deadline time.Time) bool {
 	window := l.b.window
 	if window.Open() || len(msgs) <= smallBurst && window.OpenForLight() {
 		window.Queued(cost)
@@ -174,6 +174,12 @@ func (l localSink) reserve(msgs []*nats.Msg, cost int, deadline time.Time) bool 
 	conversation := func() string {
 		c, _ := splitIngestSubject(msgs[0].Subject)
 		return string(c)
+	}
+	for _, m := range turn {
+		c, cat := splitIngestSubject(m.Subject)
+		if d := l.b.beginDelay(c, cat, m.Data); d != nil {
+			defer d.end()
+		}
 	}
 	if !window.Wait(l.b.tasks.Done(), time.After(time.Until(deadline)-ackGracePeriod), func() { window.Queued(cost) }) {
 		l.b.overload.Report(1, 0, conversation)

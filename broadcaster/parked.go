@@ -38,7 +38,8 @@ type parkedStatuses struct {
 type parkedSubmission struct {
 	submission
 	release func() *status.Error // returned by Options.Hold
-	waiters []chan struct{}      // closed when it is forwarded or rejected
+	delay   delay
+	waiters []chan struct{} // closed when it is forwarded or rejected
 }
 
 // hold calls Options.Hold, if it is set.
@@ -74,7 +75,7 @@ func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
 		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	p.queues[id] = append(waiting, parkedSubmission{submission: m, release: b.hold(id, cat)})
+	p.queues[id] = append(waiting, parkedSubmission{submission: m, release: b.hold(id, cat), delay: b.beginDelay(id, cat, m.Data)})
 	p.count++
 	p.bytes += m.size
 	if !isWaiting {
@@ -124,6 +125,7 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 		} else {
 			b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 		}
+		m.delay.end()
 		for _, done := range m.waiters {
 			close(done)
 		}

@@ -28,12 +28,13 @@ type rejecter struct {
 }
 
 // add queues the reply errOverloaded. If too many are queued, the publisher times out instead.
-func (j *rejecter) add(t *target, reply []byte) {
+func (j *rejecter) add(t *target, reply []byte, d delay) {
 	if j.pendingBytes.Load() > maxRejectionBytes {
 		j.b.counts.dropped.Add(1)
+		d.end()
 		return
 	}
-	r := rawSubmission{target: t, reply: reply}
+	r := rawSubmission{target: t, reply: reply, delay: d}
 	j.pendingBytes.Add(int64(r.size()))
 	j.queue.push(r)
 }
@@ -50,6 +51,7 @@ func (j *rejecter) run() {
 		pause.For(j.b.tasks.Closing(), time.Until(c.began.Add(rejectionDelay)))
 		for i := range c.items {
 			r := &c.items[i]
+			r.delay.end()
 			j.pendingBytes.Add(-int64(r.size()))
 			if reply := unsafeString(r.reply); isAllowedReplySubject(reply) {
 				j.b.counts.countRejection(errOverloaded)

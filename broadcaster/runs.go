@@ -50,6 +50,9 @@ func (b *Broadcaster) handleRunRequest(m *nats.Msg, lookup lookupFunc, c status.
 	respond := func(reply []byte) {
 		if refusal := status.ErrorOf(reply); refusal != nil {
 			b.reportRejection(m, refusal)
+			if refusal.Retryable() {
+				b.reportTurnedAway(m)
+			}
 		}
 		if m.Reply != "" {
 			_ = b.nc.Publish(m.Reply, reply) // if this fails, the service retries

@@ -177,6 +177,7 @@ func (b *Broadcaster) rejectMsg(m *nats.Msg, refusal *status.Error) {
 	b.reportRejection(m, refusal)
 	if refusal.Retryable() {
 		b.reportLoss(m, refusal)
+		b.reportTurnedAway(m)
 	}
 	if !isAllowedReplySubject(reply) {
 		b.counts.unanswered.Add(1)

@@ -45,6 +45,8 @@ type Deps struct {
 	// Disruption reports whether a server-side problem may be blocking heartbeats, and when all
 	// other nodes were last known to be connected. That time is zero without other nodes.
 	Disruption func() (disrupted bool, contact time.Time)
+	// Nodes may be nil. Timeouts then ignore the messages that wait outside this package.
+	Nodes Nodes
 	// MayPublish reports whether a key that has published to the category used may also publish
 	// to other. If key is empty, that must be true for every such key. It must not block.
 	MayPublish func(key string, c status.ConversationID, used, other status.Category) bool

@@ -107,6 +107,7 @@ func (o *owner) tick() {
 	}
 	o.batcher.startCheckpoint(now)
 	o.writer.checkTimeouts()
+	o.startSilenceCheck(now)
 	o.archive(now)
 	o.reader.expirePages(now)
 	o.sweeper.startSweep(now)

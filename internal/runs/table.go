@@ -27,6 +27,7 @@ type table struct {
 	open            map[*run]struct{}
 	busy            map[*run]struct{} // may have statuses in flight, or unsaved text
 	clock           state.Clock
+	checkingSilence bool
 	lastSeq         uint64 // highest known sequence of STATUS
 	retentionReadAt time.Time
 }
@@ -35,6 +36,7 @@ func newTable(t *term) *table {
 	return &table{
 		term: t, warnFull: rate.Sometimes{Interval: logInterval},
 		catalog: catalog.New(catalog.Options{Open: t.opts.Open, StorageBytes: t.opts.StorageBytes, MaxAge: t.opts.MaxAge, Webhooks: t.deps.DeliveredUpTo != nil}),
+		clock:   state.Clock{NeedsConfirmation: t.deps.Nodes != nil},
 		loaded:  map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{},
 	}
 }

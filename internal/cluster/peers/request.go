@@ -29,7 +29,20 @@ type Reply[A any] struct {
 // Options.RequestTimeout. silent lists the nodes that did not reply, sent an undecodable reply,
 // or do not know the kind. Both results are sorted by node name.
 func Request[A any](ctx context.Context, p *Peers, kind string, request any) (replies []Reply[A], silent []string) {
-	received, silent := p.request(ctx, kind, request)
+	received, silent, _ := p.request(ctx, kind, request)
+	return decodeReplies[A](p, kind, received, silent)
+}
+
+// RequestAll is like Request, but reports whether every running node has replied in time, if only
+// to say that it does not know the kind.
+func RequestAll[A any](ctx context.Context, p *Peers, kind string, request any) (replies []Reply[A], complete bool) {
+	received, _, complete := p.request(ctx, kind, request)
+	replies, _ = decodeReplies[A](p, kind, received, nil)
+	return replies, complete
+}
+
+// decodeReplies adds the nodes whose reply it cannot decode to silent.
+func decodeReplies[A any](p *Peers, kind string, received map[string][]byte, silent []string) (replies []Reply[A], _ []string) {
 	for node, data := range received {
 		var a A
 		if err := json.Unmarshal(data, &a); err != nil {
@@ -45,10 +58,10 @@ func Request[A any](ctx context.Context, p *Peers, kind string, request any) (re
 }
 
 // request is like Request, but does not decode the replies.
-func (p *Peers) request(ctx context.Context, kind string, request any) (received map[string][]byte, silent []string) {
+func (p *Peers) request(ctx context.Context, kind string, request any) (received map[string][]byte, silent []string, complete bool) {
 	others := p.Others()
 	if p.nc == nil || len(others) == 0 {
-		return nil, nil
+		return nil, nil, true
 	}
 	waiting := map[string]bool{}
 	for _, k := range others {
@@ -75,7 +88,7 @@ func (p *Peers) request(ctx context.Context, kind string, request any) (received
 	if err != nil {
 		p.opts.Logger.Warn("failed to send a request to the other nodes", "kind", kind, "error", err)
 	}
-	return received, slices.DeleteFunc(silent, func(node string) bool { _, ok := received[node]; return ok })
+	return received, slices.DeleteFunc(silent, func(node string) bool { _, ok := received[node]; return ok }), len(waiting) == 0
 }
 
 // collect sends a request and passes each reply to onReply, until onReply returns false or ctx

@@ -23,6 +23,8 @@ type Clock struct {
 	Elapsed   time.Duration // reading at the last tick
 	TickedAt  time.Time
 	StalledAt time.Time // end of the latest stall
+	// NeedsConfirmation holds the timeout of a running run back until Timer.Confirm covers it.
+	NeedsConfirmation bool
 
 	resumed   time.Duration // end of the latest disruption
 	resumedAt time.Time
@@ -30,13 +32,20 @@ type Clock struct {
 	// since then is not applied yet, because a partition may be its cause.
 	lag      time.Duration
 	nextScan time.Duration // no timeout is due before this
+
+	unconfirmed bool // Due has held a timeout back
 }
 
 // Timer is the timeout of one run.
 type Timer struct {
 	timeout      time.Duration
 	lastActivity time.Duration // a reading of the Clock
+	confirmed    time.Duration // see Confirm
 }
+
+// Confirm records that the timer reflects every message that had reached any node by a reading of
+// the Clock.
+func (t *Timer) Confirm(reading time.Duration) { t.confirmed = max(t.confirmed, reading) }
 
 // SetTimeout takes the timeout from the run's record.
 func (t *Timer) SetTimeout(r *Record) { t.timeout = durationOr(r.Timeout, defaultTimeout) }
@@ -66,6 +75,26 @@ func (c *Clock) Restart(t *Timer, now time.Time) {
 	c.nextScan = min(c.nextScan, t.lastActivity+t.timeout)
 }
 
+// Heard is like Restart, for a sign of life some time ago. It never shortens the timeout.
+func (c *Clock) Heard(t *Timer, now time.Time, ago time.Duration) {
+	t.lastActivity = max(t.lastActivity, c.at(now)-ago)
+}
+
+// Unconfirmed reports whether a run's timeout waits only for Timer.Confirm.
+func (c *Clock) Unconfirmed(r *Record, t Timer) bool {
+	if !c.NeedsConfirmation || r.State != status.RunRunning {
+		return false
+	}
+	left, _ := c.remaining(r, t)
+	return left+c.lag < 0 && c.Elapsed+left >= t.confirmed
+}
+
+// TakeUnconfirmed reports whether Due has met an Unconfirmed run since the last call.
+func (c *Clock) TakeUnconfirmed() (met bool) {
+	met, c.unconfirmed = c.unconfirmed, false
+	return met
+}
+
 // BeginScan reports whether a timeout may be due. If so, call Due or Watch for each open run.
 func (c *Clock) BeginScan() bool {
 	if c.Elapsed < c.nextScan {
@@ -86,7 +115,9 @@ func (c *Clock) Watch(r *Record, t Timer) {
 // Otherwise it returns nil, and has the effect of Watch.
 func (c *Clock) Due(r *Record, t Timer) *Event {
 	left, e := c.remaining(r, t)
-	if e == nil || left+c.lag < 0 {
+	if c.Unconfirmed(r, t) {
+		c.unconfirmed = true
+	} else if e == nil || left+c.lag < 0 {
 		return e
 	}
 	c.nextScan = min(c.nextScan, c.Elapsed+left)

@@ -1,0 +1,60 @@
+package app
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/runs/liveness"
+	"github.com/statuswire/statuswire/status"
+)
+
+const kindRunDelays = "run-delays"
+
+// runNodes implements runs.Nodes.
+type runNodes struct {
+	peers  *peers.Peers
+	delays *liveness.Tracker
+}
+
+// newRunNodes also serves the calls of an owner on another node.
+func (a *App) newRunNodes() runNodes {
+	ctx, cancel := context.WithCancel(context.Background())
+	a.steps.add("stop reporting delayed workers", func(context.Context) error {
+		cancel()
+		return nil
+	})
+	n := runNodes{peers: a.peers, delays: liveness.NewTracker(func() error { return a.awaitSubmissions(ctx) })}
+	peers.Handle(a.peers, kindRunDelays, func(ctx context.Context, workers []liveness.Worker) (liveness.Report, error) {
+		return n.delays.Report(ctx, workers), nil
+	})
+	return n
+}
+
+// awaitSubmissions is the broadcaster's Barrier, once there is a broadcaster.
+func (a *App) awaitSubmissions(ctx context.Context) error {
+	if !a.broadcasterUp.Load() {
+		return nil
+	}
+	return a.broadcaster.Barrier(ctx)
+}
+
+func (n runNodes) Delays(ctx context.Context, workers []liveness.Worker) (liveness.Report, bool) {
+	report := n.delays.Report(ctx, workers)
+	replies, complete := peers.RequestAll[liveness.Report](ctx, n.peers, kindRunDelays, workers)
+	for _, reply := range replies {
+		report.Merge(reply.Value)
+	}
+	return report, complete
+}
+
+// broadcasterHooks is broadcaster.Options.Runs with its optional methods, which keep internal
+// concerns out of the public options.
+type broadcasterHooks struct {
+	*runs.Service
+	delays *liveness.Tracker
+}
+
+func (h broadcasterHooks) Delayed(c status.ConversationID, cat status.Category, payload []byte) (done func()) {
+	return h.delays.Hold(c, cat, payload)
+}
