@@ -352,7 +352,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 		return err
 	}
 	//lint:ignore SA1019 deprecated only for other modules
-	opts.Runs, opts.Hold, opts.OnRejected = broadcasterHooks{a.runs, nodes.delays}, a.keyGuard.Hold, a.recordRejection
+	opts.Runs, opts.OnRejected = broadcasterHooks{a.runs, nodes.delays, a.keyGuard, a.subjectsShowAccount()}, a.recordRejection
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
 	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,13 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 				a.log.Warn("statuses of a revoked key may still be queued", "error", err)
 			}
 		},
+		Barrier: a.awaitSubmissions,
+		Client: func(serverID string, clientID uint64) keyguard.Client {
+			if client := a.engine.Activity(serverID, clientID); client != nil {
+				return client
+			}
+			return nil
+		},
 		ApplyOnPeers: func(ctx context.Context, name keyring.Name) {
 			ctx, cancel := context.WithTimeout(ctx, enforceTimeout)
 			defer cancel()
@@ -51,6 +59,15 @@ func (a *App) startKeyGuard() {
 		a.keyGuard.Watch(a.peers.PartlyCut)
 	}
 	a.steps.add("stop the key guard", a.keyGuard.Stop)
+}
+
+// subjectsShowAccount reports whether nats.conf keeps keys that are limited to some conversations in
+// their own account, on submit subjects that other keys cannot use. It does by default.
+func (a *App) subjectsShowAccount() bool {
+	account, service, err := a.engine.Pattern(string(keyring.RoleService))
+	limitedAccount, limited, limitedErr := a.engine.Pattern(keyring.PatternLimited)
+	return err == nil && limitedErr == nil && account != limitedAccount &&
+		slices.Equal(service.Pub.Allow, []string{"submit.*.*.*"}) && slices.Equal(limited.Pub.Allow, []string{"submit.*.*.*.>"})
 }
 
 // awaitKeys implements publishapi.Options.AwaitKeys.

@@ -4,9 +4,7 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
-	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/liveness"
-	"github.com/statuswire/statuswire/status"
 )
 
 const kindRunDelays = "run-delays"
@@ -46,15 +44,4 @@ func (n runNodes) Delays(ctx context.Context, workers []liveness.Worker) (livene
 		report.Merge(reply.Value)
 	}
 	return report, complete
-}
-
-// broadcasterHooks is broadcaster.Options.Runs with its optional methods, which keep internal
-// concerns out of the public options.
-type broadcasterHooks struct {
-	*runs.Service
-	delays *liveness.Tracker
-}
-
-func (h broadcasterHooks) Delayed(c status.ConversationID, cat status.Category, payload []byte) (done func()) {
-	return h.delays.Hold(c, cat, payload)
 }

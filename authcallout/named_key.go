@@ -25,6 +25,12 @@ type Keyring interface {
 	ByPublic(public string) (keyring.Key, bool)
 }
 
+// connectionObserver is an optional interface that a Keyring may implement. Connected is called
+// before a key's connection gets its permissions.
+type connectionObserver interface {
+	Connected(key keyring.Key, serverID string, clientID uint64)
+}
+
 // Connections gives access to the client connections of the local server.
 type Connections interface {
 	// Alive reports whether the client is connected to the server.
@@ -138,6 +144,10 @@ func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestCl
 	// revoked, so either it sees this client or this lookup sees the revocation.
 	if current, ok := s.deps.Named.Keyring.ByPublic(k.public); !ok || !current.Equal(key) {
 		return key, "", errUnknownKey
+	}
+	client := registryKey(req)
+	if observer, ok := s.deps.Named.Keyring.(connectionObserver); ok && s.isConnected(client) {
+		observer.Connected(key, client.ServerID, client.ClientID)
 	}
 	userJWT, err := s.opts.keyClaims(req.UserNkey, key, pattern).Encode(s.signer)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/status"
 )
 
 // waitingOverhead is about the memory that a waiting submission takes beyond its bytes.
@@ -28,7 +27,7 @@ type waitingSubmission struct {
 	*target
 	bytes               []byte // reply, header and data
 	replyEnd, headerEnd int32
-	release             func() *status.Error // returned by Options.Hold
+	check               senderCheck
 	delay               delay
 }
 
@@ -67,10 +66,9 @@ func (in *intake) admit(r *rawSubmission) bool {
 		return false
 	}
 	all := slices.Concat(r.reply, r.header, r.data)
-	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{
-		Value: waitingSubmission{r.target, all, int32(len(r.reply)), int32(len(r.reply) + len(r.header)), b.hold(r.conversation, r.category), b.beginDelay(r.conversation, r.category, r.data)},
-		Bytes: len(all) + waitingOverhead, Arrived: now, Light: light,
-	})
+	w := waitingSubmission{target: r.target, bytes: all, replyEnd: int32(len(r.reply)), headerEnd: int32(len(r.reply) + len(r.header))}
+	w.check, w.delay = b.hold(w.raw()), b.beginDelay(r.conversation, r.category, r.data)
+	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{Value: w, Bytes: len(all) + waitingOverhead, Arrived: now, Light: light})
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
 	}
@@ -119,7 +117,7 @@ func (in *intake) releaseTurn() {
 	now, delayed := time.Now(), false
 	in.backlog.Take(func(e *flow.Entry[waitingSubmission]) {
 		r := e.Value.raw()
-		r.refusal = e.Value.release()
+		r.check = e.Value.check
 		delayed = delayed || now.Sub(e.Arrived) > flow.LongWait
 		in.enqueue(r)
 		e.Value.delay.end()

@@ -49,7 +49,8 @@ type Broadcaster struct {
 
 	storeSpans storeSpans
 
-	delays delayReceiver // nil unless Options.Runs implements it
+	delays  delayReceiver // nil unless Options.Runs implements it
+	senders senderGuard   // likewise
 
 	window   *flow.Window
 	markers  *markers
@@ -92,6 +93,7 @@ func New(nc *nats.Conn, node string, dir Directory, opts Options) (*Broadcaster,
 		done:        make(chan struct{}),
 	}
 	b.delays, _ = opts.Runs.(delayReceiver)
+	b.senders, _ = opts.Runs.(senderGuard)
 	b.markers = &markers{b: b, pending: map[int64]time.Time{}}
 	b.rejecter = &rejecter{b: b, queue: newQueue()}
 	b.acks.redirected = map[string]func(uint64, []byte){

@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"cmp"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type target struct {
 	category     status.Category
 	ingest       string // ingest subject; empty for invalid subjects and run requests
 	worker       *worker
+	limited      bool // the subject spells the conversation, as those from account LIMITED do
 }
 
 // rawSubmission is a submission whose byte slices point into a reused buffer.
@@ -32,10 +34,10 @@ type rawSubmission struct {
 	*target
 	reply, header, data []byte
 
-	needsSlowPath bool          // set by a forwarder if the status must go through submit
-	span          span.Span     // validation span, if sampled
-	refusal       *status.Error // set if its key may have been revoked while it waited
-	delay         delay         // set while its rejection waits
+	needsSlowPath bool        // set by a forwarder if the status must go through submit
+	span          span.Span   // validation span, if sampled
+	check         senderCheck // set if it has waited in the backlog
+	delay         delay       // set while its rejection waits
 }
 
 // size returns the number of bytes that count against Options.MaxPendingBytes.
@@ -53,12 +55,13 @@ type submission struct {
 	size      int
 	malformed bool // its headers could not be parsed
 	span      span.Span
+	check     senderCheck // set for a run request, and while it is parked
 }
 
 func (r *rawSubmission) copy() submission {
 	header, ok := natsproto.ParseHeader(r.header)
 	m := &nats.Msg{Subject: r.subject, Reply: string(r.reply), Header: header.Map(), Data: append([]byte(nil), r.data...)}
-	return submission{m, r.size(), !ok, r.span}
+	return submission{m, r.size(), !ok, r.span, nil}
 }
 
 // intake receives submissions in the connection's read loop.
@@ -159,6 +162,7 @@ func (in *intake) resolveTarget(subject []byte) *target {
 	}
 	t := &target{subject: string(subject)}
 	t.worker = in.b.workers[shard(t.subject, len(in.b.workers))]
+	t.limited = strings.Count(t.subject, ".") > 3
 	var err error
 	if t.conversation, t.category, err = in.b.parse(t.subject); err != nil || t.category == status.RunRequests {
 		return t

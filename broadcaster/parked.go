@@ -37,17 +37,8 @@ type parkedStatuses struct {
 // parkedSubmission is a submission that waits for a directory lookup.
 type parkedSubmission struct {
 	submission
-	release func() *status.Error // returned by Options.Hold
 	delay   delay
 	waiters []chan struct{} // closed when it is forwarded or rejected
-}
-
-// hold calls Options.Hold, if it is set.
-func (b *Broadcaster) hold(id status.ConversationID, cat status.Category) func() *status.Error {
-	if b.opts.Hold == nil {
-		return func() *status.Error { return nil }
-	}
-	return b.opts.Hold(id, cat)
 }
 
 // lookupResult is the result of a directory lookup for one conversation.
@@ -64,18 +55,23 @@ func newParkedStatuses() *parkedStatuses {
 
 // processOrPark processes a submission, or adds it to its conversation's queue if it has to
 // wait for a directory lookup.
-func (b *Broadcaster) processOrPark(p *parkedStatuses, m submission) {
+func (b *Broadcaster) processOrPark(p *parkedStatuses, r *rawSubmission) {
+	m := r.copy()
 	id, cat, err := b.parse(m.Subject)
 	waiting, isWaiting := p.queues[id]
 	switch {
 	case err != nil || !isWaiting && b.dir.Remembers(id) && !b.mayFindCategory(id, cat):
+		if cat == status.RunRequests && b.senders != nil {
+			m.check = b.holdAgain(*r)
+		}
 		b.process(m, b.dir.Categories)
 		return
 	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers, !isWaiting && len(p.queues) >= maxParkedConversations:
 		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	p.queues[id] = append(waiting, parkedSubmission{submission: m, release: b.hold(id, cat), delay: b.beginDelay(id, cat, m.Data)})
+	m.check = b.holdAgain(*r)
+	p.queues[id] = append(waiting, parkedSubmission{submission: m, delay: b.beginDelay(id, cat, m.Data)})
 	p.count++
 	p.bytes += m.size
 	if !isWaiting {
@@ -120,8 +116,8 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 		}
 		p.count--
 		p.bytes -= m.size
-		if refusal := m.release(); refusal != nil {
-			b.rejectMsg(m.Msg, refusal)
+		if refusal := m.check.refusal(); refusal != nil {
+			b.rejectHeld(m.Msg, refusal)
 		} else {
 			b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 		}

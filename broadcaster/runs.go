@@ -43,12 +43,26 @@ func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Categ
 }
 
 // handleRunRequest checks that the conversation exists and passes the request to Options.Runs.
-func (b *Broadcaster) handleRunRequest(m *nats.Msg, lookup lookupFunc, c status.ConversationID) *status.Error {
+func (b *Broadcaster) handleRunRequest(m submission, lookup lookupFunc, c status.ConversationID) *status.Error {
 	if refusal := b.checkCategory(lookup, c, status.RunRequests); refusal != nil {
 		return refusal
 	}
+	b.requestRun(c, m.Msg, m.check, maxRunRepeats)
+	return nil
+}
+
+// maxRunRepeats is how many revocations one run request may be repeated for.
+const maxRunRepeats = 3
+
+// requestRun passes a request to Options.Runs, which rejects it if any key that may publish to the
+// conversation is revoked meanwhile. It repeats the request if that key cannot have sent it.
+func (b *Broadcaster) requestRun(c status.ConversationID, m *nats.Msg, check senderCheck, repeats int) {
 	respond := func(reply []byte) {
 		if refusal := status.ErrorOf(reply); refusal != nil {
+			if repeats > 0 && b.senders != nil && b.senders.AwaitRevocation(b.tasks.Context(), refusal) && check.refusal() == nil {
+				b.requestRun(c, m, check, repeats-1)
+				return
+			}
 			b.reportRejection(m, refusal)
 			if refusal.Retryable() {
 				b.reportTurnedAway(m)
@@ -63,7 +77,6 @@ func (b *Broadcaster) handleRunRequest(m *nats.Msg, lookup lookupFunc, c status.
 	} else {
 		b.opts.Runs.Request(c, m.Data, respond)
 	}
-	return nil
 }
 
 // store forwards a valid status, through its run if it has one.

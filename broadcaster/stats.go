@@ -13,7 +13,7 @@ type Stats struct {
 	Forwarded  uint64            // passed to the stream, which acknowledges them
 	Refused    map[string]uint64 // rejected, by error name, such as "unknown_category"
 	Unanswered uint64            // rejected without a reply to the publisher
-	Dropped    uint64            // dropped under extreme overload, without being rejected
+	Dropped    uint64            // dropped without a reply: under extreme overload, or from the backlog after a revocation
 
 	Waiting    int           // statuses that wait for storage or delivery to catch up now
 	Overloaded time.Duration // time during which publishers were slowed down noticeably, or rejected

@@ -31,7 +31,7 @@ func (b *Broadcaster) submit(m submission, lookup lookupFunc) (refusal *status.E
 		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(originalSubject(m.Subject)), err)
 	}
 	if cat == status.RunRequests {
-		return b.handleRunRequest(m.Msg, lookup, c)
+		return b.handleRunRequest(m, lookup, c)
 	}
 	if m.malformed { // the id would be lost, so a retry would be stored twice
 		return status.ErrBadHeader.Withf("malformed headers: send NATS/1.0, one \"name: value\" line per header, then an empty line")

@@ -1,7 +1,6 @@
 package broadcaster
 
 import (
-	"cmp"
 	"sync/atomic"
 )
 
@@ -46,14 +45,16 @@ func (w *worker) process(c *chunk) {
 	b, cost := w.b, 0
 	for i := range c.items {
 		r := &c.items[i]
-		switch {
+		switch refusal := r.check.refusal(); {
 		case b.tasks.Context().Err() != nil: // Stop timed out
-		case r.refusal != nil, b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
-			b.reject(r, cmp.Or(r.refusal, errOverloaded))
+		case refusal != nil:
+			b.discard(r, refusal)
+		case b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
+			b.reject(r, errOverloaded)
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()
-			b.processOrPark(w.parked, r.copy())
+			b.processOrPark(w.parked, r)
 		}
 		b.pendingBytes.Add(-int64(r.size()))
 		cost += r.cost()

@@ -92,6 +92,13 @@ func (g *Guard) Fault() error {
 	return nil
 }
 
+func (g *Guard) checkFence() *status.Error {
+	if g.Fault() != nil {
+		return errFenced
+	}
+	return nil
+}
+
 // Await returns nil once this node has missed no revocation. It waits while the node is
 // catching up, but not while it is partitioned.
 func (g *Guard) Await(ctx context.Context) error {

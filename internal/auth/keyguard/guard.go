@@ -4,6 +4,8 @@
 //   - A queued write carries a credential.Key, which is checked again before it commits.
 //   - A NATS message does not identify its sender. A queued message is tied to all named keys
 //     that could have sent it, and fails with a temporary error if any is revoked (logins.go).
+//     Keys are ruled out by their permissions, their idle connections (activity.go) and their
+//     account (origin.go).
 //   - An ordinary status is not checked. Instead, a node that was partitioned or stalled
 //     accepts none until it has caught up with the keys (fence.go), and a revocation is
 //     acknowledged only when every node has applied it or is partitioned (Guard.Enforce).
@@ -29,7 +31,7 @@ import (
 // confirmationTTL is how long the writes of one request share a confirmation from the leader.
 const confirmationTTL = 100 * time.Millisecond
 
-// Deps holds the dependencies of a Guard. All are required.
+// Deps holds the dependencies of a Guard. They are required unless noted otherwise.
 type Deps struct {
 	Ring   *keyring.Ring
 	Bearer *bearer.Authenticator
@@ -39,6 +41,10 @@ type Deps struct {
 	Drain func(context.Context)
 	// ApplyOnPeers returns when every other node has called Apply or is partitioned.
 	ApplyOnPeers func(context.Context, keyring.Name)
+	// Client returns a connection of this node, or nil. Barrier is like Drain, but reports a failure.
+	// Both may be nil; a key then counts as always publishing.
+	Client  func(serverID string, clientID uint64) Client
+	Barrier func(context.Context) error
 }
 
 // Guard checks the keys of writes on one node. It is safe for concurrent use.
@@ -47,8 +53,10 @@ type Guard struct {
 
 	tasks lifecycle.Group
 
-	sweepMu    sync.Mutex // held by sweep
-	publishers atomic.Pointer[[]publisher]
+	sweepMu    sync.Mutex // held by sweep; guards the fields of each connection; taken before mu
+	sampling   sync.Once
+	round      atomic.Uint64 // see activity.go
+	publishers atomic.Pointer[[]*publisher]
 	stale      atomic.Pointer[stalePeriod] // nil while no revocation can have been missed
 
 	mu     sync.Mutex                      // guards logins, and changes of publishers
@@ -58,12 +66,12 @@ type Guard struct {
 // New returns a Guard for a ring that has not been started yet.
 func New(deps Deps) *Guard {
 	g := &Guard{deps: deps, logins: map[keyring.Name]credential.Key{}}
-	g.publishers.Store(new([]publisher))
+	g.publishers.Store(new([]*publisher))
 	deps.Ring.OnChange(g.sweep)
 	return g
 }
 
-// Stop stops the goroutines started by Doubt and Watch. Neither may be called afterwards.
+// Stop stops the goroutines started by Connected, Doubt and Watch. None may be called afterwards.
 func (g *Guard) Stop(context.Context) error {
 	g.tasks.Stop()
 	return nil

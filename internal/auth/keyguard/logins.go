@@ -3,6 +3,7 @@ package keyguard
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
@@ -27,6 +28,12 @@ var ErrSenderUnknown = status.ErrUnavailable.Withf("a key was revoked while the 
 type publisher struct {
 	key        keyring.Key
 	credential credential.Key
+	revoked    atomic.Pointer[[]span] // set by the sweep that forgets it
+
+	// Guarded by Guard.mu.
+	connections []*connection
+	past        []span // of closed connections
+	unobserved  bool   // it may have published at any time
 }
 
 // Current implements authcallout.Keyring.
@@ -42,8 +49,8 @@ func (g *Guard) ByPublic(public string) (keyring.Key, bool) {
 	}
 	c, all := credentialOf(key), *g.publishers.Load()
 	g.logins[key.Name] = c
-	if key.Role == keyring.RoleService && !slices.ContainsFunc(all, func(p publisher) bool { return p.credential == c }) {
-		all = append(slices.Clip(all), publisher{key, c})
+	if key.Role == keyring.RoleService && !slices.ContainsFunc(all, func(p *publisher) bool { return p.credential == c }) {
+		all = append(slices.Clip(all), &publisher{key: key, credential: c, unobserved: g.deps.Client == nil})
 		g.publishers.Store(&all)
 	}
 	return key, true
@@ -59,36 +66,64 @@ func (g *Guard) Login(name string) (credential.Key, bool) {
 }
 
 // Publishers returns the named keys that could have sent a NATS message which arrives now.
-func (g *Guard) Publishers(c status.ConversationID, cat status.Category) []credential.Key {
-	return mayPublish(*g.publishers.Load(), c, cat)
-}
-
-func mayPublish(all []publisher, c status.ConversationID, cat status.Category) (keys []credential.Key) {
-	if cat == status.RunRequests {
-		cat = "workflow"
-	}
-	for _, p := range all {
-		if p.key.MayPublish(c, cat) {
+func (g *Guard) Publishers(c status.ConversationID, cat status.Category) (keys []credential.Key) {
+	for _, p := range *g.publishers.Load() {
+		if p.mayPublish(c, cat) {
 			keys = append(keys, p.credential)
 		}
 	}
 	return keys
 }
 
-// Hold is called when a NATS message is queued. Call the returned function when the message is
-// dequeued, to check that it may still be written. Neither call blocks.
-func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *status.Error {
-	before := g.publishers.Load()
-	return func() *status.Error {
-		fault := g.Fault() // read first, because a sweep changes the publishers and so clears it
-		if g.publishers.Load() != before && !g.Valid(mayPublish(*before, c, cat)...) {
-			return ErrSenderUnknown
-		}
-		if fault != nil {
-			return errFenced
-		}
-		return nil
+func (p *publisher) mayPublish(c status.ConversationID, cat status.Category) bool {
+	if cat == status.RunRequests {
+		cat = "workflow"
 	}
+	return p.key.MayPublish(c, cat)
+}
+
+// revokedAndActiveIn reports whether a sweep has found that the key may have published in a round.
+func (p *publisher) revokedAndActiveIn(round uint64) bool {
+	spans := p.revoked.Load()
+	return spans != nil && slices.ContainsFunc(*spans, func(s span) bool { return s.first <= round && round < s.end })
+}
+
+// Hold is HoldFrom for an unknown origin.
+func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *status.Error {
+	return g.HoldFrom(c, cat, Origin{})
+}
+
+// HoldFrom is called when a NATS message is queued. Call the returned function when the message is
+// dequeued, to check that it may still be written. Neither call blocks.
+func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin Origin) func() *status.Error {
+	before, round := g.publishers.Load(), g.round.Load()
+	return func() *status.Error {
+		fenced := g.checkFence() // first, because a sweep changes the publishers and so clears the fault
+		if g.publishers.Load() == before {
+			return fenced
+		}
+		for _, p := range *before {
+			if p.revokedAndActiveIn(round) && p.mayPublish(c, cat) && origin.mayBe(p.key) && !g.Valid(p.credential) {
+				return ErrSenderUnknown
+			}
+		}
+		return fenced
+	}
+}
+
+// AwaitRevocation reports whether the error is ErrSenderUnknown, possibly from another node. If so, it
+// waits until the revoked key is no longer among the Publishers, and the checks of Hold reflect it.
+func (g *Guard) AwaitRevocation(ctx context.Context, refusal *status.Error) bool {
+	if refusal.Description != ErrSenderUnknown.Description {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	if g.deps.Ring.Confirm(ctx) != nil {
+		return false
+	}
+	g.sweep()
+	return true
 }
 
 // sweep disconnects the revoked keys and forgets them as publishers once their last messages have
@@ -96,15 +131,14 @@ func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *statu
 func (g *Guard) sweep() {
 	g.sweepMu.Lock()
 	defer g.sweepMu.Unlock()
-	revoked := map[credential.Key]bool{}
 	g.mu.Lock() // waits for a login that has just found its key
-	for _, p := range *g.publishers.Load() {
-		if !g.Valid(p.credential) {
-			revoked[p.credential] = true
-		}
-	}
+	revoked := slices.DeleteFunc(slices.Clone(*g.publishers.Load()), func(p *publisher) bool { return g.Valid(p.credential) })
 	g.mu.Unlock()
+	counted := g.muteQuiet(revoked)
 	g.deps.Disconnect()
+	for c := range counted {
+		c.client.Close() // even if its key was created again
+	}
 	if len(revoked) == 0 {
 		return
 	}
@@ -116,10 +150,20 @@ func (g *Guard) sweep() {
 	ctx, cancel := context.WithTimeout(g.tasks.Context(), maxWait)
 	defer cancel()
 	g.deps.Drain(ctx)
+	g.forget(revoked, counted)
+	if g.deps.Barrier != nil {
+		_ = g.deps.Barrier(ctx) // for messages that have just passed their check
+	}
+}
+
+func (g *Guard) forget(revoked []*publisher, counted map[*connection]bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	rest := slices.DeleteFunc(slices.Clone(*g.publishers.Load()), func(p publisher) bool {
-		return revoked[p.credential] && !g.Valid(p.credential) // it may have been created again
-	})
+	for _, p := range revoked {
+		if !g.Valid(p.credential) { // it may have been created again
+			p.revoked.Store(new(p.spans(counted)))
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(*g.publishers.Load()), func(p *publisher) bool { return p.revoked.Load() != nil })
 	g.publishers.Store(&rest)
 }

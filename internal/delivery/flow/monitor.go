@@ -16,11 +16,12 @@ const calmTime = 500 * time.Millisecond
 type Monitor struct {
 	log *slog.Logger
 
-	mu                sync.Mutex  // guards the fields below
-	timer             *time.Timer // nil unless overloaded
-	first, last       time.Time   // signs of the current overload
-	rejected, dropped int
-	earlier           time.Duration
+	mu                        sync.Mutex  // guards the fields below
+	timer                     *time.Timer // nil unless overloaded
+	first, last               time.Time   // signs of the current overload
+	rejected, dropped         int
+	loggedFull, loggedDiscard bool
+	earlier                   time.Duration
 }
 
 // NewMonitor returns a Monitor that writes to log.
@@ -31,16 +32,38 @@ func NewMonitor(log *slog.Logger) *Monitor { return &Monitor{log: log} }
 func (m *Monitor) Report(rejected, dropped int, busiest func() string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.extendLocked(busiest)
+	if dropped > 0 && !m.loggedFull {
+		m.loggedFull = true
+		m.log.Error("overloaded: the backlog is full, dropping statuses that have no reply subject; publish with acknowledgements", "busiest_conversation", busiest())
+	}
+	m.rejected += rejected
+	m.dropped += dropped
+}
+
+// Discarded records a status that has waited, and may no longer be stored. It counts as rejected if
+// its publisher gets a reply, and otherwise as dropped.
+func (m *Monitor) Discarded(replied bool, conversation, reason string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.extendLocked(func() string { return conversation })
+	if !m.loggedDiscard {
+		m.loggedDiscard = true
+		m.log.Warn("discarding waiting statuses that a revoked key may have sent", "conversation", conversation, "reason", reason)
+	}
+	if replied {
+		m.rejected++
+	} else {
+		m.dropped++
+	}
+}
+
+func (m *Monitor) extendLocked(busiest func() string) {
 	m.last = time.Now()
 	if m.timer == nil {
 		m.first, m.timer = m.last, time.AfterFunc(calmTime, m.check)
 		m.log.Warn("overloaded: statuses arrive faster than they can be stored and delivered; delaying or rejecting the heaviest publishers", "busiest_conversation", busiest())
 	}
-	if dropped > 0 && m.dropped == 0 {
-		m.log.Error("overloaded: the backlog is full, dropping statuses that have no reply subject; publish with acknowledgements", "busiest_conversation", busiest())
-	}
-	m.rejected += rejected
-	m.dropped += dropped
 }
 
 func (m *Monitor) check() {
@@ -62,6 +85,7 @@ func (m *Monitor) endLocked() {
 	m.log.Info("the overload has ended", "duration", duration.Round(time.Millisecond), "rejected", m.rejected, "dropped", m.dropped)
 	m.earlier += duration
 	m.timer, m.rejected, m.dropped = nil, 0, 0
+	m.loggedFull, m.loggedDiscard = false, false
 }
 
 // Stop ends the current overload, if any.
