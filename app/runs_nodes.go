@@ -4,15 +4,21 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/runs/liveness"
+	"github.com/statuswire/statuswire/status"
 )
 
-const kindRunDelays = "run-delays"
+const (
+	kindRunDelays   = "run-delays"
+	kindRunsChanged = "runs-changed"
+)
 
 // runNodes implements runs.Nodes.
 type runNodes struct {
 	peers  *peers.Peers
 	delays *liveness.Tracker
+	latest *latest.Hub
 }
 
 // newRunNodes also serves the calls of an owner on another node.
@@ -22,10 +28,12 @@ func (a *App) newRunNodes() runNodes {
 		cancel()
 		return nil
 	})
-	n := runNodes{peers: a.peers, delays: liveness.NewTracker(func() error { return a.awaitSubmissions(ctx) })}
+	n := runNodes{peers: a.peers, latest: a.latest, delays: liveness.NewTracker(func() error { return a.awaitSubmissions(ctx) })}
 	peers.Handle(a.peers, kindRunDelays, func(ctx context.Context, workers []liveness.Worker) (liveness.Report, error) {
 		return n.delays.Report(ctx, workers), nil
 	})
+	peers.Subscribe(a.peers, kindRunsChanged, func(_ string, ids []status.ConversationID) { n.latest.RunsChanged(ids) })
+	a.peers.Met(func(string) { n.latest.RunsChanged(nil) }) // its broadcasts were lost meanwhile
 	return n
 }
 
@@ -44,4 +52,9 @@ func (n runNodes) Delays(ctx context.Context, workers []liveness.Worker) (livene
 		report.Merge(reply.Value)
 	}
 	return report, complete
+}
+
+func (n runNodes) Changed(ids []status.ConversationID) {
+	n.latest.RunsChanged(ids)
+	n.peers.Tell(kindRunsChanged, ids)
 }

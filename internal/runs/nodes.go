@@ -23,6 +23,30 @@ const (
 type Nodes interface {
 	// Delays merges the nodes' reports on the workers. It returns false if one is missing.
 	Delays(context.Context, []liveness.Worker) (liveness.Report, bool)
+	// Changed tells the nodes that runs have changed without an event: those of some conversations,
+	// or any if the list is nil. It must not block.
+	Changed([]status.ConversationID)
+}
+
+// noteRemoval records that a run or its text is gone. The caller must hold mu.
+func (t *table) noteRemoval(c status.ConversationID) { t.removals = append(t.removals, c) }
+
+// announceChanges passes on the removals. A new term announces all runs, because it may have found
+// others in storage, as after a restore.
+func (t *table) announceChanges() {
+	t.mu.Lock()
+	removals, first := t.removals, !t.announced
+	t.removals, t.announced = nil, true
+	t.mu.Unlock()
+	switch {
+	case t.deps.Nodes == nil:
+	case first:
+		t.deps.Nodes.Changed(nil)
+	default:
+		for some := range slices.Chunk(slices.Compact(removals), itemsPerMessage) {
+			t.deps.Nodes.Changed(some)
+		}
+	}
 }
 
 // silenceCheck finds out whether overdue workers are silent, or the server has delayed them.

@@ -91,6 +91,7 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 
 // tick starts the work that is due. Its goroutines exit when the term ends, at the latest.
 func (o *owner) tick() {
+	o.announceChanges()
 	disrupted, contact := o.deps.Disruption()
 	o.mu.Lock()
 	defer o.mu.Unlock()

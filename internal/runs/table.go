@@ -28,6 +28,8 @@ type table struct {
 	busy            map[*run]struct{} // may have statuses in flight, or unsaved text
 	clock           state.Clock
 	checkingSilence bool
+	removals        []status.ConversationID // see announceChanges
+	announced       bool
 	lastSeq         uint64 // highest known sequence of STATUS
 	retentionReadAt time.Time
 }

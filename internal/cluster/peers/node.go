@@ -162,7 +162,7 @@ func (p *Peers) ListensAt(address string) {
 }
 
 // Met registers f to be called when a node is first seen, returns after being silent, or
-// restarts. Call it before Start. f must not block.
+// restarts. Nodes that are known already are not reported. f must not block.
 func (p *Peers) Met(f func(node string)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

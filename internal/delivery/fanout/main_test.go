@@ -252,7 +252,7 @@ func (s *faultyStream) State(ctx context.Context) (fanout.StreamState, error) {
 	if s.unknownEpoch {
 		state.Epoch = ""
 	}
-	return fanout.StreamState(state), err
+	return fanout.StreamState{Epoch: state.Epoch, First: state.First, Last: state.Last, PerSubject: state.PerSubject}, err
 }
 
 // Range implements fanout.StreamReader.

@@ -10,8 +10,8 @@
 // kept in memory only until it is sent.
 //
 // Each entry also has a title, a preview and the open runs, which the Hub fetches from the owner
-// of the runs after a run's event or delta (summary.go). A user with more conversations than fit
-// gets those that wait or are active (ranking.go).
+// of the runs after a run's event or delta, and on Hub.RunsChanged (summary.go). A user with more
+// conversations than fit gets those that wait or are active (ranking.go).
 //
 // A directory change immediately pauses the affected conversations. Their statuses are sent
 // once the directory has confirmed access, and dropped otherwise.

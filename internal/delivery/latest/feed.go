@@ -155,7 +155,7 @@ func (f *Feed) reset() {
 		e.unchecked = e.unchecked || e.held
 	}
 	for _, a := range f.activity {
-		a.historyRead, a.runsRead, f.relist = false, false, true
+		*a, f.relist = activity{waiting: a.waiting}, true // its time may be that of a lost status
 	}
 	f.signal()
 }

@@ -44,6 +44,16 @@ func (f *Feed) noteActivity(c status.ConversationID, isEvent bool) {
 	}
 }
 
+// rerank makes the feed ask again whether a conversation waits.
+func (f *Feed) rerank(c status.ConversationID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if a := f.activity[c]; a != nil {
+		a.runsRead, f.relist = false, true
+		f.signal()
+	}
+}
+
 // rank orders the user's conversations. If they do not fit into the feed, those that wait for an
 // answer come first, and then the most recently active.
 func (f *Feed) rank(ids []status.ConversationID, changed []time.Time) ([]status.ConversationID, error) {

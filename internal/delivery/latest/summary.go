@@ -62,6 +62,24 @@ func (s *summaries) take(all bool) map[status.ConversationID]bool {
 	return due
 }
 
+// RunsChanged makes the feeds read the runs of some conversations again, or of all if ids is nil.
+// It is for changes that publish no status, such as a restore or an expiry.
+func (h *Hub) RunsChanged(ids []status.ConversationID) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	if ids == nil {
+		ids = slices.AppendSeq(slices.Collect(maps.Keys(h.entries)), maps.Keys(h.ranking))
+	}
+	for _, c := range ids {
+		if len(h.entries[c]) > 0 {
+			h.requestSummary(c, false)
+		}
+		for _, f := range h.ranking[c] {
+			f.rerank(c)
+		}
+	}
+}
+
 // fetchSummaries serves the requests until ctx ends.
 func (h *Hub) fetchSummaries(ctx context.Context) {
 	ticker := time.NewTicker(Interval)

@@ -32,6 +32,7 @@ type upstream struct {
 	done   chan struct{}
 
 	epoch    string
+	created  time.Time
 	complete uint64 // every status up to this sequence was dispatched
 	stuck    bool   // a gap could not be filled; the next check retries
 }
@@ -80,7 +81,7 @@ func openUpstream(ctx context.Context, h *Hub) (*upstream, error) {
 		return nil, err
 	}
 	h.lastSequence.Store(state.Last)
-	u := &upstream{hub: h, done: make(chan struct{}), epoch: state.Epoch, complete: state.Last}
+	u := &upstream{hub: h, done: make(chan struct{}), epoch: state.Epoch, created: state.Created, complete: state.Last}
 	ctx, u.cancel = context.WithCancel(h.tasks.Context())
 	go func() { // release waits for this goroutine
 		defer close(u.done)
@@ -151,11 +152,16 @@ func (u *upstream) receive(ctx context.Context, m *nats.Msg) {
 }
 
 func (u *upstream) check(ctx context.Context, state history.State) {
+	restored := !state.Created.Equal(u.created)
+	u.created = state.Created
 	if state.Epoch != u.epoch {
 		u.epoch, u.complete, u.stuck = state.Epoch, state.Last, false
 		u.hub.lastSequence.Store(state.Last)
 		u.hub.reset()
 		return
+	}
+	if restored { // the sequences continue, but statuses have gone or come back
+		u.hub.reset()
 	}
 	if state.First > u.complete+1 {
 		u.complete = state.First - 1 // earlier statuses have expired

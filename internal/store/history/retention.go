@@ -15,6 +15,7 @@ const streamInfoSubject = "$JS.API.STREAM.INFO.STATUS"
 // streamState is the stream's state at one moment.
 type streamState struct {
 	epoch         string
+	created       time.Time
 	messages      uint64
 	bytes         uint64
 	first         uint64 // last+1 if the stream is empty
@@ -59,6 +60,8 @@ type infoReply struct {
 type State struct {
 	// Epoch is the stream's epoch. See EpochOf.
 	Epoch string
+	// Created changes with every restore, even one that keeps the epoch.
+	Created time.Time
 	// First is the first stored sequence, or Last+1 if the stream is empty. Last is the last
 	// assigned sequence.
 	First, Last uint64
@@ -69,7 +72,7 @@ type State struct {
 // State returns the stream's current state.
 func (r *Reader) State(ctx context.Context) (State, error) {
 	state, err := r.streamState(ctx, "")
-	return State{Epoch: state.epoch, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
+	return State{Epoch: state.epoch, Created: state.created, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
 }
 
 // streamState requests the stream's state, with message counts for the matching subjects unless
@@ -96,6 +99,7 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 	r.epoch.set(epoch)
 	state := streamState{
 		epoch:    epoch,
+		created:  a.Created,
 		messages: a.State.Messages, bytes: a.State.Bytes,
 		first: max(a.State.FirstSeq, 1), firstTime: a.State.FirstTime,
 		last: a.State.LastSeq, lastTime: a.State.LastTime,

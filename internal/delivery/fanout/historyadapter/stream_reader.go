@@ -24,7 +24,7 @@ type StreamReader struct {
 // State implements fanout.StreamReader.
 func (r StreamReader) State(ctx context.Context) (fanout.StreamState, error) {
 	s, err := r.Reader.State(ctx)
-	return fanout.StreamState(s), err
+	return fanout.StreamState{Epoch: s.Epoch, First: s.First, Last: s.Last, PerSubject: s.PerSubject}, err
 }
 
 // LastSequences implements fanout.StreamReader.
