@@ -79,9 +79,9 @@ func (s *Service) deliverLosses() {
 	}
 }
 
-// flushLosses returns when the owner knows of every delta of the run that this node has received,
+// flushDeltas returns when the owner knows of every delta of the run that this node has received,
 // whether it was forwarded or lost.
-func (s *Service) flushLosses(ctx context.Context, key journal.Key) *status.Error {
+func (s *Service) flushDeltas(ctx context.Context, key journal.Key) *status.Error {
 	if statusErr := s.awaitForwarded(ctx, key); statusErr != nil {
 		return statusErr
 	}

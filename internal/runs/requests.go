@@ -106,7 +106,7 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
 	if op := c.Request.Op; op == runop.Start || op == runop.End {
-		if statusErr := s.flushLosses(ctx, journal.Key{Conversation: c.Conversation, Run: c.Request.Run}); statusErr != nil {
+		if statusErr := s.flushDeltas(ctx, journal.Key{Conversation: c.Conversation, Run: c.Request.Run}); statusErr != nil {
 			return nil, statusErr
 		}
 	}

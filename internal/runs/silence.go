@@ -1,0 +1,82 @@
+package runs
+
+import (
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/runs/liveness"
+	"github.com/statuswire/statuswire/status"
+)
+
+// silenceCheck finds out whether overdue workers are silent, or the server has delayed them.
+type silenceCheck struct {
+	*table
+	runs    []*run
+	workers []liveness.Worker
+	askedAt time.Duration // a reading of the clock
+}
+
+// startSilenceCheck checks the overdue runs in the background. The caller must hold mu.
+func (t *table) startSilenceCheck(now time.Time) {
+	if t.checkingSilence || !t.clock.TakeUnconfirmed() {
+		return
+	}
+	c := silenceCheck{table: t, askedAt: t.clock.Elapsed}
+	for r := range t.open {
+		switch {
+		case !t.clock.Unconfirmed(&r.rec, r.timer):
+		case len(r.queue) > 0: // its worker waits for storage
+			t.clock.Restart(&r.timer, now)
+		default:
+			c.runs = append(c.runs, r)
+			c.workers = append(c.workers, liveness.Worker{Conversation: r.Conversation, Run: r.ID, Attempt: r.rec.Attempt})
+		}
+	}
+	if t.checkingSilence = c.runs != nil; t.checkingSilence {
+		go c.run() // exits when the term ends, at the latest
+	}
+}
+
+func (c silenceCheck) run() {
+	reports := c.collect()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.checkingSilence = false; reports == nil { // the next tick tries again
+		return
+	}
+	now := time.Now()
+	for i, r := range c.runs {
+		report := reports[i/itemsPerMessage]
+		if silence, delayed := report.Silence[i%itemsPerMessage]; delayed {
+			c.clock.Heard(&r.timer, now, silence)
+		}
+		r.timer.Confirm(c.askedAt - report.Lag)
+	}
+}
+
+// collect returns a report for each itemsPerMessage workers, once the messages that the nodes have
+// passed on are handled. It returns nil after a failure.
+func (c silenceCheck) collect() (reports []liveness.Report) {
+	for workers := range slices.Chunk(c.workers, itemsPerMessage) {
+		report, complete := c.deps.Nodes.Delays(c.ctx, workers)
+		if !complete {
+			return nil
+		}
+		reports = append(reports, report)
+	}
+	if c.deps.Clustered && natsconn.AwaitHandlers(c.ctx, c.deps.Ingest, requestTimeout) != nil || !pause.For(c.ctx.Done(), handoverTime) {
+		return nil
+	}
+	return reports
+}
+
+// heardRejected counts a status that the owner has no capacity for as a heartbeat.
+func (t *table) heardRejected(c status.ConversationID, fields status.RunFields) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if r := t.loaded[t.catalog.Lookup(c, fields.Run)]; r != nil && r.rec.CheckStatusAttempt(fields) == nil {
+		t.recordHeartbeat(r, time.Now())
+	}
+}
