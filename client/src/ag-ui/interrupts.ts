@@ -49,12 +49,12 @@ export async function answerInterrupts({ requests, view }: TurnFollower, resume:
   }
 }
 
-async function answerInterrupt(requests: TurnFollower["requests"], { id, questions }: Run, entry: ResumeEntry): Promise<void> {
+async function answerInterrupt(requests: TurnFollower["requests"], { id, attempt, questions }: Run, entry: ResumeEntry): Promise<void> {
   const value = entryOf(questions, entry.interruptId)?.metadata.controllers_digest === undefined ? answerOf(entry) : exactAnswerOf(entry);
   const answer = JSON.stringify(value);
   // A larger one travels only in the request, and still counts once because only one turn can follow.
   if (new TextEncoder().encode(answer).length > maxAnswerBytes) return;
-  await requests.answer(id, entry.interruptId, value, undefined).catch(async (error: unknown) => {
+  await requests.answer(id, entry.interruptId, value, attempt).catch(async (error: unknown) => {
     if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended")) throw error;
     const stored = entryOf((await requests.get(id, false)).run.questions, entry.interruptId)?.answer?.value ?? "no";
     if (JSON.stringify(stored) !== answer) throw refusalOf("turn_outdated");

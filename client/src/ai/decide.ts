@@ -23,7 +23,7 @@ export async function answerApprovals(client: Client, chatId: string, message: u
   if (asked.state === "failed" && asked.canControl && !isAdvisory) return newUnansweredId();
   for (const { id, value } of decisions.filter((decision) => hasApproval(asked, decision.id))) {
     try {
-      await runs.answer(asked.id, id, value);
+      await runs.answer(asked.id, id, value, { attempt: asked.attempt });
     } catch (error) {
       if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended") && !(isAdvisory && hasCode(error, "question_not_found"))) throw error;
       const { questions, cancelRequested } = await runs.get(asked.id, { parts: false });
