@@ -35,6 +35,16 @@ function scripted(reply: (status: Body) => Response | undefined = () => undefine
   return { publisher, sent, ends };
 }
 
+const replying = (run: object): Publisher => createPublisher({ url, token, fetch: async () => Response.json({ rev: 2, attempt: 1, ...run }) });
+
+test("an unfinished attempt in the reply of release 0.4 is an error, unless it was cancelled", mayHang, async () => {
+  for (const state of ["failed", "timed_out"]) {
+    for (const attempt of [1, 2, "next"] as const) await assert.rejects(replying({ state }).startRun("c1", { attempt }), { code: "run_ended" });
+    assert.equal((await replying({ state, cancel_requested: true }).startRun("c1", { attempt: 2 })).alreadyEnded, state);
+    assert.equal((await replying({ state }).startRun("c1")).alreadyEnded, state);
+  }
+});
+
 test("an error of null, as a callback passes it, does not fail the run", mayHang, async () => {
   const run = await scripted().publisher.startRun("c1");
   assert.equal(await run.end({ error: null, result: 1 }), "completed");

@@ -64,7 +64,7 @@ const isBadRequest = (error: unknown): boolean => error instanceof StatuswireErr
 /**
  * Starts a run and resolves; the answer continues in the background. The run fails if the
  * stream throws or has an `error` chunk. A repeated `runId` does not call `produce` again,
- * unless `attempt` is higher.
+ * unless `attempt` is higher. Repeating an `attempt` that has failed or timed out rejects with the code `run_ended`.
  *
  * If another turn came first, `produce` is not called. With `messages` or `after`, this then rejects
  * with an error that `isTurnRefusal` recognizes. With `attempt` or `parallel: false`, the run fails with that
@@ -122,7 +122,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
 }
 
 async function startUnlabelled(publisher: Publisher, chatId: string, options: RunOptions): Promise<Turn> {
-  if (options.attempt !== undefined && options.id !== undefined) refuseTakeover(await find(publisher, chatId, options.id));
+  if (options.attempt !== undefined && options.id !== undefined) refuseTakeover(await find(publisher, chatId, options.id), options.attempt);
   const worker = randomId();
   const run = await publisher.startRun(chatId, { ...options, metadata: { ...options.metadata, format: chatFormat, worker } });
   const isNew = !run.alreadyEnded && run.metadata.worker === worker;

@@ -5,7 +5,7 @@ import type { Added, Widened } from "../compatible.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { checkId, textOfId } from "../runs/ids.ts";
-import type { Question } from "../runs/run.ts";
+import { attemptOf, type Question } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./api.ts";
 import { timeoutOf } from "./durations.ts";
@@ -33,10 +33,13 @@ export interface RunOptions<Id = Widened> extends BufferOptions {
   /**
    * The queue's count of tries, from 1, or `"next"`. A higher attempt restarts a run that is open, `failed` or
    * `timed_out`. A lower one rejects with the code `stale_attempt`, and one that another worker has with `attempt_taken`.
+   * One that has failed or timed out rejects with `run_ended`, unless the run timed out before its first worker arrived.
    */
   readonly attempt?: number | "next" | undefined;
   /** A restart keeps the text, questions and answers. Needs `attempt`. */
   readonly resume?: boolean | undefined;
+  /** Rejects with the code `run_not_found` instead of creating the run. Servers up to 0.4 reject this option. */
+  readonly ifExists?: boolean | undefined;
   /** A label. Rejects with the code `run_exclusive` while another run with it is open in the conversation. */
   readonly exclusive?: string | undefined;
   /** Rejects with the code `run_not_newest` unless this run is the newest with the label. `null`: unless there is none. */
@@ -49,8 +52,8 @@ export interface RunOptions<Id = Widened> extends BufferOptions {
 interface RunExtras {
   readonly attempt: number;
   /**
-   * Set if there is nothing to do, because the run had ended or, with the option `attempt`, a user had
-   * cancelled it. Skip the work: the signal is aborted, writes throw, and `end` is not needed.
+   * With the option `attempt`, set if the run was completed or somebody cancelled it: skip the work. Without it, set
+   * after any end, also a failure. The signal is then aborted, writes throw, and `end` is not needed.
    */
   readonly alreadyEnded: EndState | undefined;
   /**
@@ -72,6 +75,8 @@ interface RunExtras {
 export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras> {
   readonly id: string;
   readonly conversation: string;
+  /** Whether the start had `resume` and found the run. If it had to create the run, earlier answers and `controllers` are gone. */
+  readonly resumed?: boolean;
   /** As stored by the first start of this id, or by the last restart that gave any. */
   readonly metadata: Metadata;
   /**
@@ -101,12 +106,15 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
   const path = runPath(conversation, id);
   checkBufferOptions(options);
   const started = await api.call("PUT", path, { body: startRequestOf(options) });
+  // Release 0.4 replies with the ended attempt, which is no reason to skip the job.
+  if (options.attempt !== undefined && (started.state === "failed" || started.state === "timed_out") && started.cancel_requested !== true) throw attemptEnded(id, attemptOf(started.attempt), started.state);
   const worker = new Worker(api, conversation, id, started, options.attempt !== undefined, options);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
     id,
     conversation,
     attempt: worker.attempt,
+    resumed: Boolean(options.resume && (started.resumed ?? Number(started.rev) > 1)), // release 0.4 does not say, but a new run has rev 1
     alreadyEnded: worker.alreadyEnded,
     metadata: fieldsOf(started.metadata),
     signal: worker.aborted.signal,
@@ -129,6 +137,9 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
   };
 }
 
+export const attemptEnded = (id: string, attempt: number, state: EndState): Error =>
+  new RequestError("refused", `attempt ${attempt} of run ${JSON.stringify(id)} has ended as ${state}: start a higher attempt`, { code: "run_ended", errCode: 20302 });
+
 /** Options that are not in use are left out, because older servers reject them. */
 function startRequestOf(options: RunOptions<string | number>): object {
   const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace } = options;
@@ -144,6 +155,7 @@ function startRequestOf(options: RunOptions<string | number>): object {
     attempt,
     worker: attempt === undefined ? undefined : randomId(),
     resume: resume || undefined,
+    if_exists: options.ifExists || undefined,
     exclusive: exclusive === undefined ? undefined : checkId("label", exclusive),
     if_newest: ifNewest === undefined ? undefined : ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest),
     replace: replace || undefined,

@@ -1,5 +1,6 @@
 // Requests about runs that need no worker: get, list, and answer or cancel for a user.
 
+import { check } from "../checks.ts";
 import { checkAnswer, checkAttempt, type ListOptions, listQueryOf } from "../runs/requests.ts";
 import { invalidReply, readRun, readSummary, type Run, type RunSummary } from "../runs/run.ts";
 import { type Api, checkUser, conversationPath, questionPath, runPath } from "./api.ts";
@@ -22,12 +23,13 @@ export interface RunCalls {
   listRuns(conversation: string | number, options?: ListOptions): Promise<StoredRunPage>;
   /**
    * Answers a question for a user, whose access applies. Needs a key that may act for users.
-   * Pass the `attempt` that the user saw, so that the answer cannot count for a later question with the same id.
+   * Pass the `askedAt` of the question that the user saw, as a Date or in RFC 3339, so that the answer cannot count for
+   * another question with the same id. Servers up to 0.4 reject it, and take only the `attempt` that the user saw.
    */
   answerRun(
     conversation: string | number,
     id: string | number,
-    answer: { readonly question: string | number; readonly value: unknown; readonly user: string | number; readonly attempt?: number | undefined },
+    answer: { readonly question: string | number; readonly value: unknown; readonly user: string | number; readonly attempt?: number | undefined; readonly askedAt?: Date | string | undefined },
   ): Promise<void>;
   /** Asks for a user, whose access applies, that the run be cancelled. Needs a key that may act for users. */
   cancelRun(conversation: string | number, id: string | number, options: { readonly user: string | number }): Promise<void>;
@@ -46,10 +48,12 @@ export const runCalls = (api: Api): RunCalls => ({
     return { runs: runs.map((run) => forBackEnd(readSummary(run))), next: typeof next === "string" ? next : undefined };
   },
   async answerRun(conversation, id, answer) {
-    const { question, value, user, attempt } = { ...answer };
+    const { question, value, user, attempt, askedAt } = { ...answer };
     checkAnswer(value);
     checkAttempt(attempt);
-    await api.call("POST", `${questionPath(runPath(conversation, id), question)}/answer`, { body: { value, user: checkUser("user", user), attempt } });
+    // An invalid Date would be sent as null, which the server takes for no condition.
+    check("askedAt", askedAt, typeof askedAt === "string" || Number.isFinite(askedAt?.getTime?.()), "the askedAt of the question");
+    await api.call("POST", `${questionPath(runPath(conversation, id), question)}/answer`, { body: { value, user: checkUser("user", user), attempt, asked_at: askedAt } });
   },
   async cancelRun(conversation, id, options) {
     await api.call("POST", `${runPath(conversation, id)}/cancel`, { body: { user: checkUser("user", options?.user) } });

@@ -12,7 +12,7 @@ import { approvalLabel, inputPart, isTurnRefusal, newRunId, previewPart, refusal
 import { type Approval, askAgain, askApprovals, type AskingOptions, closeApprovals, hasAnswer, newestApprovals, notStored } from "./approvals.ts";
 import { areValid, type Claims, currentApprovals, hasClaims, isControlled } from "./decisions.ts";
 import type { Publisher } from "./publisher.ts";
-import type { RunOptions, WorkerRun } from "./run.ts";
+import { attemptEnded, type RunOptions, type WorkerRun } from "./run.ts";
 import type { StoredRun } from "./stored.ts";
 
 export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" | "resume">, Claims {
@@ -123,8 +123,10 @@ export async function endTurn(
 }
 
 /** A browser chooses the id, and a start with an attempt sets the run's controllers. It must not name a run that holds other questions. */
-export function refuseTakeover(run: StoredRun | undefined): void {
+export function refuseTakeover(run: StoredRun | undefined, attempt: RunOptions["attempt"]): void {
   if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined)) throw refusalOf("turn_outdated");
+  // If the dead worker named no attempt, the server would reopen its turn with the text, and two answers would mix.
+  if (run?.state === "timed_out" && !run.cancelRequested && run.attempt === attempt && run.metadata.worker !== undefined) throw attemptEnded(run.id, run.attempt, run.state);
 }
 
 export async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
@@ -157,7 +159,7 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
 /** A browser chooses the id, so a restart may have other decisions than the first attempt. They face the same records. */
 async function admitAgain(publisher: Publisher, known: StoredRun, options: TurnOptions): Promise<void> {
   const { conversation, id, state, cancelRequested } = known;
-  refuseTakeover(known);
+  refuseTakeover(known, options.attempt);
   if (options.attempt === undefined || state === "completed" || state === "cancelled" || cancelRequested || !hasClaims(options)) return;
   const [turn, asked] = await Promise.all([turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)));
   if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked }))) throw refusalOf("turn_outdated");
