@@ -3,6 +3,7 @@ package broadcaster
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -17,6 +18,9 @@ type UserAnswer struct {
 	// Attempt is the run's attempt when the user was asked. If it is set, the answer cannot count
 	// for a question that a later attempt has asked under the same id.
 	Attempt status.Attempt
+	// AskedAt is that of the status.Question which the user saw. If it is set, the answer counts for
+	// no other question, even if the run was lost and started again. Servers up to 0.4 reject it.
+	AskedAt time.Time
 }
 
 // AnswerRun answers a question in the name of a user, and returns the run without its text. The
@@ -27,7 +31,7 @@ func (p *Publisher) AnswerRun(ctx context.Context, c status.ConversationID, run 
 	if err != nil {
 		return status.Run{}, status.ErrNotJSON.Withf("run %q: the answer: %v", run, err)
 	}
-	return p.act(ctx, c, status.RunRequest{Op: runop.Answer, Run: run, User: a.User, Question: a.Question, Value: value, Attempt: a.Attempt})
+	return p.act(ctx, c, status.RunRequest{Op: runop.Answer, Run: run, User: a.User, Question: a.Question, Value: value, Attempt: a.Attempt, AskedAt: a.AskedAt})
 }
 
 // CancelRun requests the cancellation of a run in the name of a user. It is otherwise like

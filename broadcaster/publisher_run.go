@@ -54,6 +54,9 @@ type RunOptions struct {
 	Attempt status.Attempt
 	// Resume keeps the text, questions and answers of earlier attempts. See Run.Get.
 	Resume bool
+	// IfExists makes StartRun return status.ErrRunNotFound instead of creating the run. Set it for a
+	// job that relies on earlier answers or Controllers. Servers up to 0.4 reject it.
+	IfExists bool
 	// Exclusive is a label. While another run with it is open in the conversation, the error is
 	// status.ErrRunExclusive.
 	Exclusive string
@@ -79,6 +82,7 @@ type Run struct {
 	category    status.Category
 	attempt     status.Attempt // 0 if RunOptions has none
 	canReplace  bool
+	resumed     bool
 	startCtx    context.Context // as given to StartRun
 	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
 	stop        context.CancelCauseFunc
@@ -119,6 +123,8 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 		r.attempt = state.Attempt
 	}
 	r.canReplace = state.Replace
+	// Release 0.4 does not send Resumed, but a new run has rev 1.
+	r.resumed = opts.Resume && *cmp.Or(state.Resumed, new(state.Rev > 1))
 	timeout, err := time.ParseDuration(state.Timeout)
 	if err != nil {
 		return nil, fmt.Errorf("run %q: %w", id, err)
@@ -141,7 +147,7 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 func (o RunOptions) startRequest() status.RunRequest {
 	request := status.RunRequest{
 		Op: "start", Title: o.Title, Controllers: o.Controllers, Metadata: o.Metadata, Timeout: durationOrNone(o.Timeout),
-		Attempt: o.Attempt, Resume: o.Resume, Exclusive: o.Exclusive, IfNewest: o.IfNewest, Replace: o.Replace,
+		Attempt: o.Attempt, Resume: o.Resume, IfExists: o.IfExists, Exclusive: o.Exclusive, IfNewest: o.IfNewest, Replace: o.Replace,
 	}
 	if o.NotCancelable {
 		request.Cancelable = new(false)
@@ -154,6 +160,10 @@ func (o RunOptions) startRequest() status.RunRequest {
 
 // Attempt returns the number of this worker's attempt.
 func (r *Run) Attempt() status.Attempt { return max(r.attempt, 1) }
+
+// Resumed reports whether StartRun had RunOptions.Resume and found the run. If it had to create the
+// run, earlier answers and controllers are gone.
+func (r *Run) Resumed() bool { return r.resumed }
 
 // Get returns the run with its whole text, questions and answers.
 func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
