@@ -7,8 +7,9 @@ from typing import Any
 
 import pydantic
 import pytest
+from server import until
 
-from statuswire import AgentError, BadRequestError, RunDoneError, TurnRefusedError
+from statuswire import AgentError, BadRequestError, RunDoneError, RunEndedError, TurnRefusedError
 
 FINISHED = {"type": "RUN_FINISHED", "threadId": "t", "runId": "r"}
 
@@ -59,6 +60,19 @@ def test_one_turn_at_a_time(sw, c):
     assert outcomes.count("started") == 1
     assert outcome(sw.chat, c, message("1", None)) == "repeat"
     assert outcome(sw.chat, c, {"runId": "without after"}) == "started"
+
+
+@pytest.mark.parametrize("state", ["failed", "timed_out"])
+def test_an_unfinished_attempt_is_no_repeat(sw, c, state):
+    if state == "failed":
+        sw.chat(c, message("1", None), attempt=1).end(error="No model.")
+    else:
+        sw.run(c, id="1", exclusive="chat", timeout="100ms", metadata={"worker": "dead"}).release()
+    until(lambda: sw.get_run(c, "1").state == state)
+    assert outcome(sw.chat, c, message("1", None)) == "repeat"
+    with pytest.raises(RunEndedError):
+        sw.chat(c, message("1", None), attempt=1)
+    assert outcome(sw.chat, c, message("1", None), attempt=2) == "started"
 
 
 def test_a_stopped_turn_makes_way_even_if_its_worker_hangs(sw, alice, c):

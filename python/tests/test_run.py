@@ -150,6 +150,17 @@ def test_waiting_without_a_worker(sw, alice, c):
     assert sw.get_run(c, "refund").parts == {"answer": "1 2 "}
 
 
+def test_an_answer_names_the_question_that_the_user_saw(sw, alice, c):
+    with sw.run(c, id="r") as run:
+        asked_at = run.ask_without_waiting("Refund?", id="q").asked_at
+        with pytest.raises(statuswire.ConflictError):
+            alice.answer_run(c, "r", question="q", value=1, asked_at="2020-01-01T00:00:00Z")
+        for malformed in ("", "yesterday"):
+            with pytest.raises(statuswire.BadRequestError):
+                alice.answer_run(c, "r", question="q", value=1, asked_at=malformed)
+        assert alice.answer_run(c, "r", question="q", value=1, asked_at=asked_at).questions["q"].answer == 1
+
+
 def test_closing_the_client_sends_the_text_and_leaves_the_run_open(sw, alice, c):
     with pytest.raises(statuswire.ClosedError), sw.run(c) as run:
         run.write("kept")

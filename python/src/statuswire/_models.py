@@ -1,7 +1,7 @@
 """The server's replies. Unknown fields are ignored."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any, Literal
 
@@ -59,6 +59,8 @@ class Question:
     answer: Any
     """None unless the state is `answered`."""
     answered_by: str | None
+    asked_at: str | None = field(default=None, compare=False)
+    """In RFC 3339, so that it fits in a link or in JSON. It identifies this question in `answer_run`."""
 
 
 def _read_question(id: str, stored: Object) -> Question:
@@ -71,6 +73,7 @@ def _read_question(id: str, stored: Object) -> Question:
         state=stored["state"],
         answer=answer.get("value"),
         answered_by=answer.get("user"),
+        asked_at=stored.get("asked_at"),
     )
 
 

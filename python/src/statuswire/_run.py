@@ -14,6 +14,11 @@ T = TypeVar("T")
 
 
 class _BaseRun(Scope):
+    @property
+    def resumed(self) -> bool:
+        """Whether the start had `resume` and found the run. A new run has no earlier answers or controllers."""
+        return self._core.resumed
+
     def track(
         self,
         iterable: Iterable[T] | AsyncIterable[T],

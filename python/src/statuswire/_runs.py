@@ -22,6 +22,7 @@ def run(
     id: Id | None = None,
     attempt: Attempt | None = None,
     resume: bool = False,
+    if_exists: bool = False,
     title: str | None = None,
     timeout: Duration | None = None,
     cancelable: bool | None = None,
@@ -37,8 +38,10 @@ def run(
     Args:
         id: Default: a random one. Without `attempt`, an existing id continues that run.
         attempt: The queue's count of tries, from 1, or "next". A higher one restarts a run that is open,
-            failed or timed out, and stops its earlier worker.
+            failed or timed out, and stops its earlier worker. One that has failed or timed out raises
+            RunEndedError, unless the run timed out before its first worker arrived.
         resume: Keeps the text, questions and answers at a restart.
+        if_exists: Raises NotFoundError instead of creating the run. Servers up to 0.4 reject it.
         timeout: How long after this process has died the run times out. Default five minutes.
         cancelable: Default True.
         controllers: The users who may cancel and answer. Default: everyone who sees the conversation.
@@ -55,6 +58,7 @@ def run(
         attempt=attempt,
         worker=attempt and random_id(),
         resume=resume or None,
+        if_exists=if_exists or None,
         title=None if title is None else fitting(str(title), 0, 4_096),
         timeout=timeout_of(timeout),
         cancelable=cancelable,
@@ -77,7 +81,10 @@ async def _start(session: Session, path: str, body: Object, category: str) -> Wo
         raise RunDoneError(f"the run {stored.id!r} was cancelled")
     if stored.ended:
         raise RunEndedError(f"attempt {stored.attempt} of the run {stored.id!r} has ended: start a higher attempt")
-    return Worker(session, reply, fenced, category)
+    worker = Worker(session, reply, fenced, category)
+    # Release 0.4 does not send `resumed`, but a new run has rev 1.
+    worker.resumed = "resume" in body and reply.get("resumed", stored.rev > 1)
+    return worker
 
 
 def get_run(self: Session, conversation: Id, id: Id, *, parts: bool = True) -> Call[StoredRun]:
@@ -109,13 +116,16 @@ def answer_run(
     value: object,
     user: Id | None = None,
     attempt: int | None = None,
+    asked_at: str | None = None,
 ) -> Call[StoredRun]:
     """Answers a question, with a user's token or, for `user`, with a key that may act for users.
 
-    Pass the `attempt` that the user saw, so that the answer cannot count for a later question.
+    Pass the `asked_at` of the question that the user saw, so that the answer cannot count for another question
+    with the same id. Servers up to 0.4 reject it, and take only the `attempt` that the user saw.
     """
     path = f"{run_path(conversation, id)}/questions/{segment('question id', question)}/answer"
-    return self.api.call(read_run, "POST", path, given(value=value, attempt=attempt) | _acting_for(user))
+    body = given(value=value, attempt=attempt, asked_at=asked_at)
+    return self.api.call(read_run, "POST", path, body | _acting_for(user))
 
 
 def cancel_run(self: Session, conversation: Id, id: Id, *, user: Id | None = None) -> Call[StoredRun]:

@@ -40,6 +40,7 @@ class Worker:
         self.session = session
         self.background = background()
         self.run = read_run(started)
+        self.resumed = False
         self.reason: StatuswireError | None = None
         """Why the application must stop its work."""
         self.on_stop: Callable[[], None] | None = None

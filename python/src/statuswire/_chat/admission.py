@@ -82,6 +82,9 @@ async def _admit_again(session: Session, request: TurnRequest, known: StoredRun)
     if known.state == "waiting" and "format" not in known.metadata:  # a start could change who may answer that job
         raise _refusal(False)
     is_final = known.state in ("completed", "cancelled") or known.cancel_requested
+    if known.state == "timed_out" and not is_final and known.attempt == request.attempt and "worker" in known.metadata:
+        # If the dead worker named no attempt, the server would reopen its turn, and two answers would mix.
+        raise RunEndedError(f"attempt {known.attempt} of the turn {known.id!r} has ended: start a higher attempt")
     if request.attempt is None or is_final or not request.has_claims:
         return
     records = Records(
@@ -111,6 +114,8 @@ async def _start(session: Session, request: TurnRequest, previous: str) -> Worke
             category=request.category,
         )
     except RunEndedError:
+        if request.attempt is not None:  # the queue must retry the job
+            raise
         raise repeat from None
     except ConflictError as error:
         if error.code in ("run_exclusive", "run_not_newest"):
