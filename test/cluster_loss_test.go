@@ -25,16 +25,16 @@ import (
 )
 
 // get returns the response's status and body, or 0 and the error text if the request fails.
-func (n *clusterNode) get(t testing.TB, path, token string) (code int, body string) {
+func (s *statuswire) get(t testing.TB, path, token string) (code int, body string) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.HTTP+path, nil)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.HTTP+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	client := n.client()
+	client := s.client()
 	client.Timeout = 20 * time.Second
 	res, err := client.Do(req)
 	if err != nil {

@@ -158,11 +158,16 @@ func TestRunTextSurvivesKill(t *testing.T) {
 // runEvents returns the stored events of each run, as "kind state".
 func runEvents(t *testing.T, n *clusterNode) map[string][]string {
 	t.Helper()
-	token, events := n.run(t, "token", "--user", "alice"), map[string][]string{}
+	return runEventsSeenBy(t, httpPublisher{n.statuswire, n.run(t, "token", "--user", "alice"), "c1"})
+}
+
+func runEventsSeenBy(t *testing.T, user httpPublisher) map[string][]string {
+	t.Helper()
+	events := map[string][]string{}
 	var body string
 	testkit.Eventually(t, "the history is readable", func() bool {
 		var code int
-		code, body = n.get(t, "/v1/conversations/c1/history?categories=workflow", token)
+		code, body = user.s.get(t, "/v1/conversations/"+user.conversation+"/history?categories=workflow", user.token)
 		return code == http.StatusOK
 	})
 	for line := range strings.Lines(body) {

@@ -1,5 +1,6 @@
 // Package runstest checks an implementation of runs against transitions.json. The table runs
-// against package state, the run service on a real NATS server, and the npm client's test server.
+// against package state, the run service on a real NATS server, the binary over HTTP, and the npm
+// client's test server.
 //
 // Each case is a list of steps for one run. A step is a request in its NATS form, without "run".
 // Its "user" sends it, or else a service. The op "time_out" lets the run's timeout pass.
@@ -17,7 +18,9 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -40,14 +43,38 @@ type Server interface {
 
 // Run runs the cases one after another, each with a new run.
 func Run(t *testing.T, s Server) {
-	var cases map[string][]map[string]any
-	testkit.Must(t, json.Unmarshal(table, &cases))
+	cases := load(t)
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
-		for i, step := range cases[name] {
-			if err := check(s, name, step); err != nil {
-				t.Errorf("%s, step %d: %v", name, i+1, err)
-				break
-			}
+		runCase(t, s, name, cases[name])
+	}
+}
+
+// RunInRealTime is Run for a server whose TimeOut can only wait. Each case is a subtest. Those
+// with a "time_out" start their run with the given timeout, and wait concurrently.
+func RunInRealTime(t *testing.T, timeout time.Duration, serverFor func(*testing.T) Server) {
+	var running sync.WaitGroup
+	for name, steps := range load(t) {
+		run := func() { t.Run(name, func(t *testing.T) { runCase(t, serverFor(t), name, steps) }) }
+		if slices.ContainsFunc(steps, func(step map[string]any) bool { return step["op"] == "time_out" }) {
+			steps[0]["timeout"] = timeout.String()
+			running.Go(run)
+		} else {
+			run()
+		}
+	}
+	running.Wait()
+}
+
+func load(t *testing.T) (cases map[string][]map[string]any) {
+	testkit.Must(t, json.Unmarshal(table, &cases))
+	return cases
+}
+
+func runCase(t *testing.T, s Server, name string, steps []map[string]any) {
+	for i, step := range steps {
+		if err := check(s, name, step); err != nil {
+			t.Errorf("%s, step %d: %v", name, i+1, err)
+			return
 		}
 	}
 }
