@@ -7,6 +7,7 @@ package test
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -20,6 +21,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -111,11 +113,31 @@ func TestApprovalSurvivesFailoverAndDeadReceiver(t *testing.T) {
 			defer nc.Close()
 			publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
 			testkit.Must(t, err)
+			checkRunConditions(t, httpPublisher{n.statuswire, p.token, "c1"}, alice.token, publisher, n.Name)
 			if run, err := publisher.CancelRun(t.Context(), "c1", n.Name, "alice"); err != nil || run.CancelledBy != "alice" {
 				t.Errorf("through %s: %+v, %v", n.Name, run, err)
 			}
 		}
 	})
+}
+
+// checkRunConditions checks if_exists and asked_at with an open run. mail may act for users.
+func checkRunConditions(t *testing.T, service httpPublisher, aliceToken string, mail *broadcaster.Publisher, run string) {
+	t.Helper()
+	service.wantRunCode(t, http.StatusNotFound, "PUT", "missing", `{"if_exists":true}`)
+	service.mustRun(t, "PUT", run, `{"if_exists":true}`)
+	askedAt := service.mustRun(t, "PUT", run+"/questions/q", `{"text":"Go?"}`).Questions["q"].AskedAt
+	alice := httpPublisher{service.s, aliceToken, "c1"}
+	for value, code := range map[string]int{`"yesterday"`: 400, `""`: 400, `1768824000`: 400, `"2020-01-01T00:00:00Z"`: 409} {
+		alice.wantRunCode(t, code, "POST", run+"/questions/q/answer", `{"value":"no","asked_at":`+value+`}`)
+	}
+	answer := broadcaster.UserAnswer{User: "alice", Question: "q", Value: "yes", AskedAt: askedAt.Add(-time.Second)}
+	if _, err := mail.AnswerRun(t.Context(), "c1", run, answer); !errors.Is(err, status.ErrQuestionClosed) {
+		t.Errorf("an answer to an earlier question got %v", err)
+	}
+	answer.AskedAt = askedAt
+	_, err := mail.AnswerRun(t.Context(), "c1", run, answer)
+	testkit.Must(t, err)
 }
 
 func TestWebhooksSurviveKillAndRestore(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 // with the error, and ignores further commands. The ops are:
 //
 //	start    start the run; the value is the attempt
+//	resumed  the value is "true" if the start has resumed a run, and otherwise "false"
 //	write    write Text to the part "answer", waiting only for space in the buffer
 //	flush    wait until the text is stored
 //	publish  publish Text in the category "progress"
@@ -39,6 +40,8 @@ type workerCommand struct {
 	Run         string         `json:"run,omitempty"`
 	Attempt     status.Attempt `json:"attempt,omitempty"`
 	Resume      bool           `json:"resume,omitempty"`
+	IfExists    bool           `json:"if_exists,omitempty"`
+	Timeout     string         `json:"timeout,omitempty"`
 	BufferBytes int            `json:"buffer,omitempty"`
 }
 

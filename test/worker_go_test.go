@@ -35,7 +35,8 @@ func driveGoWorker(t *testing.T, proxy *requestProxy, replies chan<- workerReply
 
 func runGoWorker(ctx context.Context, publisher *broadcaster.Publisher, commands <-chan workerCommand, replies chan<- workerReply) error {
 	c := <-commands
-	run, err := publisher.StartRun(ctx, "c1", c.Run, broadcaster.RunOptions{Attempt: c.Attempt, Resume: c.Resume, BufferBytes: c.BufferBytes})
+	timeout, _ := time.ParseDuration(c.Timeout) // empty gives the default
+	run, err := publisher.StartRun(ctx, "c1", c.Run, broadcaster.RunOptions{Attempt: c.Attempt, Resume: c.Resume, IfExists: c.IfExists, Timeout: timeout, BufferBytes: c.BufferBytes})
 	if err != nil {
 		return err
 	}
@@ -53,6 +54,8 @@ func performGoCommand(run *broadcaster.Run, c workerCommand) (value string, err 
 	switch ctx := run.Context(); c.Op {
 	case "start":
 		value = fmt.Sprint(run.Attempt())
+	case "resumed":
+		value = fmt.Sprint(run.Resumed())
 	case "write":
 		_, err = io.WriteString(run.BufferedPart("answer"), c.Text)
 	case "flush":
@@ -77,11 +80,14 @@ func goWorkerError(err error) string {
 	}
 	for code, target := range map[string]error{
 		"cancelled": broadcaster.ErrRunCancelled, "done": broadcaster.ErrRunDone, "stale_attempt": status.ErrWrongAttempt,
-		"attempt_taken": status.ErrAttemptTaken, "run_limit": status.ErrRunLimit,
+		"attempt_taken": status.ErrAttemptTaken, "run_limit": status.ErrRunLimit, "run_not_found": status.ErrRunNotFound,
 	} {
 		if errors.Is(err, target) {
 			return code
 		}
+	}
+	if errors.Is(err, status.ErrRunEnded) { // the error for "done" matches it too
+		return "run_ended"
 	}
 	return err.Error()
 }

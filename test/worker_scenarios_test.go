@@ -101,6 +101,31 @@ var workerScenarios = map[string]func(*workerScenario){
 		second := s.start(workerCommand{Attempt: 2, Resume: true}).wantValue("2").stream().do("end")
 		s.wantRun(status.RunCompleted, 2, first.text+second.text)
 	},
+	"retry learns whether it has resumed": func(s *workerScenario) {
+		s.start(workerCommand{Attempt: 2, Resume: true}).wantValue("2").send("resumed", "").wantValue("false")
+		s.start(workerCommand{Attempt: 3, Resume: true}).wantValue("3").send("resumed", "").wantValue("true")
+		s.started(4).send("resumed", "").wantValue("false").do("end")
+	},
+	"retry needs its run": func(s *workerScenario) {
+		resume := workerCommand{Attempt: status.NextAttempt, Resume: true, IfExists: true}
+		s.start(resume).wantError("run_not_found")
+		s.started(1).send("fail", "").wantError("job_failed")
+		s.start(resume).wantValue("2").do("end")
+	},
+	"retry with a large attempt": func(s *workerScenario) {
+		s.started(2_000_000_000).send("fail", "").wantError("job_failed")
+		w := s.start(workerCommand{Attempt: status.NextAttempt}).wantValue("2000000001").stream().do("end")
+		s.wantRun(status.RunCompleted, 2_000_000_001, w.text)
+	},
+	"failed attempt is not skipped": func(s *workerScenario) {
+		s.started(1).send("fail", "").wantError("job_failed")
+		s.start(workerCommand{Attempt: 1}).wantError("run_ended")
+	},
+	"timeout in the queue": func(s *workerScenario) {
+		s.service.mustRun(s.t, "PUT", s.runPath(), `{"timeout":"100ms"}`)
+		testkit.Eventually(s.t, "the run times out", func() bool { return s.stored().State == status.RunTimedOut })
+		s.start(workerCommand{Attempt: 1, Timeout: "5m"}).wantValue("1").complete()
+	},
 
 	"replaced during work": func(s *workerScenario) {
 		old := s.started(1).stream().send("wait", "")

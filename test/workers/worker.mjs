@@ -10,6 +10,7 @@ const retryMillis = 600_000;
 
 const operations = {
   start: (run) => String(run.attempt),
+  resumed: (run) => String(run.resumed),
   async write(run, text) {
     await run.ready();
     run.part("answer").write(text);
@@ -26,8 +27,8 @@ const operations = {
 
 const reply = (worker, fields) => console.log(JSON.stringify({ worker, ...fields }));
 
-async function work({ worker, url, token, run: id, attempt, resume, buffer }, commands) {
-  const run = await createPublisher({ url, token, retryMillis }).startRun("c1", { id, attempt, resume, bufferLength: buffer });
+async function work({ worker, url, token, run: id, attempt, resume, if_exists: ifExists, timeout, buffer }, commands) {
+  const run = await createPublisher({ url, token, retryMillis }).startRun("c1", { id, attempt, resume, ifExists, timeout, bufferLength: buffer });
   if (run.alreadyEnded) throw new Error("done");
   try {
     for await (const { op, text } of commands) {

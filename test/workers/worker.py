@@ -41,7 +41,8 @@ def connect(client_class, start):
 
 
 def open_run(client, start):
-    return client.run("c1", id=start["run"], attempt=start.get("attempt"), resume=start.get("resume", False))
+    options = {name: start[name] for name in ("attempt", "resume", "if_exists", "timeout") if name in start}
+    return client.run("c1", id=start["run"], **options)
 
 
 def perform(run, command, wait):
@@ -69,6 +70,9 @@ def work(start, commands):
     with reporting_outcome(start), connect(Client, start) as client, open_run(client, start) as run:
         reply(start, value=str(run.attempt))
         while (command := commands.get())["op"] != "end":
+            if command["op"] == "resumed":
+                reply(command, value=json.dumps(run.resumed))
+                continue
             value = perform(run, command, check_forever)
             reply(command, value=value if command["op"] == "ask" else "")
 
@@ -78,6 +82,9 @@ async def work_async(start, commands):
         async with connect(AsyncClient, start) as client, open_run(client, start) as run:
             reply(start, value=str(run.attempt))
             while (command := await commands.get())["op"] != "end":
+                if command["op"] == "resumed":
+                    reply(command, value=json.dumps(run.resumed))
+                    continue
                 value = await perform(run, command, lambda _: asyncio.Event().wait())
                 reply(command, value=value if command["op"] == "ask" else "")
 
