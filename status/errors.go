@@ -154,7 +154,7 @@ func Errors() []ErrorInfo {
 		{"kicked", ErrKicked, "reconnect, unless the operator's reason says otherwise"},
 		{"cannot_list", ErrCannotList, "configure the directory as the description says"},
 		{"run_not_found", ErrRunNotFound, "check the id; ended runs expire after `runs.max_age`"},
-		{"run_ended", ErrRunEnded, "stop working on the run"},
+		{"run_ended", ErrRunEnded, "stop working on the run; to retry it, start a higher attempt"},
 		{"run_not_cancelable", ErrRunNotCancelable, "wait for the run to end"},
 		{"question_not_found", ErrQuestionNotFound, "check the id"},
 		{"question_closed", ErrQuestionClosed, "get the run to see the answer"},
