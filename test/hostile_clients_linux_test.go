@@ -1,5 +1,7 @@
 //go:build e2e
 
+//lint:file-ignore SA1019 package bench is deprecated only for other modules
+
 package test
 
 import (

@@ -16,9 +16,9 @@ type ClientActivity struct {
 	published *int64
 }
 
-// Activity returns nil if the client is gone, or cannot be observed. It uses a private counter,
+// ActivityOf returns nil if the client is gone, or cannot be observed. It uses a private counter,
 // because Connz copies the list of all clients, and forgets closed ones (nats-server 2.15.3).
-func (e *Engine) Activity(serverID string, clientID uint64) *ClientActivity {
+func ActivityOf(e *Engine, serverID string, clientID uint64) *ClientActivity {
 	srv := e.running()
 	if srv == nil || srv.ID() != serverID {
 		return nil
