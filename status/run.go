@@ -59,25 +59,29 @@ const (
 	QuestionOpen     = "open"
 	QuestionAnswered = "answered"
 	QuestionExpired  = "expired" // its timeout passed
-	QuestionClosed   = "closed"  // the run was cancelled or ended first
+	QuestionClosed   = "closed"  // it was withdrawn, or the run was cancelled or ended first
 )
 
 // Errors of runs.
 var (
-	ErrRunNotFound      = &Error{404, 20301, "run is not found"}
-	ErrRunEnded         = &Error{409, 20302, "run has ended"}
-	ErrRunNotCancelable = &Error{409, 20303, "run cannot be cancelled"}
-	ErrQuestionNotFound = &Error{404, 20304, "question is not found"}
-	ErrQuestionClosed   = &Error{409, 20305, "question is no longer open"}
-	ErrQuestionExists   = &Error{409, 20306, "another question has this id"}
-	ErrBadAnswer        = &Error{400, 20307, "answer is invalid"}
-	ErrRunLimit         = &Error{400, 20308, "a limit on runs is reached"}
-	ErrRunReserved      = &Error{400, 20309, "only the server reports a run's state"}
-	ErrRunIDReused      = &Error{409, 20310, "another status of the run has this id"}
-	ErrWrongAttempt     = &Error{409, 20311, "attempt is not the run's current one"}
-	ErrAttemptTaken     = &Error{409, 20312, "another worker has started this attempt"}
-	ErrRunExclusive     = &Error{409, 20313, "another run with this label is open"}
-	ErrRunNotNewest     = &Error{409, 20314, "another run with this label is the newest"}
+	ErrRunNotFound        = &Error{404, 20301, "run is not found"}
+	ErrRunEnded           = &Error{409, 20302, "run has ended"}
+	ErrRunNotCancelable   = &Error{409, 20303, "run cannot be cancelled"}
+	ErrQuestionNotFound   = &Error{404, 20304, "question is not found"}
+	ErrQuestionClosed     = &Error{409, 20305, "question is no longer open"}
+	ErrQuestionExists     = &Error{409, 20306, "another question has this id"}
+	ErrBadAnswer          = &Error{400, 20307, "answer is invalid"}
+	ErrRunLimit           = &Error{400, 20308, "a limit on runs is reached"}
+	ErrRunReserved        = &Error{400, 20309, "only the server reports a run's state"}
+	ErrRunIDReused        = &Error{409, 20310, "another status of the run has this id"}
+	ErrWrongAttempt       = &Error{409, 20311, "attempt is not the run's current one"}
+	ErrAttemptTaken       = &Error{409, 20312, "another worker has started this attempt"}
+	ErrRunExclusive       = &Error{409, 20313, "another run with this label is open"}
+	ErrRunNotNewest       = &Error{409, 20314, "another run with this label is the newest"}
+	ErrRunCancelRequested = &Error{409, 20315, "run was cancelled first"}
+	ErrNotApprover        = &Error{403, 20316, "user is not an approver of the question"}
+	ErrBadParent          = &Error{400, 20317, "run cannot be a step of this parent"}
+	ErrRunOpen            = &Error{409, 20318, "run or one of its steps is open"}
 )
 
 // Attempt is the number of an attempt of a run, from 1. Zero means that none is given.
@@ -111,8 +115,8 @@ func (a *Attempt) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// RunRequest is an operation on a run. Op is start, heartbeat, end, ask, cancel, answer, get or
-// list. Durations are in the syntax of time.ParseDuration, and may have days, as in "7d".
+// RunRequest is an operation on a run. Op is start, heartbeat, update, release, end, ask, withdraw,
+// cancel, answer, get or list. Durations are in the syntax of time.ParseDuration, and may have days, as in "7d".
 type RunRequest struct {
 	Op          string          `json:"op"`
 	Run         string          `json:"run,omitempty"`
@@ -142,6 +146,13 @@ type RunRequest struct {
 	User        UserID          `json:"user,omitempty"`      // for whom a key cancels or answers
 	AskedAt     time.Time       `json:"asked_at,omitzero"`   // of the question that the user saw
 	IfExists    bool            `json:"if_exists,omitempty"` // a start must not create the run
+
+	Queued       bool     `json:"queued,omitempty"` // the start is not a worker's
+	QueueTimeout string   `json:"queue_timeout,omitempty"`
+	Parent       string   `json:"parent,omitempty"` // makes the run a step; for list, selects the steps
+	Steps        *bool    `json:"steps,omitempty"`  // false omits steps from a list
+	Approvers    []UserID `json:"approvers,omitzero"`
+	NeedsWorker  bool     `json:"needs_worker,omitempty"`
 }
 
 // Run is the reply to a RunRequest.
@@ -169,6 +180,15 @@ type Run struct {
 	LastHeartbeat   time.Time           `json:"last_heartbeat,omitzero"` // sent only to operators
 	// Resumed is set if the attempt was started with resume. False means that the run did not exist.
 	Resumed *bool `json:"resumed,omitempty"`
+	// Queued means that the run is open and no worker holds it. QueueTimeout limits that time. It is
+	// empty until the run is first queued, unless a start has set it.
+	Queued       bool   `json:"queued,omitempty"`
+	QueueTimeout string `json:"queue_timeout,omitempty"`
+	// NoReturnAttempt is the last attempt that passed the point of no return, or 0.
+	NoReturnAttempt Attempt `json:"no_return_attempt,omitempty"`
+	// Parent is the id of the run that this one is a step of. Children is nil for a run without steps.
+	Parent   string      `json:"parent,omitempty"`
+	Children *StepCounts `json:"children,omitempty"`
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.
@@ -177,6 +197,17 @@ type Run struct {
 	UpToSeq  uint64            `json:"up_to_seq,omitempty"`
 	Epoch    string            `json:"epoch,omitempty"`
 	More     string            `json:"more,omitempty"`
+}
+
+// StepCounts counts the steps of a run by state. Running does not include Queued.
+type StepCounts struct {
+	Queued    int `json:"queued"`
+	Running   int `json:"running"`
+	Waiting   int `json:"waiting"`
+	Completed int `json:"completed"`
+	Failed    int `json:"failed"`
+	Cancelled int `json:"cancelled"`
+	TimedOut  int `json:"timed_out"`
 }
 
 // Question is a question that a run has asked its users.
@@ -189,6 +220,12 @@ type Question struct {
 	ExpiresAt time.Time       `json:"expires_at"`
 	Answer    *Answer         `json:"answer,omitempty"`
 	Attempt   Attempt         `json:"attempt,omitempty"` // in which it was asked; 0 for the first
+	// Approvers, unless nil, are the users who may answer, in place of the run's controllers.
+	Approvers []UserID `json:"approvers,omitzero"`
+	// CanAnswer is sent only to users, and only for a question with Approvers.
+	CanAnswer *bool `json:"can_answer,omitempty"`
+	// NeedsWorker means that the run still times out without heartbeats while the question is open.
+	NeedsWorker bool `json:"needs_worker,omitempty"`
 }
 
 // Answer is the first valid answer to a Question.
