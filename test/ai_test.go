@@ -29,11 +29,11 @@ func TestChatTransport(t *testing.T) {
 }
 
 // TestChatTurns runs node/client/turns.mjs, which tests chats with several tabs and users:
-// turns, approvals, retries and snapshots. controllers.mjs tests who may approve, and
-// before-turns.mjs the programs of release 0.3.
+// turns, approvals, retries and snapshots. controllers.mjs tests who may approve,
+// before-turns.mjs the programs of release 0.3, and saving.mjs the code that saves an answer.
 func TestChatTurns(t *testing.T) {
 	t.Parallel() // mostly idle
-	runWithEachSDK(t, "node", "client/turns.mjs", "client/controllers.mjs", "client/before-turns.mjs")
+	runWithEachSDK(t, "node", "client/turns.mjs", "client/controllers.mjs", "client/before-turns.mjs", "client/saving.mjs")
 }
 
 // TestPeerRangesInChromium runs page/configured/ranges.mjs, which checks that every major version in the

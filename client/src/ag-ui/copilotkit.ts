@@ -127,14 +127,14 @@ export class StatuswireRunner {
     await this.#connections.close();
   }
 
-  async #start(turns: TurnFollower, { threadId, agent, input }: RunRequest): Promise<string> {
+  async #start(turns: TurnFollower, { threadId, agent, input: given }: RunRequest): Promise<string> {
     const { publisher, waitUntil, timeoutMillis, category, onError } = this.#options;
     // The service key can write to any conversation, so the user's access is checked first.
     await turns.requests.list({ limit: 1 });
     const view = await turns.until(({ isLoading }) => !isLoading, AbortSignal.timeout(startMillis));
     if (view.state === "ended") throw view.reason ?? new Error("the client was closed");
-    if (isOutdated(input, view.turns.at(-1))) throw refusalOf(view.newest && !isOver(view.newest) ? "turn_in_progress" : "turn_outdated");
-    await answerInterrupts(turns, input.resume ?? []);
+    if (isOutdated(given, view.turns.at(-1))) throw refusalOf(view.newest && !isOver(view.newest) ? "turn_in_progress" : "turn_outdated");
+    const input = await answerInterrupts(turns, given);
     const options = { input: { ...input, threadId }, runId: newRunId(), after: view.newest?.id ?? null, timeoutMillis, category, ...(onError && { onError }) };
     const { id, finished } = await streamAgUi(publisher, options, ({ signal }) => eventsOf(agent, input, signal));
     waitUntil?.(finished);

@@ -44,6 +44,9 @@ export function interruptsOf(event: AgentEvent | undefined): Record<string, unkn
 /** The answer to an interrupt's question. */
 export const answerOf = ({ status, payload }: Partial<ResumeEntry>): unknown => (status === "cancelled" ? "no" : (payload ?? "yes"));
 
+/** Whether the agent would get the word "yes", which its `responseSchema` may not allow. */
+export const isPlainYes = ({ status, payload }: Partial<ResumeEntry>): boolean => status === "resolved" && payload === "yes";
+
 const entryField = "statuswire_resume";
 
 /** The answer in a chat with `controllers`. There, `"no"` must not also stand for an entry that an agent could take for consent. */

@@ -5,6 +5,7 @@ import { fieldsOf } from "../status.ts";
 import { readRecord, RecordDecoder } from "../turns/records.ts";
 import { chatPart, errorOf, inputOf } from "../turns/turn.ts";
 import { type AgentEvent, deltaField, listOf, snapshotType, subjectOf } from "./format.ts";
+import { compactType, expanded } from "./repeats.ts";
 import { Unfinished } from "./unfinished.ts";
 
 /** A stopped turn is over for its viewers before its worker has noticed. */
@@ -33,6 +34,7 @@ export class EventReader {
   readonly #ahead = new Set<string | undefined>(); // subjects whose snapshot came from later in the turn
   #waiting: AgentEvent[] = []; // behind a reference to a snapshot that has not arrived
   #length = 0;
+  #input: Record<string, unknown> | undefined;
 
   constructor(run: Run) {
     this.#unfinished = new Unfinished(inputOf(run)?.messages);
@@ -42,7 +44,7 @@ export class EventReader {
   /** The first events, which restore the thread as the user sent it. */
   begin(run: Run): AgentEvent[] {
     const input = inputOf(run);
-    const restored = input ? [{ type: "MESSAGES_SNAPSHOT", messages: listOf(input.messages) }, { type: "STATE_SNAPSHOT", snapshot: input.state ?? {} }] : [];
+    const restored = input ? [{ type: "MESSAGES_SNAPSHOT", messages: listOf(input.messages) }, { type: "STATE_SNAPSHOT", snapshot: input.state ?? expanded(fieldsOf(input.state_event), input).snapshot ?? {} }] : [];
     return [{ type: "RUN_STARTED", ...idsOf(run) }, ...restored];
   }
 
@@ -53,7 +55,7 @@ export class EventReader {
     this.#length = Math.max(this.#length, text.length);
     const blocked = isOver(run) ? -1 : stored.findIndex((event) => event.type === snapshotType && this.#resolve(run, event) === undefined);
     this.#waiting = blocked < 0 ? [] : stored.splice(blocked);
-    const events = stored.flatMap((event) => (event.type === snapshotType ? this.#snapshot(run, event) : this.#plain(event)));
+    const events = stored.flatMap((event) => (event.type === snapshotType ? this.#snapshot(run, event) : this.#plain(this.#whole(run, event))));
     for (const event of events) this.#unfinished.take(event);
     return events;
   }
@@ -66,6 +68,10 @@ export class EventReader {
     const error = run.cancelRequested ? undefined : errorOf(run);
     const last = error ? { type: "RUN_ERROR", message: error.message, code: run.state } : { ...finished, outcome: { type: "cancelled" } };
     return [...ends, ...this.#unfinished.results(error !== undefined), isPast ? finished : last];
+  }
+
+  #whole(run: Run, event: AgentEvent): AgentEvent {
+    return event.type === compactType ? expanded(event, (this.#input ??= inputOf(run))) : event;
   }
 
   #plain(event: AgentEvent): AgentEvent[] {
@@ -85,7 +91,7 @@ export class EventReader {
   /** A later version stands in for one that has been replaced, so that messages keep their positions. */
   #snapshot(run: Run, reference: AgentEvent): AgentEvent[] {
     const snapshot = this.#resolve(run, reference);
-    const event = fieldsOf(snapshot?.record?.event) as AgentEvent;
+    const event = this.#whole(run, fieldsOf(snapshot?.record?.event) as AgentEvent);
     if (snapshot === undefined || subjectOf(event) === undefined) return [];
     if (snapshot.record?.version === reference.version) return this.#plain(event);
     const { count = Infinity } = reference;

@@ -8,12 +8,14 @@ import { canRestart } from "../runs/run.ts";
 import type { ChatRun } from "../server/chat.ts";
 import type { Publisher } from "../server/publisher.ts";
 import type { RunOptions, WorkerRun } from "../server/run.ts";
-import { logError, report, untilAborted } from "../server/source.ts";
+import { logError, Reading, report } from "../server/source.ts";
 import { endTurn, lineOf, newestBefore, previewLength, startTurn, type TurnOptions, type TurnOutcome } from "../server/turn.ts";
 import { fieldsOf, isObject } from "../status.ts";
 import { inputOf, turnLabel } from "../turns/turn.ts";
 import { EventFilter, storable } from "./filter.ts";
-import { type AgentEvent, agUiFormat, answerOf, exactAnswerOf, interruptsOf, listOf, type ResumeEntry } from "./format.ts";
+import { type AgentEvent, agUiFormat, answerOf, exactAnswerOf, interruptsOf, isPlainYes, listOf, type ResumeEntry } from "./format.ts";
+import { Repeats } from "./repeats.ts";
+import { rulesOf } from "./schema.ts";
 import { type AgUiEvents, sourceOf } from "./sources.ts";
 import { EventWriter } from "./writer.ts";
 
@@ -41,7 +43,7 @@ export interface StreamAgUiOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly timeoutMillis?: number | undefined;
   /** Of the deltas. Default `engine`. */
   readonly category?: string | undefined;
-  /** Receives what the agent throws or reports in `RUN_ERROR`, and returns the text for users. By default the error is logged and hidden from them. */
+  /** Receives what the agent throws or reports in `RUN_ERROR` or `SUBAGENT_ERROR`, and returns the text for users. By default the error is logged and hidden from them. */
   readonly onError?: (error: unknown) => string;
 }
 
@@ -49,7 +51,8 @@ type Produce = (run: WorkerRun) => AgUiEvents | PromiseLike<AgUiEvents>;
 
 /**
  * Starts a turn and resolves; the agent continues in the background. The run fails unless the
- * events reach `RUN_FINISHED`. A repeated `runId` does not call `produce` again, unless `attempt` is higher.
+ * events reach `RUN_FINISHED`, and `finished` also waits for the code that follows it.
+ * A repeated `runId` does not call `produce` again, unless `attempt` is higher.
  *
  * If another turn came first, this rejects with an error that `isTurnRefusal` recognizes.
  */
@@ -58,6 +61,7 @@ export async function streamAgUi(publisher: Publisher, options: StreamAgUiOption
   checkInput(input);
   check("produce", produce ?? null, typeof produce === "function", "a function that returns the agent's events");
   const filter = new EventFilter();
+  const repeats = new Repeats();
   const title = options.title ?? titleOf(input.messages);
   const { run, isNew } = await startTurn(publisher, input.threadId, {
     ...rest,
@@ -65,13 +69,13 @@ export async function streamAgUi(publisher: Publisher, options: StreamAgUiOption
     hasStrayApproval: hasStrayResume(input),
     id: runId ?? input.runId,
     format: agUiFormat,
-    input: filter.input(input),
+    input: repeats.input(filter.input(input)),
     metadata: { ...options.metadata, run_id: input.runId },
     replace: true,
     timeoutMillis,
     title,
   });
-  return { id: run.id, finished: isNew ? answer(publisher, run, filter, { ...options, title }, produce) : Promise.resolve() };
+  return { id: run.id, finished: isNew ? answer(publisher, run, filter, new EventWriter(run, options.category, repeats), { ...options, title }, produce) : Promise.resolve() };
 }
 
 /** The errors do not quote the input, which may have a prompt. */
@@ -99,7 +103,7 @@ function hasStrayResume(input: AgUiInput): boolean {
 
 /** The answers of a turn that failed were checked then. They may be repeated or taken back, but not changed. */
 async function conditionsOf(publisher: Publisher, { threadId, resume }: AgUiInput, runId: string, after: TurnOptions["after"]): Promise<Pick<TurnOptions, "after" | "decisions">> {
-  const decisions = resume?.map((entry) => ({ id: entry.interruptId, value: answerOf(entry), exactValue: exactAnswerOf(entry) })) ?? [];
+  const decisions = resume?.map((entry) => ({ id: entry.interruptId, value: answerOf(entry), exactValue: exactAnswerOf(entry), isPlainYes: isPlainYes(entry) })) ?? [];
   const newest = decisions.length === 0 ? undefined : await newestBefore(publisher, threadId, turnLabel, runId);
   if (newest === undefined || !canRestart({ ...newest, canControl: false })) return { after, decisions };
   // Its text may have been evicted.
@@ -110,20 +114,24 @@ async function conditionsOf(publisher: Publisher, { threadId, resume }: AgUiInpu
   return { after: after === undefined ? newest.id : after, decisions: decisions.filter((decision) => !isRepeat(decision)) };
 }
 
-async function answer(publisher: Publisher, run: WorkerRun, filter: EventFilter, options: StreamAgUiOptions, produce: Produce): Promise<void> {
-  const { category, onError = logError } = options;
-  const writer = new EventWriter(run, category);
-  const done = new AbortController();
+const isLast = (event: unknown): boolean => ["RUN_FINISHED", "RUN_ERROR"].includes(String(fieldsOf(event).type));
+
+const errorIn = ({ message, code }: AgentEvent): Error => Object.assign(new Error(String(message)), { code });
+
+async function answer(publisher: Publisher, run: WorkerRun, filter: EventFilter, writer: EventWriter, options: StreamAgUiOptions, produce: Produce): Promise<void> {
+  const { onError = logError } = options;
+  const events = new Reading(async (closing) => sourceOf(await produce(run), closing), run.signal, isLast);
   let outcome: TurnOutcome = {};
   let text = "";
   try {
     let last: AgentEvent | undefined;
-    for await (const given of untilAborted(Promise.resolve(produce(run)).then((events) => sourceOf(events, done.signal)), run.signal)) {
+    for await (const given of events) {
       const event = filter.event(given);
       if (event === undefined) continue;
-      if (event.type === "RUN_ERROR") throw Object.assign(new Error(String(event.message)), { code: event.code });
+      if (event.type === "RUN_ERROR") throw errorIn(event);
       if (!interruptsOf(event).every(({ id }) => typeof id === "string")) bad("the agent reported an interrupt without an id");
-      writer.write((last = event));
+      last = event.type === "SUBAGENT_ERROR" ? { ...event, message: report(onError, errorIn(event)) } : event;
+      writer.write(last);
       if (text.length < 4 * previewLength && event.type.startsWith("TEXT_MESSAGE_")) text += event.delta ?? " ";
       if (event.type === "RUN_FINISHED") break;
     }
@@ -132,13 +140,13 @@ async function answer(publisher: Publisher, run: WorkerRun, filter: EventFilter,
   } catch (thrown) {
     if (!run.signal.aborted) outcome = { error: report(onError, thrown) };
   }
-  done.abort();
   writer.flush();
-  await endTurn(publisher, run, { ...outcome, text }, options, (failure) => void report(onError, failure));
+  const onFailure = (failure: unknown): void => void report(onError, failure);
+  await events.close(() => endTurn(publisher, run, { ...outcome, text }, options, onFailure), onFailure);
 }
 
-const approvalOf = ({ id, reason, message, toolCallId }: Record<string, unknown>) => ({
+const approvalOf = ({ id, reason, message, toolCallId, responseSchema }: Record<string, unknown>) => ({
   id: String(id),
   text: String(message || reason || "Continue?"),
-  metadata: { reason: lineOf(String(reason ?? "")), tool_call: toolCallId ?? undefined },
+  metadata: { reason: lineOf(String(reason ?? "")), tool_call: toolCallId ?? undefined, ...rulesOf(responseSchema) },
 });

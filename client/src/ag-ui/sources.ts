@@ -53,7 +53,8 @@ function streamOf(observable: Subscribable): AsyncIterable<unknown> {
     },
   }).getReader();
   const next = async (): Promise<IteratorResult<unknown>> => (await reader.read()).value?.() ?? { done: true, value: undefined };
-  return { [Symbol.asyncIterator]: () => ({ next, return: async () => ({ done: true, value: subscription.unsubscribe() }) }) };
+  const close = async (): Promise<IteratorResult<unknown>> => (subscription.unsubscribe(), { done: true, value: await reader.cancel() });
+  return { [Symbol.asyncIterator]: () => ({ next, return: close }) };
 }
 
 function eventsOf(response: Response, signal: AbortSignal): AsyncIterable<unknown> {

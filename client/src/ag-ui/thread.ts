@@ -8,7 +8,7 @@ import { hasEnded, type Run } from "../runs/run.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalRunOf, newRunId, previewPart, refusalOf } from "../turns/turn.ts";
+import { approvalRunOf, inputOf, newRunId, previewPart, refusalOf } from "../turns/turn.ts";
 import { agUiFormat } from "./format.ts";
 import { answerInterrupts, isWithdrawn } from "./interrupts.ts";
 import { defaultTurns, play } from "./playback.ts";
@@ -99,7 +99,11 @@ export class Thread {
 
   connect(messages: readonly Message[], own?: string): Observable<BaseEvent> {
     this.shown.hasUnsent &&= own !== undefined;
-    const onPlayed = (turn: Run, view: TurnsView): void => void Object.assign(this.shown, { id: turn.id, version: versionOf(turn, view) });
+    const onPlayed = (turn: Run, view: TurnsView): void => {
+      Object.assign(this.shown, { id: turn.id, version: versionOf(turn, view) });
+      // A message that could not be stored, such as one that is too large, would fail every later turn too.
+      if (turn.id === own && hasEnded(turn.state) && inputOf(turn) === undefined) this.shown.hasUnsent = true;
+    };
     return defer(() => (this.isClosed ? [] : play(this.turns, { own, messages, onPlayed }))).pipe(takeUntil(fromEvent(this.#closed.signal, "abort")));
   }
 
@@ -131,7 +135,7 @@ export class Thread {
     this.#stopped.add(id);
   }
 
-  async #request(input: RunAgentInput): Promise<string> {
+  async #request(given: RunAgentInput): Promise<string> {
     const { send, silenceMillis = 3_600_000 } = this.#options;
     const own = (this.#own = { runId: newRunId(), left: new AbortController(), isSent: false as boolean });
     const { runId } = own;
@@ -141,7 +145,7 @@ export class Thread {
       // The newest turn may have another format, and the one that is shown may have expired.
       if (turns.length > 0 && turns.at(-1)?.id !== this.shown.id) throw refusalOf("turn_outdated");
       const after = newest?.id ?? null;
-      await answerInterrupts(this.turns, input.resume ?? []);
+      const input = await answerInterrupts(this.turns, given);
       const start = async (): Promise<unknown> => ((own.isSent = true), send({ input, runId, after }));
       await requestTurn(this.turns, { runId, after, hasDecisions: Boolean(input.resume?.length), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: own.left.signal, stopped: this.#stopped });
       return runId;

@@ -7,6 +7,7 @@ import type { WorkerRun } from "../server/run.ts";
 import { RecordEncoder, recordOf } from "../turns/records.ts";
 import { chatPart } from "../turns/turn.ts";
 import { type AgentEvent, deltaField, snapshotType, subjectOf } from "./format.ts";
+import { Repeats } from "./repeats.ts";
 
 /** The characters of snapshots that are appended. */
 const appendedBudget = 65_536;
@@ -18,6 +19,7 @@ const maxSnapshots = 200;
 export class EventWriter {
   readonly #run: Pick<WorkerRun, "part" | "replace">;
   readonly #options: { readonly category: string | undefined };
+  readonly #repeats: Repeats;
   readonly #encoder = new RecordEncoder(deltaField);
   readonly #parts = new Map<string, string>(); // by subject
   readonly #unsent = new Map<string, AgentEvent>(); // by part
@@ -25,13 +27,14 @@ export class EventWriter {
   #version = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(run: Pick<WorkerRun, "part" | "replace">, category: string | undefined) {
+  constructor(run: Pick<WorkerRun, "part" | "replace">, category: string | undefined, repeats = new Repeats()) {
     this.#run = run;
+    this.#repeats = repeats;
     this.#options = { category };
   }
 
   write(event: AgentEvent): void {
-    this.#run.part(chatPart, this.#options).write(this.#encoder.encode(this.#reference(event) ?? event));
+    this.#run.part(chatPart, this.#options).write(this.#encoder.encode(this.#reference(event) ?? this.#repeats.event(event)));
   }
 
   /** Queues the waiting snapshots. Call it before the run ends. */
@@ -55,7 +58,7 @@ export class EventWriter {
     const part = this.#parts.get(subject) ?? `snapshot-${this.#parts.size}`;
     const version = ++this.#version;
     this.#parts.set(subject, part);
-    this.#unsent.set(part, { type: snapshotType, version, event });
+    this.#unsent.set(part, { type: snapshotType, version, event: this.#repeats.event(event, part) });
     this.#timer ??= setTimeout(() => this.flush(), replaceMillis);
     return { type: snapshotType, part, version, count: Array.isArray(event.messages) ? event.messages.length : undefined };
   }

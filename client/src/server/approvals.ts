@@ -63,12 +63,14 @@ export async function askApprovals(publisher: Publisher, turn: WorkerRun, approv
 }
 
 /**
- * Asks the questions of a run that a restore has failed. An application may choose `controllers` by who
- * sent the request, so this does nothing unless they are the ones that were asked before.
+ * Asks a run's questions in a new one, because its answers are lost or unusable. An application may choose
+ * `controllers` by who sent the request, so this does nothing unless they are the ones that were asked before.
  */
-export async function askAgain(publisher: Publisher, { conversation, title, metadata, questions }: StoredRun, { controllers = [] }: AskingOptions): Promise<void> {
+export async function askAgain(publisher: Publisher, run: StoredRun, { controllers }: AskingOptions): Promise<void> {
+  const { conversation, title, metadata, questions } = run;
   const approvals = Object.values(questions);
-  if (approvals[0]?.metadata.controllers_digest !== (await digestOfUsers(controllers))) return;
+  if (approvals.length === 0 || approvals[0]?.metadata.controllers_digest !== (controllers && (await digestOfUsers(controllers)))) return;
+  await closeApprovals(publisher, run);
   await ask(publisher, conversation, approvals, { title, controllers, metadata }).catch((error: unknown) => hasCode(error, "run_exclusive") || Promise.reject(error));
 }
 

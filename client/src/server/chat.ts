@@ -12,7 +12,7 @@ import { closeApprovals, newestApprovals } from "./approvals.ts";
 import { ChunkWriter } from "./chunks.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
-import { logError, report, untilAborted } from "./source.ts";
+import { logError, Reading, report } from "./source.ts";
 import { endTurn, find, lineOf, previewLength, refuseTakeover, startTurn, type Turn } from "./turn.ts";
 
 /** What `toUIMessageStream` or `createUIMessageStream` returns. */
@@ -42,11 +42,13 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly category?: string;
   /** Receives what `produce` or its stream throws, and returns the text for users. By default the error is logged and hidden from them. */
   readonly onError?: (error: unknown) => string;
+  /** Treats the text of an `error` chunk like a thrown error: it goes to `onError`, and is not stored. By default every member sees it. */
+  readonly hideErrors?: boolean | undefined;
 }
 
 export interface ChatRun {
   readonly id: string;
-  /** Resolves when this worker is done, and never rejects. In a serverless function, pass it to `waitUntil`. */
+  /** Resolves when this worker is done and the stream has ended, and never rejects. In a serverless function, pass it to `waitUntil`. */
   readonly finished: Promise<void>;
 }
 
@@ -71,7 +73,8 @@ const isBadRequest = (error: unknown): boolean => error instanceof StatuswireErr
  * error's text. A call without any of these options is not refused for it.
  */
 export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
-  const { messages, after, parallel } = options;
+  const { messages, after, parallel, hideErrors } = options;
+  check("hideErrors", hideErrors, typeof hideErrors === "boolean", "true or false");
   check("messages", messages, Array.isArray(messages), "the messages of the page's request");
   if (parallel && (messages !== undefined || after !== undefined)) bad("a parallel answer is no turn, so it takes neither messages nor after");
   if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
@@ -88,7 +91,7 @@ function titleOf(messages: StreamChatOptions["messages"]): string | undefined {
 }
 
 async function start(publisher: Publisher, options: StreamChatOptions): Promise<Started> {
-  const { chatId, runId, messages, after, parallel, category, onError = logError, timeoutMillis = 30_000, ...rest } = options;
+  const { chatId, runId, messages, after, parallel, category, hideErrors: _hideErrors, onError = logError, timeoutMillis = 30_000, ...rest } = options;
   const run = { ...rest, id: runId, timeoutMillis };
   const last: unknown = messages?.at(-1);
   const { id, role, parts } = fieldsOf(last);
@@ -130,17 +133,21 @@ async function startUnlabelled(publisher: Publisher, chatId: string, options: Ru
   return { run, isNew };
 }
 
+const isLast = (chunk: unknown): boolean => ["finish", "abort"].includes(String(fieldsOf(chunk).type));
+
 async function answer(publisher: Publisher, { run, isOldServer }: Started, options: StreamChatOptions, produce: Produce): Promise<void> {
-  const { category, messages, parallel, onError = logError } = options;
+  const { category, messages, parallel, hideErrors, onError = logError } = options;
   const isBasic = isOldServer || typeof run.replace !== "function"; // also a WorkerRun that the caller wrote
   const writer = new ChunkWriter(run, category, !isBasic);
   const approvals = new OpenApprovals(messages?.at(-1));
+  const chunks = new Reading(async () => produce(run), run.signal, isLast);
   let error: string | undefined;
   let messageId: unknown;
   let text = "";
   try {
     try {
-      for await (const chunk of untilAborted(Promise.resolve(produce(run)), run.signal)) {
+      for await (const given of chunks) {
+        const chunk = hideErrors && given.type === "error" ? { type: "error", errorText: report(onError, new Error(String(fieldsOf(given).errorText))) } : given;
         writer.write(chunk);
         approvals.take(chunk);
         if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
@@ -155,5 +162,6 @@ async function answer(publisher: Publisher, { run, isOldServer }: Started, optio
   }
   const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
   const outcome = { error, result, text, approvals: parallel || isBasic ? [] : approvals.all };
-  await endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, (failure) => void report(onError, failure));
+  const onFailure = (failure: unknown): void => void report(onError, failure);
+  await chunks.close(() => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure), onFailure);
 }

@@ -4,7 +4,7 @@
 // controller's stored answer approves. Whatever has happened to that record, its absence approves nothing.
 
 import { entryOf, type Question } from "../runs/run.ts";
-import { approvalIdsOf, isCurrent } from "../turns/turn.ts";
+import { approvalIdsOf, isAnswer, isCurrent } from "../turns/turn.ts";
 import type { ToolCall } from "./approvals.ts";
 import { digestOf } from "./digest.ts";
 import type { RunOptions } from "./run.ts";
@@ -16,6 +16,8 @@ export interface Decision {
   readonly value: unknown;
   /** The answer in a chat with `controllers`, if `value` does not determine what the agent gets. */
   readonly exactValue?: unknown;
+  /** The agent would get the word "yes" as its payload. */
+  readonly isPlainYes?: boolean;
   /** What the agent would run. */
   readonly call?: ToolCall;
 }
@@ -32,13 +34,17 @@ export interface Records {
   readonly asked: StoredRun | undefined;
 }
 
-const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
-
 export const hasClaims = ({ decisions = [], hasStrayApproval = false }: Claims): boolean => decisions.length > 0 || hasStrayApproval;
 
 export const isControlled = ({ controllers }: Claims, { asked }: Records): boolean => Boolean(controllers) || asked?.metadata.controlled === true;
 
 export const currentApprovals = ({ turn, asked }: Records): StoredRun | undefined => (asked && isCurrent(asked, turn) ? asked : undefined);
+
+const lacksPayload = ({ isPlainYes = false }: Decision, question: Question | undefined): boolean => isPlainYes && question?.metadata.needs_payload === true;
+
+/** Whether a stored "yes" cannot be given to the agent. Its question must then be asked again, because only the first answer counts. */
+export const hasUnusableAnswer = ({ decisions = [] }: Claims, { questions }: StoredRun): boolean =>
+  decisions.some((decision) => lacksPayload(decision, entryOf(questions, decision.id)) && entryOf(questions, decision.id)?.answer?.value === "yes");
 
 export async function areValid(claims: Claims, records: Records): Promise<boolean> {
   if (claims.hasStrayApproval && isControlled(claims, records)) return false;
@@ -57,10 +63,10 @@ async function isValid(decision: Decision, claims: Claims, records: Records): Pr
     const mayBeOpen = records.turn ? approvalIdsOf(records.turn.result).includes(id) : approvals === undefined || entryOf(approvals.questions, id) !== undefined;
     return mayBeOpen && (isDenial || !needsAnswer);
   }
-  if (approvals.cancelRequested) return false;
+  if (approvals.cancelRequested || lacksPayload(decision, question)) return false;
   // Pages of release 0.3 decide without answering.
   if (question.answer === undefined) return question.state === "open" ? !needsAnswer : isDenial;
-  if (!same(question.answer.value, question.metadata.controllers_digest === undefined ? value : exactValue)) return false;
+  if (!isAnswer(question, question.metadata.controllers_digest === undefined ? value : exactValue)) return false;
   if (!needsAnswer || isDenial) return true;
   const isByController = approvals.metadata.controlled === true || claims.controllers?.map(String).includes(question.answer.user) === true;
   return isByController && isAbout(question, decision);

@@ -10,7 +10,7 @@ import { hasEnded } from "../runs/run.ts";
 import { recordOf } from "../turns/records.ts";
 import { approvalLabel, inputPart, isTurnRefusal, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
 import { type Approval, askAgain, askApprovals, type AskingOptions, closeApprovals, hasAnswer, newestApprovals, notStored } from "./approvals.ts";
-import { areValid, type Claims, currentApprovals, hasClaims, isControlled } from "./decisions.ts";
+import { areValid, type Claims, currentApprovals, hasClaims, hasUnusableAnswer, isControlled } from "./decisions.ts";
 import type { Publisher } from "./publisher.ts";
 import { attemptEnded, type RunOptions, type WorkerRun } from "./run.ts";
 import type { StoredRun } from "./stored.ts";
@@ -145,7 +145,8 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
   const records = { turn: newest, asked: await newestApprovals(publisher, conversation) };
   const approvals = currentApprovals(records);
   if (!(await areValid(options, records))) {
-    if (approvals?.state === "failed" && !approvals.cancelRequested && (newest === undefined || newest.state === "completed")) await askAgain(publisher, approvals, options);
+    const mayAskAgain = approvals !== undefined && !approvals.cancelRequested && (newest === undefined || newest.state === "completed");
+    if (mayAskAgain && (approvals.state === "failed" ? isControlled(options, records) : hasUnusableAnswer(options, approvals))) await askAgain(publisher, approvals, options);
     throw refusalOf("turn_outdated");
   }
   if (decisions.length === 0 && after !== undefined && approvals !== undefined && !hasEnded(approvals.state)) {

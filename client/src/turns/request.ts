@@ -29,7 +29,7 @@ export async function requestTurn(turns: TurnFollower, { runId, after, hasDecisi
   const before = turns.view.approvals;
   const isDecided = (): boolean => {
     const { newest, approvals } = turns.view;
-    const isAskedAgain = hasDecisions && before?.state === "failed" && approvals !== undefined && approvals.id !== before.id;
+    const isAskedAgain = hasDecisions && before !== undefined && approvals !== undefined && approvals.id !== before.id;
     return turns.get(runId) !== undefined || isAskedAgain || (newest !== undefined && newest.id !== after);
   };
   const done = new AbortController();

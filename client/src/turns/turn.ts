@@ -5,7 +5,7 @@
 
 import { RequestError, UnavailableError } from "../errors.ts";
 import { randomId } from "../id.ts";
-import { entryOf, type Run, type RunSummary } from "../runs/run.ts";
+import { entryOf, type Question, type Run, type RunSummary } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import { readRecord } from "./records.ts";
 
@@ -50,6 +50,10 @@ export function approvalIdsOf(holder: unknown): readonly unknown[] {
   const { approvals } = fieldsOf(holder);
   return Array.isArray(approvals) ? approvals : [];
 }
+
+/** Whether a question has this answer. A stored "yes" also stands for the payload that the question gives for it. */
+export const isAnswer = ({ answer, metadata }: Question, value: unknown): boolean =>
+  answer !== undefined && [answer.value, ...(answer.value === "yes" && metadata.yes !== undefined ? [metadata.yes] : [])].some((one) => JSON.stringify(one) === JSON.stringify(value));
 
 type Started = Pick<RunSummary, "id" | "attempt" | "startedAt" | "metadata">;
 

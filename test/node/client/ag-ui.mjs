@@ -1,5 +1,6 @@
 // AG-UI threads with several tabs and users, with the real `@ag-ui/client` and a real server.
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -68,7 +69,8 @@ class Room {
   send = (request, more) => {
     const onError = (error) => (this.errors.push(error), "It failed.");
     return streamAgUi(publisher, { ...request, onError, timeoutMillis: 600_000, ...this.options, ...more }, (run) => new Observable((events) => {
-      const made = { request, run, events, emit: (...all) => all.flat().forEach((event) => events.next(event)), isClosed: false };
+      const next = (event) => (events.next(event), ["RUN_FINISHED", "RUN_ERROR"].includes(event.type) && events.complete());
+      const made = { request, run, events, emit: (...all) => all.flat().forEach(next), isClosed: false };
       this.calls.push(made);
       return () => (made.isClosed = true);
     }));
@@ -352,6 +354,86 @@ describe("turns", { concurrency: 4 }, () => {
     assert.deepEqual(late.state, { big: big(60), steps: [60] });
     assert.equal(late.messages[2].content.big, big(60));
     assert.ok((await room.stored()).length < 200_000, "5.4 MB of snapshots take more than 200 kB");
+  });
+
+  test("screenshots reach an agent whose state holds its messages, in every later turn", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tab = await room.connected("alice");
+    const images = [];
+    const imagesIn = ({ messages, state }) => [
+      messages.flatMap(({ content: parts }) => parts[0].source?.value ?? []),
+      state.messages.flatMap(({ content: parts }) => parts[0].url?.replace("data:image/png;base64,", "") ?? []),
+    ];
+    // As LangGraph does, it keeps the messages in the model's format, and ends with both snapshots.
+    const turn = async (id, value) => {
+      const number = room.calls.length + 1;
+      tab.addMessage({ id, role: "user", content: value ? [{ type: "image", source: { type: "data", value, mimeType: "image/png" } }] : id });
+      const done = tab.runAgent();
+      const { emit, request } = await room.call(number);
+      const messages = [...request.input.messages, { id: `a-${id}`, role: "assistant", content: "seen" }];
+      const own = messages.map(({ content: parts }) => ({ content: parts[0].source ? [{ url: `data:image/png;base64,${parts[0].source.value}` }] : parts }));
+      emit({ type: "STATE_SNAPSHOT", snapshot: { messages: own.slice(0, -1) } }, text(`a-${id}`, "seen"));
+      emit({ type: "STATE_DELTA", delta: [{ op: "replace", path: "/messages", value: own }] }, { type: "MESSAGES_SNAPSHOT", messages }, finished);
+      await done;
+      assert.equal((await room.states())[0], "completed");
+      return request.input;
+    };
+    for (const id of ["one", "two", "three"]) {
+      images.push(randomBytes(850_000).toString("base64"));
+      await turn(id, images.at(-1));
+      assert.ok(isDeepStrictEqual(imagesIn(await turn(`after-${id}`)), [images, images]), "the agent gets every image");
+    }
+    assert.ok(isDeepStrictEqual(imagesIn(await room.connected("bob")), [images, images]), "a new tab has every image");
+
+    tab.addMessage({ id: "huge", role: "user", content: "x".repeat(1_000_000) });
+    await tab.runAgent().catch(() => {}); // the back end's refusal and the failed turn race
+    await eventually(() => !tab.isRunning && tab.messages.at(-1).id === "a-after-three");
+    assert.match(tab.events.at(-1).message, /runs\.text/);
+    assert.ok(isDeepStrictEqual(imagesIn(await turn("last")), [images, images]), "the thread goes on without the message that did not fit");
+  });
+
+  for (const controllers of [undefined, ["alice"]]) {
+    const askingFor = (responseSchema) => [...asking.slice(0, -1), { ...finished, outcome: { type: "interrupt", interrupts: [{ ...interrupt, responseSchema }] } }];
+    const waiting = async (room) => (await publisher.listRuns(room.id, { states: ["waiting"] })).runs[0]?.id;
+    const how = controllers ? "with controllers" : "without controllers";
+
+    test(`a plain yes becomes the payload that the interrupt asks for, ${how}`, MAY_HANG, async (t) => {
+      const room = Object.assign(await Room.create(t), { options: { controllers } });
+      const tab = await room.connected("alice");
+      const approval = { type: "object", properties: { approved: { type: "boolean" }, reason: { type: "string" } }, required: ["approved"] };
+      for (const [index, [schema, payload]] of [[approval, { approved: true }], [{ type: "boolean" }, true], [{ enum: ["yes", "later"] }, "yes"]].entries()) {
+        await room.turn(tab, `refund ${index}`, askingFor(schema));
+        await runsOf(tab.client, room.id).answer(await waiting(room), "i1", "yes");
+        const { emit, request } = await room.call(2 * index + 2);
+        assert.deepEqual(request.input.resume, resume(payload).resume);
+        emit(text(`a${index}`, "done"), finished);
+        await eventually(() => !tab.isRunning && tab.messages.at(-1).id === `a${index}`);
+      }
+      assert.deepEqual(new Set(await room.states()), new Set(["completed"]));
+    });
+
+    test(`a plain yes that the interrupt cannot take is refused, and the question is asked again, ${how}`, MAY_HANG, async (t) => {
+      const room = Object.assign(await Room.create(t), { options: { controllers } });
+      const tab = await room.connected("alice");
+      await room.turn(tab, "refund", askingFor({ type: "object", properties: { approved: { type: "boolean" }, amount: { type: "number" } }, required: ["approved", "amount"] }));
+      const first = await waiting(room);
+      await assert.rejects(tab.runAgent(resume("yes")), { kind: "bad_request", message: /responseSchema/ });
+      await assert.rejects(room.send({ input: { threadId: room.id, runId: "direct", messages: [], ...resume("yes") } }), { code: "turn_outdated" });
+      await runsOf(tab.client, room.id).answer(first, "i1", "yes");
+      await eventually(async () => ![first, undefined].includes(await waiting(room)));
+      const { pendingInterrupts } = await room.agree([tab], "refund|[call]");
+      assert.deepEqual([room.calls.length, pendingInterrupts.length], [1, 1]);
+      await runsOf(tab.client, room.id).answer(await waiting(room), "i1", { approved: true, amount: 5 });
+      assert.deepEqual((await room.call(2)).request.input.resume, resume({ approved: true, amount: 5 }).resume);
+    });
+  }
+
+  test("a subagent's error goes to the application, and not to members", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tab = await room.connected("alice");
+    await room.turn(tab, "go", { type: "SUBAGENT_STARTED", subagentRunId: "s", name: "search" }, { type: "SUBAGENT_ERROR", subagentRunId: "s", message: "SECRET" }, finished);
+    assert.deepEqual([tab.events.find(({ type }) => type === "SUBAGENT_ERROR").message, room.errors[0].message, await room.states()], ["It failed.", "SECRET", ["completed"]]);
+    assert.doesNotMatch(await room.stored(), /SECRET/);
   });
 
   test("prompts and raw events are never stored", MAY_HANG, async (t) => {

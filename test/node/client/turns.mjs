@@ -1,12 +1,13 @@
 // Chats with several tabs and users, with the AI SDK's own chat, `streamText` and a real server.
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { MAY_HANG } from "../until.mjs";
 import { sdkVersion } from "./peers.mjs";
 import { asked, denied, eventually, holdEnds, lineOf, plain, project, publisher, refunded, Room, service } from "./room.mjs";
 
-const { lastAssistantMessageIsCompleteWithToolCalls } = await project.load("ai");
+const { createUIMessageStream, lastAssistantMessageIsCompleteWithToolCalls } = await project.load("ai");
 const { httpFallback } = await project.load("@statuswire/client/http");
 const { createPublisher, isTurnRefusal, streamChat } = await project.load("@statuswire/client/server");
 
@@ -236,6 +237,31 @@ describe("a shared chat", { concurrency: 4 }, () => {
     await bob.chat.sendMessage({ text: "one" });
     await room.create([]);
     await eventually(() => bob.chat.error?.name === "AccessError");
+  });
+
+  test("screenshots reach the model in every later turn, and a message that is too large is offered again", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tab = await room.shared();
+    const send = (text, bytes) => tab.chat.sendMessage({ parts: [{ type: "text", text }, { type: "file", mediaType: "image/png", url: `data:image/png;base64,${randomBytes(bytes).toString("base64")}` }] });
+    for (const text of ["1", "2", "3", "4"]) await send(text, 850_000);
+    await send("huge", 4_000_000);
+    await eventually(() => tab.shared.current.unsent && tab.chat.messages.length === 8);
+    assert.match(tab.chat.error.message, /runs\.text/);
+    await tab.chat.sendMessage({ text: "5" });
+    assert.equal(room.prompts.at(-1).filter(({ content }) => content[1]?.type === "file").length, 4);
+    assert.deepEqual(await room.states(), ["completed", "completed", "completed", "completed", "failed", "completed"]);
+  });
+
+  test("hideErrors keeps the text of an error chunk from members", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const logged = [];
+    const produce = () => createUIMessageStream({ execute: () => assert.fail("SECRET"), onError: (error) => error.message });
+    const send = ({ chatId, runId, after, messages }) => streamChat(publisher, { chatId, runId, after, messages, hideErrors: true, onError: ({ message }) => void logged.push(message) }, produce);
+    const [alice, bob] = [await room.shared("alice", { send }), await room.shared("bob")];
+    await alice.chat.sendMessage({ text: "one" });
+    await bob.shows(["one"], "error");
+    assert.deepEqual([alice.chat.error.message, bob.chat.error.message, logged], ["An error occurred.", "An error occurred.", ["SECRET"]]);
+    assert.doesNotMatch(JSON.stringify(await publisher.getRun(room.id, (await bob.runs.list()).runs[0].id)), /SECRET/);
   });
 
   test("says so if the back end does not store the messages", MAY_HANG, async (t) => {

@@ -115,7 +115,7 @@ const chatSnippet = async (call) => (await snippetsOf("docs", "how-to", "build-a
 /** The how-to's back end, with the change that it prescribes for `chatTransport`. */
 async function transportRoute() {
   const shared = await chatSnippet("streamChat(");
-  const route = shared.replace("publisher, { chatId, runId, after, messages }", "publisher, { chatId, runId }");
+  const route = shared.replace(/publisher, \{ chatId, runId, after, [^}]*\}/, "publisher, { chatId, runId }");
   assert.notEqual(route, shared);
   return route;
 }
