@@ -51,6 +51,9 @@ func (h httpRuns) Do(user status.UserID, request []byte) (run status.Run, err er
 	}
 	body, err := json.Marshal(fields)
 	testkit.Must(h.t, err)
+	if op.Method == http.MethodGet {
+		body = nil
+	}
 	code, reply, _ := h.senders[user].runRetried(h.t.Context(), op.Method, path, string(body))
 	if code == http.StatusOK {
 		err = json.Unmarshal(reply, &run)

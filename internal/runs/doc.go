@@ -10,8 +10,9 @@
 //	          │                         │                                      │
 //	          └─────────────────────────┴── a retry, unless a user cancelled ──┘
 //
-// A retry can also replace an attempt that is still open. A cancel only sets cancel_requested:
-// the worker ends the run.
+// A retry can also replace an attempt that is still open. A cancel sets cancel_requested, and the
+// worker ends the run. If no worker holds it, because it is queued or between two attempts, the
+// server does. See ADR 0042.
 //
 // Package state has these rules, text the deltas and chunks, catalog the index, and journal the
 // streams. This package gives them a clock, locks and a leader, and orders the writes:

@@ -5,11 +5,14 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -42,7 +45,7 @@ func (d *Deps) notify(ctx context.Context, rec *state.Record) error {
 // notifyAs is notify with the time that goes into Event.ID.
 func (d *Deps) notifyAs(ctx context.Context, rec *state.Record, at time.Time) error {
 	e := rec.Pending
-	if d.OnEvent == nil || e.Kind == state.EventUpdated { // receivers of all events expect only EventKinds
+	if d.OnEvent == nil || !slices.Contains(EventKinds(), e.Kind) { // receivers of all events expect only those
 		return nil
 	}
 	metadata, err := strictjson.Encode(e)
@@ -69,12 +72,20 @@ func (d *Deps) notifyDeletion(ctx context.Context, records []state.Record) error
 
 // auditPending records the pending event, if a user caused it.
 func (d *Deps) auditPending(rec *state.Record) {
-	switch e := rec.Pending; e.Kind {
-	case state.EventCancel:
-		d.Audit(audit.Event{Kind: audit.KindRunCancelled, User: e.User, Actor: rec.PendingKey, Conversation: rec.Conversation, Reason: "requested cancellation of run " + rec.ID})
-	case state.EventAnswered:
-		d.Audit(audit.Event{Kind: audit.KindRunAnswered, User: e.User, Actor: rec.PendingKey, Conversation: rec.Conversation, Reason: "answered question " + e.Question + " of run " + rec.ID})
+	e := rec.Pending
+	record := audit.Event{User: e.User, Actor: rec.PendingKey, Conversation: rec.Conversation}
+	switch {
+	case e.IsCancel() && !e.Inherited:
+		record.Kind, record.Reason = audit.KindRunCancelled, "requested cancellation of run "+rec.ID
+	case e.Kind == state.EventAnswered:
+		record.Kind, record.Reason = audit.KindRunAnswered, "answered question "+e.Question+" of run "+rec.ID
+		if option, isText := strictjson.Text(e.Value); isText && len(rec.Questions[e.Question].Options) > 0 { // free text may be a secret
+			record.Reason += " with " + strconv.Quote(shorten.Beginning(option))
+		}
+	default:
+		return
 	}
+	d.Audit(record)
 }
 
 // message returns the status that reports an event.

@@ -33,6 +33,18 @@ func (s *Service) Elapse(d time.Duration) {
 	o.archive(time.Now().Add(d))
 }
 
+// ShortenQueueTimeout makes a queued run time out soon. Elapse does not affect that timeout.
+func (s *Service) ShortenQueueTimeout(c status.ConversationID, run string) {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if r := o.loaded[o.catalog.Lookup(c, run)]; r != nil {
+		rec := r.rec
+		rec.QueueTimeout = "100ms"
+		r.timer.SetTimeout(&rec)
+	}
+}
+
 // PostponeCheckpoints leaves the text of this term in the journal.
 func (s *Service) PostponeCheckpoints() {
 	o := s.owner.Load()

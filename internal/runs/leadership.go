@@ -15,7 +15,7 @@ const (
 	StatusSubject      = "runs.status"      // account STATUS: statuses for the owner
 	requestSubject     = "runs.request"     // account STATE
 	extendedSubject    = "runs.extended"    // account STATE: requests that release 0.3 cannot execute
-	conditionalSubject = "runs.conditional" // account STATE: requests with conditions that release 0.4 would ignore
+	conditionalSubject = "runs.conditional" // account STATE: requests that release 0.4 would refuse, or execute without their conditions
 	electedSubject     = "runs.elected"     // account STATE: there is a new owner
 	lostSubject        = "runs.lost"        // account STATE: a delta that another node has dropped
 	resetSubject       = "runs.reset"       // account STATE: the streams were replaced

@@ -123,7 +123,15 @@ func (x *modelTest) elapse() {
 				return false
 			})
 			x.get(m.id) // returns after the last write of the event
-			m.event("ended", status.RunTimedOut)
+			switch {
+			case !m.leftWaiting:
+				m.event("ended", status.RunTimedOut)
+			case m.lostAttempts:
+				m.event("ended", status.RunFailed)
+				m.restored = true // it has an error too
+			default:
+				m.event("ended", status.RunCancelled)
+			}
 		}
 	}
 }

@@ -26,6 +26,8 @@ type modelRun struct {
 	rev          uint64
 	restored     bool                     // a restore has ended it
 	fromBackup   bool                     // its attempt is from a backup, which may lack later ones
+	lostAttempts bool                     // it has restarted since
+	leftWaiting  bool                     // it was waiting when it was cancelled
 	questions    map[string]status.UserID // who answered; empty while open
 	closed       map[string]bool          // questions that an earlier attempt left open at its end
 	attempt      int                      // 0 until it has started
@@ -131,17 +133,7 @@ func (x *modelTest) step() {
 	case n < 58:
 		x.appendTo(m)
 	case n < 62:
-		switch m.cancelled {
-		case user:
-			want = nil
-		case "":
-			want = x.permitted(user, want)
-		}
-		x.request(user, want, `{"op":"cancel","run":%q}`, m.id)
-		if want == nil && m.cancelled == "" {
-			m.cancelled = user
-			m.event("cancel_requested", status.RunRunning)
-		}
+		x.cancel(m, user)
 	case n < 70:
 		if asked {
 			want = nil
@@ -200,6 +192,29 @@ func (x *modelTest) step() {
 	}
 }
 
+func (x *modelTest) cancel(m *modelRun, user status.UserID) {
+	want := m.openRunError()
+	switch betweenAttempts := m.state == status.RunFailed || m.state == status.RunTimedOut; {
+	case m.cancelled == user:
+		want = nil
+	case m.cancelled == "" && (want == nil || betweenAttempts):
+		want = x.permitted(user, nil)
+	}
+	x.request(user, want, `{"op":"cancel","run":%q}`, m.id)
+	if want != nil || m.cancelled != "" {
+		return
+	}
+	switch m.cancelled = user; {
+	case !m.state.Ended():
+		m.leftWaiting = m.state == status.RunWaiting
+		m.event("cancel_requested", status.RunRunning)
+	case m.fromBackup || m.lostAttempts:
+		m.event("cancel_requested", m.state)
+	default:
+		m.event("ended", status.RunCancelled)
+	}
+}
+
 // start starts the run, repeats its start, or restarts it.
 func (x *modelTest) start(m *modelRun, attempt int) {
 	resume := x.random.IntN(2) == 0
@@ -235,6 +250,7 @@ func (x *modelTest) start(m *modelRun, attempt int) {
 	} else if m.rev++; !resume {
 		m.parts, m.retained, m.questions, m.closed = map[string]string{}, map[string]string{}, map[string]status.UserID{}, map[string]bool{}
 	}
+	m.lostAttempts = m.lostAttempts || m.fromBackup
 	m.attempt, m.restored, m.fromBackup, m.ids = attempt, false, false, map[string]modelDelta{}
 	m.event(kind, status.RunRunning)
 }

@@ -31,7 +31,7 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if v := rd.summary(r, c); query.Wants(v.State) {
+		if v := rd.summary(r, c); query.Wants(v.State, v.Queued) {
 			if c.Role == RoleOperator && v.State == status.RunWaiting {
 				v.Questions = catalog.OldestOpenQuestion(rd.view(r, c).Questions)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -56,8 +57,8 @@ func (rd *reader) summaries(ctx context.Context, c call) (all []catalog.Summary,
 		}
 		all, size = append(all, s), size+len(s.Question)+len(s.Preview)
 		for _, r := range s.Open {
-			size += len(r.ID) + len(r.Title)
-			for _, u := range r.Controllers {
+			size += len(r.ID) + len(r.Title) + len(r.WaitingStep)
+			for _, u := range slices.Concat(r.Controllers, r.Approvers) {
 				size += len(u) + len(`"",`)
 			}
 		}

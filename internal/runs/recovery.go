@@ -101,7 +101,7 @@ func (rc *recovery) readJournal() (map[*run][]journal.Entry, uint64, error) {
 }
 
 // Recovery reads the text of running runs in bulk, because their workers are about to write. The
-// text of a waiting or ended run is read on first use, if the record accounts for all of it.
+// text of a waiting, queued or ended run is read on first use, if the record accounts for all of it.
 
 // recoverTexts loads the text of the runs, or marks it as unloaded. current is the last sequence
 // of RUNS, or 0 on a standalone node.
@@ -123,7 +123,7 @@ func (rc *recovery) recoverTexts(runs []*run, journaled map[*run][]journal.Entry
 	for i, r := range runs {
 		switch s := texts[i]; {
 		case s.Last == 0:
-		case s.Last < r.stateSeq && r.rec.ChunkBytes > 0 && r.State == status.RunWaiting && journaled[r] == nil:
+		case s.Last < r.stateSeq && r.rec.ChunkBytes > 0 && (r.State == status.RunWaiting || r.rec.Queued) && journaled[r] == nil:
 			r.deferText(s.Last)
 			s.After = s.Last
 			continue

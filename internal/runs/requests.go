@@ -105,7 +105,7 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 	wait, _ := state.ParseWait(c.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
-	if op := c.Request.Op; op == runop.Start || op == runop.End {
+	if op := c.Request.Op; op == runop.Start || op == runop.Release || op == runop.End {
 		if statusErr := s.flushDeltas(ctx, journal.Key{Conversation: c.Conversation, Run: c.Request.Run}); statusErr != nil {
 			return nil, statusErr
 		}

@@ -95,8 +95,11 @@ func (r *run) append(d *text.Delta, seq uint64) {
 func (r *run) stillMissing() text.Missing { return r.missing.Remaining(&r.text) }
 
 // viewFor returns the run as the caller may see it. The caller must hold mu.
-func (r *run) viewFor(c call) status.Run {
-	v := r.rec.View(c.Role, c.User)
+func (r *run) viewFor(c call) status.Run { return r.view(r.rec, c) }
+
+// view is viewFor with a given record of the run.
+func (r *run) view(rec state.Record, c call) status.Run {
+	v := rec.View(c.Role, c.User, r.Family())
 	if c.Role == RoleOperator {
 		v.LastHeartbeat = r.lastHeartbeat.UTC()
 	}

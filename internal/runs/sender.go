@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -62,7 +63,9 @@ func (c call) request() state.Request {
 // unknown fields, so it must not get a call that depends on them.
 func (c call) subject() string {
 	r := c.Request
-	if r.IfExists || !r.AskedAt.IsZero() {
+	usesQueue := r.Queued || r.QueueTimeout != "" || r.Op == runop.Release || strings.Contains(string(r.State), "queued")
+	if r.IfExists || !r.AskedAt.IsZero() || usesQueue || r.Parent != "" || r.Steps != nil || r.Approvers != nil || r.NeedsWorker ||
+		r.Op == runop.Update || r.Op == runop.Withdraw {
 		return conditionalSubject
 	}
 	if r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != "" || r.Exclusive != "" || r.Replace ||

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/runs/catalog"
@@ -62,23 +63,40 @@ func (s *sweeper) readDeliveries() {
 	}
 }
 
-// sweep deletes an ended run. Shortly after its end, an eviction deletes only its text.
+// sweep deletes an ended run. An eviction deletes only its text while the record is needed.
 func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 	s.deleteMu.Lock()
 	defer s.deleteMu.Unlock()
 	s.mu.Lock()
-	before, due := *e, s.catalog.StillDue(e, evicting, time.Now())
+	evicted, keepsRecord, due := e.Evicted, e.KeepsRecord(), s.catalog.StillDue(e, evicting, time.Now())
 	s.mu.Unlock()
 	if !s.active() || !due {
 		return s.ctx.Err()
 	}
-	if evicting && !before.Evicted {
+	if evicting && !evicted {
 		s.counts.evicted.Add(1)
 	}
-	if evicting && before.InRetryWindow() {
+	if evicting && keepsRecord {
 		return s.evictText(e)
 	}
-	return s.delete([]*catalog.Entry{e}, func() error { return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID}) })
+	return s.deleteWithSteps(e)
+}
+
+// deleteWithSteps deletes the steps of a run first, so that a crash leaves none without its parent.
+// The caller must hold deleteMu.
+func (s *sweeper) deleteWithSteps(e *catalog.Entry) error {
+	purge := func(e *catalog.Entry) error {
+		return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID})
+	}
+	s.mu.Lock()
+	steps := slices.Clone(e.Steps())
+	s.mu.Unlock()
+	return s.delete(append(steps, e), func() error {
+		if err := journal.InParallel(steps, purge); err != nil {
+			return err
+		}
+		return purge(e)
+	})
 }
 
 // evictText deletes a run's text. It marks the record first, so that the run never looks

@@ -103,17 +103,17 @@ func (t *table) load(ctx context.Context, e *catalog.Entry) (*run, error) {
 }
 
 // hold is like load, but keeps the run in memory until release is called, so that all requests
-// share the copy that a restart changes. The caller must hold deleteMu for reading.
+// share the copy that a restart or a cancel changes. The caller must hold deleteMu for reading.
 func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release func(), err error) {
 	t.mu.Lock()
-	e.Holders++
+	t.catalog.Hold(e, 1)
 	t.mu.Unlock()
 	r, err = t.load(ctx, e)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case err != nil:
-		e.Holders--
+		t.catalog.Hold(e, -1)
 		return nil, nil, err
 	case t.loaded[e] != nil:
 		r = t.loaded[e]
@@ -123,7 +123,7 @@ func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release fun
 	return r, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		e.Holders--
+		t.catalog.Hold(e, -1)
 	}, nil
 }
 

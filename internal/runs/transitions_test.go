@@ -35,6 +35,7 @@ func (s tableServer) Events(run string) (kinds []string) {
 
 func (s *server) timeOut(run string) status.Run {
 	testkit.Eventually(s.t, run+" times out", func() bool {
+		s.ShortenQueueTimeout(s.c, run)
 		s.Elapse(time.Hour)
 		return s.get(run).State.Ended()
 	})

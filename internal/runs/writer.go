@@ -17,16 +17,48 @@ type writer struct {
 	pipeline *pipeline
 }
 
-func (w *writer) decide(rec state.Record, c call, now time.Time) (state.Outcome, error) {
-	return state.Decide(rec, c.request(), state.Facts{Now: now, MaxQuestions: w.opts.Questions, PowerCut: w.stream.WritesLostAt})
+// facts returns what the rules need besides a record. The caller must hold mu.
+func (w *writer) facts(f state.Family, now time.Time) state.Facts {
+	return state.Facts{Now: now, MaxQuestions: w.opts.Questions, PowerCut: w.stream.WritesLostAt, Family: f}
+}
+
+// factsOf is facts for a run of the catalog, and a caller that does not hold mu.
+func (w *writer) factsOf(r *run) state.Facts {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.facts(r.Family(), time.Now())
 }
 
 // heartbeat replies without waiting for the run's writes. table.find has recorded it.
 func (w *writer) heartbeat(r *run, c call) (status.Run, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out, err := w.decide(r.rec, c, time.Now())
-	return out.Reply, err
+	_, err := state.Decide(r.rec, c.request(), w.facts(r.Family(), time.Now()))
+	return r.viewFor(c), err
+}
+
+// cancel is the only request besides a start that can change an ended run.
+func (w *writer) cancel(ctx context.Context, c call) (status.Run, error) {
+	r, err := w.find(ctx, c)
+	if err != nil {
+		return status.Run{}, err
+	}
+	r.writeMu.Lock()
+	if !r.rec.State.Ended() { // it must not wait for deletions
+		defer r.writeMu.Unlock()
+		return w.write(ctx, r, c)
+	}
+	r.writeMu.Unlock()
+	w.deleteMu.RLock()
+	defer w.deleteMu.RUnlock()
+	r, release, err := w.hold(ctx, r.Entry)
+	if err != nil {
+		return status.Run{}, err
+	}
+	defer release()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	return w.write(ctx, r, c)
 }
 
 // write executes a request for a run that has started. The caller must hold r.writeMu.
@@ -34,19 +66,49 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	if err := w.failIfInterrupted(r); err != nil {
 		return status.Run{}, err
 	}
+	rec, err := w.followUp(r, r.rec)
+	if err != nil {
+		return status.Run{}, err
+	}
 	if w.ctx.Err() != nil { // the record in memory may be outdated
 		return status.Run{}, errUnavailable
 	}
-	out, err := w.decide(r.rec, c, time.Now())
+	out, err := state.Decide(rec, c.request(), w.factsOf(r))
 	if out.Changed {
 		if err = w.prepare(r, &out.Record, c.Request); err == nil {
 			err = w.commit(r, out.Record, w.permitFor(ctx, c))
 		}
 	}
-	if c.Role == RoleOperator {
-		out.Reply.LastHeartbeat = w.view(r, c).LastHeartbeat
+	if err != nil {
+		return status.Run{}, err
 	}
-	return out.Reply, err
+	return w.reply(r, out.Record, c)
+}
+
+// reply applies what follows from a request's record, and returns the result as the caller may see
+// it. The caller must hold r.writeMu.
+func (w *writer) reply(r *run, rec state.Record, c call) (status.Run, error) {
+	rec, err := w.followUp(r, rec)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return r.view(rec, c), err
+}
+
+// followUp commits each state.Record.FollowUp of the run's stored record, and returns the last
+// record. It reads the run's family again each time: a step that starts meanwhile either sees the
+// parent's cancel, or is counted before the parent ends. The caller must hold r.writeMu.
+func (w *writer) followUp(r *run, rec state.Record) (state.Record, error) {
+	for {
+		facts := w.factsOf(r)
+		e := rec.FollowUp(facts)
+		if e == nil {
+			return rec, nil
+		}
+		rec = rec.After(*e, facts.Now)
+		if err := w.commit(r, rec, nil); err != nil {
+			return rec, err
+		}
+	}
 }
 
 // prepare checks a change against the run's text and the other runs.

@@ -85,7 +85,7 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 // setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
 func (w *writer) setRecord(r *run, rec state.Record) {
 	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
-	newTimeout := rec.Timeout != r.rec.Timeout
+	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})
 	r.timer.SetTimeout(&r.rec)
@@ -93,7 +93,12 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
 		w.clock.Restart(&r.timer, time.Now())
 	}
-	w.clock.Watch(&r.rec, r.timer)
+	w.clock.Watch(&r.rec, r.timer, r.Family())
+	if w.checkRun(r.Parent()); r.AsParent().Cancelled != wasCancelled {
+		for _, step := range r.Steps() {
+			w.checkRun(step)
+		}
+	}
 	switch {
 	case restarted:
 		w.pipeline.replyToDeferred(r)

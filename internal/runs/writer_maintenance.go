@@ -3,25 +3,43 @@ package runs
 import (
 	"time"
 
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
 
-// This file has the changes that no request asks for: timeouts, and the failure of a run that
-// lacks some of its text.
+// This file has the changes that no request asks for: timeouts, what follows from a change of a
+// parent or a step, and the failure of a run that lacks some of its text.
 
-// checkTimeouts schedules maintenance for the runs that have timed out. The caller must hold mu.
+// checkTimeouts checks all open runs, if a timeout may be due. The caller must hold mu.
 func (w *writer) checkTimeouts() {
 	if !w.clock.BeginScan() {
 		return
 	}
 	for r := range w.open {
-		if w.clock.Due(&r.rec, r.timer) != nil {
+		if w.due(r) != nil {
 			w.scheduleMaintenance(r)
 		}
 	}
+}
+
+// checkRun schedules maintenance if a run needs an event. e may be nil. After recovery, the first
+// checkTimeouts does that. The caller must hold mu.
+func (w *writer) checkRun(e *catalog.Entry) {
+	if r := w.loaded[e]; r != nil && !w.recovering() && w.due(r) != nil {
+		w.scheduleMaintenance(r)
+	}
+}
+
+// due returns the event that the run needs without a request, or nil. The caller must hold mu.
+func (w *writer) due(r *run) *state.Event {
+	facts := w.facts(r.Family(), w.clock.TickedAt)
+	if e := r.rec.FollowUp(facts); e != nil {
+		return e
+	}
+	return w.clock.Due(&r.rec, r.timer, facts.Family)
 }
 
 // scheduleMaintenance saves the run's text and applies its interruption and timeouts in the
@@ -46,7 +64,7 @@ func (w *writer) scheduleMaintenance(r *run) {
 		}
 		for err == nil { // a failure has ended the term
 			w.mu.Lock()
-			e := w.clock.Due(&r.rec, r.timer)
+			e := w.due(r)
 			w.mu.Unlock()
 			if e == nil {
 				return

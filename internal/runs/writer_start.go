@@ -26,23 +26,27 @@ func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 	defer r.writeMu.Unlock()
 	err = w.commit(r, out.Record, w.permitFor(ctx, c))
 	w.mu.Lock()
-	defer w.mu.Unlock()
 	if r.rec.Rev == 0 {
 		w.remove(r.Entry)
-	} else {
+	} else if !r.rec.Queued {
 		w.recordHeartbeat(r, time.Now())
 	}
-	return out.Reply, err
+	w.mu.Unlock()
+	if err != nil {
+		return status.Run{}, err
+	}
+	return w.reply(r, out.Record, c)
 }
 
 // add reserves the id of a new run. It returns the run with writeMu locked, so that other starts
 // wait for this one. The caller must hold mu.
 func (w *writer) add(c call) (*run, state.Outcome, error) {
-	out, err := w.decide(state.Record{}, c, w.catalog.StartTime(time.Now()))
+	family := state.Family{Parent: w.catalog.Lookup(c.Conversation, c.Request.Parent).AsParent()}
+	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, w.catalog.StartTime(time.Now())))
 	if err != nil {
 		return nil, out, err
 	}
-	refusal := cmp.Or(w.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.catalog.CheckOpenRuns(c.Conversation))
+	refusal := cmp.Or(w.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.catalog.CheckOpenRuns(&out.Record))
 	if refusal == nil {
 		refusal = w.admit(c.Conversation, catalog.RunOverhead)
 	}
@@ -74,7 +78,7 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r.ReservedLabel = ""
-	if err == nil && (c.Request.Attempt == 0 || !r.rec.CancelRequested) { // a retry that skips the work is no heartbeat
+	if err == nil && !c.Request.Queued && (c.Request.Attempt == 0 || !r.rec.CancelRequested) { // a retry that skips the work is no heartbeat
 		w.recordHeartbeat(r, time.Now())
 	}
 	return reply, err
@@ -85,7 +89,7 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
 	refusal := w.catalog.CheckExclusive(r.Conversation, label, req)
 	if refusal == nil && r.State.Ended() {
-		refusal = cmp.Or(w.catalog.CheckOpenRuns(r.Conversation), w.admit(r.Conversation, 0))
+		refusal = cmp.Or(w.catalog.CheckOpenRuns(&r.rec), w.admit(r.Conversation, 0))
 	}
 	if refusal == nil {
 		r.ReservedLabel = label

@@ -3,6 +3,7 @@ package latest
 import (
 	"cmp"
 	"hash/maphash"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -35,10 +36,21 @@ func (d *details) notePlain(u *update) {
 }
 
 type openRun struct {
-	ID         string          `json:"id"`
-	State      status.RunState `json:"state"`
-	Title      string          `json:"title"`
-	CanControl bool            `json:"can_control"`
+	ID          string          `json:"id"`
+	State       status.RunState `json:"state"`
+	Title       string          `json:"title"`
+	CanControl  bool            `json:"can_control"`
+	Queued      bool            `json:"queued,omitempty"`
+	WaitingStep string          `json:"waiting_step,omitempty"`
+	CanAnswer   *bool           `json:"can_answer,omitempty"` // only if CanControl does not decide that
+}
+
+func openRunFor(r catalog.OpenRun, user status.UserID) openRun {
+	v := openRun{ID: r.ID, State: r.State, Title: r.Title, CanControl: r.ControlledBy(user), Queued: r.Queued, WaitingStep: r.WaitingStep}
+	if r.Approvers != nil {
+		v.CanAnswer = new(slices.Contains(r.Approvers, user))
+	}
+	return v
 }
 
 // takeDetailsLocked returns the entry's details as JSON fields, each after a comma, and whether
@@ -63,7 +75,7 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 		}
 		v.Preview = cmp.Or(s.Question, v.Preview)
 		for _, r := range s.Open {
-			v.Runs = append(v.Runs, openRun{r.ID, r.State, r.Title, r.ControlledBy(f.req.User)})
+			v.Runs = append(v.Runs, openRunFor(r, f.req.User))
 		}
 	}
 	if object, _ := strictjson.Encode(v); len(object) > len("{}") { // strings always encode

@@ -33,4 +33,6 @@ type Data struct {
 	State        status.RunState       `json:"state"` // after the event
 	Question     string                `json:"question,omitempty"`
 	User         status.UserID         `json:"user,omitempty"`
+	Parent       string                `json:"parent,omitempty"`
+	Queued       bool                  `json:"queued,omitempty"`
 }

@@ -12,8 +12,11 @@ import (
 const (
 	Start     = "start"
 	Heartbeat = "heartbeat"
+	Update    = "update"
+	Release   = "release"
 	End       = "end"
 	Ask       = "ask"
+	Withdraw  = "withdraw"
 	Cancel    = "cancel"
 	Answer    = "answer"
 	Get       = "get"
@@ -34,7 +37,7 @@ type Operation struct {
 	// Method and Path are its HTTP route. Each {wildcard} of the path is one of Fields.
 	Method, Path string
 	// Fields are those that the request may have besides "op". Over HTTP, the fields that are
-	// not in the path are query parameters of a GET, and otherwise in the body.
+	// not in the path are query parameters of a GET, and otherwise in the body. A DELETE takes both.
 	Fields []string
 }
 
@@ -56,12 +59,15 @@ const (
 
 // All lists every operation. Do not modify it.
 var All = []Operation{
-	{List, "", Reads, http.MethodGet, runsPath, []string{"state", "exclusive", "limit", "cursor"}},
+	{List, "", Reads, http.MethodGet, runsPath, []string{"state", "exclusive", "parent", "steps", "limit", "cursor"}},
 	{Get, "", Reads, http.MethodGet, runPath, []string{"run", "parts", "wait", "rev", "cursor"}},
-	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "if_exists", "replace"}},
+	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "if_exists", "replace", "queued", "queue_timeout", "parent"}},
 	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run", "attempt"}},
+	{Update, "service", Writes, http.MethodPatch, runPath, []string{"run", "cancelable", "attempt"}},
+	{Release, "service", Writes, http.MethodPost, runPath + "/release", []string{"run", "attempt", "worker"}},
 	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt"}},
-	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt"}},
+	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt", "approvers", "needs_worker"}},
+	{Withdraw, "service", Writes, http.MethodDelete, questionPath, []string{"run", "question", "attempt"}},
 	{Cancel, "user", Writes, http.MethodPost, runPath + "/cancel", []string{"run", "user"}},
 	{Answer, "user", Writes, http.MethodPost, questionPath + "/answer", []string{"run", "question", "value", "attempt", "asked_at", "user"}},
 }
@@ -91,7 +97,7 @@ func (op Operation) Allows(role string) bool { return op.Role == "" || op.Role =
 
 // QueryParameters returns the fields that an HTTP request passes in its query.
 func (op Operation) QueryParameters() []string {
-	if op.Method != http.MethodGet {
+	if op.Method != http.MethodGet && op.Method != http.MethodDelete {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(op.Fields), func(name string) bool { return strings.Contains(op.Path, "{"+name+"}") })

@@ -23,9 +23,10 @@ type Options struct {
 
 type conversation struct {
 	runs      map[string]*Entry
-	order     []*Entry // by start time
-	open      int
-	lastEnded *Entry              // it may have been deleted or restarted since
+	order     []*Entry            // by start time
+	open      int                 // without steps
+	jobs      map[*Entry]struct{} // the runs other than steps that are open or have an open step
+	lastEnded *Entry              // not a step; it may have been deleted or restarted since
 	approvals map[*Entry]struct{} // the runs that name a turn
 	usage
 }
@@ -37,7 +38,7 @@ type Catalog struct {
 
 	opts          Options
 	conversations map[status.ConversationID]*conversation
-	ended         []*Entry // by end time
+	ended         []*Entry // by end time, without steps
 	recent        []*Entry // ended runs that are not archived yet
 	inRetryWindow []*Entry // runs that ended within retryWindow
 	lastStart     int64
@@ -66,22 +67,32 @@ func (x *Catalog) Lookup(c status.ConversationID, id string) *Entry {
 func (x *Catalog) Add(e *Entry) {
 	in := x.conversations[e.Conversation]
 	if in == nil {
-		in = &conversation{runs: map[string]*Entry{}}
+		in = &conversation{runs: map[string]*Entry{}, jobs: map[*Entry]struct{}{}}
 		x.conversations[e.Conversation] = in
 	}
 	in.runs[e.ID], in.order = e, append(in.order, e)
 	x.lastStart = e.Started
+	e.attach(in.runs[e.parentID])
+	in.count(e, 1)
 	in.trackApproval(e)
 	x.usage.add(e.usage(), 1)
 	in.add(e.usage(), 1)
 	if e.State.Ended() {
-		if in.lastEnded == nil || e.ended > in.lastEnded.ended {
-			in.lastEnded = e
-		}
-		x.ended, x.inRetryWindow = append(x.ended, e), append(x.inRetryWindow, e)
+		x.noteEnd(in, e)
+	}
+}
+
+// noteEnd puts an ended run on its way to expiry. A step expires with its parent.
+func (x *Catalog) noteEnd(in *conversation, e *Entry) {
+	x.inRetryWindow = append(x.inRetryWindow, e)
+	if e.parent != nil {
+		e.parent.steps.lastEnd = max(e.parent.steps.lastEnd, e.ended)
 		return
 	}
-	in.open++
+	if last := in.lastEnded; last == nil || last.Deleted || e.ended > last.ended {
+		in.lastEnded = e
+	}
+	x.ended = append(x.ended, e)
 }
 
 // FinishLoading follows the Add of all stored runs. It reports whether they exceed the storage
@@ -104,10 +115,9 @@ func (x *Catalog) StartTime(now time.Time) time.Time {
 // Update follows each change of a run's record.
 func (x *Catalog) Update(e *Entry, rec *state.Record) {
 	wasEnded, in := e.State.Ended(), x.conversations[e.Conversation]
-	x.update(e, func() {
-		e.describe(rec)
-		e.pastRetryWindow = e.pastRetryWindow && e.State.Ended()
-	})
+	in.count(e, -1)
+	x.update(e, func() { e.describe(rec) })
+	in.count(e, 1)
 	in.trackApproval(e)
 	switch {
 	case wasEnded == e.State.Ended():
@@ -115,11 +125,31 @@ func (x *Catalog) Update(e *Entry, rec *state.Record) {
 		for _, list := range []*[]*Entry{&x.ended, &x.inRetryWindow, &x.recent} {
 			*list = slices.DeleteFunc(*list, func(other *Entry) bool { return other == e })
 		}
-		in.open++
+		x.setPastRetryWindow(e, false)
 	default:
-		in.open, in.lastEnded = in.open-1, e
-		x.ended, x.inRetryWindow, x.recent = append(x.ended, e), append(x.inRetryWindow, e), append(x.recent, e)
+		x.noteEnd(in, e)
+		x.Unarchive(e)
 	}
+}
+
+func (x *Catalog) setPastRetryWindow(e *Entry, past bool) {
+	x.update(e, func() { e.pastRetryWindow = past })
+	for _, step := range e.Steps() {
+		x.update(step, func() { step.keptForParent = !past })
+	}
+}
+
+// Hold adds n to the requests in progress that may change an ended run. While there are any, it is
+// not archived, and counts as an open step of its parent.
+func (x *Catalog) Hold(e *Entry, n int) {
+	if e.Deleted {
+		e.holders += n
+		return
+	}
+	in := x.conversations[e.Conversation]
+	in.count(e, -1)
+	e.holders += n
+	in.count(e, 1)
 }
 
 // Unarchive records that an ended run is in memory, so that Archive reports it.
@@ -127,24 +157,23 @@ func (x *Catalog) Unarchive(e *Entry) { x.recent = append(x.recent, e) }
 
 // Archive calls drop for the ended runs that need not stay in memory any longer.
 func (x *Catalog) Archive(now time.Time, drop func(*Entry)) {
-	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && x.recent[0].Holders == 0 {
+	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && x.recent[0].holders == 0 {
 		drop(x.recent[0])
 		x.recent[0], x.recent = nil, x.recent[1:]
 	}
 	for len(x.inRetryWindow) > 0 && x.inRetryWindow[0].age(now) > retryWindow {
-		x.update(x.inRetryWindow[0], func() { x.inRetryWindow[0].pastRetryWindow = true })
+		x.setPastRetryWindow(x.inRetryWindow[0], true)
 		x.inRetryWindow[0], x.inRetryWindow = nil, x.inRetryWindow[1:]
 	}
 }
 
-// Remove drops a run from the catalog.
+// Remove drops a run from the catalog. Its steps must go too.
 func (x *Catalog) Remove(e *Entry) {
 	x.update(e, func() { e.Deleted = true })
 	in := x.conversations[e.Conversation]
 	in.trackApproval(e)
-	if !e.State.Ended() {
-		in.open--
-	}
+	in.count(e, -1)
+	e.detach()
 	if i := slices.Index(in.order, e); i == 0 { // the usual case
 		in.order[0], in.order = nil, in.order[1:]
 	} else {

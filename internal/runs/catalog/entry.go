@@ -30,8 +30,8 @@ type Entry struct {
 	// The caller sets these.
 	Preview       *text.Preview // once it has ended; nil until it is loaded
 	ReservedLabel string        // the label that a start in progress will give it
-	Holders       int           // starts in progress, during which it is not archived
 
+	holders         int           // see Hold
 	ended           int64         // Unix nanoseconds
 	size            int64         // bytes in RUNS, plus RunOverhead
 	textSize        int64         // the part of size that is text, including what is not saved yet
@@ -40,12 +40,19 @@ type Entry struct {
 	exclusive       string
 	turn            string // see turnOf
 	hasDecision     bool   // a question was answered, or has expired
+	queued          bool
+
+	parentID      string
+	parent        *Entry // nil if it is no step, or its parent is missing
+	keptForParent bool   // its parent is open, or ended within retryWindow
+	steps         *steps // nil if it has none
+	asParent      state.Parent
 }
 
 // NewEntry returns the entry for a record of the given encoded size.
 func NewEntry(rec *state.Record, recordBytes int) *Entry {
 	e := &Entry{
-		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(),
+		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(), parentID: rec.Parent,
 		size: int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
 	}
 	e.describe(rec)
@@ -55,11 +62,12 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 // describe copies the fields that can change during a run.
 func (e *Entry) describe(rec *state.Record) {
 	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
-	e.turn, e.hasDecision = turnOf(rec), hasDecision(rec)
+	e.turn, e.hasDecision, e.queued, e.asParent = turnOf(rec), hasDecision(rec), rec.Queued, rec.AsParent()
 }
 
 // age returns the time since the run ended.
 func (e *Entry) age(now time.Time) time.Duration { return now.Sub(time.Unix(0, e.ended)) }
 
-// InRetryWindow reports whether an eviction must leave the record of this ended run.
-func (e *Entry) InRetryWindow() bool { return !e.pastRetryWindow }
+// KeepsRecord reports whether an eviction must leave the record of this ended run: a retry may
+// still come, or the record goes only with the rest of its job.
+func (e *Entry) KeepsRecord() bool { return !e.pastRetryWindow || e.parent != nil || e.HasOpenSteps() }

@@ -47,10 +47,13 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 	}
 	heap.Init(&h)
 	var chosen, recent, referenced []*Entry
+	deleted := map[*Entry]bool{} // the chosen parents that take their steps with them
 	choose := func(e *Entry) (freed int64) {
-		u := e.usage()
-		chosen, excess = append(chosen, e), excess-u.bytes+u.pinned
-		return u.bytes - u.pinned
+		if freed = e.evictable(); e.steps != nil && !e.KeepsRecord() {
+			deleted[e] = true
+		}
+		chosen, excess = append(chosen, e), excess-freed
+		return freed
 	}
 	for len(h) > 0 && excess > 0 {
 		if len(h[0].runs) == 0 {
@@ -60,8 +63,8 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 		e := h[0].runs[0]
 		h[0].runs = h[0].runs[1:]
 		overShare := h[0].bytes > x.share(x.percent(evictAbovePercent))
-		switch u := e.usage(); {
-		case u.bytes == u.pinned:
+		switch {
+		case deleted[e.parent], e.evictable() == 0:
 		case !overShare && x.isReferenced(e, now):
 			referenced = append(referenced, e)
 		case e.pastRetryWindow || overShare:
@@ -76,4 +79,16 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 	}
 	x.ended = slices.DeleteFunc(x.ended, func(e *Entry) bool { return e.Deleted }) // deleted by earlier evictions
 	return chosen
+}
+
+// evictable returns the storage that an eviction of the run frees.
+func (e *Entry) evictable() int64 {
+	u := e.usage()
+	if e.KeepsRecord() {
+		return min(u.bytes-u.pinned, e.textSize)
+	}
+	for _, step := range e.Steps() {
+		u.bytes += step.size
+	}
+	return u.bytes
 }

@@ -21,8 +21,15 @@ func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 	return due, true
 }
 
-// StillDue returns false for a result of TakeDue that was deleted or restarted since.
+// StillDue returns false for a result of TakeDue that was deleted or restarted since. A run
+// that has got a new step since goes back on the list for expiry.
 func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
+	if !evicting && e.State.Ended() && x.isKeptBySteps(e, now) {
+		if !slices.Contains(x.ended, e) {
+			x.ended = append(x.ended, e)
+		}
+		return false
+	}
 	return !e.Deleted && e.State.Ended() && (evicting || e.age(now) > x.keep(e) || !slices.Contains(x.ended, e))
 }
 
@@ -30,6 +37,11 @@ func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
 // for runs that have already ended.
 func (x *Catalog) keep(e *Entry) time.Duration {
 	return max(cmp.Or(e.keepFor, x.StatusMaxAge), cmp.Or(x.opts.MaxAge, x.StatusMaxAge))
+}
+
+// isKeptBySteps reports whether a step of the run is open, or has not been kept long enough.
+func (x *Catalog) isKeptBySteps(e *Entry, now time.Time) bool {
+	return e.steps != nil && (e.HasOpenSteps() || now.Sub(time.Unix(0, e.steps.lastEnd)) <= x.keep(e))
 }
 
 // takeExpired removes and returns the runs that have been kept long enough.
@@ -40,7 +52,7 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	var kept []*Entry
 	n := 0
 	for ; n < len(x.ended) && x.ended[n].age(now) > cmp.Or(x.opts.MaxAge, x.StatusMaxAge); n++ {
-		if e := x.ended[n]; e.age(now) > x.keep(e) && !x.isReferenced(e, now) {
+		if e := x.ended[n]; e.age(now) > x.keep(e) && !x.isKeptBySteps(e, now) && !x.isReferenced(e, now) {
 			due = append(due, e)
 		} else {
 			kept = append(kept, e)

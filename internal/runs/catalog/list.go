@@ -15,12 +15,16 @@ import (
 const (
 	defaultListLimit       = 50
 	maxListedQuestionBytes = 200
+	// stateQueued selects the running runs that no worker holds. It is not a state of a run.
+	stateQueued status.RunState = "queued"
 )
 
 // Query selects a page of runs.
 type Query struct {
 	states    []status.RunState
 	exclusive string
+	parent    string
+	omitSteps bool
 	before    int64
 	limit     int
 }
@@ -28,10 +32,13 @@ type Query struct {
 // ParseQuery reads a list request.
 func ParseQuery(req status.RunRequest) (q Query, err error) {
 	q = Query{exclusive: req.Exclusive, before: math.MaxInt64, limit: cmp.Or(req.Limit, defaultListLimit)}
+	if q.parent, q.omitSteps = req.Parent, req.Steps != nil && !*req.Steps; q.parent != "" && q.omitSteps {
+		return q, status.ErrBadRequest.Withf("parent selects steps, and steps=false omits them: use only one")
+	}
 	for name := range strings.FieldsFuncSeq(string(req.State), func(r rune) bool { return r == ',' || r == ' ' }) {
 		s := status.RunState(name)
-		if !s.Ended() && s != status.RunRunning && s != status.RunWaiting {
-			return q, status.ErrBadRequest.Withf("state is %s: use running, waiting, completed, failed, cancelled or timed_out", status.Quote(name))
+		if !s.Ended() && s != status.RunRunning && s != status.RunWaiting && s != stateQueued {
+			return q, status.ErrBadRequest.Withf("state is %s: use queued, running, waiting, completed, failed, cancelled or timed_out", status.Quote(name))
 		}
 		q.states = append(q.states, s)
 	}
@@ -44,8 +51,8 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 }
 
 // Wants reports whether the query selects runs in a state.
-func (q Query) Wants(s status.RunState) bool {
-	return s != "" && (q.states == nil || slices.Contains(q.states, s))
+func (q Query) Wants(s status.RunState, queued bool) bool {
+	return s != "" && (q.states == nil || slices.Contains(q.states, s) || queued && s == status.RunRunning && slices.Contains(q.states, stateQueued))
 }
 
 // List returns a page of the runs of c, or of all conversations, newest first, and the cursor of
@@ -66,24 +73,29 @@ func (x *Catalog) List(c status.ConversationID, all bool, q Query) (found []*Ent
 
 // merge adds a conversation's matching runs to found, and keeps one more than fit on the page.
 func (q Query) merge(found []*Entry, in *conversation) []*Entry {
-	n := q.limit + 1
-	for _, e := range slices.Backward(in.before(q.before)) {
+	n, runs := q.limit+1, in.order
+	if q.parent != "" {
+		runs = in.runs[q.parent].Steps()
+	}
+	for _, e := range slices.Backward(startedBefore(runs, q.before)) {
 		if len(found) == n && e.Started < found[n-1].Started {
 			break
 		}
-		if q.Wants(e.State) && !e.Evicted && (q.exclusive == "" || q.exclusive == e.exclusive) {
-			i, _ := slices.BinarySearchFunc(found, e, func(a, b *Entry) int { return cmp.Compare(b.Started, a.Started) })
+		if q.Wants(e.State, e.queued) && !e.Evicted && (e.parent == nil || !q.omitSteps) && (q.exclusive == "" || q.exclusive == e.exclusive) {
+			i, _ := slices.BinarySearchFunc(found, e, newestFirst)
 			found = slices.Insert(found, i, e)[:min(len(found)+1, n)]
 		}
 	}
 	return found
 }
 
-// before returns the runs that started before a time.
-func (in *conversation) before(started int64) []*Entry {
-	i, _ := slices.BinarySearchFunc(in.order, started, func(e *Entry, t int64) int { return cmp.Compare(e.Started, t) })
-	return in.order[:i]
+// startedBefore returns the runs that started before a time.
+func startedBefore(runs []*Entry, started int64) []*Entry {
+	i, _ := slices.BinarySearchFunc(runs, started, func(e *Entry, t int64) int { return cmp.Compare(e.Started, t) })
+	return runs[:i]
 }
+
+func newestFirst(a, b *Entry) int { return cmp.Compare(b.Started, a.Started) }
 
 // OldestOpenQuestion returns what a run is waiting for, short enough for a page of runs.
 func OldestOpenQuestion(all map[string]status.Question) map[string]status.Question {
@@ -96,6 +108,6 @@ func OldestOpenQuestion(all map[string]status.Question) map[string]status.Questi
 	if len(q.Text) > maxListedQuestionBytes {
 		q.Text = shorten.Text(q.Text, maxListedQuestionBytes) + "…"
 	}
-	q.Options, q.Metadata = nil, nil
+	q.Options, q.Metadata, q.Approvers = nil, nil, nil
 	return map[string]status.Question{id: q}
 }

@@ -40,12 +40,12 @@ func (u *usage) add(other usage, sign int64) {
 }
 
 func (e *Entry) usage() usage {
-	switch {
+	switch recent := !e.pastRetryWindow || e.keptForParent; {
 	case e.Deleted:
 		return usage{}
-	case !e.State.Ended(), !e.pastRetryWindow && e.textSize < RunOverhead:
+	case !e.State.Ended(), recent && e.textSize < RunOverhead:
 		return usage{e.size, e.size}
-	case !e.pastRetryWindow:
+	case recent:
 		return usage{e.size, e.size - e.textSize}
 	}
 	return usage{e.size, 0}

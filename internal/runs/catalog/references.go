@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -91,5 +92,5 @@ func (x *Catalog) RecordDeliveries(upTo, now time.Time) {
 // isReferenced reports whether an ended run must be kept, whatever its age.
 func (x *Catalog) isReferenced(e *Entry, now time.Time) bool {
 	awaitsWebhook := x.opts.Webhooks && e.hasDecision && e.age(x.deliveries.settled) <= 0 && e.age(now) < maxWebhookAge
-	return awaitsWebhook || x.awaitsApproval(e)
+	return awaitsWebhook || x.awaitsApproval(e) || slices.ContainsFunc(e.Steps(), func(step *Entry) bool { return x.isReferenced(step, now) })
 }

@@ -3,12 +3,15 @@ package catalog
 import (
 	"slices"
 
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
-// CheckOpenRuns returns an error unless the conversation may have another open run.
-func (x *Catalog) CheckOpenRuns(c status.ConversationID) *status.Error {
-	if in := x.conversations[c]; in != nil && in.open >= x.opts.Open {
+// CheckOpenRuns returns an error unless the conversation may have this run open too. Steps do not
+// count.
+func (x *Catalog) CheckOpenRuns(rec *state.Record) *status.Error {
+	c := rec.Conversation
+	if in := x.conversations[c]; rec.Parent == "" && in != nil && in.open >= x.opts.Open {
 		return status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c, in.open)
 	}
 	return nil

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,7 +17,7 @@ const maxSummaryRuns = 20
 
 // Summary describes the runs of one conversation, for the latest feed.
 type Summary struct {
-	// Open holds open runs: the waiting ones first, then the newest.
+	// Open holds open runs: the waiting ones first, then the newest. A job with steps appears once.
 	Open []OpenRun `json:"open,omitempty"`
 	// Question is the beginning of the newest open question.
 	Question string `json:"question,omitempty"`
@@ -37,9 +38,14 @@ type OpenRun struct {
 	State       status.RunState `json:"state"`
 	Title       string          `json:"title"`
 	Controllers []status.UserID `json:"controllers,omitzero"`
+	Queued      bool            `json:"queued,omitempty"`
+	// WaitingStep is the step that has the job's newest open question. State is then waiting.
+	WaitingStep string `json:"waiting_step,omitempty"`
+	// Approvers may answer the newest open question, if that is not left to Controllers.
+	Approvers []status.UserID `json:"approvers,omitzero"`
 }
 
-// ControlledBy reports whether the user may cancel the run and answer its questions.
+// ControlledBy reports whether the user may cancel the run, and answer questions without approvers.
 func (r OpenRun) ControlledBy(u status.UserID) bool {
 	return state.Controls(r.Controllers, u)
 }
@@ -64,24 +70,19 @@ func (x *Catalog) Summarize(c status.ConversationID, describe DescribeFunc) (s S
 		}
 	}
 	var askedAt time.Time
-	for i, open := len(in.order)-1, in.open; open > 0; i-- {
-		e := in.order[i]
-		if e.State.Ended() {
-			continue
-		}
-		if open--; e.State == "" {
+	for _, job := range slices.SortedFunc(maps.Keys(in.jobs), newestFirst) {
+		e := job.representative()
+		if e == nil {
 			continue
 		}
 		rec, t, loaded := describe(e)
 		if !loaded {
 			unloaded = append(unloaded, e)
 		}
-		s.Open = append(s.Open, OpenRun{e.ID, e.State, rec.Title, rec.Controllers})
 		consider(t.Preview(rec.Title), e.Started)
-		for _, q := range rec.Questions {
-			if q.State == status.QuestionOpen && q.AskedAt.After(askedAt) {
-				s.Question, askedAt = shorten.Beginning(q.Text), q.AskedAt
-			}
+		open, q := summarizeJob(e, describe)
+		if s.Open = append(s.Open, open); q.AskedAt.After(askedAt) {
+			s.Question, askedAt = shorten.Beginning(q.Text), q.AskedAt
 		}
 	}
 	if e := in.lastEnded; e != nil && !e.Deleted && e.State.Ended() {
@@ -92,4 +93,44 @@ func (x *Catalog) Summarize(c status.ConversationID, describe DescribeFunc) (s S
 	slices.SortStableFunc(s.Open, func(a, b OpenRun) int { return cmp.Compare(b.State, a.State) }) // "waiting" sorts after "running"
 	s.Open, s.Preview, s.PreviewSeq = s.Open[:min(len(s.Open), maxSummaryRuns)], shown.Text, shown.Seq
 	return s, unloaded
+}
+
+// summarizeJob describes an open run, and returns the newest open question of it and its steps.
+func summarizeJob(e *Entry, describe DescribeFunc) (open OpenRun, newest status.Question) {
+	rec, _, _ := describe(e)
+	open = OpenRun{ID: e.ID, State: e.State, Title: rec.Title, Controllers: rec.ControllersIn(e.Family()), Queued: rec.Queued}
+	consider := func(rec *state.Record, step string, controllers []status.UserID) {
+		for _, q := range rec.Questions {
+			if q.State != status.QuestionOpen || !q.AskedAt.After(newest.AskedAt) {
+				continue
+			}
+			if newest, open.State, open.WaitingStep, open.Approvers = q, status.RunWaiting, step, q.Approvers; q.Approvers == nil {
+				open.Approvers = controllers
+			}
+		}
+	}
+	if consider(rec, "", nil); e.steps != nil {
+		for step := range e.steps.waiting {
+			rec, _, _ := describe(step)
+			consider(rec, step.ID, rec.Controllers)
+		}
+	}
+	return open, newest
+}
+
+// representative returns the open run that stands for a job, or nil if none has started. After
+// the parent's end, that is one of its steps.
+func (e *Entry) representative() (found *Entry) {
+	if e.State != "" && !e.State.Ended() {
+		return e
+	}
+	for _, step := range e.Steps() {
+		switch step.State {
+		case status.RunWaiting:
+			return step
+		case status.RunRunning:
+			found = step
+		}
+	}
+	return found
 }

@@ -38,17 +38,19 @@ type Clock struct {
 
 // Timer is the timeout of one run.
 type Timer struct {
-	timeout      time.Duration
-	lastActivity time.Duration // a reading of the Clock
-	confirmed    time.Duration // see Confirm
+	timeout, queueTimeout time.Duration
+	lastActivity          time.Duration // a reading of the Clock
+	confirmed             time.Duration // see Confirm
 }
 
 // Confirm records that the timer reflects every message that had reached any node by a reading of
 // the Clock.
 func (t *Timer) Confirm(reading time.Duration) { t.confirmed = max(t.confirmed, reading) }
 
-// SetTimeout takes the timeout from the run's record.
-func (t *Timer) SetTimeout(r *Record) { t.timeout = durationOr(r.Timeout, defaultTimeout) }
+// SetTimeout takes the timeouts from the run's record.
+func (t *Timer) SetTimeout(r *Record) {
+	t.timeout, t.queueTimeout = durationOr(r.Timeout, defaultTimeout), durationOr(r.QueueTimeout, defaultQueueTimeout)
+}
 
 func (c *Clock) at(now time.Time) time.Duration {
 	return c.Elapsed + min(now.Sub(c.TickedAt), maxStep)
@@ -82,10 +84,10 @@ func (c *Clock) Heard(t *Timer, now time.Time, ago time.Duration) {
 
 // Unconfirmed reports whether a run's timeout waits only for Timer.Confirm.
 func (c *Clock) Unconfirmed(r *Record, t Timer) bool {
-	if !c.NeedsConfirmation || r.State != status.RunRunning {
+	if !c.NeedsConfirmation || !r.needsWorker() {
 		return false
 	}
-	left, _ := c.remaining(r, t)
+	left := c.untilSilent(t)
 	return left+c.lag < 0 && c.Elapsed+left >= t.confirmed
 }
 
@@ -105,16 +107,16 @@ func (c *Clock) BeginScan() bool {
 }
 
 // Watch schedules a scan for the run's next timeout.
-func (c *Clock) Watch(r *Record, t Timer) {
-	if left, e := c.remaining(r, t); e != nil {
+func (c *Clock) Watch(r *Record, t Timer, f Family) {
+	if left, e := c.remaining(r, t, f); e != nil {
 		c.nextScan = min(c.nextScan, c.Elapsed+left)
 	}
 }
 
 // Due returns the event of a timeout that had passed at the last tick, for Record.After.
 // Otherwise it returns nil, and has the effect of Watch.
-func (c *Clock) Due(r *Record, t Timer) *Event {
-	left, e := c.remaining(r, t)
+func (c *Clock) Due(r *Record, t Timer, f Family) *Event {
+	left, e := c.remaining(r, t, f)
 	if c.Unconfirmed(r, t) {
 		c.unconfirmed = true
 	} else if e == nil || left+c.lag < 0 {
@@ -125,30 +127,49 @@ func (c *Clock) Due(r *Record, t Timer) *Event {
 }
 
 // remaining returns the time from the last tick to the run's next timeout, and its event. The
-// event is nil for a run that has not started or has ended.
-func (c *Clock) remaining(r *Record, t Timer) (left time.Duration, e *Event) {
-	grace := c.resumed + reconnectGrace - c.Elapsed
-	switch r.State {
-	case status.RunRunning:
-		if t.lastActivity <= c.resumed {
-			return grace + t.timeout, &timedOut
+// event is nil if the run has none.
+func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *Event) {
+	switch {
+	case r.needsWorker() && r.CancelledWaiting && f.OpenSteps == 0: // its worker had left
+		left, e = c.untilSilent(t), new(r.endWithoutWorker())
+	case r.needsWorker():
+		left, e = c.untilSilent(t), &timedOut
+	case r.Queued && r.State == status.RunRunning && f.OpenSteps == 0:
+		since := r.QueuedAt
+		if f.LastStepEnd.After(since) {
+			since = f.LastStepEnd
 		}
-		return t.lastActivity + t.timeout - c.Elapsed, &timedOut
-	case status.RunWaiting:
-		for id, q := range r.Questions {
-			if q.State != status.QuestionOpen {
-				continue
-			}
-			d := q.ExpiresAt.Sub(c.TickedAt)
-			if q.AskedAt.Before(c.resumedAt) { // users could not answer during the disruption
-				d = max(d, grace+min(q.ExpiresAt.Sub(q.AskedAt), time.Minute))
-			}
-			if e == nil || d < left {
-				left, e = d, &Event{Kind: EventExpired, Question: id}
-			}
+		left, e = c.untilDeadline(since, since.Add(t.queueTimeout)), &timedOut
+	}
+	for id, q := range r.Questions {
+		if q.State != status.QuestionOpen {
+			continue
+		}
+		if d := c.untilDeadline(q.AskedAt, q.ExpiresAt); e == nil || d < left {
+			left, e = d, &Event{Kind: EventExpired, Question: id}
 		}
 	}
 	return left, e
+}
+
+func (c *Clock) grace() time.Duration { return c.resumed + reconnectGrace - c.Elapsed }
+
+// untilSilent returns the time until the worker has been silent for its timeout.
+func (c *Clock) untilSilent(t Timer) time.Duration {
+	if t.lastActivity <= c.resumed {
+		return c.grace() + t.timeout
+	}
+	return t.lastActivity + t.timeout - c.Elapsed
+}
+
+// untilDeadline returns the time until a wait for a user or a worker ends. They get more time after
+// a disruption, during which they could not arrive.
+func (c *Clock) untilDeadline(since, deadline time.Time) time.Duration {
+	left := deadline.Sub(c.TickedAt)
+	if since.Before(c.resumedAt) {
+		return max(left, c.grace()+min(deadline.Sub(since), time.Minute))
+	}
+	return left
 }
 
 var timedOut = Event{Kind: EventEnded, State: status.RunTimedOut}

@@ -35,6 +35,7 @@ type Facts struct {
 	MaxQuestions int
 	// PowerCut is when the server last found that unsynced writes were lost, or zero.
 	PowerCut time.Time
+	Family
 }
 
 // Outcome is the result of an accepted request.
@@ -43,12 +44,11 @@ type Outcome struct {
 	Record Record
 	// Changed is false for a heartbeat, and for a retry of a request that has taken effect.
 	Changed bool
-	// Reply may be sent once a changed record is stored.
-	Reply status.Run
 }
 
 // Decide applies a write or a heartbeat to a run. rec is zero if the run does not exist, and is
-// not modified. The caller checks what depends on other runs or on the stored text.
+// not modified. The caller checks the limits and the stored text, and applies Record.FollowUp. The
+// reply is the View of the last record.
 func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 	rec.Pending, rec.PendingKey = nil, ""
 	next, err := nextRecord(rec, req, facts)
@@ -60,17 +60,26 @@ func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 		return Outcome{}, err
 	}
 	changed := next.Pending != nil || next.Worker != rec.Worker || next.Attempt != rec.Attempt
-	return Outcome{next, changed, next.View(req.Role, req.User)}, nil
+	return Outcome{next, changed}, nil
 }
 
 func nextRecord(rec Record, req Request, facts Facts) (Record, error) {
 	switch {
 	case req.Op == runop.Start && rec.Rev == 0:
-		return start(req, facts.Now)
+		return start(req, facts)
 	case req.Op == runop.Start:
 		return rec.startAgain(req.RunRequest, facts)
 	case rec.Rev == 0:
 		return rec, NotFoundError(req.Run)
+	}
+	if statusErr := rec.checkSender(req, facts); statusErr != nil {
+		return rec, statusErr
+	}
+	switch req.Op {
+	case runop.Release:
+		return rec.release(req.RunRequest, facts)
+	case runop.Update:
+		return rec.passNoReturn(facts)
 	}
 	e, err := eventFor(rec, req, facts)
 	if e == nil {
@@ -79,24 +88,36 @@ func nextRecord(rec Record, req Request, facts Facts) (Record, error) {
 	return rec.After(*e, facts.Now), nil
 }
 
+// checkSender returns an error unless the request is from the current attempt, or from a user who
+// may decide.
+func (r Record) checkSender(req Request, facts Facts) *status.Error {
+	approvers := r.Questions[req.Question].Approvers
+	switch {
+	case req.Role == RoleService:
+		return CheckAttempt(r.Run, req.Attempt)
+	case req.Role != RoleUser:
+	case approvers != nil && !Controls(approvers, req.User):
+		return status.ErrNotApprover.Withf("only the approvers of question %q may answer it", req.Question)
+	case approvers == nil && !Controls(r.ControllersIn(facts.Family), req.User): // programs rely on this code
+		return status.ErrNotTheirs.Withf("only the controllers of run %q may cancel it or answer its questions", r.ID)
+	}
+	return nil
+}
+
 // eventFor returns the event that a request causes in an existing run. Both results are nil for a
 // retry of a request that has taken effect.
 func eventFor(rec Record, req Request, facts Facts) (*Event, error) {
-	if req.Role == RoleUser && !rec.controlledBy(req.User) {
-		return nil, status.ErrNotTheirs.Withf("%s", status.NotTheirs(string(req.Conversation)))
-	}
-	if statusErr := CheckAttempt(rec.Run, req.Attempt); statusErr != nil && req.Role == RoleService {
-		return nil, statusErr
-	}
 	switch req.Op {
 	case runop.Heartbeat:
 		return nil, nil
 	case runop.End:
-		return decideEnd(rec, req.RunRequest)
+		return decideEnd(rec, req)
 	case runop.Ask:
 		return decideAsk(rec, req.RunRequest, req.TextDigest, facts)
+	case runop.Withdraw:
+		return decideWithdraw(rec, req.Question)
 	case runop.Cancel:
-		return decideCancel(rec, req.User)
+		return decideCancel(rec, req.User, facts)
 	case runop.Answer:
 		return decideAnswer(rec, req.RunRequest, req.User)
 	}
@@ -104,28 +125,16 @@ func eventFor(rec Record, req Request, facts Facts) (*Event, error) {
 	return nil, status.ErrUnavailable.Withf("the node that owns the runs does not support %s: retry after it is upgraded", status.Quote(req.Op))
 }
 
-func decideEnd(rec Record, req status.RunRequest) (*Event, error) {
+func decideEnd(rec Record, req Request) (*Event, error) {
 	switch {
 	case req.State == rec.State && sameJSON(req.Error, rec.Error) && sameJSON(req.Result, rec.Result):
 		return nil, nil
 	case rec.State.Ended():
 		return nil, EndedError(rec.ID)
+	case req.State == status.RunCancelled && req.Role == RoleOperator && rec.NoReturnAttempt != 0: // only a worker knows
+		return nil, status.ErrRunNotCancelable.Withf("run %q has passed its point of no return, and its work may be committed: end it as failed", rec.ID)
 	}
 	return &Event{Kind: EventEnded, State: req.State, Error: req.Error, Result: req.Result}, nil
-}
-
-func decideCancel(rec Record, user status.UserID) (*Event, error) {
-	switch {
-	case rec.CancelRequested && rec.CancelledBy == user:
-		return nil, nil
-	case rec.State.Ended():
-		return nil, EndedError(rec.ID)
-	case !rec.Cancelable:
-		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled", rec.ID)
-	case rec.CancelRequested:
-		return nil, nil
-	}
-	return &Event{Kind: EventCancel, User: user}, nil
 }
 
 // sameJSON compares JSON values, ignoring field order and string escapes, which may differ in a

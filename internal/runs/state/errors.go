@@ -14,3 +14,7 @@ func EndedError(id string) *status.Error { return status.ErrRunEnded.Withf("run 
 func NotResumableError(id string) *status.Error {
 	return status.ErrRunEnded.Withf("run %q cannot be resumed, because text or answers may be missing: start the attempt without resume", id)
 }
+
+func attemptTakenError(r Record) *status.Error {
+	return status.ErrAttemptTaken.Withf("another worker has started attempt %d of run %q: stop, or start a higher attempt", r.CurrentAttempt(), r.ID)
+}

@@ -18,7 +18,9 @@ const (
 	EventAsked     = "asked"
 	EventAnswered  = "answered"
 	EventExpired   = "question_expired"
+	EventWithdrawn = "question_withdrawn"
 	EventEnded     = "ended"
+	EventDeleted   = "deleted"
 )
 
 // Event is a change of a run, and the metadata of the status that reports it.
@@ -44,23 +46,36 @@ type Event struct {
 	Replace    bool            `json:"replace,omitempty"`
 	TextDigest string          `json:"text_digest,omitempty"` // only if Text is cut
 
+	Parent      string          `json:"parent,omitempty"`
+	Queued      bool            `json:"queued,omitempty"`    // after the event
+	Inherited   bool            `json:"inherited,omitempty"` // the cancel is that of the parent
+	Approvers   []status.UserID `json:"approvers,omitzero"`
+	NeedsWorker bool            `json:"needs_worker,omitempty"`
 }
 
 // BeginsAttempt reports whether the event starts or restarts its run.
 func (e Event) BeginsAttempt() bool { return e.Kind == EventStarted || e.Kind == EventRestarted }
 
-// Replayable reports whether Apply can reproduce the event's change. The status of a restart or
-// an update lacks some of the settings.
-func (e Event) Replayable() bool { return e.Kind != EventRestarted && e.Kind != EventUpdated }
+// Replayable reports whether recovery can reproduce the event's change. The status of a restart or
+// an update lacks some of the settings, and other events that skip a rev could hide a missing one.
+func (e Event) Replayable() bool {
+	return e.Kind != EventRestarted && e.Kind != EventUpdated && e.Kind != EventWithdrawn && e.Kind != EventDeleted && e.Approvers == nil
+}
+
+// IsCancel reports whether the event accepts a cancel. Between two attempts, it is also the end.
+func (e Event) IsCancel() bool {
+	return e.Kind == EventCancel || e.Kind == EventEnded && (e.User != "" || e.Inherited)
+}
 
 // After returns the record after an event that happens now. Its Pending is the event, with the
-// time, rev, attempt and state filled in.
+// time, rev, attempt, state, parent and queued filled in.
 func (r Record) After(e Event, now time.Time) Record {
 	e.At, e.Rev, e.Attempt = now.UTC(), max(e.Rev, r.Rev+1), r.LaterAttempt()
 	next := r.Apply(e)
 	if next.State != r.State || e.Kind == EventRestarted {
 		e.State = next.State
 	}
+	e.Parent, e.Queued = next.Parent, next.Queued
 	next.Pending, next.PendingKey = &e, ""
 	return next
 }
@@ -75,19 +90,29 @@ func (r Record) Apply(e Event) Record {
 	r.Interrupted = e.Kind == EventEnded && e.Rev >= r.Rev+interruptRevGap
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
-	r.Rev, r.Questions, r.State = e.Rev, questions, status.RunRunning
+	if e.IsCancel() {
+		r.CancelRequested, r.CancelledBy = true, e.User
+		r.CancelledWaiting = r.State == status.RunWaiting && !r.needsWorker()
+	}
+	before := r.State
+	if r.Rev, r.Questions = e.Rev, questions; !before.Ended() || e.BeginsAttempt() {
+		r.State = status.RunRunning
+	}
 	q := questions[e.Question]
 	switch e.Kind {
-	case EventCancel:
-		r.CancelRequested, r.CancelledBy = true, e.User
 	case EventAsked:
 		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt}
+		q.Approvers, q.NeedsWorker = e.Approvers, e.NeedsWorker
 	case EventAnswered:
 		q.State, q.Answer = status.QuestionAnswered, &status.Answer{User: e.User, Value: e.Value, At: e.At}
 	case EventExpired:
 		q.State = status.QuestionExpired
+	case EventWithdrawn:
+		q.State = status.QuestionClosed
 	case EventEnded:
-		r.State, r.EndedAt, r.Error, r.Result = e.State, e.At, e.Error, e.Result
+		if r.State, r.Error, r.Result, r.Queued = e.State, e.Error, e.Result, false; !before.Ended() {
+			r.EndedAt = e.At
+		}
 	}
 	if e.Question != "" {
 		questions[e.Question] = q
@@ -101,6 +126,9 @@ func (r Record) Apply(e Event) Record {
 		default:
 			r.State = status.RunWaiting
 		}
+	}
+	if r.Queued && before == status.RunWaiting && r.State == status.RunRunning {
+		r.QueuedAt = e.At
 	}
 	return r
 }
@@ -124,6 +152,9 @@ func (e Event) Status(run string) ([]byte, error) {
 func (e Event) statusText() string {
 	switch e.Kind {
 	case EventStarted:
+		if e.Queued {
+			return "Run queued"
+		}
 		return "Run started"
 	case EventRestarted:
 		return "Run restarted"
@@ -137,6 +168,10 @@ func (e Event) statusText() string {
 		return "Question answered"
 	case EventExpired:
 		return "Question expired"
+	case EventWithdrawn:
+		return "Question withdrawn"
+	case EventDeleted:
+		return "Run deleted"
 	}
 	if e.State == status.RunTimedOut {
 		return "Run timed out"

@@ -16,12 +16,13 @@ import (
 // history is what clients have been told about one run. Restores do not undo it.
 type history struct {
 	*machine
-	random   *rand.Rand
-	numbered bool // workers choose their attempts, instead of "next"
-	backups  []state.Record
-	attempts map[status.Attempt]bool
-	seen     []status.Run // replies with the question "q"
-	hasLost  bool         // writes were lost since the latest attempt began
+	random    *rand.Rand
+	numbered  bool // workers choose their attempts, instead of "next"
+	backups   []state.Record
+	attempts  map[status.Attempt]bool
+	seen      []status.Run // replies with the question "q"
+	committed bool         // a worker was told that it has passed the point of no return
+	hasLost   bool         // writes were lost since the latest attempt began
 }
 
 func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
@@ -45,6 +46,9 @@ func (h *history) send(user status.UserID, req status.RunRequest) (status.Run, b
 		h.require(user == "" || before.Controllers == nil || slices.Contains(before.Controllers, user), "only a controller decides")
 		h.require(user != "" || req.Op == runop.Start || max(req.Attempt, 1) == before.CurrentAttempt(), "only the current attempt writes")
 		h.require(after.CancelRequested || !before.CancelRequested, "a cancel is never undone")
+		byServer := after.State == status.RunCancelled && req.Op != runop.End
+		h.require(!byServer || !h.committed, "the server never calls committed work cancelled")
+		h.require(!after.Queued || !after.CancelRequested, "a cancel takes effect if nobody is working")
 	}
 	h.require(err != nil || reply.Rev == after.Rev && reply.State == after.State && reply.Attempt == after.CurrentAttempt(), "a reply carries the record that the request produced")
 	return reply, err == nil
@@ -64,8 +68,10 @@ func (h *history) start() {
 	case !ok:
 	case reply.State.Ended():
 		h.require(reply.State == status.RunCompleted || reply.State == status.RunCancelled || reply.CancelRequested, "a job is skipped only if it was completed or cancelled")
+	case reply.Queued:
+		h.require(false, "a run that a worker holds is not queued")
 	case before.State.Ended() || reply.Attempt != before.CurrentAttempt():
-		h.require(h.numbered || !h.attempts[reply.Attempt], "an attempt number is never used twice")
+		h.require(h.numbered || !h.attempts[reply.Attempt] || !before.QueuedAt.IsZero() && !before.Released, "an attempt number is never used twice")
 		h.require(!h.hasLost || !req.Resume && len(reply.Questions) == 0, "nothing continues after lost writes")
 		h.attempts[reply.Attempt], h.hasLost = true, false
 	}
@@ -102,7 +108,7 @@ func (h *history) loseWrites() {
 
 func (h *history) step() {
 	attempt := h.run().CurrentAttempt() - pick[status.Attempt](h.random, 0, 0, 0, 1)
-	switch n := h.random.IntN(40); {
+	switch n := h.random.IntN(44); {
 	case n < 12:
 		h.start()
 	case n < 20:
@@ -112,16 +118,26 @@ func (h *history) step() {
 	case n < 28 && h.seen != nil:
 		h.answer()
 	case n < 31:
-		before := h.run().State
+		before := h.run()
 		after := h.TimeOut("r").State
-		h.require(before != status.RunRunning || after == status.RunTimedOut, "a silent run does not stay running")
-		h.require(before != status.RunWaiting || after == status.RunRunning, "waiting is not silence")
+		h.require(before.State != status.RunRunning || after == status.RunTimedOut || before.CancelRequested && after.Ended(), "a silent run does not stay running")
+		h.require(before.State != status.RunWaiting || after == status.RunRunning, "waiting is not silence")
+		h.require(before.State == after || after != status.RunCancelled || !h.committed, "the server never calls committed work cancelled")
 	case n < 34:
 		h.send("", status.RunRequest{Op: runop.End, Attempt: attempt, State: pick(h.random, status.RunFailed, status.RunFailed, status.RunCompleted, status.RunCancelled)})
 	case n < 35:
 		h.send(pick[status.UserID](h.random, "alice", "bob"), status.RunRequest{Op: runop.Cancel})
 	case n < 37 && h.backups != nil:
 		h.loseWrites()
+	case n == 40 || n == 41:
+		h.send("", status.RunRequest{Op: runop.Release, Attempt: attempt})
+	case n == 42:
+		before := h.run()
+		_, ok := h.send("", status.RunRequest{Op: runop.Update, Attempt: attempt, Cancelable: new(false)})
+		h.require(!ok || !before.CancelRequested, "a cancel refuses the point of no return")
+		h.committed = h.committed || ok
+	case n == 43:
+		h.send("", status.RunRequest{Op: runop.Withdraw, Attempt: attempt, Question: "q"})
 	default:
 		h.backups = append(h.backups, h.run())
 	}
@@ -135,7 +151,7 @@ func TestStatesKeepTheirMeanings(t *testing.T) {
 	for seed := range testkit.Seeds(400) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := &history{machine: newMachine(t), random: rand.New(rand.NewPCG(seed, 0)), numbered: seed%2 == 0, attempts: map[status.Attempt]bool{1: true}}
-			h.send("", status.RunRequest{Op: runop.Start, Timeout: "1s"})
+			h.send("", status.RunRequest{Op: runop.Start, Timeout: "1s", QueueTimeout: "2s", Queued: seed%3 == 0})
 			for range 60 {
 				h.step()
 			}
@@ -165,7 +181,7 @@ func TestOnlyTheWorkersSilenceTimesOut(t *testing.T) {
 			if stalled || disrupted || heard {
 				silence = 0
 			}
-			if due = clock.BeginScan() && clock.Due(rec, timer) != nil; due && silence < timeout || silence > timeout+grace {
+			if due = clock.BeginScan() && clock.Due(rec, timer, state.Family{}) != nil; due && silence < timeout || silence > timeout+grace {
 				t.Fatalf("seed %d: due is %t after a silence of %v", seed, due, silence)
 			}
 		}

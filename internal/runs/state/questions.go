@@ -25,10 +25,13 @@ const maxDropped = 1024
 func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
 	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
 	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
+	if e.Approvers, e.NeedsWorker = req.Approvers, req.NeedsWorker; e.Approvers != nil {
+		e.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
+	}
 	q, asked := rec.Questions[req.Question]
 	sameText := q.Text == req.Text && cmp.Or(rec.Digests[req.Question], digest) == digest
-	switch same := asked && sameText && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
-	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested: // an earlier attempt ended
+	switch same := asked && sameText && sameUsers(q.Approvers, req.Approvers) && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
+	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested: // it was withdrawn, or an earlier attempt ended
 		return e, nil
 	case same:
 		return nil, nil
@@ -47,11 +50,32 @@ func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*
 	return e, nil
 }
 
+// sameUsers ignores the order, which can differ in a retry if the users come from a set.
+func sameUsers(a, b []status.UserID) bool {
+	return (a == nil) == (b == nil) && slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
+func questionNotFoundError(rec Record, id string) error {
+	return status.ErrQuestionNotFound.Withf("run %q has no question %q", rec.ID, id)
+}
+
+func decideWithdraw(rec Record, id string) (*Event, error) {
+	switch q, asked := rec.Questions[id]; {
+	case !asked:
+		return nil, questionNotFoundError(rec, id)
+	case q.State == status.QuestionAnswered:
+		return nil, status.ErrQuestionClosed.Withf("question %q was answered first: get the run to see the answer", id)
+	case q.State != status.QuestionOpen:
+		return nil, nil
+	}
+	return &Event{Kind: EventWithdrawn, Rev: rec.Rev + reloadRevGap, Question: id}, nil
+}
+
 func decideAnswer(rec Record, req status.RunRequest, user status.UserID) (*Event, error) {
 	q, asked := rec.Questions[req.Question]
 	choice, isText := strictjson.Text(req.Value)
 	if !asked {
-		return nil, status.ErrQuestionNotFound.Withf("run %q has no question %q", rec.ID, req.Question)
+		return nil, questionNotFoundError(rec, req.Question)
 	}
 	if statusErr := rec.checkSeen(req); statusErr != nil {
 		return nil, statusErr
@@ -87,6 +111,27 @@ func (r Record) checkSeen(req status.RunRequest) *status.Error {
 		return status.ErrQuestionClosed.Withf(`an earlier attempt asked another question with the id %q: add the "attempt" that the user saw`, id)
 	}
 	return nil
+}
+
+// questionsFor returns the questions as a user sees them.
+func (r Record) questionsFor(user status.UserID) map[string]status.Question {
+	questions := maps.Clone(r.Questions)
+	for id, q := range questions {
+		if q.Approvers != nil {
+			q.CanAnswer = new(Controls(q.Approvers, user))
+			questions[id] = q
+		}
+	}
+	return questions
+}
+
+// needsWorker reports whether the run times out without heartbeats.
+func (r Record) needsWorker() bool {
+	needed := r.State == status.RunRunning
+	for _, q := range r.Questions {
+		needed = needed || q.State == status.QuestionOpen && q.NeedsWorker
+	}
+	return needed && !r.Queued
 }
 
 // withoutQuestions returns the record with its questions moved to Dropped.

@@ -46,6 +46,14 @@ type Record struct {
 	Missing map[uint64]int `json:"missing,omitempty"`
 	// KeepFor is the setting runs.max_age at the end of the run.
 	KeepFor time.Duration `json:"keep_for,omitempty"`
+
+	// QueuedAt is when the queue timeout began. It is zero once a worker has taken the run, and stays
+	// set if the run ends in the queue.
+	QueuedAt time.Time `json:"queued_at,omitzero"`
+	// Released means that a worker held the current attempt before it was queued.
+	Released bool `json:"released,omitempty"`
+	// CancelledWaiting means that the cancel found the run waiting, when it needed no worker.
+	CancelledWaiting bool `json:"cancelled_waiting,omitempty"`
 }
 
 // CurrentAttempt returns the current attempt. Run.Attempt is 0 if no start has given one.
@@ -67,21 +75,22 @@ func Decode(data []byte) (rec Record, ok bool) {
 }
 
 // View returns the run as a caller may see it, without its text.
-func (r Record) View(role Role, user status.UserID) status.Run {
+func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	v := r.Run
-	v.Progress, v.Attempt = nil, r.CurrentAttempt()
+	v.Progress, v.Attempt, v.Cancelable, v.Controllers = nil, r.CurrentAttempt(), r.isCancelable(), r.ControllersIn(f)
+	if f.Steps != (status.StepCounts{}) {
+		v.Children = &f.Steps
+	}
 	if role == RoleUser {
-		v.Controllers, v.CanControl = nil, new(r.controlledBy(user))
+		v.Controllers, v.CanControl, v.Questions = nil, new(Controls(v.Controllers, user)), r.questionsFor(user)
 	}
 	return v
 }
 
-// Controls reports whether a user may cancel and answer a run that has these controllers.
+// Controls reports whether a list of controllers or approvers allows a user.
 func Controls(controllers []status.UserID, u status.UserID) bool {
 	return controllers == nil || slices.Contains(controllers, u)
 }
-
-func (r Record) controlledBy(u status.UserID) bool { return Controls(r.Controllers, u) }
 
 // Upgraded closes the questions that release 0.3 left open after a cancel.
 func (r Record) Upgraded() Record {

@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	minTimeout         = 100 * time.Millisecond
-	maxTimeout         = 7 * 24 * time.Hour
-	maxQuestionTimeout = 30 * 24 * time.Hour
-	maxWait            = time.Minute
-	maxAnswerBytes     = 4 << 10
+	minTimeout        = 100 * time.Millisecond
+	maxTimeout        = 7 * 24 * time.Hour
+	maxWaitingTimeout = 30 * 24 * time.Hour // of a question or a queue
+	maxWait           = time.Minute
+	maxAnswerBytes    = 4 << 10
 )
 
 // fieldTypes describes the fields that are neither plain strings nor any JSON value.
@@ -31,10 +31,12 @@ var fieldTypes = map[string]string{
 	"controllers": "an array of strings", "options": "an array of strings",
 	"cancelable": "true or false", "parts": "true or false", "resume": "true or false", "replace": "true or false",
 	"if_exists": "true or false", "rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
+	"queued": "true or false", "steps": "true or false", "needs_worker": "true or false",
+	"queue_timeout": `a duration such as "1h"`, "approvers": "an array of strings",
 }
 
 // idFields are the fields that accept an integer for a string.
-var idFields = []string{"run", "question", "user", "controllers", "worker", "exclusive", "if_newest"}
+var idFields = []string{"run", "question", "user", "controllers", "worker", "exclusive", "if_newest", "parent", "approvers"}
 
 // ParseRequest decodes and validates a request. actsForUsers allows a service to cancel and answer.
 func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunRequest, statusErr *status.Error) {
@@ -61,7 +63,7 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 			return r, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), r.Op, strings.Join(op.Fields, ", "))
 		}
 	}
-	for name, id := range map[string]string{"run": r.Run, "question": r.Question, "worker": r.Worker, "exclusive": r.Exclusive} {
+	for name, id := range map[string]string{"run": r.Run, "question": r.Question, "worker": r.Worker, "exclusive": r.Exclusive, "parent": r.Parent} {
 		required := strings.Contains(op.Path, "{"+name+"}")
 		if (required || id != "") && !status.ValidRunID(id) {
 			return r, status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters", name, status.Quote(id))
@@ -141,7 +143,7 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		what            string
 		value, maxValue int
 	}{
-		{"controllers", len(r.Controllers), 100},
+		{"controllers", len(r.Controllers), 100}, {"approvers", len(r.Approvers), 100},
 		{"bytes of metadata and options", len(r.Metadata) + optionBytes, metadataBytes},
 		{"bytes of result", len(r.Result), 32 << 10},
 		{"options", len(r.Options), 32},
@@ -151,20 +153,22 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 			return status.ErrBadRequest.Withf("request has %d %s: 0 to %d are allowed", l.value, l.what, l.maxValue)
 		}
 	}
-	for _, u := range r.Controllers {
-		if _, err := status.ParseUserID(string(u)); err != nil {
-			return status.ErrBadRequest.Withf("controllers: %v", err)
+	for name, users := range map[string][]status.UserID{"controllers": r.Controllers, "approvers": r.Approvers} {
+		for _, u := range users {
+			if _, err := status.ParseUserID(string(u)); err != nil {
+				return status.ErrBadRequest.Withf("%s: %v", name, err)
+			}
 		}
 	}
 	longest := maxTimeout
 	if r.Op == runop.Ask {
-		longest = maxQuestionTimeout
+		longest = maxWaitingTimeout
 	}
-	timeout, err := duration.Parse(r.Timeout)
+	if statusErr := cmp.Or(checkTimeout("timeout", r.Timeout, longest), checkTimeout("queue_timeout", r.QueueTimeout, maxWaitingTimeout)); statusErr != nil {
+		return statusErr
+	}
 	_, waitOK := ParseWait(r.Wait)
 	switch {
-	case r.Timeout != "" && (err != nil || timeout < minTimeout || timeout > longest):
-		return status.ErrBadRequest.Withf(`timeout is %s: use a duration from "100ms" to "%dd"`, status.Quote(r.Timeout), longest/(24*time.Hour))
 	case !waitOK:
 		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(r.Wait))
 	case r.Metadata != nil && r.Metadata[0] != '{':
@@ -173,12 +177,25 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		return status.ErrBadRequest.Withf("state is %s: use completed, failed or cancelled", status.Quote(string(r.State)))
 	case r.Attempt == status.NextAttempt && r.Op != runop.Start:
 		return status.ErrBadRequest.Withf(`attempt is "next": use the number that the start returned`)
+	case r.Queued && (r.Attempt != 0 || r.Resume || r.Worker != ""):
+		return status.ErrBadRequest.Withf("a start with queued has no worker: leave attempt, resume and worker to the start that takes the run")
+	case r.Op == runop.Start && r.Parent == r.Run:
+		return status.ErrBadParent.Withf("run %q cannot be its own parent: give the step another id", r.Run)
+	case r.Op == runop.Update && (r.Cancelable == nil || *r.Cancelable):
+		return status.ErrBadRequest.Withf(`an update must have "cancelable":false, which lasts for the attempt`)
 	case r.Attempt == 0 && (r.Resume || r.Worker != ""):
 		return status.ErrBadRequest.Withf(`resume and worker need an attempt: add its number, or "attempt":"next"`)
 	case r.IfNewest != nil && (r.Exclusive == "" || *r.IfNewest != "" && !status.ValidRunID(*r.IfNewest)):
 		return status.ErrBadRequest.Withf(`if_newest must be the id of a run or "", and needs a label in exclusive`)
 	case r.Op == runop.Ask && r.Text == "":
 		return status.ErrNoText.Withf(`text is missing: put the question into "text"`)
+	}
+	return nil
+}
+
+func checkTimeout(name, value string, longest time.Duration) *status.Error {
+	if d, err := duration.Parse(value); value != "" && (err != nil || d < minTimeout || d > longest) {
+		return status.ErrBadRequest.Withf(`%s is %s: use a duration from "100ms" to "%dd"`, name, status.Quote(value), longest/(24*time.Hour))
 	}
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// reloadRevGap is added to the rev by a restart or a change of settings. Viewers of every release
-// reload a run whose rev jumps.
+// reloadRevGap is added to the rev by a change that a viewer cannot apply from its event. Viewers of
+// every release reload a run whose rev jumps.
 const reloadRevGap = 2
 
 // withSettings returns the record with the settings that a start request gives.
@@ -18,6 +18,9 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	}
 	if req.Timeout != "" {
 		r.Timeout = durationOr(req.Timeout, defaultTimeout).String()
+	}
+	if req.QueueTimeout != "" {
+		r.QueueTimeout = durationOr(req.QueueTimeout, defaultQueueTimeout).String()
 	}
 	if req.Cancelable != nil {
 		r.Cancelable = *req.Cancelable
@@ -38,21 +41,25 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	return r
 }
 
-// joined returns the record after another start of its current attempt. Whoever enqueues a job may
+// join returns the record after another start of its current attempt. Whoever enqueues a job may
 // start its run, before or after the worker does. The start that claims the attempt applies its
 // settings. Any other can only restrict the controllers, because ignoring them would let the wrong
 // user approve.
-func (r Record) joined(req status.RunRequest) Record {
-	widens := slices.ContainsFunc(req.Controllers, func(u status.UserID) bool { return !r.controlledBy(u) })
+func (r Record) join(req status.RunRequest, facts Facts) Record {
+	next, controllers := r, r.ControllersIn(facts.Family)
+	widens := slices.ContainsFunc(req.Controllers, func(u status.UserID) bool { return !Controls(controllers, u) })
 	switch {
 	case r.isClaim(req):
-		r = r.withSettings(req)
-		r.Attempt = req.Attempt
+		next = r.withSettings(req)
+		next.Attempt = req.Attempt
 	case req.Controllers == nil, widens:
 	case r.Controllers == nil, r.Worker == "" && len(req.Controllers) < len(r.Controllers):
-		r.Controllers = req.Controllers
+		next.Controllers = req.Controllers
 	}
-	return r
+	if next.hasSettingsOf(r) {
+		return next
+	}
+	return next.updated(facts)
 }
 
 func (r Record) isClaim(req status.RunRequest) bool {
@@ -60,12 +67,17 @@ func (r Record) isClaim(req status.RunRequest) bool {
 }
 
 func (r Record) hasSettingsOf(other Record) bool {
-	return r.Title == other.Title && r.Timeout == other.Timeout && r.Cancelable == other.Cancelable &&
+	return r.Title == other.Title && r.Timeout == other.Timeout && r.QueueTimeout == other.QueueTimeout && r.Cancelable == other.Cancelable &&
 		r.Exclusive == other.Exclusive && r.Replace == other.Replace &&
 		reflect.DeepEqual(r.Controllers, other.Controllers) && sameJSON(r.Metadata, other.Metadata)
 }
 
 // settingsEvent returns an event with the settings that subscribers are told.
 func (r Record) settingsEvent(kind string, revGap uint64) Event {
-	return Event{Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: &r.Cancelable, Exclusive: r.Exclusive, Replace: r.Replace}
+	return Event{Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: new(r.isCancelable()), Exclusive: r.Exclusive, Replace: r.Replace}
+}
+
+// updated returns the record with the event that reports a change of its settings or its holder.
+func (r Record) updated(facts Facts) Record {
+	return r.After(r.settingsEvent(EventUpdated, reloadRevGap), facts.Now)
 }

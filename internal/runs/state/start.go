@@ -10,30 +10,52 @@ import (
 const defaultTimeout = 5 * time.Minute
 
 // start returns the record of a new run.
-func start(req Request, now time.Time) (Record, error) {
+func start(req Request, facts Facts) (Record, error) {
 	if req.IfExists {
 		return Record{}, status.ErrRunNotFound.Withf("run %q is not found: it has expired, was deleted or never started", req.Run)
 	}
+	if err := checkNewStep(req.RunRequest, facts.Parent); err != nil {
+		return Record{}, err
+	}
 	r := Record{Run: status.Run{
-		ID: req.Run, Conversation: req.Conversation, Timeout: defaultTimeout.String(), Cancelable: true, Attempt: req.Attempt, StartedAt: now.UTC(),
-	}}.withSettings(req.RunRequest)
+		ID: req.Run, Conversation: req.Conversation, Timeout: defaultTimeout.String(), Cancelable: true, Attempt: req.Attempt,
+		StartedAt: facts.Now.UTC(), Parent: req.Parent,
+	}}.withSettings(req.RunRequest).held(facts)
 	if req.Attempt == status.NextAttempt {
 		r.Attempt = 1
 	}
-	return r.After(r.settingsEvent(EventStarted, 1), now), nil
+	if req.Queued {
+		r = r.inQueue(facts.Now)
+	}
+	return r.After(r.settingsEvent(EventStarted, 1), facts.Now), nil
 }
 
 // startAgain applies a start request to a run that exists.
 func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
-	if !r.Restartable() {
+	switch err := r.checkSameParent(req); {
+	case err != nil:
+		return r, err
+	case req.Queued && r.State.Ended():
 		return r, nil
+	case req.Queued: // the worker can be faster than the request that enqueued it
+		return r.join(req, facts), nil
+	case !r.Restartable():
+		return r.skipped(req, facts), nil
+	case r.isReachedBy(facts.Parent):
+		return r.After(r.inheritedCancel(facts), facts.Now), nil
 	}
+	return r.startAttempt(req, facts)
+}
+
+// startAttempt takes, joins or restarts a run that still needs work.
+func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error) {
 	if r.State.Ended() && r.LostWrites(facts.PowerCut) != "" {
 		r.UnusedAttempt = r.unusedAttempt(facts.Now)
 	}
 	current, isRetry := r.CurrentAttempt(), req.Worker != "" && req.Worker == r.Worker
 	if req.Attempt == status.NextAttempt {
-		if req.Attempt = current; !isRetry {
+		isFirstWorker := r.isVacant() && !r.Released && r.isResumable(facts)
+		if req.Attempt = current; !isRetry && !isFirstWorker {
 			req.Attempt = max(current+1, r.UnusedAttempt)
 		}
 	}
@@ -42,6 +64,8 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 		return r.restart(req, req.Resume, facts)
 	case max(req.Attempt, 1) < current:
 		return r, CheckAttempt(r.Run, req.Attempt)
+	case r.Queued:
+		return r.take(req, facts), nil
 	case r.timedOutInQueue(req) && r.isResumable(facts):
 		return r.restart(req, true, facts) // as if the worker had joined in time
 	case r.State.Ended() && req.Attempt != 0: // a worker would take the ended run as a reason to skip the job
@@ -49,20 +73,19 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 	case isRetry, r.State.Ended():
 		return r, nil
 	case req.Worker != "" && r.Worker != "":
-		return r, status.ErrAttemptTaken.Withf("another worker has started attempt %d of run %q: stop, or start a higher attempt", req.Attempt, r.ID)
+		return r, attemptTakenError(r)
 	}
-	next := r.joined(req)
-	if next.hasSettingsOf(r) {
-		return next, nil
-	}
-	return next.After(next.settingsEvent(EventUpdated, reloadRevGap), facts.Now), nil
+	return r.join(req, facts), nil
 }
 
 // timedOutInQueue reports whether a start of the current attempt comes from its first worker, after
 // the run has timed out. If the start claims nothing, only the lack of any work shows that.
 func (r Record) timedOutInQueue(req status.RunRequest) bool {
-	untouched := r.ChunkBytes == 0 && r.Progress == nil && len(r.Questions) == 0
-	return r.State == status.RunTimedOut && r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || untouched)
+	return r.State == status.RunTimedOut && (r.isVacant() || r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || r.isUntouched()))
+}
+
+func (r Record) isUntouched() bool {
+	return r.ChunkBytes == 0 && r.Progress == nil && len(r.Questions) == 0
 }
 
 // restart begins the request's attempt, and keeps the text and the questions if keep is set.
@@ -80,8 +103,9 @@ func (r Record) restart(req status.RunRequest, keep bool, facts Facts) (Record, 
 		revGap = interruptRevGap
 	}
 	r = r.withSettings(req)
-	r.Attempt, r.EndedAt, r.Error, r.Result = req.Attempt, time.Time{}, nil, nil
+	r.Attempt, r.EndedAt, r.Error, r.Result = max(r.Attempt, req.Attempt), time.Time{}, nil, nil
 	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
+	r = r.held(facts)
 	e := r.settingsEvent(EventRestarted, revGap)
 	e.Resume = keep
 	return r.After(e, facts.Now), nil

@@ -1,10 +1,12 @@
 package state_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/testutil/runstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -49,15 +51,50 @@ func (m *machine) Do(user status.UserID, body []byte) (status.Run, error) {
 	}
 	req.User, m.facts.Now = user, m.facts.Now.Add(time.Second)
 	rec := m.records[req.Run]
+	if req.Op == runop.Get {
+		return m.view(req), nil
+	}
 	before := encode(m.t, rec)
-	out, err := state.Decide(rec, req, m.facts)
+	out, err := state.Decide(rec, req, m.factsOf(req.Run, cmp.Or(rec.Parent, req.Parent)))
 	if encode(m.t, rec) != before {
 		m.t.Fatalf("%s modified the old record", body)
 	}
 	if out.Changed {
 		m.store(out.Record)
+		m.followUp()
 	}
-	return out.Reply, err
+	return m.view(req), err
+}
+
+func (m *machine) view(req state.Request) status.Run {
+	rec := m.records[req.Run]
+	return rec.View(req.Role, req.User, m.factsOf(rec.ID, rec.Parent).Family)
+}
+
+func (m *machine) factsOf(run, parent string) state.Facts {
+	f := m.facts
+	f.Parent = m.records[parent].AsParent()
+	for _, step := range m.records {
+		if step.Parent != run || run == "" {
+			continue
+		}
+		if state.CountStep(&f.Steps, step.State, step.Queued, 1); !step.State.Ended() {
+			f.OpenSteps++
+		} else if step.EndedAt.After(f.LastStepEnd) {
+			f.LastStepEnd = step.EndedAt
+		}
+	}
+	return f
+}
+
+func (m *machine) followUp() {
+	for _, rec := range m.records {
+		if e := rec.FollowUp(m.factsOf(rec.ID, rec.Parent)); e != nil {
+			m.store(rec.After(*e, m.facts.Now))
+			m.followUp()
+			return
+		}
+	}
 }
 
 // TimeOut applies the run's next timeout, if one is due within ten minutes.
@@ -66,15 +103,17 @@ func (m *machine) TimeOut(run string) status.Run {
 	var timer state.Timer
 	rec := m.records[run]
 	timer.SetTimeout(&rec)
+	family := m.factsOf(run, rec.Parent).Family
 	for end := m.facts.Now.Add(10 * time.Minute); m.facts.Now.Before(end) && rec.Rev != 0 && !rec.State.Ended(); {
 		m.facts.Now = m.facts.Now.Add(state.TickInterval)
 		clock.Advance(m.facts.Now, false, time.Time{})
-		if e := clock.Due(&rec, timer); e != nil {
+		if e := clock.Due(&rec, timer, family); e != nil {
 			m.store(rec.After(*e, m.facts.Now))
+			m.followUp()
 			break
 		}
 	}
-	return m.records[run].View(state.RoleService, "")
+	return m.records[run].View(state.RoleService, "", family)
 }
 
 func (m *machine) Events(run string) []string { return m.events[run] }
@@ -82,4 +121,28 @@ func (m *machine) Events(run string) []string { return m.events[run] }
 func TestTransitions(t *testing.T) {
 	t.Parallel()
 	runstest.Run(t, newMachine(t))
+}
+
+func TestQueueTimeoutWaitsForQuestionsAndSteps(t *testing.T) {
+	t.Parallel()
+	for open, closing := range map[string]string{
+		`{"op":"ask","run":"r","question":"q","text":"Go?"}`:  `{"op":"withdraw","run":"r","question":"q"}`,
+		`{"op":"start","run":"a","parent":"r","queued":true}`: `{"op":"end","run":"a","state":"completed"}`,
+	} {
+		m := newMachine(t)
+		send := func(body string) {
+			_, err := m.Do("", []byte(body))
+			testkit.Must(t, err)
+		}
+		send(`{"op":"start","run":"r","queued":true,"timeout":"1s","queue_timeout":"5m"}`)
+		send(open)
+		if run := m.TimeOut("r"); run.State.Ended() {
+			t.Fatalf("after %s, the run is %s", open, run.State)
+		}
+		send(closing)
+		closedAt := m.facts.Now
+		if run := m.TimeOut("r"); run.State != status.RunTimedOut || run.EndedAt.Sub(closedAt).Round(time.Second) != 5*time.Minute {
+			t.Errorf("%v after %s, the run is %s", run.EndedAt.Sub(closedAt), closing, run.State)
+		}
+	}
 }

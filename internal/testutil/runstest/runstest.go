@@ -2,12 +2,16 @@
 // against package state, the run service on a real NATS server, the binary over HTTP, and the npm
 // client's test server.
 //
-// Each case is a list of steps for one run. A step is a request in its NATS form, without "run".
-// Its "user" sends it, or else a service. The op "time_out" lets the run's timeout pass.
+// Each case is a list of rows for one run. A row is a request in its NATS form. Its "user" sends it,
+// or else a service. The op "time_out" lets the run's timeout or queue timeout pass. A "run" or a
+// "parent" is a suffix of the case's id, so "" is the case's own run, which is the default "run".
 //
-// "want" has either the err_code in "error", or fields of the run after the step. There, null
-// stands for a missing field, and "questions" maps ids to states. "event" is the one run_event
-// that the step publishes. Without it, the step publishes none.
+// "want" has either the err_code in "error", or fields of the run after the request. There, null
+// stands for a missing field, "questions" maps ids to states, and "children" omits zeros.
+// "run_error" is the run's own error. "event" has each run_event that the row publishes for its run.
+// Without it, the row publishes none.
+//
+// A "get" waits for the effect of a change in another run. Its "event", if any, has all events so far.
 package runstest
 
 import (
@@ -56,7 +60,9 @@ func RunInRealTime(t *testing.T, timeout time.Duration, serverFor func(*testing.
 	for name, steps := range load(t) {
 		run := func() { t.Run(name, func(t *testing.T) { runCase(t, serverFor(t), name, steps) }) }
 		if slices.ContainsFunc(steps, func(step map[string]any) bool { return step["op"] == "time_out" }) {
-			steps[0]["timeout"] = timeout.String()
+			if steps[0]["timeout"] = timeout.String(); steps[0]["queue_timeout"] != nil {
+				steps[0]["queue_timeout"] = timeout.String()
+			}
 			running.Go(run)
 		} else {
 			run()
@@ -72,17 +78,28 @@ func load(t *testing.T) (cases map[string][]map[string]any) {
 
 func runCase(t *testing.T, s Server, name string, steps []map[string]any) {
 	for i, step := range steps {
-		if err := check(s, name, step); err != nil {
-			t.Errorf("%s, step %d: %v", name, i+1, err)
+		err := check(s, name, step)
+		for start := time.Now(); err != nil && step["op"] == "get" && time.Since(start) < testkit.WaitLimit; time.Sleep(10 * time.Millisecond) {
+			err = check(s, name, step)
+		}
+		if err != nil {
+			t.Errorf("%s, row %d: %v", name, i+1, err)
 			return
 		}
 	}
 }
 
-func check(s Server, id string, step map[string]any) error {
-	want := map[string]any{"error": nil, "event": ""}
+func check(s Server, name string, step map[string]any) error {
+	step = maps.Clone(step)
+	suffix, _ := step["run"].(string)
+	if parent, ok := step["parent"].(string); ok {
+		step["parent"] = name + parent
+	}
+	id, want, before := name+suffix, map[string]any{"error": nil}, 0
+	if step["op"] != "get" {
+		want["event"], before = "", len(s.Events(id))
+	}
 	maps.Copy(want, step["want"].(map[string]any))
-	before := len(s.Events(id))
 	got, err := fieldsOf(send(s, id, step))
 	if err != nil {
 		return err
@@ -122,6 +139,9 @@ func fieldsOf(run status.Run, err error) (map[string]any, error) {
 	for id, q := range run.Questions {
 		questions[id] = q.State
 	}
-	fields["questions"] = questions
+	if counts, ok := fields["children"].(map[string]any); ok {
+		maps.DeleteFunc(counts, func(_ string, n any) bool { return n == 0.0 })
+	}
+	fields["questions"], fields["run_error"], fields["error"] = questions, fields["error"], nil
 	return fields, err
 }

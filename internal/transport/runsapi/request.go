@@ -3,6 +3,7 @@ package runsapi
 import (
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -39,7 +40,9 @@ func Read(r *httpapi.Request, op runop.Operation) (Request, error) {
 	}
 	fields, err := queryFields(r, op)
 	if err == nil && op.Method != http.MethodGet {
-		fields, err = bodyFields(r, op)
+		var inBody map[string]json.RawMessage
+		inBody, err = bodyFields(r, op)
+		maps.Copy(fields, inBody)
 	}
 	if err != nil {
 		return Request{}, err
@@ -75,7 +78,7 @@ func queryFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMes
 	for name, text := range q {
 		var value any = text
 		switch name {
-		case "parts":
+		case "parts", "steps":
 			value, err = q.LenientBool(name, true)
 		case "rev":
 			value, err = q.Sequence(name)

@@ -1,0 +1,50 @@
+package state
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+const defaultQueueTimeout = 24 * time.Hour
+
+// inQueue returns the record of a run that no worker holds from now on.
+func (r Record) inQueue(now time.Time) Record {
+	r.Queued, r.QueuedAt, r.Worker = true, now.UTC(), ""
+	r.QueueTimeout = cmp.Or(r.QueueTimeout, defaultQueueTimeout.String())
+	return r
+}
+
+// held returns the record of a run that a start takes. If its parent's cancel reaches it, the worker
+// will skip it, so it stays in the queue, where FollowUp ends it.
+func (r Record) held(facts Facts) Record {
+	if r.isReachedBy(facts.Parent) {
+		return r.inQueue(facts.Now)
+	}
+	r.Queued, r.QueuedAt, r.Released = false, time.Time{}, false
+	return r
+}
+
+// isVacant reports whether the current attempt waits for a worker, or has timed out doing so.
+func (r Record) isVacant() bool {
+	return !r.QueuedAt.IsZero() && (r.Queued || r.State == status.RunTimedOut)
+}
+
+// take gives the current attempt of a queued run to a start.
+func (r Record) take(req status.RunRequest, facts Facts) Record {
+	r = r.withSettings(req).held(facts)
+	r.Attempt = max(r.Attempt, req.Attempt)
+	return r.updated(facts)
+}
+
+func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
+	switch {
+	case r.State.Ended(), r.Queued:
+		return r, nil
+	case req.Worker != "" && req.Worker != r.Worker: // a late retry, after another start has taken the run
+		return r, attemptTakenError(r)
+	}
+	r.Released = true
+	return r.inQueue(facts.Now).updated(facts), nil
+}
