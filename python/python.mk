@@ -11,15 +11,20 @@ PYTHON_ENV      := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PYTHONPATH=$(CURDIR)/python/s
 PYTHON_STAGES   := test-python-assistant test-python-current lint-python test-python-install
 WHEEL_DIR       ?= $(CURDIR)/bin/python
 
-$(PYTHON_TOOLS)/bin/ruff:
-	@$(call conda-install,$(PYTHON_TOOLS),python=3.12 $(PYTHON_TEST) ruff=0.16 mypy=1.20 hatchling python-build pip \
-		'celery>=5.6' redis-py 'langgraph>=1.1' fastapi uvicorn gunicorn gevent)
+PYTHON_PACKAGES := python=3.12 $(PYTHON_TEST) ruff=0.16 mypy=1.20 hatchling python-build pip \
+	'celery>=5.6' redis-py 'langgraph>=1.1' fastapi uvicorn gunicorn gevent anyio django flask rq
+# Its name changes with the list, so that an existing environment is created again.
+PYTHON_STAMP    := $(PYTHON_TOOLS)/packages-$(firstword $(shell echo $(PYTHON_PACKAGES) | cksum))
+
+$(PYTHON_STAMP):
+	@$(call conda-install,$(PYTHON_TOOLS),$(PYTHON_PACKAGES))
+	@touch $@
 
 $(PYTHON_TOOLS)-%/bin/pytest:
 	@$(call conda-install,$(PYTHON_TOOLS)-$*,python=$* $(PYTHON_TEST))
 
 .PHONY: python-tools
-python-tools: $(PYTHON_TOOLS)/bin/ruff
+python-tools: $(PYTHON_STAMP)
 
 .PHONY: wheel
 wheel: python-tools ## build the Python package's wheel and source archive in bin/python
@@ -43,7 +48,8 @@ lint-python: python-tools ## run ruff on all Python, and mypy on the package and
 
 .PHONY: test-python-current
 test-python-current: build python-tools redis
-	cd python && $(PYTHON_ENV) $(PYTHON_TOOLS)/bin/pytest -q tests/test_*.py tests/check_celery.py tests/check_gunicorn.py
+	cd python && $(PYTHON_ENV) $(PYTHON_TOOLS)/bin/pytest -q tests/test_*.py tests/check_celery.py tests/check_gunicorn.py \
+		tests/check_frameworks.py
 
 .PHONY: test-python-install
 test-python-install: build wheel

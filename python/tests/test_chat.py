@@ -1,5 +1,6 @@
 """Who may start a turn. test/node/client/python-chat.mjs checks what is stored, with the JavaScript readers."""
 
+import asyncio
 import enum
 import json
 from concurrent.futures import ThreadPoolExecutor
@@ -9,7 +10,7 @@ import pydantic
 import pytest
 from server import until
 
-from statuswire import AgentError, BadRequestError, RunDoneError, RunEndedError, TurnRefusedError
+from statuswire import AgentError, AsyncClient, BadRequestError, RunDoneError, RunEndedError, TurnRefusedError
 
 FINISHED = {"type": "RUN_FINISHED", "threadId": "t", "runId": "r"}
 
@@ -133,6 +134,72 @@ def test_the_decision_of_a_failed_ag_ui_turn_can_be_repeated_but_not_changed(sw,
     with pytest.raises(AgentError, match="without RUN_FINISHED"):
         sw.ag_ui(c, request("3", 1)).end()
     assert [sw.get_run(c, id).error for id in "23"] == ["An error occurred."] * 2
+
+
+def interrupted(sw, c, schema, **options):
+    """Returns the approval run's id, and a function that resumes with a payload."""
+
+    def resume(payload):
+        entries = [{"interruptId": "q", "status": "resolved", "payload": payload}]
+        return outcome(finished, {"threadId": c, "runId": "2", "messages": [], "resume": entries})
+
+    def finished(request):
+        turn = sw.ag_ui(c, request, **options)
+        turn.write(FINISHED)
+        return turn
+
+    with sw.ag_ui(c, {"threadId": c, "runId": "1", "messages": []}, **options) as turn:
+        interrupt = {"id": "q", "reason": "pay", "responseSchema": schema}
+        turn.write(FINISHED | {"outcome": {"type": "interrupt", "interrupts": [interrupt]}})
+    return sw.get_run(c, "1").result["approval_run"], resume
+
+
+@pytest.mark.parametrize("controllers", [None, ["alice"]])
+def test_a_plain_yes_stands_for_the_payload_of_its_schema(sw, alice, c, controllers):
+    schema = {"type": "object", "properties": {"approved": {"type": "boolean"}}}
+    approvals, resume = interrupted(sw, c, schema, controllers=controllers)
+    alice.answer_run(c, approvals, question="q", value="yes")
+    assert [resume({"approved": False}), resume({"approved": True})] == ["turn_outdated", "started"]
+
+
+@pytest.mark.parametrize("controllers", [None, ["alice"]])
+def test_a_plain_yes_that_the_schema_rules_out_is_asked_again(sw, alice, c, controllers):
+    approvals, resume = interrupted(sw, c, {"type": "number"}, controllers=controllers)
+    alice.answer_run(c, approvals, question="q", value="yes")
+    assert resume("yes") == "turn_outdated"
+    (again,) = sw.list_runs(c, states=["waiting"]).runs
+    alice.answer_run(c, again.id, question="q", value=5)
+    assert resume(5) == "started"
+
+
+def test_a_stop_does_not_interrupt_the_code_after_the_last_event(server, sw, c):
+    async def agent(turn):
+        yield FINISHED
+        sw.cancel_run(c, "1", user="alice")
+        await asyncio.to_thread(until, lambda: turn._core.reason)
+        yield {"type": "CUSTOM", "name": "ignored"}
+        saved.append("thread")
+
+    async def main():
+        request = {"threadId": c, "runId": "1", "messages": []}
+        async with AsyncClient(server.url, server.token) as asw, asw.ag_ui(c, request) as turn:
+            async for event in agent(turn):
+                await turn.write(event)
+
+    saved = []
+    asyncio.run(main())
+    assert (saved, sw.get_run(c, "1").state) == (["thread"], "completed")
+
+
+def test_the_text_of_errors_goes_to_the_log_and_not_to_members(sw, c, caplog):
+    with sw.chat(c, message("1", None), hide_errors=True) as turn:
+        turn.write({"type": "error", "errorText": "SECRET one"})
+    with sw.ag_ui(c, {"threadId": c, "runId": "2", "messages": []}) as turn:
+        turn.write({"type": "SUBAGENT_ERROR", "subagentRunId": "s", "message": "SECRET two"})
+        turn.write(FINISHED)
+    runs = [sw.get_run(c, id) for id in "12"]
+    assert [run.state for run in runs] == ["failed", "completed"]
+    assert ("SECRET" in repr(runs), caplog.text.count("SECRET")) == (False, 2)
 
 
 class EventType(str, enum.Enum):

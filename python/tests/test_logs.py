@@ -1,8 +1,10 @@
 import asyncio
 import logging
+import re
 import threading
 from contextlib import contextmanager
 
+import pytest
 from server import until
 
 from statuswire import AsyncClient, Client, LogHandler
@@ -81,3 +83,25 @@ def test_records_lost_in_an_outage_are_counted(server, proxy, c, history, caplog
         handler.flush()
         log.info("stored")
     assert [status["metadata"].get("dropped") for status in history("info")] == [None, 1]
+
+
+def test_records_in_a_part_stay_with_the_run(sw, c, history):
+    with installed(LogHandler(part="log")), sw.run(c) as run:
+        log.info("first")
+        run.write("answer")
+        log.error("second")
+    assert (run.get().parts, history("info", "error")) == ({"log": "first\nsecond\n", "answer": "answer"}, [])
+
+
+@pytest.mark.parametrize("replace", [False, True])
+def test_a_long_log_is_cut_and_leaves_room_for_the_answer(sw, c, replace):
+    lines = [f"{n:04} {'x' * 994}\n" for n in range(5_000)]
+    with installed(LogHandler(part="log")), sw.run(c, replace=replace) as run:
+        for line in lines:
+            log.info(line.strip())
+        run.write("a" * 2_000_000)
+    stored, whole = run.get(), "".join(lines)
+    head, omitted, end = re.split(r"\n?\[… (\d+) bytes of earlier output omitted\]\n", stored.parts["log"])
+    assert (stored.state, len(stored.parts["answer"])) == ("completed", 2_000_000)
+    assert (head, end) == (whole[: len(head)], whole[len(head) + int(omitted) :])
+    assert len(end) > 10_000

@@ -1,5 +1,7 @@
 """Forks and exits, each in a process of its own."""
 
+import pytest
+
 FORK = """
 import logging, os, sys, time
 import statuswire
@@ -89,3 +91,32 @@ next(generator), next(generator)
 def test_the_exit_sends_the_text_of_an_unfinished_run(server, sw, c):
     assert server.script(UNFINISHED, c).stderr == ""
     assert sw.get_run(c, "r").parts == {"answer": "aa"}
+    assert sw.get_run(c, "r").state == "failed"
+
+
+POOL = """
+import multiprocessing, sys, statuswire
+
+sw = statuswire.Client()
+
+def work(conversation, id, attempt, n):
+    with sw.join_run(conversation, id, attempt=attempt) as run:
+        run.write(f"rows of {n}", part=n)
+
+if __name__ == "__main__":
+    with sw.run(sys.argv[1], id="r", attempt=2) as run, multiprocessing.get_context(sys.argv[2]).Pool(2) as pool:
+        pool.starmap(work, [(run.conversation, run.id, run.attempt, n) for n in range(3)])
+        try:
+            pool.apply(work, (run.conversation, run.id, 1, "stale"))
+        except statuswire.RunReplacedError:
+            print(run.get().state)
+"""
+
+
+@pytest.mark.parametrize("method", ["fork", "spawn"])
+def test_a_pools_children_write_to_the_current_attempt(server, sw, c, tmp_path, method):
+    (script := tmp_path / "job.py").write_text(POOL)
+    done = server.script(f"import runpy; runpy.run_path({str(script)!r}, run_name='__main__')", c, method)
+    stored = sw.get_run(c, "r")
+    assert (done.stdout, stored.state, stored.attempt) == ("running\n", "completed", 2)
+    assert stored.parts == {str(n): f"rows of {n}" for n in range(3)}

@@ -3,6 +3,7 @@
 import gc
 import json
 import random
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -161,12 +162,15 @@ def test_an_answer_names_the_question_that_the_user_saw(sw, alice, c):
         assert alice.answer_run(c, "r", question="q", value=1, asked_at=asked_at).questions["q"].answer == 1
 
 
-def test_closing_the_client_sends_the_text_and_leaves_the_run_open(sw, alice, c):
+def test_closing_the_client_sends_the_text_and_fails_only_an_open_block(sw, alice, c):
+    other = sw.run(c)
     with pytest.raises(statuswire.ClosedError), sw.run(c) as run:
         run.write("kept")
+        other.write("too")
         sw.close()
-    stored = alice.get_run(c, run.id)
-    assert (stored.state, stored.parts) == ("running", {"answer": "kept"})
+        run.check()
+    stored = [alice.get_run(c, one.id) for one in (run, other)]
+    assert [(one.state, one.parts["answer"]) for one in stored] == [("failed", "kept"), ("running", "too")]
 
 
 def test_a_dropped_run_times_out(sw, c):
@@ -188,6 +192,16 @@ def test_track(sw, c, history):
             if n == 3:  # a slow item after fast ones
                 until(lambda: history("progress")[-1]["text"] == "3 of 4")
     assert run.get().progress["metadata"].items() >= {"step": 4, "total_steps": 4, "remaining_seconds": 0}.items()
+
+
+def test_nested_loops_are_throttled_together(sw, c, history):
+    started, rows = time.monotonic(), 0
+    with sw.run(c) as run:
+        for _ in run.track(range(2_000), "Files"):
+            rows += sum(1 for _ in run.track(range(3), "Rows"))
+    seconds, texts = time.monotonic() - started, [status["text"] for status in history("progress")]
+    assert (rows, texts[-1]) == (6_000, "Files: 2000 of 2000")
+    assert len(texts) < 15 + 16 * seconds
 
 
 def test_rejected_progress_does_not_harm_the_run(server, c, caplog):

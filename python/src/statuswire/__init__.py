@@ -1,7 +1,8 @@
 """Report the progress of agents and jobs to browsers, through a Statuswire server."""
 
+from ._async_client import AsyncClient
 from ._chat.turn import AsyncTurn, Turn
-from ._client import AsyncClient, Client
+from ._client import Client
 from ._errors import (
     AccessError,
     AgentError,
@@ -23,7 +24,7 @@ from ._errors import (
 )
 from ._follow import Status
 from ._logs import LogHandler
-from ._models import Acknowledgement, Conversation, Question, RunPage, RunState, StoredRun
+from ._models import Acknowledgement, Conversation, Question, RunPage, RunState, StepCounts, StoredRun
 from ._run import AsyncRun, Run
 from ._subscription import AsyncSubscription, Subscription
 from ._tokens import sign_token
@@ -58,6 +59,7 @@ __all__ = [
     "RunStoppedError",
     "Status",
     "StatuswireError",
+    "StepCounts",
     "StoredRun",
     "Subscription",
     "Turn",

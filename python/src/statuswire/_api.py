@@ -55,7 +55,7 @@ class Api:
         self.url = str(parsed).rstrip("/")
         self.token = check_token(token)
         self.timeout = timeout
-        self._retry_for = retry_for
+        self.retry_for = retry_for
         self._connections = ProcessLocal(lambda: Connections(parsed, verify))
         self._slots = ProcessLocal(lambda: asyncio.Semaphore(_MAX_REQUESTS))
         self.reached = False
@@ -67,7 +67,7 @@ class Api:
         return self.retry(lambda: self.queue(read, method, path, data))
 
     async def retry(self, attempt: Callable[[], Awaitable[T]]) -> T:
-        deadline, delays = time.monotonic() + self._retry_for, backoff()
+        deadline, delays = time.monotonic() + self.retry_for, backoff()
         while True:
             try:
                 return await attempt()

@@ -14,11 +14,11 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ._errors import ClosedError
+from ._greenlets import confine_running_loop
 
-P = ParamSpec("P")
 T = TypeVar("T")
 Call = Coroutine[Any, Any, T]
 """Work for the background thread. Functions that return one check and encode their arguments first."""
@@ -64,7 +64,11 @@ class Background:
         self.inherited = False
         """True in a forked child, where the thread does not exist."""
         self._tasks: set[asyncio.Task[Any]] = set()
-        self.thread = threading.Thread(target=self.loop.run_forever, name="statuswire", daemon=True)
+        self.thread = threading.Thread(target=self._run, name="statuswire", daemon=True)
+
+    def _run(self) -> None:
+        confine_running_loop()
+        self.loop.run_forever()
 
     def spawn(self, call: Call[T]) -> asyncio.Task[T]:
         """Starts a task without the caller's context variables. Only for the background thread."""
@@ -159,23 +163,3 @@ def wait(call: Call[T], timeout: float | None = None) -> T:
 
 async def wait_async(call: Call[T]) -> T:
     return await asyncio.wrap_future(submit(call))
-
-
-def blocking(method: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], T]:
-    """Makes a method of `self._core` a synchronous method of `self`."""
-
-    @functools.wraps(method)
-    def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return wait(method(self._core, *args, **kwargs))
-
-    return wrapper
-
-
-def awaitable(method: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], Call[T]]:
-    """Makes a method of `self._core` an asynchronous method of `self`."""
-
-    @functools.wraps(method)
-    async def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await wait_async(method(self._core, *args, **kwargs))
-
-    return wrapper

@@ -1,88 +1,388 @@
-"""The two clients. They differ only in how they wait for the background thread."""
+"""The synchronous client."""
 
-import os
+from collections.abc import Callable, Iterable
+from datetime import datetime
 
-import httpx
-
-from . import _conversations, _runs
-from ._api import Api
-from ._arguments import Duration, seconds_of
-from ._background import awaitable, blocking, can_wait, wait, wait_async
+from . import _conversations, _runs, _starts
+from ._arguments import Duration, Id, Priority
+from ._background import can_wait, wait
+from ._base_client import BaseClient
 from ._chat.ag_ui import ag_ui
 from ._chat.ai_sdk import chat
-from ._chat.turn import AsyncTurn, Turn
-from ._connections import Verify
-from ._errors import BadRequestError
+from ._chat.turn import Turn
 from ._follow import follow
-from ._opening import opens, opens_async
-from ._run import AsyncRun, Run
-from ._session import Session
-from ._subscription import AsyncSubscription, Subscription
-
-_MAX_RETRY_SECONDS = 90  # the server recognizes a repeated status for two minutes
-
-
-class BaseClient:
-    def __init__(
-        self,
-        url: str | httpx.URL | None = None,
-        token: str | None = None,
-        *,
-        timeout: Duration = 15,
-        retry_for: Duration = 60,
-        flush_interval: Duration = 0.04,
-        buffer_size: int = 4 << 20,
-        verify: Verify = True,
-    ) -> None:
-        """Checks the options. It starts no thread and sends nothing yet.
-
-        Args:
-            url: The server's HTTP address. Default: STATUSWIRE_URL.
-            token: A service key's token. Default: STATUSWIRE_TOKEN.
-            timeout: How long to wait for a reply before retrying.
-            retry_for: How long temporary errors are retried; at most 90 seconds.
-            flush_interval: How long `write` may hold text back to merge it.
-            buffer_size: The characters of a run that may be unsent before `write` waits.
-            verify: For HTTPS, a file of CA certificates or an SSLContext. False accepts any certificate.
-        """
-        timeout, retry_for = seconds_of("timeout", timeout), seconds_of("retry_for", retry_for)
-        if retry_for > _MAX_RETRY_SECONDS:
-            raise BadRequestError(f"retry_for may be at most {_MAX_RETRY_SECONDS} s, or a status could be stored twice")
-        if timeout == 0 or buffer_size < 1:
-            raise BadRequestError("timeout and buffer_size must be positive")
-        url = os.environ.get("STATUSWIRE_URL") if url is None else url
-        token = os.environ.get("STATUSWIRE_TOKEN") if token is None else token
-        api = Api(url, token, verify, timeout, retry_for)
-        self._core = Session(api, seconds_of("flush_interval", flush_interval), buffer_size)
-
-    @property
-    def url(self) -> str:
-        return self._core.api.url
-
-    def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.url}>"
+from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
+from ._opening import opened
+from ._run import Run
+from ._runs import EndState, StateFilter
+from ._starts import Attempt, settings_of
+from ._subscription import Subscription
 
 
 class Client(BaseClient):
     """A back end's access to Statuswire. One client serves all threads, and also works after a fork."""
 
-    publish = blocking(_conversations.publish)
-    run = opens(_runs.run, Run)
-    chat = opens(chat, Turn)
-    ag_ui = opens(ag_ui, Turn)
-    follow = opens(follow, Subscription)
-    get_run = blocking(_runs.get_run)
-    list_runs = blocking(_runs.list_runs)
-    answer_run = blocking(_runs.answer_run)
-    cancel_run = blocking(_runs.cancel_run)
-    put_conversation = blocking(_conversations.put_conversation)
-    get_conversation = blocking(_conversations.get_conversation)
-    delete_conversation = blocking(_conversations.delete_conversation)
-    add_member = blocking(_conversations.add_member)
-    remove_member = blocking(_conversations.remove_member)
+    def publish(
+        self,
+        conversation: Id,
+        category: str,
+        text: str,
+        *,
+        metadata: object = None,
+        priority: Priority | None = None,
+        id: Id | None = None,
+        timestamp: datetime | None = None,
+    ) -> Acknowledgement:
+        """Publishes a status, and waits until it is stored. An `id` that repeats within two minutes is stored once."""
+        return wait(
+            _conversations.publish(
+                self._core,
+                conversation,
+                category,
+                text,
+                metadata=metadata,
+                priority=priority,
+                id=id,
+                timestamp=timestamp,
+            )
+        )
+
+    def run(
+        self,
+        conversation: Id,
+        *,
+        id: Id | None = None,
+        attempt: Attempt | None = None,
+        resume: bool = False,
+        if_exists: bool = False,
+        title: str | None = None,
+        timeout: Duration | None = None,
+        cancelable: bool | None = None,
+        controllers: Iterable[Id] | None = None,
+        metadata: object = None,
+        exclusive: str | None = None,
+        if_newest: Id | None = None,
+        replace: bool = False,
+        category: str = "engine",
+        parent: Id | None = None,
+        as_step: bool = False,
+        queue_timeout: Duration | None = None,
+        best_effort: bool = False,
+    ) -> Run:
+        """Starts a run, or takes a queued one. Raises RunDoneError if a run with this id is completed or cancelled.
+
+        Args:
+            id: Default: a random one. Without `attempt`, an existing id continues that run.
+            attempt: The queue's count of tries, from 1, or "next". A higher one restarts a run that is open,
+                failed or timed out, and stops its earlier worker. One that has failed or timed out raises
+                RunEndedError, unless the run timed out before its first worker arrived.
+            resume: Keeps the text, questions and answers at a restart.
+            if_exists: Raises NotFoundError instead of creating the run. Servers up to 0.4 reject it.
+            timeout: How long after this process has died the run times out. Default five minutes.
+            cancelable: Default True.
+            controllers: The users who may cancel and answer. Default: everyone who sees the conversation.
+            exclusive: A label. Raises ConflictError while another run with it is open in the conversation.
+            if_newest: Raises ConflictError unless this run is the newest with the label; "" means none.
+            replace: Allows `Run.replace`.
+            category: The category of the deltas.
+            parent: The id of the run that this one is a step of.
+            as_step: Makes it a step of the run whose block the call is in, if that is in the same conversation.
+            queue_timeout: How long the run may stay queued after a `release`. Default a day.
+            best_effort: A failure to report is logged, and neither stops nor holds up the work. Text that cannot be
+                stored is cut, with a notice. A cancel still raises, and so do `ask` and `point_of_no_return`
+                if the server cannot decide.
+        """
+        call = _starts.start(
+            self._core,
+            conversation,
+            id,
+            settings_of(
+                title=title,
+                timeout=timeout,
+                queue_timeout=queue_timeout,
+                cancelable=cancelable,
+                controllers=controllers,
+                metadata=metadata,
+                exclusive=exclusive,
+                if_newest=if_newest,
+                replace=replace,
+                parent=parent,
+            ),
+            attempt=attempt,
+            resume=resume,
+            if_exists=if_exists,
+            category=category,
+            best_effort=best_effort,
+            as_step=as_step,
+        )
+        return opened(call, Run)
+
+    def queue_run(
+        self,
+        conversation: Id,
+        *,
+        id: Id | None = None,
+        title: str | None = None,
+        queue_timeout: Duration | None = None,
+        timeout: Duration | None = None,
+        cancelable: bool | None = None,
+        controllers: Iterable[Id] | None = None,
+        metadata: object = None,
+        exclusive: str | None = None,
+        if_newest: Id | None = None,
+        replace: bool = False,
+        parent: Id | None = None,
+    ) -> StoredRun:
+        """Shows a job as queued until a worker takes it with `run`. An existing run is returned unchanged.
+
+        A cancel ends it at once. It times out after `queue_timeout`, by default a day. The other options are
+        those of `run`.
+        """
+        return wait(
+            _starts.queue(
+                self._core,
+                conversation,
+                id,
+                settings_of(
+                    title=title,
+                    timeout=timeout,
+                    queue_timeout=queue_timeout,
+                    cancelable=cancelable,
+                    controllers=controllers,
+                    metadata=metadata,
+                    exclusive=exclusive,
+                    if_newest=if_newest,
+                    replace=replace,
+                    parent=parent,
+                ),
+            )
+        )
+
+    def join_run(self, conversation: Id, id: Id, *, attempt: int, category: str = "engine") -> Run:
+        """Lets a helper, such as a pool's child process, write to the attempt that another worker holds.
+
+        The helper learns of a cancel. It sends no heartbeats, and leaving its block does not end the run.
+        """
+        call = _starts.join(self._core, conversation, id, attempt, category)
+        return opened(call, Run)
+
+    def chat(
+        self,
+        conversation: Id,
+        request: object,
+        *,
+        attempt: Attempt | None = None,
+        title: str | None = None,
+        timeout: Duration = 30,
+        controllers: Iterable[Id] | None = None,
+        metadata: object = None,
+        category: str = "engine",
+        hide_errors: bool = False,
+    ) -> Turn:
+        """Starts the next turn of an AI SDK chat, and stores the user's message.
+
+        `request` is the page's body, with `runId`, `after` and `messages`. The options are those of `run`.
+        Raises TurnRefusedError if another turn came first, and RunDoneError if the request is a repeat.
+        With `hide_errors`, the text of an `error` chunk is logged, and members do not see it.
+        """
+        call = chat(
+            self._core,
+            conversation,
+            request,
+            attempt=attempt,
+            title=title,
+            timeout=timeout,
+            controllers=controllers,
+            metadata=metadata,
+            category=category,
+            hide_errors=hide_errors,
+        )
+        return opened(call, Turn)
+
+    def ag_ui(
+        self,
+        conversation: Id,
+        request: object,
+        *,
+        attempt: Attempt | None = None,
+        title: str | None = None,
+        timeout: Duration = 30,
+        controllers: Iterable[Id] | None = None,
+        metadata: object = None,
+        category: str = "engine",
+    ) -> Turn:
+        """Like `chat`, for an AG-UI agent. The turn fails unless its events reach RUN_FINISHED.
+
+        `request` is the page's body, with `input`, `runId` and `after`, or a RunAgentInput alone. Every member
+        of the conversation sees its state and its messages, except prompts.
+        """
+        call = ag_ui(
+            self._core,
+            conversation,
+            request,
+            attempt=attempt,
+            title=title,
+            timeout=timeout,
+            controllers=controllers,
+            metadata=metadata,
+            category=category,
+        )
+        return opened(call, Turn)
+
+    def follow(
+        self,
+        conversation: Id,
+        *,
+        token: str | Callable[[], str] | None = None,
+        categories: Iterable[str] | None = None,
+        after: str | int | None = None,
+        snapshot: bool = False,
+        min_priority: Priority | None = None,
+    ) -> Subscription:
+        """Subscribes to a conversation. The result yields each status once, and reconnects until it is closed.
+
+        Args:
+            token: A user's token, or a function that returns a fresh one. Default: the client's token.
+            categories: Default: all.
+            after: A status's `position`, or 0 for all that is stored. Default: start now.
+            snapshot: Starts with the last status of each category, unless `after` is given.
+        """
+        call = follow(
+            self._core,
+            conversation,
+            token=token,
+            categories=categories,
+            after=after,
+            snapshot=snapshot,
+            min_priority=min_priority,
+        )
+        return opened(call, Subscription)
+
+    def get_run(self, conversation: Id, id: Id, *, parts: bool = True) -> StoredRun:
+        """Returns a run with its questions and, unless `parts` is False, its whole text."""
+        return wait(_runs.get_run(self._core, conversation, id, parts=parts))
+
+    def list_runs(
+        self,
+        conversation: Id,
+        *,
+        states: Iterable[RunState] | Iterable[StateFilter] | None = None,
+        exclusive: str | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        parent: Id | None = None,
+        steps: bool = True,
+    ) -> RunPage:
+        """Returns one page of runs, newest first."""
+        return wait(
+            _runs.list_runs(
+                self._core,
+                conversation,
+                states=states,
+                exclusive=exclusive,
+                limit=limit,
+                cursor=cursor,
+                parent=parent,
+                steps=steps,
+            )
+        )
+
+    def answer_run(
+        self,
+        conversation: Id,
+        id: Id,
+        *,
+        question: Id,
+        value: object,
+        user: Id | None = None,
+        attempt: int | None = None,
+        asked_at: str | None = None,
+    ) -> StoredRun:
+        """Answers a question, with a user's token or, for `user`, with a key that may act for users.
+
+        Pass the `asked_at` of the question that the user saw, so that the answer cannot count for another question
+        with the same id. Servers up to 0.4 reject it, and take only the `attempt` that the user saw.
+        """
+        return wait(
+            _runs.answer_run(
+                self._core,
+                conversation,
+                id,
+                question=question,
+                value=value,
+                user=user,
+                attempt=attempt,
+                asked_at=asked_at,
+            )
+        )
+
+    def cancel_run(self, conversation: Id, id: Id, *, user: Id | None = None) -> StoredRun:
+        """Requests a cancel, with a user's token or, for `user`, with a key that may act for users."""
+        return wait(_runs.cancel_run(self._core, conversation, id, user=user))
+
+    def end_run(
+        self,
+        conversation: Id,
+        id: Id,
+        *,
+        state: EndState | None = None,
+        result: object = None,
+        error: object = None,
+        attempt: int | None = None,
+    ) -> StoredRun:
+        """Ends a run that no worker holds, such as the queued parent of steps.
+
+        `state` defaults to `failed` with an `error`, and otherwise to `completed`. A run that was restarted needs
+        its `attempt`. Raises RunEndedError if the run has ended in another way, for example by a cancel.
+        """
+        return wait(
+            _runs.end_run(self._core, conversation, id, state=state, result=result, error=error, attempt=attempt)
+        )
+
+    def delete_run(self, conversation: Id, id: Id) -> None:
+        """Deletes an ended run with its steps and statuses. It is no error if there is none.
+
+        It needs a key with --manage-conversations. Raises ConflictError while the run or one of its steps is open.
+        """
+        wait(_runs.delete_run(self._core, conversation, id))
+
+    def put_conversation(
+        self,
+        id: Id,
+        *,
+        owner: Id,
+        members: Iterable[Id] | None = None,
+        title: str | None = None,
+        categories: Iterable[str] | None = None,
+    ) -> Conversation:
+        """Creates a conversation, or replaces its settings: members and categories that are left out are removed."""
+        return wait(
+            _conversations.put_conversation(
+                self._core, id, owner=owner, members=members, title=title, categories=categories
+            )
+        )
+
+    def get_conversation(self, id: Id) -> Conversation | None:
+        """Returns None if there is no such conversation."""
+        return wait(_conversations.get_conversation(self._core, id))
+
+    def delete_conversation(self, id: Id) -> None:
+        """Deletes a conversation with its statuses and runs. It is no error if there is none."""
+        wait(_conversations.delete_conversation(self._core, id))
+
+    def add_member(self, conversation: Id, user: Id) -> Conversation:
+        """Lets a user see the conversation."""
+        return wait(_conversations.add_member(self._core, conversation, user))
+
+    def remove_member(self, conversation: Id, user: Id) -> Conversation:
+        """Removes a member, whose subscriptions end. The owner cannot be removed."""
+        return wait(_conversations.remove_member(self._core, conversation, user))
 
     def close(self) -> None:
-        """Sends what is queued, releases open runs, ends subscriptions and closes the connections."""
+        """Sends what is queued, ends subscriptions and closes the connections.
+
+        A run whose block is still open fails, unless it waits for an answer. Other open runs are left to time out.
+        """
         if can_wait():
             wait(self._core.close())
 
@@ -91,32 +391,3 @@ class Client(BaseClient):
 
     def __exit__(self, *error: object) -> None:
         self.close()
-
-
-class AsyncClient(BaseClient):
-    """A Client for asyncio. It is not tied to one event loop."""
-
-    publish = awaitable(_conversations.publish)
-    run = opens_async(_runs.run, AsyncRun)
-    chat = opens_async(chat, AsyncTurn)
-    ag_ui = opens_async(ag_ui, AsyncTurn)
-    follow = opens_async(follow, AsyncSubscription)
-    get_run = awaitable(_runs.get_run)
-    list_runs = awaitable(_runs.list_runs)
-    answer_run = awaitable(_runs.answer_run)
-    cancel_run = awaitable(_runs.cancel_run)
-    put_conversation = awaitable(_conversations.put_conversation)
-    get_conversation = awaitable(_conversations.get_conversation)
-    delete_conversation = awaitable(_conversations.delete_conversation)
-    add_member = awaitable(_conversations.add_member)
-    remove_member = awaitable(_conversations.remove_member)
-
-    async def aclose(self) -> None:
-        """See Client.close."""
-        await wait_async(self._core.close())
-
-    async def __aenter__(self) -> "AsyncClient":
-        return self
-
-    async def __aexit__(self, *error: object) -> None:
-        await self.aclose()

@@ -25,7 +25,6 @@ def publish(
     id: Id | None = None,
     timestamp: datetime | None = None,
 ) -> Call[Acknowledgement]:
-    """Publishes a status, and waits until it is stored. An `id` that repeats within two minutes is stored once."""
     status = status_of(category, text, metadata, priority, id, timestamp)
     return self.api.call(read_acknowledgement, "POST", f"{conversation_path(conversation)}/statuses", status)
 
@@ -39,7 +38,6 @@ def put_conversation(
     title: str | None = None,
     categories: Iterable[str] | None = None,
 ) -> Call[Conversation]:
-    """Creates a conversation, or replaces its settings: members and categories that are left out are removed."""
     body = given(
         owner=id_of("owner", owner),
         members=ids_of("member", members),
@@ -50,22 +48,18 @@ def put_conversation(
 
 
 def get_conversation(self: Session, id: Id) -> Call[Conversation | None]:
-    """Returns None if there is no such conversation."""
     return unless("conversation_not_found", self.api.call(read_conversation, "GET", conversation_path(id)))
 
 
 def delete_conversation(self: Session, id: Id) -> Call[None]:
-    """Deletes a conversation with its statuses and runs. It is no error if there is none."""
-    return unless("conversation_not_found", self.api.call(_expect_object, "DELETE", conversation_path(id)))
+    return unless("conversation_not_found", self.api.call(expect_object, "DELETE", conversation_path(id)))
 
 
 def add_member(self: Session, conversation: Id, user: Id) -> Call[Conversation]:
-    """Lets a user see the conversation."""
     return self.api.call(read_conversation, "PUT", _member_path(conversation, user))
 
 
 def remove_member(self: Session, conversation: Id, user: Id) -> Call[Conversation]:
-    """Removes a member, whose subscriptions end. The owner cannot be removed."""
     return self.api.call(read_conversation, "DELETE", _member_path(conversation, user))
 
 
@@ -73,7 +67,7 @@ def _member_path(conversation: Id, user: Id) -> str:
     return f"{conversation_path(conversation)}/members/{segment('user', user)}"
 
 
-def _expect_object(reply: Object) -> None:
+def expect_object(reply: Object) -> None:
     if not isinstance(reply, dict):
         raise TypeError("the reply is not an object")
 

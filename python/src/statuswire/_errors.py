@@ -123,7 +123,12 @@ class TaskCancelledError(RunCancelledError, asyncio.CancelledError):
     """A user's cancel in asynchronous code. If nothing catches it, the task ends as cancelled."""
 
 
-_BY_CODE: dict[str | None, type[StatuswireError]] = {"stale_attempt": RunReplacedError, "run_ended": RunEndedError}
+_CANCELLED_FIRST = 20315
+_BY_CODE: dict[str | None, type[StatuswireError]] = {
+    "stale_attempt": RunReplacedError,
+    "run_ended": RunEndedError,
+    "run_cancelled": RunCancelledError,
+}
 _BY_STATUS: dict[int, type[StatuswireError]] = {
     401: AuthenticationError,
     403: AccessError,
@@ -138,6 +143,12 @@ def class_of(status: int) -> type[StatuswireError]:
     return _BY_STATUS.get(status, UnavailableError if status >= 500 else BadRequestError)
 
 
+def is_unsupported(error: BaseException) -> bool:
+    """Reports whether the server, or a proxy, does not know the operation's route."""
+    is_refusal = isinstance(error, StatuswireError) and error.code in ("bad_request", "refused", "not_served")
+    return is_refusal and getattr(error, "status_code", None) in (404, 405)
+
+
 def error_in(reply: Any) -> StatuswireError | None:
     """Returns the error in a decoded reply, or None if it has none in the server's format."""
     match reply:
@@ -145,6 +156,7 @@ def error_in(reply: Any) -> StatuswireError | None:
             code, wait = error.get("reason"), error.get("retry_after")
             code = code if isinstance(code, str) else None
             wait = wait if isinstance(wait, int | float) else None
+            code = "run_cancelled" if number == _CANCELLED_FIRST else code
             kind = _BY_CODE.get(code) or class_of(status)
             return kind(text, code=code, err_code=number, status_code=status, retry_after=wait)
     return None

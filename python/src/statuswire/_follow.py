@@ -48,14 +48,6 @@ def follow(
     snapshot: bool = False,
     min_priority: Priority | None = None,
 ) -> Call["Follower"]:
-    """Subscribes to a conversation. The result yields each status once, and reconnects until it is closed.
-
-    Args:
-        token: A user's token, or a function that returns a fresh one. Default: the client's token.
-        categories: Default: all.
-        after: A status's `position`, or 0 for all that is stored. Default: start now.
-        snapshot: Starts with the last status of each category, unless `after` is given.
-    """
     query = given(
         categories=",".join(ids_of("category", categories) or []) or None,
         last_event_id=after,

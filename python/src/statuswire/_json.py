@@ -35,11 +35,27 @@ def plain(value: Any, depth: int = 0) -> Any:
         return value
     if isinstance(value, float):
         return value if math.isfinite(value) else None
+    if is_text(value):
+        return str(value)
     if isinstance(value, Mapping):
         return {_key(key): plain(item, depth + 1) for key, item in value.items()}
     if isinstance(value, Sequence | Set | ValuesView) and not isinstance(value, bytes | bytearray):
         return [plain(item, depth + 1) for item in value]
     return plain(_convert(value), depth + 1)
+
+
+def is_text(value: object) -> bool:
+    """Also recognizes lazy text, such as that of Django's gettext_lazy, by a method that bytes lack."""
+    return isinstance(value, str) or (not isinstance(value, type) and hasattr(value, "casefold"))
+
+
+def text_of(value: object) -> str:
+    """Returns the text for a part. None counts as empty."""
+    if isinstance(value, str):
+        return value
+    if value is not None and not is_text(value):
+        raise TypeError(f"a part takes str, not {type(value).__name__}")
+    return "" if value is None else str(value)
 
 
 def _key(key: Any) -> str:
@@ -119,6 +135,12 @@ def fitting(text: str, start: int = 0, max_bytes: int = MAX_TEXT_BYTES) -> str:
     while len(piece) * 6 + 2 > max_bytes and (size := len(encode_exactly(piece))) > max_bytes:
         piece = piece[: len(piece) * max_bytes // size]
     return piece
+
+
+def cut_text(text: str) -> str:
+    """Fits text into one status, and marks a cut."""
+    piece = fitting(text)
+    return text if piece == text else piece + "…"
 
 
 def cut_question(text: str) -> str:

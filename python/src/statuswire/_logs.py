@@ -1,19 +1,20 @@
-"""Publishes log records as statuses."""
+"""Publishes log records as statuses, or as the text of a part."""
 
 import concurrent.futures
 import logging
-import multiprocessing.util
 from contextlib import suppress
 from datetime import datetime, timezone
 
 from ._arguments import Id, id_of, status_of
 from ._background import ProcessLocal, in_background, wait
-from ._client import BaseClient
+from ._base_client import BaseClient
 from ._errors import BadRequestError, StatuswireError, log
-from ._json import fitting
+from ._hard_exit import flush_before_hard_exit
+from ._json import cut_text
 from ._outbox import Outbox
 from ._scope import Scope, current_worker
 from ._session import EXIT_SECONDS, Session, is_exiting
+from ._worker import Worker
 
 
 class LogHandler(logging.Handler):
@@ -24,6 +25,9 @@ class LogHandler(logging.Handler):
     `LogHandler(client, conversation)` sends to a conversation.
 
     The category is `error` from logging.ERROR on and `info` below, unless `category` is given.
+
+    With `part`, records become lines of that part of the run, and are kept as long as the run. Beyond 1 MiB, or
+    if the server cannot take them, lines are left out, and the part says where.
     """
 
     def __init__(
@@ -33,7 +37,11 @@ class LogHandler(logging.Handler):
         *,
         category: str | None = None,
         level: int | str = logging.NOTSET,
+        part: Id | None = None,
     ) -> None:
+        self._part = None if part is None else id_of("part", part)
+        if self._part and conversation is not None:
+            raise BadRequestError("a part belongs to a run: give LogHandler a run, or no target")
         self._category = category
         self._worker = target._core if isinstance(target, Scope) else None
         self._own: ProcessLocal[Outbox] | None = None
@@ -53,12 +61,14 @@ class LogHandler(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         try:
-            if (outbox := self._outbox()) and (text := self.format(record)).strip():
+            if self._part:
+                if (worker := self._target()) and (text := self.format(record)).strip():
+                    worker.write_log(text + "\n", self._part, self._category)
+            elif (outbox := self._outbox()) and (text := self.format(record)).strip():
                 category = self._category or ("error" if record.levelno >= logging.ERROR else "info")
                 metadata = {"level": record.levelname, "logger": record.name}
                 time = datetime.fromtimestamp(record.created, timezone.utc)
-                cut = fitting(text)
-                outbox.report(status_of(category, text if cut == text else cut + "…", metadata, timestamp=time))
+                outbox.report(status_of(category, cut_text(text), metadata, timestamp=time))
         except Exception:
             self.handleError(record)
 
@@ -74,15 +84,18 @@ class LogHandler(logging.Handler):
         super().close()
 
     def _open(self, session: Session, conversation: str) -> Outbox:
-        if multiprocessing.parent_process():  # such a child skips the exit handlers that it inherited
-            multiprocessing.util.Finalize(None, self.flush, exitpriority=0)
-        return Outbox(session, conversation)
+        flush_before_hard_exit(outbox := Outbox(session, conversation))
+        return outbox
 
     def _outbox(self) -> Outbox | None:
         if self._own:
             return self._own.get()
+        worker = self._target()
+        return worker.outbox if worker else None
+
+    def _target(self) -> Worker | None:
         current = current_worker.get()
         worker = self._worker or current
         if worker is None or current not in (None, worker) or worker.background.inherited:
             return None
-        return worker.outbox
+        return worker

@@ -1,7 +1,7 @@
 """The server's replies. Unknown fields are ignored."""
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from datetime import datetime, timezone
 from typing import Any, Literal
 
@@ -61,6 +61,11 @@ class Question:
     answered_by: str | None
     asked_at: str | None = field(default=None, compare=False)
     """In RFC 3339, so that it fits in a link or in JSON. It identifies this question in `answer_run`."""
+    approvers: list[str] | None = None
+    """Who may answer, in place of the run's controllers."""
+    can_answer: bool | None = None
+    """Only with a user's token, and only for a question that has approvers."""
+    needs_worker: bool = False
 
 
 def _read_question(id: str, stored: Object) -> Question:
@@ -74,7 +79,27 @@ def _read_question(id: str, stored: Object) -> Question:
         answer=answer.get("value"),
         answered_by=answer.get("user"),
         asked_at=stored.get("asked_at"),
+        approvers=stored.get("approvers"),
+        can_answer=stored.get("can_answer"),
+        needs_worker=stored.get("needs_worker", False),
     )
+
+
+@dataclass(frozen=True, kw_only=True)
+class StepCounts:
+    """The steps of a run, by state. `running` does not include `queued`."""
+
+    queued: int = 0
+    running: int = 0
+    waiting: int = 0
+    completed: int = 0
+    failed: int = 0
+    cancelled: int = 0
+    timed_out: int = 0
+
+
+def _read_step_counts(stored: Object) -> StepCounts:
+    return StepCounts(**{one.name: stored.get(one.name, 0) for one in fields(StepCounts)})
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -97,6 +122,15 @@ class StoredRun:
     progress: Object | None
     result: Any
     error: Any
+    cancelable: bool = True
+    queued: bool = False
+    """The run is open, and no worker holds it."""
+    queue_timeout: str | None = None
+    no_return_attempt: int | None = None
+    """The last attempt that passed the point of no return."""
+    parent: str | None = None
+    children: StepCounts | None = None
+    """None for a run without steps."""
 
     @property
     def ended(self) -> bool:
@@ -121,6 +155,12 @@ def read_run(reply: Object) -> StoredRun:
         progress=reply.get("progress"),
         result=reply.get("result"),
         error=reply.get("error"),
+        cancelable=reply.get("cancelable", True),
+        queued=reply.get("queued", False),
+        queue_timeout=reply.get("queue_timeout"),
+        no_return_attempt=reply.get("no_return_attempt"),
+        parent=reply.get("parent"),
+        children=_read_step_counts(reply["children"]) if reply.get("children") else None,
     )
 
 

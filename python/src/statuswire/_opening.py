@@ -1,15 +1,13 @@
-"""Turns the operations that open a run or a subscription into methods of the two clients."""
+"""Opens a run or a subscription for either kind of client."""
 
-import functools
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator
 from contextlib import AbstractAsyncContextManager
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Generic, TypeVar
 
 from ._background import Call, wait, wait_async
 from ._follow import Status
 from ._subscription import AsyncSubscription
 
-P = ParamSpec("P")
 T = TypeVar("T")
 H = TypeVar("H")
 A = TypeVar("A", bound=AbstractAsyncContextManager[Any])
@@ -47,27 +45,17 @@ class Opening(Coroutine[Any, Any, A], Generic[A]):
                 yield status
 
 
-async def _wrapped(call: Call[T], handle: Callable[[T], H]) -> H:
+async def handled(call: Call[T], handle: Callable[[T], H]) -> H:
     # The handle is made in the background, so that its finalizer cleans up if the caller has just left.
     return handle(await call)
 
 
-def opens(method: Callable[Concatenate[Any, P], Call[T]], handle: Callable[[T], H]) -> Callable[Concatenate[Any, P], H]:
-    @functools.wraps(method)
-    def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> H:
-        return wait(_wrapped(method(self._core, *args, **kwargs), handle))
-
-    return wrapper
+def opened(call: Call[T], handle: Callable[[T], H]) -> H:
+    return wait(handled(call, handle))
 
 
-def opens_async(
-    method: Callable[Concatenate[Any, P], Call[T]], handle: Callable[[T], A]
-) -> Callable[Concatenate[Any, P], Opening[A]]:
-    @functools.wraps(method)
-    def wrapper(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Opening[A]:
-        async def open() -> A:
-            return await wait_async(_wrapped(method(self._core, *args, **kwargs), handle))
+def opening(start: Callable[[], Call[T]], handle: Callable[[T], A]) -> Opening[A]:
+    async def open() -> A:
+        return await wait_async(handled(start(), handle))
 
-        return Opening(open())
-
-    return wrapper
+    return Opening(open())

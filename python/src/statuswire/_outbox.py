@@ -33,6 +33,7 @@ class _Text:
     part: str
     category: str
     replace: bool
+    on_loss: Callable[[StatuswireError], None] | None
     text: io.StringIO = field(default_factory=io.StringIO)
 
 
@@ -63,14 +64,18 @@ class Outbox:
         self,
         session: Session,
         conversation: str,
-        run_fields: Object | None = None,
         on_loss: Callable[[StatuswireError], None] | None = None,
     ) -> None:
-        """`on_loss` reports a lost delta. Nothing is sent after it, so a part never has a gap."""
+        """A run's outbox has `on_loss` for a lost delta. Nothing is sent after that, so a part never has a gap."""
         self._session = session
         self._conversation = conversation
         self._path = f"{conversation_path(conversation)}/statuses"
-        self._run_fields = run_fields or {}
+        self._run_fields = b""
+        self._ready = asyncio.Event()
+        if not on_loss:
+            self._ready.set()
+        self.stored_at = 0.0
+        """The loop's time at the last success."""
         self._on_loss = on_loss
         self._background = background()
         self._sender: asyncio.Task[None] | None = None
@@ -89,7 +94,20 @@ class Outbox:
         self.size = 0
         """The characters of text that are not stored yet."""
 
-    def write(self, part: str, category: str, text: str, replace: bool = False) -> None:
+    def begin(self, run_fields: Object) -> None:
+        """Lets a run's outbox send, and adds the fields to every status."""
+        self._run_fields = b"," + encode(run_fields)[1:-1]
+        self._ready.set()
+
+    def write(
+        self,
+        part: str,
+        category: str,
+        text: str,
+        replace: bool = False,
+        on_loss: Callable[[StatuswireError], None] | None = None,
+    ) -> None:
+        """With `on_loss`, the caller handles a loss of this text, and the outbox goes on."""
         with self._lock:
             if self._closed:
                 raise copy.copy(self._closed)
@@ -97,7 +115,7 @@ class Outbox:
             if entry is None:
                 if replace:  # later text must not overtake a replacement by joining text before it
                     self._open = {name: other for name, other in self._open.items() if other.replace}
-                entry = _Text(part, category, replace)
+                entry = _Text(part, category, replace, on_loss)
                 self._add(entry)
                 self._open[part] = entry
             elif replace:
@@ -105,9 +123,27 @@ class Outbox:
                 entry.text, entry.replace = io.StringIO(), True
             self.size += entry.text.write(text)
 
+    def enqueue(
+        self, part: str, category: str, text: str, replace: bool, on_loss: Callable[[StatuswireError], None]
+    ) -> None:
+        """Queues text that later writes do not join, also after `close`."""
+        with self._lock:
+            if not self._failure:
+                self._add(entry := _Text(part, category, replace, on_loss))
+                self.size += entry.text.write(text)
+
+    def discard(self, part: str) -> None:
+        """Removes the queued text of a part. For any thread."""
+        with self._lock:
+            self._open.pop(part, None)
+            for entry in self._queue:
+                if isinstance(entry, _Text) and entry.part == part:
+                    self.size -= entry.text.tell()
+                    entry.text, entry.replace = io.StringIO(), False
+
     def report(self, status: Object) -> None:
         """Queues a status without waiting. If the buffer is full, a later status says how many were dropped."""
-        entry = _Report(status["category"], encode(status | self._run_fields))
+        entry = _Report(status["category"], encode(status))
         with self._lock:
             if self._closed:
                 return
@@ -122,9 +158,13 @@ class Outbox:
         """Sends a status after what is queued. Its rejection does not affect the parts."""
         if self._closed:
             raise copy.copy(self._closed)
-        acknowledgement = await self._request(encode(status | self._run_fields))
+        acknowledgement = await self._request(encode(status))
         assert acknowledgement
         return acknowledgement
+
+    @property
+    def is_busy(self) -> bool:
+        return self._awake
 
     async def flush(self) -> None:
         await self._request(b"")
@@ -142,6 +182,10 @@ class Outbox:
                 if isinstance(entry := self._queue.popleft(), _Request):
                     entry.finish(self._failure)
             self._open.clear()
+        self._ready.set()
+
+    def _of_run(self, status: bytes) -> bytes:
+        return status[:-1] + self._run_fields + b"}"
 
     async def _request(self, data: bytes) -> Acknowledgement | None:
         if self._failure:
@@ -165,7 +209,8 @@ class Outbox:
         self._due.set()
         if not self._sender:
             self._sender = self._background.spawn(self._send_all())
-            self._session.register(self._flush_quietly)
+            if not self._on_loss:  # a run's worker flushes its outbox
+                self._session.register(self._flush_quietly)
 
     async def _flush_quietly(self) -> None:
         with suppress(StatuswireError):  # the run reports it
@@ -174,6 +219,7 @@ class Outbox:
     async def _send_all(self) -> None:
         loop, interval = self._background.loop, self._session.flush_interval
         idle_at = 0.0
+        await self._ready.wait()
         while True:
             self._due.clear()
             now = loop.time()
@@ -203,14 +249,16 @@ class Outbox:
             await self._send_text(entry)
             return 1
         try:
-            entry.finish(await self._post(entry.data) if entry.data else None)
+            entry.finish(await self._post(self._of_run(entry.data)) if entry.data else None)
         except StatuswireError as error:
             entry.finish(error)
         return 1
 
     async def _post(self, data: bytes) -> Acknowledgement:
         api = self._session.api
-        return await api.retry(partial(api.queue, read_acknowledgement, "POST", self._path, data))
+        acknowledgement = await api.retry(partial(api.queue, read_acknowledgement, "POST", self._path, data))
+        self.stored_at = self._background.loop.time()
+        return acknowledgement
 
     async def _send_text(self, entry: _Text) -> None:
         """A long replacement is sent as one replacing delta and then appending ones."""
@@ -222,13 +270,15 @@ class Outbox:
                 delta: Object = {"category": entry.category, "append": entry.part, "text": piece, "id": next(self._ids)}
                 if replace:
                     delta["replace"] = True
-                data = encode_exactly(delta | self._run_fields)
+                data = self._of_run(encode_exactly(delta))
                 await self._session.api.retry(partial(batcher.send, self._conversation, data))
                 sent, replace = sent + len(piece), False
+                self.stored_at = self._background.loop.time()
         except StatuswireError as error:
-            if self._on_loss:
-                self._on_loss(error)
-            self.abort(error)
+            if on_loss := entry.on_loss or self._on_loss:
+                on_loss(error)
+            if not entry.on_loss:
+                self.abort(error)
         with self._lock:
             self.size -= len(text)
 
@@ -246,7 +296,7 @@ class Outbox:
             dropped, self._dropped = self._dropped, 0
         notices = [self._notice(first.category, dropped)] if dropped else []
         try:
-            await self._post(b"[%b]" % b",".join(items + notices))
+            await self._post(b"[%b]" % b",".join(map(self._of_run, items + notices)))
             self._warned = None
         except StatuswireError as error:
             if error.code != self._warned and not self._failure:
@@ -259,7 +309,7 @@ class Outbox:
     def _notice(self, category: str, dropped: int) -> bytes:
         text = f"{dropped} log or progress messages were dropped, because the server did not take them in time."
         notice = {"category": category, "text": text, "metadata": {"dropped": dropped}, "id": next(self._ids)}
-        return encode(notice | self._run_fields)
+        return encode(notice)
 
     def _drop_reports(self, lost: int) -> None:
         """After an outage of a whole retry period, each queued report would wait as long again."""

@@ -12,6 +12,29 @@ from ._worker import Worker
 
 T = TypeVar("T")
 
+_BURST = 10
+_REFILL_SECONDS = 0.25
+
+
+class Edges:
+    """Limits the reports with which the loops of one run start and end. Of those over the limit, the last is sent."""
+
+    def __init__(self, worker: Worker) -> None:
+        self._throttle = Throttle(worker, _REFILL_SECONDS, lambda: self._held())
+        self._held: Callable[[], None] = lambda: None
+        self._free_at = 0.0
+
+    def report(self, send: Callable[[], None]) -> None:
+        with self._throttle.lock:
+            now = time.monotonic()
+            if self._free_at - now < _BURST * _REFILL_SECONDS:
+                self._free_at = max(self._free_at, now) + _REFILL_SECONDS
+                self._throttle.discard()
+                send()
+            else:
+                self._held = send
+                self._throttle.changed()
+
 
 class Tracked(Generic[T]):
     """The items of `Run.track`, for `for` and `async for`. An item is done when the loop asks for the next."""
@@ -19,6 +42,7 @@ class Tracked(Generic[T]):
     def __init__(
         self,
         worker: Worker,
+        edges: Edges,
         check: Callable[[], None],
         items: Iterable[T] | AsyncIterable[T],
         description: str | None,
@@ -29,6 +53,7 @@ class Tracked(Generic[T]):
             with suppress(TypeError):  # a data loader's __len__ raises it if its source has no length
                 total = len(items)
         self._worker = worker
+        self._edges = edges
         self._check = check
         self._items = items
         self._prefix = f"{fitting(str(description), 0, 4_096)}: " if description else ""
@@ -61,12 +86,12 @@ class Tracked(Generic[T]):
     def _reporting(self) -> Iterator[None]:
         self._check()
         self._done, self._started = 0, time.monotonic()
-        self._report()
+        self._edges.report(self._report)
         try:
             yield
         finally:
-            if not self._worker.background.inherited:
-                self._throttle.flush()
+            if not self._worker.background.inherited and self._throttle.discard():
+                self._edges.report(self._report)
 
     def _advance(self) -> None:
         self._done += 1

@@ -1,19 +1,39 @@
 """The application's side of a run."""
 
 from collections.abc import AsyncIterable, Awaitable, Iterable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from ._arguments import Duration, Id, seconds_of
-from ._background import blocking
-from ._models import RunState
-from ._progress import Tracked
-from ._scope import AsyncScope, Scope, Space, SyncScope, in_scope, uninterrupted
+from ._background import Call
+from ._best_effort import BestEffortWorker
+from ._json import Object, text_of
+from ._models import Question, RunState, StoredRun
+from ._opening import Opening, handled
+from ._progress import Edges, Tracked
+from ._questions import Questions, question_of
+from ._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
+from ._starts import Attempt, settings_of, start
 from ._worker import Worker
 
 T = TypeVar("T")
 
 
 class _BaseRun(Scope):
+    def __init__(self, worker: Worker) -> None:
+        super().__init__(worker)
+        self._questions = Questions(worker)
+        self._edges = Edges(worker)
+
+    @property
+    def parent(self) -> str | None:
+        """The id of the run that this one is a step of."""
+        return self._core.run.parent
+
+    @property
+    def no_return_attempt(self) -> int | None:
+        """The last attempt that passed the point of no return. If it is an earlier one, it may have committed."""
+        return self._core.run.no_return_attempt
+
     @property
     def resumed(self) -> bool:
         """Whether the start had `resume` and found the run. A new run has no earlier answers or controllers."""
@@ -28,7 +48,25 @@ class _BaseRun(Scope):
         interval: Duration = 0.25,
     ) -> Tracked[T]:
         """Yields the items, and publishes `progress` at the start, at most every `interval`, and at the end."""
-        return Tracked(self._core, self.check, iterable, desc, total, seconds_of("interval", interval))
+        return Tracked(self._core, self._edges, self.check, iterable, desc, total, seconds_of("interval", interval))
+
+    def _start_step(
+        self, id: Id | None, settings: Object, attempt: Attempt | None, resume: bool, category: str
+    ) -> Call[Worker]:
+        return start(
+            self._core.session,
+            self.conversation,
+            id,
+            settings | {"parent": self.id},
+            attempt=attempt,
+            resume=resume,
+            category=category,
+            best_effort=isinstance(self._core, BestEffortWorker),
+            parent=self._core,
+        )
+
+    def _release(self) -> Call[RunState]:
+        return self._core.release(self._questions.restore)
 
 
 class Run(_BaseRun, SyncScope):
@@ -37,29 +75,100 @@ class Run(_BaseRun, SyncScope):
     def write(self, text: str | None, *, part: Id = "answer", category: str | None = None) -> None:
         """Appends text of any length to a part; None counts as empty. It waits only while the buffer is full."""
         self.check()
-        self._core.write(text, part, category)
+        self._core.write(text_of(text), part, category)
         self._wait_for_space()
 
     def replace(self, text: str, *, part: Id = "answer", category: str | None = None) -> None:
         """Like `write`, but replaces the part. The run must have been started with `replace=True`."""
         self.check()
-        self._core.write(text, part, category, replace=True)
+        self._core.write(text_of(text), part, category, replace=True)
         self._wait_for_space()
 
     def end(self, *, result: object = None, error: object = None) -> RunState:
-        """Sends the remaining text and ends the run: cancelled after a cancel, failed with `error`, or completed.
+        """Sends the remaining text and ends the run: failed with `error`, or completed.
 
+        It is cancelled if the work has learned of a cancel, or has an `error` after one.
         If text was lost or the result is invalid, the run fails and this raises.
         """
         return self._end(result, error).result()
 
     def release(self) -> None:
-        """Sends the remaining text and leaves the run open, so that another worker can resume it."""
-        self._close(self._core.release).result()
+        """Sends the remaining text and leaves the run open for another worker.
 
-    ask = blocking(Worker.ask)
-    ask_without_waiting = blocking(Worker.ask_without_waiting)
-    get = blocking(Worker.get)
+        A run that was started with an `attempt` is queued again. Its open questions stay open.
+        """
+        self._close(self._release).result()
+
+    def step(
+        self,
+        *,
+        id: Id | None = None,
+        attempt: Attempt | None = None,
+        resume: bool = False,
+        title: str | None = None,
+        timeout: Duration | None = None,
+        cancelable: bool | None = None,
+        metadata: object = None,
+        replace: bool = False,
+        category: str = "engine",
+    ) -> "Run":
+        """Starts a step of this run, with the options of Client.run. It inherits `best_effort` and the controllers."""
+        settings = settings_of(title=title, timeout=timeout, cancelable=cancelable, metadata=metadata, replace=replace)
+        return self._wait(lambda: handled(self._start_step(id, settings, attempt, resume, category), Run))
+
+    def ask(
+        self,
+        text: str,
+        *,
+        options: Iterable[str] | None = None,
+        id: Id | None = None,
+        timeout: Duration | None = None,
+        metadata: object = None,
+        approvers: Iterable[Id] | None = None,
+        needs_worker: bool = False,
+    ) -> Any:
+        """Asks the users, and returns the first answer: one of `options`, or without them any JSON value.
+
+        Raises QuestionExpiredError after `timeout`, by default a day. Asking again with the same `id`
+        and content, also after a resume, gives the same question. If the caller stops waiting and goes on
+        with the run, the question is withdrawn.
+
+        Args:
+            approvers: The users who may answer, in place of the run's controllers.
+            needs_worker: The run times out if this process dies, although the question is open.
+        """
+        question = question_of(text, options, timeout, metadata, approvers, needs_worker)
+        return self._wait(lambda: self._questions.ask(id, question))
+
+    def ask_without_waiting(
+        self,
+        text: str,
+        *,
+        id: Id,
+        options: Iterable[str] | None = None,
+        timeout: Duration | None = None,
+        metadata: object = None,
+        approvers: Iterable[Id] | None = None,
+        needs_worker: bool = False,
+    ) -> Question:
+        """Asks the users, and returns the question as it is now. To wait without a worker, call `release` next."""
+        question = question_of(text, options, timeout, metadata, approvers, needs_worker)
+        return self._wait(lambda: self._questions.ask_without_waiting(id, question))
+
+    def withdraw(self, id: Id) -> Question:
+        """Closes a question, and returns it. Its state is `answered` if an answer came first."""
+        return self._wait(lambda: self._questions.withdraw(id))
+
+    def point_of_no_return(self) -> None:
+        """Call it before a commit. If it returns, no cancel was or will be accepted in this attempt.
+
+        Raises RunCancelledError if a cancel came first. After any error, do not commit.
+        """
+        self._wait(self._core.pass_point_of_no_return)
+
+    def get(self, *, parts: bool = True) -> StoredRun:
+        """Returns the stored run, with the text written so far and, after a resume, by earlier attempts."""
+        return self._wait(lambda: self._core.get(parts))
 
 
 class AsyncRun(_BaseRun, AsyncScope):
@@ -68,13 +177,13 @@ class AsyncRun(_BaseRun, AsyncScope):
     def write(self, text: str | None, *, part: Id = "answer", category: str | None = None) -> Awaitable[None]:
         """See Run.write. The call queues the text; awaiting its result waits while the buffer is full."""
         self.check()
-        self._core.write(text, part, category)
+        self._core.write(text_of(text), part, category)
         return Space(self)
 
     def replace(self, text: str, *, part: Id = "answer", category: str | None = None) -> Awaitable[None]:
         """See Run.replace."""
         self.check()
-        self._core.write(text, part, category, replace=True)
+        self._core.write(text_of(text), part, category, replace=True)
         return Space(self)
 
     async def end(self, *, result: object = None, error: object = None) -> RunState:
@@ -83,8 +192,63 @@ class AsyncRun(_BaseRun, AsyncScope):
 
     async def release(self) -> None:
         """See Run.release."""
-        await uninterrupted(self._close(self._core.release))
+        await uninterrupted(self._close(self._release))
 
-    ask = in_scope(Worker.ask)
-    ask_without_waiting = in_scope(Worker.ask_without_waiting)
-    get = in_scope(Worker.get)
+    def step(
+        self,
+        *,
+        id: Id | None = None,
+        attempt: Attempt | None = None,
+        resume: bool = False,
+        title: str | None = None,
+        timeout: Duration | None = None,
+        cancelable: bool | None = None,
+        metadata: object = None,
+        replace: bool = False,
+        category: str = "engine",
+    ) -> "Opening[AsyncRun]":
+        """See Run.step."""
+        settings = settings_of(title=title, timeout=timeout, cancelable=cancelable, metadata=metadata, replace=replace)
+        return Opening(self._wait(lambda: handled(self._start_step(id, settings, attempt, resume, category), AsyncRun)))
+
+    async def ask(
+        self,
+        text: str,
+        *,
+        options: Iterable[str] | None = None,
+        id: Id | None = None,
+        timeout: Duration | None = None,
+        metadata: object = None,
+        approvers: Iterable[Id] | None = None,
+        needs_worker: bool = False,
+    ) -> Any:
+        """See Run.ask."""
+        question = question_of(text, options, timeout, metadata, approvers, needs_worker)
+        return await self._wait(lambda: self._questions.ask(id, question))
+
+    async def ask_without_waiting(
+        self,
+        text: str,
+        *,
+        id: Id,
+        options: Iterable[str] | None = None,
+        timeout: Duration | None = None,
+        metadata: object = None,
+        approvers: Iterable[Id] | None = None,
+        needs_worker: bool = False,
+    ) -> Question:
+        """See Run.ask_without_waiting."""
+        question = question_of(text, options, timeout, metadata, approvers, needs_worker)
+        return await self._wait(lambda: self._questions.ask_without_waiting(id, question))
+
+    async def withdraw(self, id: Id) -> Question:
+        """See Run.withdraw."""
+        return await self._wait(lambda: self._questions.withdraw(id))
+
+    async def point_of_no_return(self) -> None:
+        """See Run.point_of_no_return."""
+        await self._wait(self._core.pass_point_of_no_return)
+
+    async def get(self, *, parts: bool = True) -> StoredRun:
+        """See Run.get."""
+        return await self._wait(lambda: self._core.get(parts))

@@ -2,22 +2,33 @@
 
 import asyncio
 import copy
-import functools
 import sys
+import threading
 import weakref
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from datetime import datetime
+from functools import partial
+from typing import Any, TypeVar
 
-from ._background import Call, blocking, can_wait, submit, wait_async
-from ._errors import RunCancelledError, RunEndedError, RunReplacedError, StatuswireError, TaskCancelledError, log
-from ._json import Object
-from ._models import RunState
+from ._arguments import Id, Priority, status_of
+from ._background import Call, can_wait, submit, wait, wait_async
+from ._errors import (
+    BadRequestError,
+    RunCancelledError,
+    RunEndedError,
+    RunReplacedError,
+    StatuswireError,
+    TaskCancelledError,
+    log,
+)
+from ._exits import TaskUnwinding, Unwinding, call_site, describe, is_cancel, is_from_clean_up, is_success, leaves_of
+from ._json import Object, plain
+from ._models import Acknowledgement, RunState
 from ._worker import Worker
 
-P = ParamSpec("P")
 T = TypeVar("T")
 S = TypeVar("S", bound="SyncScope")
 A = TypeVar("A", bound="AsyncScope")
@@ -25,18 +36,23 @@ A = TypeVar("A", bound="AsyncScope")
 current_worker: ContextVar[Worker | None] = ContextVar("statuswire_worker", default=None)
 
 
-def _release_forgotten(worker: Worker) -> None:
+def _leave_forgotten(worker: Worker) -> None:
     """Without heartbeats, a run that the application has dropped times out."""
     if not worker.background.inherited:
-        submit(worker.release())
+        submit(worker.leave())
 
 
 class Scope:
+    _unwinding: type[Unwinding] = Unwinding
+
     def __init__(self, worker: Worker) -> None:
         self._core = worker
         self._outer: Worker | None = None
         self._closed = False
-        self._finalizer = weakref.finalize(self, _release_forgotten, worker)
+        self._thread: int | None = None  # while it is in the block
+        self._told: set[object] = set()  # the call sites that have raised the cancel
+        self._finalizer = weakref.finalize(self, _leave_forgotten, worker)
+        self._finalizer.atexit = False  # type: ignore[misc]  # the session closes it
 
     @property
     def id(self) -> str:
@@ -62,18 +78,32 @@ class Scope:
 
     @property
     def cancelled(self) -> bool:
-        return isinstance(self._core.reason, RunCancelledError)
+        """Whether the work must stop because of a cancel. Once this was true, the run ends as cancelled."""
+        return self._core.notice_cancel()
 
     def check(self) -> None:
         """Raises if the work must stop. Call it in loops that make no other call to the run."""
-        self._core.check()
+        try:
+            self._core.check()
+        except StatuswireError as error:
+            self._deliver(error)
+            raise
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.id!r} in {self.conversation!r}, attempt {self.attempt}, {self.state}>"
 
-    def _end_call(self, result: object, error: object) -> Call[RunState]:
-        if isinstance(error, BaseException):
-            error = f"{type(error).__name__}: {error}".removesuffix(": ")
+    def _deliver(self, error: StatuswireError) -> None:
+        """A call that gets the cancel twice is in a loop that swallows it, as `except Exception` does."""
+        if (
+            isinstance(error, RunCancelledError)
+            and self._thread == threading.get_ident()
+            and not is_from_clean_up(error)
+        ):
+            if (site := call_site()) in self._told:
+                raise self._unwinding(str(error)) from None
+            self._told.add(site)
+
+    def _end_call(self, result: object, error: object, is_exception: bool) -> Call[RunState]:
         return self._core.end(result, error)
 
     def _close(self, start: Callable[[], Call[RunState]]) -> Future[RunState]:
@@ -85,10 +115,32 @@ class Scope:
         return future
 
     def _end(self, result: object, error: object) -> Future[RunState]:
-        return self._close(lambda: self._end_call(result, error))
+        """Converts the values here, because lazy text depends on the caller's language."""
+        is_exception = isinstance(error, BaseException)
+        try:
+            error = self._failure_in(error) if isinstance(error, BaseException) else plain(error)
+            result = plain(result)
+        except BadRequestError as invalid:
+            result, error = invalid, error if isinstance(error, str | None) else repr(error)
+        return self._close(lambda: self._end_call(result, error, is_exception))
+
+    def _failure_in(self, error: BaseException) -> str | None:
+        """Returns the text of what is neither a cancel nor an exit with success."""
+        leaves = list(leaves_of(error))
+        was_told = any(worker.stopped_by_cancel for worker in (self._core, *self._core.enclosing()))
+        others = [
+            one for one in leaves if not (is_cancel(one) or (was_told and isinstance(one, asyncio.CancelledError)))
+        ]
+        if len(others) < len(leaves):  # also the cancel of a run around or inside this one
+            self._core.stopped_by_cancel = True
+            return "; ".join(map(describe, others)) or None
+        return None if is_success(error) else "; ".join(map(describe, leaves))
 
     def _enter(self) -> None:
-        self._outer = current_worker.get()
+        self._outer = outer = current_worker.get()
+        if outer and outer.in_block and not outer.background.inherited:
+            self._core.outer = outer if self._core not in (outer, *outer.enclosing()) else self._core.outer
+        self._thread, self._core.in_block = threading.get_ident(), True
         current_worker.set(self._core)
 
     @contextmanager
@@ -96,21 +148,48 @@ class Scope:
         """Yields the end to wait for. Its failure never hides the block's own exception."""
         if current_worker.get() is self._core:  # a generator may be closed in another context
             current_worker.set(self._outer)
+        self._thread = None
         try:
             # A generator can be closed in any thread, and after the background thread has stopped.
-            is_open = not (self._closed or self._core.background.inherited or sys.is_finalizing())
-            end = self._end(None, error) if is_open else None
+            end = None
+            if not (self._closed or self._core.background.inherited or sys.is_finalizing()):
+                end = self._close(self._core.leave) if self._core.joined else self._end(None, error)
             yield end if can_wait() else None
         except StatuswireError as failure:
-            if error is None:
+            if error is None or is_success(error):
                 raise
             if not self._core.reason and not isinstance(error, StatuswireError):
                 log.warning("could not end the run %r: %s", self.id, failure)
+        finally:
+            self._core.in_block = False
+
+    def _cancel_in(self, error: BaseException | None) -> StatuswireError | None:
+        """Returns this run's cancel if the exception holds nothing else."""
+        is_cancelled = error and isinstance(self._core.reason, RunCancelledError)
+        return self._core.reason if error and is_cancelled and all(map(is_cancel, leaves_of(error))) else None
 
 
 class SyncScope(Scope):
-    flush = blocking(Worker.flush)
-    publish = blocking(Worker.publish)
+    def flush(self) -> None:
+        """Waits until everything written so far is stored."""
+        self._wait(self._core.flush)
+
+    def publish(
+        self,
+        category: str,
+        text: str,
+        *,
+        metadata: object = None,
+        priority: Priority | None = None,
+        id: Id | None = None,
+        timestamp: datetime | None = None,
+    ) -> Acknowledgement:
+        """Publishes a status of the run after the text written so far, and waits until it is stored.
+
+        With `best_effort`, it does not wait, and the acknowledgement's `sequence` is 0.
+        """
+        status = partial(status_of, category, text, metadata, priority, id, timestamp)
+        return self._wait(lambda: self._core.publish(status))
 
     def __enter__(self: S) -> S:
         self._enter()
@@ -120,6 +199,15 @@ class SyncScope(Scope):
         with self._leaving(error) as end:
             if end:
                 end.result()
+        if (cancel := self._cancel_in(error)) and not isinstance(error, RunCancelledError):
+            raise copy.copy(cancel) from None
+
+    def _wait(self, start: Callable[[], Call[T]]) -> T:
+        try:
+            return wait(start())
+        except StatuswireError as error:
+            self._deliver(error)
+            raise
 
     def _wait_for_space(self) -> None:
         if self._core.is_full:
@@ -143,22 +231,10 @@ class Space:
             yield from self._scope.flush().__await__()
 
 
-def in_scope(method: Callable[Concatenate[Worker, P], Call[T]]) -> Callable[Concatenate[Any, P], Call[T]]:
-    """Makes a method of the worker a method of an AsyncScope."""
-
-    @functools.wraps(method)
-    async def wrapper(self: "AsyncScope", /, *args: P.args, **kwargs: P.kwargs) -> T:
-        try:
-            return await wait_async(method(self._core, *args, **kwargs))
-        except StatuswireError as error:
-            self._deliver(error)
-            raise
-
-    return wrapper
-
-
 class AsyncScope(Scope):
     """Cancels the task inside the block and raises the reason at its exit, as asyncio.timeout does."""
+
+    _unwinding = TaskUnwinding
 
     def __init__(self, worker: Worker) -> None:
         super().__init__(worker)
@@ -166,15 +242,23 @@ class AsyncScope(Scope):
         self._interrupted: asyncio.Task[Any] | None = None
         self._earlier_cancels = 0
 
-    def check(self) -> None:
-        try:
-            self._core.check()
-        except StatuswireError as error:
-            self._deliver(error)
-            raise
+    async def flush(self) -> None:
+        """See Run.flush."""
+        await self._wait(self._core.flush)
 
-    flush = in_scope(Worker.flush)
-    publish = in_scope(Worker.publish)
+    async def publish(
+        self,
+        category: str,
+        text: str,
+        *,
+        metadata: object = None,
+        priority: Priority | None = None,
+        id: Id | None = None,
+        timestamp: datetime | None = None,
+    ) -> Acknowledgement:
+        """See Run.publish."""
+        status = partial(status_of, category, text, metadata, priority, id, timestamp)
+        return await self._wait(lambda: self._core.publish(status))
 
     async def __aenter__(self: A) -> A:
         self._enter()
@@ -198,19 +282,29 @@ class AsyncScope(Scope):
         with self._leaving(error) as end:
             if end:
                 await uninterrupted(end)
-        if (reason := self._core.reason) and (stopped or (self.cancelled and type(error) is RunCancelledError)):
+        if (reason := self._core.reason) and (stopped or (self._cancel_in(error) and kind is not TaskCancelledError)):
             raise _for_task(reason) from None
+
+    async def _wait(self, start: Callable[[], Call[T]]) -> T:
+        try:
+            return await wait_async(start())
+        except StatuswireError as error:
+            self._deliver(error)
+            raise
 
     def _deliver(self, error: StatuswireError) -> None:
         """A task that learns of the stop from a call is not also cancelled, which would interrupt its clean-up."""
-        reason = self._core.reason or (error if isinstance(error, RunReplacedError | RunEndedError) else None)
+        super()._deliver(error)
+        reason = self._core.stop_reason or (error if isinstance(error, RunReplacedError | RunEndedError) else None)
         with suppress(RuntimeError):  # this thread has no event loop
             if reason and self._task and asyncio.current_task() is self._task:
                 self._task = None
+                self._core.notice_cancel()
                 raise _for_task(reason) from None
 
     def _interrupt(self) -> None:
-        if self._task and not self._closed:
+        if self._task and not self._closed and self._core.stop_reason:
+            self._core.notice_cancel()
             self._interrupted, self._task = self._task, None
             self._interrupted.cancel(str(self._core.reason))
 

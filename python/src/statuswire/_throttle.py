@@ -27,10 +27,15 @@ class Throttle:
             loop = self._worker.background.loop
             loop.call_soon_threadsafe(loop.call_later, self._interval, self.flush)
 
+    def discard(self) -> bool:
+        """Reports whether a change was pending."""
+        with self.lock:
+            pending, self._pending = self._pending, False
+            self._worker.before_close.discard(self.flush)
+            return pending
+
     def flush(self) -> None:
         # If the run takes no more text, its next call or its end reports why.
         with self.lock, suppress(StatuswireError):
-            if self._pending:
-                self._pending = False
-                self._worker.before_close.discard(self.flush)
+            if self.discard():
                 self._queue()

@@ -39,6 +39,9 @@ class WebhookEvent:
     state: RunState
     question: str | None
     user: str | None
+    parent: str | None = None
+    """Set for a step."""
+    queued: bool = False
 
 
 def verify_webhook(*, secret: str | bytes | Iterable[str | bytes], headers: Headers, body: bytes | str) -> WebhookEvent:
@@ -69,6 +72,8 @@ def verify_webhook(*, secret: str | bytes | Iterable[str | bytes], headers: Head
             **{name: data[name] for name in ("conversation", "run", "attempt", "rev", "state")},
             question=data.get("question"),
             user=data.get("user"),
+            parent=data.get("parent"),
+            queued=data.get("queued", False),
         )
     except (LookupError, TypeError, ValueError, AttributeError):
         raise BadRequestError("the webhook is signed, but is not a Statuswire event") from None

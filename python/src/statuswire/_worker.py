@@ -5,196 +5,242 @@ Heartbeats keep the run open, and a long poll reports cancels, answers, timeouts
 
 import asyncio
 import copy
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from datetime import datetime
 from typing import Any
 
 from ._api import backoff
-from ._arguments import Duration, Id, Priority, id_of, random_id, run_path, seconds_of, segment, status_of, timeout_of
-from ._background import Call, background
+from ._arguments import Id, id_of, run_path, seconds_of
+from ._background import Call, ProcessLocal, background
 from ._errors import (
     BadRequestError,
     BufferFullError,
     ClosedError,
-    QuestionExpiredError,
     RunCancelledError,
     RunEndedError,
     RunReplacedError,
     StatuswireError,
+    is_unsupported,
+    log,
 )
-from ._json import Object, cut_question, encode, fitting, given, plain
-from ._models import Acknowledgement, Question, RunState, StoredRun, read_run
+from ._json import Object, encode, fitting, given
+from ._models import Acknowledgement, RunState, StoredRun, read_run
 from ._outbox import Outbox
 from ._session import Session
+from ._tails import Tails
 
 _POLL_SECONDS = 25
 _MAX_OVERFLOW = 64 << 20  # no server stores more text in a run
 _MAX_ERROR_BYTES = 4_096
+_MAX_LOG_BYTES = 1 << 20  # leaves most of the default `runs.text` to the other parts
+
+open_workers: ProcessLocal[set["Worker"]] = ProcessLocal(set)
 
 
 class Worker:
     """Created in the background thread. Its public methods that are not `async` are for any thread."""
 
-    def __init__(self, session: Session, started: Object, fenced: bool, category: str) -> None:
+    def __init__(self, session: Session, run: StoredRun, category: str) -> None:
         self.session = session
         self.background = background()
-        self.run = read_run(started)
+        self.run = run
         self.resumed = False
+        self.joined = False
+        """Another worker holds the attempt, so leaving the block does not end the run."""
+        self.in_block = False
+        self.outer: Worker | None = None
+        """The worker of the block around this one's."""
+        self.has_steps = False
         self.reason: StatuswireError | None = None
         """Why the application must stop its work."""
+        self.stopped_by_cancel = False
+        """The application has learned of a cancel. Without that, work that ends without an error has finished."""
+        self.committing: set[Worker] = set()
+        """The workers, such as inner ones past their point of no return, that this run's cancel must wait for."""
         self.on_stop: Callable[[], None] | None = None
-        """Called in the background thread when `reason` is set."""
+        """Called in the background thread when `stop_reason` is set."""
         self.before_close: set[Callable[[], None]] = set()
         """Called before the run ends or is released, to queue what is being held back."""
+        self.closing: asyncio.Task[RunState | StatuswireError] | None = None
+        self.changed = asyncio.Event()
+        """Set and replaced at each change."""
+        self.fence: Object = {}
+        self.outbox = Outbox(session, run.conversation, self._lose)
+        self.tails = Tails(self.outbox, run.id)
         self._api = session.api
-        self._path = run_path(self.run.conversation, self.run.id)
-        self._fence = {"attempt": self.run.attempt} if fenced else {}
+        self._path = run_path(run.conversation, run.id)
+        self._claim: str | None = None
         self._category = category
-        self._can_replace = started.get("replace") is True
+        self._can_replace = False
         self._parts: dict[Id, tuple[str, str]] = {}  # the name and the category
-        self._changed = asyncio.Event()
         self._stopped = False
-        self._closing: asyncio.Task[RunState | StatuswireError] | None = None
-        self.outbox = Outbox(session, self.run.conversation, {"run": self.run.id, **self._fence}, self._lose)
+        self._heartbeats: asyncio.Task[None] | None = None
+        self._polls: asyncio.Task[None] | None = None
+        session.register(self.shut_down)
+        open_workers.get().add(self)
 
-        interval = seconds_of("timeout", started["timeout"]) / 3
-        self._heartbeats = self.background.spawn(self._repeat(lambda: self._heartbeat(interval), interval))
+    def begin(self, request: Object, reply: Object) -> None:
+        """Takes the run that the server has returned for a start. Only for the background thread."""
+        self.run = run = read_run(reply)
+        self.fence = {"attempt": run.attempt} if "attempt" in request else {}
+        # Release 0.4 does not send `resumed`, but a new run has rev 1.
+        self.resumed = "resume" in request and reply.get("resumed", run.rev > 1)
+        self._claim = request.get("worker")
+        self._can_replace = reply.get("replace") is True
+        self.tails.begin(self._can_replace, is_shared=self.resumed or (not self._claim and run.rev > 1))
+        self.outbox.begin({"run": run.id, **self.fence})
+        if not self.joined:  # a helper must not keep the run of a dead worker open
+            interval = seconds_of("timeout", reply["timeout"]) / 3
+            self._heartbeats = self.background.spawn(self._repeat(lambda: self._heartbeat(interval), interval))
         self._polls = self.background.spawn(self._repeat(self._poll, 0))
-        session.register(self.release)
-        self._update(self.run)
+        self.update(run)
+
+    @property
+    def stop_reason(self) -> StatuswireError | None:
+        return None if self.committing and isinstance(self.reason, RunCancelledError) else self.reason
+
+    def notice_cancel(self) -> bool:
+        """Reports whether the run is cancelled, to an application that will stop its work if so."""
+        if cancelled := isinstance(self.stop_reason, RunCancelledError):
+            self.stopped_by_cancel = True
+        return cancelled
+
+    def enclosing(self) -> Iterator["Worker"]:
+        """Yields the workers of the blocks around this one's, innermost first."""
+        if self.outer:
+            yield self.outer
+            yield from self.outer.enclosing()
 
     def check(self) -> None:
         """Raises if the application must stop."""
         self.check_process()
-        if self.reason:
-            raise copy.copy(self.reason)
+        if self.reason and (reason := self.stop_reason):
+            self.notice_cancel()
+            raise copy.copy(reason)
 
     def check_process(self) -> None:
         if self.background.inherited:
-            raise ClosedError("a run belongs to the process that started it: start it after the fork")
+            raise ClosedError("a run belongs to the process that started it: use join_run in a child process")
 
-    def write(self, text: str | None, part: Id, category: str | None = None, replace: bool = False) -> None:
+    def check_open(self) -> None:
+        self.check()
+        if self.closing:
+            raise ClosedError("the run was ended or released")
+
+    def write(self, text: str, part: Id, category: str | None = None, replace: bool = False) -> None:
         """Queues text, also after a cancel. A part keeps its first category: order holds only within one."""
-        if text is None:
-            text = ""
-        elif not isinstance(text, str):
-            raise TypeError(f"a part takes str, not {type(text).__name__}")
         if replace and not self._can_replace:
             raise BadRequestError("the run does not allow replacing: start it with replace=True")
         if self.outbox.size > self.session.buffer_size + _MAX_OVERFLOW:
             error = BufferFullError("too much text is waiting for the server: await each write")
             self.background.loop.call_soon_threadsafe(self._lose, error)
             raise copy.copy(error)
+        name, category = self._part(part, category)
+        if name in self.tails:
+            raise BadRequestError(f"the part {name!r} belongs to a LogHandler: write to another")
+        if text or replace:
+            self.outbox.write(name, category, text, replace)
+
+    def write_log(self, text: str, part: str, category: str | None) -> None:
+        """Queues text that may be cut, and whose loss does not fail the run."""
+        if part in self._parts and part not in self.tails:
+            raise BadRequestError(f"the run writes to the part {part!r}: give the LogHandler another")
+        self.tails.write(*self._part(part, category), text, limit=_MAX_LOG_BYTES)
+
+    def _part(self, part: Id, category: str | None) -> tuple[str, str]:
         if part not in self._parts:
             self._parts[part] = id_of("part", part), id_of("category", category or self._category)
-        if text or replace:
-            self.outbox.write(*self._parts[part], text, replace)
+        return self._parts[part]
 
     @property
     def is_full(self) -> bool:
         return self.outbox.size >= self.session.buffer_size
 
     def flush(self) -> Call[None]:
-        """Waits until everything written so far is stored."""
         self.check()
         return self.outbox.flush()
 
-    def publish(
-        self,
-        category: str,
-        text: str,
-        *,
-        metadata: object = None,
-        priority: Priority | None = None,
-        id: Id | None = None,
-        timestamp: datetime | None = None,
-    ) -> Call[Acknowledgement]:
-        """Publishes a status of the run after the text written so far, and waits until it is stored."""
+    def publish(self, status: Callable[[], Object]) -> Call[Acknowledgement]:
         self.check()
-        return self.outbox.publish(status_of(category, text, metadata, priority, id, timestamp))
+        return self.outbox.publish(status())
 
-    def get(self, *, parts: bool = True) -> Call[StoredRun]:
-        """Returns the stored run, with the text written so far and, after a resume, by earlier attempts."""
+    def get(self, parts: bool) -> Call[StoredRun]:
         self.check_process()
         return self._get(parts)
 
-    def ask(
-        self,
-        text: str,
-        *,
-        options: Iterable[str] | None = None,
-        id: Id | None = None,
-        timeout: Duration | None = None,
-        metadata: object = None,
-    ) -> Call[Any]:
-        """Asks the users, and returns the first answer: one of `options`, or without them any JSON value.
+    async def prepare_decision(self) -> None:
+        """Stores the text so far. Raises unless the server can be asked for a decision about this attempt."""
+        self.check_open()
+        await self.outbox.flush()
 
-        Raises QuestionExpiredError after `timeout`, by default a day. Asking again with the same `id`
-        and content, also after a resume, gives the same question.
-        """
-        id = random_id() if id is None else id
-        asked = self.ask_without_waiting(text, id=id, options=options, timeout=timeout, metadata=metadata)
-        return self._await_answer(asked)
+    async def request(self, method: str, subpath: str, body: Object | None = None) -> None:
+        """Sends an operation of this attempt, and takes the run in its reply."""
+        fields = None if body is None else body | self.fence
+        self.update(await self._api.call(read_run, method, self._path + subpath, fields))
 
-    def ask_without_waiting(
-        self,
-        text: str,
-        *,
-        id: Id,
-        options: Iterable[str] | None = None,
-        timeout: Duration | None = None,
-        metadata: object = None,
-    ) -> Call[Question]:
-        """Asks the users, and returns the question as it is now. To wait without a worker, call `release` next."""
+    async def refresh(self) -> None:
+        await self.request("GET", "?parts=false")
+
+    async def pass_point_of_no_return(self) -> None:
+        await self.prepare_decision()
+        for outer in (outers := list(self.enclosing())):
+            outer.check()
+        for outer in outers:
+            outer.committing.add(self)
+        try:
+            await self.request("PATCH", "", {"cancelable": False})
+        except BaseException as error:
+            if not self._is_past_return:
+                self._let_outer_blocks_stop()
+            if isinstance(error, RunCancelledError):
+                self._interrupt(error)
+            elif isinstance(error, RunEndedError):
+                await self.refresh()
+            elif is_unsupported(error):
+                raise StatuswireError("the point of no return needs a server of 0.5 or later", code="too_old") from None
+            if isinstance(error, StatuswireError):
+                self.check()
+            raise
         self.check()
-        if isinstance(options, str):
-            raise BadRequestError('options must be a list, such as ["yes", "no"]')
-        options = None if options is None else list(options)
-        text = cut_question(str(text))
-        body = plain(given(text=text, options=options, timeout=timeout_of(timeout), metadata=metadata))
-        return self._ask(id_of("question id", id), body | self._fence)
 
-    async def end(self, result: object = None, error: object = None, cancelled: bool = False) -> RunState:
+    @property
+    def _is_past_return(self) -> bool:
+        return self.run.no_return_attempt == self.run.attempt
+
+    def _let_outer_blocks_stop(self) -> None:
+        for outer in self.enclosing():
+            if self in outer.committing:
+                outer.committing.remove(self)
+                outer._tell_application()
+
+    async def end(self, result: object = None, error: object = None) -> RunState:
         """Sends the remaining text and ends the run. Later calls have the same outcome."""
-        state = await self._close(lambda: self._end(result, error, cancelled))
+        state = await self._close(lambda: self._end(result, error))
         if not self.run.ended:
             raise ClosedError("the run cannot be ended: it was released, or its client was closed")
         return state
 
-    async def release(self) -> RunState:
-        """Sends the remaining text and stops the heartbeats, but leaves the run open."""
+    async def leave(self) -> RunState:
+        """Sends the remaining text and stops the heartbeats, without telling the server."""
         return await self._close(self.outbox.flush)
+
+    async def release(self, prepare: Callable[[], Call[None]]) -> RunState:
+        """Like `leave`, but a run whose attempt this worker has claimed is queued again."""
+        return await self._close(lambda: self._release(prepare))
+
+    async def shut_down(self) -> RunState:
+        """For the end of the client or the process. It fails the work of an open block, unless a user is asked."""
+        if not self.in_block or self.closing:
+            return await self.leave()
+        self._interrupt(ClosedError("the run's client was closed"))
+        if self.joined or self.run.state == "waiting":
+            return await self.leave()
+        return await self._close(lambda: self._end(None, "The worker shut down before the work finished."))
 
     async def _get(self, parts: bool) -> StoredRun:
         with suppress(StatuswireError):  # a failed run can still be read
             await self.outbox.flush()
         return await self._api.call(read_run, "GET", self._path + ("" if parts else "?parts=false"))
-
-    async def _ask(self, id: str, body: Object) -> Question:
-        self._check_open()
-        await self.outbox.flush()
-        path = f"{self._path}/questions/{segment('question id', id)}"
-        self._update(await self._api.call(read_run, "PUT", path, body))
-        self.check()
-        return self.run.questions[id]
-
-    async def _await_answer(self, asked: Call[Question]) -> Any:
-        question = await asked
-        while question.state == "open":
-            self._check_open()
-            await self._changed.wait()
-            self.check()
-            question = self.run.questions[question.id]
-        if question.state != "answered":
-            self._check_open()
-            raise QuestionExpiredError(f"nobody answered {question.text!r:.80} in time")
-        return question.answer
-
-    def _check_open(self) -> None:
-        self.check()
-        if self._closing:
-            raise ClosedError("the run was ended or released")
 
     async def _close(self, last_step: Callable[[], Call[None]]) -> RunState:
         if isinstance(outcome := await asyncio.shield(self._start_closing(last_step)), StatuswireError):
@@ -202,48 +248,75 @@ class Worker:
         return outcome
 
     def _start_closing(self, last_step: Callable[[], Call[None]]) -> asyncio.Task[RunState | StatuswireError]:
-        self._closing = self._closing or self.background.spawn(self._finish(last_step))
-        return self._closing
+        self.closing = self.closing or self.background.spawn(self._finish(last_step))
+        return self.closing
 
     async def _finish(self, last_step: Callable[[], Call[None]]) -> RunState | StatuswireError:
         try:
             for queue_rest in self.before_close.copy():
                 queue_rest()
             self.outbox.close(ClosedError("the run was ended or released"))
+            await self.tails.finish()
             await last_step()
             return self.run.state
         except StatuswireError as error:
             if self.run.ended and isinstance(self.reason, RunCancelledError):
                 return self.run.state
             if not self.run.ended and not isinstance(error, RunReplacedError):
-                # One try: during an outage, retries would double the wait, and the run times out anyway.
-                with suppress(StatuswireError):
-                    body = encode(self._outcome(None, str(error), False))
-                    self._update(await self._api.queue(read_run, "POST", f"{self._path}/end", body))
+                await self._fail(error)
             return error
         finally:
             self._stop()
 
-    async def _end(self, result: object, error: object, cancelled: bool) -> None:
+    async def _fail(self, error: StatuswireError) -> None:
+        """Tries once: during an outage, retries would double the wait, and the run times out anyway."""
+        with suppress(StatuswireError):
+            body = encode(self._outcome(None, str(error)) | self.fence)
+            self.update(await self._api.queue(read_run, "POST", f"{self._path}/end", body))
+
+    async def _release(self, prepare: Callable[[], Call[None]]) -> None:
+        await self.outbox.flush()
+        await prepare()
+        self._stopped = True
+        try:
+            if self._claim:
+                await self.request("POST", "/release", {"worker": self._claim})
+        except StatuswireError as error:
+            if not is_unsupported(error) and not isinstance(error, RunReplacedError):
+                log.warning("could not queue the run %r again, so it may time out: %s", self.run.id, error)
+
+    async def _end(self, result: object, error: object) -> None:
         try:
             await self.outbox.flush()
-            body = self._outcome(result, error, cancelled)
-            self._update(await self._api.call(read_run, "POST", f"{self._path}/end", body))
+            if error is None and not self.stopped_by_cancel and (self.has_steps or self.run.cancel_requested):
+                self.stopped_by_cancel = await self._were_steps_cancelled()
+            if isinstance(result, BadRequestError):  # it has no JSON form
+                raise result
+            await self.request("POST", "/end", self._outcome(result, error))
         except RunEndedError:
-            self._update(await self._get(parts=False))
+            self.update(await self._get(parts=False))
             if not self.run.cancel_requested and self.run.state != "cancelled":
                 raise
 
-    def _outcome(self, result: object, error: object, cancelled: bool) -> Object:
-        if cancelled or self.run.cancel_requested:
-            return given(state="cancelled", result=result) | self._fence
+    async def _were_steps_cancelled(self) -> bool:
+        """The work has not finished if a cancel stopped a step, even though this block did not notice it."""
+        await self.refresh()
+        steps = self.run.children
+        return bool(self.run.cancel_requested and steps and (steps.cancelled or steps.running))
+
+    def _outcome(self, result: object, error: Any) -> Object:
         if isinstance(error, str):
             error = fitting(error.replace(self._api.token, "[token]"), 0, _MAX_ERROR_BYTES)
-        return given(state="completed" if error is None else "failed", result=result, error=error) | self._fence
+        stopped = self.stopped_by_cancel or (self.run.cancel_requested and error is not None)
+        if stopped and not self._is_past_return:
+            return given(state="cancelled", result=result, error=error)
+        if stopped and error is None:
+            error = "Another run's cancel stopped the work after its point of no return."
+        return given(state="completed" if error is None else "failed", result=result, error=error)
 
     async def _heartbeat(self, interval: float) -> StoredRun:
         timeout = min(max(interval, 2), self._api.timeout)
-        return await self._api.send(read_run, "POST", f"{self._path}/heartbeat", encode(self._fence), timeout)
+        return await self._api.send(read_run, "POST", f"{self._path}/heartbeat", encode(self.fence), timeout)
 
     async def _poll(self) -> StoredRun:
         rev = self.run.rev
@@ -261,7 +334,7 @@ class Worker:
             if self._stopped:
                 return
             try:
-                self._update(await request())
+                self.update(await request())
                 delay, delays = interval, backoff()
             except StatuswireError as error:
                 if not error.retryable:
@@ -269,14 +342,15 @@ class Worker:
                     return
                 delay = min((error.retry_after or 0) + next(delays), interval or _POLL_SECONDS)
 
-    def _update(self, run: StoredRun) -> None:
+    def update(self, run: StoredRun) -> None:
+        """Only for the background thread."""
         if run.attempt > self.run.attempt:
             self._lose(RunReplacedError(f"attempt {run.attempt} has taken over from attempt {self.run.attempt}"))
         elif run.rev >= self.run.rev:
             self.run = run
             if run.cancel_requested or run.state == "cancelled":
                 self._interrupt(RunCancelledError("the run was cancelled"))
-            if run.ended and not self._closing:
+            if run.ended and not self.closing:
                 self._lose(RunEndedError(f"the run has ended as {run.state}" + (f": {run.error}" if run.error else "")))
             elif run.ended:
                 self._stopped = True
@@ -290,20 +364,26 @@ class Worker:
         self._start_closing(self.outbox.flush)
 
     def _interrupt(self, reason: StatuswireError) -> None:
-        if not self.reason and not self._closing:
+        if not self.reason and not self.closing:
             self.reason = reason
-            if on_stop := self.on_stop:
-                on_stop()
-            self._notify()
+            self._tell_application()
+
+    def _tell_application(self) -> None:
+        if self.stop_reason and (on_stop := self.on_stop):
+            on_stop()
+        self._notify()
 
     def _stop(self) -> None:
         self._stopped = True
-        self._heartbeats.cancel()
-        # The poll of an ended run returns by itself, which keeps its connection usable.
-        self.background.loop.call_later(1 if self.run.ended else 0, self._polls.cancel)
-        self.session.unregister(self.release)
+        if self._heartbeats:
+            self._heartbeats.cancel()
+        if self._polls:  # the poll of an ended run returns by itself, which keeps its connection usable
+            self.background.loop.call_later(1 if self.run.ended else 0, self._polls.cancel)
+        self.session.unregister(self.shut_down)
+        open_workers.get().discard(self)
+        self._let_outer_blocks_stop()
         self._notify()
 
     def _notify(self) -> None:
-        self._changed.set()
-        self._changed = asyncio.Event()
+        self.changed.set()
+        self.changed = asyncio.Event()

@@ -1,11 +1,11 @@
 """python api.py DIRECTORY
 
 Prints a line for each public name and member of the package statuswire in the directory, including
-the private classes that those return. The lines do not depend on the version of Python.
+its module testing and the private classes that those return. The lines do not depend on the version of Python.
 """
 
 import dis
-import importlib
+import importlib.util
 import inspect
 import sys
 import types
@@ -50,6 +50,9 @@ class Api:
         sys.path.insert(0, directory)
         package = importlib.import_module("statuswire")
         self._exports = {name: getattr(package, name) for name in package.__all__}
+        if importlib.util.find_spec("statuswire.testing") if hasattr(package, "__path__") else None:
+            testing = importlib.import_module("statuswire.testing")
+            self._exports |= {name: getattr(testing, name) for name in testing.__all__}
         self._pending = list(self._exports.items())
         self.entries: dict[str, Entry] = {}
         for name, value in self._pending:
@@ -110,7 +113,7 @@ class Api:
         hints = typing.get_type_hints(function)
         result, is_async = hints.get("return", Any), inspect.iscoroutinefunction(function)
         if hasattr(function, "__wrapped__") and typing.get_origin(result) is Coroutine:
-            # The wrappers in _background.py and _opening.py have the annotations of what they wrap.
+            # The wrappers of release 0.4 have the annotations of what they wrap.
             names = inspect.getclosurevars(function)
             result = names.nonlocals.get("handle", typing.get_args(result)[2])
             if "Opening" in names.globals:

@@ -79,7 +79,20 @@ const agUiEvents = [
   { ...finished, outcome: { type: "interrupt", interrupts: [{ id: "i1", reason: "tool_call", message: "Refund?", toolCallId: "c1" }] } },
 ];
 
+const screenshot = "Z".repeat(1_150_000);
+const withScreenshot = { messages: [{ id: "u", role: "user", content: [{ type: "image", source: { type: "data", value: screenshot } }] }], state: { images: [`data:image/png;base64,${screenshot}`] } };
+const schemas = [{ type: "boolean" }, { enum: ["yes", "later"] }, { anyOf: [{ const: 1 }] }, { properties: { approved: { type: "boolean" } } }, { properties: { approved: { type: "boolean" } }, required: ["amount"] }];
+
 const turns = {
+  attachments: ["ag_ui", (threadId) => ({ input: { threadId, runId: "r", ...withScreenshot } }), [
+    { type: "STATE_SNAPSHOT", snapshot: withScreenshot.state },
+    { type: "STATE_DELTA", delta: [{ op: "add", path: "/last", value: screenshot }] },
+    { type: "MESSAGES_SNAPSHOT", messages: withScreenshot.messages },
+    finished,
+  ]],
+  schemas: ["ag_ui", (threadId) => ({ input: { threadId, runId: "r", messages: [] } }), [
+    { ...finished, outcome: { type: "interrupt", interrupts: schemas.map((responseSchema, n) => ({ id: `i${n}`, reason: "confirm", responseSchema })) } },
+  ]],
   text: ["chat", chatRequest, [{ type: "start", messageId: "m" }, ...awkward.map((delta) => ({ type: "reasoning-delta", id: "0", delta })), { type: "text-delta", id: "1", delta: "long ".repeat(99) }]],
   error: ["chat", chatRequest, [{ type: "error", errorText: "No model." }]],
   snapshots: ["chat", chatRequest, [

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from types import EllipsisType
 
-from .. import _runs
+from .. import _starts
 from .._arguments import Duration, random_id
 from .._errors import BadRequestError, ConflictError, RunDoneError, RunEndedError, StatuswireError, TurnRefusedError
 from .._json import Object
@@ -14,7 +14,7 @@ from .._models import StoredRun
 from .._session import Session
 from .._worker import Worker
 from . import approvals
-from .decisions import Claims, Records, are_valid, is_controlled
+from .decisions import Claims, Records, are_valid, has_unusable_answer, is_controlled
 from .records import record_of
 
 LABEL = "chat"
@@ -29,7 +29,7 @@ class TurnRequest(Claims):
     after: str | EllipsisType | None
     """The newest turn that the user saw; None if there was none, and ... if the page does not say."""
     input: Object | None
-    attempt: _runs.Attempt | None
+    attempt: _starts.Attempt | None
     title: str | None
     timeout: Duration
     metadata: Object
@@ -99,11 +99,7 @@ async def _start(session: Session, request: TurnRequest, previous: str) -> Worke
     claim = random_id()
     repeat = RunDoneError(f"the turn {request.id!r} was started before")
     try:
-        worker = await _runs.run(
-            session,
-            request.conversation,
-            id=request.id,
-            attempt=request.attempt,
+        settings = _starts.settings_of(
             title=request.title,
             timeout=request.timeout,
             controllers=request.controllers,
@@ -111,7 +107,9 @@ async def _start(session: Session, request: TurnRequest, previous: str) -> Worke
             exclusive=LABEL,
             if_newest=previous,
             replace=True,
-            category=request.category,
+        )
+        worker = await _starts.start(
+            session, request.conversation, request.id, settings, attempt=request.attempt, category=request.category
         )
     except RunEndedError:
         if request.attempt is not None:  # the queue must retry the job
@@ -122,7 +120,7 @@ async def _start(session: Session, request: TurnRequest, previous: str) -> Worke
             raise _refusal(error.code == "run_exclusive") from None
         raise
     if worker.run.metadata.get("worker") != claim:
-        await worker.release()
+        await worker.leave()
         raise repeat
     return worker
 
@@ -159,7 +157,12 @@ async def _check_decisions(session: Session, request: TurnRequest, turn: StoredR
     records = Records(turn, await approvals.newest(session, request.conversation, approvals.LABEL))
     asked = records.current_approvals
     if not are_valid(request, records):
-        if asked and asked.state == "failed" and not asked.cancel_requested and (not turn or turn.state == "completed"):
+        may_ask = asked and not asked.cancel_requested and (not turn or turn.state == "completed")
+        if (
+            asked
+            and may_ask
+            and (is_controlled(request, records) if asked.state == "failed" else has_unusable_answer(request, asked))
+        ):
             await approvals.ask_again(session, asked, request.controllers)
         raise _refusal(False)
     if asked and not asked.ended and not request.decisions and request.after is not ...:

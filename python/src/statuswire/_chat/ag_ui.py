@@ -5,17 +5,19 @@ from typing import Any
 
 from .._arguments import Duration, Id, id_of, ids_of
 from .._background import Call
-from .._errors import AgentError, BadRequestError
+from .._errors import AgentError, BadRequestError, log
 from .._json import Object, fields_of, given, objects_in, plain
-from .._runs import Attempt
 from .._session import Session
+from .._starts import Attempt
 from .._worker import Worker
 from .admission import LABEL, TurnRequest, start_turn
 from .ag_ui_filter import DELTA_FIELDS, EventFilter, clean, normalized, subject_of
 from .approvals import Approval, find, newest_before
 from .decisions import Decision, same
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, read_record, record_of
-from .turn import Answer
+from .repeats import Repeats
+from .schemas import rules_of
+from .turn import HIDDEN_ERROR, Answer
 
 _ENTRY_FIELD = "statuswire_resume"
 
@@ -32,27 +34,25 @@ def ag_ui(
     metadata: object = None,
     category: str = "engine",
 ) -> Call[Answer]:
-    """Like `chat`, for an AG-UI agent. The turn fails unless its events reach RUN_FINISHED.
-
-    `request` is the page's body, with `input`, `runId` and `after`, or a RunAgentInput alone. Every member
-    of the conversation sees its state and its messages, except prompts.
-    """
     body, conversation, events = fields_of(json_form(request)), id_of("conversation", conversation), EventFilter()
     if "input" in body and "resume" in body:  # the agent might get the decisions that were not checked
         raise BadRequestError("the request has both `input` and `resume`: put resume into the input")
     input = _checked(normalized(body.get("input", body)), conversation)
+    repeats = Repeats()
     turn = TurnRequest(
         conversation=conversation,
         id=id_of("runId", body.get("runId") or input["runId"]),
         after=body.get("after", ...),
-        input=events.input(input),
+        input=repeats.input(events.input(input)),
         decisions=[
-            Decision(entry["interruptId"], _answer_of(entry), _exact_answer_of(entry))
+            Decision(
+                entry["interruptId"], _answer_of(entry), _exact_answer_of(entry), is_plain_yes=_is_plain_yes(entry)
+            )
             for entry in input.get("resume", [])
         ],
         has_stray_approval=_has_stray_resume(body, input),
         attempt=attempt,
-        title=title or _title_of(input["messages"]),
+        title=str(title) if title else _title_of(input["messages"]),
         timeout=timeout,
         controllers=ids_of("controller", controllers),
         metadata=plain(metadata or {}) | {"format": "ag-ui", "run_id": input["runId"]},
@@ -61,7 +61,7 @@ def ag_ui(
 
     async def start() -> Answer:
         await _accept_repeated_decisions(self, turn)
-        return _Events(await start_turn(self, turn), turn.controllers, events)
+        return _Events(await start_turn(self, turn), turn.controllers, events, repeats)
 
     return start()
 
@@ -93,6 +93,10 @@ def _answer_of(entry: Object) -> Any:
     if entry.get("status") == "cancelled":
         return "no"
     return "yes" if entry.get("payload") is None else entry["payload"]
+
+
+def _is_plain_yes(entry: Object) -> bool:
+    return entry.get("status") == "resolved" and entry.get("payload") == "yes"
 
 
 def _exact_answer_of(entry: Object) -> Any:
@@ -134,13 +138,15 @@ def _approval_of(interrupt: Object) -> Approval:
         raise AgentError("the agent reported an interrupt without an id")
     reason = str(interrupt.get("reason", ""))
     metadata = given(reason=line_of(reason), tool_call=interrupt.get("toolCallId"))
+    metadata |= rules_of(interrupt.get("responseSchema"))
     return Approval(interrupt["id"], str(interrupt.get("message") or reason or "Continue?"), None, metadata)
 
 
 class _Events(Answer):
-    def __init__(self, worker: Worker, controllers: list[str] | None, events: EventFilter) -> None:
+    def __init__(self, worker: Worker, controllers: list[str] | None, events: EventFilter, repeats: Repeats) -> None:
         super().__init__(worker, controllers, DELTA_FIELDS)
         self._filter = events
+        self._repeats = repeats
         self._budget = APPENDED_BUDGET
         self._snapshots: dict[str, str] = {}  # the part, by subject
         self._version = 0
@@ -152,11 +158,16 @@ class _Events(Answer):
         match stored:
             case {"type": "RUN_ERROR"}:
                 raise AgentError(f"the agent reported an error: {stored.get('message')}")
+            case {"type": "SUBAGENT_ERROR"}:
+                log.error("a subagent of the turn %r reported an error: %s", self.worker.run.id, stored.get("message"))
+                stored = stored | {"message": HIDDEN_ERROR}
             case {"type": "RUN_FINISHED", "outcome": {"type": "interrupt", "interrupts": interrupts}}:
                 self._interrupts = [_approval_of(interrupt) for interrupt in objects_in(interrupts)]
             case {"type": "RUN_FINISHED"}:
                 self._interrupts = []
-        self.parts.append(self._reference(stored) or stored)
+        self.parts.append(self._reference(stored) or self._repeats.event(stored))
+        if self._interrupts is not None:
+            self.let_stream_end()
         if stored["type"].startswith("TEXT_MESSAGE_"):
             self.parts.preview(stored.get("delta", " "))
 
@@ -179,6 +190,7 @@ class _Events(Answer):
             return None
         part = self._snapshots.setdefault(subject, f"snapshot-{len(self._snapshots)}")
         self._version += 1
-        self.parts.replace(part, record_of({"type": "snapshot", "version": self._version, "event": event}))
+        stored = self._repeats.event(event, part)
+        self.parts.replace(part, record_of({"type": "snapshot", "version": self._version, "event": stored}))
         count = len(event["messages"]) if subject == "messages" else None
         return given(type="snapshot", part=part, version=self._version, count=count)

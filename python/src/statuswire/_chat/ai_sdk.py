@@ -4,16 +4,16 @@ from collections.abc import Iterable
 
 from .._arguments import Duration, Id, id_of, ids_of, random_id
 from .._background import Call
-from .._errors import BadRequestError
+from .._errors import BadRequestError, log
 from .._json import Object, fields_of, given, objects_in, plain
-from .._runs import Attempt
 from .._session import Session
+from .._starts import Attempt
 from .._worker import Worker
 from .admission import TurnRequest, start_turn
 from .approvals import Approval
 from .decisions import Decision
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, record_of
-from .turn import Answer
+from .turn import HIDDEN_ERROR, Answer
 
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
@@ -31,12 +31,8 @@ def chat(
     controllers: Iterable[Id] | None = None,
     metadata: object = None,
     category: str = "engine",
+    hide_errors: bool = False,
 ) -> Call[Answer]:
-    """Starts the next turn of an AI SDK chat, and stores the user's message.
-
-    `request` is the page's body, with `runId`, `after` and `messages`. The options are those of `run`.
-    Raises TurnRefusedError if another turn came first, and RunDoneError if the request is a repeat.
-    """
     body = json_form(request)
     if not isinstance(body, dict) or not isinstance(body.get("messages", []), list):
         raise BadRequestError("the request must be the page's body, with runId, after and a list of messages")
@@ -52,7 +48,7 @@ def chat(
         decisions=_decisions_in(last),
         has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
         attempt=attempt,
-        title=title or _title_of(messages),
+        title=str(title) if title else _title_of(messages),
         timeout=timeout,
         controllers=ids_of("controller", controllers),
         metadata=plain(metadata or {}) | {"format": "ai-sdk"},
@@ -60,7 +56,7 @@ def chat(
     )
 
     async def start() -> Answer:
-        return _Chunks(await start_turn(self, turn), turn.controllers, last)
+        return _Chunks(await start_turn(self, turn), turn.controllers, last, hide_errors)
 
     return start()
 
@@ -125,8 +121,9 @@ def _subject_of(chunk: Object) -> str | None:
 
 
 class _Chunks(Answer):
-    def __init__(self, worker: Worker, controllers: list[str] | None, continued: Object) -> None:
+    def __init__(self, worker: Worker, controllers: list[str] | None, continued: Object, hide_errors: bool) -> None:
         super().__init__(worker, controllers, _DELTA_FIELDS)
+        self._hide_errors = hide_errors
         self._budget = APPENDED_BUDGET
         self._seen: set[str] = set()
         self._snapshots: dict[str, tuple[str, Object]] = {}  # the part and the last version, by subject
@@ -142,6 +139,9 @@ class _Chunks(Answer):
 
     def write(self, event: Object) -> None:
         chunk = {name: value for name, value in event.items() if value is not None or name in _NULLABLE}
+        if self._hide_errors and chunk["type"] == "error":
+            log.error("the turn %r reported an error: %s", self.worker.run.id, chunk.get("errorText"))
+            chunk = {"type": "error", "errorText": HIDDEN_ERROR}
         self._store(chunk)
         self._track_approvals(chunk)
         match chunk:
@@ -149,6 +149,8 @@ class _Chunks(Answer):
                 self.parts.preview(chunk.get("delta", " "))
             case {"type": "start", "messageId": str(id)} if len(id) <= 256:
                 self.result.setdefault("message", id)
+            case {"type": "finish"}:
+                self.let_stream_end()
             case {"type": "error"}:
                 self.error = self.error or str(chunk.get("errorText"))
 

@@ -6,12 +6,13 @@ It makes the conversation show as waiting, and lets the server count each answer
 from contextlib import suppress
 from typing import NamedTuple
 
-from .. import _runs
+from .. import _runs, _starts
 from .._arguments import random_id, run_path
 from .._conversations import unless
 from .._errors import RunCancelledError, RunEndedError, StatuswireError
 from .._json import Object, encode_exactly, given
 from .._models import StoredRun, read_run
+from .._questions import Questions, question_of
 from .._session import Session
 from .._worker import Worker
 from .digest import digest_of
@@ -70,16 +71,18 @@ async def ask(turn: Worker, approvals: list[Approval], controllers: list[str] | 
     return await _ask(await _start_holder(turn.session, turn.run, controllers, metadata), approvals, turn)
 
 
-async def ask_again(session: Session, failed: StoredRun, controllers: list[str] | None) -> None:
-    """Asks the questions of a run that a restore has failed.
+async def ask_again(session: Session, earlier: StoredRun, controllers: list[str] | None) -> None:
+    """Asks a run's questions in a new one, because its answers are lost or unusable.
 
     An application may choose `controllers` by who sent the request, so this does nothing unless they are the
     ones that were asked before.
     """
-    approvals = [Approval(one.id, one.text, one.options or None, one.metadata) for one in failed.questions.values()]
-    if not approvals or approvals[0].metadata.get("controllers_digest") != _digest_of_users(controllers or []):
+    approvals = [Approval(one.id, one.text, one.options or None, one.metadata) for one in earlier.questions.values()]
+    digest = None if controllers is None else _digest_of_users(controllers)
+    if not approvals or approvals[0].metadata.get("controllers_digest") != digest:
         return
-    if holder := await unless("run_exclusive", _start_holder(session, failed, controllers, failed.metadata)):
+    await end_without_worker(session, earlier)
+    if holder := await unless("run_exclusive", _start_holder(session, earlier, controllers, earlier.metadata)):
         await _ask(holder, approvals, None)
 
 
@@ -94,24 +97,24 @@ def _with_digests(approval: Approval, controllers: list[str]) -> Approval:
 
 
 async def _start_holder(session: Session, origin: StoredRun, controllers: list[str] | None, metadata: Object) -> Worker:
-    return await _runs.run(
-        session,
-        origin.conversation,
-        id=f"approval-{random_id()}",
+    settings = _starts.settings_of(
         exclusive=LABEL,
         title=origin.title,
         controllers=controllers,
         timeout=10,  # ends the run after its last answer or a cancel, unless a turn does so first
         metadata=metadata,
     )
+    return await _starts.start(session, origin.conversation, f"approval-{random_id()}", settings)
 
 
 async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -> str:
     try:
+        questions = Questions(holder)
         with suppress(RunCancelledError):
             for id, text, options, metadata, _ in approvals:
-                await holder.ask_without_waiting(text, id=id, options=options, metadata=metadata, timeout="30d")
-        await (holder.end(cancelled=True) if (turn and turn.reason) or holder.reason else holder.release())
+                await questions.ask_without_waiting(id, question_of(text, options, "30d", metadata))
+        holder.stopped_by_cancel = bool((turn and (turn.notice_cancel() or turn.reason)) or holder.reason)
+        await (holder.end() if holder.stopped_by_cancel else holder.leave())
     except StatuswireError:
         with suppress(StatuswireError):
             await holder.end(error="The approvals could not be stored.")

@@ -23,6 +23,8 @@ class Decision(NamedTuple):
     """The answer in a chat with `controllers`, if `value` does not determine what the agent gets."""
     call: Object | None = None
     """What the agent would run."""
+    is_plain_yes: bool = False
+    """The agent would get the word "yes" as its payload."""
 
 
 @dataclass(kw_only=True)
@@ -57,6 +59,22 @@ def is_controlled(claims: Claims, records: Records) -> bool:
     return claims.controllers is not None or bool(records.asked and records.asked.metadata.get("controlled"))
 
 
+def _lacks_payload(decision: Decision, question: Question) -> bool:
+    return decision.is_plain_yes and question.metadata.get("needs_payload") is True
+
+
+def has_unusable_answer(claims: Claims, approvals: StoredRun) -> bool:
+    """Reports a stored "yes" that the agent cannot take. Only the first answer counts, so it must be asked again."""
+    asked = [(one, approvals.questions[one.id]) for one in claims.decisions if one.id in approvals.questions]
+    return any(_lacks_payload(decision, question) and question.answer == "yes" for decision, question in asked)
+
+
+def _is_answer(question: Question, value: object) -> bool:
+    """A stored "yes" also stands for the payload that the question gives for it."""
+    stands_for = question.metadata.get("yes", "yes") if question.answer == "yes" else question.answer
+    return same(question.answer, value) or same(stands_for, value)
+
+
 def are_valid(claims: Claims, records: Records) -> bool:
     if claims.has_stray_approval and is_controlled(claims, records):
         return False
@@ -71,11 +89,11 @@ def _is_valid(decision: Decision, claims: Claims, records: Records) -> bool:
     if approvals is None or approvals.state == "failed" or decision.id not in approvals.questions:
         return _may_be_open(decision.id, records) and (is_denial or not needs_answer)
     question = approvals.questions[decision.id]
-    if approvals.cancel_requested:
+    if approvals.cancel_requested or _lacks_payload(decision, question):
         return False
     if question.state != "answered":  # older pages decide without answering
         return not needs_answer if question.state == "open" else is_denial
-    if not same(question.answer, exact_value if "controllers_digest" in question.metadata else decision.value):
+    if not _is_answer(question, exact_value if "controllers_digest" in question.metadata else decision.value):
         return False
     by_controller = bool(approvals.metadata.get("controlled")) or question.answered_by in (claims.controllers or [])
     return not needs_answer or is_denial or (by_controller and _is_about(question, decision.call))

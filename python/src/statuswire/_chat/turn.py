@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Mapping
 from contextlib import suppress
 
 from .._background import Call
-from .._errors import BadRequestError, StatuswireError, log
+from .._errors import AgentError, BadRequestError, StatuswireError, log
 from .._json import Object, fields_of
 from .._models import RunState
 from .._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
@@ -13,7 +13,7 @@ from .._worker import Worker
 from . import approvals
 from .records import Parts, json_form
 
-_HIDDEN_ERROR = "An error occurred."
+HIDDEN_ERROR = "An error occurred."
 
 
 class Answer(ABC):
@@ -35,23 +35,37 @@ class Answer(ABC):
     def open_approvals(self) -> list[approvals.Approval]:
         """Raises if the events are incomplete."""
 
+    def let_stream_end(self) -> None:
+        """After the last event, applications save the answer. A Stop must not interrupt that."""
+        self.worker.committing.add(self.worker)
+
     def finish(self) -> None:
         self.parts.finish()
 
-    async def end(self, error: object) -> RunState:
+    async def end(self, error: object, is_exception: bool) -> RunState:
         """Asks for the approvals before it ends the turn, so the conversation is never idle in between."""
-        error = _HIDDEN_ERROR if isinstance(error, BaseException) else error or self.error
+        error = HIDDEN_ERROR if error and is_exception else error or self.error
         if not self._ending:
             self._ending = True
+            self.worker.committing.discard(self.worker)
             with suppress(StatuswireError):  # the end reports why the run takes no more text
                 self.finish()
             try:
-                if error is None and not self.worker.reason and (pending := self.open_approvals()):
+                if self.worker.reason and self._has_work_left():
+                    self.worker.notice_cancel()
+                is_stopped = self.worker.reason or self.worker.stopped_by_cancel
+                if error is None and not is_stopped and (pending := self.open_approvals()):
                     await self._ask(pending)
             except StatuswireError:
-                await self.worker.end(error=_HIDDEN_ERROR)
+                await self.worker.end(error=HIDDEN_ERROR)
                 raise
         return await self.worker.end(self.result or None, error)
+
+    def _has_work_left(self) -> bool:
+        try:
+            return bool(self.open_approvals())
+        except AgentError:
+            return True
 
     async def _ask(self, pending: list[approvals.Approval]) -> None:
         await self.worker.outbox.flush()
@@ -78,8 +92,8 @@ class _BaseTurn(Scope):
             )
         self._answer.write(fields)
 
-    def _end_call(self, result: object, error: object) -> Call[RunState]:
-        return self._answer.end(error)
+    def _end_call(self, result: object, error: object, is_exception: bool) -> Call[RunState]:
+        return self._answer.end(error, is_exception)
 
 
 class Turn(_BaseTurn, SyncScope):

@@ -1,0 +1,165 @@
+"""Parts whose text is cut, with a notice, when it cannot be stored whole."""
+
+import asyncio
+import threading
+from collections import deque
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+
+from ._background import background
+from ._errors import StatuswireError, log
+from ._outbox import Outbox
+
+_LIVE_BYTES = 16 << 10
+_FINAL_BYTES = 1 << 20
+_MIN_BYTES = 64
+_MAX_UNSENT = 16 << 20
+_MAX_INTERVAL_SECONDS = 60
+
+
+@dataclass(slots=True)
+class _Tail:
+    category: str
+    pieces: deque[bytes] = field(default_factory=deque)
+    kept: int = 0
+    total: int = 0
+    room: int = _FINAL_BYTES
+    """The bytes that the server is expected to accept."""
+    cut_at: int | None = None
+    """The `total` at the cut. From then on, only the end of the text is sent."""
+    is_stale: bool = False
+    """The server lacks the current end."""
+    error: StatuswireError | None = None
+
+    def add(self, text: str) -> None:
+        data = text.encode(errors="surrogatepass")
+        self.total += len(data)
+        self.pieces.append(data := data[-_FINAL_BYTES:])
+        self.kept += len(data)
+        while self.kept - len(self.pieces[0]) >= _FINAL_BYTES:
+            self.kept -= len(self.pieces.popleft())
+
+    def end(self, size: int) -> bytes:
+        """Returns the last whole characters."""
+        return b"".join(self.pieces)[-size:].lstrip(bytes(range(0x80, 0xC0))) if size else b""
+
+
+class Tails:
+    """`write` is for any thread, and the rest for the background thread."""
+
+    def __init__(self, outbox: Outbox, run: str) -> None:
+        self.is_incomplete = False
+        """After `finish`: a part lacks text, and does not say so."""
+        self._outbox = outbox
+        self._run = run
+        self._background = background()
+        self._replaces = False
+        self._is_shared = False
+        self._refresher: asyncio.Task[None] | None = None
+        self._finishing = False
+        self._lock = threading.RLock()  # guards _tails and their fields
+        self._tails: dict[str, _Tail] = {}
+
+    def __contains__(self, part: str) -> bool:
+        return part in self._tails
+
+    def begin(self, can_replace: bool, is_shared: bool) -> None:
+        """A shared run may have text from other workers or attempts, so the size of a cut is unknown."""
+        self._replaces, self._is_shared = can_replace, is_shared
+
+    def write(self, part: str, category: str, text: str, replace: bool = False, limit: int | None = None) -> None:
+        """Never waits, and ignores text for a run that has ended or was given up."""
+        with self._lock, suppress(StatuswireError):
+            if self._finishing:
+                return
+            tail = self._tails.get(part) or self._tails.setdefault(part, _Tail(category))
+            if replace:
+                tail.pieces, tail.kept, tail.total = deque(), 0, 0
+            if self._outbox.size > _MAX_UNSENT:
+                self._outbox.discard(part)
+                self._cut(tail)
+            elif limit is not None and tail.total >= limit:
+                self._cut(tail)
+            fitting = text if limit is None or len(text) <= limit else text[:limit]
+            if tail.cut_at is None:
+                self._outbox.write(part, category, fitting, replace, partial(self._lose, part))
+            tail.add(fitting)
+            if len(fitting) < len(text):
+                self._cut(tail)
+                tail.add(text[len(fitting) :])
+            tail.is_stale = tail.cut_at is not None
+
+    async def finish(self) -> None:
+        """Stores as much of the end of each cut part as the server takes."""
+        with self._lock:
+            self._finishing = True
+        if self._refresher:
+            self._refresher.cancel()
+        if not self._tails:
+            return
+        await self._outbox.flush()
+        for part, tail in sorted(self._tails.items(), key=lambda item: item[1].total):  # short texts stay whole
+            tail.is_stale = tail.cut_at is not None
+            while tail.is_stale:
+                self._send(part, tail, tail.room if self._replaces else min(tail.room, _LIVE_BYTES))
+                await self._outbox.flush()
+                if tail.error and (tail.error.code != "run_limit" or tail.room < _MIN_BYTES):
+                    log.warning("the part %r of the run %r is incomplete: %s", part, self._run, tail.error)
+                    self.is_incomplete = True
+                    break
+
+    def _cut(self, tail: _Tail) -> None:
+        if tail.cut_at is None:
+            tail.cut_at = tail.total
+            self._background.loop.call_soon_threadsafe(self._start_refreshing)
+        tail.is_stale = True
+
+    def _lose(self, part: str, error: StatuswireError) -> None:
+        with self._lock:
+            tail = self._tails[part]
+            self._outbox.discard(part)
+            self._cut(tail)
+            tail.error = error
+            if error.code == "run_limit":
+                largest, other = max(self._tails.items(), key=lambda item: item[1].total)
+                if other.cut_at is None and self._replaces:  # it makes room for the others
+                    self._outbox.discard(largest)
+                    self._cut(other)
+                    self._send(largest, other, _LIVE_BYTES)
+
+    def _lose_end(self, part: str, size: int, error: StatuswireError) -> None:
+        if error.code == "run_limit":
+            self._tails[part].room = size // 2
+        self._lose(part, error)
+
+    def _send(self, part: str, tail: _Tail, size: int) -> None:
+        """Replaces the part with its end. If the run does not allow that, the end is appended."""
+        with self._lock:
+            available = tail.total if self._replaces else max(tail.total - (tail.cut_at or 0), 0)
+            end = tail.end(min(size, available))
+            omitted = available - len(end)
+            if self._is_shared if self._replaces else tail.error:
+                notice = "[… earlier output omitted]\n"
+            else:
+                notice = f"[… {omitted} bytes of earlier output omitted]\n" if omitted else ""
+            text = (notice if self._replaces or not notice else "\n" + notice) + end.decode(errors="surrogatepass")
+            tail.is_stale = False
+            tail.error = None
+            self._outbox.enqueue(part, tail.category, text, self._replaces, partial(self._lose_end, part, len(end)))
+
+    def _start_refreshing(self) -> None:
+        if not self._refresher and not self._finishing:
+            self._refresher = self._background.spawn(self._refresh())
+
+    async def _refresh(self) -> None:
+        """The intervals grow, because the server stores every version."""
+        interval = 0.25
+        with suppress(StatuswireError):  # the run was given up
+            while True:
+                await self._outbox.flush()
+                for part, tail in list(self._tails.items()):
+                    if tail.is_stale and self._replaces:
+                        self._send(part, tail, min(tail.room, _LIVE_BYTES))
+                await asyncio.sleep(interval)
+                interval = min(interval * 1.5, _MAX_INTERVAL_SECONDS)

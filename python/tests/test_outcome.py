@@ -1,0 +1,179 @@
+"""A run's end says what happened to the work."""
+
+import asyncio
+import signal
+import sys
+from contextlib import suppress
+
+import pytest
+from server import until
+
+import statuswire
+from statuswire import AsyncClient, RunCancelledError
+
+
+@pytest.fixture
+def cancel(sw, c):
+    """Cancels, and waits until the library knows, without asking as the application would."""
+
+    def cancel(run):
+        sw.cancel_run(c, run.id, user="alice")
+        until(lambda: run._core.reason)
+
+    return cancel
+
+
+@pytest.fixture(params=["sync", "async"])
+def in_block(request, server, sw, c):
+    """Calls a blocking function in the block of the run "r"."""
+
+    def plain(work):
+        with sw.run(c, id="r") as run:
+            work(run)
+
+    async def in_task(work):
+        async with AsyncClient(server.url, server.token) as asw, asw.run(c, id="r") as run:
+            work(run)
+
+    async def catching(work):
+        try:
+            await in_task(work)
+        except BaseException as error:
+            return error
+
+    def in_loop(work):
+        if error := asyncio.run(catching(work)):
+            raise error
+
+    return plain if request.param == "sync" else in_loop
+
+
+def test_work_that_finishes_after_a_cancel_is_completed(sw, c, in_block, cancel, tmp_path):
+    in_block(lambda run: (cancel(run), (tmp_path / "report").write_text("done")))
+    stored = sw.get_run(c, "r")
+    assert ((tmp_path / "report").read_text(), stored.state, stored.cancel_requested) == ("done", "completed", True)
+
+
+@pytest.mark.parametrize("how", ["asks", "catches"])
+def test_work_that_sees_the_cancel_and_returns_is_cancelled(sw, c, in_block, cancel, how):
+    done = []
+
+    def work(run):
+        with suppress(RunCancelledError):
+            for n in range(3):
+                if run.cancelled if how == "asks" else run.check():
+                    break
+                done.append(n)
+                cancel(run)
+
+    in_block(work)
+    stored = sw.get_run(c, "r")
+    assert (done, stored.state, stored.error) == ([0], "cancelled", None)
+
+
+@pytest.mark.parametrize("noticed", [False, True])
+def test_an_error_after_a_cancel_is_kept(sw, c, in_block, cancel, noticed):
+    def work(run):
+        try:
+            cancel(run)
+            if noticed:
+                run.check()
+        finally:
+            raise OSError("the rollback failed")
+
+    with pytest.raises(OSError, match="rollback"):
+        in_block(work)
+    stored = sw.get_run(c, "r")
+    assert (stored.state, stored.error) == ("cancelled", "OSError: the rollback failed")
+
+
+def test_a_loop_cannot_swallow_a_cancel(sw, c, in_block, cancel):
+    done, undone = [], []
+
+    def work(run):
+        try:
+            for n in range(100):
+                with suppress(Exception):
+                    run.write(f"{n} ")
+                    cancel(run)
+                done.append(n)
+        finally:
+            for n in done:  # clean-up may ignore it
+                with suppress(RunCancelledError):
+                    run.write("undo")
+                undone.append(n)
+
+    with pytest.raises(RunCancelledError):
+        in_block(work)
+    stored = sw.get_run(c, "r")
+    assert (done, undone, stored.state, stored.error) == ([0, 1], [0, 1], "cancelled", None)
+
+
+@pytest.mark.parametrize(("code", "state"), [(0, "completed"), (None, "completed"), (3, "failed"), ("no", "failed")])
+def test_an_exit_code_decides(sw, c, in_block, code, state):
+    with pytest.raises(SystemExit):
+        in_block(lambda run: (run.write("all"), sys.exit(code)))
+    stored = sw.get_run(c, "r")
+    assert (stored.state, stored.parts) == (state, {"answer": "all"})
+
+
+@pytest.mark.parametrize("handler", [lambda *_: sys.exit(0), lambda number, frame: sys.exit()])
+def test_a_signal_handlers_exit_is_no_success(sw, c, handler):
+    before, done = signal.signal(signal.SIGUSR1, handler), []
+    try:
+        with pytest.raises(SystemExit), sw.run(c, id="r"):
+            signal.raise_signal(signal.SIGUSR1)
+            done.append(True)
+    finally:
+        signal.signal(signal.SIGUSR1, before)
+    assert (done, sw.get_run(c, "r").state) == ([], "failed")
+
+
+def test_closing_the_client_stops_and_fails_open_blocks(server, sw, c):
+    async def job(asw, id, work):
+        async with asw.run(c, id=id) as run:
+            await run.write("so far")
+            started.put_nowait(id)
+            await work(run)
+
+    async def main():
+        async with AsyncClient(server.url, server.token) as asw:
+            works = {"busy": lambda _: asyncio.Event().wait(), "asking": lambda run: run.ask("Go?", id="q")}
+            tasks = [asyncio.create_task(job(asw, *item)) for item in works.items()]
+            await started.get(), await started.get()
+            await asyncio.to_thread(until, lambda: any(w.run.state == "waiting" for w in list(workers)))
+        return await asyncio.gather(*tasks, return_exceptions=True)
+
+    started, workers = asyncio.Queue(), statuswire._worker.open_workers.get()
+    assert [type(error) for error in asyncio.run(main())] == [statuswire.ClosedError] * 2
+    busy, asking = sw.get_run(c, "busy"), sw.get_run(c, "asking")
+    assert (busy.state, busy.parts, "shut down" in busy.error) == ("failed", {"answer": "so far"}, True)
+    assert (asking.state, asking.questions["q"].state) == ("waiting", "open")
+
+
+@pytest.mark.parametrize("cancelled", ["outer", "inner"])
+def test_a_cancel_does_not_fail_the_other_run_of_a_task(server, sw, c, cancelled):
+    async def main():
+        with pytest.raises(RunCancelledError):
+            async with AsyncClient(server.url, server.token) as asw, asw.run(c, id="outer"), asw.run(c, id="inner"):
+                await asw.cancel_run(c, cancelled, user="alice")
+                await asyncio.Event().wait()
+
+    asyncio.run(main())
+    runs = [sw.get_run(c, id) for id in ("outer", "inner")]
+    assert [(run.state, run.error) for run in runs] == [("cancelled", None)] * 2
+
+
+def test_a_chat_turn_is_completed_only_if_nothing_was_left(sw, c, cancel):
+    with sw.chat(c, {"runId": "whole"}) as turn:
+        turn.write({"type": "finish"})
+        cancel(turn)
+    assert turn.state == "completed"
+    with sw.chat(c, {"runId": "asking"}) as turn:
+        turn.write({"type": "tool-approval-request", "toolCallId": "t", "approvalId": "q"})
+        cancel(turn)
+    assert (turn.state, sw.list_runs(c, states=["waiting"]).runs) == ("cancelled", [])
+    with pytest.raises(KeyError), sw.chat(c, {"runId": "broken"}) as turn:
+        cancel(turn)
+        raise KeyError("internal")
+    assert (turn.state, sw.get_run(c, "broken").error) == ("cancelled", "An error occurred.")
