@@ -48,10 +48,11 @@
 //	                           Closes the user's connections. The user can log in again.
 //	admin.session.presence     {"id","after","limit"} → {"members":[{"user","connections",
 //	                           "since"}],"total","more"}; "after" is the last user.
-//	admin.run.list             {"id","state","limit","cursor"} → {"runs":[…],"next"}
+//	admin.run.list             {"id","state","parent","steps","limit","cursor"} → {"runs":[…],"next"}
 //	admin.run.show             {"id","run","parts","cursor"} → a status.Run
-//	admin.run.end              {"id","run","state","reason"} → a status.Run
 //	                           Both are audited as reads of the conversation.
+//	admin.run.end              {"id","run","state","reason"} → a status.Run
+//	admin.run.delete           {"id","run"} → {"id","conversation","deleted_steps"}
 //	admin.status.publish       {"id","status":{"category","text",…}} → {"seq","duplicate"}
 //	admin.node.overview        {} → a clusteradmin.Overview
 //	admin.node.traffic         {} → a clusteradmin.Traffic

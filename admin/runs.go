@@ -13,13 +13,15 @@ import (
 type runsRequest struct {
 	ID     status.ConversationID `json:"id"`
 	State  status.RunState       `json:"state"`
+	Parent string                `json:"parent"`
+	Steps  *bool                 `json:"steps"`
 	Limit  int                   `json:"limit"`
 	Cursor string                `json:"cursor"`
 }
 
 // listRuns lists the runs of one conversation, or of all if the request names none.
 func (s *Service) listRuns(ctx context.Context, r runsRequest) (any, error) {
-	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Limit: r.Limit, Cursor: r.Cursor})
+	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Parent: r.Parent, Steps: r.Steps, Limit: r.Limit, Cursor: r.Cursor})
 }
 
 type showRunRequest struct {
@@ -84,5 +86,26 @@ func (s *Service) endRun(ctx context.Context, r endRunRequest) (any, error) {
 		return nil, err
 	}
 	s.recordChange(ctx, audit.KindRunEnded, r.ID, "", "ended run "+r.Run+" as "+string(state))
+	return encoded(reply), nil
+}
+
+type deleteRunRequest struct {
+	ID  status.ConversationID `json:"id"`
+	Run string                `json:"run"`
+}
+
+// deleteRun deletes an ended run with its steps and statuses.
+func (s *Service) deleteRun(ctx context.Context, r deleteRunRequest) (any, error) {
+	if err := cmp.Or(s.checkExists(ctx, r.ID), permit.Check(ctx)); err != nil {
+		return nil, err
+	}
+	reply, err := s.opts.DeleteRun(ctx, r.ID, r.Run)
+	if err != nil {
+		if refusal, _ := toReplyError(err); refusal.Code >= 500 {
+			s.recordChange(ctx, audit.KindRunDeleted, r.ID, "", "run "+r.Run+", not acknowledged: it may have been deleted")
+		}
+		return nil, err
+	}
+	s.recordChange(ctx, audit.KindRunDeleted, r.ID, "", "deleted run "+r.Run)
 	return encoded(reply), nil
 }

@@ -159,11 +159,14 @@ func (s *Service) endpoints() []endpoint {
 	}
 	if s.opts.ReadRuns != nil {
 		list = append(list,
-			endpoint{"run", "list", withRequest(s.listRuns), `{"id","state","limit","cursor"}`, `{"runs":[],"next"}`},
+			endpoint{"run", "list", withRequest(s.listRuns), `{"id","state","parent","steps","limit","cursor"}`, `{"runs":[],"next"}`},
 			endpoint{"run", "show", withRequest(s.showRun), `{"id","run","parts","cursor"}`, `{"id","state","title","questions","parts","more",…}`})
 	}
 	if s.opts.EndRun != nil {
 		list = append(list, endpoint{"run", "end", withRequest(s.endRun), `{"id","run","state","reason"}`, `{"id","state",…}`})
+	}
+	if s.opts.DeleteRun != nil {
+		list = append(list, endpoint{"run", "delete", withRequest(s.deleteRun), `{"id","run"}`, `{"id","conversation","deleted_steps"}`})
 	}
 	if s.opts.Statuses != nil {
 		list = append(list, endpoint{"status", "publish", withRequest(s.publish), `{"id","status"}`, `{"seq","duplicate"}`})

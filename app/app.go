@@ -386,6 +386,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		PurgeLimit:    a.purgeLimit,
 		ReadRuns:      a.readRuns,
 		EndRun:        a.endRun,
+		DeleteRun:     a.deleteRun,
 		Version:       serviceVersion(),
 		Logger:        loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})

@@ -63,6 +63,14 @@ func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []b
 	return a.doRunRequest(ctx, c, "", request)
 }
 
+func (a *App) deleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, error) {
+	reply, refusal := a.runs.DeleteRun(ctx, c, run)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return reply, nil
+}
+
 func (a *App) endRun(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
 	reply, refusal := a.runs.End(ctx, c, request)
 	if refusal != nil {

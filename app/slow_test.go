@@ -129,6 +129,12 @@ func (l deliveryProbe) deliver(ctx context.Context, text string) (time.Duration,
 func startAttackTarget(t testing.TB, connectTimeout time.Duration) (*app.App, deliveryProbe) {
 	t.Helper()
 	dir := t.TempDir()
+	a := startDemoApp(t, dir, connectTimeout)
+	return a, newDeliveryProbe(t, a, dir)
+}
+
+func startDemoApp(t testing.TB, dir string, connectTimeout time.Duration) *app.App {
+	t.Helper()
 	a, err := app.New(app.Options{DataDir: dir, HTTP: "127.0.0.1:0", Demo: true, Gateway: gateway.Options{
 		ConnectTimeout: connectTimeout,
 		Limits:         limit.Options{ConnectionsPerAddress: limit.Rule{Value: 10_000}},
@@ -144,7 +150,7 @@ func startAttackTarget(t testing.TB, connectTimeout time.Duration) (*app.App, de
 	if err := a.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return a, newDeliveryProbe(t, a, dir)
+	return a
 }
 
 func TestSlowConnectionsTimeOutWithoutAffectingDelivery(t *testing.T) {

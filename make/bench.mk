@@ -71,6 +71,10 @@ bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrif
 bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 2 minutes)
 	go run ./bench/cmd runs -statuswire $(BIN) -before "$(BEFORE)"
 
+.PHONY: bench-steps
+bench-steps: ## measure a step among 100 and among 1,000, and a cancel of 1,000 steps (about 30 seconds)
+	go test ./app -run '^$$' -bench 'Step' -benchtime 3x
+
 .PHONY: bench-tracing
 bench-tracing: build ## compare CPU per status at 1 % sampling, with tracing off, and with the optional binary BEFORE=path (about 80 seconds)
 	go run ./bench/cmd tracing -statuswire $(BIN) -before "$(BEFORE)"

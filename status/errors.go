@@ -167,6 +167,10 @@ func Errors() []ErrorInfo {
 		{"attempt_taken", ErrAttemptTaken, "stop, or start a higher attempt"},
 		{"run_exclusive", ErrRunExclusive, "wait for the end of the run that the description names"},
 		{"run_not_newest", ErrRunNotNewest, "read the newer run that the description names"},
+		{"run_cancelled", ErrRunCancelRequested, "do not commit the work, and end the run as `cancelled`"},
+		{"not_approver", ErrNotApprover, "leave the answer to one of the question's `approvers`"},
+		{"bad_parent", ErrBadParent, "name a parent that is not a step, and keep it for all starts of the step"},
+		{"run_open", ErrRunOpen, "end the run and its steps before you delete it"},
 	}
 }
 

@@ -15,16 +15,32 @@ const runsPerRequest = 100
 // Runs returns up to limit runs, newest first, and reports whether there are more. An empty id
 // selects all conversations. states is a comma-separated selection, or empty for all.
 func (c *Client) Runs(ctx context.Context, id status.ConversationID, states string, limit int) (runs []status.Run, more bool, err error) {
+	return c.ListRuns(ctx, RunQuery{Conversation: id, States: states, Limit: limit})
+}
+
+// RunQuery selects runs. Conversation, States and Limit are as for Client.Runs.
+type RunQuery struct {
+	Conversation status.ConversationID
+	States       string
+	Parent       string // if set, only the steps of this run
+	Limit        int
+}
+
+// ListRuns is Runs with all filters.
+func (c *Client) ListRuns(ctx context.Context, q RunQuery) (runs []status.Run, more bool, err error) {
 	for cursor := ""; ; {
 		var page struct {
 			Runs []status.Run
 			Next string
 		}
-		request := map[string]any{"id": id, "state": states, "limit": min(limit-len(runs), runsPerRequest), "cursor": cursor}
+		request := map[string]any{"id": q.Conversation, "state": q.States, "limit": min(q.Limit-len(runs), runsPerRequest), "cursor": cursor}
+		if q.Parent != "" { // servers up to 0.4 reject the field
+			request["parent"] = q.Parent
+		}
 		if err := c.caller.Call(ctx, "run.list", request, &page); err != nil {
 			return nil, false, err
 		}
-		if runs, cursor = append(runs, page.Runs...), page.Next; cursor == "" || len(runs) >= limit {
+		if runs, cursor = append(runs, page.Runs...), page.Next; cursor == "" || len(runs) >= q.Limit {
 			return runs, cursor != "", nil
 		}
 	}
@@ -49,4 +65,14 @@ func (c *Client) Run(ctx context.Context, id status.ConversationID, run string) 
 // restart. reason becomes the run's error, and may be empty.
 func (c *Client) EndRun(ctx context.Context, id status.ConversationID, run string, state status.RunState, reason string) (status.Run, error) {
 	return adminrpc.Request[status.Run](ctx, c.caller, "run.end", map[string]any{"id": id, "run": run, "state": state, "reason": reason})
+}
+
+// DeleteRun deletes an ended run with its steps and their statuses, and returns the number of
+// steps. The error is status.ErrRunOpen if the run or one of its steps is open.
+func (c *Client) DeleteRun(ctx context.Context, id status.ConversationID, run string) (steps int, err error) {
+	var reply struct {
+		Steps int `json:"deleted_steps"`
+	}
+	err = c.caller.Call(ctx, "run.delete", map[string]any{"id": id, "run": run}, &reply)
+	return reply.Steps, err
 }

@@ -88,11 +88,11 @@ func (d *Deps) auditPending(rec *state.Record) {
 	d.Audit(record)
 }
 
-// message returns the status that reports an event.
-func (r *run) message(e state.Event) (*nats.Msg, error) {
-	data, err := e.Status(r.ID)
-	return &nats.Msg{Subject: status.IngestSubject(r.Conversation, "workflow"), Data: data, Header: nats.Header{
+// eventMessage returns the status that reports the record's pending event.
+func eventMessage(rec *state.Record) (*nats.Msg, error) {
+	data, err := rec.Pending.Status(rec.ID)
+	return &nats.Msg{Subject: status.IngestSubject(rec.Conversation, "workflow"), Data: data, Header: nats.Header{
 		status.HeaderRun:   {status.RunHeaderEvent},
-		status.HeaderMsgID: {fmt.Sprintf("%s%s:%d", r.Conversation, r.scope, e.Rev)},
+		status.HeaderMsgID: {fmt.Sprintf("%s%s:%d", rec.Conversation, scopeOf(rec), rec.Pending.Rev)},
 	}}, err
 }

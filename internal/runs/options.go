@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -67,6 +68,8 @@ type Deps struct {
 	// DeliveredUpTo, if set, returns a time before which OnEvent got no answer or expiry of a question
 	// that still awaits its delivery. Such runs do not expire before that time has passed their end.
 	DeliveredUpTo func(context.Context) (time.Time, error)
+	// MarkTruncated records that subjects of STATUS are full, before statuses are deleted from them.
+	MarkTruncated func(context.Context, map[string]history.TruncationMark) error
 	// OnRejected, if set, is called for a NATS status that is rejected after Submit has taken it.
 	// It must not block.
 	OnRejected func(ingest.Rejection)

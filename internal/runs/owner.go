@@ -70,6 +70,8 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		return o.reader.list(ctx, c)
 	case c.Request.Op == runop.Start:
 		return o.writer.start(ctx, c)
+	case c.Request.Op == opDelete:
+		return o.sweeper.deleteRun(ctx, c.Conversation, c.Request.Run)
 	case c.Request.Op == runop.Cancel:
 		return o.writer.cancel(ctx, c)
 	}

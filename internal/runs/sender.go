@@ -14,7 +14,7 @@ import (
 const (
 	RoleService  = state.RoleService
 	RoleUser     = state.RoleUser
-	RoleOperator = state.RoleOperator // may only read, except through Service.End
+	RoleOperator = state.RoleOperator // may only read, except through Service.End and Service.DeleteRun
 
 	roleFeed  state.Role = "feed"  // reads summaries
 	roleAdmin state.Role = "admin" // deletes a conversation's runs
@@ -65,7 +65,7 @@ func (c call) subject() string {
 	r := c.Request
 	usesQueue := r.Queued || r.QueueTimeout != "" || r.Op == runop.Release || strings.Contains(string(r.State), "queued")
 	if r.IfExists || !r.AskedAt.IsZero() || usesQueue || r.Parent != "" || r.Steps != nil || r.Approvers != nil || r.NeedsWorker ||
-		r.Op == runop.Update || r.Op == runop.Withdraw {
+		r.Op == runop.Update || r.Op == runop.Withdraw || r.Op == opDelete {
 		return conditionalSubject
 	}
 	if r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != "" || r.Exclusive != "" || r.Replace ||

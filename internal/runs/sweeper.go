@@ -2,6 +2,7 @@ package runs
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/runs/catalog"
@@ -15,6 +16,7 @@ type sweeper struct {
 	storage *storage
 	batcher *batcher
 	writer  *writer
+	markMu  sync.Mutex // serializes Deps.MarkTruncated
 
 	// Guarded by table.mu.
 	sweeping          bool
@@ -79,12 +81,12 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 	if evicting && keepsRecord {
 		return s.evictText(e)
 	}
-	return s.deleteWithSteps(e)
+	return s.deleteWithSteps(e, func() error { return nil })
 }
 
 // deleteWithSteps deletes the steps of a run first, so that a crash leaves none without its parent.
-// The caller must hold deleteMu.
-func (s *sweeper) deleteWithSteps(e *catalog.Entry) error {
+// It calls report once they have left memory. The caller must hold deleteMu.
+func (s *sweeper) deleteWithSteps(e *catalog.Entry, report func() error) error {
 	purge := func(e *catalog.Entry) error {
 		return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID})
 	}
@@ -92,6 +94,9 @@ func (s *sweeper) deleteWithSteps(e *catalog.Entry) error {
 	steps := slices.Clone(e.Steps())
 	s.mu.Unlock()
 	return s.delete(append(steps, e), func() error {
+		if err := report(); err != nil {
+			return err
+		}
 		if err := journal.InParallel(steps, purge); err != nil {
 			return err
 		}

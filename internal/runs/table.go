@@ -106,6 +106,10 @@ func (t *table) load(ctx context.Context, e *catalog.Entry) (*run, error) {
 // share the copy that a restart or a cancel changes. The caller must hold deleteMu for reading.
 func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release func(), err error) {
 	t.mu.Lock()
+	if e.Deleting {
+		t.mu.Unlock()
+		return nil, nil, deletingError(e.ID)
+	}
 	t.catalog.Hold(e, 1)
 	t.mu.Unlock()
 	r, err = t.load(ctx, e)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
@@ -87,10 +88,14 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 
 // reply applies what follows from a request's record, and returns the result as the caller may see
 // it. The caller must hold r.writeMu.
-func (w *writer) reply(r *run, rec state.Record, c call) (status.Run, error) {
-	rec, err := w.followUp(r, rec)
+func (w *writer) reply(r *run, rec state.Record, c call) (_ status.Run, err error) {
+	// A cancel in the reply would make a worker skip the run that it has just taken, and must end.
+	if c.Request.Op != runop.Start || rec.Queued {
+		rec, err = w.followUp(r, rec)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.checkRun(r.Entry)
 	return r.view(rec, c), err
 }
 

@@ -55,7 +55,7 @@ func (w *writer) commit(r *run, next state.Record, authorize permit) error {
 func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 	var m *nats.Msg
 	if rec.Pending != nil {
-		if m, err = r.message(*rec.Pending); err == nil {
+		if m, err = eventMessage(&rec); err == nil {
 			err = w.deps.notify(w.ctx, &rec)
 		}
 		if err != nil {

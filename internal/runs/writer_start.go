@@ -41,7 +41,11 @@ func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 // add reserves the id of a new run. It returns the run with writeMu locked, so that other starts
 // wait for this one. The caller must hold mu.
 func (w *writer) add(c call) (*run, state.Outcome, error) {
-	family := state.Family{Parent: w.catalog.Lookup(c.Conversation, c.Request.Parent).AsParent()}
+	parent := w.catalog.Lookup(c.Conversation, c.Request.Parent)
+	if parent != nil && parent.Deleting {
+		return nil, state.Outcome{}, deletingError(parent.ID)
+	}
+	family := state.Family{Parent: parent.AsParent()}
 	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, w.catalog.StartTime(time.Now())))
 	if err != nil {
 		return nil, out, err

@@ -17,6 +17,11 @@ const resendTimeout = 2 * time.Second
 // reply is returned as a *status.Error. A slow leader may receive the request more than once;
 // the first reply is returned, because it describes the work that was done.
 func Request(ctx context.Context, nc *nats.Conn, subject string, payload []byte) ([]byte, error) {
+	return RequestMsg(ctx, nc, &nats.Msg{Subject: subject, Data: payload})
+}
+
+// RequestMsg is Request for a message with headers. It does not modify m.
+func RequestMsg(ctx context.Context, nc *nats.Conn, m *nats.Msg) ([]byte, error) {
 	inbox := nc.NewInbox()
 	replies, err := nc.SubscribeSync(inbox)
 	if err != nil {
@@ -25,7 +30,7 @@ func Request(ctx context.Context, nc *nats.Conn, subject string, payload []byte)
 	defer replies.Unsubscribe()
 	// All attempts share the inbox, so a late reply to an earlier one is accepted.
 	return RetryDuringElection(ctx, resendTimeout, func(ctx context.Context) ([]byte, error) {
-		if err := nc.PublishRequest(subject, inbox, payload); err != nil {
+		if err := nc.PublishMsg(&nats.Msg{Subject: m.Subject, Reply: inbox, Header: m.Header, Data: m.Data}); err != nil {
 			return nil, err
 		}
 		return nextReply(ctx, replies)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,6 +28,11 @@ func (f *Fanout) handleDeleteRequest(m *nats.Msg, queueFull bool) {
 	}
 	if m.Subject == purgeSubject && !queueFull {
 		_ = json.Unmarshal(m.Data, &request) // an unparsable request invalidates everything
+	} else if !queueFull {
+		request.Filter = m.Header.Get(history.HeaderDeletionScope)
+	}
+	if request.Filter == history.DeletionContinues {
+		return
 	}
 	f.set.suspendCaches(request.Filter)
 }

@@ -1,6 +1,7 @@
 package latest
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"sync"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -70,6 +72,11 @@ func newUpdate(subject string, sequence uint64, header nats.Header, data []byte)
 
 // isPlain reports whether a publisher wrote the status's text as a whole.
 func (u *update) isPlain() bool { return !u.partial && !u.isEvent }
+
+// reportsDeletion reports whether the status says that a run's statuses were deleted.
+func (u *update) reportsDeletion() bool {
+	return u.isEvent && bytes.Contains(u.data, []byte(`"metadata":{"run_event":"`+state.EventDeleted+`"`)) // the server wrote it
+}
 
 // preview returns the beginning of the status's text, or "" if it is not readable.
 func (u *update) preview() string {

@@ -149,15 +149,29 @@ func (f *Feed) reset() {
 	defer f.mu.Unlock()
 	f.resets++
 	for _, e := range f.entries {
-		e.queue, e.sequence, e.loaded = nil, 0, false
-		e.plain, e.plainLine, e.plainSeq = nil, "", 0
+		e.unload()
 		f.hub.requestSummary(e.id, true)
-		e.unchecked = e.unchecked || e.held
 	}
 	for _, a := range f.activity {
 		*a, f.relist = activity{waiting: a.waiting}, true // its time may be that of a lost status
 	}
 	f.signal()
+}
+
+// reload reads a conversation's statuses again, because some were deleted.
+func (f *Feed) reload(e *entry) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.resets++
+	e.unload()
+	e.outdated = true
+	f.signal()
+}
+
+func (e *entry) unload() {
+	e.queue, e.sequence, e.loaded = nil, 0, false
+	e.plain, e.plainLine, e.plainSeq = nil, "", 0
+	e.unchecked = e.unchecked || e.held
 }
 
 func (f *Feed) signal() {

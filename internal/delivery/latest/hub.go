@@ -212,7 +212,11 @@ func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data
 	if !u.isPlain() && len(entries) > 0 {
 		h.requestSummary(c, u.isEvent)
 	}
+	deletion := u.reportsDeletion()
 	for _, e := range entries {
+		if deletion {
+			e.feed.reload(e)
+		}
 		e.feed.offer(e, u)
 	}
 }

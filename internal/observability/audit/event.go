@@ -48,7 +48,8 @@ const (
 	KindRestored            Kind = "restored" // a backup was restored
 	KindRunCancelled        Kind = "run_cancel_requested"
 	KindRunAnswered         Kind = "run_answered"
-	KindRunEnded            Kind = "run_ended"         // by an operator
+	KindRunEnded            Kind = "run_ended" // by an operator
+	KindRunDeleted          Kind = "run_deleted"
 	KindConversationRead    Kind = "conversation_read" // history or runs were read
 	KindStatusPublished     Kind = "status_published"  // by an operator
 	KindStorage             Kind = "storage"           // a stream failed or recovered
@@ -65,7 +66,7 @@ func AdminKinds() []Kind {
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded, KindRunDeleted,
 		KindConversationRead, KindStatusPublished, KindStorage,
 	}
 }
@@ -78,7 +79,7 @@ func (k Kind) classify() (known, isAction bool) {
 	case KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded, KindRunDeleted,
 		KindConversationRead, KindStatusPublished, KindStorage:
 		return true, true
 	}

@@ -21,6 +21,11 @@ func listRuns(c *call) (err error) {
 	if request["limit"], err = c.query.Count("limit", defaultRuns, maxRuns); err != nil {
 		return err
 	}
+	if _, given := request["steps"]; given {
+		if request["steps"], err = c.query.LenientBool("steps", true); err != nil {
+			return err
+		}
+	}
 	var page json.RawMessage
 	if err := c.request(c.operation, request, &page); err != nil {
 		return err

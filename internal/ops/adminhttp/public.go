@@ -26,6 +26,7 @@ func publicRoutes() []route {
 		on(http.MethodDelete, "", "conversation.delete", forward),
 		on(http.MethodPut, "/members/{user}", "conversation.add", changeMember),
 		on(http.MethodDelete, "/members/{user}", "conversation.remove", changeMember),
+		on(http.MethodDelete, "/runs/{run}", "run.delete", forward),
 	}
 }
 

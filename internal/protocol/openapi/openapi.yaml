@@ -31,7 +31,7 @@ x-anchors:
   - &tokenID {type: string, minLength: 1, maxLength: 256}
   - &subject {type: string, maxLength: 4096, pattern: '^[^\s\x00-\x1f\x7f-\xa0]+$'}
   - &eventID {type: string, pattern: '^(\d{1,19}(-[0-9a-z]{1,32}(-\d{1,19}(\.[a-z][a-z0-9_]{0,31}\.\d{1,19})*)?)?)?$'}
-  - &runStates {type: string, pattern: "^(running|waiting|completed|failed|cancelled|timed_out)(,(running|waiting|completed|failed|cancelled|timed_out))*$"}
+  - &runStates {type: string, pattern: "^(queued|running|waiting|completed|failed|cancelled|timed_out)(,(queued|running|waiting|completed|failed|cancelled|timed_out))*$"}
   - &keyName {type: string, pattern: "^[a-z][a-z0-9_-]{0,31}$", not: {enum: [operator, service, system, viewer, responder, issuer, xkey, token, server, statuswire, unknown]}}
   - &time {type: string, format: date-time}
   - &conversationID {$ref: "#/components/schemas/ConversationID"}
@@ -84,6 +84,9 @@ x-anchors:
   - &inRun {name: run, in: path, required: true, schema: *runID}
   - &inQuestion {name: question, in: path, required: true, schema: *runID}
   - &duration {type: string, pattern: '^(\d+(\.\d+)?[wd])*\d+(\.\d+)?([wd]|([nuµm]?s|m|h)(\d+(\.\d+)?([nuµm]?s|m|h))*)$', description: "A duration such as `1500ms`, `5m` or `7d`."}
+  - &ofParent {name: parent, in: query, description: Only the steps of this run., schema: *runID}
+  - &withSteps {name: steps, in: query, description: "`false` omits steps.", schema: {type: boolean, default: true}}
+  - &deletedRun {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/DeletedRun"}}}}
   - &attempt {type: integer, minimum: 1, maximum: 2147483647, description: "The attempt that the start returned. Default: 1."}
   - &anyObject {type: object, additionalProperties: true}
   - &anyValue {type: [string, number, boolean, array, object], items: {}, additionalProperties: true}
@@ -288,7 +291,9 @@ paths:
       x-roles: [service]
       parameters:
         - *inConversation
-        - {name: state, in: query, explode: false, description: "Default: all.", schema: {type: array, minItems: 1, items: {$ref: "#/components/schemas/RunState"}}}
+        - {name: state, in: query, explode: false, description: "Default: all. `queued` selects the running runs that no worker holds.", schema: {type: array, minItems: 1, items: {type: string, enum: [queued, running, waiting, completed, failed, cancelled, timed_out]}}}
+        - *ofParent
+        - *withSteps
         - {name: exclusive, in: query, description: Only runs with this label., schema: *runID}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
@@ -300,11 +305,11 @@ paths:
   /v1/conversations/{conversation}/runs/{run}:
     put:
       operationId: startRun
-      summary: Start a run
+      summary: Start or queue a run
       description: |
         A higher `attempt` restarts a run that is open, `failed` or `timed_out`, unless a user has
         cancelled it. The start that claims an attempt applies its settings. Any other can only
-        restrict `controllers`.
+        restrict `controllers`. The first start without `queued` takes a queued run as attempt 1.
       tags: [runs]
       security: [{keyToken: []}]
       x-roles: [service]
@@ -313,6 +318,32 @@ paths:
       responses:
         <<: *errors
         "200": *run
+        "404": *notFound
+        "409": *conflict
+    patch:
+      operationId: updateRun
+      summary: Pass the point of no return
+      description: Of this request and a concurrent cancel, exactly one succeeds. It lasts for the attempt. After any error, do not commit the work.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [cancelable], additionalProperties: false, properties: {cancelable: {type: boolean, const: false}, attempt: *attempt}}}}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
+    delete:
+      <<: *asBackEnd
+      operationId: deleteOwnRun
+      summary: Delete an ended run with its steps and statuses
+      parameters: [*inConversation, *inRun]
+      responses:
+        <<: *errors
+        "200": *deletedRun
         "404": *notFound
         "409": *conflict
     get:
@@ -349,6 +380,31 @@ paths:
         "404": *notFound
         "409": *conflict
 
+  /v1/conversations/{conversation}/runs/{run}/release:
+    post:
+      operationId: releaseRun
+      summary: Leave a run, which is then queued again
+      description: Its questions stay open. A run whose cancellation was requested ends instead.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                attempt: *attempt
+                worker: {<<: *optionalRunID, description: "The token of the start. The reply is 409 if another worker has taken the run since."}
+              dependentRequired: {worker: [attempt]}
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
+
   /v1/conversations/{conversation}/runs/{run}/end:
     post:
       operationId: endRun
@@ -368,8 +424,8 @@ paths:
   /v1/conversations/{conversation}/runs/{run}/cancel:
     post:
       operationId: cancelRun
-      summary: Ask the worker to cancel a run
-      description: Closes its questions. With the cookie, the request needs an allowed `Origin`. A key needs `act_for_users`, and names the `user`.
+      summary: Cancel a run
+      description: Closes its questions, and reaches its steps. If a worker holds the run, that worker ends it. With the cookie, the request needs an allowed `Origin`. A key needs `act_for_users`, and names the `user`.
       tags: [runs]
       security: [{userToken: []}, {userCookie: []}, {keyToken: []}]
       x-roles: [service]
@@ -385,7 +441,7 @@ paths:
     put:
       operationId: askQuestion
       summary: Ask the run's users a question
-      description: Repeating the same text, options and metadata succeeds.
+      description: Repeating the same text, options, metadata and approvers succeeds.
       tags: [runs]
       security: [{keyToken: []}]
       x-roles: [service]
@@ -396,12 +452,25 @@ paths:
         "200": *run
         "404": *notFound
         "409": *conflict
+    delete:
+      operationId: withdrawQuestion
+      summary: Withdraw a question
+      description: The question becomes `closed`. The reply is 409 if it was answered first.
+      tags: [runs]
+      security: [{keyToken: []}]
+      x-roles: [service]
+      parameters: [*inConversation, *inRun, *inQuestion, {name: attempt, in: query, schema: *attempt}]
+      responses:
+        <<: *errors
+        "200": *run
+        "404": *notFound
+        "409": *conflict
 
   /v1/conversations/{conversation}/runs/{run}/questions/{question}/answer:
     post:
       operationId: answerQuestion
       summary: Answer a question
-      description: The first valid answer wins, and its user may repeat it. With the cookie, the request needs an allowed `Origin`. A key needs `act_for_users`, and names the `user`.
+      description: The first valid answer wins, and its user may repeat it. A user who is not among its `approvers` gets 403. With the cookie, the request needs an allowed `Origin`. A key needs `act_for_users`, and names the `user`.
       tags: [runs]
       security: [{userToken: []}, {userCookie: []}, {keyToken: []}]
       x-roles: [service]
@@ -732,6 +801,8 @@ paths:
       parameters:
         - *inID
         - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *runStates}
+        - *ofParent
+        - *withSteps
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
@@ -753,6 +824,17 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Run"}}}}
         "404": *notFound
+    delete:
+      <<: *asAdmin
+      operationId: deleteRun
+      summary: Delete an ended run with its steps and statuses
+      x-roles: [operator, manager]
+      parameters: [*inID, *inRun]
+      responses:
+        <<: *errors
+        "200": *deletedRun
+        "404": *notFound
+        "409": *conflict
 
   /v1/admin/conversations/{id}/runs/{run}/end:
     post:
@@ -784,6 +866,8 @@ paths:
       x-roles: [operator, viewer]
       parameters:
         - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *runStates}
+        - *ofParent
+        - *withSteps
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
@@ -1371,7 +1455,14 @@ components:
               items:
                 type: object
                 required: [id, state, title, can_control]
-                properties: {id: *runID, state: {type: string, enum: [running, waiting]}, title: *string, can_control: *boolean}
+                properties:
+                  id: *runID
+                  state: {type: string, enum: [running, waiting]}
+                  title: *string
+                  can_control: *boolean
+                  queued: *boolean
+                  waiting_step: {<<: *optionalRunID, description: The step that has the newest open question.}
+                  can_answer: {type: boolean, description: "Whether this user may answer the newest open question, if `can_control` does not decide that."}
         - type: object
           required: [type, conversation]
           properties: {type: {type: string, enum: [empty, changed, removed]}, conversation: *conversationID, title: *string, preview: *preview, runs: *openRuns}
@@ -1401,6 +1492,9 @@ components:
         if_newest: {<<: *optionalRunID, description: "The id of the run that must be the newest with that label, or empty for none."}
         if_exists: {type: boolean, description: Reply with 404 instead of creating the run.}
         replace: {type: boolean, description: Allow deltas that replace their part.}
+        queued: {type: boolean, description: "No worker holds the run yet. Not together with `attempt`, `resume` or `worker`."}
+        queue_timeout: {<<: *duration, description: "The longest wait for a worker, from `100ms` to `30d`. Default: `24h`."}
+        parent: {<<: *optionalRunID, description: "Makes the run a step of this run, which must exist and must not be a step."}
     RunEnd:
       type: object
       required: [state]
@@ -1420,6 +1514,8 @@ components:
         timeout: {<<: *duration, description: "When the question expires, from `100ms` to `30d`. Default: `24h`."}
         attempt: *attempt
         metadata: {<<: *anyObject, description: At most 16 KiB together with the options.}
+        approvers: {<<: *users, maxItems: 100, description: "Who may answer, in place of the run's controllers."}
+        needs_worker: {type: boolean, description: The run still times out without heartbeats while the question is open.}
     NewAnswer:
       type: object
       required: [value]
@@ -1441,6 +1537,18 @@ components:
         expires_at: *time
         answer: {type: object, required: [user, value, at], properties: {user: *userID, value: *anyValue, at: *time}}
         attempt: {<<: *attempt, description: "In which it was asked, if not the first."}
+        approvers: *users
+        can_answer: {type: boolean, description: "Shown to users if there are approvers: whether they are one."}
+        needs_worker: *boolean
+    StepCounts:
+      type: object
+      description: "The steps of a run by state. `running` does not include `queued`."
+      required: [queued, running, waiting, completed, failed, cancelled, timed_out]
+      properties: {queued: *count, running: *count, waiting: *count, completed: *count, failed: *count, cancelled: *count, timed_out: *count}
+    DeletedRun:
+      type: object
+      required: [id, conversation, deleted_steps]
+      properties: {id: *runID, conversation: *conversationID, deleted_steps: *count}
     Run:
       type: object
       required: [id, conversation, state, title, rev, timeout, cancelable, cancel_requested, started_at]
@@ -1456,11 +1564,16 @@ components:
         resumed: {type: boolean, description: "Present if the attempt was started with `resume`. False if there was no run to resume."}
         last_heartbeat: {<<: *time, description: "Shown to operators: the worker's last write or heartbeat since the last restart or election."}
         timeout: *duration
+        queued: {type: boolean, description: The run is open and no worker holds it.}
+        queue_timeout: *duration
+        parent: *runID
+        children: {$ref: "#/components/schemas/StepCounts"}
+        no_return_attempt: {<<: *attempt, description: The last attempt that passed the point of no return.}
         cancelable: *boolean
         cancel_requested: *boolean
         cancelled_by: *userID
         controllers: {<<: *users, description: Shown to services.}
-        can_control: {type: boolean, description: "Shown to users: whether they may cancel and answer."}
+        can_control: {type: boolean, description: "Shown to users: whether they may cancel, and answer questions without approvers."}
         metadata: *anyObject
         started_at: *time
         ended_at: *time

@@ -30,6 +30,7 @@ type Entry struct {
 	// The caller sets these.
 	Preview       *text.Preview // once it has ended; nil until it is loaded
 	ReservedLabel string        // the label that a start in progress will give it
+	Deleting      bool          // its statuses are being deleted, so it must not restart
 
 	holders         int           // see Hold
 	ended           int64         // Unix nanoseconds

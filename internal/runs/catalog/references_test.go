@@ -54,7 +54,9 @@ func (c *calendar) after(d time.Duration, want ...string) {
 		c.Archive(c.now, func(*catalog.Entry) {})
 		due, _ := c.TakeDue(c.now)
 		for _, e := range due {
-			c.Remove(e)
+			for _, e := range append(slices.Clone(e.Steps()), e) {
+				c.Remove(e)
+			}
 		}
 	}
 	var got []string

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -50,10 +51,11 @@ func purge(ctx context.Context, nc *nats.Conn, filter string) error {
 
 // storedMessage is a message of a stream.
 type storedMessage struct {
-	Subject string `json:"subject"`
-	Seq     uint64 `json:"seq"`
-	Data    []byte `json:"data"`
-	Header  []byte `json:"hdrs"`
+	Subject string    `json:"subject"`
+	Seq     uint64    `json:"seq"`
+	Data    []byte    `json:"data"`
+	Header  []byte    `json:"hdrs"`
+	Time    time.Time `json:"time"`
 }
 
 type query struct {

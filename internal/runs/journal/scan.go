@@ -46,7 +46,7 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 				return err
 			}
 		}
-		if after = m.Seq; !f(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data}) {
+		if after = m.Seq; !f(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data, Time: m.Time}) {
 			return nil
 		}
 		for more := true; more; {

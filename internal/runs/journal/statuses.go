@@ -61,13 +61,12 @@ func (s *Store) StatusReader(current uint64) BulkReader {
 // MayHaveExpired reports whether retention may have removed a status of the conversation after a
 // sequence, on a subject that matters.
 func (s *Store) MayHaveExpired(ctx context.Context, c status.ConversationID, after uint64, matters func(subject string) bool) (bool, error) {
-	var info jetstream.StreamInfo
-	err := api(ctx, s.reads, "INFO."+streamStatus, map[string]string{"subjects_filter": status.ConversationSubjects(c)}, &info)
+	info, err := s.subjectCounts(ctx, c)
 	if err != nil || info.State.FirstSeq > after+1 {
 		return true, err
 	}
-	for subject, count := range info.State.Subjects {
-		if limit := info.Config.MaxMsgsPerSubject; limit <= 0 || count < uint64(limit) || !matters(subject) {
+	for subject := range info.State.Subjects {
+		if !isFull(info, subject) || !matters(subject) {
 			continue
 		}
 		if oldest, err := fetch(ctx, s.reads, streamStatus, query{Seq: 1, Next: subject}); err != nil || oldest.Seq > after+1 {
@@ -75,6 +74,17 @@ func (s *Store) MayHaveExpired(ctx context.Context, c status.ConversationID, aft
 		}
 	}
 	return false, nil
+}
+
+// subjectCounts returns the state of STATUS with the subjects of a conversation.
+func (s *Store) subjectCounts(ctx context.Context, c status.ConversationID) (info jetstream.StreamInfo, err error) {
+	err = api(ctx, s.reads, "INFO."+streamStatus, map[string]string{"subjects_filter": status.ConversationSubjects(c)}, &info)
+	return info, err
+}
+
+func isFull(info jetstream.StreamInfo, subject string) bool {
+	limit := info.Config.MaxMsgsPerSubject
+	return limit > 0 && info.State.Subjects[subject] >= uint64(limit)
 }
 
 // FindCategories looks up in STATUS the categories that chunks written by release 0.3 lack.

@@ -38,6 +38,11 @@ func (r Record) Deleted(now time.Time) Record {
 	return r.After(Event{Kind: EventEnded, State: status.RunFailed, Error: []byte(`"the conversation was deleted"`)}, now)
 }
 
+// Removed returns the record of an ended run that is deleted now, with the event that says so.
+func (r Record) Removed(now time.Time) Record {
+	return r.After(Event{Kind: EventDeleted, Rev: r.Rev + reloadRevGap}, now)
+}
+
 // LostWrites returns the reason why the record may be older than what clients were told, or "".
 // powerCut is when the server last found that unsynced writes were lost.
 func (r Record) LostWrites(powerCut time.Time) string {

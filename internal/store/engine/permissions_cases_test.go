@@ -170,6 +170,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"runs.status", "runs.status"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.STREAM.MSG.GET.STATUS", "$JS.API.STREAM.MSG.GET.STATUS"},
+			{"$JS.API.STREAM.MSG.DELETE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 		},
 		subscribe: []permissionCase{
@@ -300,7 +301,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		},
 	},
 	"MANAGER_KEY": {
-		publish:   []permissionCase{{"admin.conversation.*.manager", "admin.conversation.put.manager"}, {"admin.category.*.manager", "admin.category.add.manager"}},
+		publish:   []permissionCase{{"admin.conversation.*.manager", "admin.conversation.put.manager"}, {"admin.category.*.manager", "admin.category.add.manager"}, {"admin.run.delete.manager", "admin.run.delete.manager"}},
 		subscribe: []permissionCase{{"_INBOX_manager.>", "_INBOX_manager.abc.1"}},
 	},
 	"ASKER_KEY": {

@@ -50,6 +50,12 @@ func newFilter(q Query) filter {
 	return f
 }
 
+// selects reports whether any subject is one of the wanted ones.
+func (f filter) selects(subject string) bool {
+	c, _ := status.ConversationOf(subject)
+	return c == f.conversation && (f.categories == nil || f.categories[subject])
+}
+
 // matches reports whether a message of the conversation passes the filter, ignoring its
 // position.
 func (f filter) matches(m Message) bool {

@@ -22,9 +22,10 @@ type streamState struct {
 	firstTime     time.Time
 	last          uint64
 	lastTime      time.Time
-	maxPerSubject int64             // ≤ 0: no limit
-	counts        map[string]uint64 // messages per requested subject
-	leaderless    bool              // reported by a follower, which may be behind the last leader
+	maxPerSubject int64                     // ≤ 0: no limit
+	counts        map[string]uint64         // messages per requested subject
+	marks         map[string]TruncationMark // by subject
+	leaderless    bool                      // reported by a follower, which may be behind the last leader
 }
 
 // infoRequest is a STREAM.INFO request.
@@ -105,6 +106,7 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 		last: a.State.LastSeq, lastTime: a.State.LastTime,
 		maxPerSubject: a.Config.MaxPerSubject,
 		counts:        a.State.Subjects,
+		marks:         readTruncationMarks(a.Config.Metadata, a.Created),
 		leaderless:    a.Cluster != nil && a.Cluster.Leader == "",
 	}
 	r.segments.observeState(state)

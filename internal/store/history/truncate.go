@@ -1,6 +1,9 @@
 package history
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // truncation describes the messages of a replay that retention has dropped.
 type truncation struct {
@@ -68,13 +71,21 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 	if p.lowestPosition()+1 < first && !p.filter.since.After(dropped) {
 		l.streamFirst = first
 	}
-	for subject, m := range oldestStored {
-		m = older(m, oldestRead[subject])
-		if m.Sequence > max(p.positionOf(subject)+1, l.streamFirst) && !p.filter.since.After(m.Time) {
+	note := func(subject string, oldest uint64, stored time.Time) {
+		if oldest > max(p.positionOf(subject)+1, l.streamFirst) && !p.filter.since.After(stored) {
 			if l.subjects == nil {
 				l.subjects = map[string]uint64{}
 			}
-			l.subjects[subject] = m.Sequence
+			l.subjects[subject] = max(l.subjects[subject], oldest)
+		}
+	}
+	for subject, m := range oldestStored {
+		m = older(m, oldestRead[subject])
+		note(subject, m.Sequence, m.Time)
+	}
+	for subject, m := range state.marks {
+		if p.filter.selects(subject) {
+			note(subject, m.Oldest, m.Time)
 		}
 	}
 	return l, nil

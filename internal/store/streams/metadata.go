@@ -20,16 +20,28 @@ func Current(ctx context.Context, js jetstream.JetStream, name string) (info *je
 
 // Annotate adds to a stream's metadata if needed returns true just before the update.
 func Annotate(ctx context.Context, js jetstream.JetStream, name string, metadata map[string]string, needed func(*jetstream.StreamInfo) bool) error {
+	return UpdateMetadata(ctx, js, name, func(info *jetstream.StreamInfo) bool {
+		if !needed(info) {
+			return false
+		}
+		maps.Copy(info.Config.Metadata, metadata)
+		return true
+	})
+}
+
+// UpdateMetadata lets change edit a stream's current metadata, and stores it if change returns true.
+func UpdateMetadata(ctx context.Context, js jetstream.JetStream, name string, change func(*jetstream.StreamInfo) bool) error {
 	return retry(ctx, func(ctx context.Context) error {
 		info, err := Current(ctx, js, name)
-		if err != nil || !needed(info) {
+		if err != nil {
 			return err
 		}
 		if info.Config.Metadata == nil {
 			info.Config.Metadata = map[string]string{}
 		}
-		maps.Copy(info.Config.Metadata, metadata)
-		_, err = js.UpdateStream(ctx, info.Config)
+		if change(info) {
+			_, err = js.UpdateStream(ctx, info.Config)
+		}
 		return err
 	})
 }

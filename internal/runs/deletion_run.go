@@ -1,0 +1,144 @@
+package runs
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
+)
+
+// opDelete is not in runop.All, because only the admin service may send it.
+const opDelete = "delete"
+
+// deletedRun is the reply to DeleteRun.
+type deletedRun struct {
+	ID           string                `json:"id"`
+	Conversation status.ConversationID `json:"conversation"`
+	Steps        int                   `json:"deleted_steps"`
+}
+
+// DeleteRun removes an ended run with its steps and their statuses. After an error with a code of
+// 500 or more, some statuses may be gone, and a retry deletes the rest.
+func (s *Service) DeleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, *status.Error) {
+	if !status.ValidRunID(run) {
+		return nil, status.ErrBadRequest.Withf("run is %s: use 1 to 256 bytes of text without control characters", status.Quote(run))
+	}
+	return s.do(ctx, call{Conversation: c, Sender: Sender{Role: RoleOperator}, Request: status.RunRequest{Op: opDelete, Run: run}})
+}
+
+// deleteRun is Service.DeleteRun on the owner. The records go last, so that a retry finds the run.
+func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id string) (deletedRun, error) {
+	entries, err := s.freeze(c, id)
+	if err != nil {
+		return deletedRun{}, err
+	}
+	defer s.unfreeze(entries)
+	events, err := s.deletionEvents(ctx, entries)
+	if err == nil {
+		err = s.deleteStatuses(ctx, c, entries)
+	}
+	if err != nil {
+		return deletedRun{}, err
+	}
+	s.deleteMu.Lock()
+	defer s.deleteMu.Unlock()
+	reply, root := deletedRun{id, c, len(entries) - 1}, entries[len(entries)-1]
+	if root.Deleted { // it has expired meanwhile, or its conversation was deleted
+		return reply, nil
+	}
+	// Viewers get the run again after the event, so it must have left memory by then.
+	return reply, s.deleteWithSteps(root, func() error { return journal.InParallel(events, s.publishDeletion) })
+}
+
+// freeze returns the steps of an ended run, followed by the run, and keeps them from changing.
+func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, error) {
+	s.deleteMu.Lock() // waits for the starts in progress
+	defer s.deleteMu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.catalog.Lookup(c, id)
+	switch {
+	case e == nil:
+		return nil, state.NotFoundError(id)
+	case !e.State.Ended():
+		return nil, status.ErrRunOpen.Withf("run %q is open: end it before you delete it", id)
+	case e.HasOpenSteps():
+		return nil, status.ErrRunOpen.Withf("run %q has open steps: end them before you delete it", id)
+	}
+	entries := append(slices.Clone(e.Steps()), e)
+	if slices.ContainsFunc(entries, func(e *catalog.Entry) bool { return e.Deleting }) {
+		return nil, deletingError(id)
+	}
+	for _, e := range entries {
+		e.Deleting = true
+	}
+	return entries, nil
+}
+
+func (s *sweeper) unfreeze(entries []*catalog.Entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range entries {
+		e.Deleting = false
+	}
+}
+
+func deletingError(id string) *status.Error {
+	return status.ErrUnavailable.Withf("run %q is being deleted: retry", id)
+}
+
+// deletionEvents returns a record for each run, whose pending event reports the deletion. It waits
+// for the status that reports the run's end, which must be deleted too.
+func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) (records []*state.Record, err error) {
+	err = journal.InParallel(entries, func(e *catalog.Entry) error {
+		r, err := s.load(ctx, e)
+		if err != nil {
+			return err
+		}
+		r.writeMu.Lock()
+		defer r.writeMu.Unlock()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		records = append(records, new(r.rec.Removed(time.Now())))
+		return nil
+	})
+	return records, err
+}
+
+func (s *sweeper) deleteStatuses(ctx context.Context, c status.ConversationID, entries []*catalog.Entry) error {
+	ids := map[string]bool{}
+	for _, e := range entries {
+		ids[e.ID] = true
+	}
+	found, full, err := s.store.FindStatuses(ctx, c, ids)
+	if err == nil && len(full) > 0 {
+		s.markMu.Lock()
+		err = s.deps.MarkTruncated(ctx, full)
+		s.markMu.Unlock()
+	}
+	if err == nil {
+		err = s.store.DeleteStatuses(ctx, c, found)
+	}
+	if err != nil {
+		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
+	}
+	return err
+}
+
+func (s *sweeper) publishDeletion(rec *state.Record) error {
+	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
+	defer cancel()
+	m, err := eventMessage(rec)
+	if err != nil {
+		return err
+	}
+	seq, err := s.store.PublishAndWait(ctx, m)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastSeq = max(s.lastSeq, seq) // a new run with the same id begins after it
+	return err
+}

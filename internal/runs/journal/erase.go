@@ -1,0 +1,76 @@
+package journal
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/store/directget"
+	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
+)
+
+// The errors of nats-server 2.15.2 for a message that is already gone.
+const (
+	errCodeSequenceNotFound jetstream.ErrorCode = 10043
+	errCodeDeleteFailed     jetstream.ErrorCode = 10057
+)
+
+// FindStatuses returns the sequences of a conversation's statuses that name one of the runs, and a
+// mark for each full subject that has one of them.
+func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs map[string]bool) (found []uint64, full map[string]history.TruncationMark, err error) {
+	info, err := s.subjectCounts(ctx, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	oldest, full := map[string]history.TruncationMark{}, map[string]history.TruncationMark{}
+	err = scanMessages(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(m directget.Message) bool {
+		if _, seen := oldest[m.Subject]; !seen {
+			oldest[m.Subject] = history.TruncationMark{Oldest: m.Sequence, Time: m.Time}
+		}
+		if !runs[status.RunFieldsOf(m.Data).Run] {
+			return true
+		}
+		if found = append(found, m.Sequence); isFull(info, m.Subject) {
+			full[m.Subject] = oldest[m.Subject]
+		}
+		return true
+	})
+	return found, full, err
+}
+
+// DeleteStatuses removes statuses of a conversation from STATUS, without overwriting them on disk.
+// Only the last request makes the nodes drop the conversation from their replay caches.
+func (s *Store) DeleteStatuses(ctx context.Context, c status.ConversationID, sequences []uint64) error {
+	if len(sequences) == 0 {
+		return nil
+	}
+	last := len(sequences) - 1
+	err := InParallel(sequences[:last], func(seq uint64) error { return s.deleteStatus(ctx, seq, history.DeletionContinues) })
+	if err != nil {
+		return err
+	}
+	return s.deleteStatus(ctx, sequences[last], status.ConversationSubjects(c))
+}
+
+func (s *Store) deleteStatus(ctx context.Context, seq uint64, scope string) error {
+	_, err := leader.RequestMsg(ctx, s.reads, &nats.Msg{
+		Subject: "$JS.API.STREAM.MSG.DELETE." + streamStatus, Header: nats.Header{history.HeaderDeletionScope: {scope}},
+		Data: fmt.Appendf(nil, `{"seq":%d,"no_erase":true}`, seq),
+	})
+	if hasCode(err, errCodeSequenceNotFound) || hasCode(err, errCodeDeleteFailed) {
+		if m, getErr := fetch(ctx, s.reads, streamStatus, query{Seq: seq}); getErr == nil && m.Seq == 0 {
+			return nil
+		}
+	}
+	return err
+}
+
+// PublishAndWait stores a status with a message id, and returns its sequence.
+func (s *Store) PublishAndWait(ctx context.Context, m *nats.Msg) (uint64, error) {
+	reply, err := leader.RequestMsg(ctx, s.ingest, m)
+	return ParseAck(reply).Seq, err
+}

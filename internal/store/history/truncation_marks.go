@@ -1,0 +1,58 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+)
+
+// A replay infers that the per-subject limit has dropped statuses from the subject being full.
+// Deleting some of its statuses would hide that, so a mark in the stream's metadata records it first.
+
+const markPrefix = "statuswire.truncated."
+
+// TruncationMark says that a subject may have lost statuses before its oldest one.
+type TruncationMark struct {
+	Oldest uint64
+	Time   time.Time // when the oldest status was stored
+}
+
+// AddTruncationMarks writes marks, by subject, into the metadata of a stream that was created at a
+// given time and begins at first. It removes those that no longer matter.
+func AddTruncationMarks(metadata map[string]string, created time.Time, first uint64, marks map[string]TruncationMark) {
+	all := readTruncationMarks(metadata, created)
+	maps.DeleteFunc(metadata, func(key, _ string) bool { return strings.HasPrefix(key, markPrefix) })
+	for _, some := range []map[string]TruncationMark{all, marks} {
+		for subject, m := range some {
+			if m.Oldest > first {
+				metadata[markPrefix+subject] = fmt.Sprintf("%s %d %d", markScope(metadata, created), m.Oldest, m.Time.UnixNano())
+			}
+		}
+	}
+}
+
+// markScope changes with a restore or a power cut, after which a mark's sequence may mean something else.
+func markScope(metadata map[string]string, created time.Time) string {
+	return fmt.Sprintf("%s/%d", EpochOf(created, metadata), created.Unix())
+}
+
+func readTruncationMarks(metadata map[string]string, created time.Time) (marks map[string]TruncationMark) {
+	for key, value := range metadata {
+		subject, ok := strings.CutPrefix(key, markPrefix)
+		if !ok {
+			continue
+		}
+		var scope string
+		var oldest uint64
+		var nanos int64
+		if _, err := fmt.Sscan(value, &scope, &oldest, &nanos); err != nil || scope != markScope(metadata, created) {
+			continue
+		}
+		if marks == nil {
+			marks = map[string]TruncationMark{}
+		}
+		marks[subject] = TruncationMark{oldest, time.Unix(0, nanos)}
+	}
+	return marks
+}
