@@ -108,7 +108,8 @@ func TestLatestFeedShowsOpenRunsAndReadablePreview(t *testing.T) {
 		errorsOnly.wantLine(t, strings.ReplaceAll(line, "true", "false"))
 	}
 	delta := func(part, text string) {
-		s.service.want(t, "POST /c/statuses", fmt.Sprintf(`{"category":"engine","run":"r","append":%q,"text":%q}`, part, text), 200, "")
+		encoded, _ := json.Marshal(text)
+		s.service.want(t, "POST /c/statuses", fmt.Sprintf(`{"category":"engine","run":"r","append":%q,"text":%s}`, part, encoded), 200, "")
 	}
 	want("||[]")
 	s.operator.want(t, "PUT /conversations/c", `{"owner":"alice","members":["bob"],"title":"Trip"}`, 200, "")
@@ -117,13 +118,13 @@ func TestLatestFeedShowsOpenRunsAndReadablePreview(t *testing.T) {
 	delta("chat", " ")
 	delta("chat", `{"type":"text-delta"}`)
 	want("Trip|Book it|[{r running Book it true}]")
-	for _, token := range []string{"[", "1/2] Two", "\n\nflights", " fit."} {
+	for _, token := range []string{"\x1b[1m[", "1/2] Two\x1b[3", "2m\n\nflights\a", " fit.\x1b[0m"} {
 		delta("answer", token)
 		delta("chat", "more data")
 	}
 	want("Trip|[1/2] Two flights fit.|[{r running Book it true}]")
 
-	s.service.want(t, "PUT /c/runs/r/questions/q", `{"text":"Pay?"}`, 200, "")
+	s.service.want(t, "PUT /c/runs/r/questions/q", `{"text":"\u001b[31mPay?\u001b[0m"}`, 200, "")
 	s.service.want(t, "PUT /c/runs/later", `{"controllers":[]}`, 200, "")
 	s.service.want(t, "POST /c/statuses", `{"category":"tool","text":"Checking seats"}`, 200, "")
 	want("Trip|Pay?|[{r waiting Book it true} {later running  false}]")

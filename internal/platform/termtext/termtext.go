@@ -1,6 +1,6 @@
 // Package termtext makes untrusted prose and logs safe to print on a terminal. Unlike
 // strconv.Quote, it keeps backslashes, tabs and the joiners in emoji. Packages follow and
-// apiclient use it.
+// apiclient use it. It also removes terminal codes from text that is shown elsewhere.
 package termtext
 
 import (

@@ -45,3 +45,25 @@ func FuzzFilter(f *testing.F) {
 		}
 	})
 }
+
+func TestStrip(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"\x1b[1;31mréd\x1b[0m\r\n":                    "réd\r\n",
+		"\x1b[?25l\x1b[2 q\x1b(B\x1b7a\x1b[":          "a",
+		"\x1b]0;tïtle\aa":                             "a",
+		"\x1b]8;;http://x\x1b\\link\x1b]8;;\x1b\\":    "link",
+		"\x1b]unended\nnext":                          "\nnext",
+		"\x1bé\x1b[1é":                                "éé",
+		"\x1b]" + strings.Repeat("é", 2048) + "after": "after",
+	} {
+		var stripper termtext.Stripper
+		var pieces string
+		for i := range len(text) {
+			pieces += stripper.Next(text[i : i+1])
+		}
+		if whole := termtext.Strip(text); whole != want || pieces != want {
+			t.Errorf("%.40q: got %.40q at once and %.40q in pieces, want %q", text, whole, pieces, want)
+		}
+	}
+}

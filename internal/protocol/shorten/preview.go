@@ -3,7 +3,10 @@ package shorten
 import (
 	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
+
+	"github.com/statuswire/statuswire/internal/platform/termtext"
 )
 
 // previewLength is the most characters in a preview, apart from the ellipsis.
@@ -18,11 +21,13 @@ var dataStart = regexp.MustCompile(`^\s*([{\x1e]|\[\s*([\[\]{"]|$)|data: ?[\[{])
 
 // Readable reports whether text that begins like this is meant for people.
 func Readable(beginning string) bool {
+	beginning = termtext.Strip(beginning)
 	return strings.TrimSpace(beginning) != "" && !dataStart.MatchString(beginning)
 }
 
-// Beginning returns the beginning of a text as one short line.
+// Beginning returns the beginning of a text as one short line, without terminal codes.
 func Beginning(text string) string {
+	text = termtext.Strip(text)
 	line := []rune(oneLine(Text(text, PreviewBytes)))
 	if len(line) <= previewLength && len(text) <= PreviewBytes {
 		return string(line)
@@ -30,7 +35,8 @@ func Beginning(text string) string {
 	return string(line[:min(len(line), previewLength)]) + ellipsis
 }
 
-// End returns the end of a text as one short line. The text may begin within a character.
+// End returns the end of a text as one short line. The text may begin within a character, so the
+// caller removes terminal codes, with a termtext.Stripper.
 func End(text string) string {
 	line := []rune(oneLine(strings.ToValidUTF8(text[max(len(text)-PreviewBytes, 0):], "")))
 	if len(line) <= previewLength && len(text) <= PreviewBytes {
@@ -43,4 +49,6 @@ func End(text string) string {
 	return ellipsis + end
 }
 
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+func oneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+}

@@ -3,6 +3,7 @@ package text
 import (
 	"strings"
 
+	"github.com/statuswire/statuswire/internal/platform/termtext"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 )
 
@@ -26,6 +27,7 @@ type partEnd struct {
 	head     string // without leading white space
 	readable bool
 	tail     []byte
+	codes    termtext.Stripper // a terminal code may be split over deltas, or begin before tail
 }
 
 func (p *previewer) add(part, text string, replace bool, seq uint64) {
@@ -40,6 +42,7 @@ func (p *previewer) add(part, text string, replace bool, seq uint64) {
 	if replace {
 		*end = partEnd{}
 	}
+	text = end.codes.Next(text)
 	if len(end.head) < headBytes {
 		head := strings.TrimLeft(end.head+text, " \t\r\n")
 		end.head = strings.Clone(head[:min(len(head), headBytes)])
