@@ -7,8 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -16,15 +16,14 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
-	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
 // ErrRunCancelled is the cause of a Run's context after a user has requested cancellation.
 var ErrRunCancelled = errors.New("a user cancelled the run")
 
-// ErrRunDone is the error of StartRun with an Attempt for a run that is completed or cancelled, so that a retried
-// job can skip its work. The error also matches status.ErrRunEnded.
+// ErrRunDone is the error of StartRun for a run that is completed or cancelled, so that a job can skip
+// its work. It needs an Attempt, a step, or a run that was queued. The error also matches status.ErrRunEnded.
 var ErrRunDone = errors.New("the run needs no more work")
 
 // errDetached is the cause of a Run's context after Detach.
@@ -65,6 +64,12 @@ type RunOptions struct {
 	IfNewest *string
 	// Replace allows Run.Replace.
 	Replace bool
+	// Parent is the id of the run that this one is a step of, in the same conversation. A cancel of
+	// the parent reaches its steps. Servers up to 0.4 reject it.
+	Parent string
+	// QueueTimeout is how long the run may be queued, after QueueRun or Detach. Default 24 hours, at
+	// most 30 days. Servers up to 0.4 reject it.
+	QueueTimeout time.Duration
 
 	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms.
 	FlushInterval time.Duration
@@ -81,6 +86,7 @@ type Run struct {
 	id          string
 	category    status.Category
 	attempt     status.Attempt // 0 if RunOptions has none
+	worker      string         // the token that has claimed attempt
 	canReplace  bool
 	resumed     bool
 	startCtx    context.Context // as given to StartRun
@@ -89,6 +95,11 @@ type Run struct {
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
 	buffer      *textbuffer.Buffer
+
+	cancelRequested, passedNoReturn atomic.Bool
+	hasLeft                         atomic.Bool              // by End or Detach
+	withdrawals                     sync.Map                 // by question id, a channel that is closed when the withdrawal is over
+	abandoned                       atomic.Pointer[Question] // the last question, if Ask has stopped waiting for it
 
 	mu    sync.Mutex // guards parts
 	parts map[string]*partWriter
@@ -108,19 +119,21 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 	if opts.FlushInterval < 0 || opts.BufferBytes < 0 {
 		return nil, status.ErrBadRequest.Withf("FlushInterval is %v and BufferBytes is %d: neither may be negative", opts.FlushInterval, opts.BufferBytes)
 	}
-	state, err := r.call(ctx, opts.startRequest(), 0)
+	request := opts.startRequest()
+	state, err := r.call(ctx, request, 0)
+	done := state.State == status.RunCompleted || state.State == status.RunCancelled || state.CancelRequested
 	switch {
 	case err != nil:
 		return nil, err
+	case done && (opts.Attempt != 0 || state.Parent != "" || state.QueueTimeout != ""):
+		return nil, fmt.Errorf("%w: %w", ErrRunDone, status.ErrRunEnded.Withf("run %q is completed or cancelled", id))
 	case opts.Attempt == 0 && state.State.Ended(): // not wrapped, because released callers may assert its type
 		return nil, status.ErrRunEnded.Withf("run %q has ended: use a new id", id)
 	case opts.Attempt == 0:
-	case state.State == status.RunCompleted, state.State == status.RunCancelled, state.CancelRequested:
-		return nil, fmt.Errorf("%w: %w", ErrRunDone, status.ErrRunEnded.Withf("run %q is completed or cancelled", id))
 	case state.State.Ended():
 		return nil, status.ErrRunEnded.Withf("attempt %d of run %q has ended: start a higher one", state.Attempt, id)
 	default:
-		r.attempt = state.Attempt
+		r.attempt, r.worker = state.Attempt, request.Worker
 	}
 	r.canReplace = state.Replace
 	// Release 0.4 does not send Resumed, but a new run has rev 1.
@@ -148,6 +161,7 @@ func (o RunOptions) startRequest() status.RunRequest {
 	request := status.RunRequest{
 		Op: "start", Title: o.Title, Controllers: o.Controllers, Metadata: o.Metadata, Timeout: durationOrNone(o.Timeout),
 		Attempt: o.Attempt, Resume: o.Resume, IfExists: o.IfExists, Exclusive: o.Exclusive, IfNewest: o.IfNewest, Replace: o.Replace,
+		Parent: o.Parent, QueueTimeout: durationOrNone(o.QueueTimeout),
 	}
 	if o.NotCancelable {
 		request.Cancelable = new(false)
@@ -187,15 +201,6 @@ func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
 	}
 }
 
-// Detach stops the heartbeats and ends Context, but leaves the run open. A run does not time out
-// while it waits for an answer. The error tells whether a part has lost text.
-func (r *Run) Detach(ctx context.Context) error {
-	defer r.stop(errDetached)
-	ctx, cancel := r.finalContext(ctx)
-	defer cancel()
-	return r.finishParts(ctx)
-}
-
 func durationOrNone(d time.Duration) string {
 	if d == 0 {
 		return ""
@@ -224,6 +229,9 @@ func (r *Run) watch(rev uint64) {
 }
 
 func (r *Run) applyState(state status.Run, err error) {
+	if state.CancelRequested {
+		r.cancelRequested.Store(true)
+	}
 	switch {
 	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), errors.Is(err, nats.ErrConnectionClosed),
 		errors.Is(err, status.ErrWrongAttempt):
@@ -298,40 +306,6 @@ func (r *Run) publish(ctx context.Context, m status.Message, fields runFields) (
 	return ack, err
 }
 
-// End ends the run: as completed with result, if cause is nil; as cancelled, if cause comes
-// from a user's cancel request; and otherwise as failed. result may be nil. If a part has lost
-// text, or the result is rejected, the run ends as failed instead of completed, and End returns
-// that error.
-//
-// End works even if ctx has already ended, as Context has after a cancel request;
-// PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
-func (r *Run) End(ctx context.Context, result any, cause error) error {
-	defer r.stop(status.ErrRunEnded)
-	ctx, cancel := r.finalContext(ctx)
-	defer cancel()
-	flushErr := r.finishParts(ctx)
-	switch {
-	case errors.Is(cause, ErrRunCancelled), errors.Is(cause, context.Canceled) && errors.Is(context.Cause(r.ctx), ErrRunCancelled):
-		return r.end(ctx, status.RunRequest{State: status.RunCancelled})
-	case errors.Is(cause, context.Canceled) && flushErr != nil: // lost text has ended Context
-		return r.fail(ctx, flushErr)
-	case cause != nil:
-		return r.fail(ctx, cause)
-	case flushErr != nil:
-		return errors.Join(flushErr, r.fail(ctx, flushErr))
-	}
-	data, err := strictjson.Encode(result)
-	if err != nil {
-		err = status.ErrNotJSON.Withf("cannot encode the result: %v", err)
-	} else {
-		err = r.end(ctx, status.RunRequest{State: status.RunCompleted, Result: data})
-	}
-	if statusErr, ok := errors.AsType[*status.Error](err); ok && (statusErr.Code == http.StatusBadRequest || errors.Is(statusErr, status.ErrTooLarge)) {
-		return errors.Join(err, r.fail(ctx, err))
-	}
-	return err
-}
-
 // finalContext returns the context for a worker's last requests. Callers often pass Context, which
 // a user's cancel or the run's own end event must not interrupt here.
 func (r *Run) finalContext(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -350,15 +324,4 @@ func (r *Run) finalContext(ctx context.Context) (context.Context, context.Cancel
 		final, stopTimer = context.WithDeadline(final, deadline)
 	}
 	return final, func() { unregister(); stopTimer(); cancel() }
-}
-
-func (r *Run) fail(ctx context.Context, cause error) error {
-	text, _ := strictjson.Encode(cause.Error()) // a string always encodes
-	return r.end(ctx, status.RunRequest{State: status.RunFailed, Error: text})
-}
-
-func (r *Run) end(ctx context.Context, request status.RunRequest) error {
-	request.Op, request.Attempt = "end", r.attempt
-	_, err := r.call(ctx, request, 0)
-	return err
 }

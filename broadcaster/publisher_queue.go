@@ -1,0 +1,73 @@
+package broadcaster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// QueueRun creates a run that no worker holds yet, for a job that is being enqueued or for the
+// parent of steps. It needs no heartbeats, and a cancel ends it at once. StartRun takes it. If the
+// run exists, QueueRun returns it unchanged, except that it can restrict the controllers.
+// opts.Attempt and opts.Resume must be zero. Servers up to 0.4 reject it.
+func (p *Publisher) QueueRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (status.Run, error) {
+	if _, err := status.ParseConversationID(string(c)); err != nil {
+		return status.Run{}, status.ErrBadSubject.Withf("%v", err)
+	}
+	request := opts.startRequest()
+	request.Run, request.Queued = id, true
+	return p.runRequest(ctx, status.Subject(c, status.RunRequests), request, 0)
+}
+
+// EndRun ends a run without holding it, such as a queued parent whose steps are done. result and
+// cause are as for Run.End. It does not stop a worker that holds the run.
+func (p *Publisher) EndRun(ctx context.Context, c status.ConversationID, id string, result any, cause error) error {
+	if _, err := status.ParseConversationID(string(c)); err != nil {
+		return status.ErrBadSubject.Withf("%v", err)
+	}
+	r := &Run{p: p, c: c, id: id}
+	state, err := r.call(ctx, status.RunRequest{Op: runop.Get, Parts: new(bool)}, 0)
+	if err != nil {
+		return err
+	}
+	r.attempt = state.Attempt
+	r.cancelRequested.Store(state.CancelRequested)
+	r.passedNoReturn.Store(state.NoReturnAttempt != 0)
+	return r.conclude(ctx, result, cause, nil)
+}
+
+// StartStep starts a run that is a step of this one. It is StartRun with RunOptions.Parent.
+func (r *Run) StartStep(ctx context.Context, id string, opts RunOptions) (*Run, error) {
+	opts.Parent = r.id
+	return r.p.StartRun(ctx, r.c, id, opts)
+}
+
+// Detach stops the heartbeats and ends Context, but leaves the run and its questions open. If
+// StartRun had RunOptions.Attempt, the run is queued again, or cancelled if a user has requested
+// that. Otherwise, and on servers up to 0.4, it times out unless it waits for an answer. The error
+// tells whether a part has lost text, or the run could not be queued.
+func (r *Run) Detach(ctx context.Context) error {
+	defer r.stop(errDetached)
+	held := r.worker != "" && !r.hasLeft.Swap(true)
+	ctx, cancel := r.finalContext(ctx)
+	defer cancel()
+	err := r.finishParts(ctx)
+	if q := r.abandoned.Swap(nil); q != nil && r.ctx.Err() == nil { // its caller has not gone on without the answer
+		_, askErr := r.sendQuestion(ctx, *q)
+		err = cmp.Or(err, askErr)
+	}
+	if err != nil || !held { // a run with a gap in its text must not look ready to resume
+		return err
+	}
+	r.stop(errDetached)
+	_, err = r.call(ctx, status.RunRequest{Op: runop.Release, Attempt: r.attempt, Worker: r.worker}, 0)
+	if errors.Is(err, status.ErrBadRequest) || // an older server
+		errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken) ||
+		errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation) {
+		return nil // there is nothing to release
+	}
+	return err
+}
