@@ -15,7 +15,7 @@ func TestShellAskPrintsOnlyTheAnswer(t *testing.T) {
 		cd /; echo plan; echo "<$(statuswire ask Deploy? --id q --option "yes, now" --option no)>"'`)
 	r.wantOutput(t, "gate", status.RunWaiting, "plan\n")
 	r.wantRunReply(t, r.alice, "POST runs/gate/questions/q/answer", `{"value":"yes, now"}`, "answered")
-	job.want(t, 0, "plan\n<yes, now>\n", "")
+	job.want(t, 0, "plan\n<yes, now>\n", "statuswire: question q: Deploy? [yes, now/no]\n")
 	r.start(t, `statuswire tail c1 --no-follow | sed 's/^..:..:.. workflow //'`).want(t, 0, `[gate] Run started: sh
 [gate/output] plan
 [gate] Question q: Deploy? [yes, now/no]

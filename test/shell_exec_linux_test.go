@@ -6,13 +6,10 @@ package test
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/creack/pty"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -160,17 +157,10 @@ func TestShellExecOnTerminal(t *testing.T) {
 		"nested":      `$EXEC -- %s`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			cmd := r.script(t, `PS1='code=$?>' HISTFILE= exec bash --norc --noediting -o pipefail -i`)
-			terminal, err := pty.Start(cmd)
-			testkit.Must(t, err)
-			shell := &shellJob{stdin: terminal}
-			go io.Copy(&shell.out, terminal)
+			shell := r.startTerminal(t)
 			defer func() {
-				_ = cmd.Process.Signal(syscall.SIGHUP) // bash passes it on to its jobs
-				terminal.Close()
-				_ = cmd.Wait()
-				if t.Failed() || shell.out.Count("not-1-aborted") > 0 {
-					t.Errorf("terminal:\n%s", &shell.out)
+				if shell.out.Count("not-1-aborted") > 0 {
+					t.Error("Ctrl-C has not aborted the script")
 				}
 			}()
 			for _, step := range [][2]string{

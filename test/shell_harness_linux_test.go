@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/creack/pty"
+
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -80,6 +82,41 @@ func (r *shellRig) start(t *testing.T, text string) *shellJob {
 	})
 	return j
 }
+
+// startTerminal starts an interactive bash on a terminal. The job's stdin is the terminal's master.
+func (r *shellRig) startTerminal(t *testing.T) *shellJob {
+	t.Helper()
+	cmd := r.script(t, `TERM=xterm PS1='code=$?>' HISTFILE= exec bash --norc --noediting -o pipefail -i`)
+	terminal, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 24, Cols: 200})
+	testkit.Must(t, err)
+	shell := &shellJob{cmd: cmd, stdin: terminal}
+	go io.Copy(&shell.out, terminal)
+	t.Cleanup(func() {
+		_ = cmd.Process.Signal(syscall.SIGHUP) // bash passes it on to its jobs
+		terminal.Close()
+		_ = cmd.Wait()
+		if t.Failed() {
+			t.Logf("terminal:\n%s", &shell.out)
+		}
+	})
+	return shell
+}
+
+// wantFile checks whether the script has created a file.
+func (j *shellJob) wantFile(t *testing.T, name string, want bool) {
+	t.Helper()
+	if _, err := os.Stat(filepath.Join(j.cmd.Dir, name)); (err == nil) != want {
+		t.Errorf("file %s exists: %t, want %t", name, err == nil, want)
+	}
+}
+
+func (r *shellRig) cancel(t *testing.T, id string) {
+	t.Helper()
+	r.wantRunReply(t, r.alice, "POST runs/"+id+"/cancel", "", `"cancel_requested":true`)
+}
+
+// userCall is a shell function that sends a POST as alice and prints the reply: user PATH [BODY].
+const userCall = `user() { curl -s -X POST "$URL/v1/conversations/c1/runs/$1" -H "Authorization: Bearer $ALICE" -d "$2"; echo; }; export -f user; `
 
 func (j *shellJob) send(t *testing.T, text string) {
 	t.Helper()

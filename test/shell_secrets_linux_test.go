@@ -46,7 +46,7 @@ func TestShellExecHidesSecretVariables(t *testing.T) {
 	awaitPrinted(t, &job.out, "two options")
 	wantContains(t, "question", r.awaitRun(t, "r", status.RunWaiting).Questions["q"].Text, "Use [hidden]?")
 	r.wantRunReply(t, r.alice, "POST runs/r/questions/q/answer", `{"value":"use [hidden]"}`, "answered")
-	job.want(t, 0, "pa\"ss word first line\nsecond line first line second line true 4711 linux-amd64\ntwo options\nuse 4711\n", "")
+	job.want(t, 0, "pa\"ss word first line\nsecond line first line second line true 4711 linux-amd64\ntwo options\nuse 4711\n", "question q: Use [hidden]? [use [hidden]/no]\n")
 	r.wantOutput(t, "r", status.RunCompleted, "[hidden] [hidden] [hidden] [hidden] true [hidden] linux-amd64\ntwo options\nuse [hidden]\n")
 	wantContains(t, "statuses", r.texts(t, "info"), "[hidden] [hidden] linux-amd64\n")
 	r.start(t, `$EXEC --mask-env 4711 -- true`).want(t, 0, "", "matches no variable")

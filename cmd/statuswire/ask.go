@@ -11,10 +11,11 @@ import (
 
 type askCommand struct {
 	shellFlags
-	Text    string        `arg:"" help:"The question."`
-	Option  []string      `sep:"none" placeholder:"ANSWER" help:"An allowed answer. May be repeated. Default: any answer."`
-	ID      runID         `placeholder:"ID" help:"Id of the question. Default: random."`
-	Timeout time.Duration `default:"24h" placeholder:"24h" help:"Time after which the question expires. Default: ${default}."`
+	Text     string        `arg:"" help:"The question."`
+	Option   []string      `sep:"none" placeholder:"ANSWER" help:"An allowed answer. May be repeated. Default: any answer."`
+	Approver []userID      `sep:"none" placeholder:"USER" help:"User who may answer. May be repeated. Default: the run's controllers."`
+	ID       runID         `placeholder:"ID" help:"Id of the question. Default: random."`
+	Timeout  time.Duration `default:"24h" placeholder:"24h" help:"Time after which the question expires. Default: ${default}."`
 }
 
 // Run prints the answer. Without one it prints nothing and fails.
@@ -27,7 +28,7 @@ func (c *askCommand) Run(ctx context.Context, std streams) error {
 		return &usageError{"ask needs a run: call it from a command that `statuswire exec` has started"}
 	}
 	target := c.target()
-	question := runexec.Question{ID: target.credentials().ID(string(c.ID)), Text: c.Text, Options: c.Option, Timeout: c.Timeout}
+	question := runexec.Question{ID: target.credentials().ID(string(c.ID)), Text: c.Text, Options: c.Option, Timeout: c.Timeout, Approvers: users(c.Approver)}
 	answer, err := parent.Ask(ctx, target.client(parent.Conversation), target.secrets(), question)
 	if err != nil {
 		return err

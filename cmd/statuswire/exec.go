@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/platform/termtext"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -18,6 +21,9 @@ type execCommand struct {
 	Command      []string       `arg:"" optional:"" help:"The command and its arguments, after --."`
 	ID           runID          `placeholder:"ID" help:"Id of the run. An id that has failed or is still open gets a new attempt. Default: random."`
 	Title        string         `placeholder:"TEXT" help:"Title of the run. Default: the program's name."`
+	Parent       runID          `placeholder:"ID" help:"Make the run a step of this one. Inside exec, that is the variable STATUSWIRE_RUN. Implies --claim."`
+	Claim        bool           `help:"Start the command only once the server confirms that the run is neither completed nor cancelled."`
+	NoPTY        bool           `name:"no-pty" help:"Give the command a pipe instead of a pseudo-terminal for output that goes to a terminal."`
 	Category     category       `default:"engine" placeholder:"NAME" help:"Category of the output. Default: ${default}."`
 	Controller   []userID       `sep:"none" placeholder:"USER" help:"User who may cancel and answer. May be repeated. Default: every member."`
 	Timeout      time.Duration  `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
@@ -55,6 +61,10 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 		Args: command, Env: append(target.environment(), c.maskFlags.environment()), Secrets: c.addVariables(target.credentials()),
 		ID: target.credentials().ID(string(c.ID)), Title: c.Title, Category: status.Category(c.Category), Controllers: users(c.Controller),
 		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
+		Parent: target.credentials().ID(string(c.Parent)), Claim: c.Claim, NoTerminal: c.NoPTY,
+		ShowQuestion: func(line string) {
+			fmt.Fprintf(std.err, "statuswire: question %s\n", strings.ReplaceAll(termtext.Text(line), "\n", "\n    "))
+		},
 	})
 	if exit.Err != nil {
 		fail(std, exit.Code, exit.Err)

@@ -14,8 +14,11 @@ package main
 import (
 	"context"
 	"os"
+
+	"github.com/statuswire/statuswire/internal/platform/subprocess"
 )
 
 func main() {
+	subprocess.RunHelper()
 	os.Exit(run(context.Background(), os.Args[1:], streams{os.Stdin, os.Stdout, os.Stderr}))
 }

@@ -49,6 +49,9 @@ type commands struct {
 	Tail         tailCommand         `cmd:"" help:"Print a conversation's statuses as they arrive."`
 	Exec         execCommand         `cmd:"" help:"Run a command, report it as a run, and exit with its code."`
 	Ask          askCommand          `cmd:"" help:"Inside exec, ask the users a question and print the answer."`
+	NoReturn     noReturnCommand     `cmd:"" name:"point-of-no-return" help:"Inside exec, make the run uncancelable. Fails if a cancel came first."`
+	Queue        queueCommand        `cmd:"" help:"Queue a run for a later exec, or as the parent of steps, and print its id."`
+	End          endCommand          `cmd:"" help:"End a queued run, such as the parent of steps."`
 	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
 	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
 	Bench        benchCommand        `cmd:"" help:"Load the running server and report throughput, latency and losses."`

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -23,7 +24,7 @@ type runsCommand struct {
 type runListCommand struct {
 	adminFlags
 	Conversation conversationID `placeholder:"ID" help:"List only this conversation's runs."`
-	State        []string       `enum:"running,waiting,completed,failed,cancelled,timed_out" placeholder:"STATE" help:"List only runs in these states: ${enum}."`
+	State        []string       `enum:"queued,running,waiting,completed,failed,cancelled,timed_out" placeholder:"STATE" help:"List only runs in these states: ${enum}."`
 	Limit        int            `default:"100" placeholder:"100" help:"Most runs to list. Default: ${default}."`
 }
 
@@ -45,10 +46,18 @@ func (c *runListCommand) Run(ctx context.Context, std streams) error {
 		}
 		now := time.Now()
 		return printRows(std.out, list, "no runs", "CONVERSATION\tRUN\tSTATE\tATTEMPT\tAGE\tLAST HEARTBEAT\tTITLE", func(r status.Run) string {
-			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s\t%s", r.Conversation, quoteIfNeeded(r.ID), r.State, max(r.Attempt, 1),
+			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s\t%s", r.Conversation, quoteIfNeeded(r.ID), shownState(r), max(r.Attempt, 1),
 				age(now, r.StartedAt), age(now, r.LastHeartbeat), printable(r.Title))
 		})
 	})
+}
+
+// shownState tells a queued run from one that a worker holds.
+func shownState(r status.Run) string {
+	if r.Queued && r.State == status.RunRunning {
+		return "queued"
+	}
+	return string(r.State)
 }
 
 // runArgs names a run.
@@ -91,8 +100,19 @@ func printRun(w io.Writer, r status.Run) error {
 	field("run", r.ID)
 	field("conversation", string(r.Conversation))
 	field("title", r.Title)
-	field("state", string(r.State))
+	field("state", shownState(r))
+	if r.Queued {
+		field("queued", "no worker holds it; queue timeout "+r.QueueTimeout)
+	}
+	field("parent", r.Parent)
+	if c := r.Children; c != nil {
+		field("steps", fmt.Sprintf("%d queued, %d running, %d waiting, %d completed, %d failed, %d cancelled, %d timed out",
+			c.Queued, c.Running, c.Waiting, c.Completed, c.Failed, c.Cancelled, c.TimedOut))
+	}
 	field("attempt", fmt.Sprint(max(r.Attempt, 1)))
+	if r.NoReturnAttempt != 0 {
+		field("no return", fmt.Sprint("passed in attempt ", r.NoReturnAttempt))
+	}
 	field("exclusive", r.Exclusive)
 	timeField("started", r.StartedAt)
 	timeField("last heartbeat", r.LastHeartbeat)
@@ -103,6 +123,9 @@ func printRun(w io.Writer, r status.Run) error {
 	for _, id := range slices.Sorted(maps.Keys(r.Questions)) {
 		q := r.Questions[id]
 		field("question", fmt.Sprintf("%s (%s): %s", id, q.State, q.Text))
+		if q.Approvers != nil {
+			field("approvers", fmt.Sprintf("%q", q.Approvers))
+		}
 		if q.Answer != nil {
 			field("answer", fmt.Sprintf("%s, by %s", q.Answer.Value, q.Answer.User))
 		}
@@ -120,7 +143,7 @@ func printRun(w io.Writer, r status.Run) error {
 type runEndCommand struct {
 	adminFlags
 	runArgs
-	State  string `enum:"cancelled,failed" default:"cancelled" placeholder:"STATE" help:"cancelled, or failed, which a retry can restart. Default: ${default}."`
+	State  string `enum:"cancelled,failed" default:"cancelled" placeholder:"STATE" help:"cancelled, which stops a command under exec, or failed, which does not, and which a retry can restart. Default: ${default}."`
 	Reason string `placeholder:"TEXT" help:"The run's error, which its users can see."`
 }
 
@@ -130,6 +153,9 @@ func (c *runEndCommand) Run(ctx context.Context, std streams) error {
 		r, err := client.EndRun(ctx, status.ConversationID(c.ID), c.RunID, status.RunState(c.State), c.secrets().Text(c.Reason))
 		if err != nil {
 			return err
+		}
+		if r.State == status.RunFailed {
+			std.warn(errors.New("this stops no work: if `statuswire exec` holds the run, its command goes on until you end it on its machine"))
 		}
 		return c.printResult(std.out, r, "ended run %s as %s\n", quoteIfNeeded(r.ID), r.State)
 	})

@@ -22,7 +22,7 @@ import (
 // variables instead would change what other programs in the command do.
 const envExecServer = "STATUSWIRE_EXEC_SERVER"
 
-// shellFlags select the server of publish, tail, exec and ask.
+// shellFlags select the server of the shell commands.
 type shellFlags struct {
 	Data   string `placeholder:"DIR" help:"Data directory of the server. Default: the server of STATUSWIRE_URL and STATUSWIRE_TOKEN, or else STATUSWIRE_DATA, or data."`
 	CAFile string `name:"ca-file" placeholder:"FILE" help:"PEM certificates to trust for https, instead of the system's. Variable, with STATUSWIRE_URL: STATUSWIRE_CA_FILE."`

@@ -36,7 +36,7 @@ func (c *Client) Publish(ctx context.Context, key string, statuses []Status) err
 	return err
 }
 
-// Change sends a start, heartbeat, ask or end.
+// Change sends a service's request other than get and list.
 func (c *Client) Change(ctx context.Context, r status.RunRequest) (run status.Run, err error) {
 	op, _ := runop.Find(r.Op)
 	_, path, _ := strings.Cut(op.Path, "{conversation}")
@@ -48,6 +48,12 @@ func (c *Client) Change(ctx context.Context, r status.RunRequest) (run status.Ru
 		Op string `json:"op,omitempty"` // hides the embedded field
 	}{RunRequest: r}
 	err = c.call(ctx, op.Method, path, nil, body, &run)
+	return run, err
+}
+
+// Run returns a run without its text.
+func (c *Client) Run(ctx context.Context, id string) (run status.Run, err error) {
+	err = c.get(ctx, "/runs/"+url.PathEscape(id)+"?parts=false", &run)
 	return run, err
 }
 

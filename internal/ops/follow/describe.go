@@ -71,9 +71,15 @@ func (m message) describe() string {
 		text = describeQuestion(m.metadata.text("question"), text, options)
 	case "started", "restarted":
 		add(" as attempt %s", "attempt")
+		add(" (step of %s)", "parent")
 		add(": %s", "title")
 	case "updated":
+		if m.metadata.text("queued") == "true" {
+			text = "Run queued"
+		}
 		add(": %s", "title")
+	case "question_withdrawn":
+		add(": %s", "question")
 	default:
 		add(" by %s", "user")
 		add(": %s", "value")

@@ -79,6 +79,11 @@ func (p *TextPrinter) print(ctx context.Context, e entry) error {
 		p.screen.lineWhenFree(m.describe())
 		return p.screen.flush()
 	}
+	if m.event == "deleted" { // there is nothing to load, and a new run may take the id
+		delete(p.runs, m.run)
+		p.screen.line(m.describe())
+		return p.screen.flush()
+	}
 	run := p.view(m.run)
 	var stored status.Run
 	if !run.complete && (!m.beginsText() || p.hadGap) {

@@ -37,6 +37,12 @@ func (p *TextPrinter) begin(ctx context.Context, upcoming []entry) error {
 			return err
 		}
 		text := "Run in progress"
+		if listed.Queued {
+			text = "Run queued"
+		}
+		if listed.Parent != "" {
+			text += " (step of " + listed.Parent + ")"
+		}
 		if listed.Title != "" {
 			text += ": " + listed.Title
 		}

@@ -3,13 +3,16 @@ package runexec
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -19,6 +22,8 @@ const (
 	minAskTimeout, maxAskTimeout = 10 * time.Second, 30 * time.Second
 	// expirySlack is how long after a question's expiry the server may report the outcome.
 	expirySlack = 10 * time.Second
+	// maxShownBytes is how much of a question's text Exec prints.
+	maxShownBytes = 4 << 10
 )
 
 // Question is a question for the users of a run.
@@ -27,18 +32,22 @@ type Question struct {
 	Text    string
 	Options []string
 	Timeout time.Duration
+	// Approvers, unless nil, may answer in place of the run's controllers.
+	Approvers []status.UserID
 }
 
 // Ask waits for the answer, and returns it as text, or as JSON if it is not a string. An answer
 // counts only while the attempt may continue. Users see the question without its secrets, and a
 // chosen option is returned as it was given.
 func (p Parent) Ask(ctx context.Context, client *apiclient.Client, secrets *redact.Secrets, q Question) (string, error) {
-	q.ID = cmp.Or(q.ID, randomID())
+	q.ID = cmp.Or(q.ID, RandomID())
 	given, err := q.hide(secrets)
 	if err != nil {
 		return "", fmt.Errorf("cannot ask: %w", err)
 	}
-	run, err := p.store(ctx, client, q)
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	run, err := p.store(ctx, disconnect, client, q)
 	if err != nil {
 		return "", fmt.Errorf("cannot ask: %w", err)
 	}
@@ -78,15 +87,26 @@ func (q *Question) hide(secrets *redact.Secrets) (map[string]string, error) {
 	return given, nil
 }
 
-func (p Parent) store(ctx context.Context, client *apiclient.Client, q Question) (run status.Run, err error) {
-	ctx, cancel := context.WithTimeout(ctx, min(max(q.Timeout, minAskTimeout), maxAskTimeout))
+// store asks the question. Exec withdraws it when waiting ends, or this process does.
+func (p Parent) store(waiting context.Context, disconnect func(), client *apiclient.Client, q Question) (run status.Run, err error) {
+	ctx, cancel := context.WithTimeout(waiting, min(max(q.Timeout, minAskTimeout), maxAskTimeout))
 	defer cancel()
-	request := status.RunRequest{Op: runop.Ask, Run: p.run, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: q.Timeout.String()}
-	if request.Attempt, err = p.sync(ctx, questionPath); err != nil {
+	defer context.AfterFunc(ctx, disconnect)()
+	line := fmt.Sprintf("%s: %s [%s]", q.ID, shorten.Text(q.Text, maxShownBytes), cmp.Or(strings.Join(q.Options, "/"), "any answer"))
+	notice, _ := json.Marshal(askNotice{q.ID, line}) // strings always encode
+	reply, err := p.connect(waiting, questionPath, notice)
+	if err != nil {
 		return run, err
 	}
+	request := status.RunRequest{
+		Op: runop.Ask, Run: p.run, Attempt: reply.Attempt, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: q.Timeout.String(),
+		Approvers: q.Approvers, NeedsWorker: true,
+	}
 	err = apiclient.Retry(ctx, nil, func() (err error) {
-		run, err = client.Change(ctx, request)
+		if run, err = client.Change(ctx, request); errors.Is(err, status.ErrBadRequest) && request.NeedsWorker {
+			request.NeedsWorker = false // servers up to 0.4 reject it
+			run, err = client.Change(ctx, request)
+		}
 		return err
 	})
 	return run, err

@@ -1,10 +1,11 @@
-// Package runexec implements `statuswire exec` and `statuswire ask`. It runs a command with package
-// subprocess, and reports it as a run through package apiclient.
+// Package runexec implements `statuswire exec` and the commands inside it. It runs a command with
+// package subprocess, and reports it as a run through package apiclient.
 //
 //	command ─▶ pipes ─▶ standard output and error
 //	             └────▶ mask ─▶ buffer ─▶ window ─▶ reporter ─▶ server
 //
-// Only a cancel travels the other way. Every failure to report is a warning.
+// Only a cancel travels the other way. Once the command has started, every failure to report is a
+// warning.
 package runexec
 
 import (
@@ -14,7 +15,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -38,59 +38,110 @@ type Job struct {
 	Title       string
 	Category    status.Category // of the output
 	Controllers []status.UserID
+	// Parent makes the run a step, and implies Claim.
+	Parent string
+	// Claim starts the command only once the server has confirmed that the run needs work.
+	Claim bool
+	// NoTerminal gives the command a pipe also for output that goes to a terminal.
+	NoTerminal bool
 	// Timeout ends the run if this process disappears.
 	Timeout time.Duration
 	// Grace is the time between SIGTERM and SIGKILL after a cancel.
 	Grace time.Duration
 	// FlushTimeout is how long to wait, after the command's exit, for a server that makes no progress.
 	FlushTimeout time.Duration
-	// Warn must be safe for concurrent use.
-	Warn func(error)
+	// Warn and ShowQuestion must be safe for concurrent use.
+	Warn         func(error)
+	ShowQuestion func(string)
 }
 
 // Exec runs the command with this process's standard streams.
 func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exit {
-	job.ID = cmp.Or(job.ID, randomID())
-	job.Title = cmp.Or(job.Secrets.Text(job.Title), filepath.Base(job.Secrets.Text(job.Args[0])))
-	r := newReporter(client, job)
-	parent := Parent{Conversation: client.Conversation, run: job.ID}
-	listener, err := parent.listen()
-	parent.AddSecretTo(job.Secrets)
-	var streams []*maskedStream
-	newStream := func() io.WriteCloser {
-		streams = append(streams, newMaskedStream(job.Secrets, r.output.newStream()))
-		return streams[len(streams)-1]
+	if err := AwaitEnclosingRun(ctx, client.Conversation, job.Parent); err != nil {
+		return subprocess.Exit{Code: 1, Err: fmt.Errorf("the command is not started: %w", err)}
 	}
-	process := subprocess.Start(subprocess.Command{
-		Args: job.Args, Env: append(parent.environment(), job.Env...), Copy: newStream, Grace: job.Grace,
-	})
+	job.Claim = job.Claim || job.Parent != ""
+	parent := Parent{Conversation: client.Conversation}
+	listener, err := parent.listen()
+	if err != nil {
+		job.Warn(fmt.Errorf("the command cannot ask questions: %w", err))
+	} else {
+		defer listener.Close()
+	}
+	parent.AddSecretTo(job.Secrets)
+	r := newReporter(client, job)
+	parent.run = r.job.ID
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reported := make(chan error, 1)
+	go func() {
+		err := r.report(ctx)
+		r.setState(func(s *state) { s.err = cmp.Or[error](err, status.ErrRunEnded) })
+		reported <- err
+	}()
+	if job.Claim || !r.isNew {
+		if exit := r.admit(); exit != nil {
+			if exit.Stopped {
+				r.commandExited(*exit, nil)
+				r.awaitReport(ctx, reported)
+			}
+			return *exit
+		}
+	}
+	process, flush := r.startCommand(parent)
 	defer process.Close()
-	flush := func() {
+	if listener != nil {
+		server := &http.Server{Handler: nestedHandler{parent.secret, r, flush}, ReadTimeout: 10 * time.Second}
+		defer server.Close()
+		go server.Serve(listener)
+	}
+	var reporting sync.WaitGroup
+	reporting.Go(func() { r.awaitReport(ctx, reported) })
+	exit := process.Wait(r.cancelled)
+	if exit.Survivors != nil {
+		job.Warn(exit.Survivors)
+	}
+	r.commandExited(exit, process.StopRest)
+	reporting.Wait()
+	return exit
+}
+
+// startCommand also returns a function that moves the output so far to the reporter.
+func (r *reporter) startCommand(parent Parent) (process *subprocess.Process, flush func()) {
+	var streams []*maskedStream
+	newStream := func(isTerminal bool) io.WriteCloser {
+		masked := newMaskedStream(r.job.Secrets, r.output.newStream())
+		if streams = append(streams, masked); isTerminal {
+			return &plainStream{WriteCloser: masked}
+		}
+		return masked
+	}
+	process = subprocess.Start(subprocess.Command{
+		Args: r.job.Args, Env: append(parent.environment(), r.job.Env...), Copy: newStream, NoTerminal: r.job.NoTerminal,
+		Grace: r.job.Grace, Warn: r.job.Warn,
+		OnUnstoppable: func(err error) {
+			r.output.write(fmt.Appendf(nil, "\n[%s]\n", r.job.Secrets.Text(err.Error())))
+			r.job.Warn(err)
+		},
+	})
+	return process, func() {
 		process.Flush()
 		for _, s := range streams {
 			s.release()
 		}
 	}
-	if err != nil {
-		job.Warn(fmt.Errorf("the command cannot ask questions: %w", err))
-	} else {
-		server := &http.Server{Handler: parent.handler(r, flush), ReadTimeout: 10 * time.Second}
-		defer server.Close()
-		go server.Serve(listener)
-	}
-	var reporting sync.WaitGroup
-	reporting.Go(func() {
-		err := r.report(ctx)
-		r.setState(func(s *state) { s.err = cmp.Or[error](err, status.ErrRunEnded) })
-		if err != nil {
-			job.Warn(fmt.Errorf("the command's result is not reported: %w", err))
-		}
-	})
-	exit := process.Wait(r.cancelled)
-	r.commandExited(exit)
-	reporting.Wait()
-	return exit
 }
 
-// randomID has 60 random bits, and is short enough to label lines of output.
-func randomID() string { return strings.ToLower(rand.Text()[:12]) }
+// awaitReport returns when the run has been reported, or can no longer affect the command.
+func (r *reporter) awaitReport(ctx context.Context, reported <-chan error) {
+	if err := <-reported; err != nil {
+		r.job.Warn(fmt.Errorf("the command's result is not reported: %w", err))
+		if r.currentState().attempt != 0 {
+			r.watchUnreported(ctx)
+		}
+	}
+}
+
+// RandomID has 60 random bits, and is short enough to label lines of output.
+func RandomID() string { return strings.ToLower(rand.Text()[:12]) }

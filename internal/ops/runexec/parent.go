@@ -1,9 +1,9 @@
 package runexec
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,12 +12,10 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"time"
 
 	"golang.org/x/net/netutil"
 
 	"github.com/statuswire/statuswire/internal/ops/apiclient"
-	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/status"
 )
@@ -32,10 +30,10 @@ const (
 const (
 	questionPath = "/question"
 	statusPath   = "/status"
-	// maxNestedCommands bounds the connections that are served at once. Others wait.
-	maxNestedCommands = 64
-	// blockedOutputTimeout keeps a reader that does not take the output from holding up a question.
-	blockedOutputTimeout = 5 * time.Second
+	noReturnPath = "/no-return"
+	// maxNestedCommands bounds the connections that are served at once. Others wait. Each waiting
+	// `ask` holds one.
+	maxNestedCommands = 512
 )
 
 // Parent is the Exec that this process runs under. The command starts before the run does, so its
@@ -64,42 +62,58 @@ func (p Parent) AddSecretTo(secrets *redact.Secrets) { secrets.AddUnlessTrivial(
 // Run returns the run for a status, once the output before it is stored. It returns "" if the
 // command is not being reported.
 func (p Parent) Run(ctx context.Context) (string, status.Attempt, error) {
-	attempt, err := p.sync(ctx, statusPath)
+	reply, err := p.call(ctx, statusPath)
 	switch {
 	case err == nil:
-		return p.run, attempt, nil
+		return p.run, reply.Attempt, nil
 	case ctx.Err() != nil:
 		return "", 0, err
 	}
 	return "", 0, nil
 }
 
+// askNotice tells Exec which question an `ask` waits for, and how to show it.
+type askNotice struct {
+	ID   string `json:"id"`
+	Line string `json:"line"`
+}
+
 type syncReply struct {
 	Attempt status.Attempt `json:"attempt,omitempty"`
 	Error   string         `json:"error,omitempty"`
+	// The outcome of a point of no return.
+	Passed    bool `json:"passed,omitempty"`
+	Cancelled bool `json:"cancelled,omitempty"`
 }
 
-func (p Parent) sync(ctx context.Context, path string) (status.Attempt, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+p.address+path, nil)
+func (p Parent) call(ctx context.Context, path string) (syncReply, error) {
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	return p.connect(ctx, path, nil)
+}
+
+// connect returns the reply, which comes once the output so far is stored. The connection stays
+// open until ctx ends.
+func (p Parent) connect(ctx context.Context, path string, body []byte) (reply syncReply, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+p.address+path, bytes.NewReader(body))
 	if err != nil {
-		return 0, fmt.Errorf("%s is invalid", envParent)
+		return reply, fmt.Errorf("%s is invalid", envParent)
 	}
 	request.Header.Set("Authorization", p.secret)
-	var reply syncReply
 	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
 	if err == nil {
-		defer response.Body.Close()
+		context.AfterFunc(ctx, func() { response.Body.Close() })
 		err = json.NewDecoder(io.LimitReader(response.Body, status.MaxMessageBytes)).Decode(&reply)
 	}
 	switch {
 	case ctx.Err() != nil:
-		return 0, apiclient.ErrNoReply
+		return reply, apiclient.ErrNoReply
 	case err != nil:
-		return 0, fmt.Errorf("`statuswire exec` has exited, or runs on another machine or container: %w", err)
+		return reply, fmt.Errorf("`statuswire exec` has exited, or runs on another machine or container: %w", err)
 	case reply.Error != "":
-		return 0, errors.New(reply.Error)
+		return reply, errors.New(reply.Error)
 	}
-	return reply.Attempt, nil
+	return reply, nil
 }
 
 // listen opens the listener and records its address.
@@ -110,26 +124,4 @@ func (p *Parent) listen() (net.Listener, error) {
 	}
 	p.secret, p.address = rand.Text(), listener.Addr().String()
 	return netutil.LimitListener(listener, maxNestedCommands), nil
-}
-
-// handler replies to sync. flush moves the output from the command's pipes to the reporter.
-func (p Parent) handler(r *reporter, flush func()) http.HandlerFunc {
-	return func(w http.ResponseWriter, request *http.Request) {
-		if subtle.ConstantTimeCompare([]byte(request.Header.Get("Authorization")), []byte(p.secret)) != 1 {
-			w.WriteHeader(http.StatusForbidden)
-			return
-		}
-		flushed := make(chan struct{})
-		go func() {
-			flush()
-			close(flushed)
-		}()
-		pause.For(flushed, blockedOutputTimeout)
-		attempt, err := r.sync(request.Context(), request.URL.Path == questionPath)
-		reply := syncReply{Attempt: attempt}
-		if err != nil {
-			reply.Error = err.Error()
-		}
-		_ = json.NewEncoder(w).Encode(reply) // fails if the nested command has gone
-	}
 }

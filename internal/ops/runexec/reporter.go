@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -19,11 +19,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// reporter is the worker of the run. The command never waits for it.
+// unreportedInterval is the time between two looks at a run that this attempt can no longer write to.
+const unreportedInterval = 2 * time.Second
+
+// reporter is the worker of the run. Once the command has started, it never waits for the reporter.
 type reporter struct {
-	client *apiclient.Client
-	job    Job
-	output *buffer
+	client    *apiclient.Client
+	job       Job
+	output    *buffer
+	questions *questions
+	program   string // the default title
+	isNew     bool   // the id is random
+
+	started     chan startReply
+	startFailed chan error   // gets the start's first temporary failure
+	stop        func()       // closes cancelled
+	stopRest    func() error // ends what the command has left behind; set with exit
 
 	cancelled  chan struct{} // closed when the command must stop
 	exited     chan struct{} // closed when exit and exitedAt are set
@@ -39,18 +50,20 @@ type reporter struct {
 }
 
 func newReporter(client *apiclient.Client, job Job) *reporter {
-	return &reporter{
-		client: client, job: job, output: newBuffer(bufferBytes), outages: rate.Sometimes{Interval: 10 * time.Minute},
+	r := &reporter{
+		client: client, job: job, output: newBuffer(bufferBytes), questions: newQuestions(), outages: rate.Sometimes{Interval: 10 * time.Minute},
+		program: filepath.Base(job.Secrets.Text(job.Args[0])), isNew: job.ID == "",
+		started: make(chan startReply, 1), startFailed: make(chan error, 1),
 		cancelled: make(chan struct{}), exited: make(chan struct{}), changed: make(chan struct{}),
 		progressed: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),
 	}
+	r.job.ID, r.job.Title = cmp.Or(job.ID, RandomID()), job.Secrets.Text(job.Title)
+	r.stop = sync.OnceFunc(func() { close(r.cancelled) })
+	return r
 }
 
-func (r *reporter) commandExited(exit subprocess.Exit) {
-	if exit.Err != nil { // it may quote the command
-		exit.Err = errors.New(r.job.Secrets.Text(exit.Err.Error()))
-	}
-	r.exit, r.exitedAt = exit, time.Now()
+func (r *reporter) commandExited(exit subprocess.Exit, stopRest func() error) {
+	r.exit, r.exitedAt, r.stopRest = exit, time.Now(), stopRest
 	close(r.exited)
 }
 
@@ -81,12 +94,16 @@ func (r *reporter) report(ctx context.Context) error {
 	})
 
 	run, err := r.start(sending)
+	if r.started <- (startReply{run, err}); isQueuedOrStep(run) && isCancelled(run) {
+		r.stop() // the reply may have come too late for admit
+	}
 	if err != nil {
 		return err
 	}
 	pause.Wake(r.progressed)
 	r.setState(func(s *state) { s.attempt, s.err = run.Attempt, nil })
 	background.Go(func() { r.sendHeartbeats(ctx, run.Attempt) })
+	background.Go(func() { r.questions.withdrawAbandoned(ctx, r.client) })
 	background.Go(func() {
 		if err := r.watch(sending, run); !r.hasExited() { // afterwards, end finds the same problem
 			abandon(err)
@@ -104,9 +121,7 @@ func (r *reporter) report(ctx context.Context) error {
 		if sending.Err() != nil { // a server that is short of storage still accepts the end
 			timeout = min(timeout, time.Second)
 		}
-		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-		defer cancel()
-		return r.end(ending, run.Attempt, err != nil)
+		return r.end(ctx, timeout, run.Attempt, err != nil)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -133,14 +148,24 @@ func (r *reporter) awaitFlushTimeout(ctx context.Context) {
 // does not exist yet. After that it does not wait for a server that has never replied.
 func (r *reporter) start(ctx context.Context) (run status.Run, err error) {
 	request := status.RunRequest{
-		Op: runop.Start, Run: r.job.ID, Title: r.job.Title, Timeout: r.job.Timeout.String(), Controllers: r.job.Controllers,
+		Op: runop.Start, Run: r.job.ID, Parent: r.job.Parent, Timeout: r.job.Timeout.String(), Controllers: r.job.Controllers,
 		Attempt: status.NextAttempt, Worker: rand.Text(), Replace: true,
 	}
-	err = apiclient.Retry(ctx, r.warnOfOutage, func() error {
+	onOutage := func(err error) {
+		r.startFailed <- err
+		r.warnOfOutage(err)
+	}
+	hasTitle := false
+	err = apiclient.Retry(ctx, onOutage, func() (err error) {
 		lastTry := r.hasExited()
-		run, err = r.client.Change(ctx, request)
+		if !hasTitle {
+			request.Title, err = r.title(ctx)
+		}
+		if hasTitle = err == nil; hasTitle {
+			run, err = r.client.Change(ctx, request)
+		}
 		switch {
-		case errors.Is(err, status.ErrUnknownConversation) && !lastTry:
+		case errors.Is(err, status.ErrUnknownConversation) && !lastTry && !r.job.Claim:
 			r.setState(func(s *state) { s.err = err })
 			return errors.New(err.Error()) // without its code, it counts as temporary
 		case lastTry && apiclient.Unreachable(err):
@@ -172,46 +197,30 @@ func (r *reporter) sendHeartbeats(ctx context.Context, attempt status.Attempt) {
 
 // watch stops the command on a cancel. It returns the reason why this attempt can no longer write.
 func (r *reporter) watch(ctx context.Context, run status.Run) error {
-	stop := sync.OnceFunc(func() { close(r.cancelled) })
 	return awaitRun(ctx, r.client, run, r.warnOfOutage, func(run status.Run) bool {
-		if run.CancelRequested || run.State == status.RunCancelled {
-			stop()
+		if r.questions.observe(run); isCancelled(run) {
+			r.stop()
 		}
 		return false
 	})
 }
 
-func (r *reporter) end(ctx context.Context, attempt status.Attempt, outputIncomplete bool) error {
-	request := status.RunRequest{Op: runop.End, Run: r.job.ID, Attempt: attempt}
-	request.Result, _ = json.Marshal(struct { // always encodes
-		ExitCode         int  `json:"exit_code"`
-		OutputIncomplete bool `json:"output_incomplete,omitempty"`
-	}{r.exit.Code, outputIncomplete})
-	return apiclient.Retry(ctx, nil, func() error {
-		if request.State == "" { // a retry must repeat the same end
-			run, err := r.heartbeat(ctx, attempt)
-			if err != nil {
-				return err
-			}
-			request.State, request.Error = endState(r.exit, run)
+// watchUnreported stops the command if its run is cancelled after this attempt has failed, timed out
+// or been replaced. It returns when the command has exited, or nothing can cancel the run any more.
+func (r *reporter) watchUnreported(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		<-r.exited
+		cancel()
+	}()
+	for range pause.Ticks(ctx.Done(), unreportedInterval) { // a long poll does not wait on an ended run
+		run, err := r.client.Run(ctx, r.job.ID)
+		if isCancelled(run) {
+			r.stop()
 		}
-		_, err := r.client.Change(ctx, request)
-		return err
-	})
-}
-
-// endState also counts a cancel that `ask` noticed, and made the command exit, before watch did.
-func endState(exit subprocess.Exit, run status.Run) (status.RunState, json.RawMessage) {
-	unfinished := exit.Code != 0
-	for _, q := range run.Questions {
-		unfinished = unfinished || q.State == status.QuestionClosed
+		if isCancelled(run) || run.State == status.RunCompleted || err != nil && !apiclient.Temporary(err) {
+			return
+		}
 	}
-	switch {
-	case exit.Stopped, run.CancelRequested && unfinished:
-		return status.RunCancelled, nil
-	case exit.Code == 0:
-		return status.RunCompleted, nil
-	}
-	reason, _ := json.Marshal(cmp.Or(exit.Err, fmt.Errorf("exit code %d", exit.Code)).Error()) // strings always encode
-	return status.RunFailed, reason
 }

@@ -14,6 +14,7 @@ type state struct {
 	sent        int64          // offset up to which the output is stored or omitted
 	cut         bool
 	outputEnded bool
+	refused     bool // a cancel came before the point of no return
 }
 
 func (r *reporter) setState(change func(*state)) {
@@ -22,6 +23,12 @@ func (r *reporter) setState(change func(*state)) {
 	change(&r.state)
 	close(r.changed)
 	r.changed = make(chan struct{})
+}
+
+func (r *reporter) currentState() state {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state
 }
 
 // sync returns the attempt once the output so far is stored. Output that is being cut is

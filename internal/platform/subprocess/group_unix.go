@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
@@ -26,22 +28,45 @@ const blockedOutputTimeout = 10 * time.Second
 // group is the command's process group.
 type group struct {
 	id       int
+	tree     *tree
 	signals  chan os.Signal
-	terminal *terminal // nil without a controlling terminal
-	ending   bool      // the command was told to end
+	children chan os.Signal // SIGCHLD
+	terminal *terminal      // nil without a controlling terminal
+	ptys     []*pseudoTerminal
+	ending   bool // the command was told to end
+	exited   bool
+	exit     Exit
+
+	sentinel        int // only with a terminal
+	dismissSentinel func()
 }
 
 func newGroup() *group {
-	g := &group{signals: make(chan os.Signal, 16), terminal: openTerminal()}
+	g := &group{tree: newTree(), signals: make(chan os.Signal, 16), children: make(chan os.Signal, 1), terminal: openTerminal()}
 	forwarded := slices.Concat(endingSignals, otherSignals)
 	if g.terminal != nil {
 		forwarded = append(forwarded, syscall.SIGTSTP)
 	}
 	// What is ignored, as under nohup, stays ignored for the command.
 	signal.Notify(g.signals, slices.DeleteFunc(forwarded, signal.Ignored)...)
+	signal.Notify(g.children, syscall.SIGCHLD)
 	surviveBrokenPipe()
 	return g
 }
+
+// connect returns the two ends of a channel for one output stream.
+func (g *group) connect(to *output, allowTerminal bool) (r, w *os.File, err error) {
+	to.handOver = g.tree.startRelay
+	if allowTerminal {
+		if p, r, w := openPseudoTerminal(to.file); p != nil {
+			g.ptys, to.isTerminal, to.beforeWrite = append(g.ptys, p), true, p.copyModes
+			return r, w, nil
+		}
+	}
+	return os.Pipe()
+}
+
+func (g *group) environment() []string { return []string{g.tree.environment()} }
 
 func (g *group) start(path string, args []string, attr *os.ProcAttr) error {
 	attr.Sys = &syscall.SysProcAttr{Setpgid: true}
@@ -52,8 +77,15 @@ func (g *group) start(path string, args []string, attr *os.ProcAttr) error {
 	if err != nil {
 		return err
 	}
-	if g.id = process.Pid; g.terminal != nil {
+	keepDescriptorsFromHelpers()
+	g.id, g.tree.group = process.Pid, process.Pid
+	g.tree.session, _ = unix.Getsid(0) // cannot fail for the caller
+	if g.terminal != nil {
+		g.sentinel, g.dismissSentinel = g.tree.startSentinel() // it must not inherit what attach ignores
 		g.terminal.attach(g.id)
+	}
+	for _, p := range g.ptys {
+		p.attach(g.terminal)
 	}
 	return process.Release() // its Wait does not report suspensions
 }
@@ -61,66 +93,94 @@ func (g *group) start(path string, args []string, attr *os.ProcAttr) error {
 // kill sends a signal, and reports whether anything received it.
 func kill(pid int, s syscall.Signal) bool { return syscall.Kill(pid, s) == nil }
 
-type stateChange struct {
-	syscall.WaitStatus
-	err error
-}
-
-// watch reports each suspension of the command, and then its exit.
-func (g *group) watch(changes chan<- stateChange) {
+// reap handles what has happened to the children, which include adopted orphans.
+func (g *group) reap() {
 	for {
-		var c stateChange
-		if _, c.err = syscall.Wait4(g.id, &c.WaitStatus, syscall.WUNTRACED, nil); errors.Is(c.err, syscall.EINTR) {
-			continue
-		}
-		if changes <- c; c.err != nil || c.Exited() || c.Signaled() {
+		var s syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &s, syscall.WNOHANG|syscall.WUNTRACED, nil)
+		switch {
+		case errors.Is(err, syscall.EINTR):
+		case err != nil && !g.exited:
+			g.exited, g.exit.Code, g.exit.Err = true, 1, err
+		case pid <= 0:
 			return
+		case pid == g.id && !g.exited:
+			g.commandChanged(s)
+		case s.Exited(), s.Signaled():
+			g.tree.helpers.Delete(pid)
+		case pid == g.sentinel && !g.exited && needsTerminal(s):
+			g.terminal.commandChanged(s)
 		}
 	}
 }
 
-func (g *group) wait(stop <-chan struct{}, grace time.Duration) (exit Exit) {
-	defer guard(g.id)()
-	changes := make(chan stateChange)
-	go g.watch(changes)
-	var graceEnded <-chan time.Time // nil outside the grace period
-	for {
+func (g *group) commandChanged(s syscall.WaitStatus) {
+	for _, p := range g.ptys {
+		p.copyModes()
+	}
+	if g.terminal != nil {
+		g.terminal.commandChanged(s)
+	}
+	switch {
+	case s.Signaled():
+		g.exited, g.exit.Code = true, 128+int(s.Signal())
+	case s.Exited():
+		g.exited, g.exit.Code = true, s.ExitStatus()
+	}
+}
+
+func (g *group) wait(stop <-chan struct{}, grace time.Duration, onUnstoppable func(error)) Exit {
+	defer g.tree.startGuard()()
+	if graceEnded := g.awaitCommand(stop, grace, onUnstoppable); g.exit.Stopped {
+		g.endDescendants(graceEnded)
+	}
+	return g.exit
+}
+
+// awaitCommand returns when the command itself has exited. The channel is nil unless a grace
+// period is under way.
+func (g *group) awaitCommand(stop <-chan struct{}, grace time.Duration, onUnstoppable func(error)) (graceEnded <-chan time.Time) {
+	if g.terminal != nil {
+		defer g.dismissSentinel()
+	}
+	var ticks <-chan time.Time
+	if len(g.ptys) > 0 {
+		ticks = time.Tick(pseudoTerminalInterval)
+	}
+	for g.reap(); !g.exited; g.reap() {
 		select {
+		case <-g.children:
 		case s := <-g.signals:
 			g.forward(s.(syscall.Signal))
+		case <-ticks:
+			for _, p := range g.ptys {
+				if p.update() {
+					kill(-g.id, syscall.SIGWINCH)
+				}
+			}
 		case <-stop:
-			stop, exit.Stopped, graceEnded = nil, true, time.After(grace)
-			adoptOrphans()
-			g.forward(syscall.SIGTERM)
+			if g.reap(); !g.exited {
+				stop, graceEnded = nil, g.terminate(grace)
+			}
 		case <-graceEnded:
 			graceEnded = nil
-			kill(-g.id, syscall.SIGKILL)
-		case c := <-changes:
-			if g.terminal != nil {
-				g.terminal.commandChanged(c.WaitStatus)
+			if g.kill(); !g.exited && g.exit.Survivors != nil {
+				onUnstoppable(g.exit.Survivors)
 			}
-			switch {
-			case c.err != nil:
-				exit.Code, exit.Err = 1, c.err
-			case c.Signaled():
-				exit.Code = 128 + int(c.Signal())
-			case c.Exited():
-				exit.Code = c.ExitStatus()
-			default:
-				continue
-			}
-			if graceEnded != nil {
-				g.endDescendants(graceEnded)
-			}
-			return exit
 		}
 	}
+	return graceEnded
 }
 
 func (g *group) forward(s syscall.Signal) {
-	if s == syscall.SIGCONT && g.terminal != nil {
+	switch {
+	case s == syscall.SIGCONT && g.terminal != nil:
 		g.terminal.resume()
 		return
+	case s == syscall.SIGWINCH:
+		for _, p := range g.ptys {
+			p.copySize()
+		}
 	}
 	kill(-g.id, s)
 	if slices.Contains(endingSignals, os.Signal(s)) {
@@ -129,20 +189,38 @@ func (g *group) forward(s syscall.Signal) {
 	}
 }
 
-// endDescendants waits until the group is empty, and kills it when the grace period ends first.
+func (g *group) terminate(grace time.Duration) (graceEnded <-chan time.Time) {
+	g.ending, g.exit.Stopped, g.exit.Interrupted = true, true, g.tree.terminate()
+	return time.After(grace)
+}
+
+func (g *group) kill() {
+	fatal, survivors := g.tree.kill(g.reap)
+	g.exit.Interrupted, g.exit.Survivors = g.exit.Interrupted || fatal, survivors
+}
+
+// endDescendants waits until the command has no processes, and kills them when the grace period
+// ends first.
 func (g *group) endDescendants(graceEnded <-chan time.Time) {
-	for kill(-g.id, 0) {
-		if reaped, _ := syscall.Wait4(-g.id, nil, syscall.WNOHANG, nil); reaped > 0 {
-			continue
-		}
+	for g.reap(); graceEnded != nil && len(g.tree.count().members) > 0; g.reap() {
 		select {
 		case <-graceEnded:
-			kill(-g.id, syscall.SIGKILL)
-			return
-		case <-time.After(20 * time.Millisecond):
+			graceEnded = nil
+		case <-time.After(censusInterval):
 		}
 	}
+	g.kill()
 }
+
+// stopRest ends the processes that the command has left behind.
+func (g *group) stopRest(grace time.Duration) (survivors error) {
+	g.reap()
+	g.endDescendants(g.terminate(grace))
+	return g.exit.Survivors
+}
+
+// findsAll reports whether a stop finds every process of the command.
+func (g *group) findsAll() bool { return g.tree.count().complete }
 
 // awaitOutput waits for finished. It gives up, and returns false, if this process was told to end
 // and the reader of its output is stuck.
@@ -160,6 +238,10 @@ func (g *group) awaitOutput(finished <-chan struct{}) bool {
 
 func (g *group) close() {
 	signal.Stop(g.signals)
+	signal.Stop(g.children)
+	for _, p := range g.ptys {
+		p.close()
+	}
 	if g.terminal != nil {
 		g.terminal.close()
 	}

@@ -1,6 +1,7 @@
 package subprocess
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -20,32 +21,45 @@ func newGroup() *group {
 	return g
 }
 
+// RunHelper does nothing, because no helpers are started on Windows.
+func RunHelper() {}
+
+func (g *group) connect(*output, bool) (r, w *os.File, err error) { return os.Pipe() }
+
+func (g *group) environment() []string { return nil }
+
 func (g *group) start(path string, args []string, attr *os.ProcAttr) (err error) {
 	g.process, err = os.StartProcess(path, args, attr)
 	return err
 }
 
 // wait has no grace period, because Windows has no SIGTERM.
-func (g *group) wait(stop <-chan struct{}, _ time.Duration) Exit {
+func (g *group) wait(stop <-chan struct{}, _ time.Duration, _ func(error)) Exit {
 	pid, exited := g.process.Pid, make(chan Exit, 1)
 	go func() {
 		state, err := g.process.Wait()
 		exited <- Exit{Code: state.ExitCode(), Err: err}
 	}()
+	var survivors error
 	for stopped := false; ; {
 		select {
 		case exit := <-exited:
-			exit.Stopped = stopped
+			exit.Stopped, exit.Survivors = stopped, survivors
 			return exit
 		case <-g.interrupts:
 		case <-stop:
 			stop, stopped = nil, true
-			if exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(pid)).Run() != nil {
-				_ = g.process.Kill() // fails if it has exited
+			if exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(pid)).Run() != nil && g.process.Kill() == nil {
+				survivors = errors.New("the command may go on: taskkill could not end its descendants")
 			}
 		}
 	}
 }
+
+// stopRest finds nothing: the command's descendants are known only while it runs.
+func (g *group) stopRest(time.Duration) error { return nil }
+
+func (g *group) findsAll() bool { return false }
 
 func (g *group) awaitOutput(finished <-chan struct{}) bool {
 	select {

@@ -5,9 +5,10 @@ package subprocess
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -55,7 +56,8 @@ func (p *pipe) handleReadError(err error) bool {
 	if <-p.proceed {
 		return true
 	}
-	p.handOver()
+	p.handedOver = true
+	p.to.handOver(p.from, p.to.file)
 	return false
 }
 
@@ -65,22 +67,23 @@ func (p *pipe) drain() bool {
 	if err != nil {
 		return false
 	}
-	for total, n := 0, 0; total < maxPipeBytes && p.writeErr == nil; total += n {
+	for total, n := 0, 0; total < maxPipeBytes && !p.broken; total += n {
 		if raw.Control(func(fd uintptr) { n, err = syscall.Read(int(fd), p.buffer) }) != nil || n <= 0 {
 			return errors.Is(err, syscall.EAGAIN)
 		}
 		p.forward(n)
 	}
-	return p.writeErr == nil
+	return !p.broken
 }
 
-// handOver leaves the pipe to cat. A background process still holds it, and would get SIGPIPE
-// once this process has exited.
-func (p *pipe) handOver() {
-	cat := exec.Command("/bin/sh", "-c", "command -p cat")
-	cat.Stdin, cat.Stdout, cat.Dir = p.from, p.to, "/"
-	cat.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if syscall.SetNonblock(int(p.from.Fd()), false) == nil && cat.Start() == nil {
-		_ = cat.Process.Release() // it outlives this process
+// write writes all of data. Any process that shares the file can make it non-blocking at any time.
+func write(to *os.File, data []byte) error {
+	for {
+		n, err := to.Write(data)
+		if !errors.Is(err, syscall.EAGAIN) {
+			return err
+		}
+		data = data[n:]
+		_, _ = unix.Poll([]unix.PollFd{{Fd: int32(to.Fd()), Events: unix.POLLOUT}}, -1) // the next write has the error
 	}
 }

@@ -1,6 +1,7 @@
 package subprocess
 
 import (
+	"os"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
@@ -18,3 +19,8 @@ func (p *pipe) flush() { pause.For(p.done, 50*time.Millisecond) }
 func (p *pipe) finish() { <-p.done }
 
 func (p *pipe) handleReadError(error) bool { return false }
+
+func write(to *os.File, data []byte) error {
+	_, err := to.Write(data)
+	return err
+}

@@ -1,6 +1,6 @@
 // Package subprocess runs a command as a transparent wrapper: input, output, signals and the
 // terminal behave as they would without it, while the output is also copied. It takes over the
-// signal handling of the calling process. Package runexec uses it.
+// signal handling and the children of the calling process. Package runexec uses it.
 package subprocess
 
 import (
@@ -10,6 +10,8 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -26,32 +28,43 @@ type Command struct {
 	// Env is added to the environment.
 	Env []string
 	// Copy returns the receiver of a copy of one output stream. Its methods must not block.
-	Copy func() io.WriteCloser
+	Copy func(isTerminal bool) io.WriteCloser
+	// NoTerminal gives the command a pipe also for output that goes to a terminal.
+	NoTerminal bool
 	// Grace is the time between SIGTERM and SIGKILL.
 	Grace time.Duration
+	// Warn reports lost output. It must be safe for concurrent use.
+	Warn func(error)
+	// OnUnstoppable is called if the command itself survives SIGKILL. Wait keeps waiting for it.
+	OnUnstoppable func(error)
 }
 
 // Exit describes how a command ended.
 type Exit struct {
 	// Code is the exit code, or 128 plus the number of the fatal signal.
 	Code int
-	// Stopped means that Wait was asked to stop the command.
+	// Stopped means that Wait was asked to stop the command while it was running.
 	Stopped bool
-	// Err is set if the command did not start, or if its output could not be written.
+	// Interrupted means that the stop is known to have killed one of the command's processes.
+	Interrupted bool
+	// Survivors is set if the stop has left processes of the command running.
+	Survivors error
+	// Err is set if the command did not start, or if its standard output could not be written.
 	Err error
 }
 
 // Process is a command that was started, or that failed to start.
 type Process struct {
-	group    *group
-	pipes    []*pipe
-	grace    time.Duration
-	startErr error
+	group         *group
+	pipes         []*pipe
+	grace         time.Duration
+	onUnstoppable func(error)
+	startErr      error
 }
 
 // Start starts the command. Wait reports a failure. The caller must call Wait and then Close.
 func Start(c Command) *Process {
-	p := &Process{group: newGroup(), grace: c.Grace}
+	p := &Process{group: newGroup(), grace: c.Grace, onUnstoppable: c.OnUnstoppable}
 	if err := p.start(c); err != nil {
 		for errors.Unwrap(err) != nil { // the wrappers repeat the name
 			err = errors.Unwrap(err)
@@ -71,18 +84,35 @@ func (p *Process) start(c Command) error {
 		outputs = outputs[:1]
 	}
 	var writers []*os.File
-	for _, output := range outputs {
-		r, w, err := os.Pipe()
+	env := slices.Concat(os.Environ(), c.Env, p.group.environment())
+	for _, file := range outputs {
+		to := output{file: file, onError: func(err error) { c.Warn(fmt.Errorf("the command goes on, but its output is lost: %w", err)) }}
+		r, w, err := p.group.connect(&to, !c.NoTerminal)
 		if err != nil {
 			return err
 		}
 		defer w.Close()
-		writers, p.pipes = append(writers, w), append(p.pipes, startPipe(r, output, c.Copy()))
+		writers, p.pipes = append(writers, w), append(p.pipes, startPipe(r, to, c.Copy(to.isTerminal)))
+		if to.isTerminal && file == os.Stdout {
+			env = append(env, withoutPagers(env)...)
+		}
 	}
 	return p.group.start(path, c.Args, &os.ProcAttr{
-		Env:   (&exec.Cmd{Env: append(os.Environ(), c.Env...)}).Environ(), // without duplicates
+		Env:   (&exec.Cmd{Env: env}).Environ(), // without duplicates
 		Files: []*os.File{os.Stdin, writers[0], writers[len(writers)-1]},
 	})
+}
+
+// withoutPagers returns the variables that keep programs such as git from waiting in a pager, which
+// they start only on a terminal.
+func withoutPagers(env []string) []string {
+	pagers := []string{"PAGER=cat", "GIT_PAGER=cat"}
+	for _, variable := range env {
+		if name, _, _ := strings.Cut(variable, "="); name == "MANPAGER" || strings.HasSuffix(name, "_PAGER") {
+			pagers = append(pagers, name+"=cat")
+		}
+	}
+	return pagers
 }
 
 func sameFile(a, b *os.File) bool {
@@ -107,7 +137,7 @@ func (p *Process) Wait(stop <-chan struct{}) Exit {
 	case p.startErr != nil:
 		return Exit{Code: exitCannotRun, Err: p.startErr}
 	}
-	exit := p.group.wait(stop, p.grace)
+	exit := p.group.wait(stop, p.grace, p.onUnstoppable)
 	var finishing sync.WaitGroup
 	for _, pipe := range p.pipes {
 		finishing.Go(pipe.finish)
@@ -121,12 +151,24 @@ func (p *Process) Wait(stop <-chan struct{}) Exit {
 		exit.Code, exit.Err = max(exit.Code, 1), errors.New("interrupted before all output was written")
 		return exit
 	}
-	for _, pipe := range p.pipes {
-		if pipe.writeErr != nil && !IsBrokenPipe(pipe.writeErr) {
-			exit.Code, exit.Err = max(exit.Code, 1), pipe.writeErr
-		}
+	// Programs fail if they cannot write their result, but not if they cannot write a diagnostic.
+	if err := p.pipes[0].writeErr; err != nil {
+		exit.Code, exit.Err = max(exit.Code, 1), err
+	}
+	held := slices.ContainsFunc(p.pipes, func(p *pipe) bool { return p.handedOver })
+	if exit.Stopped && exit.Survivors == nil && held && !p.group.findsAll() {
+		exit.Survivors = errors.New("the command goes on: a process that cannot be found still holds its output")
 	}
 	return exit
+}
+
+// StopRest ends the processes that the command has left behind, as a stop during Wait would. It
+// must follow Wait. The error names those that go on.
+func (p *Process) StopRest() (survivors error) {
+	if p.startErr != nil {
+		return nil
+	}
+	return p.group.stopRest(p.grace)
 }
 
 // Close releases the terminal. If Ctrl-C killed the command, it kills this process the same way,

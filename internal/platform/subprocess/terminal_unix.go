@@ -24,7 +24,7 @@ type terminal struct {
 
 // openTerminal returns the controlling terminal, or nil.
 func openTerminal() *terminal {
-	fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC, 0)
+	fd, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil
 	}
@@ -46,6 +46,28 @@ func (t *terminal) isForeground(group int) bool {
 	return err == nil && foreground == group
 }
 
+func (t *terminal) inForeground() bool { return t.isForeground(t.own) || t.isForeground(t.command) }
+
+// hasInput reports whether the user has typed something for this job that nothing has read.
+func (t *terminal) hasInput() bool {
+	input := []unix.PollFd{{Fd: int32(t.fd), Events: unix.POLLIN}}
+	_, err := unix.Poll(input, 0)
+	return err == nil && input[0].Revents&unix.POLLIN != 0 && t.inForeground()
+}
+
+// takeInput returns what the user has typed, without waiting.
+func (t *terminal) takeInput() []byte {
+	if t.pass(t.command, t.own) {
+		defer t.pass(t.own, t.command)
+	}
+	if !t.isForeground(t.own) {
+		return nil
+	}
+	input := make([]byte, 1024)
+	n, _ := unix.Read(t.fd, input) // fails if another process was faster
+	return input[:max(n, 0)]
+}
+
 // pass moves the terminal between two groups, and reports whether the first one had it.
 func (t *terminal) pass(from, to int) bool {
 	return t.isForeground(from) && unix.IoctlSetPointerInt(t.fd, unix.TIOCSPGRP, to) == nil
@@ -56,6 +78,11 @@ func (t *terminal) resume() {
 		t.pass(t.own, t.command)
 	}
 	kill(-t.command, syscall.SIGCONT)
+}
+
+// needsTerminal reports whether a process was suspended because its group has used the terminal.
+func needsTerminal(s syscall.WaitStatus) bool {
+	return s.StopSignal() == syscall.SIGTTIN || s.StopSignal() == syscall.SIGTTOU
 }
 
 // commandChanged shows the shell what happened to the command.
@@ -72,7 +99,7 @@ func (t *terminal) commandChanged(s syscall.WaitStatus) {
 		if s.Signal() == syscall.SIGINT && t.isForeground(t.own) && session != os.Getpid() {
 			t.interrupt = target
 		}
-	case s.StopSignal() == syscall.SIGTTIN, s.StopSignal() == syscall.SIGTTOU:
+	case needsTerminal(s):
 		if t.wanted = true; t.isForeground(t.own) {
 			t.resume()
 		} else {

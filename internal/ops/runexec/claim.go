@@ -1,0 +1,94 @@
+package runexec
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/platform/subprocess"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// claimTimeout is how long a job with Claim waits for its run.
+	claimTimeout = 30 * time.Second
+	// lookTimeout is how long any other job waits for the first reply about an id that may exist.
+	lookTimeout = 2 * time.Second
+)
+
+// The exit codes of a command that SIGTERM or SIGKILL has ended.
+const exitTerminated, exitKilled = 128 + 15, 128 + 9
+
+// startReply is the outcome of the run's start.
+type startReply struct {
+	run status.Run
+	err error
+}
+
+func isCancelled(run status.Run) bool { return run.CancelRequested || run.State == status.RunCancelled }
+
+// isQueuedOrStep reports whether the run is a step, or has ever been queued.
+func isQueuedOrStep(run status.Run) bool { return run.QueueTimeout != "" || run.Parent != "" }
+
+// admit decides whether the command starts. If not, the result is the exit that takes its place.
+// It has Stopped set if this process must still end the run.
+func (r *reporter) admit() *subprocess.Exit {
+	limit, failed := min(lookTimeout, r.job.FlushTimeout), r.startFailed
+	if r.job.Claim {
+		limit, failed = claimTimeout, nil
+	}
+	var reply startReply
+	select {
+	case reply = <-r.started:
+	case reply.err = <-failed:
+	case <-time.After(limit):
+		select {
+		case reply.err = <-r.startFailed:
+		default:
+			reply.err = apiclient.ErrNoReply
+		}
+	}
+	switch run, strict := reply.run, r.job.Claim || isQueuedOrStep(reply.run); {
+	case strict && run.State == status.RunCompleted:
+		return &subprocess.Exit{Err: fmt.Errorf("the command is skipped: run %q is already completed", run.ID)}
+	case strict && isCancelled(run):
+		return &subprocess.Exit{Code: exitTerminated, Err: fmt.Errorf("the command is skipped: run %q was cancelled", run.ID)}
+	case strict && reply.err != nil:
+		return &subprocess.Exit{Code: 1, Err: fmt.Errorf("the command is not started: cannot claim its run: %w", reply.err)}
+	case reply.err == nil && run.CancelRequested:
+		return &subprocess.Exit{Code: exitTerminated, Stopped: true}
+	}
+	return nil
+}
+
+// AwaitEnclosingRun waits for the start of a step's parent, if an enclosing Exec reports that.
+func AwaitEnclosingRun(ctx context.Context, c status.ConversationID, parent string) error {
+	enclosing, nested := FindParent()
+	if !nested || enclosing.Conversation != c || enclosing.run != parent {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
+	defer cancel()
+	if _, err := enclosing.call(ctx, statusPath); err != nil {
+		return fmt.Errorf("the parent run is not reported: %w", err)
+	}
+	return nil
+}
+
+// title returns the title for the start. The program's name does not replace a title that the run
+// was queued with.
+func (r *reporter) title(ctx context.Context) (string, error) {
+	if r.job.Title != "" || r.isNew {
+		return cmp.Or(r.job.Title, r.program), nil
+	}
+	run, err := r.client.Run(ctx, r.job.ID)
+	switch {
+	case err == nil && isQueuedOrStep(run) && run.Title != "":
+		return "", nil
+	case apiclient.Temporary(err):
+		return "", err
+	}
+	return r.program, nil // the start has the same error, if it matters
+}

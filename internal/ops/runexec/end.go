@@ -1,0 +1,73 @@
+package runexec
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// end reports the command's exit. timeout limits the wait for the server.
+func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt status.Attempt, outputIncomplete bool) error {
+	var run status.Run
+	deadline := time.Now().Add(timeout)
+	retry := func(try func(context.Context) error) error {
+		ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+		defer cancel()
+		return apiclient.Retry(ctx, nil, func() error { return try(ctx) })
+	}
+	if err := retry(func(ctx context.Context) (err error) {
+		run, err = r.heartbeat(ctx, attempt)
+		return err
+	}); err != nil {
+		return err
+	}
+	request := status.RunRequest{Op: runop.End, Run: r.job.ID, Attempt: attempt}
+	request.Result, _ = json.Marshal(struct { // always encodes
+		ExitCode         int  `json:"exit_code"`
+		OutputIncomplete bool `json:"output_incomplete,omitempty"`
+	}{r.exit.Code, outputIncomplete})
+	var reason error
+	began := time.Now()
+	if request.State, reason = r.settle(run); reason != nil {
+		request.Error, _ = json.Marshal(r.job.Secrets.Text(reason.Error())) // strings always encode
+	}
+	deadline = deadline.Add(time.Since(began))
+	return retry(func(ctx context.Context) error {
+		_, err := r.client.Change(ctx, request)
+		return err
+	})
+}
+
+// settle returns the run's final state and error. A nested command can notice a cancel, and make
+// the command exit, before watch does. Then settle stops what the command has left behind.
+func (r *reporter) settle(run status.Run) (status.RunState, error) {
+	exit := r.exit
+	refused := r.currentState().refused || run.CancelRequested && r.questions.closedByCancel(run)
+	failure := cmp.Or(exit.Err, fmt.Errorf("exit code %d", exit.Code))
+	switch {
+	case exit.Code == 0 && !exit.Interrupted && !refused && exit.Survivors == nil:
+		return status.RunCompleted, nil
+	case exit.Stopped:
+	case run.CancelRequested, refused:
+		exit.Survivors = r.stopRest()
+	default:
+		return status.RunFailed, failure
+	}
+	switch {
+	case exit.Survivors != nil:
+		return status.RunFailed, exit.Survivors
+	case exit.Err != nil:
+	case exit.Code == exitTerminated, exit.Code == exitKilled, refused && exit.Code <= 1:
+		failure = nil // it only repeats the cancel
+	case exit.Code == 0:
+		failure = errors.New("the command exited with 0, but the cancel had killed some of its processes")
+	}
+	return status.RunCancelled, failure
+}

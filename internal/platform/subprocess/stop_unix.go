@@ -1,0 +1,96 @@
+//go:build unix
+
+package subprocess
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	// censusInterval is the time between two checks whether the command's processes have ended.
+	censusInterval = 25 * time.Millisecond
+	// killTimeout is how long a process may take to die of SIGKILL.
+	killTimeout = 5 * time.Second
+	// maxFreezeRounds ends the pursuit of processes that cannot be suspended.
+	maxFreezeRounds   = 10
+	maxNamedSurvivors = 5
+)
+
+// freeze suspends the command's processes, so that none can start another group, or react to the
+// end of another, before all have got their signal.
+func (t *tree) freeze() (c census, frozen []int) {
+	for range maxFreezeRounds {
+		before := len(frozen)
+		c = t.count()
+		for _, target := range c.targets {
+			if !slices.Contains(frozen, target) {
+				frozen = append(frozen, target)
+				kill(target, syscall.SIGSTOP)
+			}
+		}
+		if len(frozen) == before {
+			break
+		}
+	}
+	return c, frozen
+}
+
+// terminate sends SIGTERM to the command's processes, and reports whether that is certain to end
+// one. Processes that they start afterwards, to clean up, do not get it.
+func (t *tree) terminate() (fatal bool) {
+	c, frozen := t.freeze()
+	fatal = slices.ContainsFunc(c.members, func(p process) bool { return p.diesOfTerm && !p.zombie && kill(p.pid, 0) })
+	for _, target := range c.targets {
+		kill(target, syscall.SIGTERM)
+	}
+	for _, target := range slices.Backward(frozen) { // so that no parent finds its child suspended
+		kill(target, syscall.SIGCONT)
+	}
+	return fatal
+}
+
+// kill sends SIGKILL until the command has no processes, and calls reap in between. It reports
+// whether it has ended one. The error names those that go on.
+func (t *tree) kill(reap func()) (fatal bool, survivors error) {
+	for deadline := time.Now().Add(killTimeout); ; time.Sleep(censusInterval) {
+		reap()
+		c := t.count()
+		dying := slices.ContainsFunc(c.unknown, func(p process) bool { return p.zombie })
+		for _, p := range c.members {
+			reached := kill(p.pid, 0)
+			fatal = fatal || reached && !p.zombie
+		}
+		for _, target := range c.targets {
+			// Only a lack of permission is final. A process that has just gone may have left a child.
+			dying = syscall.Kill(target, syscall.SIGKILL) != syscall.EPERM || dying
+		}
+		if !dying || time.Now().After(deadline) {
+			return fatal, c.survivors()
+		}
+	}
+}
+
+func (c census) survivors() error {
+	switch {
+	case len(c.members) > 0:
+		return fmt.Errorf("the command goes on: cannot stop %s", describe(c.members))
+	case len(c.unknown) > 0:
+		return fmt.Errorf("the command may go on: cannot tell whether it has started %s", describe(c.unknown))
+	}
+	return nil
+}
+
+func describe(processes []process) string {
+	var names []string
+	for _, p := range processes[:min(len(processes), maxNamedSurvivors)] {
+		names = append(names, fmt.Sprintf("process %d %q", p.pid, p.name))
+	}
+	if more := len(processes) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}

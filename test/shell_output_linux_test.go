@@ -1,0 +1,103 @@
+//go:build e2e
+
+//test:tier check
+
+package test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/creack/pty"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestShellExecDoesNotHarmCommand(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	// The reader begins once the pipe is full, which python3 has made non-blocking after exec's start.
+	const nonBlocking = `python3 -c 'import os; os.set_blocking(3, False)'; head -c 1000000 /dev/zero && touch done`
+	const slowReader = `python3 -c $'import fcntl,sys,termios,time\nwhile int.from_bytes(fcntl.ioctl(0,termios.FIONREAD,b"    "),sys.byteorder)<32768: time.sleep(.01)\nn=0\nwhile b:=sys.stdin.buffer.read1(4096): n+=len(b); time.sleep(.001)\nprint(n)'`
+	for _, tt := range []struct {
+		id, script     string
+		code           int
+		stdout, stderr string
+		state          status.RunState
+	}{
+		{"non-blocking", `$RUN sh -c "` + nonBlocking + `" 3>&1 | ` + slowReader, 0, "1000000\n", "", status.RunCompleted},
+		{"non-blocking-later", `mkfifo f; { $RUN sh -c "(read -r line <f; ` + nonBlocking + `) &" 3>&1; echo >f; } | ` + slowReader, 0, "1000000\n", "", status.RunCompleted},
+		{"stderr-full", `$RUN sh -c 'seq 50000 >&2 && touch done' 2>/dev/full`, 0, "", "", status.RunCompleted},
+		{"stdout-full", `$RUN sh -c 'seq 50000 && touch done' >/dev/full`, 1, "", "no space left", status.RunFailed},
+		{"full-later", `mkfifo f; $RUN sh -c '(read -r line <f; seq 50000 >&2 && touch done) &' 2>/dev/full; echo >f`, 0, "", "", status.RunCompleted},
+		{"flock", `mkfifo f; (flock 9; $RUN sh -c '(read -r line <f; touch done; echo late) 9>&- &') 9>lock; flock -n lock echo free; echo >f`, 0, "free\nlate\n", "", status.RunCompleted},
+	} {
+		t.Run(tt.id, func(t *testing.T) {
+			job := r.start(t, `RUN="$EXEC --id `+tt.id+` --"; `+tt.script)
+			job.want(t, tt.code, tt.stdout, tt.stderr)
+			job.wantFile(t, "done", true)
+			r.awaitRun(t, tt.id, tt.state)
+		})
+	}
+}
+
+func TestShellPromptWorksUnderTimeout(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	const prompt = `sh -c 'echo "name$((1+1))?"; read -r name; touch $name'`
+	for id, line := range map[string]string{
+		"inside":    `$EXEC --id inside -- timeout --foreground 600 ` + prompt + ` | cat`,
+		"password":  `$EXEC --id password -- timeout --foreground 600 sh -c 'stty -echo; "$@"' - ` + prompt + ` | cat`,
+		"outside":   `timeout --foreground 600 $EXEC --id outside -- ` + prompt,
+		"in-script": `bash -c '"$@"; true' - $EXEC --id in-script -- timeout --foreground 600 ` + prompt,
+	} {
+		t.Run(id, func(t *testing.T) {
+			shell := r.startTerminal(t)
+			shell.send(t, line+"\n")
+			awaitPrinted(t, &shell.out, "name2?")
+			shell.send(t, "typed\n")
+			r.wantOutput(t, id, status.RunCompleted, "name2?\n")
+			shell.wantFile(t, "typed", true)
+		})
+	}
+}
+
+func TestShellExecGivesCommandTerminal(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	shell := r.startTerminal(t)
+	step := func(input, output string) {
+		t.Helper()
+		shell.send(t, input)
+		awaitPrinted(t, &shell.out, output)
+	}
+
+	// Unlike input, readline does not flush the output.
+	step(`DB_PASSWORD=hunter22 $EXEC --id print -- python3 -c 'import sys; print("\033[31mhun\033[0mter22", 6*7); sys.stdin.readline()'`+"\n", "\x1b[31mhun\x1b[0mter22 42\r\n")
+	testkit.Eventually(t, "the line is stored while the command runs", func() bool {
+		return r.awaitRun(t, "print", status.RunRunning).Parts["output"] == "[hidden] 42\n"
+	})
+	shell.send(t, "\n")
+	r.awaitRun(t, "print", status.RunCompleted)
+
+	step(`$EXEC -- python3 -c $'import os,time\nprint("columns", os.get_terminal_size()[0])\nwhile os.get_terminal_size()[0] != 150: time.sleep(.01)\nprint("re"+"sized")'`+"\n", "columns 200")
+	testkit.Must(t, pty.Setsize(shell.stdin.(*os.File), &pty.Winsize{Rows: 24, Cols: 150}))
+	awaitPrinted(t, &shell.out, "resized")
+
+	step(`$EXEC --id curses -- python3 -c 'import curses; curses.wrapper(lambda s: (s.addstr("ke"+"y?"), open(s.getkey(), "w")))'`+"\n", "key?")
+	shell.send(t, "k")
+	r.awaitRun(t, "curses", status.RunCompleted)
+	shell.wantFile(t, "k", true)
+
+	step(`seq 7000 7999 >lines; $EXEC --id less -- less lines`+"\n", "7022")
+	shell.send(t, "q")
+	r.awaitRun(t, "less", status.RunCompleted)
+
+	shell.send(t, `$EXEC --id pager -- git -p config --file /dev/null --default "$(cat lines)" --get a.b`+"\n")
+	r.awaitRun(t, "pager", status.RunCompleted)
+
+	step(`mkfifo f; $EXEC -- sh -c '(read -r line <f; echo "late$((1+1))") &'; echo >f`+"\n", "late2")
+	shell.send(t, `$EXEC --id pipe --no-pty -- test ! -t 1`+"\n")
+	r.awaitRun(t, "pipe", status.RunCompleted)
+}
