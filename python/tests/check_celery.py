@@ -1,54 +1,175 @@
-"""examples/celery with a real prefork worker and Redis. Run by `make check-python`."""
+"""examples/celery with Flask, a real prefork worker and Redis. Run by `make check-python`."""
 
-import gc
 import os
-import signal
+import random
+import socket
+import sqlite3
 import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, suppress
 
+import httpx
 import pytest
-from celery import Celery
-from server import MAY_HANG, ROOT, running, until
+from server import MAY_HANG, ROOT, Server, running, until
+
+from statuswire import Client
+
+EXAMPLE = ROOT / "examples" / "celery"
+C = "imports"
+SECRET = "a-webhook-secret-of-the-importer-test"
+KILL_POINTS = [f"{when}-{call}" for when in ("before", "after") for call in ("share_of", "set_regions", "commit")]
 
 
-@pytest.fixture(scope="module")
-def queue(server, tmp_path_factory):
-    socket = tmp_path_factory.mktemp("redis") / "socket"
-    url = f"redis+socket://{socket}"
-    env = server.environment(CELERY_BROKER_URL=url, CELERY_RESULT_BACKEND=url)
-    worker = [sys.executable, "-m", "celery", "-A", "tasks", "worker", "--concurrency=1", "--without-mingle"]
-    with running("redis-server", "--port", "0", "--unixsocket", socket, "--save", "", cwd=socket.parent):
-        until(socket.exists)
-        with running(*worker, cwd=ROOT / "examples" / "celery", env=env), Celery(broker=url, backend=url) as app:
-            yield app
-            # A result unsubscribes when it is collected. Without Redis, that blocks a later test for 20 s.
-            gc.collect()
+class Importer:
+    def __init__(self, directory, stack):
+        self.directory, self.stack = directory, stack
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            port = str(free.getsockname()[1])
+        config = (EXAMPLE / "statuswire.conf").read_text().replace("5000", port)
+        self.server = stack.enter_context(Server(directory, config.replace("$WEBHOOK_SECRET", f'"{SECRET}"')))
+        token = self.server.key("importer", "--conversation=imports", "--manage-conversations", "--act-for-users")
+        self.sw = stack.enter_context(Client(self.server.url, token))
+        redis = directory / "redis"
+        stack.enter_context(running("redis-server", "--port", "0", "--unixsocket", redis, "--save", "", cwd=directory))
+        until(redis.exists)
+        self.env = self.server.environment(
+            STATUSWIRE_TOKEN=token,
+            CELERY_BROKER_URL=f"redis+socket://{redis}",
+            CELERY_RESULT_BACKEND=f"redis+socket://{redis}",
+            WEBHOOK_SECRET=SECRET,
+            DATABASE=str(directory / "contacts.db"),
+        )
+        self.env["PYTHONPATH"] += os.pathsep + str(ROOT / "python" / "tests")
+        self.launch("flask", "run", "--port", port)
+        self.http = stack.enter_context(
+            httpx.Client(base_url=f"http://127.0.0.1:{port}", timeout=MAY_HANG, trust_env=False)
+        )
+        until(self.is_up)
+
+    def is_up(self):
+        with suppress(httpx.ConnectError):
+            return self.http.get("/").is_success
+
+    def launch(self, *command):
+        self.stack.enter_context(running(sys.executable, "-m", *command, cwd=EXAMPLE, env=self.env))
+
+    def start_worker(self):
+        self.launch("celery", "-A", "tasks", "worker", "-c", "6", "--without-mingle", "-I", "importer_faults")
+
+    def post(self, name, data):
+        return self.http.post("/as/alice/jobs", files={"file": (name, data)})
+
+    def upload(self, name, rows=6):
+        reply = self.post(name, "name,email\n" + "".join(f"N{n},n{n}@example.org\n" for n in range(rows)))
+        assert reply.status_code == 303, reply.text
+        return reply.headers["location"].rpartition("/")[2]
+
+    def act(self, user, job, action, **form):
+        return self.http.post(f"/as/{user}/jobs/{job}/{action}", data=form).status_code
+
+    def wait(self, job, condition):
+        return until(lambda: condition(run := self.sw.get_run(C, job)) and run)
+
+    def contacts(self, job):
+        with closing(sqlite3.connect(self.env["DATABASE"], timeout=MAY_HANG)) as db:
+            return db.execute("select name, email, region from contacts where job = ? order by name", (job,)).fetchall()
 
 
-def waiting(sw, c, attempt):
-    (run,) = until(lambda: [run for run in sw.list_runs(c, states=["waiting"]).runs if run.attempt == attempt])
-    return sw.get_run(c, run.id)
+@pytest.fixture
+def importer(tmp_path):
+    with ExitStack() as stack:
+        yield Importer(tmp_path, stack)
 
 
-def test_a_failure_and_a_crash_are_attempts_of_one_run(queue, sw, alice, c, history):
-    task = queue.send_task("tasks.report", [c, 4])
-    waiting(sw, c, attempt=2)
-    ((active,),) = queue.control.inspect(timeout=MAY_HANG, limit=1).active().values()
-    os.kill(active["worker_pid"], signal.SIGKILL)
-    (question,) = waiting(sw, c, attempt=3).questions
-    alice.answer_run(c, task.id, question=question, value="yes")
-    task.get(MAY_HANG)
-    task.forget()
-    queue.send_task("tasks.report", [c, 4], task_id=task.id).get(MAY_HANG)  # a duplicate does nothing
+def test_jobs_are_queued_retried_approved_and_cancelled(importer):
+    in_queue, in_approval, declined = (importer.upload("a.csv") for _ in range(3))
+    saved = "\ufeffEmail; Name\r\n\r\na@example.org;<b>Zoë</b>\r\nb@example.com;Bo\r\n;\r\n"
+    approved = importer.post("<i>.csv", saved.encode()).headers["location"].rpartition("/")[2]
+    assert "Import &lt;i&gt;.csv: queued" in importer.http.get(f"/as/alice/jobs/{approved}").text
+    assert "Line 2 has no email address" in importer.post("a.csv", "name,email\nBo\n").text
+    assert importer.act("bob", in_queue, "cancel") == 404
+    assert importer.act("alice", in_queue, "cancel") == 303
+    assert importer.wait(in_queue, lambda run: run.ended).children.cancelled == 3
 
-    run = sw.get_run(c, task.id)
-    assert (run.state, run.attempt, run.progress["text"]) == ("completed", 3, "Sections: 4 of 4")
-    assert run.parts == {"answer": "Section 1. Section 2. Section 3. Section 4. "}
-    assert [s["text"] for s in history("info")] == [*(f"Starting attempt {n}" for n in (1, 2, 3)), "Sent the report"]
+    importer.start_worker()
+    for job in (approved, in_approval, declined):
+        importer.wait(job, lambda run: run.state == "waiting" and run.queued)
+    assert [importer.sw.get_run(C, f"{approved}.{part}").attempt for part in range(3)] == [1, 2, 1]
+    assert "Waiting for bob" in importer.http.get(f"/as/alice/jobs/{approved}").text
+    assert importer.act("alice", approved, "answer", value="yes") == 403
+    assert importer.act("alice", in_approval, "cancel") == 303
+    assert importer.sw.get_run(C, in_approval).state == "cancelled"
+    assert importer.act("bob", in_approval, "answer", value="yes") == 409
+    assert importer.act("bob", declined, "answer", value="no") == 303
+    assert importer.act("bob", approved, "answer", value="yes") == 303
+
+    assert importer.wait(approved, lambda run: run.ended).state == "completed"
+    assert importer.contacts(approved) == [("<b>Zoë</b>", "a@example.org", "ORG"), ("Bo", "b@example.com", "COM")]
+    assert importer.wait(declined, lambda run: run.ended).error == "The import was not approved."
+    assert [importer.contacts(job) for job in (in_queue, in_approval, declined)] == [[], [], []]
 
 
-def test_a_cancelled_task_is_not_retried(queue, sw, alice, c):
-    task = queue.send_task("tasks.report", [c, 1])
-    alice.cancel_run(c, waiting(sw, c, attempt=1).id)
-    task.get(MAY_HANG)
-    run = sw.get_run(c, task.id)
-    assert (run.state, run.attempt) == ("cancelled", 1)
+def test_the_state_matches_the_database_after_cancels_and_crashes(importer):
+    seed = int(os.environ.get("SEED", "1"))
+    print("SEED", seed)
+    rng = random.Random(seed)
+    importer.start_worker()
+    plans = [
+        (point, moment) for point in ["nowhere", *KILL_POINTS] for moment in ("never", "upload", "question", "answer")
+    ]
+    rng.shuffle(plans)
+
+    def use(job, moment, delay):
+        """Bob approves, and Alice cancels some time after a moment. Returns whether her cancel was accepted."""
+
+        def request(user, action, **form):
+            return until(lambda: (code := importer.act(user, job, action, **form)) < 500 and code)
+
+        def cancel():
+            time.sleep(delay)
+            return request("alice", "cancel") == 303
+
+        if moment == "upload":
+            return cancel()
+        importer.wait(job, lambda run: run.state == "waiting")
+        if moment == "question":
+            return cancel()
+        assert request("bob", "answer", value="yes") == 303
+        return moment == "answer" and cancel()
+
+    with ThreadPoolExecutor(len(plans)) as users:
+        cancels = {}
+        for point, moment in plans:
+            job = importer.upload(f"{point}.csv")
+            cancels[job] = users.submit(use, job, moment, rng.expovariate(0.5 if moment == "upload" else 10))
+        for share in (0.2, 0.5, 0.8):
+            until(lambda share=share: sum(cancel.done() for cancel in cancels.values()) >= share * len(plans))
+            time.sleep(rng.uniform(0, 0.2))
+            importer.server.kill()
+            importer.server.start()
+
+    # A worker that is killed after a cancel leaves its run to time out. A failed run may await its retry.
+    final = {
+        job: importer.wait(
+            job, lambda run: run.state in ("completed", "cancelled") or (run.ended and run.cancel_requested)
+        )
+        for job in cancels
+    }
+    until(lambda: not importer.sw.list_runs(C, states=["running", "waiting"]).runs)
+    all_rows = [(f"N{n}", f"n{n}@example.org", "ORG") for n in range(6)]
+    for job, run in final.items():
+        rows = importer.contacts(job)
+        if run.state == "completed":
+            assert rows == all_rows, run
+        elif run.state == "cancelled" or run.no_return_attempt is None:
+            assert rows == [], run
+        else:
+            assert rows in ([], all_rows), run
+        assert cancels[job].result() == run.cancel_requested, run
+        assert run.state != "completed" or not run.cancel_requested or run.no_return_attempt < run.attempt, run
+    states = [run.state for run in final.values()]
+    print({state: states.count(state) for state in states})
+    assert states.count("completed") >= 7 and states.count("cancelled") >= 7
+    killed = {path.name.split("-", 1)[1].rpartition("-")[0] for path in importer.directory.glob("killed-*")}
+    assert killed == set(KILL_POINTS)

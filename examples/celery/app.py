@@ -1,0 +1,75 @@
+"""The importer's pages and its webhook."""
+
+import os
+
+import database
+from contacts import read_contacts
+from flask import Flask, abort, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from tasks import CONVERSATION, USERS, enqueue, finish, sw
+
+from statuswire import StatuswireError, verify_webhook
+
+app = Flask(__name__)
+app.config["MAX_CONTENT_LENGTH"] = 1 << 20
+sw.put_conversation(CONVERSATION, owner=USERS[0], members=USERS[1:])
+
+
+@app.before_request
+def check_user() -> None:
+    """Stands in for your login: here, the path names the user."""
+    if (request.view_args or {}).get("user", USERS[0]) not in USERS:
+        abort(404)
+
+
+@app.errorhandler(StatuswireError)
+def show_error(error: StatuswireError) -> ResponseReturnValue:
+    return str(error), error.status_code or 503, {"Content-Type": "text/plain; charset=utf-8"}
+
+
+@app.get("/", defaults={"user": USERS[0]})
+@app.get("/as/<user>")
+def home(user: str) -> str:
+    jobs = sw.list_runs(CONVERSATION, steps=False).runs
+    return render_template("home.html", user=user, users=USERS, jobs=jobs, contacts=database.count_contacts())
+
+
+@app.post("/as/<user>/jobs")
+def upload(user: str) -> ResponseReturnValue:
+    file = request.files["file"]
+    try:
+        rows = read_contacts(file.read())
+    except ValueError as error:
+        abort(400, str(error))
+    return redirect(url_for("show", user=user, job=enqueue(user, f"Import {file.filename}", rows)), 303)
+
+
+@app.get("/as/<user>/jobs/<job>")
+def show(user: str, job: str) -> str:
+    run = sw.get_run(CONVERSATION, job)
+    steps = [sw.get_run(CONVERSATION, step.id) for step in reversed(sw.list_runs(CONVERSATION, parent=job).runs)]
+    return render_template("job.html", user=user, users=USERS, run=run, steps=steps)
+
+
+@app.post("/as/<user>/jobs/<job>/cancel")
+def cancel(user: str, job: str) -> ResponseReturnValue:
+    sw.cancel_run(CONVERSATION, job, user=user)
+    return redirect(url_for("show", user=user, job=job), 303)
+
+
+@app.post("/as/<user>/jobs/<job>/answer")
+def answer(user: str, job: str) -> ResponseReturnValue:
+    sw.answer_run(CONVERSATION, job, question="approval", value=request.form["value"], user=user)
+    return redirect(url_for("show", user=user, job=job), 303)
+
+
+@app.post("/webhook")
+def webhook() -> ResponseReturnValue:
+    event = verify_webhook(secret=os.environ["WEBHOOK_SECRET"], headers=request.headers, body=request.get_data())
+    if event.conversation != CONVERSATION or event.parent:
+        pass
+    elif event.type in ("run.answered", "run.question_expired"):
+        finish.delay(event.run)
+    elif event.state == "cancelled":
+        database.discard(event.run)
+    return "", 204
