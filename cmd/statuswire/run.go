@@ -41,7 +41,7 @@ type commands struct {
 	User         userCommand         `cmd:"" help:"Block and unblock users on the running server."`
 	Conversation conversationCommand `cmd:"" help:"Manage conversations on the running server."`
 	Session      sessionCommand      `cmd:"" help:"List and close client connections on the running server."`
-	Runs         runsCommand         `cmd:"" name:"run" help:"List, show and end runs on the running server."`
+	Runs         runsCommand         `cmd:"" name:"run" help:"List, show, end and delete runs on the running server."`
 	Node         nodeCommand         `cmd:"" help:"List and remove cluster nodes."`
 	Key          keyCommand          `cmd:"" help:"Manage keys and their bearer tokens on the running server."`
 	Why          whyCommand          `cmd:"" help:"Explain why a subject or a token is allowed or denied."`

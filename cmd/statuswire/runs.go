@@ -16,14 +16,16 @@ import (
 
 // runsCommand groups the commands for runs.
 type runsCommand struct {
-	List runListCommand `cmd:"" help:"List runs, newest first."`
-	Show runShowCommand `cmd:"" help:"Show a run with its questions and text."`
-	End  runEndCommand  `cmd:"" help:"End a run. Its worker can no longer write to it."`
+	List   runListCommand   `cmd:"" help:"List runs, newest first."`
+	Show   runShowCommand   `cmd:"" help:"Show a run with its questions and text."`
+	End    runEndCommand    `cmd:"" help:"End a run. Its worker can no longer write to it."`
+	Delete runDeleteCommand `cmd:"" help:"Delete an ended run with its steps and statuses."`
 }
 
 type runListCommand struct {
 	adminFlags
 	Conversation conversationID `placeholder:"ID" help:"List only this conversation's runs."`
+	Parent       runID          `placeholder:"ID" help:"List only the steps of this run. Needs --conversation."`
 	State        []string       `enum:"queued,running,waiting,completed,failed,cancelled,timed_out" placeholder:"STATE" help:"List only runs in these states: ${enum}."`
 	Limit        int            `default:"100" placeholder:"100" help:"Most runs to list. Default: ${default}."`
 }
@@ -33,8 +35,13 @@ func (c *runListCommand) Run(ctx context.Context, std streams) error {
 	if c.Limit < 1 {
 		return &usageError{"--limit must be at least 1"}
 	}
+	if c.Parent != "" && c.Conversation == "" {
+		return &usageError{"--parent needs --conversation, because run ids are unique only within one"}
+	}
 	return c.withClient(func(client *adminclient.Client) error {
-		list, more, err := client.Runs(ctx, status.ConversationID(c.Conversation), strings.Join(c.State, ","), c.Limit)
+		list, more, err := client.ListRuns(ctx, adminclient.RunQuery{
+			Conversation: status.ConversationID(c.Conversation), States: strings.Join(c.State, ","), Parent: string(c.Parent), Limit: c.Limit,
+		})
 		if err != nil {
 			return err
 		}
@@ -158,5 +165,22 @@ func (c *runEndCommand) Run(ctx context.Context, std streams) error {
 			std.warn(errors.New("this stops no work: if `statuswire exec` holds the run, its command goes on until you end it on its machine"))
 		}
 		return c.printResult(std.out, r, "ended run %s as %s\n", quoteIfNeeded(r.ID), r.State)
+	})
+}
+
+type runDeleteCommand struct {
+	adminFlags
+	runArgs
+}
+
+// Run deletes the run.
+func (c *runDeleteCommand) Run(ctx context.Context, std streams) error {
+	return c.withClient(func(client *adminclient.Client) error {
+		steps, err := client.DeleteRun(ctx, status.ConversationID(c.ID), c.RunID)
+		if err != nil {
+			return err
+		}
+		result := map[string]any{"id": c.RunID, "conversation": c.ID, "deleted_steps": steps}
+		return c.printResult(std.out, result, "deleted run %s (steps: %d)\n", quoteIfNeeded(c.RunID), steps)
 	})
 }
