@@ -13,8 +13,14 @@ export interface OpenRun {
   /** `waiting`: for the answer to a question. */
   readonly state: "running" | "waiting";
   readonly title: string;
-  /** This user may cancel it and answer its questions. */
+  /** This user may cancel it, and answer questions that have no approvers. */
   readonly canControl: boolean;
+  /** True if no worker holds it. */
+  readonly queued?: boolean;
+  /** The step that has the newest open question. Steps are not listed themselves. */
+  readonly waitingStep?: string;
+  /** Whether this user may answer the newest open question. Absent if `canControl` decides that. */
+  readonly canAnswer?: boolean;
 }
 
 /** What a sidebar shows of a conversation, whatever the feed's categories. An older server leaves all of it empty. */
@@ -60,7 +66,7 @@ interface FeedEvent extends Omit<ConversationSummary, "runs"> {
   readonly seq: number;
   readonly status: unknown;
   readonly truncated: unknown;
-  readonly runs?: readonly (Omit<OpenRun, "canControl"> & { readonly can_control: boolean })[];
+  readonly runs?: readonly (Pick<OpenRun, "id" | "state" | "title" | "queued"> & { readonly can_control: boolean; readonly waiting_step?: string; readonly can_answer?: boolean })[];
 }
 
 export class LatestWatch extends Watcher<LatestChange, LatestState> {
@@ -109,7 +115,8 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
     if (type === "status") this.#received.set(id, readStatus(subject, seq, status, {}, { snapshot: this.#truncated === undefined }));
     if (type === "empty") this.#received.set(id, undefined);
     if (type === "status" || type === "empty" || type === "changed") {
-      this.#summaries.set(id, { title, preview, runs: runs.map(({ can_control: canControl, ...run }) => ({ ...run, canControl })) });
+      const open = runs.map(({ can_control: canControl, waiting_step: waitingStep, can_answer: canAnswer, ...run }) => ({ ...run, canControl, ...(waitingStep && { waitingStep }), ...(canAnswer !== undefined && { canAnswer }) }));
+      this.#summaries.set(id, { title, preview, runs: open });
     }
     if (type === "removed") for (const map of [this.#received, this.#summaries]) map.delete(id);
     if (type === "ready") this.#truncated = truncated === true;

@@ -2,18 +2,19 @@
 // real one, with which it is compared by the same session against both.
 
 import { checkCategories } from "./checks.ts";
+import type { Added } from "./compatible.ts";
 import type { ClientOptions, WebSocketConstructor } from "./options.ts";
 import { isConversationId } from "./status.ts";
 import { Crowd } from "./testing/crowd.ts";
 import type { PublishOptions } from "./testing/options.ts";
-import { MemoryRuns, type TestRun, type TestRunOptions } from "./testing/runs.ts";
+import { MemoryRuns, type TestRun, type TestRunCalls, type TestRunOptions } from "./testing/runs.ts";
 import { blockedReason, type House, type Room, Session } from "./testing/session.ts";
 import { MemorySocket } from "./testing/socket.ts";
 import { Stream } from "./testing/stream.ts";
 
 export type { PublishOptions, TestRun, TestRunOptions };
 
-export interface TestServer {
+export interface TestServer extends Added<TestRunCalls> {
   /**
    * What `createClient` or a provider takes to connect as this user, and to come back
    * at once. A `token` of your own may take the place of the one in it: a JWT, of which
@@ -62,6 +63,9 @@ export function createTestServer(): TestServer {
     removeMember: (conversation, user) => server.removeMember(conversation, user),
     publish: (conversation, category, text, options = {}) => server.publish(conversation, category, text, options),
     startRun: (conversation, id, options = {}) => server.runs.start(conversation, id, options),
+    queueRun: (conversation, id, options = {}) => server.runs.queue(conversation, id, options),
+    endRun: (...given) => server.runs.end(...given),
+    deleteRun: (conversation, id) => server.runs.delete(conversation, id),
     cut: () => server.endAll(1006, ""),
     stop: () => server.stop(),
     start: () => server.start(),

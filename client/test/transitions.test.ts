@@ -6,21 +6,24 @@ import { test } from "node:test";
 import { RequestError } from "../src/errors.ts";
 import { fieldsOf, type Metadata } from "../src/status.ts";
 import { createTestServer } from "../src/testing.ts";
-import type { RunRequest } from "../src/testing/rules.ts";
+import type { RunRequest } from "../src/testing/record.ts";
 import { MemoryRuns } from "../src/testing/runs.ts";
 import { Stream } from "../src/testing/stream.ts";
 
-type Step = Omit<RunRequest, "op" | "run"> & { readonly op: RunRequest["op"] | "time_out"; readonly want: Metadata };
+/** `run` and `parent` are suffixes of the case's id. */
+type Row = Omit<RunRequest, "op" | "run"> & { readonly op: RunRequest["op"] | "time_out" | "get"; readonly run?: string; readonly want: Metadata };
 
-const table = JSON.parse(readFileSync(new URL("../../../internal/testutil/runstest/transitions.json", import.meta.url), "utf8")) as Record<string, Step[]>;
+const table = JSON.parse(readFileSync(new URL("../../../internal/testutil/runstest/transitions.json", import.meta.url), "utf8")) as Record<string, Row[]>;
 
-const stored = (runs: MemoryRuns): Metadata => fieldsOf(runs.reply("c", "alice", { op: "get", run: "r" }));
+const stored = (runs: MemoryRuns, run: string): Metadata => fieldsOf(runs.reply("c", "alice", { op: "get", run }));
 
 /** Returns the err_code of a refusal. */
-function send(runs: MemoryRuns, { op, user, want: _want, ...fields }: Step): unknown {
-  if (user !== undefined) return fieldsOf(fieldsOf(runs.reply("c", user, { ...fields, op, run: "r" })).error).err_code;
+function send(runs: MemoryRuns, run: string, { op, user, parent, want: _want, ...fields }: Row): unknown {
+  if (op === "get") return fieldsOf(stored(runs, run).error).err_code;
+  if (user !== undefined) return fieldsOf(fieldsOf(runs.reply("c", user, { ...fields, op, run })).error).err_code;
   try {
-    runs.execute("c", op === "time_out" ? { op: "end", run: "r", state: "timed_out", attempt: Number(stored(runs).attempt) } : { ...fields, op, run: "r" });
+    if (op === "time_out") runs.end("c", run, "timed_out");
+    else runs.execute("c", { ...fields, op, run, parent: parent === undefined ? undefined : `r${parent}` });
     return undefined;
   } catch (error) {
     if (error instanceof RequestError) return error.errCode;
@@ -28,16 +31,21 @@ function send(runs: MemoryRuns, { op, user, want: _want, ...fields }: Step): unk
   }
 }
 
-for (const [name, steps] of Object.entries(table)) {
+for (const [name, rows] of Object.entries(table)) {
   test(name, () => {
-    const events: unknown[] = [];
-    const runs = new MemoryRuns({ stream: new Stream(), publish: (_conversation, _category, _text, { metadata }) => events.push(metadata?.run_event), updateFeeds() {} });
-    for (const [index, step] of steps.entries()) {
-      const error = send(runs, step);
-      const run = stored(runs);
-      const questions = Object.fromEntries(Object.entries(fieldsOf(run.questions)).map(([id, question]) => [id, fieldsOf(question).state]));
-      const got: Metadata = { ...run, questions, error, event: events.splice(0).join(" ") };
-      for (const [field, value] of Object.entries({ error: null, event: "", ...step.want })) assert.deepEqual(got[field] ?? null, value, `step ${index + 1}: ${field} in ${JSON.stringify(got)}`);
+    const events: Metadata[] = [];
+    const runs = new MemoryRuns({ stream: new Stream(), publish: (_conversation, _category, _text, { metadata }, ofRun) => events.push({ ...metadata, ...ofRun }), updateFeeds() {} });
+    for (const [index, row] of rows.entries()) {
+      const id = `r${row.run ?? ""}`;
+      const before = row.op === "get" ? 0 : events.length;
+      const error = send(runs, id, row);
+      const run = stored(runs, id);
+      const questions = Object.fromEntries(Object.entries(fieldsOf(run.questions)).map(([key, question]) => [key, fieldsOf(question).state]));
+      const children = run.children && Object.fromEntries(Object.entries(run.children).filter(([, count]) => count !== 0));
+      const event = events.slice(before).flatMap((one) => (one.run === id ? one.run_event : [])).join(" ");
+      const got: Metadata = { ...run, questions, children, run_error: run.error, error, event };
+      const want = { error: null, ...(row.op !== "get" && { event: "" }), ...row.want };
+      for (const [field, value] of Object.entries(want)) assert.deepEqual(got[field] ?? null, value, `row ${index + 1}: ${field} in ${JSON.stringify(got)}`);
     }
   });
 }

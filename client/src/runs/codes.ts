@@ -15,6 +15,10 @@ const codes = {
   20312: "attempt_taken",
   20313: "run_exclusive",
   20314: "run_not_newest",
+  20315: "run_cancelled",
+  20316: "not_approver",
+  20317: "bad_parent",
+  20318: "run_open",
 } as const;
 
 /** The `code` of an error about a run: docs/reference/errors.md. */

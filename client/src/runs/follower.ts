@@ -6,15 +6,16 @@ import { callSafely } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
+import { Coalescer } from "./coalescer.ts";
 import { checkId } from "./ids.ts";
 import { isNotFound, RunRequests, type Snapshot } from "./requests.ts";
-import { watchForRestart } from "./restarts.ts";
-import { afterEvent, attemptOf, canRestart, entryOf, hasEnded, revOf, type Run, withText } from "./run.ts";
+import { watchEndedRun } from "./restarts.ts";
+import { afterEvent, attemptOf, canRestart, entryOf, hasEnded, parentOf, revOf, type Run, withChildren, withText } from "./run.ts";
 import { type Host, Tracker } from "./tracker.ts";
 
 /** A run at one moment. `state` is that of the subscription; the run's own is `run.state`. */
 export interface RunView extends Standing {
-  /** Undefined until it is loaded. A run that has not started is waited for, with `reason.code` `run_not_found`. */
+  /** Undefined until it is loaded, and after its deletion. A run that has not started is waited for. In both cases, `reason.code` is `run_not_found`. */
   readonly run: Run | undefined;
   /** Asks the worker to cancel the run. */
   cancel(): Promise<void>;
@@ -52,6 +53,11 @@ export class RunFollower extends Tracker {
   #seen: { attempt: number | undefined } = { attempt: undefined }; // of #answer
   readonly #ordinary = new Set<OptInField>(); // those that are known to be the worker's own data
   #unwatch: (() => void) | undefined; // while it is dormant
+  #isFinal = false; // it is dormant, but expects no restart
+  #hasSteps = false; // an event of one has arrived
+  readonly #refresh = new Coalescer(() => (this.isDormant ? this.#checkEnded() : this.#countSteps()));
+  /** Whether it stays dormant after any end, to notice changes of the run's steps and its deletion. */
+  outlivesEnd = false;
 
   constructor(host: Host, conversation: string, id: string | number, changed: () => void, callbacks: RunCallbacks = {}) {
     const requests = new RunRequests(host.client, conversation);
@@ -86,6 +92,7 @@ export class RunFollower extends Tracker {
   override stop(): void {
     super.stop();
     this.#unwatch?.();
+    this.#refresh.cancel();
     this.#loading?.abort();
   }
 
@@ -94,7 +101,12 @@ export class RunFollower extends Tracker {
   }
 
   protected onStatus(status: Status): void {
-    if (status.run !== this.#id || this.session.signal.aborted || this.isDormant) return;
+    if (this.session.signal.aborted || this.isDormant) return;
+    if (parentOf(status) === this.#id) {
+      this.#hasSteps = true;
+      this.#refresh.request();
+    }
+    if (status.run !== this.#id) return;
     if (this.#loading) this.#held.push(status);
     else if (this.#run) this.#take(this.#run, status);
     else if (revOf(status) !== undefined) void this.#load();
@@ -107,21 +119,55 @@ export class RunFollower extends Tracker {
       this.#replace(await this.persist(() => this.#requests.get(this.#id, true, signal), signal));
     } catch (error) {
       if (signal.aborted) return;
-      // A run that was there has been deleted, or the server's data was reset.
-      if (isNotFound(error) && !this.#run) this.#awaitStart(error as StatuswireError);
-      else this.end(isNotFound(error) && this.isDormant ? undefined : error);
+      if (!isNotFound(error)) this.end(this.isDormant && this.#isFinal ? undefined : error);
+      else if (this.#run) await this.#lose(this.#run, error, signal);
+      else this.#awaitStart(error as StatuswireError);
     }
   }
 
+  /** A run that was there is missing. It stays in the view if it has only expired, or the server's data was reset. */
+  async #lose(run: Run, error: unknown, signal: AbortSignal): Promise<void> {
+    const wasDeleted = await this.#requests.wasDeleted(this.#id, this.#place, signal);
+    if (signal.aborted) return;
+    if (wasDeleted) {
+      this.#run = undefined;
+      for (const [part, text] of Object.entries(run.parts)) this.#tellChange(part, text, "");
+    }
+    if (wasDeleted || !this.isDormant) return this.end(error);
+    // The event of a deletion follows the deletion itself, so it may still come.
+    this.#loading = undefined;
+    this.isLoading = false;
+    this.#isFinal = true;
+  }
+
+  /** Gets the counts of the steps, which change without an event of the run. Statuses are not held meanwhile. */
+  async #countSteps(): Promise<void> {
+    if (this.#loading) return this.#refresh.request(); // its reply may be older than the step's event
+    if (!this.#run) return;
+    const place = this.#place;
+    const stored = await this.#getWithoutText(this.session.signal); // an error that lasts ends the subscription too
+    if (stored && place === this.#place && this.#run && !hasEnded(this.#run.state)) this.#takeCounts(stored); // else a later reply has them
+  }
+
+  #getWithoutText(signal: AbortSignal): Promise<Run | undefined> {
+    return this.persist(() => this.#requests.get(this.#id, false, signal), signal).then(({ run }) => run, () => undefined);
+  }
+
+  #takeCounts(stored: Run): void {
+    if (!this.#run || this.session.signal.aborted || JSON.stringify(stored.children) === JSON.stringify(this.#run.children)) return;
+    this.#run = withChildren(this.#run, stored);
+    this.valueChanged();
+  }
+
   /** Gets the run without its text, while statuses are held. Loads it if it differs, and calls `proceed` otherwise. */
-  async #verify(differs: (stored: Run) => boolean, proceed?: () => void): Promise<void> {
+  async #verify(differs: (stored: Run) => boolean, proceed: (stored: Run) => void): Promise<void> {
     this.#loading?.abort();
     const { signal } = (this.#loading = new AbortController());
-    const stored = await this.persist(() => this.#requests.get(this.#id, false, signal), signal).catch(() => {}); // the load reports an error that lasts
+    const stored = await this.#getWithoutText(signal); // the load reports an error that lasts
     if (signal.aborted) return;
-    if (!stored || differs(stored.run)) return this.#load();
+    if (!stored || differs(stored)) return this.#load();
     this.#loading = undefined;
-    proceed?.();
+    proceed(stored);
   }
 
   #beginLoading(): AbortController {
@@ -152,7 +198,7 @@ export class RunFollower extends Tracker {
     this.#place = place;
     this.#applied.clear();
     this.#appended.clear();
-    this.isDormant &&= run.rev === before?.rev && run.state === before.state;
+    this.isDormant &&= run.rev === before?.rev && run.state === before.state && run.startedAt.getTime() === before.startedAt.getTime();
     for (const change of changes) this.#tellChange(...change);
     this.#settle();
   }
@@ -162,21 +208,30 @@ export class RunFollower extends Tracker {
     const run = this.#run as Run;
     this.#loading = undefined;
     this.isLoading = false;
-    if (this.session.signal.aborted || (hasEnded(run.state) && !(canRestart(run) && this.#canReset))) return this.end();
+    if (this.session.signal.aborted) return;
     this.#unwatch?.();
-    if (hasEnded(run.state)) return this.#awaitRestart(run);
+    if (hasEnded(run.state)) return this.#rest(run);
     if (!this.isSubscribed) this.subscribe(undefined, this.#place);
     this.changed();
     for (const status of this.#held.splice(0)) this.onStatus(status);
   }
 
-  #awaitRestart(run: Run): void {
-    const check = (): void => void this.#verify(({ rev, state }) => rev !== run.rev || state !== run.state);
-    const hasRestarted = this.#held.splice(0).some((status) => (revOf(status) ?? 0) > run.rev);
+  /** Continues after the end of the run. */
+  #rest(run: Run): void {
+    this.#isFinal = !(canRestart(run) && this.#canReset);
+    if (this.#isFinal && !this.outlivesEnd) return this.end();
+    const hasChanged = this.#held.splice(0).some((status) => (revOf(status) ?? 0) > run.rev);
     this.becomeDormant();
     if (!this.isDormant) return; // the application has stopped it
-    this.#unwatch = watchForRestart(this.host.client, run, check);
-    if (hasRestarted) check();
+    const check = (): void => void this.#checkEnded();
+    const upTo = this.#applied.get("workflow") ?? this.#place.after;
+    this.#unwatch = watchEndedRun(this.host.client, { run, upTo, isFinal: () => this.#isFinal, check, checkSoon: () => this.#refresh.request() });
+    if (hasChanged) check();
+  }
+
+  #checkEnded(): Promise<void> {
+    const run = this.#run as Run;
+    return this.#verify(({ rev, state, startedAt }) => rev !== run.rev || state !== run.state || startedAt.getTime() !== run.startedAt.getTime(), (stored) => this.#takeCounts(stored));
   }
 
   #take(run: Run, status: Status): void {
@@ -253,8 +308,10 @@ export class RunFollower extends Tracker {
     } catch {
       isComplete = false; // the get reports an error that lasts
     }
+    const counted = isComplete && this.#hasSteps ? await this.#getWithoutText(signal) : undefined;
     if (signal.aborted) return;
     if (!isComplete) return this.#load();
+    if (counted) this.#run = withChildren(this.#run as Run, counted);
     this.#apply(ended);
     this.#settle();
   }

@@ -11,6 +11,9 @@ export const isRunId = (id: unknown): id is string =>
 /** An integer as its digits. A larger number than JavaScript can hold exactly stays a number, and so is invalid. */
 export const textOfId = (given: unknown): unknown => (Number.isSafeInteger(given) || typeof given === "bigint" ? `${given}` : given);
 
+/** A list of users. Any other value stays, for the server to refuse. */
+export const textOfIds = (given: unknown): unknown => (Array.isArray(given) ? given.map(textOfId) : given);
+
 /** Returns the id as a string, or throws a RequestError. */
 export function checkId(what: string, given: string | number): string {
   const id = textOfId(given);

@@ -3,16 +3,13 @@
 
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
+import { Coalescer } from "./coalescer.ts";
 import { isRunId } from "./ids.ts";
-import { checkList, isNotFound, maxPageSize, RunRequests } from "./requests.ts";
-import { revOf, type RunState, type RunSummary } from "./run.ts";
+import { checkList, hasParent, isNotFound, isSelected, maxPageSize, type RunFilter, RunRequests } from "./requests.ts";
+import { isDeletion, parentOf, revOf, type RunSummary } from "./run.ts";
 import { type Host, Tracker } from "./tracker.ts";
 
-export interface RunsOptions {
-  /** Only runs in these states. Default all. */
-  readonly states?: readonly RunState[] | undefined;
-  /** Only runs with this label. */
-  readonly exclusive?: string | undefined;
+export interface RunsOptions extends RunFilter {
   /** The newest so many, 1 to 1000. Default 50. */
   readonly limit?: number | undefined;
 }
@@ -30,15 +27,20 @@ export interface RunsView extends Standing {
 /** With more changed runs than this, one list is cheaper than a get for each. */
 const maxGets = 10;
 
+const addHint = (hints: Map<string, number>, id: string, rev: number): void => void hints.set(id, Math.max(rev, hints.get(id) ?? 0));
+
 export class RunList extends Tracker {
   readonly #requests: RunRequests;
-  readonly #states: readonly RunState[];
-  readonly #exclusive: string | undefined;
+  readonly #filter: RunFilter;
   readonly #limit: number;
   #runs: readonly RunSummary[] = [];
   #hasMore = false;
   #needsList = false;
   readonly #hints = new Map<string, number>(); // the rev of the last event, by run
+  /** Steps can change by the hundred, so their events wait here for `#stepChanges`. */
+  readonly #stepHints = new Map<string, number>();
+  readonly #parentHints = new Set<string>();
+  readonly #stepChanges = new Coalescer(() => this.#takeStepHints());
   #working: AbortSignal | undefined; // of the session that has a loop running
 
   constructor(host: Host, conversation: string, options: RunsOptions, changed: () => void) {
@@ -46,8 +48,8 @@ export class RunList extends Tracker {
     super(host, requests.conversation, changed);
     checkList(options, 1_000);
     this.#requests = requests;
-    this.#states = [...(options.states ?? [])];
-    this.#exclusive = options.exclusive;
+    const { states = [], queued, exclusive, parent, steps } = options;
+    this.#filter = { states: [...states], queued, exclusive, parent, steps };
     this.#limit = options.limit ?? 50;
   }
 
@@ -60,6 +62,11 @@ export class RunList extends Tracker {
     this.subscribe(["workflow"]);
   }
 
+  override stop(): void {
+    super.stop();
+    this.#stepChanges.cancel();
+  }
+
   protected onGap(): void {
     this.#needsList = true;
     void this.#work();
@@ -68,14 +75,27 @@ export class RunList extends Tracker {
   protected onStatus(status: Status): void {
     const rev = revOf(status);
     if (status.snapshot || rev === undefined || !isRunId(status.run)) return;
-    this.#hints.set(status.run, rev);
-    this.#needsList ||= this.#hints.size > maxGets;
-    void this.#work();
+    const parent = parentOf(status);
+    // After a deletion, a new run with the same id counts its rev from 1.
+    if (hasParent(parent, this.#filter)) addHint(parent === undefined ? this.#hints : this.#stepHints, status.run, isDeletion(status) ? Infinity : rev);
+    if (parent === undefined) return void this.#work();
+    if (isRunId(parent) && this.#filter.parent === undefined) this.#parentHints.add(parent);
+    this.#stepChanges.request();
+  }
+
+  async #takeStepHints(): Promise<void> {
+    for (const [id, rev] of this.#stepHints) addHint(this.#hints, id, rev);
+    // `children` changes without the rev. A request that is under way may add a parent to the list.
+    for (const id of this.#parentHints) if (this.#working || this.#runs.some((run) => run.id === id)) addHint(this.#hints, id, Infinity);
+    this.#stepHints.clear();
+    this.#parentHints.clear();
+    await this.#work();
   }
 
   /** Makes one request at a time, so that a later reply is never the older one. */
   async #work(): Promise<void> {
     const { signal } = this.session;
+    this.#needsList ||= this.#hints.size > maxGets;
     if (this.#working === signal) return;
     this.#working = signal;
     try {
@@ -92,7 +112,7 @@ export class RunList extends Tracker {
     const runs: RunSummary[] = [];
     let cursor: string | undefined;
     do {
-      const query = { states: this.#states, exclusive: this.#exclusive, limit: Math.min(maxPageSize, this.#limit - runs.length), cursor };
+      const query = { ...this.#filter, limit: Math.min(maxPageSize, this.#limit - runs.length), cursor };
       const page = await this.persist(() => this.#requests.list(query, signal), signal);
       runs.push(...page.runs);
       cursor = page.next;
@@ -110,16 +130,17 @@ export class RunList extends Tracker {
     try {
       const { run } = await this.persist(() => this.#requests.get(id, false, signal), signal);
       const { parts: _parts, questions: _questions, progress: _progress, error: _error, result: _result, ...summary } = run;
-      this.#put(summary);
+      this.#put(id, isSelected(summary, this.#filter) ? summary : undefined);
     } catch (error) {
       if (!isNotFound(error)) throw error;
+      if (this.#runs.some((run) => run.id === id)) this.#put(id, undefined);
     }
   }
 
-  #put(run: RunSummary): void {
-    const isWanted = (this.#states.length === 0 || this.#states.includes(run.state)) && (this.#exclusive === undefined || this.#exclusive === run.exclusive);
-    const known = this.#runs.some(({ id }) => id === run.id) ? this.#runs : [run, ...this.#runs];
-    const runs = known.flatMap((other) => (other.id !== run.id ? [other] : isWanted ? [run] : []));
+  /** Adds or replaces a run, or removes it. */
+  #put(id: string, run: RunSummary | undefined): void {
+    const known = !run || this.#runs.some((other) => other.id === id) ? this.#runs : [run, ...this.#runs];
+    const runs = known.flatMap((other) => (other.id === id ? (run ?? []) : other));
     runs.sort((a, b) => b.startedAt.getTime() - a.startedAt.getTime());
     this.#needsList ||= this.#hasMore && runs.length < this.#limit;
     this.#hasMore ||= runs.length > this.#limit;

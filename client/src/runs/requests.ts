@@ -7,13 +7,22 @@ import type { Place } from "../recovery.ts";
 import { fieldsOf } from "../status.ts";
 import { hasCode, runCodeOf } from "./codes.ts";
 import { checkId, isRunId } from "./ids.ts";
-import { invalidReply, readParts, readRun, readSummary, type Run, type RunState, runStates, type RunSummary, withText } from "./run.ts";
+import { invalidReply, isDeletion, readParts, readRun, readSummary, type Run, type RunState, runStates, type RunSummary, withText } from "./run.ts";
 
-export interface ListOptions {
-  /** Only runs in these states. Default all. */
+export interface RunFilter {
+  /** Only runs in these states. Default all. `running` includes the queued runs. */
   readonly states?: readonly RunState[] | undefined;
+  /** True adds the state `queued` to `states`: the runs that are `running` and have no worker. Alone, it selects only those. */
+  readonly queued?: true | undefined;
   /** Only runs with this label. */
   readonly exclusive?: string | undefined;
+  /** Only the steps of this run. */
+  readonly parent?: string | number | undefined;
+  /** False omits steps. By default they are listed like other runs. */
+  readonly steps?: boolean | undefined;
+}
+
+export interface ListOptions extends RunFilter {
   /** 1 to 100. Default 50. */
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */
@@ -52,15 +61,29 @@ export function checkAnswer(value: unknown): void {
 }
 
 /** Validates the options and returns the fields of a `list` request. */
-export function listQueryOf(options: ListOptions): Record<string, string | number | undefined> {
+export function listQueryOf(options: ListOptions): Record<string, string | number | boolean | undefined> {
   checkList(options, maxPageSize);
-  const { states, exclusive, limit, cursor } = options;
-  return { state: states?.join() || undefined, exclusive, limit, cursor };
+  const { states = [], queued, exclusive, parent, steps, limit, cursor } = options;
+  const state = [...states, ...(queued ? ["queued"] : [])].join() || undefined;
+  return { state, exclusive, parent: parent === undefined ? undefined : `${parent}`, steps: steps === false ? false : undefined, limit, cursor };
 }
 
-export function checkList({ states, exclusive, limit }: ListOptions, maxLimit: number): void {
+/** Whether a list with this filter has the run. */
+export function isSelected(run: Pick<RunSummary, "state" | "exclusive"> & { readonly queued?: boolean | undefined; readonly parent?: string | undefined }, { states = [], queued, exclusive, parent, steps }: RunFilter): boolean {
+  const hasState = (states.length === 0 && !queued) || states.includes(run.state) || (queued === true && run.queued === true && run.state === "running");
+  return hasState && (exclusive === undefined || exclusive === run.exclusive) && hasParent(run.parent, { parent, steps });
+}
+
+/** Whether a list with this filter may have runs with this parent. */
+export const hasParent = (given: string | undefined, { parent, steps }: RunFilter): boolean => (parent === undefined ? steps !== false || given === undefined : `${parent}` === given);
+
+export function checkList({ states, queued, exclusive, parent, steps, limit }: ListOptions, maxLimit: number): void {
+  check("queued", queued, queued === true, "true");
+  check("steps", steps, typeof steps === "boolean", "true or false");
+  if (parent !== undefined) checkId("run", parent);
+  if (parent !== undefined && steps === false) bad("parent selects steps, and `steps: false` omits them: use only one");
   check("exclusive", exclusive, isRunId(exclusive), "the label of exclusive runs");
-  check("states", states, Array.isArray(states) && states.every((state) => runStates.includes(state)), `an array of ${runStates.join(", ")}`);
+  check("states", states, Array.isArray(states) && states.every((state) => runStates.includes(state)), `an array of ${runStates.join(", ")}; for queued runs, use the option queued`);
   check("limit", limit, isSequence(limit) && limit >= 1 && limit <= maxLimit, `an integer from 1 to ${maxLimit}`);
 }
 
@@ -94,6 +117,18 @@ export class RunRequests {
       cursor = page.more;
     }
     return parts;
+  }
+
+  /** Whether the history after a place reports the run's deletion. False if it cannot be read. */
+  async wasDeleted(id: string, after: Place, signal: AbortSignal): Promise<boolean> {
+    try {
+      for await (const status of this.#client.conversation(this.conversation).history({ categories: ["workflow"], after, signal })) {
+        if (status.run === id && isDeletion(status)) return true;
+      }
+    } catch {
+      // The caller knows already that the run is missing.
+    }
+    return false;
   }
 
   async list(options: ListOptions, signal?: AbortSignal): Promise<RunPage> {

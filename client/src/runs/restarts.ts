@@ -1,12 +1,13 @@
-// Notices the restart of a failed run. A subscription to its conversation would keep the user
-// present there, so the followers of one client share a latest feed instead. The feed may be
-// missing, cut short or polled, so the runs are also checked in turn.
+// Notices what happens to an ended run: a restart, a cancel, a change of its steps or its deletion.
+// A subscription to its conversation would keep the user present there, so the followers of one
+// client share a latest feed instead. The feed may be missing, cut short or polled, so the runs
+// that can restart are also checked in turn.
 
 import type { Client } from "../client.ts";
 import { pause } from "../deferred.ts";
 import type { LatestState } from "../latest.ts";
 import type { Status } from "../status.ts";
-import { revOf, type RunSummary } from "./run.ts";
+import { isDeletion, parentOf, revOf, type RunSummary } from "./run.ts";
 
 /** Most followers are stopped right after the end, and need no feed. */
 const firstMillis = 100;
@@ -19,16 +20,23 @@ const lingerPolls = 5;
 
 interface Waiter {
   readonly run: RunSummary;
+  /** No restart is expected, so it is never polled. */
+  readonly isFinal: () => boolean;
+  /** The sequence up to which `run` is current. */
+  readonly upTo: number;
+  /** The run may have changed, or the client has ended. */
   readonly check: () => void;
+  /** The same for events of other runs, which can come by the hundred. */
+  readonly checkSoon: () => void;
 }
 
 const byClient = new WeakMap<Client, Restarts>();
 
-/** Calls `check` whenever the run may have changed or the client has ended, until the result is called. */
-export function watchForRestart(client: Client, run: RunSummary, check: () => void): () => void {
+/** Calls the waiter's functions until the result is called. */
+export function watchEndedRun(client: Client, waiter: Waiter): () => void {
   const restarts = byClient.get(client) ?? new Restarts(client);
   byClient.set(client, restarts);
-  return restarts.add({ run, check });
+  return restarts.add(waiter);
 }
 
 class Restarts {
@@ -70,7 +78,7 @@ class Restarts {
   }
 
   #poll(isBackstop: boolean): void {
-    const waiter = [...this.#waiters].find(({ run }) => isBackstop || !this.#feed?.conversations.has(run.conversation));
+    const waiter = [...this.#waiters].find(({ run, isFinal }) => !isFinal() && (isBackstop || !this.#feed?.conversations.has(run.conversation)));
     if (!waiter) return;
     this.#waiters.delete(waiter);
     this.#waiters.add(waiter);
@@ -90,13 +98,16 @@ class Restarts {
     this.#feed = undefined;
   }
 
-  #compare({ run, check }: Waiter, before: LatestState | undefined, now: LatestState): void {
+  #compare({ run, isFinal, upTo, check, checkSoon }: Waiter, before: LatestState | undefined, now: LatestState): void {
     const lastIn = (feed: LatestState | undefined): Status | undefined => feed?.conversations.get(run.conversation);
     const isOpenIn = (feed: LatestState | undefined): boolean => feed?.summaries.get(run.conversation)?.runs.some(({ id }) => id === run.id) === true;
     const last = lastIn(now);
     if (last?.run === run.id && revOf(last) === run.rev) return; // its end is still the newest event
+    if (isFinal() && (!last || last.sequence <= Math.max(upTo, lastIn(before)?.sequence ?? 0))) return;
     // Only a live status that follows a known one proves that no event was missed.
     const mayConcernRun = !lastIn(before) || !last || last.snapshot || last.run === run.id;
     if ((last !== lastIn(before) && mayConcernRun) || (isOpenIn(now) && !isOpenIn(before))) check();
+    // The server may skip one deletion for the next.
+    else if (last && last !== lastIn(before) && (parentOf(last) === run.id || isDeletion(last))) checkSoon();
   }
 }

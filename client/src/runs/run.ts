@@ -14,6 +14,17 @@ export const hasEnded = (state: RunState): boolean => state !== "running" && sta
 /** Whether a later attempt can restart this ended run. */
 export const canRestart = ({ state, cancelRequested }: RunSummary): boolean => (state === "failed" || state === "timed_out") && !cancelRequested;
 
+/** How many steps are in each state. `running` does not include the queued ones. */
+export interface StepCounts {
+  readonly queued: number;
+  readonly running: number;
+  readonly waiting: number;
+  readonly completed: number;
+  readonly failed: number;
+  readonly cancelled: number;
+  readonly timedOut: number;
+}
+
 /** A run in a list. */
 export interface RunSummary {
   readonly id: string;
@@ -32,11 +43,19 @@ export interface RunSummary {
   /** A user has asked to cancel. The run goes on until its worker ends it. */
   readonly cancelRequested: boolean;
   readonly cancelledBy: string | undefined;
-  /** Whether this user may cancel and answer. */
+  /** Whether this user may cancel, and answer questions that have no `approvers`. */
   readonly canControl: boolean;
   readonly metadata: Metadata;
   readonly startedAt: Date;
   readonly endedAt: Date | undefined;
+  /** True while the run is open and no worker holds it. Its `state` is then `running` or `waiting`. */
+  readonly queued?: boolean;
+  /** The id of the run that this is a step of. */
+  readonly parent?: string;
+  /** Present if the run has steps. It changes without `rev`. */
+  readonly children?: StepCounts;
+  /** The last attempt that passed the point of no return. During that attempt, `cancelable` is false. */
+  readonly noReturnAttempt?: number;
 }
 
 export interface Run extends RunSummary {
@@ -56,13 +75,19 @@ export interface Question {
   /** The valid answers. Empty if any value is valid. */
   readonly options: readonly string[];
   readonly metadata: Metadata;
-  /** `closed`: the run ended first. */
+  /** `closed`: it was withdrawn, or the run was cancelled or ended first. */
   readonly state: "open" | "answered" | "expired" | "closed";
   /** The attempt that asked it. */
   readonly attempt: number;
   readonly askedAt: Date;
   readonly expiresAt: Date;
   readonly answer: Answer | undefined;
+  /** The users who may answer, if that is not left to the run's controllers. */
+  readonly approvers?: readonly string[];
+  /** Whether this user may answer while the question is open. Absent in a back end. */
+  readonly canAnswer?: boolean;
+  /** True if the run times out without its worker while the question is open. */
+  readonly needsWorker?: boolean;
 }
 
 export interface Answer {
@@ -104,18 +129,27 @@ export function readSummary(reply: unknown): RunSummary {
     metadata: fieldsOf(run.metadata),
     startedAt: dateOf(run.started_at),
     endedAt: run.ended_at === undefined ? undefined : dateOf(run.ended_at),
+    ...(run.queued === true && { queued: true }),
+    ...(typeof run.parent === "string" && { parent: run.parent }),
+    ...(isObject(run.children) && { children: readCounts(run.children) }),
+    ...(typeof run.no_return_attempt === "number" && { noReturnAttempt: run.no_return_attempt }),
   };
+}
+
+function readCounts(counts: Metadata): StepCounts {
+  const of = (state: string): number => Number(counts[state] ?? 0);
+  return { queued: of("queued"), running: of("running"), waiting: of("waiting"), completed: of("completed"), failed: of("failed"), cancelled: of("cancelled"), timedOut: of("timed_out") };
 }
 
 export const readParts = (reply: unknown): Run["parts"] => mapValues(fieldsOf(fieldsOf(reply).parts), textOf);
 
 export function readRun(reply: unknown): Run {
   const summary = readSummary(reply);
-  const { questions, progress, error, result, up_to_seq: upTo } = fieldsOf(reply);
+  const { questions, progress, error, result, up_to_seq: upTo, can_control: canControl } = fieldsOf(reply);
   return {
     ...summary,
     parts: readParts(reply),
-    questions: mapValues(fieldsOf(questions), readQuestion),
+    questions: mapValues(fieldsOf(questions), (question, id) => readQuestion(question, id, canControl)),
     // The reply lacks the sequence of this status. `upTo` orders it correctly before later ones.
     progress: isObject(progress) ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true }) : undefined,
     error,
@@ -123,8 +157,9 @@ export function readRun(reply: unknown): Run {
   };
 }
 
-export function readQuestion(question: unknown, id: string): Question {
-  const { text, options, metadata, state, attempt, asked_at, expires_at, answer } = fieldsOf(question);
+/** `canControl` is the run's, if a user got it. */
+export function readQuestion(question: unknown, id: string, canControl?: unknown): Question {
+  const { text, options, metadata, state, attempt, asked_at, expires_at, answer, approvers, can_answer, needs_worker } = fieldsOf(question);
   return {
     id,
     text: textOf(text),
@@ -135,6 +170,9 @@ export function readQuestion(question: unknown, id: string): Question {
     askedAt: dateOf(asked_at),
     expiresAt: dateOf(expires_at),
     answer: isObject(answer) ? readAnswer(answer) : undefined,
+    ...(Array.isArray(approvers) && { approvers: approvers.map(textOf) }),
+    ...(typeof canControl === "boolean" && { canAnswer: Array.isArray(approvers) ? can_answer === true : canControl }),
+    ...(needs_worker === true && { needsWorker: true }),
   };
 }
 
@@ -144,9 +182,18 @@ const readAnswer = ({ user, value, at }: Metadata): Answer => ({ user: textOf(us
 export const revOf = ({ category, run, metadata }: Status): number | undefined =>
   category === "workflow" && run !== undefined && typeof metadata.run_event === "string" && typeof metadata.rev === "number" ? metadata.rev : undefined;
 
+/** The parent of the step whose event a status reports. */
+export const parentOf = (status: Status): string | undefined => (revOf(status) === undefined ? undefined : textOf(status.metadata.parent) || undefined);
+
+/** Whether a status reports that its run was deleted, with all earlier statuses of that run. */
+export const isDeletion = (status: Status<unknown>): boolean => revOf(status as Status) !== undefined && (status as Status).metadata.run_event === "deleted";
+
+/** The run with the step counts of a later reply. */
+export const withChildren = <T extends RunSummary>({ children: _children, ...run }: T, { children }: RunSummary): T => ({ ...run, ...(children && { children }) }) as T;
+
 const closed = (questions: Run["questions"]): Run["questions"] => mapValues(questions, (question): Question => (question.state === "open" ? { ...question, state: "closed" } : question));
 
-/** The run after its next event, given as the metadata of the event's status. A restart skips a `rev`, so it never is the next. */
+/** The run after its next event, given as the metadata of the event's status. An event that needs a get, such as a restart, skips a `rev`, so it never is the next. */
 export function afterEvent(before: Run, event: Metadata): Run {
   const run = { ...before, rev: before.rev + 1, state: (event.state as RunState | undefined) ?? before.state };
   const id = textOf(event.question);
@@ -156,13 +203,15 @@ export function afterEvent(before: Run, event: Metadata): Run {
     case "cancel_requested":
       return { ...run, cancelRequested: true, cancelledBy: textOf(event.user), questions: run.state === "waiting" ? run.questions : closed(run.questions) }; // an older server keeps waiting
     case "asked":
-      return withQuestion(readQuestion({ ...event, state: run.cancelRequested && run.state !== "waiting" ? "closed" : "open", asked_at: event.at }, id));
+      return withQuestion(readQuestion({ ...event, state: run.cancelRequested && run.state !== "waiting" ? "closed" : "open", asked_at: event.at }, id, run.canControl));
     case "answered":
       return withQuestion(asked && { ...asked, state: "answered", answer: readAnswer(event) });
     case "question_expired":
       return withQuestion(asked && { ...asked, state: "expired" });
-    case "ended":
-      return { ...run, questions: closed(run.questions), endedAt: dateOf(event.at), error: event.error, result: event.result };
+    case "ended": {
+      const { queued: _queued, ...ended } = run;
+      return { ...ended, questions: closed(run.questions), endedAt: dateOf(event.at), error: event.error, result: event.result };
+    }
     default:
       return run;
   }

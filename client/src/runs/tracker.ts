@@ -107,6 +107,11 @@ export abstract class Tracker implements Standing {
     if (!wasDormant || this.#failure) this.changed();
   }
 
+  /** Reports a change of the value also while it is dormant. */
+  protected valueChanged(): void {
+    this.#changed();
+  }
+
   protected becomeDormant(): void {
     if (this.isDormant) return;
     this.isDormant = true;

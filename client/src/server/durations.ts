@@ -15,11 +15,11 @@ export function millisOf(duration: unknown): number {
   return [...duration.matchAll(/([\d.]+)(ms|[dhms])/g)].reduce((sum, [, count, unit]) => sum + Number(count) * (unitMillis[unit ?? ""] ?? 0), 0);
 }
 
-/** The `timeout` of a request. */
-export function timeoutOf({ timeout, timeoutMillis }: Timeout): string | undefined {
-  check("timeout", timeout, millisOf(timeout) > 0, `a duration such as "90s", "12h" or "7d"; for a number, use timeoutMillis`);
+/** The `timeout` of a request. `name` is that of the option, for errors. */
+export function timeoutOf({ timeout, timeoutMillis }: Timeout, name = "timeout"): string | undefined {
+  check(name, timeout, millisOf(timeout) > 0, `a duration such as "90s", "12h" or "7d"; for a number, use ${name}Millis`);
   const millis = timeout === undefined ? timeoutMillis : millisOf(timeout);
   if (millis === undefined) return undefined;
-  if (!(Number.isFinite(millis) && millis > 0)) bad(`timeoutMillis must be a positive number, not ${shown(millis)}`);
+  if (!(Number.isFinite(millis) && millis > 0)) bad(`${name}Millis must be a positive number, not ${shown(millis)}`);
   return `${Math.ceil(millis)}ms`;
 }

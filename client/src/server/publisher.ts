@@ -1,14 +1,19 @@
 import type { Added, Widened } from "../compatible.ts";
 import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
 import { type ConversationCalls, conversationCalls } from "./conversations.ts";
-import { type RunOptions, startRun, type WorkerRun } from "./run.ts";
-import { type RunCalls, runCalls } from "./stored.ts";
+import { type QueueOptions, queueRun, type RunOptions, startRun, type WorkerRun } from "./run.ts";
+import { type RunCalls, runCalls, type StoredRun } from "./stored.ts";
+
+interface QueueCalls {
+  /** Creates a run that waits for a worker, which takes it with `startRun`. A run that exists is not queued again. */
+  queueRun(conversation: string | number, options?: QueueOptions): Promise<StoredRun>;
+}
 
 /**
  * A back end's access to Statuswire. It holds no connection, so there is nothing to close. A hand-written
  * one needs only `publish` and `startRun`, unless it is used for shared chats or AG-UI.
  */
-export interface Publisher<Id = Widened, Text = Widened> extends Added<RunCalls & ConversationCalls> {
+export interface Publisher<Id = Widened, Text = Widened> extends Added<QueueCalls & RunCalls & ConversationCalls> {
   /** Resolves when the status is stored. */
   publish(conversation: string, status: OutgoingStatus, options?: { readonly signal?: AbortSignal }): Promise<Acknowledgement>;
   /** Starts a run, which sends heartbeats until you call `end` or `release`. */
@@ -21,6 +26,7 @@ export function createPublisher(options: PublisherOptions): Publisher<string | n
   return {
     publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
     startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
+    queueRun: (conversation, queueOptions = {}) => queueRun(api, conversation, queueOptions),
     ...runCalls(api),
     ...conversationCalls(api),
   };

@@ -1,23 +1,24 @@
-// Starts a run, and gives the application the worker's side of it.
+// Queues or starts a run, and gives the application the worker's side of it.
 
 import { bad, check, isSequence } from "../checks.ts";
 import type { Added, Widened } from "../compatible.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
-import { checkId, textOfId } from "../runs/ids.ts";
+import { checkId, textOfIds } from "../runs/ids.ts";
 import { attemptOf, type Question } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./api.ts";
 import { timeoutOf } from "./durations.ts";
-import { type BufferOptions, checkBufferOptions, type PartWriter } from "./outbox.ts";
-import { getRun, type StoredRun } from "./stored.ts";
+import { checkBufferOptions, type PartWriter } from "./outbox.ts";
+import type { EndState, Outcome } from "./outcome.ts";
+import { getRun, readStoredRun, type StoredRun } from "./stored.ts";
 import { maxTextBytes, shortened } from "./text.ts";
-import { type Answer, type AskOptions, type EndState, type Outcome, Worker } from "./worker.ts";
+import { type Answer, type AskOptions, Worker, type WorkerOptions } from "./worker.ts";
 
 export type { Answer, AskOptions, EndState, Outcome };
 
 /** An `Id` is a string or an integer. */
-export interface RunOptions<Id = Widened> extends BufferOptions {
+export interface RunOptions<Id = Widened> extends WorkerOptions {
   /** Default: a random one. Without `attempt`, an existing id continues that run. */
   readonly id?: Id | undefined;
   readonly title?: string | undefined;
@@ -46,7 +47,16 @@ export interface RunOptions<Id = Widened> extends BufferOptions {
   readonly ifNewest?: string | number | null | undefined;
   /** Allows `replace`. */
   readonly replace?: boolean | undefined;
+  /** Makes it a step of that run, which must exist in the conversation and not be a step itself. */
+  readonly parent?: Id | undefined;
+  /** The run times out when it is queued for so long, also after `release`. Default a day, at most 30 days. */
+  readonly queueTimeoutMillis?: number | undefined;
+  /** The same as text, such as `"2h"`. It takes precedence. */
+  readonly queueTimeout?: string | undefined;
 }
+
+/** The options of a run that has no worker yet. */
+export type QueueOptions = Omit<RunOptions<string | number>, keyof WorkerOptions | "attempt" | "resume">;
 
 /** What the run of a hand-written Publisher may lack. */
 interface RunExtras {
@@ -70,7 +80,20 @@ interface RunExtras {
   askWithoutWaiting(text: string, options?: AskOptions<string | number>): Promise<Question>;
   /** The stored run, after the text written so far. After a resume it has the kept text, questions and answers. */
   get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
+  /** Set if an earlier attempt passed the point of no return: its work may be committed already. */
+  readonly noReturnAttempt: number | undefined;
+  /**
+   * Await it before you commit the work. Once it resolves, no cancel is accepted in this attempt. If a cancel came
+   * first, it rejects with the signal's reason. After any rejection, also that of a server up to 0.4, do not commit.
+   */
+  pointOfNoReturn(): Promise<void>;
+  /** Starts a step of this run: a run with its own text, attempts and end. */
+  step(options?: Omit<RunOptions<string | number>, "parent">): Promise<StartedRun>;
+  /** Closes an open question. Rejects with the code `question_closed` if it was answered first. */
+  withdraw(question: string | number): Promise<void>;
 }
+
+type StartedRun = WorkerRun<string | number, string | null | undefined>;
 
 export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras> {
   readonly id: string;
@@ -97,18 +120,28 @@ export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras
    * the code `stale_attempt`. Later calls return the same promise.
    */
   end(outcome?: Outcome): Promise<EndState>;
-  /** Sends the remaining text and stops the heartbeats without ending the run, so that another worker can continue it. */
+  /**
+   * Sends the remaining text and stops the heartbeats without ending the run, so that another worker can continue it.
+   * A run that was started with `attempt` is queued again, and its questions stay open. Without `attempt`, or if the
+   * server is too old or cannot be reached, its `timeout` still applies.
+   */
   release(): Promise<void>;
 }
 
-export async function startRun(api: Api, conversation: string, options: RunOptions<string | number>): Promise<WorkerRun<string | number, string | null | undefined> & RunExtras> {
-  const id = checkId("run", options.id === undefined ? randomId() : options.id);
+const idOf = ({ id = randomId() }: QueueOptions): string => checkId("run", id);
+
+export const queueRun = async (api: Api, conversation: string | number, options: QueueOptions): Promise<StoredRun> =>
+  readStoredRun(await api.call("PUT", runPath(conversation, idOf(options)), { body: { ...startRequestOf(options), queued: true } }));
+
+export async function startRun(api: Api, conversation: string, options: RunOptions<string | number>): Promise<StartedRun & RunExtras> {
+  const id = idOf(options);
   const path = runPath(conversation, id);
   checkBufferOptions(options);
-  const started = await api.call("PUT", path, { body: startRequestOf(options) });
+  const claim = options.attempt === undefined ? undefined : randomId();
+  const started = await api.call("PUT", path, { body: { ...startRequestOf(options), worker: claim } });
   // Release 0.4 replies with the ended attempt, which is no reason to skip the job.
   if (options.attempt !== undefined && (started.state === "failed" || started.state === "timed_out") && started.cancel_requested !== true) throw attemptEnded(id, attemptOf(started.attempt), started.state);
-  const worker = new Worker(api, conversation, id, started, options.attempt !== undefined, options);
+  const worker = new Worker(api, conversation, id, started, claim, options);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
     id,
@@ -116,6 +149,7 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
     attempt: worker.attempt,
     resumed: Boolean(options.resume && (started.resumed ?? Number(started.rev) > 1)), // release 0.4 does not say, but a new run has rev 1
     alreadyEnded: worker.alreadyEnded,
+    noReturnAttempt: isSequence(started.no_return_attempt) ? started.no_return_attempt : undefined,
     metadata: fieldsOf(started.metadata),
     signal: worker.aborted.signal,
     part: (name, { category } = {}) => partOf(name, category).writer,
@@ -132,6 +166,9 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
       await worker.outbox.flush();
       return getRun(api, path, parts);
     },
+    withdraw: (question) => worker.withdraw(question),
+    pointOfNoReturn: () => worker.pointOfNoReturn(),
+    step: (stepOptions) => startRun(api, conversation, { ...stepOptions, parent: id }),
     end: (outcome = {}) => worker.end(outcome),
     release: () => worker.release(),
   };
@@ -142,7 +179,7 @@ export const attemptEnded = (id: string, attempt: number, state: EndState): Erro
 
 /** Options that are not in use are left out, because older servers reject them. */
 function startRequestOf(options: RunOptions<string | number>): object {
-  const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace } = options;
+  const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace, parent } = options;
   check("attempt", attempt, attempt === "next" || (isSequence(attempt) && attempt >= 1), `an integer from 1, or "next"`);
   if (resume && attempt === undefined) bad(`resume needs an attempt: add \`attempt: "next"\``);
   if (ifNewest !== undefined && exclusive === undefined) bad("ifNewest needs exclusive: it compares runs with that label");
@@ -150,14 +187,15 @@ function startRequestOf(options: RunOptions<string | number>): object {
     title: shortened(title, maxTextBytes),
     timeout: timeoutOf(options),
     cancelable,
-    controllers: Array.isArray(controllers) ? controllers.map(textOfId) : controllers,
+    controllers: textOfIds(controllers),
     metadata,
     attempt,
-    worker: attempt === undefined ? undefined : randomId(),
     resume: resume || undefined,
     if_exists: options.ifExists || undefined,
     exclusive: exclusive === undefined ? undefined : checkId("label", exclusive),
     if_newest: ifNewest === undefined ? undefined : ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest),
     replace: replace || undefined,
+    parent: parent === undefined ? undefined : checkId("run", parent),
+    queue_timeout: timeoutOf({ timeout: options.queueTimeout, timeoutMillis: options.queueTimeoutMillis }, "queueTimeout"),
   };
 }

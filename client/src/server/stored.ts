@@ -1,9 +1,11 @@
-// Requests about runs that need no worker: get, list, and answer or cancel for a user.
+// Requests about runs that need no worker: get, list, end, delete, and answer or cancel for a user.
 
 import { check } from "../checks.ts";
+import { hasCode } from "../runs/codes.ts";
 import { checkAnswer, checkAttempt, type ListOptions, listQueryOf } from "../runs/requests.ts";
 import { invalidReply, readRun, readSummary, type Run, type RunSummary } from "../runs/run.ts";
 import { type Api, checkUser, conversationPath, questionPath, runPath } from "./api.ts";
+import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
 
 /** A run as a back end gets it. */
 export type StoredRun = Omit<Run, "canControl">;
@@ -33,11 +35,23 @@ export interface RunCalls {
   ): Promise<void>;
   /** Asks for a user, whose access applies, that the run be cancelled. Needs a key that may act for users. */
   cancelRun(conversation: string | number, id: string | number, options: { readonly user: string | number }): Promise<void>;
+  /**
+   * Ends a run without holding it, such as a queued parent. The default state is `failed` with an `error`, and otherwise
+   * `completed`. After a restart, pass the run's `attempt`. Resolves with the final state, which is the earlier one if it had ended.
+   */
+  endRun(conversation: string | number, id: string | number, outcome?: Outcome & { readonly attempt?: number | undefined }): Promise<EndState>;
+  /**
+   * Deletes an ended run with its steps and their statuses. A missing run is no error. Rejects with the code `run_open`
+   * while it or a step is open. Needs a key that may manage conversations.
+   */
+  deleteRun(conversation: string | number, id: string | number): Promise<void>;
 }
 
 const forBackEnd = <T extends RunSummary>({ canControl: _canControl, ...run }: T): Omit<T, "canControl"> => run;
 
-export const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> => forBackEnd(readRun(await api.call("GET", withParts ? path : `${path}?parts=false`)));
+export const readStoredRun = (reply: unknown): StoredRun => forBackEnd(readRun(reply));
+
+export const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> => readStoredRun(await api.call("GET", withParts ? path : `${path}?parts=false`));
 
 export const runCalls = (api: Api): RunCalls => ({
   getRun: async (conversation, id, { parts = true } = {}) => getRun(api, runPath(conversation, id), parts),
@@ -57,5 +71,20 @@ export const runCalls = (api: Api): RunCalls => ({
   },
   async cancelRun(conversation, id, options) {
     await api.call("POST", `${runPath(conversation, id)}/cancel`, { body: { user: checkUser("user", options?.user) } });
+  },
+  async endRun(conversation, id, outcome = {}) {
+    const path = runPath(conversation, id);
+    checkAttempt(outcome.attempt);
+    try {
+      return (await api.call("POST", `${path}/end`, { body: { ...endRequestOf(outcome), attempt: outcome.attempt } })).state as EndState;
+    } catch (error) {
+      const stored = hasCode(error, "run_ended") ? await getRun(api, path, false) : undefined;
+      if (!isFinal(stored?.state)) throw error;
+      return stored.state;
+    }
+  },
+  async deleteRun(conversation, id) {
+    // A retry after a lost reply finds no run either.
+    await api.call("DELETE", runPath(conversation, id)).catch((error: unknown) => hasCode(error, "run_not_found") || Promise.reject(error));
   },
 });

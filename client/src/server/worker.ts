@@ -1,19 +1,20 @@
 // One attempt at a run. Heartbeats keep the run open, and a long poll reports cancels, answers,
 // timeouts and later attempts.
 
-import { shown } from "../checks.ts";
+import { checkSignal, shown } from "../checks.ts";
 import type { Widened } from "../compatible.ts";
 import { deferred, pause, reasonOf, throwIfAborted, unlessAborted } from "../deferred.ts";
 import { ClosedError, RequestError, StatuswireError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { hasCode } from "../runs/codes.ts";
-import { checkId } from "../runs/ids.ts";
+import { checkId, textOfIds } from "../runs/ids.ts";
 import { attemptOf, type Question, readQuestion } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { type Api, attemptMillis, questionPath, runPath } from "./api.ts";
 import { millisOf, timeoutOf } from "./durations.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
-import { shortened, shortenedQuestion } from "./text.ts";
+import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
+import { shortenedQuestion } from "./text.ts";
 
 export interface AskOptions<Id = Widened> {
   /** Default: a random one. Asking again with the same id and content, also after a resume, gives the same question. */
@@ -25,6 +26,20 @@ export interface AskOptions<Id = Widened> {
   /** The same as text, such as `"7d"`. It takes precedence. */
   readonly timeout?: string;
   readonly metadata?: Metadata;
+  /** The users who may answer, in place of the run's `controllers`. An empty list means nobody. */
+  readonly approvers?: readonly Id[] | undefined;
+  /** The run still times out without heartbeats while this question is open. */
+  readonly needsWorker?: boolean | undefined;
+  /** Stops the wait of `ask` and withdraws the question. If an answer was accepted first, `ask` resolves with it. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface WorkerOptions extends BufferOptions {
+  /**
+   * Declares that the work stops early only by throwing, and that you pass the error to `end`. Then `end` without an error
+   * reports `completed` also after a cancel, because the work has finished. Default false: it reports `cancelled`.
+   */
+  readonly stopsByThrowing?: boolean | undefined;
 }
 
 export interface Answer {
@@ -32,22 +47,10 @@ export interface Answer {
   readonly value: unknown;
 }
 
-export type EndState = "completed" | "failed" | "cancelled" | "timed_out";
-
-export interface Outcome {
-  /** Default: `cancelled` after a user's cancel, `failed` with an `error`, and otherwise `completed`. */
-  readonly state?: Exclude<EndState, "timed_out">;
-  /** Users see it. Of an Error, only the message is sent. */
-  readonly error?: unknown;
-  readonly result?: unknown;
-}
-
 type Reply = Record<string, unknown>;
 
 const pollMillis = 25_000;
 const defaultTimeoutMillis = 300_000;
-/** Older servers reject a longer error instead of cutting it. */
-const maxErrorBytes = 4_096;
 
 export class Worker {
   readonly aborted = new AbortController();
@@ -58,24 +61,32 @@ export class Worker {
   readonly #api: Api;
   /** Added to every write. Empty for a caller that named no attempt, as older servers require. */
   readonly #fence: { readonly attempt?: number };
+  /** The token with which the start claimed its attempt. */
+  readonly #claim: string | undefined;
+  readonly #stopsByThrowing: boolean | undefined;
   readonly #path: string;
   readonly #stopped = new AbortController(); // ends the heartbeats and the poll
   readonly #takenOver = new AbortController(); // ends the retries of statuses
   #run: Reply = { rev: 0 };
   #changed = deferred<void>();
   #ending: Promise<EndState> | undefined;
+  #releasing: Promise<void> | undefined;
   #superseded: Error | undefined;
+  #cancel: Error | undefined;
 
-  constructor(api: Api, conversation: string, id: string, started: Reply, hasAttempt: boolean, buffering: BufferOptions) {
+  constructor(api: Api, conversation: string, id: string, started: Reply, claim: string | undefined, options: WorkerOptions) {
+    const hasAttempt = claim !== undefined;
     const path = runPath(conversation, id);
     this.#api = api;
     this.#path = path;
+    this.#claim = claim;
+    this.#stopsByThrowing = options.stopsByThrowing;
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
       (status, batchMillis) => this.#write(() => api.publish(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis)),
       (error) => void this.#lose(error),
-      buffering,
+      options,
     );
     this.#update(started);
     // A cancelled run is not restarted: it still belongs to the earlier attempt.
@@ -101,10 +112,12 @@ export class Worker {
 
   /** Stores a question and returns it in its current state. */
   async openQuestion(text: string, asking: AskOptions): Promise<Question> {
-    const { id: given = randomId(), options, metadata } = asking;
+    const { id: given = randomId(), options, metadata, approvers, needsWorker, signal } = asking;
     const id = checkId("question", given);
-    const body = { options, timeout: timeoutOf(asking), metadata, ...this.#fence };
+    const body = { options, timeout: timeoutOf(asking), metadata, approvers: textOfIds(approvers), needs_worker: needsWorker || undefined, ...this.#fence };
+    checkSignal(signal);
     await this.outbox.flush();
+    throwIfAborted(signal);
     const run = await this.#write(async () => this.#api.call("PUT", questionPath(this.#path, id), { body: { text: await shortenedQuestion(text), ...body }, signal: this.aborted.signal }));
     this.#update(run);
     throwIfAborted(this.aborted.signal);
@@ -114,14 +127,44 @@ export class Worker {
   async ask(text: string, options: AskOptions): Promise<Answer> {
     const { signal } = this.aborted;
     const { id } = await this.openQuestion(text, options);
-    for (;;) {
+    for (let hasWithdrawn = false; ; ) {
       throwIfAborted(signal);
       const { state, answer } = fieldsOf(fieldsOf(this.#run.questions)[id]);
       if (state === "answered") return { user: String(fieldsOf(answer).user), value: fieldsOf(answer).value };
+      if (hasWithdrawn) throwIfAborted(options.signal);
       if (state === "expired") throw new RequestError("timeout", `nobody answered the question ${shown(text)} in time`);
       throwIfAborted(this.#stopped.signal);
-      await unlessAborted(this.#changed.promise, signal);
+      if (state === "closed") throw new RequestError("refused", `the question ${shown(text)} was withdrawn`, { code: "question_closed", errCode: 20305 });
+      hasWithdrawn = options.signal?.aborted === true;
+      // The caller has stopped waiting, also if the server is too old to withdraw.
+      if (hasWithdrawn) await this.withdraw(id).catch(() => {});
+      else await unlessAborted(unlessAborted(this.#changed.promise, signal), options.signal).catch(() => {});
     }
+  }
+
+  async withdraw(id: string | number): Promise<void> {
+    const query = this.#fence.attempt === undefined ? "" : `?attempt=${this.attempt}`;
+    try {
+      this.#update(await this.#write(() => this.#api.call("DELETE", questionPath(this.#path, id) + query)));
+    } catch (error) {
+      if (hasCode(error, "question_closed")) await this.#reload(); // gives `ask` the answer
+      throw error;
+    }
+  }
+
+  async pointOfNoReturn(): Promise<void> {
+    const { signal } = this.aborted;
+    await this.outbox.flush(); // lost text fails the run, so it must show before the commit
+    throwIfAborted(signal);
+    if (this.#ending || this.#releasing) throw new ClosedError("the run has ended or was released");
+    try {
+      this.#update(await this.#write(() => this.#api.call("PATCH", this.#path, { body: { cancelable: false, ...this.#fence }, signal })));
+    } catch (error) {
+      if (!hasCode(error, "run_cancelled")) throw error;
+      this.#noteCancel();
+    }
+    throwIfAborted(signal);
+    if (this.#run.no_return_attempt !== this.attempt) throw new RequestError("not_served", "the server did not confirm the point of no return: do not commit the work");
   }
 
   end(outcome: Outcome): Promise<EndState> {
@@ -129,21 +172,32 @@ export class Worker {
   }
 
   release(): Promise<void> {
-    this.outbox.close(new ClosedError("the run was released"));
-    return this.outbox.flush().finally(() => this.#stop());
+    return (this.#releasing ??= this.#release());
   }
 
-  async #end({ state, error, result }: Outcome): Promise<EndState> {
+  async #release(): Promise<void> {
+    this.outbox.close(new ClosedError("the run was released"));
+    let holdsRun: boolean;
+    try {
+      await this.outbox.flush();
+      holdsRun = this.#claim !== undefined && !this.#ending && !this.#stopped.signal.aborted;
+    } finally {
+      this.#stop();
+    }
+    // After an error the run is another worker's, or it times out, as it does on a server without this route.
+    if (holdsRun) await this.#api.call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim } }).catch(() => {});
+  }
+
+  async #end(outcome: Outcome): Promise<EndState> {
     this.outbox.close(new ClosedError("the run has ended"));
     try {
       await this.outbox.flush();
-      state ??= this.#run.cancel_requested === true ? "cancelled" : error === undefined || error === null ? "completed" : "failed";
-      return await this.#sendEnd({ state, result, error: state === "cancelled" ? undefined : describe(error) });
+      return await this.#sendEnd(endRequestOf(outcome, { cancel: this.#cancel, stopsByThrowing: this.#stopsByThrowing, noReturnAttempt: this.#run.no_return_attempt }));
     } catch (failure) {
       if (hasCode(failure, "run_ended") && !this.#superseded) return this.#finalState();
       if (this.#superseded) throw this.#superseded;
       // During an outage another attempt would only double the wait: the run times out.
-      if (!isTemporary(failure)) await this.#sendEnd({ state: "failed", error: describe(failure) }).catch(() => {});
+      if (!isTemporary(failure)) await this.#sendEnd(endRequestOf({ state: "failed", error: failure })).catch(() => {});
       throw failure;
     }
   }
@@ -154,9 +208,13 @@ export class Worker {
   }
 
   async #finalState(): Promise<EndState> {
-    if (!isFinal(this.#run.state)) this.#update(await this.#api.call("GET", `${this.#path}?parts=false`));
+    if (!isFinal(this.#run.state)) await this.#reload();
     if (this.#superseded) throw this.#superseded;
     return this.#run.state as EndState;
+  }
+
+  async #reload(): Promise<void> {
+    this.#update(await this.#api.call("GET", `${this.#path}?parts=false`));
   }
 
   /** Sends a request that only the current attempt may make. */
@@ -203,10 +261,14 @@ export class Worker {
     if (attemptOf(run.attempt) > this.attempt) return void this.#supersede();
     this.#run = run;
     if (run.state === "timed_out") this.#stop(named("TimeoutError", "the run timed out"));
-    else if (run.cancel_requested === true) this.aborted.abort(named("AbortError", "a user cancelled the run"));
+    else if (run.cancel_requested === true) this.#noteCancel();
     if (isFinal(run.state)) this.#stop(this.#ending ? undefined : named("AbortError", `the run has ended as ${run.state}`));
     this.#changed.resolve();
     this.#changed = deferred();
+  }
+
+  #noteCancel(): void {
+    this.aborted.abort((this.#cancel ??= named("AbortError", "a user cancelled the run")));
   }
 
   /** With a reason, the end is not the application's own. */
@@ -218,10 +280,7 @@ export class Worker {
   }
 }
 
-const isFinal = (state: unknown): state is EndState => state === "completed" || state === "failed" || state === "cancelled" || state === "timed_out";
 const isTemporary = (error: unknown): boolean => error instanceof StatuswireError && error.retryable;
 
 /** `fetch` and model SDKs recognize an abort by the name of the error. */
 const named = (name: string, message: string): Error => Object.assign(new Error(message), { name });
-
-const describe = (error: unknown): unknown => shortened(error instanceof Error ? error.message : error, maxErrorBytes);

@@ -2,6 +2,7 @@
 
 import type { Status } from "../status.ts";
 import { readNewest } from "./backfill.ts";
+import { Deletions } from "./deletions.ts";
 import { Following, type Standing } from "./following.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
@@ -35,8 +36,9 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
       let latest: Record<string, Status<M>> = {};
       let progress: Progress<M> | undefined;
       let searching = new AbortController();
+      let deletions = new Deletions();
       const note = (status: Status<M>): void => {
-        if (status.sequence >= (progress?.status.sequence ?? 0)) progress = readProgress(status) ?? progress;
+        if (!deletions.covers(status) && status.sequence >= (progress?.status.sequence ?? 0)) progress = readProgress(status) ?? progress;
       };
       const search = async ({ signal }: AbortController): Promise<void> => {
         // An error that matters ends the subscription too, which reports it.
@@ -46,6 +48,11 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
         changed();
       };
       const take = (status: Status<M>): void => {
+        if (deletions.note(status)) {
+          latest = Object.fromEntries(Object.entries(latest).filter(([, other]) => !deletions.covers(other)));
+          if (progress && deletions.covers(progress.status)) progress = undefined;
+        }
+        if (deletions.covers(status)) return;
         latest = { ...latest, [status.category]: status };
         note(status);
         changed();
@@ -67,7 +74,7 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
         onTruncated({ reason }) {
           if (reason === "reset") {
             searching.abort();
-            [latest, progress, searching] = [{}, undefined, new AbortController()];
+            [latest, progress, searching, deletions] = [{}, undefined, new AbortController(), new Deletions()];
           }
           changed();
         },

@@ -3,6 +3,7 @@
 
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
+import { Deletions } from "./deletions.ts";
 
 export const isDelta = ({ append }: Status<unknown>): boolean => append !== undefined;
 
@@ -10,10 +11,11 @@ export class StatusList<M> {
   #all: Status<M>[] = []; // in the order of the stream
   #held: Status<M>[] | undefined; // what was there when it was held
   #unseen: Status<M>[] = [];
+  #deletions = new Deletions();
 
   /** Takes one more, and keeps so many of each category, and as many deltas. A category that was left out for a while brings older ones. */
   add(status: Status<M>, limit: number): void {
-    if (!insert(this.#all, status)) return;
+    if (!this.#admit(status) || !insert(this.#all, status)) return;
     if (this.#held !== undefined) insert(status.snapshot ? this.#held : this.#unseen, status);
     for (const list of [this.#all, this.#unseen]) drop(list, status, limit);
   }
@@ -24,13 +26,22 @@ export class StatusList<M> {
     const heldUpTo = held?.at(-1)?.sequence ?? 0;
     for (const status of statuses) {
       if (held === undefined || status.sequence > heldUpTo) this.add(status, limit);
-      else for (const list of [held, this.#all]) if (insert(list, status)) drop(list, status, limit);
+      else if (this.#admit(status)) for (const list of [held, this.#all]) if (insert(list, status)) drop(list, status, limit);
     }
+  }
+
+  /** False for a status of a deleted run. The event of a deletion removes those, also while the list is held. */
+  #admit(status: Status<M>): boolean {
+    if (this.#deletions.note(status)) {
+      for (const list of [this.#all, this.#unseen, this.#held ?? []]) list.splice(0, list.length, ...list.filter((other) => !this.#deletions.covers(other)));
+    }
+    return !this.#deletions.covers(status);
   }
 
   /** What was there is of another stream. */
   clear(): void {
     this.#all = [];
+    this.#deletions = new Deletions();
     this.#unseen = [];
     if (this.#held !== undefined) this.#held = [];
   }

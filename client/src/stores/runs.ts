@@ -16,12 +16,12 @@ const loadingRuns: RunsView = { ...noRuns, isLoading: true };
 
 export const runOf = (site: Site, conversation: string | undefined, id: string | number | undefined): Store<RunView> =>
   conversation === undefined || id === undefined ? idle(noRun) : site.shared(["run", conversation, id], () =>
-    live(noRun, (changed) => track(noRun, () => new RunFollower(site, conversation, id, changed), changed), site.lingering, conversation),
+    live(noRun, (changed) => track(noRun, () => Object.assign(new RunFollower(site, conversation, id, changed), { outlivesEnd: true }), changed), site.lingering, conversation),
   );
 
-export function runListOf(site: Site, conversation: string | undefined, { states, exclusive, limit }: RunsOptions = {}): Store<RunsView> {
+export function runListOf(site: Site, conversation: string | undefined, { states, queued, exclusive, parent, steps, limit }: RunsOptions = {}): Store<RunsView> {
   if (conversation === undefined) return idle(noRuns);
-  const options = { states: Array.isArray(states) ? [...states] : states, exclusive, limit }; // the caller may change its array later
+  const options = { states: Array.isArray(states) ? [...states] : states, queued, exclusive, parent, steps, limit }; // the caller may change its array later
   return site.shared(["runs", conversation, options], () =>
     live(loadingRuns, (changed) => track(noRuns, () => new RunList(site, conversation, options, changed), changed), site.lingering, conversation),
   );

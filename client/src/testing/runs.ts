@@ -1,13 +1,16 @@
 // Runs in the server in memory: the worker's side, and the replies to users' requests. rules.ts decides each change.
 
+import type { Added } from "../compatible.ts";
 import { RequestError } from "../errors.ts";
 import { checkId } from "../runs/ids.ts";
+import { isSelected, type RunFilter } from "../runs/requests.ts";
 import { hasEnded, type RunState } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import type { PublishOptions } from "./options.ts";
-import { checkCurrent, checkOpen, decide, type Decision, isControlledBy, laterAttemptOf, refuse, refuseMissing, type RunRecord, type RunRequest } from "./rules.ts";
-import type { Stream } from "./stream.ts";
-import { isReadable, type Outline } from "./summary.ts";
+import { checkCurrent, checkOpen, type Facts, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
+import { decide, deletion, followUp } from "./rules.ts";
+import { MemoryRun, type Publisher } from "./run.ts";
+import type { Outline } from "./summary.ts";
 
 export interface TestRunOptions {
   readonly title?: string;
@@ -28,10 +31,34 @@ export interface TestRunOptions {
   readonly ifNewest?: string | null;
   /** Allows `replace`. */
   readonly replace?: boolean;
+  /** Makes it a step of that run. */
+  readonly parent?: string;
+}
+
+/** What a hand-written TestRun may lack. */
+interface TestRunExtras {
+  /** Starts a step of this run. */
+  step(id: string, options?: Omit<TestRunOptions, "parent">): TestRun;
+  /** Throws with the code `run_cancelled` if a cancel came first. Otherwise no cancel is accepted in this attempt. */
+  pointOfNoReturn(): void;
+  /** Closes an open question. */
+  withdraw(question: string): void;
+  /** Queues the run again. */
+  release(): void;
+}
+
+/** The calls about runs that need no worker. */
+export interface TestRunCalls {
+  /** Creates a run that waits for `startRun`. */
+  queueRun(conversation: string, id: string, options?: Omit<TestRunOptions, "attempt" | "resume">): void;
+  /** Ends a run without holding it, such as a queued parent. */
+  endRun(conversation: string, id: string, ...end: Parameters<TestRun["end"]>): void;
+  /** Deletes an ended run with its steps and their statuses. */
+  deleteRun(conversation: string, id: string): void;
 }
 
 /** The worker's side of a run. Its methods throw once the run has ended or a later attempt has taken over. */
-export interface TestRun {
+export interface TestRun extends Added<TestRunExtras> {
   readonly attempt: number;
   /** Whether the attempt was started with `resume`, and the run existed. */
   readonly resumed?: boolean;
@@ -42,24 +69,18 @@ export interface TestRun {
   replace(part: string, text: string, category?: string): void;
   /** Publishes a status that belongs to the run. */
   publish(category: string, text: string, options?: PublishOptions): void;
-  ask(question: string, text: string, options?: readonly string[]): void;
+  ask(question: string, text: string, options?: readonly string[], more?: { readonly approvers?: readonly string[] }): void;
   /** The winning answer; undefined while there is none. */
   answerTo(question: string): { readonly user: string; readonly value: unknown } | undefined;
   end(state: Exclude<RunState, "running" | "waiting">, outcome?: { readonly error?: unknown; readonly result?: unknown }): void;
 }
 
-interface Publisher {
-  readonly stream: Stream;
-  publish(conversation: string, category: string, text: string, options: PublishOptions, ofRun: object): number;
-  updateFeeds(): void;
-}
-
 /** The HTTP status of the refusals that are no conflict, by err_code. */
-const statusCodes: Readonly<Record<number, number>> = { 20102: 404, 20301: 404, 20304: 404, 20307: 400 };
+const statusCodes: Readonly<Record<number, number>> = { 20102: 404, 20301: 404, 20304: 404, 20307: 400, 20316: 403 };
 
 export class MemoryRuns {
   readonly #publisher: Publisher;
-  readonly #runs: MemoryRun[] = []; // newest first
+  #runs: MemoryRun[] = []; // newest first
   #claims = 0;
 
   constructor(publisher: Publisher) {
@@ -76,22 +97,50 @@ export class MemoryRuns {
     return this.#workerOf(this.execute(conversation, { ...options, op: "start", run: id, worker, if_exists: ifExists, if_newest: ifNewest }));
   }
 
+  queue(conversation: string, id: string, { ifExists, ifNewest, ...options }: TestRunOptions): void {
+    this.execute(conversation, { ...options, op: "start", run: checkId("run", id), queued: true, if_exists: ifExists, if_newest: ifNewest });
+  }
+
+  end(conversation: string, id: string, ...[state, outcome]: Parameters<TestRun["end"]>): void {
+    this.execute(conversation, { op: "end", run: id, attempt: this.#find(conversation, id)?.record.attempt, state, error: outcome?.error, result: outcome?.result });
+  }
+
+  delete(conversation: string, id: string): void {
+    const root = this.#find(conversation, id) ?? refuseMissing(id);
+    const events = new Map([root, ...root.steps].map((run) => [run, deletion(run.record, this.#factsOf(run))]));
+    root.parent?.steps.delete(root);
+    this.#runs = this.#runs.filter((run) => !events.has(run));
+    this.#publisher.stream.remove(conversation, new Set([...events.keys()].map(({ record }) => record.id)));
+    for (const [run, event] of events) run.commit(event);
+  }
+
   /** Throws a RequestError for a refusal. */
   execute(conversation: string, request: RunRequest): MemoryRun {
     const known = this.#find(conversation, request.run);
-    const decision = decide(known?.record, request, { conversation, now: new Date(), hasOutput: known?.hasOutput === true });
+    const parent = known ? known.parent : this.#find(conversation, request.parent);
+    const decision = decide(known?.record, request, this.#factsOf(known, parent));
     const { record, event } = decision;
     if (event?.metadata.run_event === "restarted" || record.settings.exclusive !== known?.record.settings.exclusive) this.#checkExclusive(conversation, record, request.if_newest);
-    const run = known ?? new MemoryRun(this.#publisher, conversation, record);
+    const run = known ?? new MemoryRun(this.#publisher, conversation, record, parent);
     run.commit(decision);
     if (!known) this.#runs.unshift(run);
+    parent?.steps.add(run);
+    for (const affected of [...run.steps, run, ...(parent ? [parent] : [])]) this.#followUp(affected);
     this.#publisher.updateFeeds();
     return run;
   }
 
-  /** The runs of a conversation for a user's latest feed, newest first. */
+  #followUp(run: MemoryRun): void {
+    for (let next; (next = followUp(run.record, this.#factsOf(run))); ) run.commit(next);
+  }
+
+  #factsOf(run: MemoryRun | undefined, parent = run?.parent): Facts {
+    return { now: new Date(), hasOutput: run?.hasOutput === true, parent: parent?.record, siblings: parent?.steps.size ?? 0, hasOpenSteps: Boolean(run?.openSteps.length) };
+  }
+
+  /** The jobs of a conversation for a user's latest feed, newest first. */
   outlines(conversation: string, user: string): Outline[] {
-    return this.#runs.filter((run) => run.conversation === conversation).map((run) => run.outline(user));
+    return this.#runs.filter((run) => run.conversation === conversation && !run.parent).map((run) => run.outline(user));
   }
 
   #checkExclusive(conversation: string, { id, settings: { exclusive: label } }: RunRecord, ifNewest: string | null | undefined): void {
@@ -117,9 +166,10 @@ export class MemoryRuns {
     }
   }
 
-  #list(conversation: string, user: string, { state, exclusive, limit = 50, cursor = Infinity }: Metadata): object {
-    const states = typeof state === "string" ? state.split(",") : undefined;
-    const isWanted = ({ record }: MemoryRun): boolean => states?.includes(record.state) !== false && (exclusive === undefined || record.settings.exclusive === exclusive);
+  #list(conversation: string, user: string, { state, exclusive, parent, steps, limit = 50, cursor = Infinity }: Metadata): object {
+    const states = typeof state === "string" ? state.split(",") : [];
+    const filter = { states, queued: states.includes("queued") || undefined, exclusive, parent, steps } as RunFilter;
+    const isWanted = ({ record }: MemoryRun): boolean => isSelected({ ...record, exclusive: record.settings.exclusive }, filter);
     const found = this.#runs.filter((run) => run.conversation === conversation && run.position < Number(cursor) && isWanted(run));
     const page = found.slice(0, Number(limit));
     return { runs: page.map((run) => run.summary(user)), next: found.length > page.length ? `${page.at(-1)?.position}` : undefined };
@@ -131,7 +181,7 @@ export class MemoryRuns {
 
   /** The worker of the run's current attempt. It never loses a reply, so a repeated question or end is a mistake and throws. */
   #workerOf(run: MemoryRun): TestRun {
-    const { id, attempt, resumed = false } = run.record;
+    const { id, attempt, resumed = false, worker } = run.record;
     const writable = (): MemoryRun => {
       checkCurrent(run.record, attempt);
       checkOpen(run.record);
@@ -142,88 +192,22 @@ export class MemoryRuns {
       attempt,
       resumed,
       get cancelRequested() {
-        return run.record.cancelledBy !== undefined;
+        return run.record.cancel !== undefined;
       },
       append: (part, text, category = "engine") => writable().write(part, text, category, false),
       replace: (part, text, category = "engine") => writable().write(part, text, category, true),
       publish: (category, text, options) => writable().publish(category, text, options),
-      ask(question, text, options) {
+      ask(question, text, options, more) {
         const { rev } = run.record;
-        send({ op: "ask", question, text, options });
+        send({ op: "ask", question, text, options, approvers: more?.approvers });
         if (run.record.rev === rev) throw new Error(`run ${JSON.stringify(id)} already has the question ${JSON.stringify(question)}`);
       },
+      withdraw: (question) => send({ op: "withdraw", question }),
+      pointOfNoReturn: () => send({ op: "update", cancelable: false }),
+      release: () => send({ op: "release", worker }),
+      step: (step, options) => this.start(run.conversation, step, { ...options, parent: id }),
       answerTo: (question) => run.record.questions.get(question)?.answer,
       end: (state, outcome) => send({ op: "end", state, error: outcome?.error, result: outcome?.result }),
     };
-  }
-}
-
-/** A record with its text. */
-class MemoryRun {
-  readonly conversation: string;
-  /** The sequence of its first event. */
-  readonly position: number;
-  readonly #publisher: Publisher;
-  readonly #parts = new Map<string, string>();
-  #progress: unknown;
-  #written: { readonly part: string; readonly sequence: number } | undefined; // the last readable part
-  record: RunRecord;
-
-  constructor(publisher: Publisher, conversation: string, record: RunRecord) {
-    this.#publisher = publisher;
-    this.conversation = conversation;
-    this.record = record;
-    this.position = publisher.stream.last + 1;
-  }
-
-  get hasOutput(): boolean {
-    return this.#parts.size > 0 || this.#progress !== undefined;
-  }
-
-  commit({ record, event }: Decision): void {
-    this.record = record;
-    if (!event) return;
-    const { text, metadata } = event;
-    if (metadata.run_event === "restarted" && !metadata.resume) {
-      this.#parts.clear();
-      this.#progress = this.#written = undefined;
-    }
-    this.#publisher.publish(this.conversation, "workflow", text, { metadata }, { run: record.id });
-  }
-
-  write(part: string, text: string, category: string, replace: boolean): void {
-    const { id, settings } = this.record;
-    if (replace && !settings.replace) throw new Error(`run ${JSON.stringify(id)} does not allow replacing: start it with \`replace: true\``);
-    if (text === "" && !replace) return;
-    const sequence = this.#publisher.publish(this.conversation, category, text, {}, { run: id, append: part, replace: replace || undefined, ...laterAttemptOf(this.record) });
-    const whole = (replace ? "" : (this.#parts.get(part) ?? "")) + text;
-    this.#parts.set(part, whole);
-    if (isReadable(whole)) this.#written = { part, sequence };
-    this.#publisher.updateFeeds();
-  }
-
-  publish(category: string, text: string, options: PublishOptions = {}): void {
-    this.#publisher.publish(this.conversation, category, text, options, { run: this.record.id, ...laterAttemptOf(this.record) });
-    if (category === "progress") this.#progress = this.#publisher.stream.newest(this.conversation, category)?.body;
-  }
-
-  summary(user: string): object {
-    const { id, state, rev, attempt, resumed, startedAt, outcome, cancelledBy, settings: { controllers: _controllers, ...settings } } = this.record;
-    const control = { cancel_requested: cancelledBy !== undefined, cancelled_by: cancelledBy, can_control: isControlledBy(this.record, user) };
-    return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, ended_at: outcome?.ended_at, ...control };
-  }
-
-  outline(user: string): Outline {
-    const { id, state, settings, questions } = this.record;
-    const question = [...questions.values()].findLast((asked) => asked.state === "open")?.text;
-    const text = this.#written && this.#parts.get(this.#written.part);
-    const run = { id, state, title: settings.title ?? "", can_control: isControlledBy(this.record, user) };
-    return { run, question, text, sequence: this.#written?.sequence ?? 0 };
-  }
-
-  snapshot(user: string, withParts: boolean): object {
-    const { last, epoch } = this.#publisher.stream;
-    const parts = withParts ? Object.fromEntries(this.#parts) : undefined;
-    return { ...this.summary(user), ...this.record.outcome, questions: Object.fromEntries(this.record.questions), parts, progress: this.#progress, up_to_seq: last, epoch };
   }
 }

@@ -55,6 +55,11 @@ export class Stream {
     this.#stored = [];
   }
 
+  /** Removes the statuses of deleted runs. */
+  remove(conversation: string, runs: ReadonlySet<unknown>): void {
+    this.#stored = this.#stored.filter((one) => one.conversation !== conversation || !runs.has(one.body.run));
+  }
+
   /** The newest one of a category, or the one that was before this sequence. */
   newest(conversation: string, category: string, before = Infinity): Stored | undefined {
     return this.#stored.filter((one) => one.conversation === conversation && one.category === category && one.sequence < before).at(-1);

@@ -4,9 +4,10 @@ import { hasEnded, type RunState } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import type { Stored } from "./stream.ts";
 
-/** What the feed needs of a run. */
+/** What the feed needs of a run with its steps. */
 export interface Outline {
-  readonly run: { readonly id: string; readonly state: RunState; readonly title: string; readonly can_control: boolean };
+  /** Its entry in the feed. */
+  readonly run: { readonly id: string; readonly state: RunState; readonly title: string };
   /** The text of its newest open question. */
   readonly question: string | undefined;
   /** Its last readable part, and the sequence of that part's last delta. */

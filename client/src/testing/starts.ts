@@ -1,0 +1,106 @@
+// Who holds a run in the server in memory: starts, the queue and releases. They repeat start.go and queue.go in internal/runs/state. Pure.
+
+import { endWithoutWorker, inheritedCancel, isReachedBy } from "./cancel.ts";
+import { announceSettings, type Change, checkCurrent, type Facts, isControlledBy, isRestartable, isSame, isUntouched, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
+
+const maxSteps = 1_000;
+
+export function create(request: RunRequest, facts: Facts): Change {
+  const { op, run: id, attempt, parent } = request;
+  if (op !== "start" || request.if_exists) refuseMissing(id);
+  if (parent !== undefined) checkNewStep(parent, facts);
+  const empty: RunRecord = { id, state: "running", rev: 0, attempt: typeof attempt === "number" ? attempt : 1, settings: { title: "", cancelable: true }, startedAt: facts.now, questions: new Map(), dropped: [], parent };
+  const record = withSettings(empty, request);
+  return announceSettings("started", request.queued ? inQueue(record) : held(record, facts));
+}
+
+function checkNewStep(id: string, { parent, siblings }: Facts): void {
+  const name = JSON.stringify(id);
+  if (!parent) refuse(20301, `parent run ${name} is not found: start or queue it first, in the same conversation`);
+  if (parent.parent !== undefined) refuse(20317, `run ${name} is a step, and a step cannot have steps`);
+  if (parent.state === "completed") refuse(20302, `parent run ${name} is completed, and takes no more steps`);
+  if (siblings >= maxSteps) refuse(20308, `run ${name} has ${maxSteps} steps, which is the limit`);
+}
+
+export function startAgain(record: RunRecord, request: RunRequest, facts: Facts): Change {
+  if (request.parent !== undefined && request.parent !== record.parent) refuse(20317, `run ${JSON.stringify(record.id)} exists and is not a step of ${JSON.stringify(request.parent)}`);
+  if (request.queued) return record.outcome ? { record } : join(record, request, facts);
+  if (!isRestartable(record)) return skip(record, request, facts);
+  if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
+  const isRetry = request.worker !== undefined && request.worker === record.worker;
+  const isFirstWorker = isVacant(record) && record.vacancy === "new";
+  const attempt = request.attempt === "next" ? record.attempt + (isRetry || isFirstWorker ? 0 : 1) : (request.attempt ?? 1);
+  if (attempt > record.attempt) return restart({ ...record, attempt }, request, request.resume === true, facts);
+  checkCurrent(record, attempt);
+  if (record.queued) return announceSettings("updated", held(withSettings(record, request), facts));
+  if (record.outcome) return reopen(record, request, facts);
+  return isRetry ? { record } : join(record, request, facts);
+}
+
+export function release(record: RunRecord, { worker }: RunRequest): Change {
+  if (record.outcome || record.queued) return { record };
+  if (worker !== undefined && worker !== record.worker) refuseTaken(record);
+  return announceSettings("updated", inQueue({ ...record, vacancy: "released" }));
+}
+
+const refuseTaken = ({ id, attempt }: RunRecord): never => refuse(20312, `another worker has started attempt ${attempt} of run ${JSON.stringify(id)}`);
+
+const inQueue = (record: RunRecord): RunRecord =>
+  ({ ...record, queued: true, vacancy: record.vacancy ?? "new", worker: undefined, settings: { ...record.settings, queue_timeout: record.settings.queue_timeout ?? "24h" } });
+
+/** The worker skips a step that its parent's cancel reaches, so that one stays in the queue, where it is ended. */
+const held = (record: RunRecord, facts: Facts): RunRecord => (isReachedBy(record, facts) ? inQueue(record) : { ...record, queued: undefined, vacancy: undefined });
+
+/** Whether the attempt waits for a worker, or has timed out doing so. */
+const isVacant = ({ vacancy, queued, state }: RunRecord): boolean => vacancy !== undefined && (queued === true || state === "timed_out");
+
+/** If this is the first worker of a cancelled run that was started when its job was enqueued, nobody else will end the run. */
+function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts): Change {
+  const claims = record.usesAttempts ? worker !== undefined && attempt === record.attempt : attempt !== undefined;
+  if (record.worker !== undefined || !claims || record.queued || facts.hasOpenSteps) return { record };
+  const timedOutUnclaimed = record.state === "timed_out" && !record.usesAttempts && record.noReturnAttempt === undefined;
+  return !record.outcome || timedOutUnclaimed ? endWithoutWorker(record, facts) : { record };
+}
+
+/** Only the first worker of a run that timed out in the queue may start an attempt that has ended. */
+function reopen(record: RunRecord, request: RunRequest, facts: Facts): Change {
+  const isFirstWorker = isVacant(record) || (record.worker === undefined && request.attempt !== undefined && (isClaim(record, request) || isUntouched(record, facts)));
+  if (record.state === "timed_out" && isFirstWorker) return restart(record, request, true, facts);
+  if (request.attempt !== undefined) refuse(20302, `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: start a higher attempt`);
+  return { record };
+}
+
+function restart(record: RunRecord, request: RunRequest, keeps: boolean, facts: Facts): Change {
+  const kept = keeps ? record : { ...record, questions: new Map(), dropped: [...record.dropped, ...record.questions] };
+  return announceSettings("restarted", held({ ...withSettings(kept, request), outcome: undefined }, facts), keeps ? { resume: true } : {});
+}
+
+/** The start that claims the attempt applies its settings. Any other can only restrict the controllers. */
+function join(record: RunRecord, request: RunRequest, facts: Facts): Change {
+  if (request.worker !== undefined && record.worker !== undefined) refuseTaken(record);
+  const next = isClaim(record, request) ? withSettings(record, request) : restricted(record, request, facts);
+  return isSame(next.settings, record.settings) ? { record: next } : announceSettings("updated", next);
+}
+
+const isClaim = ({ usesAttempts }: RunRecord, { worker, attempt }: RunRequest): boolean => worker !== undefined || (attempt !== undefined && !usesAttempts);
+
+function restricted(record: RunRecord, { controllers }: RunRequest, { parent }: Facts): RunRecord {
+  const before = record.settings.controllers;
+  if (!controllers?.every((user) => isControlledBy(record, parent, user))) return record;
+  return !before || (record.worker === undefined && controllers.length < before.length) ? { ...record, settings: { ...record.settings, controllers } } : record;
+}
+
+/** A start keeps the settings that it leaves out, and cannot take back `replace`. */
+function withSettings(record: RunRecord, request: RunRequest): RunRecord {
+  const before = record.settings;
+  const settings = {
+    title: request.title || before.title,
+    cancelable: request.cancelable ?? before.cancelable,
+    controllers: request.controllers ?? before.controllers,
+    metadata: request.metadata ?? before.metadata,
+    exclusive: request.exclusive || before.exclusive,
+    replace: request.replace || before.replace,
+    queue_timeout: request.queue_timeout ?? before.queue_timeout,
+  };
+  return { ...record, settings, worker: request.worker, usesAttempts: record.usesAttempts || request.attempt !== undefined, resumed: request.resume ? record.rev > 0 : undefined };
+}
