@@ -4,6 +4,7 @@
 import type { ClientState, Status, StatuswireError, TruncationReason } from "@statuswire/client";
 import type { RunView } from "@statuswire/client/runs";
 import { type Category, countCategory, isOn, listCategories, refuseCategory, switchCategory } from "./categories.ts";
+import { isDeletedBy } from "./status.ts";
 import { addEntry, clearEntries, emptyTimeline, type Entry, type Timeline } from "./timeline.ts";
 
 /** Why something is not as it was wanted, as the client says it. */
@@ -80,6 +81,8 @@ export type Event =
   | { readonly type: "truncated"; readonly reason: TruncationReason }
   | { readonly type: "runs"; readonly ids: readonly string[]; readonly more: number }
   | { readonly type: "run"; readonly id: string; readonly view: RunView }
+  /** `by` is the status that reports it. */
+  | { readonly type: "run deleted"; readonly by: Status }
   | { readonly type: "clear" }
   | { readonly type: "pause"; readonly on: boolean };
 
@@ -108,7 +111,9 @@ export function update(model: Model, event: Event): Model {
     case "runs":
       return { ...model, runs: new Map(event.ids.map((id) => [id, model.runs.get(id)])), moreRuns: event.more };
     case "run":
-      return event.view.run && model.runs.has(event.id) ? { ...model, runs: new Map(model.runs).set(event.id, event.view) } : model;
+      return model.runs.has(event.id) ? { ...model, runs: new Map(model.runs).set(event.id, event.view) } : model;
+    case "run deleted":
+      return withoutRun(model, event.by);
     case "clear":
       return { ...model, timeline: clearEntries(model.timeline), pausedAt: null };
     case "pause":
@@ -140,6 +145,17 @@ function linkChanged(model: Model, link: Link, at: number): Model {
 function opening(model: Model, conversation: string, isOtherUser: boolean): Model {
   if (conversation === model.conversation && !isOtherUser) return { ...model, trouble: null };
   return { ...emptyModel, link: model.link, linkedUntil: model.linkedUntil, conversation, timeline: clearEntries(model.timeline) };
+}
+
+function withoutRun(model: Model, by: Status): Model {
+  const isKept = ({ status }: Entry): boolean => !isDeletedBy(status, by);
+  const purged = (timeline: Timeline): Timeline => ({ ...timeline, entries: timeline.entries.filter(isKept) });
+  const timeline = purged(model.timeline);
+  const latest = [...model.latest].flatMap(([category, entry]) => {
+    const newest = isKept(entry) ? entry : timeline.entries.find(({ status }) => status.category === category);
+    return newest ? [[category, newest] as const] : [];
+  });
+  return { ...model, timeline, pausedAt: model.pausedAt && purged(model.pausedAt), latest: new Map(latest) };
 }
 
 function draw(model: Model, status: Status, at: Date): Model {

@@ -15,6 +15,9 @@ export function progressOf({ metadata }: Pick<Status, "metadata">): Progress | n
   return { step: Math.min(Math.max(step, 0), total), total };
 }
 
+/** Whether a status went with the run whose deletion another reports. */
+export const isDeletedBy = (status: Status, deletion: Status): boolean => status.run === deletion.run && status.sequence < deletion.sequence;
+
 /** Of a run's event. The others are on the run's card, or of no interest to a person. */
 const eventDetails = ["title", "user", "value", "state"];
 

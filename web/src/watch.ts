@@ -2,8 +2,10 @@
 // categories that are on, so that what was missed comes in the order of the stream.
 
 import { type Client, type Conversation, ConnectionError, type HistoryOptions, type Place, type Status, StatuswireError, type Subscription, UnavailableError, type Welcome } from "@statuswire/client";
+import { isDeletion } from "@statuswire/client/runs";
 import type { Event } from "./model.ts";
 import { RunsWatch } from "./runs.ts";
+import { isDeletedBy } from "./status.ts";
 import { timelineLimit } from "./timeline.ts";
 import { sentence } from "./words.ts";
 
@@ -173,6 +175,7 @@ export class Watch {
 
   #take(status: Status): void {
     const { category, sequence } = status;
+    if (isDeletion(status)) this.#forgetRun(status);
     const isDelta = this.#runs?.isDelta(status); // the run's card shows it
     if (!this.#on.includes(category)) {
       if (!isDelta) this.#held.set(category, [...(this.#held.get(category) ?? []), status].slice(-timelineLimit));
@@ -181,6 +184,11 @@ export class Watch {
     const { epoch, after = 0, seen } = this.#place ?? {};
     if (sequence > after) this.#place = { epoch, after, seen: { ...seen, [category]: sequence } };
     if (!isDelta) this.#emit({ type: "status", status, at: new Date() });
+  }
+
+  #forgetRun(by: Status): void {
+    for (const [category, held] of this.#held) this.#held.set(category, held.filter((status) => !isDeletedBy(status, by)));
+    this.#emit({ type: "run deleted", by });
   }
 
   /** The server refuses something for the moment, and it is tried again. */

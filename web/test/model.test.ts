@@ -76,3 +76,12 @@ test("a category may carry the name of an object's own property", () => {
   const model = run(watched, { type: "joined", categories: ["constructor"], on: ["constructor"] }, came(status("constructor", 1)));
   assert.equal(model.latest.get("constructor")?.status.sequence, 1);
 });
+
+test("a deleted run leaves the timeline, also a paused one, and the board", () => {
+  const statuses = [status("engine", 1), status("engine", 2, { run: "r" }), status("tool", 3, { run: "r" }), status("engine", 4, { run: "r" })];
+  const deleted: Event = { type: "run deleted", by: status("workflow", 5, { run: "r" }) };
+  const paused = run(watched, ...statuses.map(came), { type: "pause", on: true }, deleted);
+  assert.deepEqual([texts(paused), texts(run(paused, { type: "pause", on: false }))], [["engine 1"], ["engine 1"]]);
+  assert.deepEqual([...paused.latest.values()].map((entry) => entry.status.text), ["engine 1"]);
+  assert.deepEqual(texts(run(watched, came(status("tool", 6, { run: "r" })), deleted)), ["tool 6"], "a later run may have the same id");
+});

@@ -16,7 +16,7 @@ export function makeQuestion(parent: HTMLElement, { text, options }: Question, a
   return (question, canAnswer) => {
     element.dataset["state"] = question.state;
     controls.hidden = question.state !== "open" || !canAnswer;
-    note.hidden = !controls.hidden;
+    note.hidden = !controls.hidden && question.approvers === undefined;
     setText(outcome, outcomeOf(question));
   };
 }
@@ -41,7 +41,8 @@ function makeField(answer: (value: string) => void): HTMLElement {
   return form;
 }
 
-function outcomeOf({ state, answer }: Question): string {
+function outcomeOf({ state, answer, approvers }: Question): string {
   if (answer) return `${answer.user} answered: ${shorten(plain(answer.value), 280)}`;
-  return state === "open" ? "No answer yet." : state === "expired" ? "Nobody answered in time." : "The run ended before an answer.";
+  if (state !== "open") return state === "expired" ? "Nobody answered in time." : "The question was closed before an answer.";
+  return approvers ? `No answer yet. ${approvers.length > 0 ? `Only ${shorten(approvers.join(", "), 280)}` : "Nobody"} may answer.` : "No answer yet.";
 }

@@ -14,7 +14,8 @@ export interface RunCard {
   draw(run: Run, view: RunView, isConnected: boolean): void;
 }
 
-const stateWords: Readonly<Record<RunState, string>> = {
+const stateWords: Readonly<Record<RunState | "queued", string>> = {
+  queued: "Queued",
   running: "Running",
   waiting: "Waiting",
   completed: "Completed",
@@ -22,6 +23,12 @@ const stateWords: Readonly<Record<RunState, string>> = {
   cancelled: "Cancelled",
   timed_out: "Timed out",
 };
+
+/** A queued parent is at work while one of its steps is. */
+function shownStateOf({ state, queued, children }: Run): RunState | "queued" {
+  if (state !== "running" || !queued || children?.running) return state;
+  return children?.waiting ? "waiting" : "queued";
+}
 
 /** Of a longer part only the end is drawn. */
 const partLimit = 20_000;
@@ -59,12 +66,13 @@ export function makeRunCard(): RunCard {
     current = view;
     const focused = element.contains(document.activeElement) ? document.activeElement : null;
     const isOpen = !hasEnded(run.state);
-    const canAct = isOpen && isConnected && run.canControl && view.state !== "ended";
+    const canAct = isOpen && isConnected && view.state !== "ended";
     setText(name, run.title.trim() || run.id);
-    setText(state, isOpen && run.cancelRequested ? "Cancelling…" : stateWords[run.state]);
-    state.dataset["state"] = run.state;
+    const shownState = shownStateOf(run);
+    setText(state, isOpen && run.cancelRequested ? "Cancelling…" : stateWords[shownState]);
+    state.dataset["state"] = shownState;
     element.setAttribute("aria-label", `Run: ${name.textContent}`);
-    cancel.hidden = !canAct || !run.cancelable || run.cancelRequested;
+    cancel.hidden = !canAct || !run.canControl || !run.cancelable || run.cancelRequested;
 
     if (run.attempt !== drawnAttempt) {
       drawnAttempt = run.attempt;
@@ -80,7 +88,7 @@ export function makeRunCard(): RunCard {
     if (shownProgress !== drawnProgress) progress.replaceChildren(...describeProgress((drawnProgress = shownProgress)));
     for (const question of Object.values(run.questions).toSorted((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
       if (!questionViews.has(question.id)) questionViews.set(question.id, makeQuestion(questions, question, (value) => void act(current?.answer(question.id, value))));
-      questionViews.get(question.id)?.(question, canAct);
+      questionViews.get(question.id)?.(question, canAct && question.canAnswer === true);
     }
     setText(outcome, shorten(outcomeOf(run), lineLimit));
     setText(problem, view.reason && isConnected ? sentence(view.reason.message) : refusal);
@@ -118,8 +126,8 @@ function describeProgress(status: Run["progress"]): HTMLElement[] {
 }
 
 function outcomeOf({ state, error, result, cancelledBy }: Run): string {
-  if (error !== undefined) return `Error: ${plain(error)}`;
+  const cancelled = state === "cancelled" && cancelledBy !== undefined ? `Cancelled by ${cancelledBy}.` : "";
+  if (error !== undefined) return `${cancelled} Error: ${plain(error)}`.trimStart();
   if (state === "timed_out") return "The worker stopped responding.";
-  if (state === "cancelled" && cancelledBy !== undefined) return `Cancelled by ${cancelledBy}.`;
-  return result === undefined ? "" : `Result: ${plain(result)}`;
+  return cancelled || (result === undefined ? "" : `Result: ${plain(result)}`);
 }
