@@ -8,6 +8,7 @@ import { type ApiError, toApiError, withQuery } from "./client.ts";
 export const pageSize = 50;
 export const refreshMillis = 3000;
 const retryMillis = 5000;
+const finalMillis = 30_000;
 
 export interface Resource<T> {
   /** The last reply. It stays when a refresh fails temporarily. */
@@ -22,7 +23,7 @@ export function isTemporary({ code }: ApiError): boolean {
 
 /** The functions must not change between renders. */
 interface Options<T> {
-  /** Ends the refreshing. */
+  /** Slows the refreshing down, because only a deletion can follow. */
   readonly isFinal?: (data: T) => boolean;
   /** Replaces the plain GET request. */
   readonly get?: (url: string, signal: AbortSignal) => Promise<T>;
@@ -36,15 +37,16 @@ export function useResource<T>(url: string, every?: number, { isFinal, get }: Op
   useEffect(() => {
     const request = new AbortController();
     let timer: number | undefined;
-    const schedule = (): void => {
-      timer = setTimeout(() => (document.hidden ? schedule() : void load()), every ?? retryMillis);
+    const schedule = (millis = every ?? retryMillis): void => {
+      timer = setTimeout(() => (document.hidden ? schedule() : void load()), millis);
     };
     const load = async (): Promise<void> => {
       try {
         const data = await (get ? get(url, request.signal) : api.get<T>(url, request.signal));
         if (request.signal.aborted) return;
         setState({ url, data });
-        if (!every || isFinal?.(data)) return;
+        if (!every) return;
+        if (isFinal?.(data)) return schedule(finalMillis);
       } catch (thrown) {
         if (request.signal.aborted) return;
         const error = toApiError(thrown);

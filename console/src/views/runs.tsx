@@ -15,20 +15,23 @@ import { RunText } from "../ui/text.tsx";
 import { Ago, ConversationLink, Json, Tag, Time, type Tone, UserLink } from "../ui/values.tsx";
 
 const tones: Readonly<Record<string, Tone>> = {
-  running: "good", waiting: "wait", completed: "plain", failed: "bad", cancelled: "plain", timed_out: "bad",
+  queued: "wait", running: "good", waiting: "wait", completed: "plain", failed: "bad", cancelled: "plain", timed_out: "bad",
 };
 
 const shownLines = 40;
+const endAsFailed = ["failed", "Failed: a retry can restart it"] as const;
 
 /** A retry can restart a run in any other state. */
 const isFinal = ({ state }: Run): boolean => state === "completed" || state === "cancelled";
 const words = (state: string): string => state.replace("_", " ");
 
 function State({ run }: { run: Run }): VNode {
-  return <span class="state"><Tag tone={tones[run.state] ?? "plain"}>{words(run.state)}</Tag> {run.cancel_requested && !run.ended_at && <Tag tone="wait">cancel requested</Tag>}</span>;
+  const state = run.queued && run.state === "running" ? "queued" : run.state;
+  return <span class="state"><Tag tone={tones[state] ?? "plain"}>{words(state)}</Tag> {run.cancel_requested && !run.ended_at && <Tag tone="wait">cancel requested</Tag>}</span>;
 }
 
 function Heartbeat({ run }: { run: Run }): VNode {
+  if (run.queued) return <span class="quiet">no worker</span>;
   return run.last_heartbeat ? <Ago at={run.last_heartbeat} /> : <span class="quiet">unknown</span>;
 }
 
@@ -47,7 +50,8 @@ function useEnding(onDone: () => void): { button: (run: Run) => VNode | false; d
         {(close) => (
           <Confirmation label="End run" look="danger" perform={(value) => end(chosen, value)} onDone={onDone} close={close}>
             <p>Its worker can no longer write to it, and its questions close. Its text and the conversation stay.</p>
-            <Field name="state" label="End as" options={[["cancelled", "Cancelled: final"], ["failed", "Failed: a retry can restart it"]]} />
+            {chosen.no_return_attempt && <p>It has passed its point of no return, so its work may be committed and it cannot end as cancelled.</p>}
+            <Field name="state" label="End as" options={chosen.no_return_attempt ? [endAsFailed] : [["cancelled", "Cancelled: final"], endAsFailed]} />
             <Field name="reason" label="Reason" hint="The run’s users can see it. Optional." />
           </Confirmation>
         )}
@@ -121,7 +125,7 @@ export function RunView({ conversation, id }: { conversation: string; id: string
   const ending = useEnding(reply.reload);
   const statuses = <a class="button small" href={href(`conversations/${conversation}/history`, { run: id })}>Show its statuses</a>;
   if (reply.error?.code === 404) {
-    return <Card title={id} actions={statuses}><Empty title="This run does not exist">It was never started, or has expired. Statuses may still carry its id.</Empty></Card>;
+    return <Card title={id} actions={statuses}><Empty title="This run does not exist">It was never started, has expired or was deleted. Statuses may still carry its id.</Empty></Card>;
   }
   return (
     <Loaded from={reply}>
@@ -179,7 +183,7 @@ function Questions({ questions }: { questions: readonly (readonly [string, Quest
       rows={questions}
       rowKey={([id]) => id}
       columns={[
-        { name: "Question", render: ([, { text }]) => <bdi>{text}</bdi> },
+        { name: "Question", render: ([, { text, approvers }]) => <><bdi>{text}</bdi>{approvers && <p class="hint">{approvers.length > 0 ? <>Only <bdi>{approvers.join(", ")}</bdi></> : "Nobody"} may answer.</p>}</> },
         { name: "Options", render: ([, { options }]) => options?.map((option) => <><Tag><bdi>{option}</bdi></Tag> </>) },
         { name: "State", render: ([, { state, expires_at }]) => (state === "open" ? <><Tag tone="wait">open</Tag> until <Time at={expires_at} /></> : <Tag>{state}</Tag>) },
         { name: "Answer", render: ([, question]) => answerOf(question) },
