@@ -63,7 +63,7 @@ func (r *Run) Detach(ctx context.Context) error {
 		return err
 	}
 	r.stop(errDetached)
-	_, err = r.call(ctx, status.RunRequest{Op: runop.Release, Attempt: r.attempt, Worker: r.worker}, 0)
+	_, err = r.call(ctx, status.RunRequest{Op: runop.Release, Attempt: r.attempt, Worker: r.worker, KeepTimeout: true}, 0)
 	if errors.Is(err, status.ErrBadRequest) || // an older server
 		errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken) ||
 		errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation) {

@@ -67,8 +67,8 @@ type RunOptions struct {
 	// Parent is the id of the run that this one is a step of, in the same conversation. A cancel of
 	// the parent reaches its steps. Servers up to 0.4 reject it.
 	Parent string
-	// QueueTimeout is how long the run may be queued, after QueueRun or Detach. Default 24 hours, at
-	// most 30 days. Servers up to 0.4 reject it.
+	// QueueTimeout is how long the run may be queued, after QueueRun or Detach, at most 30 days.
+	// The default is 24 hours for a run from QueueRun, and otherwise Timeout.
 	QueueTimeout time.Duration
 
 	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms.

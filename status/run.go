@@ -149,8 +149,9 @@ type RunRequest struct {
 
 	Queued       bool     `json:"queued,omitempty"` // the start is not a worker's
 	QueueTimeout string   `json:"queue_timeout,omitempty"`
-	Parent       string   `json:"parent,omitempty"` // makes the run a step; for list, selects the steps
-	Steps        *bool    `json:"steps,omitempty"`  // false omits steps from a list
+	KeepTimeout  bool     `json:"keep_timeout,omitempty"` // after a release, Timeout replaces the default QueueTimeout
+	Parent       string   `json:"parent,omitempty"`       // makes the run a step; for list, selects the steps
+	Steps        *bool    `json:"steps,omitempty"`        // false omits steps from a list
 	Approvers    []UserID `json:"approvers,omitzero"`
 	NeedsWorker  bool     `json:"needs_worker,omitempty"`
 }
@@ -180,8 +181,8 @@ type Run struct {
 	LastHeartbeat   time.Time           `json:"last_heartbeat,omitzero"` // sent only to operators
 	// Resumed is set if the attempt was started with resume. False means that the run did not exist.
 	Resumed *bool `json:"resumed,omitempty"`
-	// Queued means that the run is open and no worker holds it. QueueTimeout limits that time. It is
-	// empty until the run is first queued, unless a start has set it.
+	// Queued means that the run is open and no worker holds it. QueueTimeout limits that time. If it
+	// is empty, Timeout does.
 	Queued       bool   `json:"queued,omitempty"`
 	QueueTimeout string `json:"queue_timeout,omitempty"`
 	// NoReturnAttempt is the last attempt that passed the point of no return, or 0.

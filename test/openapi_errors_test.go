@@ -33,7 +33,7 @@ func testErrorsAreJSON(t *testing.T, s *statuswire, c contract, callers []routeC
 			tokens                   []string
 			want                     []int // nil if the request may succeed
 		}{
-			{"wrong method", http.MethodPatch, path, "", []string{caller.token}, []int{405}},
+			{"wrong method", http.MethodTrace, path, "", []string{caller.token}, []int{405}},
 			{"mistyped path", method, lastLiteralSegment.ReplaceAllString(path, "${0}x"), "", []string{caller.token}, []int{404}},
 			{"broken body", method, path, `{"a":`, []string{caller.token}, statusesIf(operation.RequestBody != nil && route != "POST /v1/admin/imports", 400, 401)},
 			{"no token", method, path, "", nil, statusesIf(needsToken, 400, 401, 426)},

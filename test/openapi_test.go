@@ -239,7 +239,7 @@ func (row routeRow) status(caller routeCaller) int {
 		return row.want
 	case caller.name == forBackEnd && row.allowed == forUser && strings.Contains(row.route, runsRoute): // it names no user
 		return http.StatusBadRequest
-	case caller.name == forUser && row.allowed == forBackEnd && strings.Contains(row.route, runsRoute): // a user may not name one
+	case caller.name == forUser && row.allowed == forBackEnd && strings.HasPrefix(row.route, "POST "+runsRoute): // a user may not name one
 		return http.StatusBadRequest
 	case row.want == http.StatusSwitchingProtocols: // Phoenix rejects a socket with 403
 		return http.StatusForbidden

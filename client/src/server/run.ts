@@ -49,7 +49,7 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
   readonly replace?: boolean | undefined;
   /** Makes it a step of that run, which must exist in the conversation and not be a step itself. */
   readonly parent?: Id | undefined;
-  /** The run times out when it is queued for so long, also after `release`. Default a day, at most 30 days. */
+  /** The run times out when it is queued for so long, also after `release`. At most 30 days. Default a day after `queueRun`, and otherwise `timeout`. */
   readonly queueTimeoutMillis?: number | undefined;
   /** The same as text, such as `"2h"`. It takes precedence. */
   readonly queueTimeout?: string | undefined;

@@ -185,7 +185,7 @@ export class Worker {
       this.#stop();
     }
     // After an error the run is another worker's, or it times out, as it does on a server without this route.
-    if (holdsRun) await this.#api.call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim } }).catch(() => {});
+    if (holdsRun) await this.#api.call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim, keep_timeout: true } }).catch(() => {});
   }
 
   async #end(outcome: Outcome): Promise<EndState> {

@@ -18,6 +18,7 @@ interface Settings {
 /** A request in its NATS form. Without `user`, a service sends it. */
 export interface RunRequest extends Settings {
   readonly op: "start" | "heartbeat" | "release" | "update" | "end" | "ask" | "withdraw" | "cancel" | "answer";
+  readonly keep_timeout?: boolean | undefined;
   readonly run: string;
   readonly user?: string;
   readonly attempt?: number | "next" | undefined;

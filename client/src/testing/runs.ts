@@ -204,7 +204,7 @@ export class MemoryRuns {
       },
       withdraw: (question) => send({ op: "withdraw", question }),
       pointOfNoReturn: () => send({ op: "update", cancelable: false }),
-      release: () => send({ op: "release", worker }),
+      release: () => send({ op: "release", worker, keep_timeout: true }),
       step: (step, options) => this.start(run.conversation, step, { ...options, parent: id }),
       answerTo: (question) => run.record.questions.get(question)?.answer,
       end: (state, outcome) => send({ op: "end", state, error: outcome?.error, result: outcome?.result }),

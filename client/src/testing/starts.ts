@@ -37,10 +37,11 @@ export function startAgain(record: RunRecord, request: RunRequest, facts: Facts)
   return isRetry ? { record } : join(record, request, facts);
 }
 
-export function release(record: RunRecord, { worker }: RunRequest): Change {
+export function release(record: RunRecord, { worker, keep_timeout: keepsTimeout }: RunRequest): Change {
   if (record.outcome || record.queued) return { record };
   if (worker !== undefined && worker !== record.worker) refuseTaken(record);
-  return announceSettings("updated", inQueue({ ...record, vacancy: "released" }));
+  const queued = inQueue({ ...record, vacancy: "released" });
+  return announceSettings("updated", keepsTimeout ? { ...queued, settings: record.settings } : queued);
 }
 
 const refuseTaken = ({ id, attempt }: RunRecord): never => refuse(20312, `another worker has started attempt ${attempt} of run ${JSON.stringify(id)}`);

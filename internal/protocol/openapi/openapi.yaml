@@ -398,6 +398,7 @@ paths:
               properties:
                 attempt: *attempt
                 worker: {<<: *optionalRunID, description: "The token of the start. The reply is 409 if another worker has taken the run since."}
+                keep_timeout: {type: boolean, description: "If the run has no `queue_timeout`, its `timeout` applies in the queue, instead of 24 hours."}
               dependentRequired: {worker: [attempt]}
       responses:
         <<: *errors

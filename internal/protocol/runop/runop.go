@@ -64,7 +64,7 @@ var All = []Operation{
 	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "if_exists", "replace", "queued", "queue_timeout", "parent"}},
 	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run", "attempt"}},
 	{Update, "service", Writes, http.MethodPatch, runPath, []string{"run", "cancelable", "attempt"}},
-	{Release, "service", Writes, http.MethodPost, runPath + "/release", []string{"run", "attempt", "worker"}},
+	{Release, "service", Writes, http.MethodPost, runPath + "/release", []string{"run", "attempt", "worker", "keep_timeout"}},
 	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt"}},
 	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt", "approvers", "needs_worker"}},
 	{Withdraw, "service", Writes, http.MethodDelete, questionPath, []string{"run", "question", "attempt"}},

@@ -49,7 +49,8 @@ func (t *Timer) Confirm(reading time.Duration) { t.confirmed = max(t.confirmed, 
 
 // SetTimeout takes the timeouts from the run's record.
 func (t *Timer) SetTimeout(r *Record) {
-	t.timeout, t.queueTimeout = durationOr(r.Timeout, defaultTimeout), durationOr(r.QueueTimeout, defaultQueueTimeout)
+	t.timeout = durationOr(r.Timeout, defaultTimeout)
+	t.queueTimeout = durationOr(r.QueueTimeout, t.timeout)
 }
 
 func (c *Clock) at(now time.Time) time.Duration {

@@ -45,6 +45,9 @@ func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 	case req.Worker != "" && req.Worker != r.Worker: // a late retry, after another start has taken the run
 		return r, attemptTakenError(r)
 	}
-	r.Released = true
-	return r.inQueue(facts.Now).updated(facts), nil
+	next := r.inQueue(facts.Now)
+	if next.Released = true; req.KeepTimeout { // programs that use no queue timeout rely on their timeout
+		next.QueueTimeout = r.QueueTimeout
+	}
+	return next.updated(facts), nil
 }

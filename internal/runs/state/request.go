@@ -31,7 +31,7 @@ var fieldTypes = map[string]string{
 	"controllers": "an array of strings", "options": "an array of strings",
 	"cancelable": "true or false", "parts": "true or false", "resume": "true or false", "replace": "true or false",
 	"if_exists": "true or false", "rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
-	"queued": "true or false", "steps": "true or false", "needs_worker": "true or false",
+	"queued": "true or false", "steps": "true or false", "needs_worker": "true or false", "keep_timeout": "true or false",
 	"queue_timeout": `a duration such as "1h"`, "approvers": "an array of strings",
 }
 

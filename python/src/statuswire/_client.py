@@ -87,7 +87,8 @@ class Client(BaseClient):
             category: The category of the deltas.
             parent: The id of the run that this one is a step of.
             as_step: Makes it a step of the run whose block the call is in, if that is in the same conversation.
-            queue_timeout: How long the run may stay queued after a `release`. Default a day.
+            queue_timeout: How long the run may stay queued after a `release`. The default is a day for a run
+                from `queue_run`, and otherwise `timeout`.
             best_effort: A failure to report is logged, and neither stops nor holds up the work. Text that cannot be
                 stored is cut, with a notice. A cancel still raises, and so do `ask` and `point_of_no_return`
                 if the server cannot decide.

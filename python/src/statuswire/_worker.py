@@ -280,7 +280,7 @@ class Worker:
         self._stopped = True
         try:
             if self._claim:
-                await self.request("POST", "/release", {"worker": self._claim})
+                await self.request("POST", "/release", {"worker": self._claim, "keep_timeout": True})
         except StatuswireError as error:
             if not is_unsupported(error) and not isinstance(error, RunReplacedError):
                 log.warning("could not queue the run %r again, so it may time out: %s", self.run.id, error)

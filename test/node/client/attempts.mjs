@@ -213,7 +213,7 @@ describe("attempts", { concurrency: true }, () => {
       assert.equal(await live.closed, undefined);
       await reaches(open, (view) => view.runs.length === 0);
 
-      await (await start({ id, attempt: 3, queueTimeoutMillis: 100 })).release();
+      await (await start({ id, attempt: 3, timeoutMillis: 100 })).release();
       await reaches(live, ({ run, state }) => run.state === "timed_out" && state === "ended");
 
       const last = await start({ id, attempt: 4, timeout: "1h" });

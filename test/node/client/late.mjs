@@ -106,7 +106,7 @@ describe("late", { concurrency: true }, () => {
     await first.askWithoutWaiting("Refund?", { id: "q" });
     await first.release();
     // A waiting run cannot time out, so the short timeout counts from the answer.
-    await (await room.publisher.startRun(room.id, { id: "job", attempt: 2, resume: true, queueTimeout: "100ms" })).release();
+    await (await room.publisher.startRun(room.id, { id: "job", attempt: 2, resume: true, timeout: "100ms" })).release();
     await alice.runs.answer("job", "q", "yes");
     await reaches(room, "job", "timed_out");
     await passAgeLimit(room);
