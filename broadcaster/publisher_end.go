@@ -35,8 +35,8 @@ func (r *Run) PointOfNoReturn(ctx context.Context) error {
 
 // End ends the run. If cause is nil, the work has finished, and the run is completed with result,
 // even after a cancel request. result may be nil. With a cause, the run is cancelled if a user has
-// requested that or cause is ErrRunCancelled, and otherwise failed; after PointOfNoReturn it is
-// always failed. cause becomes the run's error, unless it only reports the cancellation. If a part
+// requested that or cause is ErrRunCancelled, and otherwise failed. Once any attempt has passed
+// PointOfNoReturn, it is always failed. cause becomes the run's error, unless it only reports the cancellation. If a part
 // has lost text, or the result is rejected, the run ends as failed instead of completed, and End
 // returns that error.
 //

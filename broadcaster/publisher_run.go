@@ -136,6 +136,7 @@ func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id st
 		r.attempt, r.worker = state.Attempt, request.Worker
 	}
 	r.canReplace = state.Replace
+	r.passedNoReturn.Store(state.NoReturnAttempt != 0) // an earlier attempt may have committed
 	// Release 0.4 does not send Resumed, but a new run has rev 1.
 	r.resumed = opts.Resume && *cmp.Or(state.Resumed, new(state.Rev > 1))
 	timeout, err := time.ParseDuration(state.Timeout)

@@ -28,6 +28,9 @@ import (
 //	ask      ask Text, with the options "yes" and "no"; the value is the answer
 //	wait     work without writing until the library interrupts it
 //	fail     raise the application's error "job_failed"
+//	cleanup  reply at once, wait, and then fail
+//	commit   pass the point of no return
+//	release  leave the run open, and stop
 //	end      finish the work
 type workerCommand struct {
 	Worker int    `json:"worker"`

@@ -26,7 +26,7 @@ import (
 
 // requestFault rejects a worker's request, or lets it succeed and loses the reply.
 type requestFault struct {
-	op        string        // "start", "delta", "status", "ask", "end" or "get"
+	op        string        // "start", "delta", "status", "ask", "update", "release", "end" or "get"
 	rejection *status.Error // nil loses the reply
 	repeats   bool          // until it is lifted; otherwise once
 	onLoss    func()        // optional; called before the worker can notice the loss
@@ -89,6 +89,7 @@ func (p *requestProxy) listenHTTP(t *testing.T) string {
 	for pattern, op := range map[string]string{
 		"PUT" + run: "start", "GET" + run: "get", "POST" + run + "/heartbeat": "heartbeat",
 		"PUT" + run + "/questions/{q}": "ask", "POST" + run + "/end": "end", "/": "",
+		"PATCH" + run: "update", "POST" + run + "/release": "release",
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if !p.forwardHTTP(w, r, op) {

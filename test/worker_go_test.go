@@ -41,6 +41,12 @@ func runGoWorker(ctx context.Context, publisher *broadcaster.Publisher, commands
 		return err
 	}
 	for ; c.Op != "end"; c = <-commands {
+		switch c.Op {
+		case "release":
+			return run.Detach(ctx)
+		case "cleanup":
+			replies <- workerReply{}
+		}
 		var value string
 		if value, err = performGoCommand(run, c); err != nil {
 			break
@@ -68,6 +74,11 @@ func performGoCommand(run *broadcaster.Run, c workerCommand) (value string, err 
 	case "wait":
 		<-ctx.Done()
 		err = context.Cause(ctx)
+	case "commit":
+		err = run.PointOfNoReturn(ctx)
+	case "cleanup":
+		<-ctx.Done()
+		fallthrough
 	default:
 		err = errors.New("job_failed")
 	}

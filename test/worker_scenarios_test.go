@@ -5,6 +5,7 @@
 package test
 
 import (
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -86,6 +87,61 @@ var workerScenarios = map[string]func(*workerScenario){
 		w.wantError("cancelled")
 		s.wantRun(status.RunCancelled, 1, w.text)
 	},
+	"error after a cancel is kept": func(s *workerScenario) {
+		w := s.started(1).stream().do("cleanup")
+		s.cancel()
+		w.wantError("job_failed")
+		if run := s.wantRun(status.RunCancelled, 1, w.text); !strings.Contains(string(run.Error), "job_failed") {
+			s.t.Errorf("the error is %s", run.Error)
+		}
+	},
+	"work finishes before it learns of a cancel": func(s *workerScenario) {
+		w := s.startedUninformed()
+		s.cancel()
+		w.do("end")
+		s.wantRun(status.RunCompleted, 1, w.text)
+	},
+	"cancel before the point of no return": func(s *workerScenario) {
+		w := s.startedUninformed()
+		s.cancel()
+		w.send("commit", "").wantError("cancelled")
+		s.wantRun(status.RunCancelled, 1, w.text)
+	},
+	"lost reply to the point of no return": func(s *workerScenario) {
+		s.inject(&requestFault{op: "update"})
+		w := s.started(1).stream().do("commit")
+		if code, reply, _ := s.user.runRetried(s.t.Context(), "POST", s.runPath()+"/cancel", ""); code != http.StatusConflict {
+			s.t.Errorf("a later cancel gets %d %s", code, reply)
+		}
+		w.do("end")
+		s.wantRun(status.RunCompleted, 1, w.text)
+	},
+	"cancel after a committed attempt has failed": func(s *workerScenario) {
+		s.started(1).do("commit").send("fail", "").wantError("job_failed")
+		w := s.started(2).send("wait", "")
+		s.cancel()
+		w.wantError("cancelled")
+		s.wantRun(status.RunFailed, 2, "")
+	},
+	"cancel after a release": func(s *workerScenario) {
+		s.service.mustRun(s.t, "PUT", s.runPath(), `{"queued":true}`)
+		s.inject(&requestFault{op: "release"})
+		w := s.start(workerCommand{Attempt: status.NextAttempt}).wantValue("1").stream().do("release")
+		s.cancel()
+		s.wantRun(status.RunCancelled, 1, w.text)
+		s.start(workerCommand{Attempt: status.NextAttempt}).wantError("done")
+	},
+	"helper releases nothing": func(s *workerScenario) {
+		w := s.started(1)
+		if s.started(0).do("release"); s.stored().Queued {
+			s.t.Error("the run is queued while its worker holds it")
+		}
+		w.complete()
+	},
+	"released run keeps its timeout": func(s *workerScenario) {
+		s.start(workerCommand{Attempt: 1, Timeout: "3s"}).wantValue("1").do("release")
+		testkit.Eventually(s.t, "the run times out", func() bool { return s.stored().State == status.RunTimedOut })
+	},
 
 	"retry starts over": func(s *workerScenario) {
 		first := s.started(1).stream().stream()
@@ -140,9 +196,7 @@ var workerScenarios = map[string]func(*workerScenario){
 		replaceWorker(s, func() { old.wantError("stale_attempt") })
 	},
 	"replaced without noticing": func(s *workerScenario) {
-		polls := s.inject(&requestFault{op: "get", rejection: status.ErrUnavailable, repeats: true})
-		old := s.started(1).stream().do("flush")
-		testkit.Eventually(s.t, "the worker polls", func() bool { return polls.injected.Load() > 0 })
+		old := s.startedUninformed()
 		replaceWorker(s, func() { old.send("write", "late").send("flush", "").wantValue("").wantError("stale_attempt") })
 	},
 
@@ -166,6 +220,14 @@ var workerScenarios = map[string]func(*workerScenario){
 			old.outage.lifted.Store(true)
 		})
 	},
+}
+
+// startedUninformed returns a worker that has written text, and whose polls fail.
+func (s *workerScenario) startedUninformed() *drivenWorker {
+	polls := s.inject(&requestFault{op: "get", rejection: status.ErrUnavailable, repeats: true})
+	w := s.started(1).stream().do("flush")
+	testkit.Eventually(s.t, "the worker polls", func() bool { return polls.injected.Load() > 0 })
+	return w
 }
 
 func losesReplyTo(op string) func(*workerScenario) {

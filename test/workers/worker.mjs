@@ -23,6 +23,8 @@ const operations = {
     throw signal.reason;
   },
   fail: () => Promise.reject(new Error("job_failed")),
+  cleanup: (run) => operations.wait(run).catch(operations.fail),
+  commit: (run) => run.pointOfNoReturn(),
 };
 
 const reply = (worker, fields) => console.log(JSON.stringify({ worker, ...fields }));
@@ -33,6 +35,8 @@ async function work({ worker, url, token, run: id, attempt, resume, if_exists: i
   try {
     for await (const { op, text } of commands) {
       if (op === "end") break;
+      if (op === "cleanup") reply(worker, {});
+      if (op === "release") return await run.release();
       reply(worker, { value: await operations[op](run, text) });
     }
   } catch (error) {

@@ -55,9 +55,23 @@ def perform(run, command, wait):
             return run.publish("progress", command["text"])
         case "ask":
             return run.ask(command["text"], options=["yes", "no"])
-        case "wait":
+        case "wait" | "cleanup":
             return wait(run)
+        case "commit":
+            return run.point_of_no_return()
     raise RuntimeError("job_failed")
+
+
+@contextmanager
+def failing_after(command):
+    if command["op"] != "cleanup":
+        yield
+        return
+    reply(command, value="")
+    try:
+        yield
+    finally:
+        raise RuntimeError("job_failed")
 
 
 def check_forever(run):
@@ -73,7 +87,11 @@ def work(start, commands):
             if command["op"] == "resumed":
                 reply(command, value=json.dumps(run.resumed))
                 continue
-            value = perform(run, command, check_forever)
+            if command["op"] == "release":
+                run.release()
+                break
+            with failing_after(command):
+                value = perform(run, command, check_forever)
             reply(command, value=value if command["op"] == "ask" else "")
 
 
@@ -85,7 +103,11 @@ async def work_async(start, commands):
                 if command["op"] == "resumed":
                     reply(command, value=json.dumps(run.resumed))
                     continue
-                value = await perform(run, command, lambda _: asyncio.Event().wait())
+                if command["op"] == "release":
+                    await run.release()
+                    break
+                with failing_after(command):
+                    value = await perform(run, command, lambda _: asyncio.Event().wait())
                 reply(command, value=value if command["op"] == "ask" else "")
 
 

@@ -66,7 +66,7 @@ function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts):
 /** Only the first worker of a run that timed out in the queue may start an attempt that has ended. */
 function reopen(record: RunRecord, request: RunRequest, facts: Facts): Change {
   const isFirstWorker = isVacant(record) || (record.worker === undefined && request.attempt !== undefined && (isClaim(record, request) || isUntouched(record, facts)));
-  if (record.state === "timed_out" && isFirstWorker) return restart(record, request, true, facts);
+  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker) return restart(record, request, true, facts);
   if (request.attempt !== undefined) refuse(20302, `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: start a higher attempt`);
   return { record };
 }

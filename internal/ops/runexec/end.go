@@ -63,6 +63,8 @@ func (r *reporter) settle(run status.Run) (status.RunState, error) {
 	switch {
 	case exit.Survivors != nil:
 		return status.RunFailed, exit.Survivors
+	case run.NoReturnAttempt != 0:
+		return status.RunFailed, fmt.Errorf("a cancel stopped the command, but attempt %d may have committed its work", run.NoReturnAttempt)
 	case exit.Err != nil:
 	case exit.Code == exitTerminated, exit.Code == exitKilled, refused && exit.Code <= 1:
 		failure = nil // it only repeats the cancel

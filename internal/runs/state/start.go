@@ -81,7 +81,7 @@ func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error)
 // timedOutInQueue reports whether a start of the current attempt comes from its first worker, after
 // the run has timed out. If the start claims nothing, only the lack of any work shows that.
 func (r Record) timedOutInQueue(req status.RunRequest) bool {
-	return r.State == status.RunTimedOut && (r.isVacant() || r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || r.isUntouched()))
+	return r.State == status.RunTimedOut && !r.Released && (r.isVacant() || r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || r.isUntouched()))
 }
 
 func (r Record) isUntouched() bool {

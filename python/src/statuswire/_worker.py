@@ -308,10 +308,10 @@ class Worker:
         if isinstance(error, str):
             error = fitting(error.replace(self._api.token, "[token]"), 0, _MAX_ERROR_BYTES)
         stopped = self.stopped_by_cancel or (self.run.cancel_requested and error is not None)
-        if stopped and not self._is_past_return:
+        if stopped and not self.run.no_return_attempt:
             return given(state="cancelled", result=result, error=error)
         if stopped and error is None:
-            error = "Another run's cancel stopped the work after its point of no return."
+            error = f"A cancel stopped the work, but attempt {self.run.no_return_attempt} may have committed it."
         return given(state="completed" if error is None else "failed", result=result, error=error)
 
     async def _heartbeat(self, interval: float) -> StoredRun:
