@@ -64,6 +64,27 @@ def test_a_cancel_in_a_task_group_leaves_the_sibling_alone(server, sw, c, togeth
     assert [(run.state, run.error) for run in runs] == [("cancelled", None), ("completed", None)]
 
 
+def test_a_task_group_needs_no_handler_for_a_jobs_cancel(server, sw, c):
+    async def job():
+        async def write():
+            sw.cancel_run(c, "job", user="alice")
+            until(lambda: run._core.reason)
+            await run.write("late")
+
+        tasks.append(asyncio.current_task())
+        async with asw.run(c, id="job") as run:
+            await with_asyncio(write)
+
+    async def sibling():
+        async with asw.run(c, id="sibling"):
+            await asyncio.wait(tasks)
+            done.append(True)
+
+    asw, tasks, done = AsyncClient(server.url, server.token), [], []
+    asyncio.run(with_asyncio(job, sibling))
+    assert (done, sw.get_run(c, "job").state, sw.get_run(c, "sibling").state) == ([True], "cancelled", "completed")
+
+
 def test_an_error_in_a_cancelled_task_group_is_kept(server, sw, c):
     async def roll_back():
         try:

@@ -95,13 +95,32 @@ def test_without_a_server_the_work_is_done_but_nothing_is_decided(server, proxy,
                     decide()
     release.set()
     assert done == [0, 1, 2]
-    assert re.search("goes on unreported|could not report the end", caplog.text)
+    assert re.search("goes unreported|could not report the end", caplog.text)
+
+
+def test_a_server_that_falls_behind_does_not_hold_up_the_work(server, sw, proxy, c):
+    release, line = proxy.hold("/statuses"), "x" * 99_999 + "\n"
+    with Client(proxy.url, server.token) as client, client.run(c, best_effort=True) as run:
+        for _ in range(300):
+            run.write(line)
+        release.set()
+    stored = sw.get_run(c, run.id)
+    assert stored.state == "completed"
+    assert_cut(stored.parts["answer"], line * 300)
+
+
+def test_a_start_is_given_up_after_the_work_has_ended(server, proxy, c):
+    proxy.intercept = lambda _: (503, b"")
+    with Client(proxy.url, server.token, retry_for=0).run(c, best_effort=True) as run:
+        run.write("lost")
+    until(run._core.closing.done)
+    assert not proxy.seen("/statuses")
 
 
 def test_a_run_that_an_operator_fails_goes_on_unreported(server, sw, c, caplog):
     with sw.run(c, id="r", best_effort=True) as run:
         server.cli("run", "end", c, "r", "--state=failed")
-        until(lambda: "goes on unreported" in caplog.text)
+        until(lambda: "goes unreported" in caplog.text)
         run.write("ignored")
         with pytest.raises(statuswire.RunEndedError):
             run.ask("Go on?")

@@ -7,6 +7,7 @@ import pickle
 import random
 import subprocess
 import traceback
+from collections import UserString
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
@@ -39,6 +40,9 @@ def test_metadata_takes_ordinary_values(sw, c, history):
         id: UUID
         lines: list[int]
 
+    class AttributeDict(dict):
+        __getattr__ = dict.__getitem__
+
     id, when = UUID(int=7), datetime(2026, 1, 19, 12, tzinfo=timezone(timedelta(hours=2)))
     pairs = [
         (when, "2026-01-19T12:00:00+02:00"),
@@ -49,6 +53,7 @@ def test_metadata_takes_ordinary_values(sw, c, history):
         (enum.Enum("Colour", {"RED": "red"}).RED, "red"),
         ({id: {1}, 2: (3,), None: range(1)}, {str(id): [1], "2": [3], "null": [0]}),
         ([float("nan"), float("inf"), True], [None, None, True]),
+        (AttributeDict(a=UserString("text")), {"a": "text"}),
         ("caf\udce9 \ud83d\ude00", "caf\ufffd 😀"),
     ]
     sw.publish(c, "info", "a", metadata={"all": [given for given, _ in pairs]}, timestamp=when, priority="high")

@@ -164,6 +164,31 @@ def test_a_cancel_does_not_fail_the_other_run_of_a_task(server, sw, c, cancelled
     assert [(run.state, run.error) for run in runs] == [("cancelled", None)] * 2
 
 
+def test_a_task_that_outlives_a_cancelled_block_has_its_own_outcome(server, sw, c):
+    async def detached(asw, started, outer_ended):
+        async with asw.run(c, id="detached") as run:
+            started.set()
+            await outer_ended.wait()
+            await run.point_of_no_return()
+            done.append(True)
+
+    async def main():
+        started, outer_ended = asyncio.Event(), asyncio.Event()
+        async with AsyncClient(server.url, server.token) as asw:
+            with suppress(RunCancelledError):
+                async with asw.run(c, id="outer"):
+                    task = asyncio.create_task(detached(asw, started, outer_ended))
+                    await started.wait()
+                    await asw.cancel_run(c, "outer", user="alice")
+                    await asyncio.Event().wait()
+            outer_ended.set()
+            await task
+
+    done = []
+    asyncio.run(main())
+    assert (done, sw.get_run(c, "outer").state, sw.get_run(c, "detached").state) == ([True], "cancelled", "completed")
+
+
 def test_a_chat_turn_is_completed_only_if_nothing_was_left(sw, c, cancel):
     with sw.chat(c, {"runId": "whole"}) as turn:
         turn.write({"type": "finish"})

@@ -56,7 +56,8 @@ class BestEffortWorker(Worker):
                     return self._lose(error)
                 return super()._lose(error)  # another worker has the job, or nobody needs it
             except StatuswireError as error:
-                if not error.retryable and error.code not in ("unknown_conversation", "not_served"):
+                is_late = self.closing and self.background.loop.time() > self._closed_at + self._api.retry_for
+                if is_late or not (error.retryable or error.code in ("unknown_conversation", "not_served")):
                     return self._lose(error)
                 if not failed.done():
                     log.warning("the run %r is not reported yet: %s", self.run.id, error)
@@ -144,8 +145,8 @@ class BestEffortWorker(Worker):
     def _lose(self, reason: StatuswireError) -> None:
         if isinstance(reason, RunStoppedError):
             return super()._lose(reason)
-        if not self._lost and not self.reason and not self.closing:
-            log.warning("the work of the run %r goes on unreported: %s", self.run.id, reason)
+        if not self._lost and not self.reason and not (self.closing and self.closing.done()):
+            log.warning("the work of the run %r goes unreported: %s", self.run.id, reason)
         self._lost, self._stopped = self._lost or reason, True
         self.outbox.abort(reason)
         return self._notify()

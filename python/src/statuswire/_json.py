@@ -35,10 +35,10 @@ def plain(value: Any, depth: int = 0) -> Any:
         return value
     if isinstance(value, float):
         return value if math.isfinite(value) else None
-    if is_text(value):
-        return str(value)
     if isinstance(value, Mapping):
         return {_key(key): plain(item, depth + 1) for key, item in value.items()}
+    if is_text(value):
+        return str(value)
     if isinstance(value, Sequence | Set | ValuesView) and not isinstance(value, bytes | bytearray):
         return [plain(item, depth + 1) for item in value]
     return plain(_convert(value), depth + 1)
@@ -46,7 +46,7 @@ def plain(value: Any, depth: int = 0) -> Any:
 
 def is_text(value: object) -> bool:
     """Also recognizes lazy text, such as that of Django's gettext_lazy, by a method that bytes lack."""
-    return isinstance(value, str) or (not isinstance(value, type) and hasattr(value, "casefold"))
+    return isinstance(value, str) or (not isinstance(value, type | Mapping) and hasattr(value, "casefold"))
 
 
 def text_of(value: object) -> str:

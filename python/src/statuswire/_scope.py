@@ -138,8 +138,8 @@ class Scope:
 
     def _enter(self) -> None:
         self._outer = outer = current_worker.get()
-        if outer and outer.in_block and not outer.background.inherited:
-            self._core.outer = outer if self._core not in (outer, *outer.enclosing()) else self._core.outer
+        if not self._core.in_block:
+            self._core.outer = outer if outer and not outer.background.inherited else None
         self._thread, self._core.in_block = threading.get_ident(), True
         current_worker.set(self._core)
 

@@ -30,6 +30,8 @@ class _Tail:
     """The `total` at the cut. From then on, only the end of the text is sent."""
     is_stale: bool = False
     """The server lacks the current end."""
+    has_gap: bool = False
+    """An unknown amount of the text before the cut was not stored."""
     error: StatuswireError | None = None
 
     def add(self, text: str) -> None:
@@ -76,9 +78,8 @@ class Tails:
             tail = self._tails.get(part) or self._tails.setdefault(part, _Tail(category))
             if replace:
                 tail.pieces, tail.kept, tail.total = deque(), 0, 0
-            if self._outbox.size > _MAX_UNSENT:
-                self._outbox.discard(part)
-                self._cut(tail)
+            if self._outbox.size > _MAX_UNSENT and tail.cut_at is None:
+                self._drop_queued(part)
             elif limit is not None and tail.total >= limit:
                 self._cut(tail)
             fitting = text if limit is None or len(text) <= limit else text[:limit]
@@ -115,17 +116,20 @@ class Tails:
             self._background.loop.call_soon_threadsafe(self._start_refreshing)
         tail.is_stale = True
 
+    def _drop_queued(self, part: str) -> None:
+        self._outbox.discard(part)
+        self._cut(tail := self._tails[part])
+        tail.has_gap = True
+
     def _lose(self, part: str, error: StatuswireError) -> None:
         with self._lock:
             tail = self._tails[part]
-            self._outbox.discard(part)
-            self._cut(tail)
+            self._drop_queued(part)
             tail.error = error
             if error.code == "run_limit":
                 largest, other = max(self._tails.items(), key=lambda item: item[1].total)
                 if other.cut_at is None and self._replaces:  # it makes room for the others
-                    self._outbox.discard(largest)
-                    self._cut(other)
+                    self._drop_queued(largest)
                     self._send(largest, other, _LIVE_BYTES)
 
     def _lose_end(self, part: str, size: int, error: StatuswireError) -> None:
@@ -139,7 +143,7 @@ class Tails:
             available = tail.total if self._replaces else max(tail.total - (tail.cut_at or 0), 0)
             end = tail.end(min(size, available))
             omitted = available - len(end)
-            if self._is_shared if self._replaces else tail.error:
+            if self._is_shared if self._replaces else tail.has_gap:
                 notice = "[… earlier output omitted]\n"
             else:
                 notice = f"[… {omitted} bytes of earlier output omitted]\n" if omitted else ""

@@ -106,8 +106,8 @@ class Worker:
         return cancelled
 
     def enclosing(self) -> Iterator["Worker"]:
-        """Yields the workers of the blocks around this one's, innermost first."""
-        if self.outer:
+        """Yields the workers of the blocks around this one's, innermost first. A task can outlive those blocks."""
+        if self.outer and self.outer.in_block:
             yield self.outer
             yield from self.outer.enclosing()
 
@@ -276,9 +276,9 @@ class Worker:
 
     async def _release(self, prepare: Callable[[], Call[None]]) -> None:
         await self.outbox.flush()
-        await prepare()
-        self._stopped = True
         try:
+            await prepare()
+            self._stopped = True
             if self._claim:
                 await self.request("POST", "/release", {"worker": self._claim, "keep_timeout": True})
         except StatuswireError as error:
