@@ -99,8 +99,8 @@ func TestShellPointOfNoReturn(t *testing.T) {
 	wantContains(t, "stderr", job.err.String(), "the run was cancelled")
 	r.awaitRun(t, "late", status.RunCancelled)
 
-	r.start(t, `$EXEC --id again --attempt 1 -- sh -c 'statuswire point-of-no-return; exit 1'`).wait(t, 1)
-	r.start(t, userCall+`$EXEC --id again --attempt 2 -- bash -c 'user again/cancel; exec sleep 600'`).wait(t, 143)
+	r.start(t, `$EXEC --id again --claim -- sh -c 'statuswire point-of-no-return; exit 1'`).wait(t, 1)
+	r.start(t, userCall+`$EXEC --id again --claim -- bash -c 'user again/cancel; exec sleep 600'`).wait(t, 143)
 	r.awaitRun(t, "again", status.RunFailed)
 }
 
