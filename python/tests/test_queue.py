@@ -159,3 +159,12 @@ def test_an_older_server_releases_as_before_and_never_allows_a_commit(server, sw
             run.point_of_no_return()
         run.release()
     assert (len(proxy.seen("/release")), sw.get_run(c, run.id).state, caplog.text) == (1, "running", "")
+
+
+def test_only_an_ended_run_is_deleted_and_its_steps_go_too(sw, c):
+    with sw.run(c, id="job") as job, job.step(id="a"):
+        with pytest.raises(statuswire.ConflictError) as raised:
+            sw.delete_run(c, "job")
+    for _ in range(2):
+        sw.delete_run(c, "job")
+    assert (raised.value.code, sw.list_runs(c).runs) == ("run_open", [])
