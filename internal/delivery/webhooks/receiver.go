@@ -75,7 +75,7 @@ func (r Receiver) Validate() error {
 	case u.Scheme == "http" && !r.PlainHTTP && !httpclient.IsLocal(u):
 		return errors.New("the url uses http, so anyone on the network path could read or suppress events: use https, or set plain_http on a private network")
 	case len(r.Secrets) == 0 && r.SecretFile == "":
-		return errors.New("secret or secret_file must be set: generate a secret with `echo whsec_$(openssl rand -base64 32)`")
+		return errors.New("secret or secret_file must be set: generate a secret with " + webhook.SecretCommand)
 	case len(r.Secrets) > 0 && r.SecretFile != "":
 		return errors.New("secret and secret_file are both set: remove one of them")
 	case r.Name != "" && !namePattern.MatchString(r.Name):

@@ -32,6 +32,10 @@ const (
 // base64SecretPrefix marks a secret that is encoded in base64.
 const base64SecretPrefix = "whsec_"
 
+// SecretCommand is the command that errors recommend. The Standard Webhooks libraries decode every
+// secret as base64, so only one with the prefix means the same to them.
+const SecretCommand = "`echo whsec_$(openssl rand -base64 32)`"
+
 // Secrets holds the keys with which messages may be signed. They must not be printed.
 type Secrets [][]byte
 
@@ -53,13 +57,13 @@ func ParseSecrets(text []byte) (Secrets, error) {
 			secret = decoded
 		}
 		if len(secret) < MinSecretBytes {
-			return nil, fmt.Errorf("a secret has %d bytes: use at least %d, for example from `openssl rand -hex 32`", len(secret), MinSecretBytes)
+			return nil, fmt.Errorf("a secret has %d bytes: use at least %d, for example from %s", len(secret), MinSecretBytes, SecretCommand)
 		}
 		all = append(all, secret)
 	}
 	switch {
 	case len(all) == 0:
-		return nil, errors.New("no secret found: generate one with `openssl rand -hex 32`")
+		return nil, errors.New("no secret found: generate one with " + SecretCommand)
 	case len(all) > MaxSecrets:
 		return nil, fmt.Errorf("found %d secrets, at most %d are allowed", len(all), MaxSecrets)
 	}
@@ -68,7 +72,7 @@ func ParseSecrets(text []byte) (Secrets, error) {
 
 // ReadSecrets reads a file in the format of ParseSecrets. The error never includes a secret.
 func ReadSecrets(path string) (Secrets, error) {
-	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from `openssl rand -hex 32`")
+	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from "+SecretCommand)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
 // Options configures a Source. A zero field selects its default.
@@ -51,7 +52,7 @@ func (o Options) Validate() error {
 	case u.Scheme == "http" && !o.PlainHTTP && !httpclient.IsLocal(u):
 		return errors.New("the url uses http, so anyone on the network path could change who has access: use https, or set plain_http on a private network")
 	case o.SecretFile == "":
-		return errors.New("secret_file is missing: write a secret to a file, for example from `openssl rand -hex 32`, and share it with the backend")
+		return errors.New("secret_file is missing: write a secret to a file, for example from " + webhook.SecretCommand + ", and share it with the backend")
 	case o.Timeout < 0 || o.Retry < 0 || o.Alive < 0:
 		return fmt.Errorf("timeouts are %v, %v and %v: they must not be negative", o.Timeout, o.Retry, o.Alive)
 	case o.Connections < 0:
