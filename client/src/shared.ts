@@ -15,7 +15,7 @@ import type { WebSocketConstructor } from "./options.ts";
 import { Handlers } from "./peer/handlers.ts";
 import { awaySubject } from "./shared/away.ts";
 import { Hub } from "./shared/hub.ts";
-import { hold, type Message, newName, whenFree } from "./shared/messages.ts";
+import { hold, type Message, newName, whenFree, whenLeft } from "./shared/messages.ts";
 import type { Unit } from "./shared/units.ts";
 import { Watchdog } from "./shared/watchdog.ts";
 
@@ -94,6 +94,7 @@ class SharedSocket extends Handlers {
 
   async #begin(): Promise<void> {
     const { signal } = this.#ending;
+    whenLeft(signal, () => this.#end(1006, ""));
     const release = await hold(this.#name).catch(() => undefined);
     if (signal.aborted || release === undefined) {
       release?.();

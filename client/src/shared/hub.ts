@@ -2,7 +2,7 @@
 
 import { claimsOf } from "../token.ts";
 import { isObject, parseJson } from "../status.ts";
-import { hold, type Message, newName, whenFree } from "./messages.ts";
+import { hold, type Message, newName, whenFree, whenLeft } from "./messages.ts";
 import { type Outlet, Trunk } from "./trunk.ts";
 import type { Unit } from "./units.ts";
 
@@ -35,6 +35,7 @@ export class Hub implements Outlet {
   async start(): Promise<void> {
     this.#release = await hold(this.#name);
     this.#channel.onmessage = ({ data }: MessageEvent<Message>) => this.#hear(data);
+    whenLeft(this.#ending.signal, () => this.#stop());
     this.#say({ type: "hub", hub: this.#name });
   }
 
@@ -112,7 +113,13 @@ export class Hub implements Outlet {
   #left(socket: string): void {
     this.#ports.get(socket)?.trunk?.leave(socket);
     this.#ports.delete(socket);
-    if (this.#ports.size > 0) return;
+    if (this.#ports.size === 0) this.#stop();
+  }
+
+  /** Sockets that remain notice the free lock, and connect again. */
+  #stop(): void {
+    for (const [socket, { trunk }] of this.#ports) trunk?.leave(socket);
+    this.#ports.clear();
     clearTimeout(this.#aliveTimer);
     this.#ending.abort();
     this.#channel.close();

@@ -37,6 +37,14 @@ export function hold(name: string): Promise<() => void> {
   });
 }
 
+/**
+ * Calls back when the user leaves the page, unless that is aborted. WebKit keeps such a page for Back
+ * and frees its locks without telling it, so the page must not count on them afterwards.
+ */
+export function whenLeft(signal: AbortSignal, act: () => void): void {
+  globalThis.addEventListener?.("pagehide", act, { signal });
+}
+
 /** Calls back when nobody holds this lock any more, unless that is aborted. */
 export function whenFree(name: string, signal: AbortSignal, act: () => void | Promise<void>): void {
   navigator.locks.request(name, { signal }, act).catch(() => {});
