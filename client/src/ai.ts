@@ -8,7 +8,7 @@ import { LateStops, RejectedDecisions } from "./ai/previous.ts";
 import { resume } from "./ai/resume.ts";
 import { isChatRun } from "./ai/run.ts";
 import { Sender } from "./ai/send.ts";
-import { Ending, stopTest } from "./ai/stop.ts";
+import { Ending, stopTest, warnOnce } from "./ai/stop.ts";
 import { check } from "./checks.ts";
 import type { Client } from "./client.ts";
 import { runsOf } from "./runs.ts";
@@ -31,9 +31,9 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
   /** The chat fails when no run starts, or an answer without a run is silent, for so long. Default an hour. */
   readonly silenceMillis?: number;
   /**
-   * Whether the SDK's `stop()` cancels the answer. By default it does wherever it can be told from
-   * leaving, for which React's `useChat` of SDK 7 also calls it, and otherwise at the chat's next message.
-   * Set it if only users stop your chat.
+   * Whether the SDK's `stop()` cancels the answer. Pass `false`, and call `cancel` for Stop: React's `useChat` of
+   * SDK 7 also calls `stop()` on leaving. Leaving it out is deprecated. The transport then guesses from the call
+   * stack, which misses a Stop in Safari, in builds for older browsers and behind a wrapper.
    */
   readonly stopCancels?: boolean;
 }
@@ -57,7 +57,8 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
   const resumes = new Map<string, object>(); // the same
   const lateStops = stopCancels === undefined ? new LateStops() : undefined;
   const rejected = new RejectedDecisions();
-  const isStopIn = (method: string): (() => Promise<boolean>) => (stopCancels === undefined ? stopTest(method) : async () => stopCancels);
+  const warn = warnOnce();
+  const isStopIn = (method: string): (() => Promise<boolean>) => (stopCancels === undefined ? stopTest(method, warn) : async () => stopCancels);
   return {
     resumeStreamIsReplay: true,
 

@@ -1,6 +1,8 @@
 // Tells a user's Stop from leaving the chat. Both reach a transport as the same aborted signal,
 // because React's `useChat` of SDK 7 calls `stop()` when its component unmounts or its id changes.
 // It does so only for a chat that it has made itself, whose transport it wraps.
+//
+// Guessing is deprecated, and remains for programs that do not set `stopCancels`.
 
 import { onAbort } from "./output.ts";
 
@@ -10,11 +12,25 @@ let detected: Promise<boolean> | undefined;
  * Call it from a method of the transport, before any `await`. The result says, at an abort, whether that can
  * only be a Stop: outside a page, with SDK 6, or if the SDK's chat called the transport without a wrapper.
  */
-export function stopTest(method: string): () => Promise<boolean> {
+export function stopTest(method: string, onGuess: () => void): () => Promise<boolean> {
   const isCertain = typeof window === "undefined" || isCalledByChat(method);
   if (!isCertain) detected ??= isVersion6(); // so that a Stop does not wait for it
-  // SDK 7's `dispose` is for leaving, and calls `stop`.
-  return async () => (isCertain && !/\bdispose\b/.test(callerOf("stop"))) || (detected ??= isVersion6());
+  return async () => {
+    // SDK 7's `dispose` is for leaving, and calls `stop`.
+    const isStop = (isCertain && !/\bdispose\b/.test(callerOf("stop"))) || (await (detected ??= isVersion6()));
+    if (typeof window !== "undefined") void (detected ??= isVersion6()).then((isOld) => isOld || onGuess());
+    return isStop;
+  };
+}
+
+const warning = "Statuswire: chatTransport without stopCancels is deprecated, because stop() may leave the answer running. Pass stopCancels: false, and call transport.cancel(chatId) for Stop.";
+
+export function warnOnce(): () => void {
+  let hasWarned = false;
+  return () => {
+    if (!hasWarned) console.warn(warning);
+    hasWarned = true;
+  };
 }
 
 /** The frame that called the innermost function of this name; "" if the stack does not show it. */
