@@ -1,8 +1,8 @@
 // An AG-UI agent whose thread is a conversation, so that it is the same in every tab.
 
 import {
-  AbstractAgent, type AgentConfig, type AgentStateMutation, type AgentSubscriber, type ApplyEventsOptions, type BaseEvent, type Interrupt, type RunAgentInput,
-  type RunAgentParameters, type RunAgentResult,
+  AbstractAgent, type AgentConfig, type AgentStateMutation, type AgentSubscriber, type ApplyEventsOptions, type BaseEvent, type Interrupt, type Message,
+  type RunAgentInput, type RunAgentParameters, type RunAgentResult,
 } from "@ag-ui/client";
 import { EMPTY, type Observable, tap } from "rxjs";
 import { check, isSequence } from "../checks.ts";
@@ -22,6 +22,8 @@ export interface StatuswireAgentOptions extends AgentConfig, ThreadOptions {
 /** How long a tab leaves it to the one that gave the last answer to resume the agent. */
 const patienceMillis = 3_000;
 
+const isSame = (a: unknown, b: unknown): boolean => a === b || JSON.stringify(a) === JSON.stringify(b);
+
 const resetting: AgentSubscriber = { onEvent: ({ event }) => (isReset(event) ? { messages: [] } : undefined) };
 
 /** After its first `connectAgent` or `runAgent`, it shows every turn of the conversation until `close`. */
@@ -37,6 +39,8 @@ export class StatuswireAgent extends AbstractAgent {
   private starting: object | undefined;
   /** The version of the thread that the AG-UI client has rejected. */
   private unplayable: string | undefined;
+  /** The messages and the state as events left them. Any difference is the application's. */
+  private played: { readonly messages?: readonly Message[]; readonly state?: unknown } | undefined;
   private resuming: { readonly run: string; readonly timer: ReturnType<typeof setTimeout> } | undefined;
 
   constructor(options: StatuswireAgentOptions) {
@@ -127,7 +131,8 @@ export class StatuswireAgent extends AbstractAgent {
   }
 
   protected override apply(input: RunAgentInput, events: Observable<BaseEvent>, subscribers: AgentSubscriber[], options?: ApplyEventsOptions): Observable<AgentStateMutation> {
-    return super.apply(input, events, [resetting, ...subscribers], options);
+    const note = ({ messages, state }: AgentStateMutation): void => void (this.played = { ...this.played, ...(messages && { messages: [...messages] }), ...(state !== undefined && { state }) });
+    return super.apply(input, events, [resetting, ...subscribers], options).pipe(tap(note));
   }
 
   protected override async onFinalize(input: RunAgentInput, subscribers: AgentSubscriber[]): Promise<void> {
@@ -154,16 +159,21 @@ export class StatuswireAgent extends AbstractAgent {
     });
   }
 
-  /** A message that was written before the thread had been restored follows what is stored. */
+  /** A message that was written before the thread had been restored follows what is stored. Changes to the newest turn's thread stay. */
   private async prepare(thread: Thread): Promise<void> {
     const written = this.messages.slice(this.messages.findLastIndex(({ role }) => role !== "user" && role !== "tool") + 1);
     const { id } = thread.shown;
+    const { messages, state, played } = this;
+    const isEdited = id !== undefined && played?.messages?.some((message, index) => !isSame(message, messages[index])) === true;
+    const hasOwnState = id !== undefined && played?.state !== undefined && !isSame(played.state, state);
     await thread.admit();
     const newest = (): string | undefined => thread.turns.view.turns.at(-1)?.id;
     const seen = newest();
     if (id !== undefined && id !== (seen ?? id)) throw refusalOf("turn_outdated");
     await this.playing;
     if (thread.isBehind && newest() === seen) await this.alone(() => super.connectAgent()).catch(() => {});
+    if (hasOwnState && this.state !== state) this.setState(state);
+    if (isEdited && this.messages !== messages) this.setMessages(messages);
     const added = written.filter((message) => !this.messages.some((shown) => shown.id === message.id));
     if (added.length > 0) this.setMessages([...this.messages, ...added]);
   }

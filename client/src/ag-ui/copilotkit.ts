@@ -19,7 +19,7 @@ import { defaultTurns, isReset, play } from "./playback.ts";
 import { isOver } from "./reader.ts";
 import { streamAgUi, type StreamAgUiOptions } from "./server.ts";
 
-export interface StatuswireRunnerOptions extends Pick<StreamAgUiOptions, "timeoutMillis" | "category" | "onError"> {
+export interface StatuswireRunnerOptions extends Pick<StreamAgUiOptions, "timeoutMillis" | "flushMillis" | "category" | "onError"> {
   readonly publisher: Publisher;
   /** Opens a new connection as the user that `identifyUser` returned, whose access then applies. The runner closes it after an idle minute. */
   readonly connectAs: (user: string) => Promise<Client>;
@@ -128,14 +128,14 @@ export class StatuswireRunner {
   }
 
   async #start(turns: TurnFollower, { threadId, agent, input: given }: RunRequest): Promise<string> {
-    const { publisher, waitUntil, timeoutMillis, category, onError } = this.#options;
+    const { publisher, waitUntil, timeoutMillis, flushMillis, category, onError } = this.#options;
     // The service key can write to any conversation, so the user's access is checked first.
     await turns.requests.list({ limit: 1 });
     const view = await turns.until(({ isLoading }) => !isLoading, AbortSignal.timeout(startMillis));
     if (view.state === "ended") throw view.reason ?? new Error("the client was closed");
     if (isOutdated(given, view.turns.at(-1))) throw refusalOf(view.newest && !isOver(view.newest) ? "turn_in_progress" : "turn_outdated");
     const input = await answerInterrupts(turns, given);
-    const options = { input: { ...input, threadId }, runId: newRunId(), after: view.newest?.id ?? null, timeoutMillis, category, ...(onError && { onError }) };
+    const options = { input: { ...input, threadId }, runId: newRunId(), after: view.newest?.id ?? null, timeoutMillis, flushMillis, category, ...(onError && { onError }) };
     const { id, finished } = await streamAgUi(publisher, options, ({ signal }) => eventsOf(agent, input, signal));
     waitUntil?.(finished);
     await turns.until(({ state }) => state === "ended" || turns.get(id), AbortSignal.timeout(startMillis));
@@ -166,7 +166,7 @@ export class StatuswireRunner {
       const follow = ({ client, release }: Lease): void => {
         viewer.add(release);
         if (viewer.closed) return;
-        const turns = new TurnFollower({ client, lingering: new Map() }, request.threadId, { format: agUiFormat, limit: defaultTurns });
+        const turns = new TurnFollower({ client, lingering: new Map() }, request.threadId, { format: agUiFormat, ...defaultTurns });
         viewer.add(() => turns.stop());
         turns.start();
         use(turns).subscribe(viewer);

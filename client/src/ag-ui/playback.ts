@@ -11,7 +11,7 @@ import { isWithdrawn } from "./interrupts.ts";
 import { EventReader, isOver } from "./reader.ts";
 
 /** How many turns are loaded. The newest has the whole thread, except for activity messages, which pages do not send back. */
-export const defaultTurns = 10;
+export const defaultTurns = { limit: 10, maxLength: 4 * 2 ** 20 };
 
 export interface PlaybackOptions {
   /** The turn that the viewer asked for. It already has everything before that. Default: the whole thread. */

@@ -27,7 +27,7 @@ export interface ThreadOptions {
   readonly client: Client;
   /** Asks the application's back end for the next turn, and returns when it has agreed. `runAgent` rejects with what it throws. */
   readonly send: (request: AgUiRequest) => Promise<unknown>;
-  /** How many stored turns to load, 1 to 100. Default 10. Only activity messages need more than the newest. */
+  /** How many stored turns to load, 1 to 100. Default 10, or fewer if they exceed 4 MB. Only activity messages need more than the newest. */
   readonly turns?: number | undefined;
   /** `runAgent` rejects when the run does not start for so long after `send`. Default an hour. */
   readonly silenceMillis?: number | undefined;
@@ -61,7 +61,7 @@ export class Thread {
   constructor(options: ThreadOptions, conversation: string, shown: Shown) {
     this.#options = options;
     this.shown = shown;
-    this.turns = new TurnFollower({ client: options.client, lingering: new Map() }, conversation, { format: agUiFormat, limit: options.turns ?? defaultTurns });
+    this.turns = new TurnFollower({ client: options.client, lingering: new Map() }, conversation, { format: agUiFormat, ...(options.turns === undefined ? defaultTurns : { limit: options.turns }) });
     this.turns.start();
   }
 

@@ -15,14 +15,28 @@ export interface Beginning {
   readonly chunks: readonly UIMessageChunk[];
 }
 
-/** The message that a turn's request ended with, if the back end stored it. */
-export function sentMessageOf(run: Run): UIMessage | undefined {
-  const { messages } = fieldsOf(inputOf(run));
-  const message: unknown = Array.isArray(messages) ? messages.at(-1) : undefined;
+function messageOf(message: unknown): UIMessage | undefined {
   const { id, role, parts } = fieldsOf(message);
   if (typeof id !== "string" || (role !== "user" && role !== "assistant") || !Array.isArray(parts)) return undefined;
   return { ...(message as UIMessage), parts: parts.filter((part) => typeof fieldsOf(part).type === "string") };
 }
+
+export interface StoredRequest {
+  /** The message that it ended with. */
+  readonly sent: UIMessage | undefined;
+  /** The messages before it that the user has changed. */
+  readonly earlier: readonly UIMessage[];
+  readonly changes: unknown;
+}
+
+/** As much of a turn's request as the back end has stored. */
+export function requestOf(run: Run): StoredRequest {
+  const { messages, changes } = fieldsOf(inputOf(run));
+  const all = Array.isArray(messages) ? messages.map(messageOf) : [];
+  return { sent: all.at(-1), earlier: all.slice(0, -1).flatMap((message) => message ?? []), changes };
+}
+
+export const sentMessageOf = (run: Run): UIMessage | undefined => requestOf(run).sent;
 
 /** The run's id names the message unless the back end does, so all tabs and replays agree. */
 export const messageIdOf = (run: Run, chunks: readonly UIMessageChunk[]): string => chunks.find((chunk) => chunk.type === "start")?.messageId ?? run.id;

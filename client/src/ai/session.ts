@@ -3,7 +3,7 @@
 // While the chat has a request of its own, the SDK writes its messages. At all other times this
 // does, along with its status and error.
 
-import type { AbstractChat, ChatInit, ChatStatus, ChatTransport, UIMessage, UIMessageChunk } from "ai";
+import type { AbstractChat, ChatInit, ChatRequestOptions, ChatStatus, ChatTransport, UIMessage, UIMessageChunk } from "ai";
 import { retryMillis } from "../context.ts";
 import { throwIfAborted } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
@@ -14,18 +14,20 @@ import { fieldsOf } from "../status.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalIdsOf, approvalRunOf, inputOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
+import { approvalIdsOf, approvalRunOf, inputOf, isTurnRefusal, refusalOf } from "../turns/turn.ts";
 import { answerOf, type ToolPart, toolPartsOf } from "./approvals.ts";
+import { type ChatChanges, changesOf, runIdFor } from "./changes.ts";
 import { chatFormat } from "./format.ts";
 import { onAbort } from "./output.ts";
 import { approvalIdOf, concluded, responded, withAnswers, withToolParts } from "./parts.ts";
+import { sendQueued, setStatus } from "./state.ts";
 import { quietEnd, streamTurn } from "./stream.ts";
 import { Transcript } from "./transcript.ts";
 
 type SdkRequest<M extends UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0];
 
-/** What a shared chat hands to `send`. Pass `chatId`, `runId`, `after` and `messages` on to `streamChat`. */
-export type SharedChatRequest<M extends UIMessage = UIMessage> = SdkRequest<M> & { readonly runId: string; readonly after: string | null };
+/** What a shared chat hands to `send`. Pass `chatId`, `runId`, `after`, `messages` and `changes` on to `streamChat`. */
+export type SharedChatRequest<M extends UIMessage = UIMessage> = SdkRequest<M> & { readonly runId: string; readonly after: string | null; readonly changes?: ChatChanges };
 
 export interface SharedChatOptions<M extends UIMessage = UIMessage> extends Omit<ChatInit<M>, "id" | "transport"> {
   /** The conversation. It may be created by the first `send`. */
@@ -61,6 +63,8 @@ export class Session<M extends UIMessage> {
   readonly #closed = new AbortController();
   #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
   #after: string | null | undefined; // the newest turn in the chat's messages; undefined before the first
+  #written: readonly M[] = []; // the messages as this or the SDK left them; any difference is the application's
+  #wasDisplaced = false; // this tab's last request ended without a Stop or an error
   #requests = 0; // that the SDK has not finished
   #own: { readonly runId: string; isSent: boolean; message: M | undefined } | undefined; // the newest of them
   #error: Error | undefined; // of what this tab did last
@@ -69,7 +73,7 @@ export class Session<M extends UIMessage> {
   readonly #stopped = new Set<string>(); // runs
   #cancelling: Promise<unknown> = Promise.resolve();
   /** What this tab knows about the last message, until the next turn stores it. */
-  readonly #local = { outputs: new Map<unknown, object>(), reasons: new Map<string, string>(), hasDecided: false, continuations: 0 };
+  readonly #local = { outputs: new Map<unknown, object>(), reasons: new Map<string, string>(), hasDecided: false, continuations: 0, options: undefined as ChatRequestOptions | undefined };
   #timer: ReturnType<typeof setTimeout> | undefined;
   #continuing: ReturnType<typeof setTimeout> | undefined;
 
@@ -98,7 +102,8 @@ export class Session<M extends UIMessage> {
     for (const signal of [request.abortSignal, this.#closed.signal]) onAbort(signal, () => left.abort(quietEnd()));
     const last = request.messages.at(-1);
     const isSecond = this.#requests++ > 0 && this.#own !== undefined && !this.#stopped.has(this.#own.runId);
-    const own = { runId: newRunId(), isSent: false, message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined };
+    const changes = this.#after === undefined ? undefined : changesOf(this.#written, request.messages);
+    const own = { runId: runIdFor(this.#written, changes), isSent: false, message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined };
     const wasDecided = this.#isDecided(request.messages.at(-2)) && this.#local.continuations < maxContinuations && this.#turns.view.approvals?.canControl === true;
     this.#forgetError();
     try {
@@ -108,7 +113,7 @@ export class Session<M extends UIMessage> {
       const { send, silenceMillis = 3_600_000 } = this.#options();
       const { runId } = own;
       const after = this.#after ?? null;
-      const start = async (): Promise<unknown> => ((own.isSent = true), send({ ...request, messages, runId, after }));
+      const start = async (): Promise<unknown> => ((own.isSent = true), send({ ...request, messages, runId, after, ...(changes && { changes }) }));
       await requestTurn(this.#turns, { runId, after, hasDecisions: this.#isDecided(last), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: left.signal, stopped: this.#stopped });
       this.#moveTo(runId);
       this.#attempt = attemptKeyOf(this.#turns.view);
@@ -129,7 +134,9 @@ export class Session<M extends UIMessage> {
   }
 
   /** The SDK has finished a request, in whatever way. */
-  finished(): void {
+  finished(isAbort: boolean): void {
+    this.#written = [...this.#chat.messages];
+    this.#wasDisplaced = isAbort && !this.#stopped.has(this.#own?.runId ?? "");
     this.#requests = Math.max(this.#requests - 1, 0);
     this.#changed();
   }
@@ -140,6 +147,7 @@ export class Session<M extends UIMessage> {
     const { conversation } = this.#turns.requests;
     const { turns, approvals } = this.#turns.view;
     const own = this.#requests > 0 ? this.#own : undefined;
+    this.#wasDisplaced = false;
     if (own !== undefined) this.#stopped.add(own.runId);
     if (own?.isSent && this.#turns.get(own.runId) === undefined) cancelOnceStarted(client, conversation, own.runId);
     const open = [...turns, ...(approvals ? [approvals] : [])].filter(({ state, cancelRequested }) => !hasEnded(state) && !cancelRequested);
@@ -156,7 +164,7 @@ export class Session<M extends UIMessage> {
   }
 
   /** Stores the decision as an answer, which every tab then shows. */
-  async decide(id: string, approved: boolean, reason: string | undefined): Promise<void> {
+  async decide(id: string, approved: boolean, reason: string | undefined, options: ChatRequestOptions | undefined): Promise<void> {
     const isAsked = ({ turns, approvals, state }: TurnsView): boolean => {
       const last = turns.at(-1);
       const asked = last && approvalRunOf(last);
@@ -168,6 +176,7 @@ export class Session<M extends UIMessage> {
     const part = toolPartsOf(this.#chat.lastMessage).find((one) => one.state === "approval-requested" && approvalIdOf(one) === id);
     if (part === undefined) return;
     if (reason !== undefined) this.#local.reasons.set(id, reason);
+    this.#local.options = options ?? this.#local.options;
     const after = this.#after;
     try {
       // Without a question, the back end decides. A user who may not answer gets the server's refusal.
@@ -185,7 +194,8 @@ export class Session<M extends UIMessage> {
   }
 
   /** The result of a tool that ran in this page. */
-  keepOutput(toolCallId: string, fields: object): void {
+  keepOutput(toolCallId: string, fields: object, options: ChatRequestOptions | undefined): void {
+    this.#local.options = options ?? this.#local.options;
     this.#local.outputs.set(toolCallId, fields);
     this.#changed();
   }
@@ -223,7 +233,7 @@ export class Session<M extends UIMessage> {
     this.#after = after;
     this.#local.outputs.clear();
     this.#local.reasons.clear();
-    Object.assign(this.#local, { hasDecided: false, continuations: 0 });
+    Object.assign(this.#local, { hasDecided: false, continuations: 0, options: undefined });
     this.#cancelContinuation();
   }
 
@@ -238,10 +248,12 @@ export class Session<M extends UIMessage> {
   }
 
   #changed(): void {
-    if (!this.#closed.signal.aborted) this.#timer ??= setTimeout(() => void this.#show(), frameMillis);
+    if (!this.#closed.signal.aborted) this.#timer ??= setTimeout(() => void this.show(), frameMillis);
   }
 
-  async #show(): Promise<void> {
+  /** Brings the chat up to date, unless it has a request of its own. */
+  async show(): Promise<void> {
+    clearTimeout(this.#timer);
     this.#timer = undefined;
     const { view } = this.#turns;
     const own = this.#own;
@@ -265,12 +277,19 @@ export class Session<M extends UIMessage> {
     if (last?.role === "assistant" && !isOpen) messages[messages.length - 1] = this.#withLocal(last, view);
     const shown = this.#chat.messages;
     if (messages.length !== shown.length || messages.some((message, index) => message !== shown[index])) this.#chat.messages = messages;
+    this.#written = [...this.#chat.messages];
 
     const willContinue = !isOpen && this.#isDecided(messages.at(-1)) && this.#planContinuation(view);
     const error = this.#error ?? (view.state === "ended" ? view.reason : undefined) ?? (this.#dismissed === attemptKeyOf(view) ? undefined : turnError);
     const status: ChatStatus = isOpen ? (last?.role === "assistant" ? "streaming" : "submitted") : willContinue ? "submitted" : error ? "error" : "ready";
     setStatus(this.#chat, status, error);
     this.#tell({ isLoading: false });
+    // As in the SDK, a Stop or an error leaves queued messages where they are.
+    const wasStopped = [turn, view.approvals].some((run) => run && (run.cancelRequested || run.state === "cancelled" || this.#stopped.has(run.id)));
+    if (status !== "ready" || wasStopped || turnError !== undefined) return;
+    const unpauses = this.#wasDisplaced;
+    this.#wasDisplaced = false;
+    sendQueued(this.#chat, unpauses);
   }
 
   #withLocal(message: M, { approvals }: TurnsView): M {
@@ -299,7 +318,7 @@ export class Session<M extends UIMessage> {
       this.#continuing = undefined;
       if (this.#requests > 0 || !this.#isDecided(this.#chat.lastMessage)) return;
       local.continuations++;
-      void this.#chat.sendMessage();
+      void this.#chat.sendMessage(undefined, local.options);
     }, millis);
     return true;
   }
@@ -311,10 +330,3 @@ export class Session<M extends UIMessage> {
 }
 
 const attemptKeyOf = ({ turns }: TurnsView): string => `${turns.at(-1)?.attempt} ${turns.at(-1)?.id}`;
-
-/** The SDK lets only subclasses write the state, and each framework has its own. */
-export function setStatus(chat: object, status: ChatStatus, error: Error | undefined): void {
-  const { state } = chat as { state: { status: ChatStatus; error: Error | undefined } };
-  if (state.error?.message !== error?.message) state.error = error;
-  if (state.status !== status) state.status = status;
-}

@@ -4,7 +4,8 @@ import type { AbstractChat, ChatInit, UIMessage } from "ai";
 import { check } from "../checks.ts";
 import { ClosedError } from "../errors.ts";
 import type { Host } from "../runs/tracker.ts";
-import { Session, setStatus, type SharedChatOptions, type SharedChatView } from "./session.ts";
+import { Session, type SharedChatOptions, type SharedChatView } from "./session.ts";
+import { setStatus } from "./state.ts";
 
 export type ChatClass<M extends UIMessage, C extends AbstractChat<M>> = new (init: ChatInit<M>) => C;
 
@@ -41,17 +42,20 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
     onError: (error) => (session ? session.fail(error) : options().onError?.(error)),
     sendAutomaticallyWhen: (state) => options().sendAutomaticallyWhen?.(state) ?? false,
     onFinish(outcome) {
-      senders.shift()?.finished();
+      senders.shift()?.finished(outcome.isAbort);
       options().onFinish?.(outcome);
     },
   });
   const { stop, addToolOutput, clearError } = chat;
-  chat.stop = async () => void (await Promise.all([session?.stop(), stop()]));
+  chat.stop = async () => {
+    await Promise.all([session?.stop(), stop()]);
+    await session?.show(); // the SDK's queue reads the status next
+  };
   chat.resumeStream = async () => session?.refresh();
-  chat.addToolApprovalResponse = async ({ id, approved, reason }) => session?.decide(id, approved, reason);
+  chat.addToolApprovalResponse = async (decision) => session?.decide(decision.id, decision.approved, decision.reason, decision.options);
   chat.addToolOutput = chat.addToolResult = (result) => {
     const { toolCallId, state = "output-available", output, errorText } = result;
-    session?.keepOutput(toolCallId, { state, output, errorText });
+    session?.keepOutput(toolCallId, { state, output, errorText }, result.options);
     return addToolOutput(result);
   };
   chat.clearError = () => {

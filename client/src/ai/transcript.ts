@@ -5,8 +5,9 @@ import { hasEnded, type Run } from "../runs/run.ts";
 import type { TurnsView } from "../turns/follower.ts";
 import { errorOf, inputPart } from "../turns/turn.ts";
 import { Answer } from "./answer.ts";
+import { withChanges } from "./changes.ts";
 import { concluded, withDecisions } from "./parts.ts";
-import { sentMessageOf } from "./replay.ts";
+import { requestOf, type StoredRequest } from "./replay.ts";
 
 export interface Messages<M> {
   readonly messages: M[];
@@ -17,7 +18,7 @@ export interface Messages<M> {
 interface Entry {
   answer: Answer;
   input?: string | undefined;
-  sent?: UIMessage | undefined;
+  request?: StoredRequest;
 }
 
 export class Transcript<M extends UIMessage> {
@@ -41,12 +42,13 @@ export class Transcript<M extends UIMessage> {
   async #compute({ turns, approvals }: TurnsView): Promise<Messages<M>> {
     this.#turns = turns;
     const last = turns.at(-1);
-    const messages: UIMessage[] = [...this.#history];
+    let messages: UIMessage[] = [...this.#history];
     const indexOf = ({ id, role }: UIMessage): number => messages.findLastIndex((message) => message.id === id && message.role === role);
     for (const run of turns) {
-      const { sent, answer: { message } } = await this.#update(run);
+      const { request, answer: { message } } = await this.#update(run);
+      const sent = request?.sent;
       // An edit, a regeneration and a continuation each send a message that is there already.
-      if (sent !== undefined) messages.splice(indexOf(sent) < 0 ? messages.length : indexOf(sent), Infinity, sent);
+      if (sent !== undefined) messages = [...withChanges(messages.slice(0, indexOf(sent) < 0 ? undefined : indexOf(sent)), run.id, request?.changes, request?.earlier ?? []), sent];
       if (message === undefined || message.parts.every(({ type }) => type === "step-start")) continue;
       // Without an input, an old answer may be in the history under another id.
       const isMissing = sent !== undefined || this.#history.length === 0 || (run === last && (!hasEnded(run.state) || messages.at(-1)?.role === "user"));
@@ -67,7 +69,9 @@ export class Transcript<M extends UIMessage> {
     this.#entries.set(run.id, entry);
     if (entry.answer.isVoid(run)) entry.answer = new Answer(previous);
     // A restart empties the input for a moment.
-    if (entry.input !== run.parts[inputPart]) [entry.input, entry.sent] = [run.parts[inputPart], sentMessageOf(run) ?? entry.sent];
+    const request = entry.input === run.parts[inputPart] ? undefined : requestOf(run);
+    if (request?.sent !== undefined) entry.request = request;
+    entry.input = run.parts[inputPart];
     await entry.answer.update(run);
     return entry;
   }

@@ -1,6 +1,7 @@
 // The back end of the AI SDK's chats: writes a message stream to a run, as the next turn.
 
 import { decisionsOf, OpenApprovals } from "../ai/approvals.ts";
+import { type ChatChanges, isChanges } from "../ai/changes.ts";
 import { type Chunk, chatFormat } from "../ai/format.ts";
 import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";
@@ -31,6 +32,11 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly messages?: readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
   /** From a shared chat's request: the newest turn that the user saw. */
   readonly after?: string | null | undefined;
+  /**
+   * From a shared chat's request: what the user has done to earlier messages. The changed ones are stored too,
+   * so any member can rewrite what all see. Without it, only cutting messages from the end lasts.
+   */
+  readonly changes?: ChatChanges | null | undefined;
   /**
    * `true`: this answer is no turn, so nothing is refused and approvals do not show as waiting. `false`: it is refused while
    * a turn is open, as it is with `messages`, `after` or `attempt`. Without any of these, it then runs beside that turn.
@@ -73,7 +79,8 @@ const isBadRequest = (error: unknown): boolean => error instanceof StatuswireErr
  * error's text. A call without any of these options is not refused for it.
  */
 export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
-  const { messages, after, parallel, hideErrors } = options;
+  const { messages, after, changes, parallel, hideErrors } = options;
+  if (changes != null && !(isChanges(changes) && messages !== undefined)) bad("changes must be those of the page's request, and needs its messages");
   check("hideErrors", hideErrors, typeof hideErrors === "boolean", "true or false");
   check("messages", messages, Array.isArray(messages), "the messages of the page's request");
   if (parallel && (messages !== undefined || after !== undefined)) bad("a parallel answer is no turn, so it takes neither messages nor after");
@@ -90,13 +97,16 @@ function titleOf(messages: StreamChatOptions["messages"]): string | undefined {
   return lineOf(texts.map(({ text }) => text).join(" ")) || undefined;
 }
 
+const isShown = (message: unknown): boolean => ["user", "assistant"].includes(String(fieldsOf(message).role));
+
 async function start(publisher: Publisher, options: StreamChatOptions): Promise<Started> {
-  const { chatId, runId, messages, after, parallel, category, hideErrors: _hideErrors, onError = logError, timeoutMillis = 30_000, ...rest } = options;
+  const { chatId, runId, messages, after, changes, parallel, category, hideErrors: _hideErrors, onError = logError, timeoutMillis = 30_000, ...rest } = options;
   const run = { ...rest, id: runId, timeoutMillis };
   const last: unknown = messages?.at(-1);
-  const { id, role, parts } = fieldsOf(last);
+  const { id, parts } = fieldsOf(last);
   if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) bad("the last of messages is no UIMessage: it needs an id and parts");
-  const input = messages && { messages: role === "user" || role === "assistant" ? [last] : [] };
+  const changed = messages?.slice(0, -1).filter((message) => isShown(message) && changes?.changed.includes(message.id)) ?? [];
+  const input = messages && (isShown(last) ? { messages: [...changed, last], changes: changes ?? undefined } : { messages: [] });
   const claims = { decisions: decisionsOf(last), hasStrayApproval: hasStrayApproval(messages ?? []) };
   const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, ...claims, awaitsStop: takesTurns(options), category });
   if (messages !== undefined || after !== undefined) return asTurn();

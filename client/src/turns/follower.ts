@@ -18,6 +18,8 @@ export interface TurnsOptions {
   readonly format: string;
   /** How many turns to load, 1 to 100. Later ones are added. */
   readonly limit: number;
+  /** For turns that each hold the whole thread: fewer are loaded if their text would be longer than this. */
+  readonly maxLength?: number | undefined;
 }
 
 export interface TurnsView extends Standing {
@@ -171,7 +173,7 @@ export class TurnFollower extends Tracker {
     const listed = new Map([page, ...further].flatMap(({ runs }) => runs).map((run) => [run.id, run]));
     const all = inOrder(listed.values());
     const wanted = new Set([
-      ...all.filter((run) => this.#isShown(run)).slice(-limit),
+      ...(await this.#affordable(all.filter((run) => this.#isShown(run)).slice(-limit), signal)),
       ...[turnLabel, approvalLabel].flatMap((label) => all.filter(({ exclusive }) => exclusive === label).slice(-1)),
       ...all.filter(({ id }) => this.#runs.has(id)),
     ]);
@@ -184,6 +186,17 @@ export class TurnFollower extends Tracker {
     for (const run of loaded) this.#put(run);
     this.isLoading = false;
     this.changed();
+  }
+
+  /** The newest completed turn shows how long the earlier ones are. The server limits the bytes that a user reads in a second. */
+  async #affordable(turns: readonly RunSummary[], signal: AbortSignal): Promise<readonly RunSummary[]> {
+    const { maxLength } = this.#options;
+    const index = turns.findLastIndex(({ state }) => state === "completed");
+    if (maxLength === undefined || index < 1) return turns;
+    const run = await this.#load(turns[index] as RunSummary, signal);
+    this.#cache.set(run.id, run);
+    const length = Object.values(run.parts).reduce((sum, text) => sum + text.length, 1);
+    return turns.slice(Math.max(index + 1 - Math.max(Math.floor(maxLength / length), 1), 0));
   }
 
   /** An event is only a hint: anybody's status may look like one. */

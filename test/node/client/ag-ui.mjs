@@ -383,7 +383,11 @@ describe("turns", { concurrency: 4 }, () => {
       await turn(id, images.at(-1));
       assert.ok(isDeepStrictEqual(imagesIn(await turn(`after-${id}`)), [images, images]), "the agent gets every image");
     }
-    assert.ok(isDeepStrictEqual(imagesIn(await room.connected("bob")), [images, images]), "a new tab has every image");
+    const late = await room.tab("bob");
+    const request = t.mock.method(late.client, "request");
+    await late.connectAgent();
+    assert.ok(isDeepStrictEqual(imagesIn(late), [images, images]), "a new tab has every image");
+    assert.equal(new Set(JSON.stringify(request.mock.calls.map((one) => one.arguments)).match(/chat-[0-9a-f]{32}/g)).size, 1, "it downloads them with one turn, and not six");
 
     tab.addMessage({ id: "huge", role: "user", content: "x".repeat(1_000_000) });
     await tab.runAgent().catch(() => {}); // the back end's refusal and the failed turn race
@@ -427,6 +431,22 @@ describe("turns", { concurrency: 4 }, () => {
       assert.deepEqual((await room.call(2)).request.input.resume, resume({ approved: true, amount: 5 }).resume);
     });
   }
+
+  test("an edit and a change of state last, also when a stopped turn is played again first", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tab = await room.connected("alice", { abortCancels: false });
+    const done = say(tab, "Pay 500");
+    (await room.call(1)).emit(start("a"), content("a", "Paying"));
+    await sees(tab, "Pay 500|Paying");
+    tab.abortRun();
+    await done;
+    await (await room.tab()).cancel();
+    tab.setMessages([]);
+    tab.setState({ amount: 50 });
+    await room.turn(tab, "Pay 50", text("b", "Paid"), finished);
+    assert.deepEqual([shown(room.calls[1].request.input), room.calls[1].request.input.state], ["Pay 50", { amount: 50 }]);
+    await room.agree([tab], "Pay 50|Paid");
+  });
 
   test("a subagent's error goes to the application, and not to members", MAY_HANG, async (t) => {
     const room = await Room.create(t);

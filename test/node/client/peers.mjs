@@ -13,13 +13,13 @@ export const peerSets = { 6: join(root, "client", "node_modules"), 7: join(root,
 /** The version that test/ai_test.go asks for. */
 export const sdkVersion = Number(process.env.AI_SDK ?? 6);
 
-/** Makes a project directory. The client is copied, because a link would lead it to its own peers. */
+/** Makes a project directory, with the peers of an SDK version or of a directory in test/. The client is copied, because a link would lead it to its own peers. */
 export async function newProject(version, peers = ["ai", "@ai-sdk/react", "react", "react-dom"]) {
   const folder = await mkdtemp(join(tmpdir(), "statuswire-peers-"));
   const modules = join(folder, "node_modules");
   for (const name of peers) {
     await mkdir(dirname(join(modules, name)), { recursive: true });
-    await symlink(join(peerSets[version], name), join(modules, name));
+    await symlink(join(peerSets[version] ?? join(root, "test", version, "node_modules"), name), join(modules, name));
   }
   const isCode = (path) => !path.endsWith(".d.ts") && !path.endsWith(join("dist", "cjs"));
   for (const name of ["package.json", "dist"]) await cp(join(root, "client", name), join(modules, "@statuswire", "client", name), { recursive: true, filter: isCode });

@@ -106,13 +106,13 @@ export class Room {
   }
 
   send = async (request, options = {}) => {
-    const { chatId, runId, messages, after: seen } = plain(request);
+    const { chatId, runId, messages, after: seen, changes } = plain(request);
     const model = new MockLanguageModelV3({ doStream: async ({ prompt }) => (this.prompts.push(prompt), { stream: ReadableStream.from(this.#speak(prompt)) }) });
     const inputSchema = jsonSchema({ type: "object" });
     const execute = async () => (this.refunds++, await this.#gate, "refunded");
     const tools = { refund: tool({ inputSchema, needsApproval: true, execute }), locate: tool({ inputSchema }) };
     const prompt = await convertToModelMessages(options.validates === false ? messages : await validateUIMessages({ messages }));
-    return streamChat(options.publisher ?? this.publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen }), ...this.run, ...options.run }, (run) =>
+    return streamChat(options.publisher ?? this.publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen, changes }), ...this.run, ...options.run }, (run) =>
       streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream(options.stream));
   };
 

@@ -7,7 +7,7 @@ import { MAY_HANG } from "../until.mjs";
 import { sdkVersion } from "./peers.mjs";
 import { asked, denied, eventually, holdEnds, lineOf, plain, project, publisher, refunded, Room, service } from "./room.mjs";
 
-const { createUIMessageStream, lastAssistantMessageIsCompleteWithToolCalls } = await project.load("ai");
+const { createUIMessageStream, lastAssistantMessageIsCompleteWithToolCalls, simulateReadableStream } = await project.load("ai");
 const { httpFallback } = await project.load("@statuswire/client/http");
 const { createPublisher, isTurnRefusal, streamChat } = await project.load("@statuswire/client/server");
 
@@ -28,6 +28,44 @@ describe("a shared chat", { concurrency: 4 }, () => {
     await bob.chat.sendMessage({ text: "edited", messageId: bob.chat.messages[0].id });
     await room.converges(tabs, ["edited", "edited."]);
     assert.deepEqual(room.prompts.map(({ length }) => length), [1, 3, 3, 1]);
+  });
+
+  for (const passes of [true, false]) {
+    test(`an edit that has a new id replaces the message, ${passes ? "with" : "without"} changes in the back end`, MAY_HANG, async (t) => {
+      const room = await Room.create(t, { run: passes ? {} : { changes: undefined } });
+      const tabs = [await room.shared("alice"), await room.shared("bob")];
+      const { chat } = tabs[0];
+      for (const text of ["zero", "500", "more"]) await chat.sendMessage({ text });
+      const history = plain(chat.messages);
+      chat.messages = chat.messages.slice(0, 2);
+      await chat.sendMessage({ text: "50" });
+      await room.converges(tabs, ["zero", "zero.", "50", "50."]);
+      for (const messages of [history, plain(chat.messages)]) for (const turns of [1, 50]) await (await room.shared("bob", { messages, turns })).shows(["zero", "zero.", "50", "50."]);
+      chat.messages = [];
+      await chat.sendMessage({ text: "5" });
+      await tabs[1].shows(["5", "5."]);
+      await tabs[1].chat.sendMessage({ text: "next" });
+      await room.converges(tabs, ["5", "5.", "next", "next."]);
+      assert.deepEqual(room.prompts.at(-1).map(({ content }) => content[0].text), ["5", "5.", "next"]);
+    });
+  }
+
+  test("earlier messages that were deleted, rewritten or added stay so after the next message", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tabs = [await room.shared("alice"), await room.shared("bob")];
+    const { chat } = tabs[0];
+    for (const text of ["one", "two", "three"]) await chat.sendMessage({ text });
+    await room.converges(tabs, ["one", "one.", "two", "two.", "three", "three."]);
+    const [one, answer, , , ...rest] = chat.messages;
+    const added = ["system", "user"].map((role) => ({ id: role, role, parts: [{ type: "text", text: `${role} note` }] }));
+    chat.messages = [one, { ...answer, parts: [{ type: "text", text: "corrected" }] }, ...rest, ...added];
+    await chat.sendMessage({ text: "four" });
+    const wanted = ["one", "corrected", "three", "three.", "user note", "four", "four."];
+    await room.converges(tabs, wanted);
+    await tabs[1].chat.sendMessage({ text: "five" });
+    assert.deepEqual(room.prompts.at(-1).map(({ content }) => content[0].text), [...wanted, "five"]);
+    assert.doesNotMatch(JSON.stringify(await publisher.getRun(room.id, chat.messages[6].id)), /system note/);
+    await assert.rejects(streamChat(publisher, { chatId: room.id, messages: [], changes: { removed: "all" } }, assert.fail), /changes must be/);
   });
 
   test("gives a turn a readable title and preview", MAY_HANG, async (t) => {
@@ -292,6 +330,18 @@ describe("an approval in a shared chat", { concurrency: 4 }, () => {
     assert.deepEqual([room.refunds, await room.states()], [1, ["completed", "completed", "completed"]]);
   });
 
+  test("its options reach the back end", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const requests = [];
+    const tab = await room.shared("alice", { send: (request) => (requests.push(request), room.send(request)) });
+    await tab.chat.sendMessage({ text: "refund" });
+    const options = { body: { account: 7 }, headers: { "X-Confirmation": "123" }, metadata: "by hand" };
+    await tab.chat.addToolApprovalResponse({ id: tab.chat.lastMessage.parts.at(-1).approval.id, approved: true, options });
+    await tab.shows(refunded);
+    const { body, headers, metadata } = requests[1];
+    assert.deepEqual([{ body, headers, metadata }, room.refunds], [options, 1]);
+  });
+
   test("the first of two contrary decisions counts", MAY_HANG, async (t) => {
     const { room, tabs, question } = await ask(t);
     await Promise.all([tabs[0].decide(false), tabs[2].decide(true)]);
@@ -359,6 +409,56 @@ describe("an approval in a shared chat", { concurrency: 4 }, () => {
     assert.equal(room.refunds, 1);
   });
 });
+
+if (sdkVersion >= 7) {
+  describe("experimental_queue in a shared chat", { concurrency: 4 }, () => {
+    async function queueBehindBob(t) {
+      const room = await Room.create(t);
+      const [alice, bob] = [await room.shared("alice", { experimental_queue: true }), await room.shared("bob")];
+      room.hold();
+      void bob.chat.sendMessage({ text: "slowly" });
+      await alice.shows(["slowly", "slowly."], "streaming");
+      for (const text of ["one", "two"]) await alice.chat.sendMessage({ text });
+      return { room, alice, bob, queued: () => alice.chat.experimental_queuedMessages.map(lineOf) };
+    }
+
+    test("sends its messages when another member's turn ends", MAY_HANG, async (t) => {
+      const { room, alice, bob, queued } = await queueBehindBob(t);
+      assert.deepEqual(queued(), ["one", "two"]);
+      room.release();
+      await room.converges([alice, bob], ["slowly", "slowly.", "one", "one.", "two", "two."]);
+      assert.deepEqual(queued(), []);
+    });
+
+    test("waits after a Stop until the user sends again", MAY_HANG, async (t) => {
+      const { room, alice, bob, queued } = await queueBehindBob(t);
+      await bob.chat.stop();
+      await room.converges([alice, bob], ["slowly", "slowly."]);
+      assert.deepEqual(queued(), ["one", "two"]);
+      await alice.chat.sendMessage({ text: "three" });
+      await room.converges([alice, bob], ["slowly", "slowly.", "one", "one.", "two", "two.", "three", "three."]);
+    });
+
+    test("sends a message at once by stopping another member's turn", MAY_HANG, async (t) => {
+      const { room, alice, bob } = await queueBehindBob(t);
+      await alice.chat.experimental_sendQueuedMessageNow(alice.chat.experimental_queuedMessages[1].id);
+      await room.converges([alice, bob], ["slowly", "slowly.", "two", "two.", "one", "one."]);
+      assert.equal((await room.states())[0], "cancelled");
+    });
+
+    test("goes on after an approval whose continuation another tab has won", MAY_HANG, async (t) => {
+      const room = await Room.create(t);
+      // The back end gets the continuation under another id first.
+      const send = async (request) => (request.messages.at(-1).role === "assistant" && (await room.send({ ...request, runId: "other-tab" })), room.send(request));
+      const alice = await room.shared("alice", { experimental_queue: true, send });
+      await alice.chat.sendMessage({ text: "refund" });
+      await alice.chat.sendMessage({ text: "next" });
+      await alice.decide(true);
+      await room.converges([alice], [...refunded, "next", "next."]);
+      assert.equal(room.refunds, 1);
+    });
+  });
+}
 
 for (const stores of [true, false]) {
   describe(`chatTransport with a back end that ${stores ? "stores messages" : "was written before turns"}`, { concurrency: 4 }, () => {
@@ -453,6 +553,23 @@ describe("chatTransport", { concurrency: true }, () => {
       await tab.shows(["slowly", "slowly."], "streaming");
     }
   });
+});
+
+test("with the serverless advice, an answer stays within its requests", MAY_HANG, async (t) => {
+  const room = await Room.create(t);
+  const tab = await room.shared();
+  await tab.chat.sendMessage({ text: "earlier" });
+  let requests = 0;
+  const counting = createPublisher({ ...service, fetch: (url, init) => (requests++, fetch(url, init)) });
+  const deltas = Array.from({ length: 250 }, () => ({ type: "text-delta", id: "0", delta: "a" }));
+  const chunks = [{ type: "start" }, { type: "text-start", id: "0" }, ...deltas, { type: "text-end", id: "0" }, { type: "finish" }];
+  const messages = [{ id: "u", role: "user", parts: [{ type: "text", text: "go" }] }];
+  const startedAt = Date.now();
+  await (await streamChat(counting, { chatId: room.id, after: tab.chat.lastMessage.id, messages, flushMillis: 1_000 }, () => simulateReadableStream({ chunks, chunkDelayInMs: 20 }))).finished;
+  const seconds = (Date.now() - startedAt) / 1_000;
+  t.diagnostic(`${requests} requests in ${seconds} s`);
+  assert.ok(requests <= 12 + Math.ceil(1.2 * seconds), `${requests} requests in ${seconds} s`);
+  await tab.shows(["earlier", "earlier.", "go", "a".repeat(250)]);
 });
 
 describe("snapshots that replace each other", { concurrency: true }, () => {
