@@ -18,7 +18,7 @@ var (
 	hexWord = regexp.MustCompile(`\b([0-9a-f]{7,12}|[0-9a-f]{40})\b`)
 	// releaseRow matches the changelog's table, which is the one place that names commits.
 	releaseRow = regexp.MustCompile(`(?m)^\| 0\.[1-4] \| [0-9a-f]{7} \|`)
-	notHashes  = []string{"ed25519", "dec1ded0"}
+	notHashes  = []string{"ed25519", "dec1ded0", "ed17ed00"}
 )
 
 // TestManualCitesNoCommitHashes also reads the product's string literals, for help and error texts.

@@ -139,7 +139,7 @@ test("the how-to's transport: send, leave, reload, stop, send again, approve fro
     "client.js": 'import { createClient } from "@statuswire/client";\nexport const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });',
     "page.js": chatPage,
     // Pages for SDK 6 were written without `cancel`.
-    "chat.js": sdkVersion === 6 ? chat.replace("transport.cancel(id)", "null") : chat,
+    "chat.js": sdkVersion === 6 ? chat.replace("transport.cancel(id)", "null").replace("stopCancels: false,", "") : chat,
     // The timeout is the only change: too long for a slow machine to reach, or short enough to wait for.
     "route.js": withTimeout(3_600_000),
     "impatient.js": withTimeout(2_000),
