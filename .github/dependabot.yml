@@ -15,7 +15,7 @@ updates:
   # test/peers, test/node and test/page are left out: they pin old clients on purpose.
   # An update of web or console also needs `make page`.
   - package-ecosystem: npm
-    directories: [/client, /console, /web, /examples/*, /test/copilotkit, /test/lint, /test/queue]
+    directories: [/client, /console, /web, /examples/*, /test/assistant-ui, /test/copilotkit, /test/lint, /test/queue]
     schedule:
       interval: monthly
     groups:

@@ -20,7 +20,8 @@ E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests cu
 TEST_NEEDS    := go postgresql pgbouncer $(BROWSER_NEEDS) $(PYTHON_NEEDS) curl
 CHANGED_NEEDS := $(sort $(TEST_NEEDS) $(E2E_NEEDS) gcc libc6-dev history)
 CHECK_NEEDS   := $(CHANGED_NEEDS) prometheus redis-server conda
-RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd uidmap
+ENGINE_NEEDS  := firefox-esr webkit2gtk-driver xvfb
+RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd uidmap $(ENGINE_NEEDS)
 
 .PHONY: system-deps
 system-deps:
@@ -82,6 +83,16 @@ proxies: nginx caddy haproxy
 python: python3
 redis: redis-server
 shells: zsh fish
+
+# Debian 12 has no geckodriver.
+GECKO_TOOLS := $(CURDIR)/.tools/gecko
+
+$(GECKO_TOOLS)/bin/geckodriver:
+	@$(call conda-install,$(GECKO_TOOLS),geckodriver)
+
+.PHONY: engines
+engines: $(GECKO_TOOLS)/bin/geckodriver
+	@$(REQUIRE) $(ENGINE_NEEDS)
 
 $(TOOLS)/nats:
 	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)

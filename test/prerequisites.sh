@@ -25,6 +25,8 @@ installed() {
 	systemd) has systemd-analyze ;;
 	# Without root, buildah needs newuidmap to give files to the image's user.
 	uidmap) ((EUID == 0)) || has newuidmap ;;
+	webkit2gtk-driver) has WebKitWebDriver ;;
+	xvfb) has Xvfb ;;
 	*) has "$1" ;;
 	esac
 }

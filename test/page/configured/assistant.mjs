@@ -1,68 +1,25 @@
 // examples/assistant in Chromium, with the packed client and the default limits.
 // If BACKEND_PYTHON names an interpreter, it uses the back end in Python.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import axe from "axe-core";
 import { createPublisher } from "../../../client/dist/server.js";
-import { root } from "../../node/client/peers.mjs";
 import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
-import { MAY_HANG, until } from "../../node/until.mjs";
+import { MAY_HANG } from "../../node/until.mjs";
+import { Application, buildPage, eventually, example } from "../assistant.mjs";
 import { isShort, launch, openPage, shows, takeShot } from "../chromium.mjs";
 
-const example = join(root, "examples", "assistant");
 const slow = { timeout: 6 * MAY_HANG.timeout };
-const eventually = (holds, what = String(holds)) => until(holds, what, MAY_HANG.timeout);
 
 let browser;
 before(async () => {
-  const { build } = await import(join(example, "node_modules", "vite", "dist", "node", "index.js"));
-  [browser] = await Promise.all([launch(), build({ root: example, logLevel: "error" })]);
+  [browser] = await Promise.all([launch(), buildPage()]);
 }, slow);
 after(() => browser?.close());
-
-/** The example's back end, or with start.js all of it. */
-class Application {
-  #program;
-  #env;
-  #child;
-
-  static async start(t, program, port, env = {}) {
-    const application = Object.assign(new Application(), { url: `http://127.0.0.1:${port}/`, data: await mkdtemp(join(tmpdir(), "statuswire-assistant-")) });
-    application.#program = program;
-    application.#env = { ...process.env, MODEL: "", PORT: port, DATA: application.data, ...env };
-    t.after(async () => {
-      await application.kill("SIGTERM");
-      await rm(application.data, { recursive: true });
-    });
-    await application.launch();
-    return application;
-  }
-
-  async launch() {
-    const interpreter = this.#program.endsWith(".py") ? process.env.BACKEND_PYTHON : process.execPath;
-    const child = (this.#child = spawn(interpreter, [this.#program], { cwd: example, env: this.#env, stdio: ["ignore", "pipe", "inherit"] }));
-    let printed = "";
-    child.stdout.on("data", (text) => (printed += text));
-    await eventually(() => (assert.equal(child.exitCode, null), printed.includes(this.url)));
-  }
-
-  async kill(signal = "SIGKILL") {
-    if (this.#child.exitCode === null && this.#child.kill(signal)) await once(this.#child, "exit");
-  }
-
-  /** The ids of the tool calls that have run. */
-  async refunds() {
-    const lines = await readFile(join(this.data, "refunds.jsonl"), "utf8").catch(() => "");
-    return lines.split("\n").filter(Boolean).map((line) => JSON.parse(line).toolCallId);
-  }
-}
 
 class Tab {
   isOffline = false;
