@@ -182,5 +182,5 @@ test("a request that names a waiting job does not become its controller", MAY_HA
     const request = { chatId: room.id, runId: "deploy", messages, attempt: 1, controllers: [room.user("bob")] };
     await assert.rejects(streamChat(room.publisher, request, () => assert.fail("it was answered")), isTurnRefusal);
   }
-  await assert.rejects((await room.plain("bob")).runs.answer("deploy", "q", "yes"), /not yours/);
+  await assert.rejects((await room.plain("bob")).runs.answer("deploy", "q", "yes"), { kind: "not_theirs", message: /only the controllers of run "deploy"/ });
 });
