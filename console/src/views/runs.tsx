@@ -50,6 +50,7 @@ function useEnding(onDone: () => void): { button: (run: Run) => VNode | false; d
         {(close) => (
           <Confirmation label="End run" look="danger" perform={(value) => end(chosen, value)} onDone={onDone} close={close}>
             <p>Its worker can no longer write to it, and its questions close. Its text and the conversation stay.</p>
+            <p>Ending it as failed does not stop the work: a command under <code>statuswire exec</code> goes on.</p>
             {chosen.no_return_attempt && <p>It has passed its point of no return, so its work may be committed and it cannot end as cancelled.</p>}
             <Field name="state" label="End as" options={chosen.no_return_attempt ? [endAsFailed] : [["cancelled", "Cancelled: final"], endAsFailed]} />
             <Field name="reason" label="Reason" hint="The run’s users can see it. Optional." />
