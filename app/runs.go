@@ -27,14 +27,14 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
 		MayPublish:    a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
-		Nodes:         nodes,
-		OnSequence:    a.engine.SawSequence,
-		HasOwner:      func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
-		Exists:        a.directory.Exists,
-		MarkTruncated: a.engine.MarkTruncated,
-		OnRejected:    a.recordRejection,
-		Publishers:    a.keyGuard.Publishers,
-		Authorize:     a.runAccess.Authorize, Audit: a.audit.Record, Logger: a.log,
+		Nodes:          nodes,
+		OnSequence:     a.engine.SawSequence,
+		HasOwner:       func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		Exists:         a.directory.Exists,
+		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams) },
+		OnRejected:     a.recordRejection,
+		Publishers:     a.keyGuard.Publishers,
+		Authorize:      a.runAccess.Authorize, Audit: a.audit.Record, Logger: a.log,
 	}
 	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
 	shortQueue := nats.SyncQueueLen(128)

@@ -89,9 +89,8 @@ func TestRunsOverHTTP(t *testing.T) {
 		service.want(t, "PUT /c/runs/r/questions/q", `{"text":"Go?","options":["yes"]}`, 200, `"state":"waiting"`)
 		bob.want(t, "GET /c/runs/r", "", 200, `"can_control":false`)
 		for _, request := range []string{"POST /c/runs/r/cancel", "POST /c/runs/r/questions/q/answer"} {
-			if outsider, member := eve.want(t, request, "", 404, "20102"), bob.want(t, request, "", 404, "20102"); outsider != member {
-				t.Errorf("%s: a non-member gets %s, a member who is not a controller %s", request, outsider, member)
-			}
+			wantPart(t, []byte(eve.want(t, request, "", 404, "20102")), "is not found or not yours")
+			wantPart(t, []byte(bob.want(t, request, "", 404, "20102")), "only the controllers")
 		}
 		eve.want(t, "GET /c/runs/r", "", 404, "20102")
 		eve.want(t, "GET /c/runs", "", 404, "20102")
@@ -177,7 +176,7 @@ func TestRunsOverHTTP(t *testing.T) {
 			{service, "GET /c/runs/r?wait=soon", "", 400, "wait"},
 			{service, "GET /c/runs/r?rev=-1", "", 400, "rev"},
 			{service, "GET /c/runs?limit=0", "", 400, "limit"},
-			{service, "DELETE /c/runs/r", "", 405, "GET or PUT"},
+			{service, "POST /c/runs/r", "", 405, "GET or PUT"},
 			{service, "POST /c/runs/r/cancel", "", 403, "only a user"},
 			{alice, "POST /c/runs/r/end", `{"state":"failed"}`, 401, ""},
 			{alice, "POST /c/runs/r/cancel", `{"run":"newer"}`, 400, "the path names"},

@@ -83,7 +83,7 @@ test("only the worker that holds an attempt queues the run again", mayHang, asyn
   const holder = scripted({ "POST /release": oldServer });
   const held = await holder.start({ attempt: 1 });
   await Promise.all([held.release(), held.release()]);
-  assert.deepEqual(holder.sent.slice(1), [["POST /release", { attempt: 1, worker: holder.sent[0]?.[1].worker }]]);
+  assert.deepEqual(holder.sent.slice(1), [["POST /release", { attempt: 1, worker: holder.sent[0]?.[1].worker, keep_timeout: true }]]);
 
   const [joiner, skipper, finisher] = [scripted(), scripted({}, { cancel_requested: true }), scripted()];
   await (await joiner.start()).release();

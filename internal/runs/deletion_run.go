@@ -38,10 +38,11 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 	}
 	defer s.unfreeze(entries)
 	events, err := s.deletionEvents(ctx, entries)
-	if err == nil {
-		err = s.deleteStatuses(ctx, c, entries)
-	}
 	if err != nil {
+		return deletedRun{}, err
+	}
+	if err := s.deleteStatuses(ctx, c, entries); err != nil {
+		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
 		return deletedRun{}, err
 	}
 	s.deleteMu.Lock()
@@ -115,18 +116,23 @@ func (s *sweeper) deleteStatuses(ctx context.Context, c status.ConversationID, e
 		ids[e.ID] = true
 	}
 	found, full, err := s.store.FindStatuses(ctx, c, ids)
-	if err == nil && len(full) > 0 {
+	if err != nil {
+		return err
+	}
+	manager, err := s.deps.ConnectManager()
+	if err != nil {
+		return err
+	}
+	defer manager.Close()
+	if len(full) > 0 {
 		s.markMu.Lock()
-		err = s.deps.MarkTruncated(ctx, full)
+		err = journal.MarkTruncated(ctx, manager, full)
 		s.markMu.Unlock()
 	}
-	if err == nil {
-		err = s.store.DeleteStatuses(ctx, c, found)
-	}
 	if err != nil {
-		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
+		return err
 	}
-	return err
+	return s.store.DeleteStatuses(ctx, manager, c, found)
 }
 
 func (s *sweeper) publishDeletion(rec *state.Record) error {

@@ -61,7 +61,8 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	var log logtest.Log
 	s.deps = runs.Deps{
 		Ingest: s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
-		IsLeader: func() bool { return true }, CheckWritable: func() error { return nil },
+		ConnectManager: func() (*nats.Conn, error) { return s.engine.Connect(natsconf.ComponentStreams) },
+		IsLeader:       func() bool { return true }, CheckWritable: func() error { return nil },
 		Disruption: func() (bool, time.Time) {
 			contact, _ := s.contact.Load().(time.Time)
 			return s.disrupted.Load(), contact

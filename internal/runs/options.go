@@ -10,7 +10,6 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
-	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -68,8 +67,9 @@ type Deps struct {
 	// DeliveredUpTo, if set, returns a time before which OnEvent got no answer or expiry of a question
 	// that still awaits its delivery. Such runs do not expire before that time has passed their end.
 	DeliveredUpTo func(context.Context) (time.Time, error)
-	// MarkTruncated records that subjects of STATUS are full, before statuses are deleted from them.
-	MarkTruncated func(context.Context, map[string]history.TruncationMark) error
+	// ConnectManager opens a connection that may update STATUS and delete its messages. Ingest must
+	// not have that permission, because it publishes to reply subjects that services choose.
+	ConnectManager func() (*nats.Conn, error)
 	// OnRejected, if set, is called for a NATS status that is rejected after Submit has taken it.
 	// It must not block.
 	OnRejected func(ingest.Rejection)

@@ -16,7 +16,7 @@ type sweeper struct {
 	storage *storage
 	batcher *batcher
 	writer  *writer
-	markMu  sync.Mutex // serializes Deps.MarkTruncated
+	markMu  sync.Mutex // serializes journal.MarkTruncated
 
 	// Guarded by table.mu.
 	sweeping          bool

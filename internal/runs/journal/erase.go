@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -42,22 +43,34 @@ func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs 
 	return found, full, err
 }
 
+// MarkTruncated stores marks, by subject, in the metadata of STATUS. Calls must not overlap.
+func MarkTruncated(ctx context.Context, manager *nats.Conn, marks map[string]history.TruncationMark) error {
+	js, err := jetstream.New(manager)
+	if err != nil {
+		return err
+	}
+	return streams.UpdateMetadata(ctx, js, streamStatus, func(info *jetstream.StreamInfo) bool {
+		history.AddTruncationMarks(info.Config.Metadata, info.Created, info.State.FirstSeq, marks)
+		return true
+	})
+}
+
 // DeleteStatuses removes statuses of a conversation from STATUS, without overwriting them on disk.
 // Only the last request makes the nodes drop the conversation from their replay caches.
-func (s *Store) DeleteStatuses(ctx context.Context, c status.ConversationID, sequences []uint64) error {
+func (s *Store) DeleteStatuses(ctx context.Context, manager *nats.Conn, c status.ConversationID, sequences []uint64) error {
 	if len(sequences) == 0 {
 		return nil
 	}
 	last := len(sequences) - 1
-	err := InParallel(sequences[:last], func(seq uint64) error { return s.deleteStatus(ctx, seq, history.DeletionContinues) })
+	err := InParallel(sequences[:last], func(seq uint64) error { return s.deleteStatus(ctx, manager, seq, history.DeletionContinues) })
 	if err != nil {
 		return err
 	}
-	return s.deleteStatus(ctx, sequences[last], status.ConversationSubjects(c))
+	return s.deleteStatus(ctx, manager, sequences[last], status.ConversationSubjects(c))
 }
 
-func (s *Store) deleteStatus(ctx context.Context, seq uint64, scope string) error {
-	_, err := leader.RequestMsg(ctx, s.reads, &nats.Msg{
+func (s *Store) deleteStatus(ctx context.Context, manager *nats.Conn, seq uint64, scope string) error {
+	_, err := leader.RequestMsg(ctx, manager, &nats.Msg{
 		Subject: "$JS.API.STREAM.MSG.DELETE." + streamStatus, Header: nats.Header{history.HeaderDeletionScope: {scope}},
 		Data: fmt.Appendf(nil, `{"seq":%d,"no_erase":true}`, seq),
 	})

@@ -170,7 +170,6 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"runs.status", "runs.status"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.STREAM.MSG.GET.STATUS", "$JS.API.STREAM.MSG.GET.STATUS"},
-			{"$JS.API.STREAM.MSG.DELETE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
 		},
 		subscribe: []permissionCase{
@@ -322,6 +321,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$JS.API.STREAM.INFO.*", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.CREATE.STATUS"},
 			{"$JS.API.STREAM.UPDATE.*", "$JS.API.STREAM.UPDATE.STATUS"},
+			{"$JS.API.STREAM.MSG.DELETE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS"},
 		},
 		subscribe: []permissionCase{{"_INBOX_streams.>", "_INBOX_streams.abc.1"}},
 	},
