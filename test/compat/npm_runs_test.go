@@ -14,8 +14,17 @@ import (
 // The client of 0.3 has runs but no attempts.
 func TestReleasedClientFollowsRestart(t *testing.T) {
 	t.Parallel()
-	client := releasesSince("db59649")[0].client(t)
-	cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "--test-force-exit", "client/compat-restart.mjs")
+	runWithReleasedClient(t, releasesSince("db59649")[0], "client/compat-restart.mjs")
+}
+
+func TestReleasedClientsShowJobsAsOrdinaryRuns(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) { runWithReleasedClient(t, r, "client/compat-jobs.mjs") })
+}
+
+func runWithReleasedClient(t *testing.T, r *release, file string) {
+	client := r.client(t)
+	cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "--test-force-exit", file)
 	cmd.Dir = filepath.Join(repoRoot(t), "test", "node")
 	cmd.Env = append(os.Environ(), "STATUSWIRE_BIN="+currentBinary(t), "STATUSWIRE_CLIENT="+filepath.Join(client, "dist", "mod.js"))
 	if out, err := cmd.CombinedOutput(); err != nil {
