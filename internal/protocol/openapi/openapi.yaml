@@ -330,7 +330,7 @@ paths:
       parameters: [*inConversation, *inRun]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, required: [cancelable], additionalProperties: false, properties: {cancelable: {type: boolean, const: false}, attempt: *attempt}}}}
+        content: {application/json: {schema: {type: object, required: [cancelable], additionalProperties: false, properties: {cancelable: {type: boolean, enum: [false]}, attempt: *attempt}}}}
       responses:
         <<: *errors
         "200": *run
