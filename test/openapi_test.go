@@ -121,7 +121,7 @@ var routeRows = []routeRow{
 	{route: "PATCH " + runRoute, allowed: forService, want: 200, url: runURL + "-step", body: `{"cancelable":false,"attempt":1}`},
 	{route: "PATCH " + runRoute, allowed: forService, want: 409, url: runURL, body: `{"cancelable":false}`},
 	{route: "POST " + runRoute + "/release", allowed: forService, want: 200, url: runURL + "-step/release", body: `{"attempt":1}`},
-	{route: "GET " + runsRoute, allowed: forBoth, want: 200, url: "/v1/conversations/c1/runs?state=queued&parent=r1-job"},
+	{route: "GET " + runsRoute, allowed: forBoth, want: 200, url: "/v1/conversations/c1/runs?state=running&parent=r1-job"},
 	{route: "GET " + runsRoute, allowed: forBoth, want: 200, url: "/v1/conversations/c1/runs?steps=false"},
 	{route: "DELETE " + runRoute, allowed: forBackEnd, want: 409, url: runURL + "-job"},
 	{route: "POST " + runRoute + "/end", allowed: forService, want: 200, url: runURL + "-step/end", body: `{"state":"completed"}`},

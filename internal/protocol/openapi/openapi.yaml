@@ -291,7 +291,7 @@ paths:
       x-roles: [service]
       parameters:
         - *inConversation
-        - {name: state, in: query, explode: false, description: "Default: all. `queued` selects the running runs that no worker holds.", schema: {type: array, minItems: 1, items: {type: string, enum: [queued, running, waiting, completed, failed, cancelled, timed_out]}}}
+        - {name: state, in: query, explode: false, description: "Default: all. The server also accepts `queued`, for the running runs that no worker holds.", schema: {type: array, minItems: 1, items: {$ref: "#/components/schemas/RunState"}}}
         - *ofParent
         - *withSteps
         - {name: exclusive, in: query, description: Only runs with this label., schema: *runID}
