@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The errors of nats-server 2.15.2 for a message that is already gone.
+// The errors of nats-server 2.15.3 for a message that is already gone.
 const (
 	errCodeSequenceNotFound jetstream.ErrorCode = 10043
 	errCodeDeleteFailed     jetstream.ErrorCode = 10057

@@ -79,7 +79,7 @@ func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	v := r.Run
 	v.Progress, v.Attempt, v.Cancelable, v.Controllers = nil, r.CurrentAttempt(), r.isCancelable(), r.ControllersIn(f)
 	if f.Steps != (status.StepCounts{}) {
-		v.Children = &f.Steps
+		v.Children = new(f.Steps)
 	}
 	if role == RoleUser {
 		v.Controllers, v.CanControl, v.Questions = nil, new(Controls(v.Controllers, user)), r.questionsFor(user)
