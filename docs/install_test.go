@@ -38,3 +38,20 @@ func TestInstallCommandWorksInClone(t *testing.T) {
 		t.Errorf("got %q, want the prefix %q", out, want)
 	}
 }
+
+// A release that these pages name goes stale with the next one. Only the upgrade guides name any.
+func TestInstallGuidesNameNoRelease(t *testing.T) {
+	t.Parallel()
+	// Matches 0.4, v0.5.0 and a link to the changelog's releases, but not 0.0.0.0.
+	release := regexp.MustCompile(`(?m)(?:^|[^\d.])0\.[1-9]\d*|CHANGELOG\.md#\S*`)
+	texts := manual(t)
+	for _, name := range []string{"install", "deploy", "docker", "kubernetes", "systemd"} {
+		text, ok := texts["docs/how-to/"+name+".md"]
+		if !ok {
+			t.Errorf("%s.md was not found", name)
+		}
+		for _, found := range release.FindAllString(text, -1) {
+			t.Errorf("%s.md refers to a release with %q: write VERSION, or move the remark to upgrade.md", name, found)
+		}
+	}
+}
