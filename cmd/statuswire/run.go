@@ -112,6 +112,11 @@ func run(ctx context.Context, args []string, std streams) int {
 	if err := checkUTF8(args); err != nil {
 		return fail(std, exitUsage, err)
 	}
+	if lacksCommand(parser.Model.Node, args) { // a script must still see a usage error
+		parser.Stdout = std.err
+		_, _ = parser.Parse(append(args, "--help")) // it reports the missing command
+		return exitUsage
+	}
 	command, err := parser.Parse(args)
 	if exited {
 		return exitOK
