@@ -64,13 +64,39 @@ func TestShellTailJoinsRunInProgress(t *testing.T) {
 	for _, tail := range r.startTails(t, r.HTTP, "--json | head -1") {
 		wantContains(t, "first status", tail.wait(t, 0).out.String(), `T\u009b\u202e`)
 	}
-	r.start(t, `STATUSWIRE_URL=$URL STATUSWIRE_TOKEN=$SERVICE statuswire tail c1`).want(t, 1, "", "a member's token")
 
 	tails = r.startTails(t, r.HTTP, "")
 	awaitPrintedByAll(t, tails, "new")
 	r.run(t, "conversation", "delete", "c1")
 	for _, tail := range tails {
 		tail.wait(t, 1)
+	}
+}
+
+// The quick start exports a worker's variables in the server's directory.
+func TestShellCommandsAcceptWorkersVariables(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	const variables = `set -e; export STATUSWIRE_URL=$URL STATUSWIRE_TOKEN=$SERVICE
+		echo 'allowed_origins: ["http://localhost:5173"]' > statuswire.conf; `
+	r.start(t, variables+`statuswire publish c1 info hello; statuswire queue c1 --id job; statuswire end c1 job
+		$EXEC -- statuswire point-of-no-return; statuswire health; statuswire check; statuswire run list
+		statuswire conversation show c1; statuswire why --user alice --subject status.c1.info`).wait(t, 0)
+	for _, command := range []string{
+		`statuswire`,
+		`$EXEC -- statuswire`,
+		`STATUSWIRE_URL=${URL/127.0.0.1/localhost}/ statuswire`,
+		`STATUSWIRE_TOKEN=$(statuswire key create ci --role service --bearer) statuswire`,
+		`STATUSWIRE_TOKEN=$(statuswire token --user alice) statuswire`,
+		`mv data moved; STATUSWIRE_DATA=moved statuswire`,
+	} {
+		wantContains(t, command, r.start(t, variables+command+` tail c1 --no-follow`).wait(t, 0).out.String(), "hello")
+	}
+
+	// The local conversation is not shown in place of another server's.
+	other := newShellRig(t)
+	for _, command := range []string{`STATUSWIRE_URL=` + other.HTTP + ` statuswire`, `rm data; statuswire`} {
+		r.start(t, variables+command+` tail c1`).want(t, 1, "", "a member's token")
 	}
 }
 

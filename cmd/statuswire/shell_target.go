@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
@@ -41,7 +42,21 @@ func (f shellFlags) target() shellTarget {
 	case getenv("STATUSWIRE_URL") != "":
 		return shellTarget{"", cmp.Or(f.CAFile, getenv("STATUSWIRE_CA_FILE"))}
 	}
-	return shellTarget{cmp.Or(getenv("STATUSWIRE_DATA"), app.DefaultDataDir), f.CAFile}
+	return shellTarget{defaultDataDir(), f.CAFile}
+}
+
+func defaultDataDir() string { return cmp.Or(getenv("STATUSWIRE_DATA"), app.DefaultDataDir) }
+
+// servesAt reports whether the server of a data directory is running, and listens at the URL.
+func servesAt(dataDir, address string) bool {
+	endpoints, err := readEndpoints(dataDir)
+	if held, lockErr := datalock.IsLocked(dataDir); err != nil || lockErr == nil && !held {
+		return false
+	}
+	address = strings.TrimSuffix(strings.ToLower(address), "/")
+	return slices.ContainsFunc([]string{"127.0.0.1", "[::1]"}, func(loopback string) bool {
+		return endpoints.HTTP == strings.Replace(address, "//localhost:", "//"+loopback+":", 1)
+	})
 }
 
 // serverVariables changes when a script chooses another server.

@@ -62,11 +62,14 @@ func (c *tailCommand) source() (_ follow.Source, closeSource func(), err error) 
 	target, id := c.target(), status.ConversationID(c.Conversation)
 	if target.dataDir == "" {
 		server, err := target.settings()
-		if strings.HasPrefix(server.Token, keys.TokenPrefix) {
-			err = errors.New("STATUSWIRE_TOKEN is a key's token, which cannot follow a conversation: " +
+		if err != nil || !strings.HasPrefix(server.Token, keys.TokenPrefix) {
+			return follow.NewHTTPSource(target.client(id)), func() {}, err
+		}
+		// The variables are a worker's, and a key's token reads no statuses. The local operator key does.
+		if target.dataDir = defaultDataDir(); !servesAt(target.dataDir, server.URL) {
+			return nil, nil, errors.New("STATUSWIRE_TOKEN is a key's token, which cannot follow a conversation: " +
 				"set it to a member's token (from your application, or `statuswire token --user ID`), or use --data on the server's machine")
 		}
-		return follow.NewHTTPSource(target.client(id)), func() {}, err
 	}
 	source := follow.NewNATSSource(id, func() (*nats.Conn, error) {
 		operator, err := dial(target.dataDir, admin.OperatorName)
