@@ -21,7 +21,7 @@ type initCommand struct {
 	KubernetesSecret *string `placeholder:"NAME" help:"Print the keys as a Kubernetes Secret with this name."`
 	Namespace        string  `placeholder:"NAME" help:"Namespace of the Secret."`
 	Example          *string `placeholder:"DIR" help:"Write an example application to this directory, with its own configuration, data directory and key. Nothing is overwritten."`
-	Libraries        *string `placeholder:"DIR" help:"Write only the npm and Python packages, to DIR/client and DIR/python. Nothing is overwritten."`
+	Libraries        *string `placeholder:"DIR" help:"Write only the npm and Python packages, to DIR/client and DIR/python, or update them. Your own files are never overwritten."`
 }
 
 // Kubernetes names are DNS labels and subdomains (RFC 1123).

@@ -27,11 +27,22 @@ func writeLibraries(ctx context.Context, std streams, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := scaffold.Write(dir, files, nil, func(*scaffold.Target) error { return ctx.Err() }); err != nil {
+	advice := "Keep them inside your project, and install the one that you need"
+	if scaffold.HasLibraries(dir) {
+		var kept []string
+		kept, err = scaffold.Update(dir, files)
+		for _, name := range kept {
+			std.warn(fmt.Errorf("%s is no longer part of the library, and was kept because it was edited", filepath.Join(dir, name)))
+		}
+		advice = "They are up to date now. Install the one that you use again"
+	} else {
+		err = scaffold.Write(dir, files, nil, func(*scaffold.Target) error { return ctx.Err() })
+	}
+	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(std.out, "the libraries are in %s\n\nKeep them inside your project, and install the one that you need:\n\n  npm install %[2]s && npm run build --prefix %[2]s\n  pip install %[3]s\n",
-		dir, shellPath(filepath.Join(dir, "client")), shellPath(filepath.Join(dir, "python")))
+	_, err = fmt.Fprintf(std.out, "the libraries are in %s\n\n%s:\n\n  npm install %[3]s && npm run build --prefix %[3]s\n  pip install %[4]s\n",
+		dir, advice, shellPath(filepath.Join(dir, "client")), shellPath(filepath.Join(dir, "python")))
 	return err
 }
 

@@ -1,6 +1,6 @@
 // Package scaffold writes the example application and the npm and Python libraries for
-// `statuswire init`. It adapts the repository's own sources, which the root package embeds, so
-// that they install without the repository.
+// `statuswire init`, and updates the libraries. It adapts the repository's own sources, which the
+// root package embeds, so that they install without the repository.
 package scaffold
 
 import (
@@ -16,16 +16,22 @@ type Files map[string][]byte
 // librariesDir is the directory of the libraries within the example.
 const librariesDir = "libraries"
 
+// libraryNames are the directories of the libraries.
+var libraryNames = []string{"client", "python"}
+
 // Libraries returns the npm package in client/ and the Python package in python/.
 func Libraries(sources fs.FS) (Files, error) {
 	files := Files{"client/dist/cjs/package.json": []byte(`{ "type": "commonjs" }` + "\n")}
-	for _, dir := range []string{"client", "python"} {
+	for _, dir := range libraryNames {
 		if err := errors.Join(files.add(sources, dir, dir), files.add(sources, "LICENSE", dir+"/LICENSE")); err != nil {
 			return nil, err
 		}
 	}
 	var err error
 	files["client/package.json"], err = standalone(files["client/package.json"])
+	for _, dir := range libraryNames {
+		files[dir+"/"+inventoryFile] = inventoryOf(files.below(dir)).encode()
+	}
 	return files, err
 }
 
