@@ -82,7 +82,8 @@ type Options struct {
 	//
 	// Deprecated: Only package app can set it, because it needs internal types.
 	Presence func(status.ConversationID) []presence.Member
-	// ReadRuns executes a read-only status.RunRequest. If nil, the run endpoints are disabled.
+	// ReadRuns executes a read-only status.RunRequest. A list has further fields if the operator
+	// searches or counts. If nil, the run endpoints are disabled.
 	ReadRuns func(ctx context.Context, id status.ConversationID, request []byte) ([]byte, error)
 	// EndRun executes a status.RunRequest that ends a run, whatever its attempt. If nil, run.end
 	// is disabled.

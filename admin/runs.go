@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/permit"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -17,11 +18,25 @@ type runsRequest struct {
 	Steps  *bool                 `json:"steps"`
 	Limit  int                   `json:"limit"`
 	Cursor string                `json:"cursor"`
+	runop.Inspection
+}
+
+// runRead is a request for Options.ReadRuns.
+type runRead struct {
+	status.RunRequest
+	runop.Inspection
 }
 
 // listRuns lists the runs of one conversation, or of all if the request names none.
-func (s *Service) listRuns(ctx context.Context, r runsRequest) (any, error) {
-	return s.readRuns(ctx, r.ID, "runs", status.RunRequest{Op: "list", State: r.State, Parent: r.Parent, Steps: r.Steps, Limit: r.Limit, Cursor: r.Cursor})
+func (s *Service) listRuns(ctx context.Context, r runsRequest) (_ any, err error) {
+	if r.Counts && r != (runsRequest{Inspection: runop.Inspection{Counts: true}}) {
+		return nil, ErrBadRequest.Withf("counts covers all runs: send no other field")
+	}
+	if r.Search, err = searchText(r.Search); err != nil {
+		return nil, err
+	}
+	list := status.RunRequest{Op: "list", State: r.State, Parent: r.Parent, Steps: r.Steps, Limit: r.Limit, Cursor: r.Cursor}
+	return s.readRuns(ctx, r.ID, "runs", runRead{list, r.Inspection})
 }
 
 type showRunRequest struct {
@@ -32,11 +47,11 @@ type showRunRequest struct {
 }
 
 func (s *Service) showRun(ctx context.Context, r showRunRequest) (any, error) {
-	return s.readRuns(ctx, r.ID, "run "+r.Run, status.RunRequest{Op: "get", Run: r.Run, Parts: r.Parts, Cursor: r.Cursor})
+	return s.readRuns(ctx, r.ID, "run "+r.Run, runRead{RunRequest: status.RunRequest{Op: "get", Run: r.Run, Parts: r.Parts, Cursor: r.Cursor}})
 }
 
 // readRuns passes a request to the run service and audits the read.
-func (s *Service) readRuns(ctx context.Context, id status.ConversationID, detail string, r status.RunRequest) (any, error) {
+func (s *Service) readRuns(ctx context.Context, id status.ConversationID, detail string, r runRead) (any, error) {
 	if id != "" || r.Op != "list" {
 		if err := s.checkExists(ctx, id); err != nil {
 			return nil, err
@@ -50,7 +65,9 @@ func (s *Service) readRuns(ctx context.Context, id status.ConversationID, detail
 	if err != nil {
 		return nil, err
 	}
-	s.reads.Record(actorOf(ctx), id, detail)
+	if !r.Counts { // they reveal nothing of a conversation
+		s.reads.Record(actorOf(ctx), id, detail)
+	}
 	return encoded(reply), nil
 }
 

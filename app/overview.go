@@ -60,7 +60,11 @@ func (a *App) observeLatency(m *fanout.Message, receivers int) {
 
 // readRuns executes an administrator's read-only run request.
 func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []byte) ([]byte, error) {
-	return a.doRunRequest(ctx, c, "", request)
+	reply, refusal := a.runs.Inspect(ctx, c, request)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return reply, nil
 }
 
 func (a *App) deleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, error) {

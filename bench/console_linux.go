@@ -62,6 +62,8 @@ func consoleRequests(opts ConsoleOptions) []consoleRequest {
 		{"runs", "/conversations/" + first + "/runs?limit=50", "runs"},
 		{"open runs of all conversations", "/runs?limit=50&state=running,waiting", "runs"},
 		{"run filter without a match", "/runs?limit=50&state=failed", "runs"},
+		{"run search without a match", "/runs?limit=50&q=absent", "runs"},
+		{"run counts", "/runs/counts", ""},
 		{"traffic", "/traffic", "samples"},
 		{"failures", "/failures", "publishes"},
 		{"sessions", "/sessions?limit=50", "sessions"},

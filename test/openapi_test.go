@@ -148,6 +148,8 @@ var routeRows = []routeRow{
 	{route: "POST " + adminC + "/{id}/runs/{run}/end", allowed: forOperator, want: 409, url: adminC + "/c1/runs/r1/end", body: `{"state":"failed","reason":"stuck"}`},
 	{route: "DELETE " + adminC + "/{id}/runs/{run}", allowed: forManagers, want: 409, url: adminC + "/c1/runs/r1-job"},
 	{route: "GET /v1/admin/runs", allowed: forViewers, want: 200, url: "/v1/admin/runs?state=cancelled&limit=1"},
+	{route: "GET /v1/admin/runs", allowed: forViewers, want: 200, url: "/v1/admin/runs?q=R1&ended_within=24h&nested=true&silent=false"},
+	{route: "GET /v1/admin/runs/counts", allowed: forViewers, want: 200, url: "/v1/admin/runs/counts"},
 	{route: "GET " + adminC + "/{id}/members", allowed: forAdmins, want: 200, url: adminC + "/c1/members"},
 	{route: "POST " + adminC + "/{id}/members", allowed: forManagers, want: 200, url: adminC + "/of-WHO/members", body: `{"members":["dan","eve"]}`},
 	{route: "PUT " + adminC + "/{id}/members/{user}", allowed: forManagers, want: 200, url: adminC + "/of-WHO/members/fay@example.com"},

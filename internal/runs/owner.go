@@ -66,6 +66,8 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		return struct{}{}, nil
 	case c.Role == roleFeed:
 		return o.reader.summaries(ctx, c)
+	case c.Inspection.Counts:
+		return o.reader.countRuns(), nil
 	case c.Request.Op == runop.List:
 		return o.reader.list(ctx, c)
 	case c.Request.Op == runop.Start:

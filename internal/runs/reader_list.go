@@ -3,6 +3,7 @@ package runs
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/status"
@@ -16,6 +17,9 @@ type listing struct {
 
 func (rd *reader) list(ctx context.Context, c call) (any, error) {
 	query, err := catalog.ParseQuery(c.Request)
+	if err == nil {
+		err = query.Inspect(c.Inspection, time.Now(), rd.isSilent)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -32,11 +36,18 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 			return nil, err
 		}
 		if v := rd.summary(r, c); query.Wants(v.State, v.Queued) {
-			if c.Role == RoleOperator && v.State == status.RunWaiting {
-				v.Questions = catalog.OldestOpenQuestion(rd.view(r, c).Questions)
+			if c.Role == RoleOperator {
+				whole := rd.view(r, c)
+				v.Questions, v.Error = catalog.OldestOpenQuestion(whole.Questions), catalog.ErrorMessage(whole.Error)
 			}
 			reply.Runs = append(reply.Runs, v)
 		}
 	}
 	return reply, nil
+}
+
+// isSilent reports whether a run's worker has missed a heartbeat. The caller must hold mu.
+func (rd *reader) isSilent(e *catalog.Entry) bool {
+	r := rd.loaded[e]
+	return r != nil && rd.clock.Silent(&r.rec, r.timer)
 }

@@ -3,6 +3,7 @@ package runs
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 
 	"github.com/nats-io/nats.go"
@@ -30,6 +31,23 @@ func (s *Service) Do(ctx context.Context, c status.ConversationID, sender Sender
 	var digest string
 	request.Text, digest = shorten.Question(request.Text)
 	return s.do(ctx, call{Conversation: c, Sender: sender, Request: request, TextDigest: digest})
+}
+
+// Inspect executes an operator's get or list. A list may have the fields of a runop.Inspection.
+func (s *Service) Inspect(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
+	var both struct {
+		status.RunRequest
+		runop.Inspection
+	}
+	if err := json.Unmarshal(body, &both); err != nil {
+		return nil, status.ErrBadRequest.Withf("request is invalid: %v", err)
+	}
+	body, _ = json.Marshal(both.RunRequest) // decoded JSON always encodes
+	request, statusErr := state.ParseRequest(body, RoleOperator, false)
+	if statusErr != nil {
+		return nil, statusErr
+	}
+	return s.do(ctx, call{Conversation: c, Sender: Sender{Role: RoleOperator}, Request: request, Inspection: both.Inspection})
 }
 
 // End executes an operator's end request, which applies to whichever attempt is current.

@@ -42,6 +42,8 @@ type call struct {
 	Conversation status.ConversationID `json:"conversation"`
 	Sender
 	Request status.RunRequest `json:"request"`
+	// Inspection extends an operator's list.
+	Inspection runop.Inspection `json:"inspection,omitzero"`
 	// TextDigest identifies the whole text of a question that Request holds only the beginning of.
 	TextDigest string `json:"text_digest,omitempty"`
 	// Losses are deltas of the request's run that the calling node has rejected.
@@ -64,7 +66,8 @@ func (c call) request() state.Request {
 func (c call) subject() string {
 	r := c.Request
 	usesQueue := r.Queued || r.QueueTimeout != "" || r.Op == runop.Release || strings.Contains(string(r.State), "queued")
-	if r.IfExists || !r.AskedAt.IsZero() || usesQueue || r.Parent != "" || r.Steps != nil || r.Approvers != nil || r.NeedsWorker ||
+	inspects := c.Inspection != runop.Inspection{Nested: c.Inspection.Nested} // an earlier owner has no steps to omit
+	if inspects || r.IfExists || !r.AskedAt.IsZero() || usesQueue || r.Parent != "" || r.Steps != nil || r.Approvers != nil || r.NeedsWorker ||
 		r.Op == runop.Update || r.Op == runop.Withdraw || r.Op == opDelete {
 		return conditionalSubject
 	}

@@ -21,9 +21,11 @@ func listRuns(c *call) (err error) {
 	if request["limit"], err = c.query.Count("limit", defaultRuns, maxRuns); err != nil {
 		return err
 	}
-	if _, given := request["steps"]; given {
-		if request["steps"], err = c.query.LenientBool("steps", true); err != nil {
-			return err
+	for name, fallback := range map[string]bool{"steps": true, "nested": false, "silent": false} {
+		if _, given := request[name]; given {
+			if request[name], err = c.query.LenientBool(name, fallback); err != nil {
+				return err
+			}
 		}
 	}
 	var page json.RawMessage
@@ -35,6 +37,8 @@ func listRuns(c *call) (err error) {
 	}
 	return c.r.ReplyRaw(http.StatusOK, page)
 }
+
+func countRuns(c *call) error { return c.relay(http.StatusOK, fields{"counts": true}) }
 
 // showRun returns a run with its whole text, which the service sends in pages.
 func showRun(c *call) (err error) {

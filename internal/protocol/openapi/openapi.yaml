@@ -804,6 +804,10 @@ paths:
         - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *runStates}
         - *ofParent
         - *withSteps
+        - &nestedSteps {name: nested, in: query, description: "`true` omits a step if the request also selects its parent.", schema: *boolean}
+        - &runSearch {name: q, in: query, description: "Part of the run's id, title or conversation, in any letter case.", schema: *search}
+        - &silentRuns {name: silent, in: query, description: "`true` selects runs whose worker has sent nothing for over half of their timeout.", schema: *boolean}
+        - &endedWithin {name: ended_within, in: query, description: Only runs that ended at most this long ago., schema: *duration}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
@@ -869,11 +873,25 @@ paths:
         - {name: state, in: query, description: "Only runs in these comma-separated states.", schema: *runStates}
         - *ofParent
         - *withSteps
+        - *nestedSteps
+        - *runSearch
+        - *silentRuns
+        - *endedWithin
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
         - *cursor
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RunPage"}}}}
+
+  /v1/admin/runs/counts:
+    get:
+      <<: *asAdmin
+      operationId: countRuns
+      summary: Count the runs and steps of all conversations
+      x-roles: [operator, viewer]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RunCounts"}}}}
 
   /v1/admin/conversations/{id}/members:
     get:
@@ -1709,11 +1727,20 @@ components:
         total: *count
         silent: *silent
         next_cursor: *nextCursor
+    RunCounts:
+      type: object
+      required: [open, queued, waiting, silent, failed]
+      properties:
+        open: {<<: *count, description: "Queued, running or waiting."}
+        queued: *count
+        waiting: *count
+        silent: {<<: *count, description: The worker has sent nothing for over half of the run's timeout.}
+        failed: {<<: *count, description: "Failed or timed out within the last 24 hours, and not restarted."}
     RunPage:
       type: object
       required: [runs]
       properties:
-        runs: {type: array, items: {$ref: "#/components/schemas/Run"}}
+        runs: {type: array, description: "A run's `error` is its message, as a shortened string.", items: {$ref: "#/components/schemas/Run"}}
         next_cursor: *nextCursor
         next: *next
     ImportResult:

@@ -38,9 +38,10 @@ type Catalog struct {
 
 	opts          Options
 	conversations map[status.ConversationID]*conversation
-	ended         []*Entry // by end time, without steps
-	recent        []*Entry // ended runs that are not archived yet
-	inRetryWindow []*Entry // runs that ended within retryWindow
+	ended         []*Entry            // by end time, without steps
+	recent        []*Entry            // ended runs that are not archived yet
+	inRetryWindow []*Entry            // runs that ended within retryWindow
+	failed        map[*Entry]struct{} // runs that failed or timed out
 	lastStart     int64
 	usage
 	limit int64
@@ -52,7 +53,7 @@ type Catalog struct {
 
 // New returns an empty catalog.
 func New(o Options) *Catalog {
-	return &Catalog{opts: o, conversations: map[status.ConversationID]*conversation{}, limit: o.StorageBytes}
+	return &Catalog{opts: o, conversations: map[status.ConversationID]*conversation{}, failed: map[*Entry]struct{}{}, limit: o.StorageBytes}
 }
 
 // Lookup returns a run's entry, or nil.
@@ -75,6 +76,7 @@ func (x *Catalog) Add(e *Entry) {
 	e.attach(in.runs[e.parentID])
 	in.count(e, 1)
 	in.trackApproval(e)
+	x.trackFailure(e)
 	x.usage.add(e.usage(), 1)
 	in.add(e.usage(), 1)
 	if e.State.Ended() {
@@ -119,6 +121,7 @@ func (x *Catalog) Update(e *Entry, rec *state.Record) {
 	x.update(e, func() { e.describe(rec) })
 	in.count(e, 1)
 	in.trackApproval(e)
+	x.trackFailure(e)
 	switch {
 	case wasEnded == e.State.Ended():
 	case wasEnded:
@@ -172,6 +175,7 @@ func (x *Catalog) Remove(e *Entry) {
 	x.update(e, func() { e.Deleted = true })
 	in := x.conversations[e.Conversation]
 	in.trackApproval(e)
+	x.trackFailure(e)
 	in.count(e, -1)
 	e.detach()
 	if i := slices.Index(in.order, e); i == 0 { // the usual case

@@ -32,16 +32,17 @@ type Entry struct {
 	ReservedLabel string        // the label that a start in progress will give it
 	Deleting      bool          // its statuses are being deleted, so it must not restart
 
-	holders         int           // see Hold
-	ended           int64         // Unix nanoseconds
-	size            int64         // bytes in RUNS, plus RunOverhead
-	textSize        int64         // the part of size that is text, including what is not saved yet
-	pastRetryWindow bool          // it ended more than retryWindow ago
-	keepFor         time.Duration // see state.Record.KeepFor
-	exclusive       string
-	turn            string // see turnOf
-	hasDecision     bool   // a question was answered, or has expired
-	queued          bool
+	holders               int           // see Hold
+	ended                 int64         // Unix nanoseconds
+	size                  int64         // bytes in RUNS, plus RunOverhead
+	textSize              int64         // the part of size that is text, including what is not saved yet
+	pastRetryWindow       bool          // it ended more than retryWindow ago
+	keepFor               time.Duration // see state.Record.KeepFor
+	exclusive             string
+	turn                  string // see turnOf
+	hasDecision           bool   // a question was answered, or has expired
+	queued                bool
+	foldedID, foldedTitle string // see foldCase
 
 	parentID      string
 	parent        *Entry // nil if it is no step, or its parent is missing
@@ -53,7 +54,7 @@ type Entry struct {
 // NewEntry returns the entry for a record of the given encoded size.
 func NewEntry(rec *state.Record, recordBytes int) *Entry {
 	e := &Entry{
-		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(), parentID: rec.Parent,
+		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(), parentID: rec.Parent, foldedID: foldCase(rec.ID),
 		size: int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
 	}
 	e.describe(rec)
@@ -64,6 +65,7 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 func (e *Entry) describe(rec *state.Record) {
 	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
 	e.turn, e.hasDecision, e.queued, e.asParent = turnOf(rec), hasDecision(rec), rec.Queued, rec.AsParent()
+	e.foldedTitle = foldCase(rec.Title)
 }
 
 // age returns the time since the run ended.

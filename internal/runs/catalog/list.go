@@ -2,19 +2,24 @@ package catalog
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+	"unicode"
 
+	"github.com/statuswire/statuswire/internal/platform/duration"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	defaultListLimit       = 50
-	maxListedQuestionBytes = 200
+	defaultListLimit   = 50
+	maxListedTextBytes = 200
 	// stateQueued selects the running runs that no worker holds. It is not a state of a run.
 	stateQueued status.RunState = "queued"
 )
@@ -27,6 +32,12 @@ type Query struct {
 	omitSteps bool
 	before    int64
 	limit     int
+
+	// Set by Inspect.
+	search     string // see foldCase
+	endedSince int64  // Unix nanoseconds, or 0
+	isSilent   func(*Entry) bool
+	nested     bool
 }
 
 // ParseQuery reads a list request.
@@ -50,8 +61,31 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 	return q, nil
 }
 
+// Inspect adds an operator's filters. List calls isSilent for open runs.
+func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry) bool) error {
+	if q.search, q.nested = foldCase(in.Search), in.Nested; q.nested && q.parent != "" {
+		return status.ErrBadRequest.Withf("parent selects steps, and nested omits them: use only one")
+	}
+	if in.Silent {
+		q.isSilent = isSilent
+	}
+	if in.EndedWithin != "" {
+		d, err := duration.Parse(in.EndedWithin)
+		if err != nil || d <= 0 {
+			return status.ErrBadRequest.Withf("ended_within is %s: use a duration such as 24h", status.Quote(in.EndedWithin))
+		}
+		q.endedSince = max(now.UnixNano()-int64(d), 1)
+	}
+	return nil
+}
+
+// foldCase maps the cases of a letter to one. The upper case comes first, because σ and ς share it.
+func foldCase(s string) string {
+	return strings.Map(func(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }, s)
+}
+
 // Wants reports whether the query selects runs in a state.
-func (q Query) Wants(s status.RunState, queued bool) bool {
+func (q *Query) Wants(s status.RunState, queued bool) bool {
 	return s != "" && (q.states == nil || slices.Contains(q.states, s) || queued && s == status.RunRunning && slices.Contains(q.states, stateQueued))
 }
 
@@ -59,11 +93,11 @@ func (q Query) Wants(s status.RunState, queued bool) bool {
 // the next page.
 func (x *Catalog) List(c status.ConversationID, all bool, q Query) (found []*Entry, next string) {
 	if all {
-		for _, in := range x.conversations {
-			found = q.merge(found, in)
+		for id, in := range x.conversations {
+			found = q.merge(found, id, in)
 		}
 	} else if in := x.conversations[c]; in != nil {
-		found = q.merge(nil, in)
+		found = q.merge(nil, c, in)
 	}
 	if len(found) > q.limit {
 		return found[:q.limit], strconv.FormatInt(found[q.limit-1].Started, 10)
@@ -72,7 +106,10 @@ func (x *Catalog) List(c status.ConversationID, all bool, q Query) (found []*Ent
 }
 
 // merge adds a conversation's matching runs to found, and keeps one more than fit on the page.
-func (q Query) merge(found []*Entry, in *conversation) []*Entry {
+func (q Query) merge(found []*Entry, c status.ConversationID, in *conversation) []*Entry {
+	if q.search != "" && strings.Contains(foldCase(string(c)), q.search) {
+		q.search = "" // all of its runs match
+	}
 	n, runs := q.limit+1, in.order
 	if q.parent != "" {
 		runs = in.runs[q.parent].Steps()
@@ -81,12 +118,21 @@ func (q Query) merge(found []*Entry, in *conversation) []*Entry {
 		if len(found) == n && e.Started < found[n-1].Started {
 			break
 		}
-		if q.Wants(e.State, e.queued) && !e.Evicted && (e.parent == nil || !q.omitSteps) && (q.exclusive == "" || q.exclusive == e.exclusive) {
+		if q.selects(e) && (e.parent == nil || !q.omitSteps && !(q.nested && q.selects(e.parent))) {
 			i, _ := slices.BinarySearchFunc(found, e, newestFirst)
 			found = slices.Insert(found, i, e)[:min(len(found)+1, n)]
 		}
 	}
 	return found
+}
+
+// selects applies the filters that depend on the run alone.
+func (q *Query) selects(e *Entry) bool {
+	return q.Wants(e.State, e.queued) && !e.Evicted &&
+		(q.exclusive == "" || q.exclusive == e.exclusive) &&
+		(q.endedSince == 0 || e.State.Ended() && e.ended >= q.endedSince) &&
+		(q.isSilent == nil || !e.State.Ended() && q.isSilent(e)) &&
+		(q.search == "" || strings.Contains(e.foldedID, q.search) || strings.Contains(e.foldedTitle, q.search))
 }
 
 // startedBefore returns the runs that started before a time.
@@ -105,9 +151,29 @@ func OldestOpenQuestion(all map[string]status.Question) map[string]status.Questi
 	}
 	id := slices.MinFunc(open, func(a, b string) int { return all[a].AskedAt.Compare(all[b].AskedAt) })
 	q := all[id]
-	if len(q.Text) > maxListedQuestionBytes {
-		q.Text = shorten.Text(q.Text, maxListedQuestionBytes) + "…"
-	}
-	q.Options, q.Metadata, q.Approvers = nil, nil, nil
+	q.Text, q.Options, q.Metadata, q.Approvers = listedText(q.Text), nil, nil, nil
 	return map[string]status.Question{id: q}
+}
+
+// ErrorMessage returns a run's error as a JSON string that is short enough for a page of runs. It
+// is the error itself, or the "message" of an object, or else the error's JSON.
+func ErrorMessage(raw json.RawMessage) json.RawMessage {
+	if raw == nil {
+		return nil
+	}
+	var text string
+	if json.Unmarshal(raw, &text) != nil {
+		var object struct{ Message string }
+		_ = json.Unmarshal(raw, &object) // any other value has no message
+		text = cmp.Or(object.Message, string(raw))
+	}
+	message, _ := json.Marshal(listedText(text)) // strings always encode
+	return message
+}
+
+func listedText(text string) string {
+	if len(text) > maxListedTextBytes {
+		return shorten.Text(text, maxListedTextBytes) + "…"
+	}
+	return text
 }

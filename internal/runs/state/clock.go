@@ -92,6 +92,12 @@ func (c *Clock) Unconfirmed(r *Record, t Timer) bool {
 	return left+c.lag < 0 && c.Elapsed+left >= t.confirmed
 }
 
+// Silent reports whether a run's worker has used up more than half of its timeout. Workers send a
+// heartbeat every third of it, so a silent worker has missed at least one.
+func (c *Clock) Silent(r *Record, t Timer) bool {
+	return r.needsWorker() && c.untilSilent(t)+c.lag < t.timeout/2
+}
+
 // TakeUnconfirmed reports whether Due has met an Unconfirmed run since the last call.
 func (c *Clock) TakeUnconfirmed() (met bool) {
 	met, c.unconfirmed = c.unconfirmed, false
