@@ -16,7 +16,7 @@ import { Conversations } from "./views/conversations.tsx";
 import { Failures } from "./views/failures.tsx";
 import { Keys } from "./views/keys.tsx";
 import { Overview } from "./views/overview.tsx";
-import { AllRuns } from "./views/runs.tsx";
+import { AllRuns } from "./views/run-list.tsx";
 import { UserView } from "./views/user.tsx";
 import { Users } from "./views/users.tsx";
 import { Why } from "./views/why.tsx";

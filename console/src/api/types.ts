@@ -27,6 +27,7 @@ export type TestPublished = Schemas["TestPublished"];
 
 export type Run = Schemas["Run"];
 export type RunPage = Schemas["RunPage"];
+export type RunCounts = Schemas["RunCounts"];
 export type Question = Schemas["RunQuestion"];
 
 export type ClientSession = Schemas["Session"];

@@ -5,6 +5,8 @@ import type { Sample } from "../rates.ts";
 
 const leastSeconds = 30;
 const height = 140;
+/** The least distance between time labels, in CSS pixels. */
+const labelSpace = 90;
 const seriesColors = ["--accent", "--focus"];
 const font = "11px system-ui, sans-serif";
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
@@ -24,12 +26,18 @@ function timeRange(times: ArrayLike<number>): [number, number] {
   return [Math.min(times[0] ?? last, last - leastSeconds), last];
 }
 
+/** Labels both ends, and evenly between them. uPlot picks round times, of which a narrow chart may have only one. */
+function labelledTimes({ bbox }: uPlot, _axis: number, first: number, last: number): number[] {
+  const gaps = Math.max(1, Math.floor(bbox.width / uPlot.pxRatio / labelSpace));
+  return Array.from({ length: gaps + 1 }, (_, i) => first + ((last - first) * i) / gaps);
+}
+
 function optionsOf({ series, format, least }: ChartSpec, width: number): uPlot.Options {
   const axis = { font, stroke: color("--soft"), ticks: { show: false } };
   return {
     width,
     height,
-    padding: [8, 24, 0, 0],
+    padding: [8, 28, 0, 0],
     legend: { show: false },
     cursor: { show: false },
     scales: {
@@ -37,7 +45,7 @@ function optionsOf({ series, format, least }: ChartSpec, width: number): uPlot.O
       y: { range: (_, _min, max) => [0, Math.max(least, (max || 0) * 1.1)] },
     },
     axes: [
-      { ...axis, size: 24, space: 90, grid: { show: false }, values: (_, times) => times.map((time) => clock.format(time * 1000)) },
+      { ...axis, size: 24, splits: labelledTimes, grid: { show: false }, values: (_, times) => times.map((time) => clock.format(time * 1000)) },
       { ...axis, size: 56, space: 26, grid: { stroke: color("--line"), width: 1 }, values: (_, values) => values.map(format) },
     ],
     series: [

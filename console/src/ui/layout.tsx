@@ -65,29 +65,48 @@ export interface Column<T> {
   readonly kind?: "number" | "short" | "wide" | "actions";
 }
 
+/** False leaves a column out. */
+type Columns<T> = readonly (Column<T> | false)[];
+
+const shown = <T,>(columns: Columns<T>): Column<T>[] => columns.filter((column) => column !== false);
+
 interface TableProps<T> {
   readonly label: string;
   readonly rows: readonly T[];
   readonly rowKey: (row: T) => string | number;
-  /** False leaves a column out. */
-  readonly columns: readonly (Column<T> | false)[];
+  readonly columns: Columns<T>;
 }
 
 /** A table whose rows become lists of labelled values on a narrow screen. */
 export function Table<T>({ label, rows, rowKey, columns }: TableProps<T>): VNode {
-  const shown = columns.filter((column) => column !== false);
+  return <TableFrame label={label} columns={columns}>{rows.map((row) => <Row key={rowKey(row)} columns={columns} row={row} />)}</TableFrame>;
+}
+
+/** A Table whose caller arranges the rows. */
+export function TableFrame<T>({ label, columns, children }: { label: string; columns: Columns<T>; children: ComponentChildren }): VNode {
   return (
     <table aria-label={label}>
       <thead>
-        <tr>{shown.map(({ name, kind }) => <th key={name} scope="col" class={kind}><span>{name}</span></th>)}</tr>
+        <tr>{shown(columns).map(({ name, kind }) => <th key={name} scope="col" class={kind}><span>{name}</span></th>)}</tr>
       </thead>
-      <tbody>
-        {rows.map((row) => (
-          <tr key={rowKey(row)}>{shown.map(({ name, kind, render }) => <td key={name} class={kind} data-label={name}><div>{render(row)}</div></td>)}</tr>
-        ))}
-      </tbody>
+      <tbody>{children}</tbody>
     </table>
   );
+}
+
+interface RowProps<T> {
+  readonly columns: Columns<T>;
+  /** Indents the row under the one before it. */
+  readonly nested?: boolean;
+}
+
+export function Row<T>({ columns, nested, row }: RowProps<T> & { row: T }): VNode {
+  return <tr class={nested ? "nested" : undefined}>{shown(columns).map(({ name, kind, render }) => <td key={name} class={kind} data-label={name}><div>{render(row)}</div></td>)}</tr>;
+}
+
+/** A row with one text across all columns. */
+export function NoteRow<T>({ columns, nested, children }: RowProps<T> & { children: ComponentChildren }): VNode {
+  return <tr class={nested ? "note nested" : "note"}><td colSpan={shown(columns).length}><div>{children}</div></td></tr>;
 }
 
 /** Uses aria-disabled, because a disabled button would lose the keyboard's focus. */

@@ -13,7 +13,8 @@ import { Page, Tabs } from "../ui/layout.tsx";
 import { Empty, Loaded, Silent } from "../ui/states.tsx";
 import { UserLink } from "../ui/values.tsx";
 import { Members } from "./members.tsx";
-import { Runs, RunView } from "./runs.tsx";
+import { Runs } from "./run-list.tsx";
+import { RunView } from "./runs.tsx";
 import { History, Live } from "./statuses.tsx";
 
 const tabs = [["", "Live"], ["history", "History"], ["runs", "Runs"], ["members", "Members"]] as const;

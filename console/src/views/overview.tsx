@@ -8,6 +8,7 @@ import { bytes, count, duration, figure, plural, sentence } from "../ui/format.t
 import { Card, Page, Table } from "../ui/layout.tsx";
 import { Empty, FormError, Loaded, Notice } from "../ui/states.tsx";
 import { Tag, Time } from "../ui/values.tsx";
+import { RunCountTiles } from "./run-counts.tsx";
 
 const pollMillis = 2000;
 const trafficMillis = 15_000;
@@ -60,6 +61,7 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
       )}
       {current && <FormError error={traffic.error} />}
       {silent.length > 0 && <Notice tone="wait">The charts lack the history of {silent.join(", ")}. Check the nodes’ state and version below.</Notice>}
+      <RunCountTiles />
       <div class="columns">{charts.map((spec) => <Chart key={spec.title} spec={spec} samples={samples} />)}</div>
       <Card title="Nodes">
         <Table

@@ -312,6 +312,150 @@ test("a publish that another node rejected is listed with its key", async () => 
   await row("Unknown category").filter({ hasText: "service" }).filter({ hasText: conversation }).waitFor();
 });
 
+const runRows = "tbody tr > td:first-child > div :is(strong, a:only-child)";
+const tile = (name) => page.getByRole("list", { name: "Runs" }).getByRole("link", { name });
+
+test("the overview counts more runs than fit on a page, and each count links to its list", async () => {
+  const id = "ticket-1003";
+  await Promise.all(Array.from({ length: 53 }, (_, i) => work(id, "PUT", `/runs/mail-${i}`, { title: i === 0 ? "Überweisung prüfen" : "Send mail", queued: true })));
+  await work(id, "PUT", "/runs/export", { title: "Export" });
+  await work(id, "POST", "/runs/export/end", { state: "failed", error: { type: "OSError", message: `disk full ${markup}` } });
+  await work(id, "PUT", "/runs/lost", { title: "Lost", timeout: "100ms" });
+  await visit("", "cluster leader");
+  await shows(page.locator(".tiles strong"), /^53\n1\n0\n2$/, patience);
+
+  await tile("Queued runs").click();
+  await until(async () => (await row("no worker").filter({ hasText: "queued" }).count()) === 50, "a page of queued runs", patience);
+  await button("Next").click();
+  await until(async () => (await page.locator("tbody tr").count()) === 3, "the other queued runs", patience);
+  await link("Overview").click();
+  await tile("Waiting runs").click();
+  await hasTexts(runRows, [`Refund ${markup}`]);
+  await link("Overview").click();
+  await tile("Failed runs").click();
+  await hasTexts(runRows, ["Lost", "Export"]);
+  await hasTexts("tbody .error", ["No worker reported in time.", `disk full ${markup}`]);
+  await link("Export").click();
+  await hasTexts(".run-error", [`disk full ${markup}`]);
+  await sees("OSError");
+});
+
+test("a run whose worker misses its heartbeats is counted and listed as silent", async () => {
+  await work("ticket-1004", "PUT", "/runs/stuck", { title: "Stuck", timeout: "30s" });
+  await visit("", "cluster leader");
+  await shows(tile("Silent runs").locator("strong"), /^1$/, patience);
+  await tile("Silent runs").click();
+  await hasTexts(runRows, ["Stuck"]);
+  await work("ticket-1004", "POST", "/runs/stuck/end", { state: "completed" });
+  await sees("No run is in this state");
+});
+
+test("a search finds runs beyond the first page by id, title and conversation, in any case", async () => {
+  await visit("runs", "Send mail");
+  assert.equal(await row("Refund").count(), 0);
+  for (const [text, title] of [["ORDER-47", `Refund ${markup}`], ["üBERWEISUNG", "Überweisung prüfen"], ["MAIL-52", "Send mail"]]) {
+    await field("Search").fill(text);
+    await hasTexts(runRows, [title]);
+  }
+  await field("Search").fill("expo");
+  await link("Search all runs").click();
+  await hasTexts(runRows, ["Export"]);
+  assert.equal(await field("State").inputValue(), "all");
+  await visit("conversations/ticket-1003/runs?q=refund", "No run matches");
+});
+
+test("steps appear under their parent", async () => {
+  const id = "ticket-1005";
+  await work(id, "PUT", "/runs/import", { title: "Import customers", queued: true });
+  await work(id, "PUT", "/runs/other", { title: "Other", timeout: "1h" });
+  const parts = Array.from({ length: 11 }, (_, i) => `Part ${i}`);
+  for (const [i, title] of parts.entries()) await work(id, "PUT", `/runs/part-${i}`, { title, parent: "import", timeout: "1h" });
+  await work(id, "POST", "/runs/part-9/end", { state: "failed", error: "row 17 has no address" });
+  parts.reverse();
+  await visit(`runs?conversation=${id}`, "Part 10");
+  await hasTexts(runRows, ["Other", "Import customers", ...parts.slice(0, 10), "Show all 11 steps"]);
+  await hasTexts(".nested .error", ["row 17 has no address"]);
+  await button("11 steps: 10 running, 1 failed").press("Enter");
+  await hasTexts(runRows, ["Other", "Import customers"]);
+  await page.keyboard.press("Enter");
+  await link("Show all 11 steps").click();
+  await hasTexts(`[aria-label=Steps] ${runRows}`, parts);
+  await link("Part 9").click();
+  await hasTexts(".run-error", ["row 17 has no address"]);
+  await link("import").click();
+  await sees("no worker");
+
+  await visit(`runs?conversation=${id}&state=failed`, "Steps of import");
+  await hasTexts(".nested strong", ["Part 9"]);
+  await visit(`runs?conversation=${id}&state=running`, "Other");
+  await hasTexts(runRows, ["Import customers", ...parts.filter((title) => title !== "Part 9"), "Other"]);
+});
+
+test("a question names its approvers, and then who answered", async () => {
+  const id = "ticket-1006";
+  await work(id, "PUT", "/runs/deploy", { timeout: "1h" });
+  for (const [question, approvers] of [["named", ["user-6", markupUser]], ["nobody", []], ["anyone", undefined]]) {
+    await work(id, "PUT", `/runs/deploy/questions/${question}`, { text: `Question ${question}`, approvers });
+  }
+  await visit(`conversations/${id}/runs/deploy`, "Question anyone");
+  await hasTexts("[aria-label=Questions] .hint", [`Only user-6, ${markupUser} may answer.`, "Nobody may answer."]);
+  await call(await tokenOf("user-6"), "POST", `${http}/v1/conversations/${id}/runs/deploy/questions/named/answer`, { value: "ship it" });
+  await row("Question named").filter({ hasText: "ship it" }).getByRole("link", { name: "user-6" }).waitFor();
+});
+
+test("a deleted run leaves its open page, the list and the counts", async () => {
+  const id = "ticket-1007";
+  await work(id, "PUT", "/runs/gone", { title: "Gone" });
+  await stream(id, { run: "gone", append: "log" }, "private text", 20);
+  await work(id, "POST", "/runs/gone/end", { state: "failed" });
+  const { failed } = await operate("GET", "/runs/counts");
+  await visit(`conversations/${id}/runs/gone`, "private text");
+  await operate("DELETE", `/conversations/${id}/runs/gone`);
+  await sees("This run does not exist");
+  assert.equal(await main().getByText("private text").count(), 0);
+  await visit(`conversations/${id}/runs`, "No runs");
+  await visit("", "cluster leader");
+  await shows(tile("Failed runs").locator("strong"), new RegExp(`^${failed - 1}$`), patience);
+});
+
+test("each chart has several time labels from its first sample on, also on a phone", async () => {
+  const labels = await page.evaluateHandle(() => {
+    const drawn = new Map();
+    const { prototype } = CanvasRenderingContext2D;
+    const { clearRect, fillText } = prototype;
+    prototype.clearRect = function (...area) {
+      drawn.set(this.canvas, new Set());
+      clearRect.apply(this, area);
+    };
+    prototype.fillText = function (text, x, y) {
+      const half = this.measureText(text).width / 2;
+      if (/\d:\d\d:\d\d/.test(text) && x >= half && x + half <= this.canvas.width) drawn.get(this.canvas).add(text);
+      fillText.call(this, text, x, y);
+    };
+    return {
+      counts: () => [...document.querySelectorAll(".plot canvas")].map((canvas) => drawn.get(canvas)?.size ?? 0),
+      undo: () => void Object.assign(prototype, { clearRect, fillText }),
+    };
+  });
+  const end = Date.parse("2020-01-01T00:00:07Z");
+  const nodes = [{ node: "a", since: new Date(0).toJSON(), browsers: 0 }];
+  await page.route("**/v1/admin/overview", (route) => route.fulfill({ json: { time: new Date(end).toJSON(), ready: true, latency_bounds: [], nodes } }));
+  for (const seconds of [0, 100, 400, 900]) {
+    const samples = seconds ? [{ time: new Date(end - seconds * 1000).toJSON(), connections: 1, published: 0, delivered: 0, refused: 0, rejected: 0 }] : [];
+    await page.route("**/v1/admin/traffic", (route) => route.fulfill({ json: { latency_bounds: [], samples } }));
+    for (const viewport of [{ ...phone, width: 320 }, wide]) {
+      await visit("why", "Enter a user");
+      await page.setViewportSize(viewport);
+      await Promise.all([page.waitForResponse(/traffic$/), visit("", "1 of 1 node")]);
+      const counts = () => labels.evaluate((drawn) => drawn.counts());
+      await until(async () => (await counts()).filter((n) => n > 1).length === 4, async () => `labels for ${seconds} s in ${viewport.width} px: ${await counts()}`, patience);
+    }
+  }
+  await labels.evaluate(({ undo }) => undo());
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+  await visit("why", "Enter a user");
+});
+
 // Each view, with a text that shows that it has loaded.
 const views = [
   ["overview", "", "3 of 3 nodes ready"],
@@ -320,7 +464,13 @@ const views = [
   ["history", `conversations/${conversation}/history`, markup],
   ["runs", `conversations/${conversation}/runs`, markup],
   ["run", `conversations/${conversation}/runs/refund`, "The order was paid twice. I can refund the second payment."],
-  ["all-runs", "runs", "Refund 49.90 EUR?"],
+  ["all-runs", "runs?q=refund", "Refund 49.90 EUR?"],
+  ["steps", "runs?conversation=ticket-1005", "row 17 has no address"],
+  ["parent", "conversations/ticket-1005/runs/import", "row 17 has no address"],
+  ["failed-runs", "runs?state=recent_failures", "Steps of import"],
+  ["failed-run", "conversations/ticket-1003/runs/export", "OSError"],
+  ["approvers", "conversations/ticket-1006/runs/deploy", "Nobody may answer"],
+  ["deleted-run", "conversations/ticket-1007/runs/gone", "This run does not exist"],
   ["chat", "conversations/ticket-1001", "It ships today."],
   ["log", "conversations/ticket-1002/history", "A later attempt"],
   ["failures", "failures", "Unknown category"],
@@ -500,7 +650,7 @@ test("a viewer sees every view and no action, and is signed out when the key is 
   for (const [name, path, text] of views) {
     await visit(path, name === "live" || name === "history" ? "tick" : text);
     const buttons = await main().getByRole("button").allTextContents();
-    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Try again|Show earlier text|Show records)$/.test(label)), [], name);
+    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Try again|Show earlier text|Show records|\d+ steps: .*)$/.test(label)), [], name);
   }
   await operate("DELETE", "/keys/support");
   await sees("You were signed out");
