@@ -45,7 +45,7 @@ function optionsOf({ series, format, least }: ChartSpec, width: number): uPlot.O
       y: { range: (_, _min, max) => [0, Math.max(least, (max || 0) * 1.1)] },
     },
     axes: [
-      { ...axis, size: 24, splits: labelledTimes, grid: { show: false }, values: (_, times) => times.map((time) => clock.format(time * 1000)) },
+      { ...axis, size: 28, gap: 9, splits: labelledTimes, grid: { show: false }, values: (_, times) => times.map((time) => clock.format(time * 1000)) },
       { ...axis, size: 56, space: 26, grid: { stroke: color("--line"), width: 1 }, values: (_, values) => values.map(format) },
     ],
     series: [

@@ -8,10 +8,10 @@ import { count } from "../ui/format.ts";
 import { describe } from "../ui/states.tsx";
 
 const tiles = [
-  { field: "queued", state: "queued", name: "Queued runs", hint: "No worker holds them", tone: "" },
-  { field: "waiting", state: "waiting", name: "Waiting runs", hint: "A question is open", tone: "" },
-  { field: "silent", state: "silent", name: "Silent runs", hint: "A heartbeat is overdue", tone: "wait" },
-  { field: "failed", state: "recent_failures", name: "Failed runs", hint: "Or timed out, in 24 hours", tone: "bad" },
+  { field: "queued", state: "queued", name: "Queued runs", hint: "Without a worker", tone: "" },
+  { field: "waiting", state: "waiting", name: "Waiting runs", hint: "With an open question", tone: "" },
+  { field: "silent", state: "silent", name: "Silent runs", hint: "With a late heartbeat", tone: "wait" },
+  { field: "failed", state: "recent_failures", name: "Failed runs", hint: "In the last 24 hours", tone: "bad" },
 ] as const;
 
 export function RunCountTiles(): VNode {

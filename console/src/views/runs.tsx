@@ -19,6 +19,8 @@ const shownLines = 40;
 
 /** A retry can restart a run in any other state. */
 const isFinal = ({ state }: Run): boolean => state === "completed" || state === "cancelled";
+/** "24h0m0s" becomes "24h". */
+const shortDuration = (text: string | undefined): string | undefined => text?.replace(/(?<=[hm])0[ms]/g, "");
 
 export function RunView({ conversation, id }: { conversation: string; id: string }): VNode {
   const reply = useResource<Run>(path`/conversations/${conversation}/runs/${id}`, refreshMillis, { isFinal });
@@ -46,7 +48,8 @@ export function RunView({ conversation, id }: { conversation: string; id: string
                 "Last heartbeat": !run.ended_at && <Heartbeat run={run} />,
                 Started: <Time at={run.started_at} />,
                 Ended: run.ended_at && <Time at={run.ended_at} />,
-                Timeout: run.timeout?.replace(/(?<=[hm])0[ms]/g, ""), // "24h0m0s" becomes "24h"
+                Timeout: shortDuration(run.timeout),
+                "Queue timeout": run.queued && shortDuration(run.queue_timeout),
                 "Cancelled by": run.cancelled_by && <UserLink user={run.cancelled_by} />,
                 Progress: run.progress?.text && <bdi>{run.progress.text}</bdi>,
               }} />

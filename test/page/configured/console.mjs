@@ -383,7 +383,7 @@ test("steps appear under their parent", async () => {
   await link("Part 9").click();
   await hasTexts(".run-error", ["row 17 has no address"]);
   await link("import").click();
-  await sees("no worker");
+  await shows(page.locator(".facts > div"), /^Statequeued.*heartbeatno worker.*Queue timeout24h$/s, patience);
 
   await visit(`runs?conversation=${id}&state=failed`, "Steps of import");
   await hasTexts(".nested strong", ["Part 9"]);
