@@ -39,6 +39,11 @@ func (r *Reader) Batch(ctx context.Context, subject string, after uint64, n int)
 	return p.messages, err
 }
 
+// KeepProbe makes the current probe last for the rest of the test.
+func (r *Reader) KeepProbe() {
+	r.probe.Store(&probe{r.probe.Load().subject, time.Now().Add(time.Hour)})
+}
+
 // Older exports older for tests.
 func Older(a, b Message) Message { return older(a, b) }
 

@@ -2,13 +2,12 @@ package history
 
 import (
 	"context"
-	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,6 +28,7 @@ type Reader struct {
 	smallReads   pool // multi_last, STREAM.INFO, single messages
 	latency      latencyAverage
 	epoch        epochCache
+	probe        atomic.Pointer[probe] // the last one found; may be nil
 	segments     *segments
 	recent       RecentFunc                       // may be nil
 	seenSequence func() uint64                    // may be nil
@@ -187,58 +187,3 @@ const (
 	lagAttempts = 8
 	lagWait     = 5 * time.Millisecond
 )
-
-// lastOfEachWithSequence is like lastOfEach, but sets UpToSequence even if the subjects have no
-// messages.
-//
-// The server reports the sequence of a multi_last only if something matches, and a separate
-// request might reach a replica that is further ahead. So if nothing matches, the request is
-// repeated with the subject of an arbitrary stored message added as a probe.
-func (r *Reader) lastOfEachWithSequence(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
-	s, err := r.lastOfEach(ctx, subjects, from)
-	if err != nil || s.UpToSequence > 0 {
-		return s, err
-	}
-	for range probeAttempts {
-		probe, found, err := r.anyMessage(ctx)
-		if err != nil {
-			return Snapshot{}, err
-		}
-		if !found {
-			state, err := r.streamState(ctx, subjects[0])
-			if err != nil {
-				return Snapshot{}, err
-			}
-			if state.messages == 0 { // the stream is empty up to its last sequence
-				return Snapshot{UpToSequence: state.last}, nil
-			}
-			continue // a message was stored or dropped in between
-		}
-		s, err := r.lastOfEach(ctx, append(slices.Clone(subjects), probe.Subject), from)
-		if err != nil {
-			return Snapshot{}, err
-		}
-		if s.UpToSequence > 0 {
-			s.Messages = slices.DeleteFunc(s.Messages, func(m Message) bool { return !matches(subjects, m.Subject) })
-			return s, nil
-		}
-	}
-	return Snapshot{}, ErrReadFailed
-}
-
-// probeAttempts limits the search for a probe message, each of which may be dropped before it
-// is used.
-const probeAttempts = 3
-
-// anyMessage returns the newest message of the stream, or, if that one was
-// deleted, the oldest.
-func (r *Reader) anyMessage(ctx context.Context) (m Message, found bool, err error) {
-	if m, found, err = r.getOne(ctx, request{LastFor: ">"}); found || err != nil {
-		return m, found, err
-	}
-	return r.getOne(ctx, request{Seq: 1, NextFor: ">"})
-}
-
-func matches(patterns []string, subject string) bool {
-	return slices.ContainsFunc(patterns, func(p string) bool { return natsproto.Matches(p, subject) })
-}

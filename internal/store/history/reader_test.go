@@ -51,11 +51,14 @@ func TestSnapshotReturnsLastStatusPerCategoryInOrder(t *testing.T) {
 func TestEmptySnapshotHasLastStreamSequence(t *testing.T) {
 	t.Parallel()
 	nc, st := startStream(t)
+	used := history.NewReader(nc) // has the probe of the previous step
 	want := func(when string, upTo uint64) {
 		t.Helper()
-		s, err := history.NewReader(nc).Snapshot(t.Context(), "c1")
-		if err != nil || s.UpToSequence != upTo || len(s.Messages) != 0 {
-			t.Errorf("%s: snapshot = %+v, %v; want an empty one up to %d", when, s, err, upTo)
+		for _, r := range []*history.Reader{history.NewReader(nc), used} {
+			s, err := r.Snapshot(t.Context(), "c1")
+			if err != nil || s.UpToSequence != upTo || len(s.Messages) != 0 {
+				t.Errorf("%s: snapshot = %+v, %v; want an empty one up to %d", when, s, err, upTo)
+			}
 		}
 	}
 	want("nothing is stored", 0)
