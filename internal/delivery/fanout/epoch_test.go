@@ -142,6 +142,22 @@ func TestOpenRetriesIfStreamIsRecreated(t *testing.T) {
 	c.waitFor(t, 1)
 }
 
+// The state is not read again for a subject without statuses, so its topic may get an outdated epoch.
+func TestEmptyTopicOfRecreatedStreamEndsAtNextEpochCheck(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fanout.Options{CheckEvery: never})
+	r.store("other", "engine", "1")
+	r.stream.setEpoch("one")
+	r.stream.onPositions = func() { r.stream.setEpoch("another") }
+	c := newCollector()
+	s := r.subscribe("status.c1.engine", "", c)
+	if at, _ := r.fanout.Place(s); at.Epoch != "one" || at.After != 1 {
+		t.Errorf("start position is %+v", at)
+	}
+	r.fanout.CheckEpoch()
+	c.wait(t, "the end", func(c *collector) bool { return len(c.ended) == 1 && strings.Contains(c.ended[0], "reset") })
+}
+
 func TestUnknownEpochKeepsSubscriptions(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fanout.Options{CheckEvery: never})

@@ -195,7 +195,7 @@ func (f *Fanout) Stop(ctx context.Context) error { return f.set.stop(ctx) }
 func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Receiver) (*Subscription, error) {
 	s := topic.NewSubscription(subject, queue, sid, r)
 	for {
-		t, err := f.set.join(ctx, subject, queue, topic.UserOf(r))
+		t, err := f.set.join(ctx, subject, queue, topic.UserOf(r), false)
 		if err != nil {
 			return nil, err
 		}
@@ -217,7 +217,7 @@ func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Re
 func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, pos streampos.Position) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
-		t, err := f.set.join(ctx, subject, "", topic.UserOf(r))
+		t, err := f.set.join(ctx, subject, "", topic.UserOf(r), true)
 		if err != nil {
 			return nil, err
 		}

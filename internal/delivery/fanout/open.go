@@ -3,6 +3,7 @@ package fanout
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,21 +28,22 @@ type pendingOpen struct {
 	upstream  *upstream
 	priorErr  error // the connection's last error before subscribing
 	startedAt time.Time
+	resumes   bool // the first subscriber continues from a position
 }
 
 // open subscribes, and reads the stream's position once the server has confirmed the
 // subscription. This order ensures that no status is lost in between, and that a wildcard
 // receives statuses in stream order. Messages that arrive earlier are buffered. open does not
 // use the caller's context, because other subscribers wait for the result too.
-func (s *upstreamSet) open(f *upstream) {
-	if o, ok := s.subscribe(f); ok {
+func (s *upstreamSet) open(f *upstream, resumes bool) {
+	if o, ok := s.subscribe(f, resumes); ok {
 		s.enqueueOpen(o)
 	}
 }
 
 // subscribe creates the NATS subscription. On failure it finishes opening with an error.
-func (s *upstreamSet) subscribe(f *upstream) (o pendingOpen, ok bool) {
-	o = pendingOpen{f, s.nc.LastError(), time.Now()}
+func (s *upstreamSet) subscribe(f *upstream, resumes bool) (o pendingOpen, ok bool) {
+	o = pendingOpen{f, s.nc.LastError(), time.Now(), resumes}
 	if f.IsStored() {
 		s.checks.addUnverified(f)
 	}
@@ -164,9 +166,10 @@ func (s *upstreamSet) openBatch(all []pendingOpen) (remaining []pendingOpen, err
 		return remaining, err
 	}
 	// Read the state again: the cache must not cover statuses that retention has removed by
-	// now.
+	// now. That is not worth a request for new subscribers of empty subjects, whose cache can
+	// begin at upTo. If their epoch is outdated, the next epoch check ends them.
 	current := assumedState(state, upTo)
-	if fresh {
+	if fresh && (len(last) > 0 || slices.ContainsFunc(remaining, func(o pendingOpen) bool { return o.resumes })) {
 		if current, err = s.rereadState(state); err != nil {
 			return remaining, err
 		}

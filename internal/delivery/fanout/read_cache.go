@@ -12,7 +12,7 @@ import (
 // pos in one batch; r then has them when it returns. Otherwise it is like Subscribe, and resumed
 // is false.
 func (f *Fanout) SubscribeFromCache(ctx context.Context, subject, sid string, r Receiver, pos streampos.Position) (s *Subscription, resumed bool, err error) {
-	t, err := f.set.join(ctx, subject, "", topic.UserOf(r))
+	t, err := f.set.join(ctx, subject, "", topic.UserOf(r), true)
 	if err != nil {
 		return nil, false, err
 	}

@@ -60,7 +60,7 @@ func (s *upstreamSet) reopen(positions map[string]streampos.Position) (all []*pe
 			s.leave(f)
 			continue
 		}
-		o, ok := s.subscribe(f)
+		o, ok := s.subscribe(f, true)
 		if !ok {
 			s.leave(f)
 			continue

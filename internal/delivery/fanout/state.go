@@ -112,8 +112,8 @@ func (s *upstreamSet) lastState() (last recovery.StreamState, fresh bool, err er
 	return s.stream.lastValid, false, nil
 }
 
-// assumedState returns a conservative state for a stream that reports none but was read up to
-// upTo. It treats the stream as empty, because what retention has removed is unknown.
+// assumedState returns a conservative state for a stream that was read up to upTo since it last
+// reported one. It treats the stream as empty, because what retention has removed is unknown.
 func assumedState(lastValid recovery.StreamState, upTo uint64) recovery.StreamState {
 	return recovery.StreamState{Epoch: lastValid.Epoch, First: upTo + 1, Last: upTo, PerSubject: lastValid.PerSubject}
 }

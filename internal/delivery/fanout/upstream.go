@@ -95,14 +95,14 @@ func (u *upstream) WasDropping() bool { return u.dropping.CompareAndSwap(true, f
 
 // join returns the opened upstream for the subject and the client's queue group, which may be
 // empty. The caller holds a reference until it calls Leave. u is the subscribing user, or empty
-// if unknown.
-func (s *upstreamSet) join(ctx context.Context, subject, queue string, u status.UserID) (*upstream, error) {
+// if unknown. resumes says whether the caller has a position to continue from.
+func (s *upstreamSet) join(ctx context.Context, subject, queue string, u status.UserID, resumes bool) (*upstream, error) {
 	f, created, err := s.acquire(upstreamKey{subject, upstreamQueue(queue)}, u)
 	if err != nil {
 		return nil, err
 	}
 	if created {
-		s.open(f)
+		s.open(f, resumes)
 	}
 	select {
 	case <-f.opened:
