@@ -29,10 +29,12 @@ var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be store
 // waiter n arrives on <prefix><n>.<i>. It is safe for concurrent use.
 type ackRouter struct {
 	prefix string
-	sub    *nats.Subscription
+	subs   []*nats.Subscription
 	bursts chan struct{} // semaphore for waiters with more than smallBurst statuses
-	// redirected handles the replies to sampled statuses and markers, by the token after prefix.
-	redirected map[string]func(number uint64, reply []byte)
+	// redirected handles the replies to sampled statuses and markers, by the token after
+	// redirectPrefix.
+	redirectPrefix string
+	redirected     map[string]func(number uint64, reply []byte)
 
 	outMu sync.Mutex // guards out
 	out   *inproc.Writer
@@ -56,17 +58,28 @@ type outcome struct {
 }
 
 func newAckRouter(nc *nats.Conn) *ackRouter {
-	return &ackRouter{prefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
+	return &ackRouter{prefix: nc.NewInbox() + ".", redirectPrefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
 }
 
-func (a *ackRouter) start(nc *nats.Conn) (err error) {
-	a.sub, err = nc.Subscribe(a.prefix+">", func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
-	return err
+// start subscribes. The connection's read loop wakes the waiters itself, which saves a hand-off
+// per request. Relaying may block, so it has its own goroutine.
+func (a *ackRouter) start(nc *nats.Conn) error {
+	own, err := inproc.Subscribe(nc, a.prefix+">", "", inproc.Handler{Message: func(m *inproc.Msg) { a.deliver(unsafeString(m.Subject), m.Data) }})
+	if err != nil {
+		return err
+	}
+	redirected, err := nc.Subscribe(a.redirectPrefix+">", func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
+	if err != nil {
+		_ = own.Unsubscribe()
+		return err
+	}
+	a.subs = []*nats.Subscription{own, redirected}
+	return nil
 }
 
 func (a *ackRouter) stop() {
-	if a.sub != nil {
-		_ = a.sub.Unsubscribe()
+	for _, sub := range a.subs {
+		_ = sub.Unsubscribe()
 	}
 }
 
@@ -93,17 +106,21 @@ func (a *ackRouter) subject(w *waiter, i int) string {
 	return a.prefix + strconv.FormatUint(w.id, 10) + "." + strconv.Itoa(i)
 }
 
-// deliver records a reply. It reports whether the subject has this router's prefix.
+// deliver records a reply. It reports whether the subject has one of this router's prefixes, and
+// retains neither argument.
 func (a *ackRouter) deliver(subject string, reply []byte) bool {
+	if rest, ok := strings.CutPrefix(subject, a.redirectPrefix); ok {
+		token, suffix, _ := strings.Cut(rest, ".")
+		if handle := a.redirected[token]; handle != nil {
+			a.relay(suffix, reply, handle)
+		}
+		return true
+	}
 	rest, ok := strings.CutPrefix(subject, a.prefix)
 	if !ok {
 		return false
 	}
 	first, second, _ := strings.Cut(rest, ".")
-	if handle := a.redirected[first]; handle != nil {
-		a.relay(second, reply, handle)
-		return true
-	}
 	id, _ := strconv.ParseUint(first, 10, 64)
 	i, err := strconv.Atoi(second)
 	o := parseOutcome(reply)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// markerToken starts the reply subject of a marker: <ackRouter.prefix>marker.<number>,
+	// markerToken starts the reply subject of a marker: <ackRouter.redirectPrefix>marker.<number>,
 	// followed by the publisher's reply subject if there is one.
 	markerToken = "marker"
 	// maxMarkedReply keeps that subject within what the owner of the runs can relay.
@@ -38,7 +38,7 @@ func (m *markers) send(subject, reply string, bytes int, keepReply bool, publish
 	if marker == 0 {
 		return publish(reply)
 	}
-	inbox := m.b.acks.prefix + markerToken + "." + strconv.FormatInt(marker, 10)
+	inbox := m.b.acks.redirectPrefix + markerToken + "." + strconv.FormatInt(marker, 10)
 	switch {
 	case keepReply || len(reply) > maxMarkedReply:
 		m.probe(subject, inbox)

@@ -15,7 +15,7 @@ import (
 
 const (
 	// tracedToken marks the reply subject of a sampled status:
-	// <ackRouter.prefix>traced.<number>, followed by the publisher's reply subject if there is
+	// <ackRouter.redirectPrefix>traced.<number>, followed by the publisher's reply subject if there is
 	// one.
 	tracedToken = "traced"
 	// A store span does not wait for the acknowledgement if maxStoreSpans spans are already
@@ -98,7 +98,7 @@ func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, regist
 	spans.open[number] = s
 	b.relay.expect("") // makes Stop wait until the reply is relayed
 	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
-	m.Reply = strings.TrimSuffix(b.acks.prefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
+	m.Reply = strings.TrimSuffix(b.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true
 }
 
