@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
@@ -57,16 +58,21 @@ type cluster []*statuswireServer
 
 // startCluster starts nodes with the built-in nats.conf and the same keys. It creates conversation
 // 0 for measuring latency and conversation 1 for measuring throughput.
-func (e *env) startCluster(ctx context.Context, binary string, size int) (_ cluster, err error) {
+func (e *env) startCluster(ctx context.Context, binary string, size int) (cluster, error) {
+	return e.startClusterWith(ctx, binary, size, "", conversations(2, func(int) []string { return []string{clusterUser} }))
+}
+
+// startClusterWith is like startCluster, with the given settings and conversations.
+func (e *env) startClusterWith(ctx context.Context, binary string, size int, settings string, all []directory.Conversation) (_ cluster, err error) {
 	nodes, routes := make(cluster, size), make([]string, size)
 	for i := range nodes {
-		nodes[i] = e.newStatuswire(fmt.Sprintf("node%d-of-%d", i+1, size), binary, 2)
+		nodes[i] = e.newStatuswire(fmt.Sprintf("node%d-of-%d", i+1, size), binary, len(all))
 		if routes[i], err = freeAddress(); err != nil {
 			return nil, err
 		}
 	}
 	for i, s := range nodes {
-		if err := s.configure(""); err != nil {
+		if err := s.configure(settings); err != nil {
 			return nil, err
 		}
 		if i == 0 {
@@ -87,7 +93,7 @@ func (e *env) startCluster(ctx context.Context, binary string, size int) (_ clus
 	if err := loadtest.ForEach(ctx, size, size, func(_ context.Context, i int) error { return nodes[i].launch() }); err != nil {
 		return nil, err
 	}
-	return nodes, nodes[0].importConversations(ctx, conversations(2, func(int) []string { return []string{clusterUser} }))
+	return nodes, nodes[0].importConversations(ctx, all)
 }
 
 // copyKeys copies the files of a directory into a new one that only the owner can read.

@@ -40,8 +40,8 @@ type httpTarget struct {
 	address, credentials string
 }
 
-// startHTTPPublisher starts Statuswire with the publisher for name, which is HTTP or NDJSON.
-func (e *env) startHTTPPublisher(ctx context.Context, name string, opts Options) (server, error) {
+// startHTTPPublisher starts the named server with a publisher for via, which is HTTP or NDJSON.
+func (e *env) startHTTPPublisher(ctx context.Context, name, via string, opts Options) (server, error) {
 	pool := e.newRequestPool()
 	s, err := e.startStatuswire(ctx, name, opts)
 	if err != nil {
@@ -52,7 +52,7 @@ func (e *env) startHTTPPublisher(ctx context.Context, name string, opts Options)
 		return nil, err
 	}
 	api := httpTarget{s, strings.TrimPrefix(s.endpoints.HTTP, "http://"), bearer(token)}
-	if name == HTTP {
+	if via == HTTP {
 		return &httpPublisher{api, pool}, pool.dial(api.address)
 	}
 	streams := map[int]*ndjsonStream{}

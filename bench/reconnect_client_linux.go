@@ -65,13 +65,18 @@ func newClientGroup(n, subjects int, protocol recoveryProtocol) *clientGroup {
 // connect starts all connections at once. sent is the number of statuses published to each
 // subject so far.
 func (g *clientGroup) connect(ctx context.Context, url string, sent int) {
+	g.connectAcross(ctx, []string{url}, sent)
+}
+
+// connectAcross is like connect, but the clients take the URLs in turn.
+func (g *clientGroup) connectAcross(ctx context.Context, urls []string, sent int) {
 	g.closing.Store(false)
 	for i, c := range g.list {
 		c.backlogEnd = int64(sent)
 		c.caughtUp.Store(0)
 		c.lost.Store(false)
 		g.connected.Go(func() {
-			if err := c.runConn(ctx, url); !g.closing.Load() {
+			if err := c.runConn(ctx, urls[i%len(urls)]); !g.closing.Load() {
 				g.failure.Record(fmt.Errorf("client %d: %w", i, err))
 			}
 		})

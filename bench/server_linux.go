@@ -1,6 +1,9 @@
 package bench
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // server is a running server and the publisher connected to it.
 type server interface {
@@ -31,7 +34,11 @@ func (e *env) startServer(ctx context.Context, name string, opts Options) (serve
 	case Centrifugo, CentrifugoRedis:
 		return e.startCentrifugo(name, opts)
 	case HTTP, NDJSON:
-		return e.startHTTPPublisher(ctx, name, opts)
+		return e.startHTTPPublisher(ctx, name, name, opts)
+	case Before: // it gets the same requests as the server that it is compared with
+		if i := slices.IndexFunc(opts.Servers, func(s string) bool { return s == HTTP || s == NDJSON }); i >= 0 {
+			return e.startHTTPPublisher(ctx, name, opts.Servers[i], opts)
+		}
 	}
 	return e.startStatuswire(ctx, name, opts)
 }

@@ -12,6 +12,11 @@ import (
 type StoreOptions struct {
 	// Statuswire is the path of the binary.
 	Statuswire string
+	// Before is the optional path of a second Statuswire binary, which reads the same stores.
+	Before string
+	// Centrifugo is the optional path of its binary. It keeps the same statuses in memory, so it is
+	// not restarted, and has one round.
+	Centrifugo string
 	// Conversations has the size of each store.
 	Conversations []int
 	// Reads is how many random conversations each round joins and reads.
@@ -49,7 +54,7 @@ func (o StoreOptions) Validate() error {
 	return cmp.Or(requireStatuswire(o.Statuswire != ""), require(o.Reads >= 1 && o.Rounds >= 1, "reads and rounds must be at least 1"))
 }
 
-// StoreReport has one row for each store.
+// StoreReport has one row for each store and server.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StoreReport []StoreRow
@@ -58,6 +63,7 @@ type StoreReport []StoreRow
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StoreRow struct {
+	Server        string
 	Conversations int
 	Bytes         int64 // size of the data directory
 	Rounds        []StoreRound
@@ -74,9 +80,9 @@ type StoreRound struct {
 
 // Print writes the medians of the rounds as a Markdown table.
 func (r StoreReport) Print(w io.Writer) error {
-	t := newTable(w, "conversations | store MiB | join p50 ms | history p50 ms | slowest history ms | RSS at start MiB | RSS after reads MiB")
+	t := newTable(w, "conversations | server | store MiB | join p50 ms | history p50 ms | slowest history ms | RSS at start MiB | RSS after reads MiB")
 	for _, row := range r {
-		t.row("%d | %d | %.2f | %.2f | %.0f | %.0f | %.0f", row.Conversations, row.Bytes>>20,
+		t.row("%d | %s | %d | %.2f | %.2f | %.0f | %.0f | %.0f", row.Conversations, row.Server, row.Bytes>>20,
 			medianOf(row.Rounds, func(m StoreRound) float64 { return millis(m.Join) }),
 			medianOf(row.Rounds, func(m StoreRound) float64 { return millis(m.History) }),
 			medianOf(row.Rounds, func(m StoreRound) float64 { return millis(m.Slowest) }),

@@ -37,21 +37,45 @@ func RunStore(ctx context.Context, opts StoreOptions) (report StoreReport, err e
 		if err := s.fillStore(ctx); err != nil {
 			return nil, fmt.Errorf("store %d conversations: %w", n, err)
 		}
-		row := StoreRow{Conversations: n}
-		for round := range opts.Rounds {
-			m, err := s.readStore(ctx, round, opts.Reads)
+		rows, err := e.readStoreRounds(ctx, s, opts)
+		if err != nil {
+			return nil, fmt.Errorf("%d conversations, %w", n, err)
+		}
+		report = append(report, rows...)
+		if opts.Centrifugo != "" {
+			m, err := e.readCentrifugoStore(ctx, opts, n)
 			if err != nil {
-				return nil, fmt.Errorf("%d conversations, round %d: %w", n, round+1, err)
+				return nil, fmt.Errorf("%d conversations, %s: %w", n, Centrifugo, err)
 			}
-			e.logf("%d conversations, round %d: %+v", n, round+1, m)
-			row.Rounds = append(row.Rounds, m)
+			report = append(report, StoreRow{Server: Centrifugo, Conversations: n, Rounds: []StoreRound{m}})
 		}
-		if row.Bytes, err = dirSize(s.dir); err != nil {
-			return nil, err
-		}
-		report = append(report, row)
 	}
 	return report, nil
+}
+
+// readStoreRounds lets the Statuswire binaries take turns on the store of s.
+func (e *env) readStoreRounds(ctx context.Context, s *statuswireServer, opts StoreOptions) ([]StoreRow, error) {
+	size, err := dirSize(s.dir)
+	if err != nil {
+		return nil, err
+	}
+	binaries := Options{Servers: []string{Statuswire}, Statuswire: opts.Statuswire, Before: opts.Before}
+	var rows []StoreRow
+	for _, name := range binaries.servers() {
+		rows = append(rows, StoreRow{Server: name, Conversations: s.subjects, Bytes: size})
+	}
+	for round := range opts.Rounds {
+		for i, row := range rows {
+			s.binary = binaries.binary(row.Server)
+			m, err := s.readStore(ctx, round, opts.Reads)
+			if err != nil {
+				return nil, fmt.Errorf("%s, round %d: %w", row.Server, round+1, err)
+			}
+			e.logf("%d conversations, %s, round %d: %+v", s.subjects, row.Server, round+1, m)
+			rows[i].Rounds = append(row.Rounds, m)
+		}
+	}
+	return rows, nil
 }
 
 // fillStore fills the data directory, unless an earlier run has done so. It leaves the server

@@ -35,7 +35,6 @@ func (o TokensOptions) Validate() error {
 const (
 	viaBatchAPI     = "HTTP batch API"
 	viaNATS         = "NATS, pipelined"
-	viaPart         = "Go Part"
 	viaBufferedPart = "Go BufferedPart"
 	viaNPM          = "npm part"
 )
@@ -60,8 +59,8 @@ type tokensRound struct {
 	others     float64 // share of the machine that other processes and the hypervisor took
 }
 
-// Print writes two Markdown tables: the cost of each way to send tokens, and the ratios that have
-// a target.
+// Print writes two Markdown tables: the cost of each way to send tokens, and the ratios between
+// the servers.
 func (r TokensReport) Print(w io.Writer) error {
 	o, cpu := r.opts, func(m tokensRound) float64 { return m.cpuMicros }
 	fmt.Fprintf(w, "%d runs at %d tokens/s, %d tokens/s offered (%d rounds of %v); all text arrived once and in order\n\n", o.Runs, o.Rate, o.Runs*o.Rate, o.Rounds, o.Duration)
@@ -81,15 +80,17 @@ func (r TokensReport) Print(w io.Writer) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	t = newTable(w, "CPU per token | ratio | target")
-	compare := func(label, target string, rounds, base []tokensRound) {
+	t = newTable(w, "CPU per token | ratio")
+	compare := func(label string, rounds, base []tokensRound) {
 		if rounds != nil && base != nil {
-			t.row("%s | %s | %s", label, ratiosOf(rounds, base, cpu).format(2), target)
+			t.row("%s | %s", label, ratiosOf(rounds, base, cpu).format(2))
 		}
 	}
-	compare("statuswire ÷ centrifugo; neither merges", "1.2", r.roundsOf(Statuswire, viaNATS), r.roundsOf(Centrifugo, viaBatchAPI))
-	for _, via := range []string{viaBufferedPart, viaNPM} {
-		compare(via+" ÷ before with "+viaPart+"; only the first merges", "0.4", r.roundsOf(Statuswire, via), r.roundsOf(Before, viaPart))
+	for _, server := range []string{Statuswire, Before} {
+		compare(server+" ÷ centrifugo; neither merges", r.roundsOf(server, viaNATS), r.roundsOf(Centrifugo, viaBatchAPI))
+	}
+	for _, via := range []string{viaNATS, viaBufferedPart} {
+		compare("statuswire ÷ before; "+via, r.roundsOf(Statuswire, via), r.roundsOf(Before, via))
 	}
 	return t.Flush()
 }

@@ -59,7 +59,7 @@ func (e *env) startTokensTargets(ctx context.Context, opts TokensOptions) (targe
 		workers[Statuswire] = append(workers[Statuswire], viaNPM)
 	}
 	if opts.Before != "" {
-		workers[Before] = []string{viaNATS, viaPart}
+		workers[Before] = []string{viaNATS, viaBufferedPart}
 	}
 	if opts.Centrifugo != "" {
 		workers[Centrifugo] = []string{viaBatchAPI}
@@ -74,7 +74,7 @@ func (e *env) startTokensTargets(ctx context.Context, opts TokensOptions) (targe
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		readers, err := e.startTextReaders(ctx, s, row)
+		readers, err := e.startTextReaders(ctx, row, nil, s)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

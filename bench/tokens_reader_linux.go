@@ -8,7 +8,11 @@ import (
 )
 
 // appendToken appends the text of the token with the given number. tokens_worker.mjs does the same.
-func appendToken(b []byte, number int) []byte { return fmt.Appendf(b, " t%04d", number%10_000) }
+func appendToken(b []byte, number int) []byte {
+	b = append(b, " t0000"...)
+	putDigits(b[len(b)-4:], int64(number))
+	return b
+}
 
 // textReaders has one socket per conversation, which checks every token that it receives.
 type textReaders struct {
@@ -16,21 +20,23 @@ type textReaders struct {
 	clients  *clientGroup
 	expected int // tokens written to each conversation so far
 	messages atomic.Int64
+	latency  *tokenLatency // may be nil
 }
 
-func (e *env) startTextReaders(ctx context.Context, s server, row Row) (*textReaders, error) {
-	spec, err := s.socketSpec(row)
-	if err != nil {
-		return nil, err
+// startTextReaders divides the sockets among the nodes of one installation.
+func (e *env) startTextReaders(ctx context.Context, row Row, latency *tokenLatency, nodes ...server) (_ *textReaders, err error) {
+	r, urls := &textReaders{latency: latency}, make([]string, len(nodes))
+	for i, s := range nodes {
+		if r.spec, err = s.socketSpec(row); err != nil {
+			return nil, err
+		}
+		if urls[i] = "ws://" + r.spec.Address; r.spec.Server == Centrifugo {
+			urls[i] += centrifugoPath
+		}
 	}
-	url := "ws://" + spec.Address
-	if spec.Server == Centrifugo {
-		url += centrifugoPath
-	}
-	r := &textReaders{spec: spec}
 	r.clients = newClientGroup(row.Sockets, row.Subjects, r)
 	e.onStop(r.clients.disconnect)
-	r.clients.connect(ctx, url, 0)
+	r.clients.connectAcross(ctx, urls, 0)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return r, r.clients.wait(ctx, "are subscribed", (*reconnectClient).hasReconnected)
@@ -43,7 +49,7 @@ func (r *textReaders) await(ctx context.Context, count int) error {
 }
 
 func (r *textReaders) open(c *reconnectClient) ([]byte, parser) {
-	token, reader := r.spec.Tokens[c.subject/maxPerUser], textReader{c, &r.messages}
+	token, reader := r.spec.Tokens[c.subject/maxPerUser], textReader{c, r}
 	if r.spec.Server == Centrifugo {
 		return centrifugoHello(token, c.subject, ""), lineParser(c, reader.centrifugoReply)
 	}
@@ -52,7 +58,7 @@ func (r *textReaders) open(c *reconnectClient) ([]byte, parser) {
 
 type textReader struct {
 	*reconnectClient
-	messages *atomic.Int64
+	all *textReaders
 }
 
 func (r textReader) pong() { r.checkCaughtUp() }
@@ -60,14 +66,19 @@ func (r textReader) pong() { r.checkCaughtUp() }
 // message searches the body instead of decoding it, to leave the CPU to the server.
 func (r textReader) message(_, body []byte) error {
 	_, text, _ := bytes.Cut(body, []byte(`"text":"`))
-	r.messages.Add(1)
+	r.all.messages.Add(1)
+	next := int(r.next.Load())
 	var ok bool
-	for ; !bytes.HasPrefix(text, []byte(`"`)); r.next.Add(1) {
+	for ; !bytes.HasPrefix(text, []byte(`"`)); next++ {
 		var token [8]byte
-		if text, ok = bytes.CutPrefix(text, appendToken(token[:0], int(r.next.Load()))); !ok {
-			return fmt.Errorf("expected token %d in %q", r.next.Load(), body)
+		if text, ok = bytes.CutPrefix(text, appendToken(token[:0], next)); !ok {
+			return fmt.Errorf("expected token %d in %q", next, body)
 		}
 	}
+	if l := r.all.latency; l != nil {
+		l.record(r.subject, int(r.next.Load()), next)
+	}
+	r.next.Store(int64(next))
 	return nil
 }
 

@@ -6,7 +6,6 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"io"
 	"path/filepath"
 	"time"
 
@@ -25,12 +24,11 @@ type tokenWorker func(ctx context.Context, first, count int) error
 // startTokenWorker starts one run in each conversation, unless s is Centrifugo.
 func (e *env) startTokenWorker(ctx context.Context, s server, via string, opts TokensOptions) (tokenWorker, error) {
 	switch via {
-	case viaPart:
-		return e.startGoWorker(ctx, s.(*statuswireServer), (*broadcaster.Run).Part, opts)
 	case viaBufferedPart:
-		return e.startGoWorker(ctx, s.(*statuswireServer), (*broadcaster.Run).BufferedPart, opts)
+		return e.startGoWorker(ctx, cluster{s.(*statuswireServer)}, opts)
 	case viaNPM:
-		return e.startNPMWorker(ctx, s.(*statuswireServer), opts)
+		write, _, err := e.startNPMWorker(ctx, cluster{s.(*statuswireServer)}, opts)
+		return write, err
 	case viaNATS:
 		for i := range opts.Runs {
 			if err := s.(*statuswireServer).startRun(ctx, i, "raw"); err != nil {
@@ -57,14 +55,17 @@ func (o TokensOptions) schedule(count int) loadtest.Schedule {
 	return loadtest.Schedule{Count: count * o.Runs, Rate: o.Rate * o.Runs}
 }
 
-// startGoWorker writes each run from its own goroutine. All runs share one connection.
-func (e *env) startGoWorker(ctx context.Context, s *statuswireServer, partOf func(*broadcaster.Run, string) io.Writer, opts TokensOptions) (tokenWorker, error) {
+// startGoWorker writes each run from its own goroutine. The runs of a node share one connection.
+func (e *env) startGoWorker(ctx context.Context, nodes cluster, opts TokensOptions) (_ tokenWorker, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	e.onStop(cancel)
-	publisher, err := broadcaster.NewPublisher(s.nc, broadcaster.PublisherOptions{})
+	publishers := make([]*broadcaster.Publisher, len(nodes))
+	for i := 0; i < len(nodes) && err == nil; i++ {
+		publishers[i], err = broadcaster.NewPublisher(nodes[i].nc, broadcaster.PublisherOptions{})
+	}
 	runs := make([]*broadcaster.Run, opts.Runs)
 	for i := 0; i < len(runs) && err == nil; i++ {
-		runs[i], err = publisher.StartRun(ctx, status.ConversationID(conversationOf(i)), "go", broadcaster.RunOptions{})
+		runs[i], err = publishers[i%len(nodes)].StartRun(ctx, status.ConversationID(conversationOf(i)), "go", broadcaster.RunOptions{})
 	}
 	return func(ctx context.Context, first, count int) error {
 		var writers errgroup.Group
@@ -72,9 +73,9 @@ func (e *env) startGoWorker(ctx context.Context, s *statuswireServer, partOf fun
 		for i, run := range runs {
 			due[i] = make(chan int, count)
 			writers.Go(func() error {
-				part := partOf(run, "answer")
+				part, token := run.BufferedPart("answer"), make([]byte, 0, 8)
 				for number := range due[i] {
-					if _, err := part.Write(appendToken(nil, number)); err != nil {
+					if _, err := part.Write(appendToken(token, number)); err != nil {
 						return err
 					}
 				}
@@ -95,15 +96,16 @@ func (e *env) startGoWorker(ctx context.Context, s *statuswireServer, partOf fun
 //go:embed tokens_worker.mjs
 var npmWorkerScript string
 
-func (e *env) startNPMWorker(ctx context.Context, s *statuswireServer, opts TokensOptions) (tokenWorker, error) {
+// startNPMWorker writes all runs from one process, with one publisher per node.
+func (e *env) startNPMWorker(ctx context.Context, nodes cluster, opts TokensOptions) (tokenWorker, *process, error) {
 	module, pathErr := filepath.Abs(opts.NPM)
-	token, err := keys.ReadToken(keys.Dir(s.dir), "service")
+	token, err := keys.ReadToken(keys.Dir(nodes[0].dir), "service")
 	if err := cmp.Or(pathErr, err); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	node, err := e.start("node", "--input-type=module", "--eval", npmWorkerScript)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	call := func(ctx context.Context, request any) error {
 		defer context.AfterFunc(ctx, node.stop)()
@@ -117,6 +119,10 @@ func (e *env) startNPMWorker(ctx context.Context, s *statuswireServer, opts Toke
 	for i := range ids {
 		ids[i] = conversationOf(i)
 	}
-	err = call(ctx, map[string]any{"module": module, "url": s.endpoints.HTTP, "token": token, "conversations": ids, "rate": opts.Rate})
-	return func(ctx context.Context, first, count int) error { return call(ctx, []int{first, count}) }, err
+	var urls []string
+	for _, s := range nodes {
+		urls = append(urls, s.endpoints.HTTP)
+	}
+	err = call(ctx, map[string]any{"module": module, "urls": urls, "token": token, "conversations": ids, "rate": opts.Rate})
+	return func(ctx context.Context, first, count int) error { return call(ctx, []int{first, count}) }, node, err
 }

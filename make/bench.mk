@@ -4,7 +4,7 @@
 bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
-BENCH_RELEASE = $(TOOLS)/statuswire-db59649
+BENCH_RELEASE = $(TOOLS)/statuswire-59c6670
 OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-overload
@@ -12,6 +12,14 @@ bench-overload: build $(TOOLS)/centrifugo $(TOOLS)/statuswire-59c6670 ## measure
 	$(OVERLOAD) -before $(TOOLS)/statuswire-59c6670 -svg bin/overload.svg
 	$(OVERLOAD) -servers statuswire -rates 50000 -window 4000
 	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
+
+.PHONY: bench-capacity
+bench-capacity: build client/dist/mod.js ## find how many answers of 50 tokens a second one node and three nodes carry (about 4 minutes)
+	go run ./bench/cmd capacity -statuswire $(BIN) -npm client/dist/server.js
+
+.PHONY: bench-login
+bench-login: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare first logins that open their own conversation with Centrifugo (about 2 minutes)
+	go run ./bench/cmd idle -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE) -row each -hold 20s -after 1s
 
 .PHONY: bench-tokens
 bench-tokens: build client/dist/mod.js $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare CPU per token, with and without merging (about 2 minutes)
@@ -28,7 +36,7 @@ PRIVATE = $(COMPARE) -publishers 4 -servers jetstream,centrifugo,statuswire
 bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with bare JetStream and Centrifugo, at three rates (about 4 minutes)
 	$(PRIVATE) -rate 20000 -redis redis-server
 	$(PRIVATE) -rate 8000
-	$(PRIVATE) -rate 1000
+	$(PRIVATE) -rate 1000 -redis redis-server
 
 .PHONY: bench-broadcast
 bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subject for all sockets with Centrifugo (about 2 minutes)
@@ -36,8 +44,8 @@ bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subje
 	$(COMPARE) -subjects 1 -sockets 1000 -rate 50 -before $(BENCH_RELEASE)
 
 .PHONY: bench-store
-bench-store: build ## measure joins, history and memory with 10,000 and 100,000 conversations (about 2 minutes)
-	go run ./bench/cmd store -statuswire $(BIN)
+bench-store: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure joins, history and memory with 10,000 and 100,000 conversations (about 4 minutes)
+	go run ./bench/cmd store -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
 .PHONY: bench-deliver
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
@@ -64,8 +72,8 @@ bench-console: build $(STAMP)/test-page chromium ## time the admin lists and the
 	go run ./bench/cmd console -statuswire $(BIN) -runs 10000 -browser test/page/chromium.mjs
 
 .PHONY: bench-publish
-bench-publish: build $(TOOLS)/centrifugo ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
-	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
+bench-publish: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
+	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
 .PHONY: bench-runs
 bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 2 minutes)

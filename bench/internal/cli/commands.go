@@ -16,6 +16,7 @@ import (
 
 var commands = []command{
 	{"allocs", "Statuswire's own allocations per status", runAllocs},
+	{"capacity", "concurrent answers that one node and three nodes carry", runCapacity},
 	{"cluster", "latency and throughput of a cluster, against one node", runCluster},
 	{"console", "the admin API's lists and the console's views", runConsole},
 	{"deliver", "CPU time per delivery, against write(2) and nats-server", runDeliver},
@@ -190,6 +191,7 @@ func runPublish(ctx context.Context, f *flags) error {
 	opts := bench.Options{Duration: 5 * time.Second, WarmUp: 3 * time.Second, Rounds: 4}
 	f.options(&opts)
 	f.centrifugo(&opts.Centrifugo)
+	f.before(&opts.Before)
 	rate := f.Int("rate", 0, "override the workload's statuses per second")
 	rows, err := selectRows(f, bench.PublishRows(), func(r bench.PublishRow) string { return r.Row.Name })
 	if err != nil {
@@ -254,6 +256,8 @@ func runRuns(ctx context.Context, f *flags) error {
 func runStore(ctx context.Context, f *flags) error {
 	opts := bench.DefaultStore()
 	f.common(&opts.Statuswire, &opts.Log)
+	f.before(&opts.Before)
+	f.StringVar(&opts.Centrifugo, "centrifugo", "", "path of the Centrifugo binary, to measure it too")
 	f.int(&opts.Reads, "reads", "conversations to read in each round")
 	f.rounds(&opts.Rounds)
 	f.StringVar(&opts.Keep, "keep", "", "directory in which to keep the stores for the next run")

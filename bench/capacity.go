@@ -1,0 +1,120 @@
+package bench
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"runtime"
+	"time"
+)
+
+// CapacityOptions configure RunCapacity.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
+type CapacityOptions struct {
+	Statuswire string        // path of the binary
+	NPM        string        // path of the built module @statuswire/client/server; "" omits its rows
+	Nodes      []int         // the cluster sizes
+	Rate       int           // tokens per second of each answer
+	P99        time.Duration // the limit for the time from a token to its viewer
+	First, Max int           // answers in the first trial, and in the largest
+	Duration   time.Duration // measurement time of each trial
+	Budget     time.Duration // each search begins no trial after this time
+	Log        io.Writer     // receives progress and the server logs; may be nil
+}
+
+// Validate reports the first option that is missing or out of range.
+func (o CapacityOptions) Validate() error {
+	for _, n := range o.Nodes {
+		if err := require(n == 1 || n == 3 || n == 5, "%d nodes: use 1, 3 or 5", n); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(
+		requireStatuswire(o.Statuswire != ""),
+		require(len(o.Nodes) > 0, "no cluster size selected"),
+		checkRange(o.Rate, "tokens per second", 1, 10_000),
+		checkRange(o.Max, "answers at most", 1, 16_000),
+		checkRange(o.First, "answers at first", 1, o.Max),
+		checkDuration("p99", o.P99, time.Millisecond),
+		checkDuration("duration", o.Duration, 100*time.Millisecond),
+		checkDuration("budget", o.Budget, time.Millisecond))
+}
+
+// CapacityReport is the result of RunCapacity.
+//
+// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
+type CapacityReport struct {
+	opts CapacityOptions
+	rows []capacityRow
+}
+
+// capacityRow is one search.
+type capacityRow struct {
+	nodes int
+	via   string
+	// The largest trial that met the limit, and the smallest that did not. Zero if there was none.
+	carried, missed capacityTrial
+}
+
+type capacityTrial struct {
+	answers    int
+	p50, p99   time.Duration
+	perMessage float64 // tokens per delivered message
+	// Average cores used by all servers, by this process, and by the npm worker.
+	servers, own, npm float64
+	others            float64 // share of the machine that other processes and the hypervisor took
+}
+
+// search doubles or halves the answers until it has a trial on each side of the limit, and then
+// bisects until they differ by at most a tenth.
+func (r *capacityRow) search(o CapacityOptions, try func(answers int) (capacityTrial, error)) error {
+	for answers, start := o.First, time.Now(); ; {
+		trial, err := try(answers)
+		if err != nil {
+			return fmt.Errorf("%d answers: %w", answers, err)
+		}
+		if trial.p99 <= o.P99 {
+			r.carried = trial
+		} else {
+			r.missed = trial
+		}
+		low, high := r.carried.answers, r.missed.answers
+		if answers = (low + high) / 2; high == 0 {
+			answers = min(2*low, o.Max)
+		}
+		if answers == low || high != 0 && high-low <= low/10 || time.Since(start) >= o.Budget {
+			return nil
+		}
+	}
+}
+
+// saturatedShare is the share of the cores from which a process or the machine counts as full.
+const saturatedShare = 0.85
+
+// saturated names what had no CPU time left.
+func (t capacityTrial) saturated(cores int) string {
+	switch used := t.servers + t.own + t.npm; {
+	case t.npm >= saturatedShare:
+		return "the npm worker's core"
+	case used/float64(cores)+t.others >= saturatedShare:
+		return fmt.Sprintf("the machine; the generator has %.0f %% of it", 100*(t.own+t.npm)/float64(cores))
+	}
+	return "no CPU"
+}
+
+// Print writes a Markdown table with the two trials of each search that lie closest to the limit.
+func (r CapacityReport) Print(w io.Writer) error {
+	o := r.opts
+	fmt.Fprintf(w, "answers of %d tokens/s with one viewer each, at a p99 of %v (trials of %v on %d cores); all text arrived once and in order\n\n", o.Rate, o.P99, o.Duration, runtime.NumCPU())
+	t := newTable(w, "nodes | worker | result | answers | p50 ms | p99 ms | tokens per message | server cores | generator cores | of which npm | others | saturated")
+	for _, row := range r.rows {
+		for i, trial := range []capacityTrial{row.carried, row.missed} {
+			if trial.answers > 0 {
+				t.row("%d | %s | %s | %d | %.0f | %.0f | %.1f | %.2f | %.2f | %.2f | %.0f %% | %s", row.nodes, row.via, []string{"carried", "too slow"}[i], trial.answers,
+					millis(trial.p50), millis(trial.p99), trial.perMessage, trial.servers, trial.own+trial.npm, trial.npm, 100*trial.others, trial.saturated(runtime.NumCPU()))
+			}
+		}
+	}
+	return t.Flush()
+}

@@ -1,0 +1,30 @@
+package cli
+
+//lint:file-ignore SA1019 package bench is deprecated only for other modules
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/bench"
+)
+
+func runCapacity(ctx context.Context, f *flags) error {
+	opts := bench.CapacityOptions{Nodes: []int{1, 3}, Rate: 50, P99: 250 * time.Millisecond, First: 2000, Max: 16_000, Duration: 4 * time.Second, Budget: 50 * time.Second}
+	f.common(&opts.Statuswire, &opts.Log)
+	f.StringVar(&opts.NPM, "npm", "", "path of the npm client's built server.js, to measure its worker too")
+	nodes := f.Int("nodes", 0, "measure only this number of nodes")
+	f.int(&opts.Rate, "rate", "tokens per second of each answer")
+	f.duration(&opts.P99, "p99", "limit for the time from a token to its viewer")
+	f.int(&opts.First, "first", "answers in the first trial")
+	f.int(&opts.Max, "max", "answers in the largest trial")
+	f.duration(&opts.Duration, "duration", "measurement time per trial")
+	f.duration(&opts.Budget, "budget", "time after which a search begins no further trial")
+	if err := f.parse(); err != nil {
+		return err
+	}
+	if *nodes != 0 {
+		opts.Nodes = []int{*nodes}
+	}
+	return runAndPrint(ctx, f, &opts, bench.RunCapacity, bench.CapacityReport.Print)
+}
