@@ -56,6 +56,20 @@ func (s *Service) PostponeCheckpoints() {
 // Checkpoint moves the journal into chunks.
 func (s *Service) Checkpoint() error { return s.owner.Load().batcher.checkpoint() }
 
+// AwaitsWatermark reports whether the watermark lies before a sequence of STATUS.
+func (s *Service) AwaitsWatermark(seq uint64) bool {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.watermark < seq
+}
+
+// MoveWatermark moves the watermark to the end of STATUS.
+func (s *Service) MoveWatermark() { s.latest.Load().marker.move(0, 0) }
+
+// WatermarkLag is how far the watermark may lag if no run is behind its record.
+const WatermarkLag = minWatermarkLag
+
 // HoldJournal delays writes to the journal until resume is called.
 func (s *Service) HoldJournal() (resume func()) {
 	j := s.owner.Load().batcher

@@ -19,7 +19,11 @@ func (x *modelTest) interrupted(op func() *status.Error) *status.Error {
 		return op()
 	}
 	service, crashed := x.Service, make(chan struct{})
+	movesWatermark := x.random.IntN(2) == 0
 	time.AfterFunc(time.Duration(x.random.IntN(600))*time.Microsecond, func() {
+		if movesWatermark {
+			service.MoveWatermark()
+		}
 		service.Crash()
 		close(crashed)
 	})

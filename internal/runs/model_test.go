@@ -155,7 +155,11 @@ func (x *modelTest) step() {
 		default:
 			want = x.permitted(user, nil)
 		}
-		x.request(user, want, `{"op":"answer","run":%q,"question":%q,"value":%q}`, m.id, q, user)
+		seen := ""
+		if m.lostAttempts { // they may have used the question's id
+			seen = fmt.Sprintf(`,"attempt":%d`, m.attempt)
+		}
+		x.request(user, want, `{"op":"answer","run":%q,"question":%q,"value":%q%s}`, m.id, q, user, seen)
 		if want == nil && winner == "" {
 			m.questions[q] = user
 			m.event("answered", status.RunRunning)
@@ -375,6 +379,7 @@ func TestRandomOperationsMatchModel(t *testing.T) {
 		}
 		testkit.Must(s.t, s.Delete(t.Context(), s.c))
 	}
+	testkit.Eventually(t, "the watermark is deleted", func() bool { return s.count(watermarkSubject) == 0 })
 	if n := s.countRunsMessages(); n != 0 {
 		t.Errorf("%d messages are left of deleted runs", n)
 	}

@@ -20,6 +20,7 @@ type owner struct {
 	intake   *intake
 	reader   *reader
 	sweeper  *sweeper
+	marker   *watermarker
 }
 
 func newOwner(s *Service) *owner {
@@ -31,6 +32,7 @@ func newOwner(s *Service) *owner {
 	o.intake = &intake{t, o.pipeline, o.writer, &s.relay}
 	o.reader = &reader{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
 	o.sweeper = &sweeper{table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
+	o.marker = &watermarker{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
 	return o
 }
 
@@ -53,6 +55,7 @@ func (o *owner) close() {
 		_ = sub.Unsubscribe()
 	}
 	o.batcher.running.Wait()
+	o.marker.running.Wait()
 	o.pipeline.close()
 }
 
@@ -113,6 +116,7 @@ func (o *owner) tick() {
 		}
 	}
 	o.batcher.startCheckpoint(now)
+	o.marker.startMove(now)
 	o.writer.checkTimeouts()
 	o.startSilenceCheck(now)
 	o.archive(now)

@@ -51,7 +51,7 @@ func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
 	}
 	defer rd.storage.textReads.Release(1)
 	rd.mu.Lock()
-	key := textKey{r.Entry, r.generation, r.rec.Rev}
+	key, upTo := textKey{r.Entry, r.generation, r.rec.Rev}, r.seq
 	all := rd.endedParts[key]
 	if !r.State.Ended() && !r.unloaded {
 		all = maps.Clone(r.text.Parts)
@@ -66,7 +66,7 @@ func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
 		return true
 	})
 	if err == nil {
-		err = rd.store.FindCategories(ctx, r.key(), all)
+		err = rd.store.FindCategories(ctx, r.key(), upTo, all)
 	}
 	if err != nil {
 		return nil, err

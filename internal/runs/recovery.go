@@ -31,6 +31,9 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 		return 0, err
 	}
 	rc.lastSeq = rc.stream.LastSeq
+	if rc.watermark, err = rc.store.Watermark(rc.ctx, rc.stream); err != nil { // before the records, which it describes
+		return 0, err
+	}
 	unfinished, err := rc.loadRecords()
 	if err != nil {
 		return 0, err

@@ -41,6 +41,9 @@ func (rc *recovery) catchUp(runs []*run, journaled map[*run][]journal.Entry, las
 	for i, r := range runs {
 		p := &replay{run: r, next: r.rec, after: min(r.seq, last)}
 		p.missing = rc.applyJournal(r, journaled[r]) - r.text.Length
+		if p.missing <= 0 { // otherwise chunks were lost, whose text STATUS may still have
+			p.after = max(p.after, rc.watermark)
+		}
 		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
 		r.seq = min(r.seq, last)
 		if r.rec.Pending != nil {
@@ -208,5 +211,5 @@ func (rc *recovery) mayHaveGap(p *replay) (bool, error) {
 	if subjects == nil && !events {
 		return false, nil
 	}
-	return rc.store.MayHaveExpired(rc.ctx, p.Conversation, p.seq, func(subject string) bool { return events || slices.Contains(subjects, subject) })
+	return rc.store.MayHaveExpired(rc.ctx, p.Conversation, max(p.seq, p.after), func(subject string) bool { return events || slices.Contains(subjects, subject) })
 }

@@ -26,6 +26,7 @@ type run struct {
 	stateSeq              uint64       // sequence of the record in RUNS; guarded by writeMu
 	recordBytes           int
 	seq                   uint64 // last sequence in STATUS
+	recordedSeq           uint64 // seq as in the stored record
 	timer                 state.Timer
 	lastHeartbeat         time.Time     // zero if there was none in this term
 	changed               chan struct{} // closed by the next event
@@ -53,7 +54,7 @@ type content struct {
 
 func newRun(e *catalog.Entry, rec state.Record) *run {
 	r := &run{
-		Entry: e, rec: rec, seq: rec.Seq, changed: make(chan struct{}), scope: scopeOf(&rec),
+		Entry: e, rec: rec, seq: rec.Seq, recordedSeq: rec.Seq, changed: make(chan struct{}), scope: scopeOf(&rec),
 		missing: maps.Clone(rec.Missing), savedMissing: rec.Missing,
 		content: content{text: text.New(rec.Progress), generation: rec.Generation},
 	}

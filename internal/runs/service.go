@@ -84,12 +84,13 @@ func (s *Service) Start(context.Context) error {
 	return nil
 }
 
-// Stop moves the journal into chunks, because a successor of release 0.3 cannot read it,
-// and stops all work.
+// Stop moves the journal into chunks, because a successor of release 0.3 cannot read it.
+// It then moves the watermark, and stops all work.
 func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil {
 		defer time.AfterFunc(maxStall, o.resign).Stop()
 		_ = o.batcher.checkpoint() // after a failure, the next owner reads the journal
+		o.marker.move(0, lagPerRecordAtShutdown)
 	}
 	s.tasks.Stop()
 	return nil

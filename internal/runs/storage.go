@@ -62,7 +62,7 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.catalog.ResizeRecord(r.Entry, size-r.recordBytes)
-	r.recordBytes = size
+	r.recordBytes, r.recordedSeq = size, rec.Seq
 	return nil
 }
 

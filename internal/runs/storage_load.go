@@ -95,5 +95,5 @@ func (s *storage) finishLoading(r *run, open bool) error {
 	if !open {
 		return nil
 	}
-	return s.store.FindCategories(s.ctx, r.key(), r.text.Parts)
+	return s.store.FindCategories(s.ctx, r.key(), r.seq, r.text.Parts)
 }

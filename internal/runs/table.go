@@ -31,6 +31,7 @@ type table struct {
 	removals        []status.ConversationID // see announceChanges
 	announced       bool
 	lastSeq         uint64 // highest known sequence of STATUS
+	watermark       uint64 // sequence of STATUS in the stored watermark, or 0
 	retentionReadAt time.Time
 }
 

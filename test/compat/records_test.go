@@ -25,6 +25,7 @@ var storedRecords = map[string][]string{
 	"run":              {"internal/store/runs.record", "internal/runs/state.Record"},
 	"run text":         {"internal/store/runs.chunk", "internal/runs/text.Chunk"},
 	"run journal":      {"internal/store/runs.journalEntry", "internal/runs/journal.Entry"},
+	"run watermark":    {"internal/runs/journal.watermark"},
 	"conversation":     {"internal/auth/directory.Conversation"},
 	"key":              {"internal/auth/keyring.Key"},
 	"revocation":       {"internal/auth/revocation.Entry"},

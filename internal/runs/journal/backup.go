@@ -26,7 +26,7 @@ func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err e
 
 // Restore passes the RUNS messages of a backup, which each iterates over, to write. Records
 // go through state.Record.FromBackup. Text without a record is dropped, because a new run with the
-// same ID would otherwise start with it.
+// same ID would otherwise start with it. So is the watermark, which may be newer than a record.
 func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write func(snapshot.Message) error) error {
 	recorded, chunkBytes := map[string]bool{}, map[string]int{}
 	err := each(func(m snapshot.Message) error {
@@ -42,7 +42,7 @@ func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write
 	}
 	return each(func(m snapshot.Message) (err error) {
 		switch run, kind := splitSubject(m.Subject); {
-		case strings.HasPrefix(kind, kindText) && !recorded[run]:
+		case strings.HasPrefix(kind, kindText) && !recorded[run], m.Subject == watermarkSubject:
 			return nil
 		case kind == kindState:
 			if m.Data, err = markRestored(m.Data, keepOpen, chunkBytes); err != nil {

@@ -88,20 +88,20 @@ func isFull(info jetstream.StreamInfo, subject string) bool {
 }
 
 // FindCategories looks up in STATUS the categories that chunks written by release 0.3 lack.
-// They stay unknown if retention has removed the deltas.
-func (s *Store) FindCategories(ctx context.Context, k Key, p text.Parts) error {
+// They stay unknown if retention has removed the deltas. upTo is the run's last sequence.
+func (s *Store) FindCategories(ctx context.Context, k Key, upTo uint64, p text.Parts) error {
 	if !p.HasUnknown() {
 		return nil
 	}
-	return scan(ctx, s.reads, streamStatus, status.ConversationSubjects(k.Conversation), 0, func(_ uint64, h nats.Header, data []byte) bool {
+	return scan(ctx, s.reads, streamStatus, status.ConversationSubjects(k.Conversation), 0, func(seq uint64, h nats.Header, data []byte) bool {
 		if h.Get(status.HeaderRun) != status.RunHeaderDelta {
-			return true
+			return seq < upTo
 		}
 		fields := status.RunFieldsOf(data)
 		if name, _, _ := fields.Delta(); fields.Run == k.Run {
 			cat, _ := status.CategoryOf(data)
 			p.Identify(name, cat)
 		}
-		return true
+		return seq < upTo
 	})
 }

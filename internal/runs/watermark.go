@@ -1,0 +1,140 @@
+package runs
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs/journal"
+)
+
+// Recovery must look for a run's statuses in all of STATUS that the run's record does not account
+// for. The watermark keeps that part short, however long the run has been quiet. See ADR 0043.
+
+const (
+	// watermarkInterval is how often the end of STATUS is read while runs are open. After the
+	// watermark has moved, the next tick reads it again.
+	watermarkInterval = time.Second
+	// minWatermarkLag is how many statuses the watermark may lag behind without being moved.
+	minWatermarkLag = 1000
+	// A move first stores the record of each run that has had statuses since its last one. For each
+	// KiB of those records, the watermark may lag by lagPerRecord more statuses. That keeps the writes
+	// a small part of the server's work. A shutdown makes them if they cost less than the replay.
+	lagPerRecord           = 200
+	lagPerRecordAtShutdown = 10
+)
+
+// watermarker moves the watermark.
+type watermarker struct {
+	*table
+	storage  *storage
+	pipeline *pipeline
+	writer   *writer
+	running  sync.WaitGroup
+
+	moveMu sync.Mutex // held during a move
+
+	// Guarded by table.mu.
+	moving bool
+	dueAt  time.Time
+}
+
+// startMove moves the watermark in the background if that may be due. The caller must hold mu.
+func (w *watermarker) startMove(now time.Time) {
+	obsolete := w.watermark != 0 && w.catalog.Bytes() == 0
+	if w.moving || now.Before(w.dueAt) || len(w.open) == 0 && !obsolete {
+		return
+	}
+	w.moving = true
+	w.running.Go(func() {
+		moved := false
+		if obsolete {
+			w.remove()
+		} else {
+			moved = w.move(minWatermarkLag, lagPerRecord)
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.moving = false; !moved {
+			w.dueAt = time.Now().Add(watermarkInterval)
+		}
+	})
+}
+
+// move brings the watermark to the end of STATUS if it lags by more than is allowed, and reports
+// whether it did. A watermark that stays behind only makes the next recovery longer.
+func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
+	w.moveMu.Lock()
+	defer w.moveMu.Unlock()
+	w.mu.Lock()
+	from, needed := w.watermark, len(w.open) > 0
+	w.mu.Unlock()
+	if !needed || w.deps.CheckWritable() != nil {
+		return false
+	}
+	// The end is read first: a status before it has then been applied, or its run is busy.
+	end, err := w.store.StatusInfo(w.ctx)
+	if err != nil || end.LastSeq <= from+minLag {
+		return false
+	}
+	behind, recordKiB := w.runsBehind()
+	if end.LastSeq <= from+minLag+recordKiB*lagPerKiB {
+		return false
+	}
+	// If this node still leads, no other owner has written before the end.
+	if journal.InParallel(behind, w.updateRecord) != nil || !w.active() || w.store.WriteWatermark(w.ctx, end) != nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.watermark = end.LastSeq
+	return true
+}
+
+// runsBehind returns the runs whose stored records may lack statuses, and the size of the records.
+func (w *watermarker) runsBehind() (behind []*run, recordKiB uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	behind = slices.Collect(maps.Keys(w.busy))
+	for r := range w.open {
+		if _, busy := w.busy[r]; !busy && r.seq > r.recordedSeq {
+			behind = append(behind, r)
+		}
+	}
+	for _, r := range behind {
+		recordKiB += uint64(r.recordBytes>>10) + 1
+	}
+	return behind, recordKiB
+}
+
+// updateRecord makes the stored record account for the statuses that the run has sent so far.
+// Chunks would not do: they may lack the progress, and only a record shows that one is missing.
+func (w *watermarker) updateRecord(r *run) error {
+	r.writeMu.Lock() // waits until a pending event is cleared
+	defer r.writeMu.Unlock()
+	if err := w.pipeline.drain(r); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	current, interrupted, rec := r.Deleted || r.State.Ended() || r.seq <= r.recordedSeq, r.interruption != "", r.rec
+	w.mu.Unlock()
+	switch {
+	case current:
+		return nil
+	case interrupted:
+		return w.writer.failIfInterrupted(r)
+	}
+	return w.storage.writeRecord(r, &rec, nil)
+}
+
+// remove deletes the watermark after the last run, so that backups omit RUNS again.
+func (w *watermarker) remove() {
+	w.moveMu.Lock()
+	defer w.moveMu.Unlock()
+	if w.store.PurgeWatermark(w.ctx) == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.watermark = 0
+	}
+}
