@@ -70,6 +70,21 @@ func (s *Service) MoveWatermark() { s.latest.Load().marker.move(0, 0) }
 // WatermarkLag is how far the watermark may lag if no run is behind its record.
 const WatermarkLag = minWatermarkLag
 
+// Announced reports whether the term has told the nodes that any run may have changed.
+func (s *Service) Announced() bool {
+	o := s.owner.Load()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.announced
+}
+
+// HoldTextReads delays the reads of whole texts until resume is called.
+func (s *Service) HoldTextReads() (resume func()) {
+	reads := s.owner.Load().storage.textReads
+	_ = reads.Acquire(context.Background(), maxTextReads)
+	return func() { reads.Release(maxTextReads) }
+}
+
 // HoldJournal delays writes to the journal until resume is called.
 func (s *Service) HoldJournal() (resume func()) {
 	j := s.owner.Load().batcher

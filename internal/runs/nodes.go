@@ -25,22 +25,23 @@ type Nodes interface {
 	Changed([]status.ConversationID)
 }
 
-// noteRemoval records that a run or its text is gone. The caller must hold mu.
-func (t *table) noteRemoval(c status.ConversationID) { t.removals = append(t.removals, c) }
+// noteChange records that a run or its text is gone, or that its preview was found. The
+// caller must hold mu.
+func (t *table) noteChange(c status.ConversationID) { t.changes = append(t.changes, c) }
 
-// announceChanges passes on the removals. A new term announces all runs, because it may have found
-// others in storage, as after a restore.
+// announceChanges passes on what noteChange has recorded. A new term announces all runs,
+// because it may have found others in storage, as after a restore.
 func (t *table) announceChanges() {
 	t.mu.Lock()
-	removals, first := t.removals, !t.announced
-	t.removals, t.announced = nil, true
+	changes, first := t.changes, !t.announced
+	t.changes, t.announced = nil, true
 	t.mu.Unlock()
 	switch {
 	case t.deps.Nodes == nil:
 	case first:
 		t.deps.Nodes.Changed(nil)
 	default:
-		for some := range slices.Chunk(slices.Compact(removals), itemsPerMessage) {
+		for some := range slices.Chunk(slices.Compact(changes), itemsPerMessage) {
 			t.deps.Nodes.Changed(some)
 		}
 	}

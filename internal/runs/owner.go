@@ -30,7 +30,7 @@ func newOwner(s *Service) *owner {
 	o.batcher = &batcher{table: t, storage: o.storage, pipeline: o.pipeline}
 	o.writer = &writer{t, o.storage, o.pipeline}
 	o.intake = &intake{t, o.pipeline, o.writer, &s.relay}
-	o.reader = &reader{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
+	o.reader = &reader{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{table: t, storage: o.storage}}
 	o.sweeper = &sweeper{table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
 	o.marker = &watermarker{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
 	return o
@@ -68,7 +68,7 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		o.writer.recordLosses(journal.Key{Conversation: c.Conversation, Run: c.Request.Run}, c.Losses...)
 		return struct{}{}, nil
 	case c.Role == roleFeed:
-		return o.reader.summaries(ctx, c)
+		return o.reader.summaries(c), nil
 	case c.Inspection.Counts:
 		return o.reader.countRuns(), nil
 	case c.Request.Op == runop.List:

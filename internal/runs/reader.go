@@ -17,6 +17,7 @@ type reader struct {
 	storage  *storage
 	pipeline *pipeline
 	writer   *writer
+	previews *previewLoader
 
 	// Guarded by table.mu.
 	endedParts map[textKey]text.Parts // cached by partsOf

@@ -3,27 +3,23 @@ package runs
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
-	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	// summariesPerRequest, summaryBytes and summaryTime end one request to the owner.
+	// summariesPerRequest and summaryBytes end one request to the owner.
 	summariesPerRequest = 1000
 	summaryBytes        = 64 << 10
-	summaryTime         = 200 * time.Millisecond
 )
 
-// Summaries returns a summary for each conversation, in the same order. Without previews, nothing
-// is read from storage.
+// Summaries returns a summary for each conversation, in the same order. It never waits for storage.
+// With previews, the owner looks up those that it lacks afterwards, and then calls Nodes.Changed.
 func (s *Service) Summaries(ctx context.Context, conversations []status.ConversationID, previews bool) ([]catalog.Summary, error) {
 	all := make([]catalog.Summary, 0, len(conversations))
 	for len(all) < len(conversations) {
@@ -45,16 +41,10 @@ func (s *Service) Summaries(ctx context.Context, conversations []status.Conversa
 }
 
 // summaries returns the summaries of the first conversations, at least one.
-func (rd *reader) summaries(ctx context.Context, c call) (all []catalog.Summary, err error) {
-	size, startedAt := 0, time.Now()
+func (rd *reader) summaries(c call) (all []catalog.Summary) {
+	size := 0
 	for _, id := range c.Conversations {
-		s, unloaded := rd.summarize(id)
-		if unloaded != nil && *c.Request.Parts {
-			if err := journal.InParallel(unloaded, func(e *catalog.Entry) error { return rd.loadPreview(ctx, e) }); err != nil {
-				return nil, err
-			}
-			s, _ = rd.summarize(id)
-		}
+		s := rd.summarize(id, *c.Request.Parts)
 		all, size = append(all, s), size+len(s.Question)+len(s.Preview)
 		for _, r := range s.Open {
 			size += len(r.ID) + len(r.Title) + len(r.WaitingStep)
@@ -62,45 +52,22 @@ func (rd *reader) summaries(ctx context.Context, c call) (all []catalog.Summary,
 				size += len(u) + len(`"",`)
 			}
 		}
-		if size > summaryBytes || time.Since(startedAt) > summaryTime {
+		if size > summaryBytes {
 			break
 		}
 	}
-	return all, nil
+	return all
 }
 
-func (rd *reader) summarize(c status.ConversationID) (s catalog.Summary, unloaded []*catalog.Entry) {
+func (rd *reader) summarize(c status.ConversationID, previews bool) catalog.Summary {
 	rd.mu.Lock()
 	defer rd.mu.Unlock()
-	return rd.catalog.Summarize(c, func(e *catalog.Entry) (*state.Record, *text.Text, bool) {
+	s, unknown := rd.catalog.Summarize(c, func(e *catalog.Entry) (*state.Record, *text.Text, bool) {
 		r := rd.loaded[e]
 		return &r.rec, &r.text, !r.unloaded
 	})
-}
-
-// loadPreview reads the preview of a run whose text was not read in this term.
-func (rd *reader) loadPreview(ctx context.Context, e *catalog.Entry) error {
-	r, err := rd.load(ctx, e)
-	if errors.Is(err, status.ErrRunNotFound) { // it has just expired
-		return nil
+	if previews && unknown != nil {
+		rd.previews.request(unknown)
 	}
-	if err != nil {
-		return err
-	}
-	rd.mu.Lock()
-	loaded := newRun(e, r.rec)
-	loaded.generation = r.generation
-	rd.mu.Unlock()
-	if !loaded.rec.State.Ended() {
-		return rd.writer.useText(r)
-	}
-	if err := rd.storage.loadText(loaded, false); err != nil {
-		return err
-	}
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
-	if e.Preview == nil {
-		e.Preview = new(loaded.text.Preview(loaded.rec.Title))
-	}
-	return nil
+	return s
 }

@@ -49,6 +49,14 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 	}
 	s.mu.Lock()
 	rec.ChunkBytes, rec.Progress, rec.Generation = r.chunkBytes, r.text.Progress, r.generation
+	switch {
+	case r.chunkBytes == 0:
+		rec.Preview = nil
+	case r.unloaded || r.State.Ended() && rec.State.Ended():
+		rec.Preview = r.Preview
+	default:
+		rec.Preview = new(r.text.Preview(rec.Title))
+	}
 	rec.Missing = nil
 	if rec.CurrentAttempt() == r.rec.CurrentAttempt() {
 		rec.Missing = maps.Clone(r.stillMissing())

@@ -118,7 +118,7 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	r.rec.Evicted, r.chunkBytes = true, 0
 	s.catalog.Update(e, &r.rec)
 	s.catalog.DropText(e)
-	s.noteRemoval(e.Conversation)
+	s.noteChange(e.Conversation)
 	rec := r.rec
 	s.mu.Unlock()
 	if err := s.storage.writeRecord(r, &rec, nil); err != nil {
@@ -156,7 +156,7 @@ func (s *sweeper) delete(entries []*catalog.Entry, purge func() error) error {
 	for _, e := range entries {
 		s.mu.Lock()
 		s.writer.remove(e)
-		s.noteRemoval(e.Conversation)
+		s.noteChange(e.Conversation)
 		s.mu.Unlock()
 	}
 	return s.failOn(purge())

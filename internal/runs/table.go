@@ -28,7 +28,7 @@ type table struct {
 	busy            map[*run]struct{} // may have statuses in flight, or unsaved text
 	clock           state.Clock
 	checkingSilence bool
-	removals        []status.ConversationID // see announceChanges
+	changes         []status.ConversationID // see announceChanges
 	announced       bool
 	lastSeq         uint64 // highest known sequence of STATUS
 	watermark       uint64 // sequence of STATUS in the stored watermark, or 0

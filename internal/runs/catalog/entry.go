@@ -3,6 +3,7 @@ package catalog
 import (
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
@@ -28,7 +29,7 @@ type Entry struct {
 	Evicted      bool // see state.Record.Evicted
 
 	// The caller sets these.
-	Preview       *text.Preview // once it has ended; nil until it is loaded
+	Preview       *text.Preview // used while its text is not in memory; nil if the record has none
 	ReservedLabel string        // the label that a start in progress will give it
 	Deleting      bool          // its statuses are being deleted, so it must not restart
 
@@ -56,6 +57,9 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 	e := &Entry{
 		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(), parentID: rec.Parent, foldedID: foldCase(rec.ID),
 		size: int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
+	}
+	if e.Preview = rec.Preview; rec.ChunkBytes == 0 && rec.State.Ended() {
+		e.Preview = &text.Preview{Text: shorten.Beginning(rec.Title)}
 	}
 	e.describe(rec)
 	return e

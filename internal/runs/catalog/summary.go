@@ -54,7 +54,7 @@ func (r OpenRun) ControlledBy(u status.UserID) bool {
 type DescribeFunc func(*Entry) (rec *state.Record, t *text.Text, loaded bool)
 
 // Summarize describes the open runs and the one that ended last. It also returns those whose
-// preview has to be loaded first.
+// preview is unknown.
 func (x *Catalog) Summarize(c status.ConversationID, describe DescribeFunc) (s Summary, unloaded []*Entry) {
 	in := x.conversations[c]
 	if in == nil {
@@ -76,10 +76,13 @@ func (x *Catalog) Summarize(c status.ConversationID, describe DescribeFunc) (s S
 			continue
 		}
 		rec, t, loaded := describe(e)
-		if !loaded {
+		preview := t.Preview(rec.Title)
+		if !loaded && e.Preview != nil {
+			preview = *e.Preview
+		} else if !loaded {
 			unloaded = append(unloaded, e)
 		}
-		consider(t.Preview(rec.Title), e.Started)
+		consider(preview, e.Started)
 		open, q := summarizeJob(e, describe)
 		if s.Open = append(s.Open, open); q.AskedAt.After(askedAt) {
 			s.Question, askedAt = shorten.Beginning(q.Text), q.AskedAt

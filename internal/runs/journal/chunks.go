@@ -62,6 +62,37 @@ func (s *Store) LastChunk(ctx context.Context, k Key, generation string) (uint64
 	return m.Seq, err
 }
 
+// FirstChunk returns the first chunk of a generation. It is zero if there is none.
+func (s *Store) FirstChunk(ctx context.Context, k Key, generation string) (text.Chunk, error) {
+	m, err := fetch(ctx, s.state, streamRuns, query{Seq: 1, Next: k.subject(textKind(generation))})
+	if m.Seq == 0 {
+		return text.Chunk{}, err
+	}
+	return s.decodeChunk(k, m.Seq, m.Data).Chunk, err
+}
+
+// LastChunks visits the last chunk of a generation. If that has less than minBytes, it begins at
+// least one chunk earlier. JetStream cannot read backwards, so the distance is doubled until then.
+func (s *Store) LastChunks(ctx context.Context, k Key, generation string, minBytes int, f func(text.Chunk) bool) error {
+	subject := k.subject(textKind(generation))
+	last, err := fetch(ctx, s.state, streamRuns, query{Last: subject})
+	if err != nil || last.Seq == 0 {
+		return err
+	}
+	from := last
+	for distance := uint64(1); len(last.Data) < minBytes && from.Seq == last.Seq && distance < 2*last.Seq; distance *= 2 {
+		if from, err = fetch(ctx, s.state, streamRuns, query{Seq: last.Seq - min(distance, last.Seq-1), Next: subject}); err != nil || from.Seq == 0 {
+			return err
+		}
+	}
+	if !f(s.decodeChunk(k, from.Seq, from.Data).Chunk) || from.Seq == last.Seq {
+		return nil
+	}
+	return scan(ctx, s.state, streamRuns, subject, from.Seq, func(seq uint64, _ nats.Header, data []byte) bool {
+		return f(s.decodeChunk(k, seq, data).Chunk) && seq < last.Seq
+	})
+}
+
 // SelectChunks returns a selection of one generation, for ChunkReader.
 func (s *Store) SelectChunks(k Key, generation string, f func(StoredChunk)) *Selection {
 	return &Selection{filter: k.subject(textKind(generation)), visit: func(m directget.Message) { f(s.decodeChunk(k, m.Sequence, m.Data)) }}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -17,6 +18,8 @@ type Record struct {
 	Pending *Event `json:"pending,omitempty"`
 	// ChunkBytes is the size of the earlier chunks.
 	ChunkBytes int `json:"chunk_bytes"`
+	// Preview is that of the earlier chunks, if there are any. Releases 0.3 and 0.4 stored none.
+	Preview *text.Preview `json:"preview,omitempty"`
 	// Restored means that the record is from a backup, and the run may have gone on after that.
 	Restored bool `json:"restored,omitempty"`
 	// KeptAt is when it was last known to be complete: at a restart, or a restore that kept runs

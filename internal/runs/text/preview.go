@@ -1,6 +1,8 @@
 package text
 
 import (
+	"iter"
+	"maps"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/platform/termtext"
@@ -12,8 +14,8 @@ const headBytes = 16
 
 // Preview is a line that shows what a run has produced.
 type Preview struct {
-	Text string
-	Seq  uint64 // sequence in STATUS of its last delta, or of the start; 0 if unknown
+	Text string `json:"text"`
+	Seq  uint64 `json:"seq,omitempty"` // sequence in STATUS of its last delta, or of the start; 0 if unknown
 }
 
 // previewer follows the ends of a run's parts.
@@ -68,6 +70,23 @@ func (t *Text) Preview(title string) Preview {
 		return Preview{shorten.Beginning(title), p.seq}
 	}
 	return Preview{shorten.End(string(p.newest.tail)), p.seq}
+}
+
+// PreviewOfEnds returns the preview of a text from its first chunk and its last ones. It ignores
+// the parts that are not in the first, because only its beginning shows that a part is not data.
+func PreviewOfEnds(first Chunk, last iter.Seq[Chunk], title string) Preview {
+	t := New(nil)
+	t.Load(first)
+	for _, end := range t.previewer.ends {
+		end.tail, end.codes = nil, termtext.Stripper{}
+	}
+	t.previewer.newest = nil
+	for c := range last {
+		c.Parts = maps.Clone(c.Parts)
+		maps.DeleteFunc(c.Parts, func(part, _ string) bool { return t.Parts[part] == nil && !c.replaces(part) })
+		t.Load(c)
+	}
+	return t.Preview(title)
 }
 
 // Begin records the sequence at which an attempt has started, for Preview.Seq.
