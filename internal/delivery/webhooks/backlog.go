@@ -41,10 +41,9 @@ type backlog struct {
 	name     string // of the consumer too
 	subject  string
 	endpoint *endpoint
+	slots    *slots
 	log      *slog.Logger
 
-	// unavailable counts the latest requests in a row for which the receiver was unavailable.
-	unavailable atomic.Int64
 	// Each kind of warning is logged at most once a minute.
 	warnFailed, warnExpired, warnFull, warnStream rate.Sometimes
 
@@ -57,7 +56,7 @@ type backlog struct {
 }
 
 func newBacklog(s *Service, r Receiver) (b *backlog, err error) {
-	b = &backlog{Service: s, receiver: r, name: r.ID(), subject: subjectPrefix + r.ID(), log: s.opts.Logger.With("receiver", r.ID())}
+	b = &backlog{Service: s, receiver: r, name: r.ID(), subject: subjectPrefix + r.ID(), slots: newSlots(), log: s.opts.Logger.With("receiver", r.ID())}
 	for _, warn := range []*rate.Sometimes{&b.warnFailed, &b.warnExpired, &b.warnFull, &b.warnStream} {
 		warn.Interval = time.Minute
 	}

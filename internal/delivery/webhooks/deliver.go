@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// maxRequests limits the concurrent requests of one node to one receiver.
-	maxRequests = 16
 	// pullTimeout is how long a pull waits for events, and so how long a lost one delays them.
 	pullTimeout = 3 * time.Second
 	// maxRetryAfter limits the delay that a receiver can ask for.
@@ -26,7 +24,6 @@ const (
 // waits on this node while another node is idle.
 func (b *backlog) consume() {
 	ctx := b.loops.Context()
-	slots := make(chan struct{}, maxRequests)
 	backoff := pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}
 	var consumer jetstream.Consumer
 	for ctx.Err() == nil {
@@ -35,7 +32,7 @@ func (b *backlog) consume() {
 			consumer, err = b.ensureConsumer(ctx)
 		}
 		if err == nil {
-			consumer, err = b.pull(ctx, consumer, slots)
+			consumer, err = b.pull(ctx, consumer)
 		}
 		if err == nil {
 			backoff.Reset()
@@ -64,27 +61,21 @@ func (b *backlog) ensureConsumer(ctx context.Context) (jetstream.Consumer, error
 	})
 }
 
-// pull waits for a free slot, and starts a request for each event that arrives. It returns the
+// pull waits until a first try can begin, and dispatches the events that arrive. It returns the
 // consumer for the next pull, or nil if it may no longer exist.
-func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer, slots chan struct{}) (jetstream.Consumer, error) {
-	select {
-	case slots <- struct{}{}:
-		<-slots // only this goroutine takes slots, so it stays free
-	case <-ctx.Done():
+func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer) (jetstream.Consumer, error) {
+	room := b.slots.awaitRoom(ctx)
+	if room == 0 {
 		return consumer, nil
 	}
 	pullCtx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	batch, err := consumer.Fetch(cap(slots)-len(slots), jetstream.FetchContext(pullCtx))
+	batch, err := consumer.Fetch(room, jetstream.FetchContext(pullCtx))
 	if err != nil {
 		return nil, err
 	}
 	for m := range batch.Messages() {
-		slots <- struct{}{}
-		b.requests.Go(func() {
-			defer func() { <-slots }()
-			b.deliver(m)
-		})
+		b.dispatch(m)
 	}
 	if err = batch.Error(); errors.Is(err, context.DeadlineExceeded) { // JetStream did not end the pull
 		return nil, nil
@@ -92,23 +83,39 @@ func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer, slots c
 	return consumer, err
 }
 
-// deliver sends one event and reports the outcome to JetStream. If that report is lost, the
-// event comes again after Options.AckWait.
-func (b *backlog) deliver(m jetstream.Msg) {
+// dispatch starts the request for an event. JetStream hands out due retries before new events, so a
+// retry that gets no slot must go back at once.
+func (b *backlog) dispatch(m jetstream.Msg) {
 	meta, err := m.Metadata()
 	if err != nil {
 		return
 	}
+	var taken *slot
+	if meta.NumDelivered == 1 {
+		taken = b.slots.takeFirst(b.requests.Context())
+	} else if taken = b.slots.takeRetry(b.requests.Context(), meta.NumPending); taken == nil {
+		_ = m.NakWithDelay(b.slots.postpone(b.opts.retryDelay(meta.NumDelivered, time.Since(meta.Timestamp))))
+		return
+	}
+	b.requests.Go(func() {
+		defer b.slots.release(taken)
+		b.deliver(m, meta, taken)
+	})
+}
+
+// deliver sends one event and reports the outcome to JetStream. If that report is lost, the
+// event comes again after Options.AckWait.
+func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *slot) {
 	id := m.Headers().Get(webhook.HeaderID)
-	err = b.send(m, id)
+	err := b.send(taken.ctx, m, id)
 	if err == nil {
-		b.unavailable.Store(0)
+		b.slots.markAvailable()
 		b.settle(m)
 		b.lastDelivered.Store(new(time.Now().UTC()))
 		b.delivered.Add(1)
 		return
 	}
-	if b.requests.Context().Err() != nil {
+	if taken.ctx.Err() != nil { // a shutdown or a first try has aborted it
 		_ = m.NakWithDelay(time.Millisecond) // one without a delay is forgotten at a restart (nats-server 2.15.3)
 		return
 	}
@@ -121,8 +128,8 @@ func (b *backlog) deliver(m jetstream.Msg) {
 	if b.opts.OnFailed != nil {
 		b.opts.OnFailed(b.name, m.Data(), httpStatus, err)
 	}
-	if time.Since(meta.Timestamp) < b.opts.RetryFor {
-		_ = m.NakWithDelay(max(b.opts.retryDelay(meta.NumDelivered), retryAfter))
+	if age := time.Since(meta.Timestamp); age < b.opts.RetryFor {
+		_ = m.NakWithDelay(max(b.opts.retryDelay(meta.NumDelivered, age), retryAfter))
 		b.warnFailed.Do(func() { b.log.Warn("a webhook failed and will be retried", "id", id, "error", err) })
 	} else {
 		b.settle(m)
@@ -130,18 +137,21 @@ func (b *backlog) deliver(m jetstream.Msg) {
 		b.warnExpired.Do(func() { b.log.Error("a webhook failed for too long and was dropped", "id", id, "error", err) })
 	}
 	b.failed.Add(1)
-	// Slow down for a receiver that is down or overloaded, but not for one that rejects some
-	// events: retries come first, so they would keep the other events waiting.
+	// Slow down for a receiver that is down or overloaded, but not for one that rejects some events.
 	if replied && !rejection.unavailable() {
-		b.unavailable.Store(0)
-	} else if b.unavailable.Add(1) > maxRequests {
-		pause.For(b.loops.Done(), b.opts.FirstRetry)
+		b.slots.markAvailable()
+	} else if taken.unavailable.Add(1) > maxRequests {
+		select {
+		case <-time.After(b.opts.FirstRetry):
+		case <-taken.ctx.Done():
+		case <-b.loops.Done():
+		}
 	}
 }
 
 // send makes the request, and meanwhile keeps JetStream from giving the event to another node.
-func (b *backlog) send(m jetstream.Msg, id string) error {
-	ctx, cancel := context.WithTimeout(b.requests.Context(), b.opts.Timeout)
+func (b *backlog) send(ctx context.Context, m jetstream.Msg, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, b.opts.Timeout)
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { result <- b.endpoint.post(ctx, id, m.Data()) }()
@@ -165,11 +175,12 @@ func (b *backlog) settle(m jetstream.Msg) {
 	_ = m.DoubleAck(ctx)
 }
 
-// retryDelay returns the delay after the given number of failures. Up to a fifth of it is
-// random, so that events that failed together do not return together.
-func (o Options) retryDelay(failures uint64) time.Duration {
+// retryDelay returns the delay after an event's latest delivery by JetStream. Those include the
+// postponed ones, so the delay is also limited to what doubling reaches at the event's age. Up to a
+// fifth of it is random, so that events that failed together do not return together.
+func (o Options) retryDelay(deliveries uint64, age time.Duration) time.Duration {
 	delay := o.FirstRetry
-	for ; failures > 1 && delay < o.MaxRetry; failures-- {
+	for ; deliveries > 1 && delay < o.MaxRetry && delay <= age*5/4; deliveries-- {
 		delay *= 2
 	}
 	delay = min(delay, o.MaxRetry)

@@ -1,6 +1,9 @@
 package webhooks
 
-const MaxRequests = maxRequests
+const (
+	MaxRequests = maxRequests
+	MaxRetries  = maxRetries
+)
 
 var (
 	ParseRetryAfter = parseRetryAfter

@@ -93,6 +93,72 @@ func TestRejectedEventsDoNotBlockOthers(t *testing.T) {
 	app.await(t, "good", 1)
 }
 
+// startWithHungRetries returns once all slots for retries hang, and more retries are due. The first
+// tries of runs named "held…" hang too, until release is called, and then everything succeeds.
+func startWithHungRetries(t *testing.T, events int) (s service, app *application, release func()) {
+	released := make(chan struct{})
+	app = startApplication(t, func(w http.ResponseWriter, r *http.Request, run string, earlier int) {
+		switch {
+		case run == "good":
+		case earlier == 0 && !strings.HasPrefix(run, "held"):
+			w.WriteHeader(http.StatusInternalServerError)
+		default:
+			select {
+			case <-r.Context().Done():
+			case <-released:
+			}
+		}
+	})
+	s = start(t, startEngine(t), webhooks.Options{Timeout: time.Hour}, app.receiver())
+	for i := range events {
+		s.enqueue(fmt.Sprint(i))
+	}
+	s.await("every first try has failed", func(st webhooks.Stats) bool {
+		return st.Failed == uint64(events) && len(app.all()) >= events+webhooks.MaxRetries
+	})
+	return s, app, func() { close(released) }
+}
+
+func TestRetriesDoNotDelayFirstTries(t *testing.T) {
+	t.Parallel()
+	const events = 40
+	s, app, release := startWithHungRetries(t, events)
+	s.enqueue("good")
+	app.await(t, "good", 1)
+	for i := range webhooks.MaxRequests { // the second half displaces the retries
+		s.enqueue(fmt.Sprint("held", i))
+		app.await(t, fmt.Sprint("held", i), 1)
+	}
+	release()
+	s.await("the postponed and the aborted retries are delivered", func(st webhooks.Stats) bool {
+		return st.Delivered >= events+1+webhooks.MaxRequests && st.Backlog == 0
+	})
+	if st := s.Stats()[0]; st.Failed != events {
+		t.Errorf("an aborted retry counts as failed: %+v", st)
+	}
+}
+
+func TestFirstTriesThatTimeOutAreNotRetriedBeforeLaterEvents(t *testing.T) {
+	t.Parallel()
+	const events = 40
+	app := startApplication(t, func(w http.ResponseWriter, r *http.Request, run string, earlier int) {
+		if run != "good" {
+			hang(w, r, run, earlier)
+		}
+	})
+	s := open(t, startEngine(t), webhooks.Options{Timeout: 500 * time.Millisecond}, app.receiver())
+	for i := range events {
+		s.enqueue(fmt.Sprint(i))
+	}
+	s.enqueue("good")
+	testkit.Must(t, s.Start(t.Context()))
+	app.await(t, "good", 1)
+	// Retries may take the slots that are left when the last first tries begin.
+	if before := slices.IndexFunc(app.all(), func(r request) bool { return r.run == "good" }); before > events+webhooks.MaxRetries {
+		t.Errorf("%d requests came first", before)
+	}
+}
+
 func TestUnavailableReceiverIsNotFlooded(t *testing.T) {
 	t.Parallel()
 	app := startApplication(t, func(w http.ResponseWriter, _ *http.Request, _ string, _ int) {
@@ -278,9 +344,12 @@ func TestSecretAndCAFilesAreReloaded(t *testing.T) {
 func TestRetryDelay(t *testing.T) {
 	t.Parallel()
 	for failures, want := range map[uint64]time.Duration{1: time.Second, 2: 2 * time.Second, 10: 512 * time.Second, 11: 10 * time.Minute, 1 << 63: 10 * time.Minute} {
-		if got := webhooks.RetryDelay(webhooks.DefaultOptions(), failures); got > want || got < want*4/5 {
+		if got := webhooks.RetryDelay(webhooks.DefaultOptions(), failures, time.Hour); got > want || got < want*4/5 {
 			t.Errorf("after %d failures: %v, want about %v", failures, got, want)
 		}
+	}
+	if got := webhooks.RetryDelay(webhooks.DefaultOptions(), 50, 3*time.Second); got > 4*time.Second || got < 3*time.Second {
+		t.Errorf("an event that was often postponed in 3 s waits %v", got)
 	}
 }
 
