@@ -61,10 +61,11 @@ func (t *importTime) UnmarshalJSON(data []byte) (err error) {
 }
 
 func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
-	lines := bytes.Split(bytes.TrimSuffix(data, []byte("\n")), []byte("\n"))
-	if len(lines) > maxLines {
-		return nil, ErrBadRequest.Withf("the request has %d lines: send at most %d at once", len(lines), maxLines)
+	data = bytes.TrimSuffix(data, []byte("\n"))
+	if n := 1 + bytes.Count(data, []byte("\n")); n > maxLines {
+		return nil, ErrBadRequest.Withf("the request has %d lines: send at most %d at once", n, maxLines)
 	}
+	lines := bytes.Split(data, []byte("\n"))
 	reply := ImportResponse{Lines: len(lines)}
 	var list []directory.Conversation
 	var numbers []int // line number of each entry in list

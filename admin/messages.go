@@ -153,6 +153,9 @@ func parse(data []byte, v any) error {
 		}
 		return ErrBadRequest.Withf("invalid request: %s%v: write it as UTF-8", at, encodingErr)
 	}
+	if err := checkShape(data, v); err != nil {
+		return err
+	}
 	d := json.NewDecoder(bytes.NewReader(quoteIDs(data)))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
@@ -160,6 +163,29 @@ func parse(data []byte, v any) error {
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return ErrBadRequest.Withf("invalid request: unexpected data after the JSON object")
+	}
+	return nil
+}
+
+// maxRequestValues is far above the members and categories of a valid request.
+const maxRequestValues = 50_000
+
+// checkShape refuses a request for v that would take much more memory than its text. The error has
+// the code that a list of that length gets after decoding.
+func checkShape(data []byte, v any) error {
+	shape, tooLong := strictjson.ShapeOf(data), ErrBadRequest
+	switch v.(type) {
+	case *CreateRequest, *putRequest, *importLine:
+		tooLong = ErrInvalid
+	case *CreateKeyRequest:
+		tooLong = ErrKeyInvalid
+	}
+	switch {
+	case shape.Kind != '{': // the decoder skips it
+	case shape.Entries > strictjson.MaxRequestFields:
+		return ErrBadRequest.Withf("invalid request: %v", strictjson.ErrTooManyFields)
+	case shape.Values > maxRequestValues:
+		return tooLong.Withf("the request lists %d values, which is too many", shape.Values)
 	}
 	return nil
 }

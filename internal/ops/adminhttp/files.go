@@ -25,16 +25,9 @@ func importFile(c *call) error {
 	if err != nil {
 		return err
 	}
-	records := 0
-	tooMany := httpapi.Errorf(http.StatusRequestEntityTooLarge, "the file has more than %d conversations: split it", maxImportRecords)
-	_, err = importfile.Read(bytes.NewReader(file), int(c.api.deps.Conn.MaxPayload()), func(importfile.Record) error {
-		if records++; records > maxImportRecords {
-			return tooMany
-		}
-		return nil
-	})
-	if records > maxImportRecords {
-		return tooMany
+	err = importfile.Check(bytes.NewReader(file), int(c.api.deps.Conn.MaxPayload()), maxImportRecords)
+	if errors.Is(err, importfile.ErrTooMany) {
+		return httpapi.Errorf(http.StatusRequestEntityTooLarge, "the file has more than %d conversations: split it", maxImportRecords)
 	}
 	if err != nil {
 		return status.ErrBadRequest.Withf("%v", err)

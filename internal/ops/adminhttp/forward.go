@@ -95,6 +95,9 @@ func mergeBody(data []byte, path map[string]string) (fields, error) {
 		if data[0] != '{' {
 			return nil, status.ErrBadRequest.Withf("invalid request: the body is not a JSON object")
 		}
+		if strictjson.ShapeOf(data).Entries > strictjson.MaxRequestFields {
+			return nil, status.ErrBadRequest.Withf("invalid request: %v", strictjson.ErrTooManyFields)
+		}
 		if err := json.Unmarshal(data, &object); err != nil {
 			return nil, status.ErrBadRequest.Withf("invalid request: the body is not valid JSON: %v", err)
 		}

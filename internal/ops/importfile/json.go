@@ -86,25 +86,35 @@ func readLine(r *bufio.Reader, limit int) ([]byte, error) {
 // readDocument reads a sequence of objects and arrays of objects. Nothing after a syntax
 // error can be trusted, so one fails the whole file before anything is imported.
 func (r *reader) readDocument(data []byte) error {
-	var records []Record
+	if err := splitDocument(data, func(int, []byte) error { return nil }); err != nil {
+		return err
+	}
+	return splitDocument(data, func(line int, value []byte) error {
+		var compact bytes.Buffer
+		_ = json.Compact(&compact, value) // the decoder has checked it
+		return r.emit(Record{Line: line, JSON: compact.Bytes()})
+	})
+}
+
+// splitDocument passes each value to visit, which must not keep it, up to the first error.
+func splitDocument(data []byte, visit func(line int, value []byte) error) error {
+	var raw json.RawMessage
+	var visitErr error
 	d := json.NewDecoder(bytes.NewReader(data))
 	line, counted := 1, 0
 	readValue := func() error {
-		var raw json.RawMessage
 		if err := d.Decode(&raw); err != nil {
 			return err
 		}
 		start := int(d.InputOffset()) - len(raw)
 		line, counted = line+bytes.Count(data[counted:start], []byte("\n")), start
-		var compact bytes.Buffer
-		err := json.Compact(&compact, raw)
-		records = append(records, Record{Line: line, JSON: compact.Bytes()})
-		return err
+		visitErr = visit(line, raw)
+		return visitErr
 	}
 	for {
 		rest := bytes.TrimLeft(data[d.InputOffset():], " \t\r\n")
 		if len(rest) == 0 {
-			break
+			return nil
 		}
 		var err error
 		if rest[0] == '[' {
@@ -112,16 +122,12 @@ func (r *reader) readDocument(data []byte) error {
 		} else {
 			err = readValue()
 		}
-		if err != nil {
+		if visitErr != nil {
+			return visitErr
+		} else if err != nil {
 			return syntaxError(data, len(data)-len(rest))
 		}
 	}
-	for _, record := range records {
-		if err := r.emit(record); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func readArray(d *json.Decoder, readValue func() error) error {

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
@@ -28,6 +29,9 @@ var ErrFormat = errors.New("nothing was imported")
 // ErrTooLong is the Record.Err of a conversation that is longer than the limit.
 var ErrTooLong = errors.New("the conversation is too long")
 
+// ErrTooMany is returned by Check.
+var ErrTooMany = errors.New("the file has too many conversations")
+
 // Record is one conversation of a file.
 type Record struct {
 	Line int    // 1-based line of the record's start, or of Err
@@ -44,17 +48,35 @@ type Summary struct {
 // Read calls each for every conversation of the file, in order, until that returns an
 // error. A conversation of more than maxBytes of JSON has the error ErrTooLong.
 func Read(file io.Reader, maxBytes int, each func(Record) error) (Summary, error) {
-	r := reader{maxBytes: maxBytes, each: each, lineOf: map[string]int{}}
+	return read(file, maxBytes, math.MaxInt, each)
+}
+
+// Check returns the error that Read would, or ErrTooMany as soon as the file turns out to have more
+// than maxRecords conversations.
+func Check(file io.Reader, maxBytes, maxRecords int) error {
+	records := 0
+	_, err := read(file, maxBytes, maxRecords, func(Record) error {
+		if records++; records > maxRecords {
+			return ErrTooMany
+		}
+		return nil
+	})
+	return err
+}
+
+func read(file io.Reader, maxBytes, maxRecords int, each func(Record) error) (Summary, error) {
+	r := reader{maxBytes: maxBytes, maxRecords: maxRecords, each: each, lineOf: map[string]int{}}
 	err := r.read(bufio.NewReaderSize(textenc.NewReader(file), headBytes))
 	return Summary{Lines: r.lines, Warnings: r.warnings.list()}, err
 }
 
 type reader struct {
-	maxBytes int
-	each     func(Record) error
-	lines    int
-	lineOf   map[string]int // the last line with each id
-	warnings warnings
+	maxBytes   int
+	maxRecords int // of a table, which is collected before each is called
+	each       func(Record) error
+	lines      int
+	lineOf     map[string]int // the last line with each id
+	warnings   warnings
 }
 
 func (r *reader) read(in *bufio.Reader) error {

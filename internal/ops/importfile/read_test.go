@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/ops/importfile"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // read returns each record as "line JSON" or "line error".
@@ -149,4 +150,19 @@ func FuzzRead(f *testing.F) {
 			t.Fatalf("a record at line %d of %d, error %v", last, sum.Lines, err)
 		}
 	})
+}
+
+func TestCrowdedFileIsNotCollected(t *testing.T) {
+	const size = 1 << 20
+	for file, want := range map[string]error{
+		testkit.JSONList("{}", size):                                   importfile.ErrTooMany,
+		"id,owner\n" + strings.Repeat(",a\n", size/3):                  importfile.ErrTooMany,
+		"id,owner,members\nc,a," + strings.Repeat("a;", size/2) + "\n": nil,
+	} {
+		var err error
+		allocated := testkit.AllocatedBy(func() { err = importfile.Check(strings.NewReader(file), 1000, 10) })
+		if !errors.Is(err, want) || allocated > 16*size {
+			t.Errorf("%.30q: %v after allocating %d bytes, want %v", file, err, allocated, want)
+		}
+	}
 }

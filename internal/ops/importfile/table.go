@@ -59,6 +59,9 @@ func (r *reader) readTable(data []byte, h header) error {
 			c = &conversation{ID: id, line: line}
 			byID[id], all = c, append(all, c)
 		}
+		if len(all) > r.maxRecords {
+			return ErrTooMany
+		}
 		if c.err != nil {
 			continue
 		}
@@ -139,6 +142,9 @@ func (r *reader) addRow(c *conversation, h header, cells []string, line int) err
 		if h.columns[i] == columnTitle {
 			c.Title = cmp.Or(c.Title, cell)
 			continue
+		}
+		if len(cell) > r.maxBytes || len(c.Members)+len(c.Categories) > r.maxBytes/len(`"a",`) {
+			return ErrTooLong
 		}
 		if roundedNumber.MatchString(cell) {
 			return fmt.Errorf("%s is a number that a spreadsheet has rounded: format the column as text and export it again", cell)

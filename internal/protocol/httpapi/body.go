@@ -39,7 +39,10 @@ func (r *Request) CheckEncoding() error {
 }
 
 // ReadBody reads a whole body of at most limit bytes within r.Timeout, whatever its Content-Type.
-func (r *Request) ReadBody(limit int64) ([]byte, error) {
+func (r *Request) ReadBody(limit int64) ([]byte, error) { return r.ReadCheckedBody(limit, nil) }
+
+// ReadCheckedBody is ReadBody that also writes each piece to check, if set, and stops at its error.
+func (r *Request) ReadCheckedBody(limit int64, check io.Writer) ([]byte, error) {
 	if err := r.CheckEncoding(); err != nil || r.bodyEnded {
 		return nil, err
 	}
@@ -47,7 +50,11 @@ func (r *Request) ReadBody(limit int64) ([]byte, error) {
 		return nil, TooLarge(limit)
 	}
 	r.SetReadTimeout(r.Timeout)
-	data, err := io.ReadAll(io.LimitReader(r, limit+1))
+	body := io.LimitReader(r, limit+1)
+	if check != nil {
+		body = io.TeeReader(body, check)
+	}
+	data, err := io.ReadAll(body)
 	if err == nil && int64(len(data)) > limit {
 		return nil, TooLarge(limit)
 	}

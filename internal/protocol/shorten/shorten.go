@@ -22,6 +22,8 @@ const (
 
 	// minStringBytes is the length below which the strings in an error are no longer useful.
 	minStringBytes = 64
+	// bytesPerItem relates the two cuts: an array keeps one item for so many bytes that a string keeps.
+	bytesPerItem = 16
 	// ellipsis shows users that they do not see the whole question.
 	ellipsis = "…"
 )
@@ -67,17 +69,59 @@ func value(raw json.RawMessage, maxBytes int) json.RawMessage {
 	if len(raw) <= maxBytes {
 		return raw
 	}
-	var decoded any
-	d := json.NewDecoder(bytes.NewReader(raw))
-	d.UseNumber()
+	decoded, ok := decodeShortened(raw, maxBytes)
 	encode := func(stringBytes int) []byte {
 		data, _ := strictjson.Encode(limited(decoded, stringBytes)) // decoded JSON always encodes
 		return data
 	}
-	if d.Decode(&decoded) != nil || raw[0] != '"' && len(encode(minStringBytes)) > maxBytes {
-		decoded = string(raw)
+	if !ok || raw[0] != '"' && len(encode(minStringBytes)) > maxBytes {
+		decoded = string(raw[:min(len(raw), maxBytes+1)])
 	}
 	return encode(sort.Search(maxBytes, func(n int) bool { return len(encode(n+1)) > maxBytes }))
+}
+
+// decodeShortened decodes a value without the ends of arrays that cannot fit into maxBytes. ok is
+// false if it is invalid, or has too many values even then.
+func decodeShortened(raw json.RawMessage, maxBytes int) (v any, ok bool) {
+	if !json.Valid(raw) {
+		return nil, false
+	}
+	raw = bytes.TrimSpace(raw)
+	for items := maxBytes / bytesPerItem; !ok && items >= minStringBytes/bytesPerItem; items /= 2 {
+		left := maxBytes
+		v = decode(raw, items, &left)
+		ok = left >= 0
+	}
+	return v, ok
+}
+
+// decode keeps the first items of each array. It counts the values down from left, and stops below 0.
+func decode(raw json.RawMessage, items int, left *int) any {
+	switch *left--; raw[0] {
+	case '"':
+		s, _ := strictjson.Text(raw)
+		return s
+	case '[':
+		list := []any{}
+		for _, item := range strictjson.Entries(raw) {
+			if len(list) == items || *left < 0 {
+				break
+			}
+			list = append(list, decode(item, items, left))
+		}
+		return list
+	case '{':
+		fields := map[string]any{}
+		for rawName, field := range strictjson.Entries(raw) {
+			if *left < 0 {
+				break
+			}
+			name, _ := strictjson.Text(rawName)
+			fields[name] = decode(field, items, left)
+		}
+		return fields
+	}
+	return raw
 }
 
 // limited copies v with at most stringBytes in each string, and arrays cut in proportion.
@@ -86,7 +130,7 @@ func limited(v any, stringBytes int) any {
 	case string:
 		return Text(v, stringBytes)
 	case []any:
-		items := make([]any, min(len(v), stringBytes/16))
+		items := make([]any, min(len(v), stringBytes/bytesPerItem))
 		for i := range items {
 			items[i] = limited(v[i], stringBytes)
 		}

@@ -15,19 +15,23 @@ func IsEmptyList(data []byte) bool {
 // QuoteIntegers turns an integer, or the integers in an array, into strings. It is for ids, which
 // databases and queues often number. Any other valid JSON value is returned unchanged.
 func QuoteIntegers(raw json.RawMessage) json.RawMessage {
-	quote := func(value json.RawMessage) json.RawMessage {
-		if len(value) == 0 || len(bytes.Trim(value, "-0123456789")) > 0 {
-			return value
+	isInteger := func(value []byte) bool { return len(value) > 0 && len(bytes.Trim(value, "-0123456789")) == 0 }
+	if isInteger(raw) {
+		return slices.Concat([]byte(`"`), raw, []byte(`"`))
+	}
+	if !IsList(raw) {
+		return raw
+	}
+	quoted := append(make([]byte, 0, len(raw)+2*ShapeOf(raw).Entries), '[')
+	for _, item := range Entries(raw) {
+		if len(quoted) > len("[") {
+			quoted = append(quoted, ',')
 		}
-		return slices.Concat([]byte(`"`), value, []byte(`"`))
+		if isInteger(item) {
+			quoted = append(append(append(quoted, '"'), item...), '"')
+		} else {
+			quoted = append(quoted, item...)
+		}
 	}
-	items, ok := List(raw)
-	if !ok {
-		return quote(raw)
-	}
-	quoted := make([][]byte, len(items))
-	for i, item := range items {
-		quoted[i] = quote(item)
-	}
-	return slices.Concat([]byte("["), bytes.Join(quoted, []byte(",")), []byte("]"))
+	return append(quoted, ']')
 }

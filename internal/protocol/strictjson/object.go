@@ -139,11 +139,10 @@ func List(raw json.RawMessage) (all []json.RawMessage, ok bool) {
 
 // Texts decodes a JSON array of strings. ok is false for any other value.
 func Texts(raw json.RawMessage) (all []string, ok bool) {
-	list, ok := List(raw)
-	if !ok {
+	if !IsList(raw) {
 		return nil, false
 	}
-	for _, item := range list {
+	for _, item := range Entries(raw) {
 		s, ok := Text(item)
 		if !ok {
 			return nil, false

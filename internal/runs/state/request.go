@@ -23,6 +23,9 @@ const (
 	maxWaitingTimeout = 30 * 24 * time.Hour // of a question or a queue
 	maxWait           = time.Minute
 	maxAnswerBytes    = 4 << 10
+	// maxDecodedEntries is the length of a list that is refused without being decoded. checkValues
+	// has the lower limit of each field.
+	maxDecodedEntries = 1000
 )
 
 // fieldTypes describes the fields that are neither plain strings nor any JSON value.
@@ -37,6 +40,9 @@ var fieldTypes = map[string]string{
 
 // idFields are the fields that accept an integer for a string.
 var idFields = []string{"run", "question", "user", "controllers", "worker", "exclusive", "if_newest", "parent", "approvers"}
+
+// rawFields take any JSON value, and are not decoded.
+var rawFields = []string{"metadata", "error", "result", "value"}
 
 // ParseRequest decodes and validates a request. actsForUsers allows a service to cancel and answer.
 func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunRequest, statusErr *status.Error) {
@@ -71,12 +77,12 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 	}
 	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.Value} {
 		var compact bytes.Buffer
-		if json.Compact(&compact, *raw) != nil || compact.String() == "null" {
+		if json.Compact(&compact, *raw) != nil || string(compact.Bytes()) == "null" {
 			*raw = nil
 			continue
 		}
 		// An event holds the value two levels down.
-		if *raw = compact.Bytes(); !status.WellFormed([]byte(`{"a":[` + compact.String() + `]}`)) {
+		if *raw = compact.Bytes(); !status.WellFormed(slices.Concat([]byte(`{"a":[`), *raw, []byte(`]}`))) {
 			return r, status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
 		}
 	}
@@ -87,9 +93,12 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 
 // decodeRequest decodes the fields, with integers as ids and [] as empty metadata.
 func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.RawMessage, statusErr *status.Error) {
-	fields, err := strictjson.Read(body)
+	fields, err := strictjson.ReadRequest(body)
 	if err == nil {
 		for name, raw := range fields {
+			if n := strictjson.ShapeOf(raw).Entries; n > maxDecodedEntries && !slices.Contains(rawFields, name) {
+				return r, nil, status.ErrBadRequest.Withf("%s has %d entries, which is too many", status.Quote(name), n)
+			}
 			if slices.Contains(idFields, name) {
 				fields[name] = strictjson.QuoteIntegers(raw)
 			} else if name == "metadata" && strictjson.IsEmptyList(raw) {

@@ -24,7 +24,7 @@ func (s *Socket) setAway(reply string, body []byte) bool {
 	}
 	var left []status.ConversationID
 	var response []byte
-	if json.Unmarshal(request.Away, &left) != nil || len(left) > maxAway {
+	if strictjson.ShapeOf(request.Away).Entries > maxAway || json.Unmarshal(request.Away, &left) != nil {
 		response = clienterr.JSON(status.ErrBadRequest.Withf("away must be a list of at most %d conversation ids", maxAway), 0)
 	} else {
 		response, _ = strictjson.Encode(map[string][]status.ConversationID{"keep": s.SetAway(left, time.Now())}) // strings always encode

@@ -49,12 +49,12 @@ func (z serializer) parse(data []byte, isText bool) (frame, error) {
 		return parseBinary(data)
 	case z == v2:
 		var all []json.RawMessage
-		if !utf8.Valid(data) || json.Unmarshal(data, &all) != nil || len(all) != 5 {
+		if !utf8.Valid(data) || strictjson.ShapeOf(data).Entries != 5 || json.Unmarshal(data, &all) != nil || len(all) != 5 {
 			return frame{}, errNotArray
 		}
 		return newFrame(all[0], all[1], all[2], all[3], all[4])
 	}
-	o, err := strictjson.Read(data)
+	o, err := strictjson.ReadRequest(data)
 	if err != nil || o["ref"] == nil || o["payload"] == nil {
 		return frame{}, errNotObject
 	}

@@ -3,10 +3,10 @@ package publishapi
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -19,6 +19,8 @@ const (
 	batchPath      = "/v1/statuses"
 	maxBatchLength = ingest.MaxBurst
 	maxBatchBytes  = 1 << 20
+	// maxBatchDepth is where encoding/json gives up. Before that, only the deep status is rejected.
+	maxBatchDepth = 10_000
 )
 
 var (
@@ -39,14 +41,19 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 		return errBatchWithAKey
 	}
 	r.Timeout = a.opts.BodyTimeout
-	body, err := r.ReadBody(maxBatchBytes)
-	if err != nil {
-		return err
+	var check batchCheck
+	body, err := r.ReadCheckedBody(maxBatchBytes, &check)
+	var items []batchItem
+	refusal := check.refusal
+	if err == nil {
+		items, refusal = parseBatch(body)
 	}
-	items, refusal := parseBatch(body)
 	if refusal != nil {
 		a.sink.Rejected(refusal)
 		return httpapi.FromNATS(refusal)
+	}
+	if err != nil {
+		return err
 	}
 	results := make([][]byte, len(items))
 	var wg sync.WaitGroup
@@ -66,24 +73,58 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 	return r.ReplyRaw(http.StatusOK, slices.Concat([]byte(`{"results":[`), bytes.Join(results, []byte(",")), []byte("]}")))
 }
 
+// batchCheck refuses a body as soon as the part that has arrived cannot begin a batch.
+type batchCheck struct {
+	shape   strictjson.Shape
+	refusal *status.Error
+}
+
+func (c *batchCheck) Write(piece []byte) (int, error) {
+	switch c.shape.Scan(piece); {
+	case c.shape.Kind == '{', c.shape.Depth > maxBatchDepth:
+		c.refusal = errNotBatch
+	case c.shape.Entries > maxBatchLength:
+		c.refusal = errBatchTooLong
+	default:
+		return len(piece), nil
+	}
+	return 0, c.refusal
+}
+
+// parseBatch splits a body that has passed batchCheck. The items alias it.
 func parseBatch(body []byte) ([]batchItem, *status.Error) {
-	var elements []json.RawMessage
-	if json.Unmarshal(httpapi.TrimJSON(body), &elements) != nil || elements == nil {
+	if body = httpapi.TrimJSON(body); !strictjson.IsList(body) {
 		return nil, errNotBatch
 	}
-	if len(elements) > maxBatchLength {
-		return nil, errBatchTooLong
-	}
-	items := make([]batchItem, len(elements))
-	for i, element := range elements {
-		fields, _ := strictjson.Read(element) // nil if it is invalid
-		conversation, isText := strictjson.Text(strictjson.QuoteIntegers(fields["conversation"]))
-		if !isText || fields["status"] == nil || len(fields) != 2 {
-			return nil, errNotBatch.Withf("index %d: %s", i, errNotBatch.Description)
+	items := []batchItem{}
+	for _, element := range strictjson.Entries(body) {
+		item, ok := parseBatchItem(element)
+		if !ok {
+			return nil, errNotBatch.Withf("index %d: %s", len(items), errNotBatch.Description)
 		}
-		items[i] = batchItem{conversation, fields["status"]}
+		items = append(items, item)
 	}
 	return items, nil
+}
+
+func parseBatchItem(element []byte) (item batchItem, ok bool) {
+	if element[0] != '{' || !utf8.Valid(element) {
+		return item, false
+	}
+	hasConversation := false
+	for rawName, value := range strictjson.Entries(element) {
+		switch name, _ := strictjson.Text(rawName); {
+		case name == "status" && item.payload == nil:
+			item.payload = value
+		case name == "conversation" && !hasConversation && value[0] != '[':
+			if item.conversation, hasConversation = strictjson.Text(strictjson.QuoteIntegers(value)); !hasConversation {
+				return item, false
+			}
+		default:
+			return item, false
+		}
+	}
+	return item, hasConversation && item.payload != nil
 }
 
 func (p *publication) runItem(item batchItem) *failure {

@@ -3,7 +3,12 @@ package publishapi
 import (
 	"bytes"
 	"encoding/json"
+	"io"
+	"strings"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 func FuzzParseBatch(f *testing.F) {
@@ -11,6 +16,9 @@ func FuzzParseBatch(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
+		if _, err := new(batchCheck).Write(body); err != nil {
+			return
+		}
 		items, refusal := parseBatch(body)
 		if (items == nil) == (refusal == nil) || len(items) > maxBatchLength {
 			t.Fatalf("%d items, error %v", len(items), refusal)
@@ -21,4 +29,31 @@ func FuzzParseBatch(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestCrowdedBatchIsRefusedWhileReading(t *testing.T) {
+	for body, want := range map[string]*status.Error{
+		testkit.JSONList("0", maxBatchBytes):    errBatchTooLong,
+		testkit.JSONList("{}", maxBatchBytes):   errBatchTooLong,
+		testkit.JSONList("null", maxBatchBytes): errBatchTooLong,
+		testkit.JSONFields(maxBatchBytes):       errNotBatch,
+		strings.Repeat("[", maxBatchBytes):      errNotBatch,
+	} {
+		source := strings.NewReader(body)
+		_, err := io.ReadAll(io.TeeReader(source, new(batchCheck)))
+		if read := len(body) - source.Len(); err != want || read > 32<<10 {
+			t.Errorf("%.20s: %v after %d bytes, want %v", body, err, read, want)
+		}
+	}
+}
+
+func TestCrowdedBatchItemIsNotDecoded(t *testing.T) {
+	zeros := testkit.JSONList("0", maxBatchBytes)
+	for _, item := range []string{zeros, testkit.JSONFields(maxBatchBytes), `{"status":{},"conversation":` + zeros + `}`} {
+		body := []byte("[" + item + "]")
+		var refusal *status.Error
+		if allocated := testkit.AllocatedBy(func() { _, refusal = parseBatch(body) }); refusal == nil || !refusal.Is(errNotBatch) || allocated > maxBatchBytes/4 {
+			t.Errorf("%.40s: %v after allocating %d bytes", body, refusal, allocated)
+		}
+	}
 }

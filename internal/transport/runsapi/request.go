@@ -106,7 +106,7 @@ func bodyFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMess
 	if body = httpapi.TrimJSON(body); err != nil || len(body) == 0 || strictjson.IsEmptyList(body) {
 		return nil, err
 	}
-	fields, err := strictjson.Read(body)
+	fields, err := strictjson.ReadRequest(body)
 	if err != nil {
 		return nil, status.ErrBadRequest.Withf("the body is invalid: %v", err)
 	}

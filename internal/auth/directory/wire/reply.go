@@ -64,12 +64,15 @@ func ParseConversations(data []byte, limit int) ([]status.ConversationID, error)
 	if len(fields) == 1 && isNull(fields["conversations"]) { // Go encodes a nil slice as null
 		return nil, nil
 	}
-	list, ok := strictjson.List(fields["conversations"])
-	if !ok || len(fields) != 1 {
+	list := fields["conversations"]
+	if !strictjson.IsList(list) || len(fields) != 1 {
 		return nil, errors.New(`the reply must contain only the list conversations: {"conversations":["c1"]}`)
 	}
 	var ids []status.ConversationID
-	for _, raw := range list[:min(limit, len(list))] {
+	for _, raw := range strictjson.Entries(list) {
+		if limit--; limit < 0 {
+			break
+		}
 		name, err := readID(raw)
 		if err != nil {
 			return nil, fmt.Errorf("conversations cannot be read: %w", err)
@@ -94,7 +97,7 @@ func readReply(data []byte, example string) (map[string]json.RawMessage, error) 
 
 // readObject reads a JSON object that may begin with a byte order mark.
 func readObject(data []byte) (map[string]json.RawMessage, error) {
-	return strictjson.Read(bytes.TrimPrefix(data, []byte(textenc.BOM)))
+	return strictjson.ReadRequest(bytes.TrimPrefix(data, []byte(textenc.BOM)))
 }
 
 // isNull reports whether a field is null, which most serializers use for unset fields.
