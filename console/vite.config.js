@@ -11,7 +11,7 @@ export default defineConfig({
     license: { fileName: "licenses.txt" },
   },
   server: {
-    fs: { allow: [".", "../web/src"] },
+    fs: { allow: [".", "../web/src", "../client/src"] },
     proxy: { "/v1": "http://127.0.0.1:8081" },
   },
 });

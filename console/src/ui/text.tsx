@@ -2,9 +2,9 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { isTerminalOutput, spansOf } from "../../../client/src/element/terminal.ts";
 import { isChatPart, readChat } from "../text/chat.ts";
 import type { Parts } from "../text/deltas.ts";
-import { isTerminalOutput, spansOf } from "../text/terminal.ts";
 
 const charactersPerLine = 150;
 

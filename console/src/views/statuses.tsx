@@ -9,7 +9,7 @@ import type { StatusPage, StoredStatus, TestPublished } from "../api/types.ts";
 import { runHref } from "../router.ts";
 import { useSession } from "../session.ts";
 import { type Joined, joinDeltas, textOf } from "../text/deltas.ts";
-import { isTerminalOutput } from "../text/terminal.ts";
+import { isTerminalOutput } from "../../../client/src/element/terminal.ts";
 import { LiveSwitch, NoMatch, periodFields, periodOf } from "../ui/feed.tsx";
 import { plural } from "../ui/format.ts";
 import { Field, Filters, Form, type Values } from "../ui/forms.tsx";

@@ -22,8 +22,8 @@ type maskedStream struct {
 	to     io.WriteCloser
 }
 
-// plainStream removes the codes that a command writes to a terminal. Pages cannot show them, and a
-// colour within a secret would keep it from being hidden.
+// plainStream removes the codes that a command writes to a terminal. Not every page can show them,
+// and a colour within a secret would keep it from being hidden.
 type plainStream struct {
 	io.WriteCloser
 	codes termtext.Stripper

@@ -1,0 +1,103 @@
+// What a followed run shows below its heading: progress, steps, text, questions and outcome.
+
+import type { RunView } from "../runs/follower.ts";
+import { hasEnded, type Question, type Run } from "../runs/run.ts";
+import { arrange, make, setText } from "./dom.ts";
+import { ProgressView } from "./progress.ts";
+import { QuestionView } from "./question.ts";
+import type { Scene, View } from "./scene.ts";
+import { PartView } from "./text.ts";
+import { countsOf, errorOf, outcomeOf, shorten } from "./words.ts";
+
+export interface BodyOptions {
+  /** False omits the text and the list of steps. */
+  readonly isExpanded: boolean;
+  /** Whether an answer can be sent now. */
+  readonly isEnabled: boolean;
+  /** The list knows of a later attempt than the run does. */
+  readonly isStale: boolean;
+}
+
+export interface BodyActions {
+  readonly makeSteps: () => View;
+  /** Sends a request, and shows its refusal. */
+  readonly act: (request: () => Promise<void>) => void;
+}
+
+export class RunBody implements View {
+  readonly element: HTMLElement;
+  readonly #scene: Scene;
+  readonly #actions: BodyActions;
+  readonly #progress: ProgressView;
+  readonly #counts: ProgressView;
+  readonly #stepList = make("div", "stack");
+  readonly #partList = make("div", "stack");
+  readonly #questionList = make("div", "stack");
+  readonly #error = make("bdi", "error");
+  readonly #outcome = make("bdi", "note outcome");
+  #steps: View | undefined;
+  #parts = new Map<string, PartView>();
+  #questions = new Map<string, QuestionView>();
+  #view: RunView | undefined;
+
+  constructor(scene: Scene, actions: BodyActions) {
+    this.#scene = scene;
+    this.#actions = actions;
+    this.#progress = new ProgressView(scene.labels);
+    this.#counts = new ProgressView(scene.labels);
+    this.element = make("div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList, this.#questionList, this.#error, this.#outcome);
+  }
+
+  draw(run: Run, view: RunView, { isExpanded, isEnabled, isStale }: BodyOptions): void {
+    const { labels } = this.#scene;
+    this.#view = view;
+    const progress = hasEnded(run.state) ? undefined : run.progress;
+    this.#progress.draw(shorten(progress?.text ?? "", 280), progress?.metadata.step, progress?.metadata.total_steps);
+    this.#drawSteps(run, isExpanded);
+    this.#drawParts(isExpanded ? Object.entries(run.parts) : []);
+    setText(this.#error, isStale ? "" : errorOf(run, labels));
+    setText(this.#outcome, isStale ? "" : outcomeOf(run, labels));
+    this.#drawQuestions(run, isEnabled);
+    this.element.hidden = [...this.element.children].every((child) => (child as HTMLElement).hidden || !child.hasChildNodes());
+  }
+
+  stop(): void {
+    this.#steps?.stop();
+    this.#steps = undefined;
+  }
+
+  #drawSteps({ children }: Run, isExpanded: boolean): void {
+    if (children) this.#counts.draw(`${this.#scene.labels.steps}: ${countsOf(children, this.#scene.labels)}`, children.completed, Object.values(children).reduce((sum: number, count: number) => sum + count));
+    else this.#counts.draw("");
+    if (children && isExpanded) this.#steps ??= this.#actions.makeSteps();
+    else this.stop();
+    arrange(this.#stepList, this.#steps ? [this.#steps.element] : []);
+  }
+
+  #drawParts(parts: readonly (readonly [string, string])[]): void {
+    this.#parts = new Map(parts.map(([name]) => [name, this.#parts.get(name) ?? new PartView(name, this.#scene.labels)]));
+    arrange(this.#partList, Array.from(this.#parts.values(), ({ element }) => element));
+    for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1);
+  }
+
+  #drawQuestions(run: Run, isEnabled: boolean): void {
+    const known = this.#questions;
+    const added: Question[] = [];
+    this.#questions = new Map();
+    for (const question of Object.values(run.questions).sort((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
+      // An id can be asked again, and what the user typed or focused belongs to the earlier question.
+      const key = JSON.stringify([question.id, question.askedAt, question.text, question.options]);
+      const view = known.get(key) ?? new QuestionView(question, this.#scene.labels, (value) => this.#answer(question, value));
+      view.draw(question, isEnabled);
+      this.#questions.set(key, view);
+      if (!known.has(key) && question.state === "open") added.push(question);
+    }
+    arrange(this.#questionList, Array.from(this.#questions.values(), ({ element }) => element));
+    for (const question of added) queueMicrotask(() => this.#scene.emit("statuswire-question", { run, question }));
+  }
+
+  #answer(question: Question, value: string): void {
+    const view = this.#view;
+    if (view?.run && this.#scene.emit("statuswire-answer", { run: view.run, question, value })) this.#actions.act(() => view.answer(question.id, value));
+  }
+}

@@ -1,0 +1,126 @@
+// All that an element shows for one set of settings: a notice, and the run or the list.
+
+import type { RunSummary } from "../runs/run.ts";
+import { type Connection, connectionOf } from "../stores/connection.ts";
+import type { Standing } from "../stores/following.ts";
+import { runListOf, runOf } from "../stores/runs.ts";
+import type { Share } from "./connections.ts";
+import { keepingFocus, make, makeButton } from "./dom.ts";
+import { type Emit, makeReporter } from "./events.ts";
+import { CardList, drawRuns, makeCard, maxListed } from "./lists.ts";
+import { type Situation, noticeOf, NoticeView } from "./notice.ts";
+import { drawEach, type Scene, type View } from "./scene.ts";
+import type { Settings } from "./settings.ts";
+
+/** A list reads at least one full page, to find open runs behind the newest ones. */
+const pageSize = 100;
+const moreRuns = 25;
+
+export class Content implements View {
+  readonly element: HTMLElement;
+  /** As in the last `statuswire-change`. */
+  runs: readonly RunSummary[] = [];
+  readonly #settings: Settings;
+  readonly #scene: Scene;
+  readonly #notice: NoticeView;
+  readonly #report: (runs: readonly RunSummary[]) => void;
+  readonly #stops: (() => void)[] = [];
+  #connection: Connection = { state: "connecting", reason: undefined };
+  #standing: Standing = { state: "offline", reason: undefined, retry: () => {} };
+  #content: Situation["content"] = "loading";
+  #wasConnected = false;
+  #blocked: string | undefined;
+  #lastError = "";
+
+  /** Throws if the server's address is invalid. */
+  constructor(settings: Settings, share: Share, emit: Emit) {
+    const { conversation, labels, runUrl, run } = settings;
+    this.#settings = settings;
+    this.#scene = { site: share.site, conversation, labels, runUrl, emit };
+    this.#report = makeReporter(emit, run === undefined);
+    this.#notice = new NoticeView(labels.retry, () => (this.#connection.state === "refused" ? share.replace() : this.#standing.retry()));
+    this.element = make("div", "stack", this.#notice.element);
+    this.element.tabIndex = -1;
+    this.#stops.push(drawEach(connectionOf(share.site), (connection) => {
+      this.#connection = connection;
+      this.#wasConnected ||= connection.state === "connected";
+      this.#drawNotice();
+    }));
+    if ("server" in settings.source) this.#watchPolicy(settings.source.server);
+    if (run === undefined) this.#showList();
+    else this.#showRun(run);
+  }
+
+  stop(): void {
+    for (const stop of this.#stops) stop();
+  }
+
+  /** To the client, a server that the page's policy blocks looks unreachable. */
+  #watchPolicy(server: string): void {
+    const listener = ({ effectiveDirective, disposition, blockedURI }: SecurityPolicyViolationEvent): void => {
+      if (effectiveDirective !== "connect-src" || disposition !== "enforce" || !/^wss?:\/\//.test(blockedURI)) return;
+      const { host, origin } = new URL(blockedURI);
+      if (host === new URL(server, location.href).host) this.#blocked = origin;
+      this.#drawNotice();
+    };
+    document.addEventListener("securitypolicyviolation", listener);
+    this.#stops.push(() => document.removeEventListener("securitypolicyviolation", listener));
+  }
+
+  #showRun(id: string): void {
+    const { site, conversation } = this.#scene;
+    const card = makeCard(this.#scene, id, "alone");
+    this.element.append(card.element);
+    card.show("full");
+    this.#stops.push(() => card.stop(), drawEach(runOf(site, conversation, id), (view) => {
+      this.#take(view, view.run ? [view.run] : [], !view.run && !view.reason);
+    }));
+  }
+
+  #showList(): void {
+    const { site, conversation, labels } = this.#scene;
+    const list = new CardList(this.#scene, "listed", labels.runs);
+    let stopReading = (): void => {};
+    let limit = this.#settings.limit;
+    const read = (): void => {
+      const stopEarlier = stopReading;
+      const store = runListOf(site, conversation, { steps: false, limit: Math.min(maxListed, Math.ceil(limit / pageSize) * pageSize) });
+      stopReading = drawEach(store, (view) => {
+        const isUnread = view.isLoading || (view.runs.length === 0 && view.reason !== undefined);
+        if (isUnread) return this.#take(view, this.runs, true);
+        keepingFocus(this.element, list.element, () => {
+          more.hidden = drawRuns(list, view.runs, limit) === view.runs.length && (!view.hasMore || limit >= maxListed);
+        });
+        this.#take(view, view.runs, false);
+      });
+      stopEarlier();
+    };
+    const more = makeButton("button more", labels.showMore, () => {
+      limit += moreRuns;
+      read();
+    });
+    more.hidden = true;
+    this.element.append(list.element, more);
+    read();
+    this.#stops.push(() => list.stop(), () => stopReading());
+  }
+
+  #take(standing: Standing, runs: readonly RunSummary[], isLoading: boolean): void {
+    this.#standing = standing;
+    this.runs = runs;
+    this.#content = runs.length > 0 ? "shown" : isLoading ? "loading" : "empty";
+    this.#drawNotice();
+    if (!isLoading) this.#report(runs);
+  }
+
+  #drawNotice(): void {
+    const { run, labels, source } = this.#settings;
+    const [connection, standing] = [this.#connection, this.#standing];
+    const notice = noticeOf({ connection, standing, run, wasConnected: this.#wasConnected, blocked: this.#blocked, content: this.#content }, labels);
+    const canRetry = connection.state === "refused" ? "server" in source : connection.state === "connected" && standing.state === "ended" && standing.reason !== undefined;
+    keepingFocus(this.element, this.element, () => this.#notice.draw(notice, canRetry));
+    const last = this.#lastError;
+    this.#lastError = notice?.error?.message ?? "";
+    if (notice?.error && this.#lastError !== last) this.#scene.emit("statuswire-error", { error: notice.error });
+  }
+}

@@ -1,0 +1,51 @@
+// The element's own words, which a page can replace. `{name}` stands for a value.
+
+export const defaultLabels = {
+  queued: "Queued",
+  running: "Running",
+  waiting: "Waiting",
+  cancelling: "Cancelling…",
+  completed: "Completed",
+  failed: "Failed",
+  cancelled: "Cancelled",
+  timedOut: "Timed out",
+  run: "Run: {title}",
+  step: "Step: {title}",
+  attempt: "Attempt {attempt}",
+  open: "Open",
+  cancel: "Cancel",
+  progress: "{step} of {total}",
+  steps: "Steps",
+  stepCount: "{count} {state}",
+  text: "Text of {part}",
+  showEarlier: "Show earlier text",
+  answer: "Your answer",
+  send: "Send",
+  answered: "{user} answered: {answer}",
+  unanswered: "No answer yet.",
+  approvers: "Only {users} may answer.",
+  noApprovers: "Nobody may answer.",
+  notAllowed: "You may not answer.",
+  expired: "Nobody answered in time.",
+  closed: "The question was closed without an answer.",
+  cancelledBy: "Cancelled by {user}.",
+  silent: "The worker stopped responding.",
+  mayHaveCommitted: "The work may already have taken effect.",
+  error: "Error: {error}",
+  result: "Result: {result}",
+  runs: "Runs",
+  noRuns: "No runs yet.",
+  showMore: "Show more",
+  loading: "Loading…",
+  notFound: "The run “{run}” has not started, or no longer exists.",
+  reconnecting: "Not connected. Trying again…",
+  disconnected: "Not connected.",
+  signedOut: "You are not signed in.",
+  retry: "Try again",
+};
+
+export type Labels = Readonly<typeof defaultLabels>;
+
+/** A value is inserted as it is, even if it contains braces. */
+export const fill = (label: string, values: Readonly<Record<string, string | number>>): string =>
+  label.replace(/\{(\w+)\}/g, (all, name: string) => (Object.hasOwn(values, name) ? `${values[name]}` : all));

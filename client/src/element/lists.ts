@@ -1,0 +1,90 @@
+// The two lists of cards: a conversation's runs, and a run's steps. Following a run downloads its
+// text, so only a few entries are followed until the user expands others.
+
+import { hasEnded, type RunSummary } from "../runs/run.ts";
+import { runListOf } from "../stores/runs.ts";
+import { type Detail, type Placement, RunCard } from "./card.ts";
+import { arrange, keepingFocus, make, setNames } from "./dom.ts";
+import { drawEach, type Scene, type View } from "./scene.ts";
+import { shownStateOf } from "./words.ts";
+
+export const maxListed = 1_000;
+const maxFollowed = 10;
+/** In a longer job, steps may start by the hundred, and the counts show its progress. */
+const fewSteps = 20;
+
+const hasFailed = ({ state }: RunSummary): boolean => state === "failed" || state === "timed_out";
+const isWaiting = ({ state, children }: RunSummary): boolean => state === "waiting" || Boolean(children?.waiting);
+
+/** The first runs that pass a test, by the order of the tests. */
+const pick = (runs: readonly RunSummary[], ...tests: readonly ((run: RunSummary, i: number) => boolean)[]): ReadonlySet<RunSummary> =>
+  new Set([...new Set(tests.flatMap((test) => runs.filter(test)))].slice(0, maxFollowed));
+
+export class CardList implements View {
+  readonly element = make("div", "runs");
+  readonly #scene: Scene;
+  readonly #placement: Placement;
+  #cards = new Map<string, RunCard>();
+
+  constructor(scene: Scene, placement: Placement, label: string) {
+    [this.#scene, this.#placement] = [scene, placement];
+    this.element.tabIndex = -1;
+    this.element.setAttribute("role", "group");
+    this.element.setAttribute("aria-label", label);
+  }
+
+  draw(runs: readonly RunSummary[], detailOf: (run: RunSummary, i: number) => Detail): void {
+    const known = this.#cards;
+    this.#cards = new Map(runs.map(({ id }) => [id, known.get(id) ?? makeCard(this.#scene, id, this.#placement)]));
+    for (const [id, card] of known) if (!this.#cards.has(id)) card.stop();
+    keepingFocus(this.element, this.element, () => arrange(this.element, Array.from(this.#cards.values(), ({ element }) => element)));
+    for (const [i, run] of runs.entries()) this.#cards.get(run.id)?.show(detailOf(run, i), run);
+  }
+
+  isExpanded(id: string): boolean {
+    return this.#cards.get(id)?.detail === "full";
+  }
+
+  stop(): void {
+    for (const card of this.#cards.values()) card.stop();
+  }
+}
+
+export const makeCard = (scene: Scene, id: string, placement: Placement): RunCard => new RunCard(scene, id, placement, (parent) => makeSteps(scene, parent));
+
+/** Draws the newest runs, and older ones that are open. Returns how many those are. A run does not collapse when it ends. */
+export function drawRuns(list: CardList, all: readonly RunSummary[], limit: number): number {
+  const runs = all.filter(({ state }, i) => i < limit || !hasEnded(state));
+  const isCurrent = ({ state }: RunSummary, i: number): boolean => i === 0 || !hasEnded(state);
+  const wasExpanded = ({ id }: RunSummary): boolean => list.isExpanded(id);
+  const followed = pick(runs, isWaiting, isCurrent, wasExpanded, hasFailed);
+  list.draw(runs, (run, i) => (!followed.has(run) ? "heading" : isCurrent(run, i) || wasExpanded(run) ? "full" : "brief"));
+  return runs.length;
+}
+
+function makeSteps(scene: Scene, parent: string): View {
+  const list = new CardList(scene, "step", scene.labels.steps);
+  /** A step keeps the position at which it was first seen, also when it is retried. */
+  const positions = new Map<string, number>();
+  /** In a long list, a step moves to the top when it needs attention, and stays there. */
+  const raised = new Set<string>();
+  const stop = drawEach(runListOf(scene.site, scene.conversation, { parent, limit: maxListed }), ({ runs }) => {
+    const isLong = runs.length > fewSteps;
+    for (const run of [...runs].reverse()) {
+      if (!positions.has(run.id)) positions.set(run.id, positions.size);
+      if (isLong && (isWaiting(run) || hasFailed(run))) raised.add(run.id);
+    }
+    const rankOf = ({ id }: RunSummary): number => (positions.get(id) ?? 0) - (raised.has(id) ? positions.size : 0);
+    const steps = [...runs].sort((a, b) => rankOf(a) - rankOf(b));
+    const followed = pick(steps, isWaiting, hasFailed, (step) => !isLong && shownStateOf(step) === "running");
+    setNames(list.element, isLong ? "steps long" : "steps");
+    list.draw(steps, (step) => (!followed.has(step) ? "heading" : isWaiting(step) ? "full" : "brief"));
+  });
+  return {
+    element: list.element,
+    stop() {
+      stop();
+      list.stop();
+    },
+  };
+}

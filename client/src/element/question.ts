@@ -1,0 +1,44 @@
+// A run's question: a button for each option, or a text field if it has none.
+
+import type { Question } from "../runs/run.ts";
+import { make, makeButton, setNames, setText } from "./dom.ts";
+import type { Labels } from "./labels.ts";
+import { noteOf, shorten } from "./words.ts";
+
+export class QuestionView {
+  readonly element: HTMLElement;
+  readonly #labels: Labels;
+  readonly #controls: HTMLElement;
+  readonly #note = make("bdi", "note");
+
+  constructor({ text, options }: Question, labels: Labels, answer: (value: string) => void) {
+    this.#labels = labels;
+    const buttons = options.map((option, i) => makeButton(i === 0 ? "button primary" : "button", make("bdi", "", option), () => answer(option)));
+    this.#controls = options.length > 0 ? make("div", "controls", ...buttons) : makeField(labels, answer);
+    this.element = make("div", "question", make("bdi", "question-text", text), this.#controls, this.#note);
+    this.element.setAttribute("role", "group");
+    this.element.setAttribute("aria-label", shorten(text, 200));
+  }
+
+  /** While `isEnabled` is false, the controls stay in place but do nothing. */
+  draw(question: Question, isEnabled: boolean): void {
+    setNames(this.element, question.state === "open" ? "question open" : "question");
+    this.#controls.hidden = question.state !== "open" || !question.canAnswer;
+    for (const button of this.#controls.querySelectorAll("button")) button.setAttribute("aria-disabled", `${!isEnabled}`);
+    setText(this.#note, noteOf(question, this.#labels));
+  }
+}
+
+function makeField(labels: Labels, answer: (value: string) => void): HTMLElement {
+  const input = make("input", "input");
+  input.required = true;
+  input.autocomplete = "off";
+  input.setAttribute("aria-label", labels.answer);
+  const send = make("button", "button primary", labels.send);
+  const form = make("form", "controls", input, send);
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    if (send.getAttribute("aria-disabled") !== "true") answer(input.value);
+  });
+  return form;
+}

@@ -1,0 +1,33 @@
+// What all views of one element have in common.
+
+import type { Site } from "../stores/site.ts";
+import type { Store } from "../stores/store.ts";
+import type { Emit } from "./events.ts";
+import type { Labels } from "./labels.ts";
+
+export interface Scene {
+  readonly site: Site;
+  readonly conversation: string;
+  readonly labels: Labels;
+  /** The address of a run's own page, with `{run}` for its id. */
+  readonly runUrl: string | undefined;
+  readonly emit: Emit;
+}
+
+export interface View {
+  readonly element: HTMLElement;
+  /** Ends its subscriptions. */
+  stop(): void;
+}
+
+/** Draws a store's value after each change, and first when the caller has finished. Returns what stops it. */
+export function drawEach<T>(store: Store<T>, draw: (value: T) => void): () => void {
+  let isStopped = false;
+  const tell = (): void => (isStopped ? undefined : draw(store.get()));
+  const unsubscribe = store.subscribe(tell);
+  queueMicrotask(tell);
+  return () => {
+    isStopped = true;
+    unsubscribe();
+  };
+}
