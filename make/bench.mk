@@ -71,6 +71,10 @@ bench-feed: build ## measure memory per user of the latest feed (about 1 minute)
 bench-console: build $(STAMP)/test-page chromium ## time the admin lists and the console's views with 100,000 conversations, 2,000 sessions and 10,000 open runs (about 3 minutes)
 	go run ./bench/cmd console -statuswire $(BIN) -runs 10000 -browser test/page/chromium.mjs
 
+.PHONY: bench-element
+bench-element: build client/dist/mod.js $(STAMP)/test-page $(STAMP)/test-node chromium ## time <statuswire-run> with a 4 MB log and with 1,000 steps (about 30 seconds)
+	STATUSWIRE_BIN=$(CURDIR)/$(BIN) node bench/element.mjs
+
 .PHONY: bench-publish
 bench-publish: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
 	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)

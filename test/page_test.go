@@ -45,6 +45,17 @@ func runPageTests(t *testing.T, files []string) {
 	}
 }
 
+// TestElementInChromium runs page/configured/element.mjs: <statuswire-run> in a page of another
+// origin. It also saves screenshots.
+//
+//test:tier check
+//test:browser
+func TestElementInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element.mjs")
+}
+
 // TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for
 // server, network, token and limit errors. It also saves screenshots.
 //

@@ -12,6 +12,18 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     target: "es2022",
   },
+  builder: {}, // builds each environment, in this order
+  environments: {
+    client: {},
+    script: {
+      consumer: "client",
+      build: {
+        emptyOutDir: false,
+        copyPublicDir: false,
+        rolldownOptions: { input: "src/script.ts", preserveEntrySignatures: "strict", output: { entryFileNames: "statuswire.js" } },
+      },
+    },
+  },
   server: {
     fs: { allow: [".", "../client/src"] },
     proxy: {

@@ -23,6 +23,10 @@ var dist embed.FS
 // pageDir is Vite's output directory. It has no page until one is built.
 const pageDir = "dist"
 
+// scriptPath is the module with the <statuswire-run> element. Any origin may load it, because it
+// holds no secret, and it must run on a page whose origin is not allowed in order to say so.
+const scriptPath = "/statuswire.js"
+
 // contentSecurityPolicy allows only the page's own files and a WebSocket to its own host: no
 // inline scripts or styles, frames or form targets. 'self' covers WebSockets only in newer
 // browsers (CSP level 3), so the request's host is listed explicitly.
@@ -61,9 +65,9 @@ func Built() bool {
 	return err == nil
 }
 
-// Handler serves the page at / and its files. Files under /assets/ have a hash in their name
-// and are cached for a year; all others are revalidated on each request. It accepts only GET
-// and HEAD, and is safe for concurrent use.
+// Handler serves the page at /, its files, and /statuswire.js for other pages. Files under
+// /assets/ have a hash in their name and are cached for a year; all others are revalidated on
+// each request. It accepts only GET and HEAD, and is safe for concurrent use.
 func Handler() http.Handler {
 	if !Built() {
 		return newHandler(nil)
@@ -84,6 +88,7 @@ func newHandler(page fs.FS) http.Handler {
 			panic(err)
 		}
 	}
+	site.Publish(scriptPath)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		site.Serve(w, r, r.URL.Path, contentSecurityPolicy(r.Host), "not found; the page is at /")
 	})

@@ -196,3 +196,20 @@ func TestBuiltMatchesEmbeddedPage(t *testing.T) {
 		t.Errorf("favicon served: %v, Built: %v", got, web.Built())
 	}
 }
+
+func TestScriptIsSmallAndTheOnlyFileForOtherOrigins(t *testing.T) {
+	const maxGzippedBytes = 45 << 10
+	res := get(t, web.Handler(), http.MethodGet, "/statuswire.js", http.Header{"Accept-Encoding": {"gzip"}})
+	body, err := io.ReadAll(res.Body)
+	if err != nil || res.StatusCode != http.StatusOK || len(body) > maxGzippedBytes {
+		t.Errorf("status %d, %d bytes, error %v; want 200 and at most %d bytes", res.StatusCode, len(body), err, maxGzippedBytes)
+	}
+	for name, want := range map[string]string{"Access-Control-Allow-Origin": "*", "Cross-Origin-Resource-Policy": "cross-origin", "Cache-Control": "no-cache"} {
+		if got := res.Header.Get(name); got != want {
+			t.Errorf("%s is %q, want %q", name, got, want)
+		}
+	}
+	if got := get(t, web.Handler(), http.MethodGet, "/", nil).Header.Get("Access-Control-Allow-Origin"); got != "" {
+		t.Errorf("the page allows the origin %q", got)
+	}
+}

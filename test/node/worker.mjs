@@ -11,7 +11,8 @@ export async function startRun(nc, conversation, run, options = {}) {
   return {
     append: (part, text) => send("engine", { append: part, text }),
     publish: (category, text, more) => send(category, { text, ...more }),
-    ask: (question, text, choices) => send("_run", { op: "ask", question, text, options: choices }),
+    ask: (question, text, choices, more) => send("_run", { op: "ask", question, text, options: choices, ...more }),
+    send: (request) => send("_run", request),
     get: () => send("_run", { op: "get", parts: false }),
     end: (state, more) => send("_run", { op: "end", state, ...more }),
   };

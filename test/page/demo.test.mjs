@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { connectAs, statuswire } from "../node/server.mjs";
 import { startRun } from "../node/worker.mjs";
-import { entries, http, launch, link, openPage, shows } from "./chromium.mjs";
+import { entries, http, launch, link, openPage, shows, takeShot } from "./chromium.mjs";
 
 const viewport = { width: 390, height: 844 };
 let browser;
@@ -21,7 +21,7 @@ test("the demo links to a reload, a second tab and the console", async (t) => {
   const follow = async (name, opened) => (await Promise.all([opened, page.getByRole("link", { name }).click()]))[0];
   await follow("Reload the page", page.waitForEvent("load"));
   const second = await follow("Open a second tab", page.context().waitForEvent("page"));
-  await shows(second.locator("#run-cards"), /Late order \d+/);
+  await shows(second.locator("#runs article"), /Late order \d+/);
   assert.equal(second.url(), page.url());
   await second.close();
   assert.deepEqual(await overflowing(page), []);
@@ -32,6 +32,24 @@ test("the demo links to a reload, a second tab and the console", async (t) => {
   await operator.getByLabel("Token", { exact: true }).fill(token);
   await operator.keyboard.press("Enter");
   await operator.getByText("Sign out").first().waitFor({ state: "attached" });
+});
+
+test("the demo's Approve and the README's status are on the first screen", async (t) => {
+  const service = await connectAs("service");
+  t.after(() => service.close());
+  const page = await openPage(t, browser, { viewport: { width: 1366, height: 720 } });
+  const approve = page.getByRole("button", { name: "Approve" });
+  await approve.waitFor();
+  await service.request("status.demo.engine", JSON.stringify({ text: "hello from the shell" }), { timeout: 60_000 });
+  const bottomOf = (locator) => locator.evaluate((one) => one.getBoundingClientRect().bottom + scrollY);
+  assert.ok((await bottomOf(entries(page).filter({ hasText: "hello from the shell" }))) <= 720);
+  await takeShot(page, "demo");
+  assert.ok((await bottomOf(approve)) <= 720);
+  await page.setViewportSize(viewport);
+  await page.reload();
+  await approve.waitFor();
+  await takeShot(page, "demo-phone");
+  assert.ok((await bottomOf(approve)) <= viewport.height);
 });
 
 test("Watch live stands out only when it would change something", async (t) => {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import axe from "axe-core";
 import { connectAs, newConversation } from "../node/server.mjs";
 import { startRun } from "../node/worker.mjs";
-import { entries, launch, link, openPage, shows, takeShot, watchAs } from "./chromium.mjs";
+import { entries, http, launch, link, openPage, shows, takeShot, watchAs } from "./chromium.mjs";
 
 const patienceMillis = 120_000;
 
@@ -30,7 +30,7 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
   await has(entries(page), /Writing/);
   await worker.append("answer", hostile);
   await has(text, /^Dear customer,\n<img src=x [^<]*$/);
-  assert.deepEqual(await card.locator("progress").evaluate(({ value, max }) => [value, max]), [1, 4]);
+  assert.deepEqual(await card.getByRole("progressbar").evaluate(({ value, max }) => [value, max]), [1, 4]);
 
   await worker.publish("info", "not a delta", { run: "unknown", append: "answer" });
   await has(entries(page), /not a delta/);
@@ -40,7 +40,7 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
   await other.publish("progress", "Copying rows", { metadata: { step: 2, total_steps: 3 } });
   const otherCard = page.getByRole("article", { name: "Run: Export" });
   await has(otherCard, /Running.*Copying rows/s);
-  assert.equal(await otherCard.getByRole("button").count(), 0, "only controllers get buttons");
+  assert.equal(await otherCard.getByRole("button", { name: "Cancel" }).count(), 0, "only controllers may cancel");
 
   await worker.ask("send", "Send <i>it</i>?", ["Approve", "Reject"]);
   await worker.ask("note", "Anything to add?");
@@ -52,7 +52,7 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
     const { violations } = await page.evaluate(() => window.axe.run());
     assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)), [], colorScheme);
     await takeShot(page, `runs-${colorScheme}`);
-    const tooWide = await page.evaluate(() => [...document.querySelectorAll("main *")].filter((one) => one.getBoundingClientRect().right > innerWidth).map((one) => one.className));
+    const tooWide = await page.locator("main *").evaluateAll((all) => all.filter((one) => one.getBoundingClientRect().right > innerWidth).map((one) => one.className));
     assert.deepEqual(tooWide, [], `at ${width} px`);
   }
   assert.equal(await page.locator("main :is(img, b, i)").count(), 0);
@@ -63,8 +63,8 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
   await text.focus();
   await press("Tab", "Enter");
   await has(card, /alice answered: Approve/);
-  assert.equal(await page.evaluate(() => document.activeElement.tagName), "H3", "the focus stays in the card");
-  await press("Tab", "Tab", "Tab", "N", "o", "Enter");
+  assert.equal(await card.locator(":focus").textContent(), "Reply <b>now</b>", "the focus stays in the card");
+  await press("Tab", "Tab", "Tab", "Tab", "N", "o", "Enter");
   await has(card, /alice answered: No/);
   await press("Tab", "Enter");
   await has(card, /Cancelling…/);
@@ -74,8 +74,16 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
   await other.end("failed", { error: "the disk is full" });
   await has(card, /Cancelled by alice/);
   await has(otherCard, /Failed.*the disk is full/s);
-  assert.equal(await card.getByRole("button").count(), 0);
+  assert.deepEqual(await card.getByRole("button").allTextContents(), ["Reply <b>now</b>"]);
   await takeShot(page, "runs-ended");
+
+  await otherCard.getByRole("link", { name: "Open" }).click();
+  await page.waitForURL(/&run=other$/);
+  await has(page.locator("#runs article"), /^ExportFailed[^\n]*the disk is full$/);
+  await page.goto(`${http}/?conversation=${c}&run=r`); // the page adds the demo's user
+  await has(page.locator("#runs article"), /^Reply[^]*Dear customer(?![^]*Export)/);
+  await page.getByRole("link", { name: "All runs" }).click();
+  await has(page.locator("#runs article"), /^Export[^]*Reply/);
 });
 
 test("statuses stay in the timeline behind many deltas, also after a reload", { timeout: 600_000 }, async (t) => {

@@ -102,20 +102,26 @@ test("a worker that is killed in mid-sentence is retried, and Chromium shows onl
   await watchWith(page, await server.sign("alice", 3_600), "agent");
   await page.evaluate(() => {
     window.shown = new Set();
-    const record = () => window.shown.add([...document.querySelectorAll(".run-text")].map(({ textContent }) => textContent).join(""));
-    new MutationObserver(record).observe(document.body, { subtree: true, childList: true, characterData: true });
+    // The element's shadow root does not exist yet, and an observer of the document does not see into it.
+    const record = () => {
+      window.shown.add([...(document.querySelector("statuswire-run")?.shadowRoot.querySelectorAll(".text") ?? [])].map(({ textContent }) => textContent).join(""));
+      const root = document.querySelector("statuswire-run")?.shadowRoot;
+      if (root) observer.observe(root, changes);
+    };
+    const [observer, changes] = [new MutationObserver(record), { subtree: true, childList: true, characterData: true }];
+    observer.observe(document.body, changes);
   });
   const card = page.getByRole("article", { name: "Run: Answer" });
   const [first, second] = ["The capital of", "It is Paris, on the Seine."];
 
   const doomed = startNode(t, "worker.mjs", { SAYS: first, HANGS: "1" });
   const job = await queue.add("answer", { conversation: "agent", id: "answer:1", prompt: "What is the capital of France?" });
-  await shows(card.locator(".run-text"), /^The capital of$/);
+  await shows(card.locator(".text"), /^The capital of$/);
   await doomed.kill();
   startNode(t, "worker.mjs", { SAYS: second });
-  await shows(card.locator(".run-state"), /^Completed$/);
+  await shows(card.locator(".state"), /^Completed$/);
 
-  assert.deepEqual(await card.locator(".run-text").allTextContents(), [second]);
+  assert.deepEqual(await card.locator(".text").allTextContents(), [second]);
   const shown = await page.evaluate(() => [...window.shown]);
   assert.ok(shown.includes(first), "the page was not reloaded");
   assert.deepEqual(shown.filter((text) => !first.startsWith(text) && !second.startsWith(text)), []);

@@ -23,10 +23,13 @@ export function readWatched(page: string): Watched {
   return { conversation: searchParams.get("conversation") ?? "", user: searchParams.get("user") ?? "" };
 }
 
-/** The page's address with this in it, and nothing else behind the path. */
-export function addressOf(page: string, { conversation, user }: Watched): string {
+/** The only run that the page shows; empty for all. */
+export const linkedRun = (page: string): string => new URL(page).searchParams.get("run") ?? "";
+
+/** The page's address with this in it, and nothing else behind the path. By default, a linked run stays while the conversation does. */
+export function addressOf(page: string, { conversation, user }: Watched, run = readWatched(page).conversation === conversation ? linkedRun(page) : ""): string {
   const url = new URL(page);
-  url.search = new URLSearchParams({ conversation, ...(user === "" ? {} : { user }) }).toString();
+  url.search = new URLSearchParams({ conversation, ...(user === "" ? {} : { user }), ...(run === "" ? {} : { run }) }).toString();
   url.hash = "";
   return url.href;
 }

@@ -1,8 +1,7 @@
 // All that the page shows, and how each event changes it. Pure: the connection
 // (connection.ts) and what it follows (watch.ts) make events, the views draw the model.
 
-import type { ClientState, Status, StatuswireError, TruncationReason } from "@statuswire/client";
-import type { RunView } from "@statuswire/client/runs";
+import type { Client, ClientState, Status, StatuswireError, TruncationReason } from "@statuswire/client";
 import { type Category, countCategory, isOn, listCategories, refuseCategory, switchCategory } from "./categories.ts";
 import { isDeletedBy } from "./status.ts";
 import { addEntry, clearEntries, emptyTimeline, type Entry, type Timeline } from "./timeline.ts";
@@ -46,10 +45,8 @@ export interface Model {
   readonly pausedAt: Timeline | null;
   /** Before the next status some are missing for good. */
   readonly gap: TruncationReason | null;
-  /** The runs that get a card, newest first, by id. Undefined until one is loaded. */
-  readonly runs: ReadonlyMap<string, RunView | undefined>;
-  /** How many open runs have no card. */
-  readonly moreRuns: number;
+  /** The client that has listed the conversation's runs; null until then. */
+  readonly runs: { readonly client: Client; readonly hasRuns: boolean } | null;
 }
 
 export const emptyModel: Model = {
@@ -62,8 +59,7 @@ export const emptyModel: Model = {
   timeline: emptyTimeline,
   pausedAt: null,
   gap: null,
-  runs: new Map(),
-  moreRuns: 0,
+  runs: null,
 };
 
 export type Event =
@@ -79,8 +75,7 @@ export type Event =
   | { readonly type: "category refused"; readonly name: string; readonly reason: string }
   | { readonly type: "status"; readonly status: Status; readonly at: Date }
   | { readonly type: "truncated"; readonly reason: TruncationReason }
-  | { readonly type: "runs"; readonly ids: readonly string[]; readonly more: number }
-  | { readonly type: "run"; readonly id: string; readonly view: RunView }
+  | { readonly type: "runs"; readonly client: Client; readonly hasRuns: boolean }
   /** `by` is the status that reports it. */
   | { readonly type: "run deleted"; readonly by: Status }
   | { readonly type: "clear" }
@@ -109,9 +104,7 @@ export function update(model: Model, event: Event): Model {
       // Sequences begin anew with the server's data, and what was last is so no longer.
       return { ...model, gap: event.reason, latest: event.reason === "reset" ? new Map() : model.latest };
     case "runs":
-      return { ...model, runs: new Map(event.ids.map((id) => [id, model.runs.get(id)])), moreRuns: event.more };
-    case "run":
-      return model.runs.has(event.id) ? { ...model, runs: new Map(model.runs).set(event.id, event.view) } : model;
+      return { ...model, runs: event };
     case "run deleted":
       return withoutRun(model, event.by);
     case "clear":

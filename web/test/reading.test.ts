@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressOf, readWatched, webSocketUrl } from "../src/address.ts";
+import { addressOf, linkedRun, readWatched, webSocketUrl } from "../src/address.ts";
 import { publishCommand } from "../src/command.ts";
 import { parseDemo } from "../src/demo.ts";
 
@@ -19,6 +19,12 @@ test("the page's address says what is watched, and is read again", () => {
   assert.deepEqual(readWatched(address), watched);
   assert.equal(addressOf("http://127.0.0.1:8080/", { conversation: "demo", user: "" }), "http://127.0.0.1:8080/?conversation=demo");
   assert.deepEqual(readWatched("http://127.0.0.1:8080/"), { conversation: "", user: "" });
+});
+
+test("a linked run stays in the address while its conversation does", () => {
+  const page = addressOf("http://127.0.0.1:8080/", { conversation: "demo", user: "" }, "a&b");
+  assert.equal(linkedRun(addressOf(page, { conversation: "demo", user: "alice" })), "a&b");
+  assert.equal(linkedRun(addressOf(page, { conversation: "other", user: "" })), "");
 });
 
 test("the command to publish names the server's own folder, and waits for the answer", () => {

@@ -25,6 +25,7 @@ type file struct {
 	contentType string
 	etag        string // weak: both encodings share it
 	immutable   bool
+	public      bool // pages of any origin may load it
 }
 
 // Site holds files by URL path. It is safe for concurrent use once it is filled.
@@ -49,6 +50,14 @@ func (s Site) AddAll(files fs.FS) error {
 	})
 }
 
+// Publish lets pages of any origin load the file at urlPath, if the site has it.
+func (s Site) Publish(urlPath string) {
+	if f, ok := s[urlPath]; ok {
+		f.public = true
+		s[urlPath] = f
+	}
+}
+
 // Serve replies to a GET or HEAD request with the file at urlPath, or with 404 and the text
 // notFound. Files under /assets/ have a hash in their name and are cached for a year; all
 // others are revalidated each time. The policy is the Content-Security-Policy.
@@ -62,6 +71,10 @@ func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, not
 	if !ok {
 		httpapi.NotFound(notFound).ServeHTTP(w, r)
 		return
+	}
+	if f.public {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Cross-Origin-Resource-Policy", "cross-origin")
 	}
 	w.Header().Set("Content-Type", f.contentType)
 	w.Header().Set("ETag", f.etag)

@@ -10,12 +10,12 @@ export interface IntroView {
 }
 
 export function makeIntroView(): IntroView {
-  const section = find("intro", HTMLElement);
+  const sections = ["intro", "intro-tips"].map((id) => find(id, HTMLElement));
   const links = ["intro-reload", "intro-tab"].map((id) => find(id, HTMLAnchorElement));
   let conversations: readonly string[] = [];
   return {
     draw(model) {
-      setHidden(section, !isFollowed(model) || !conversations.includes(model.conversation ?? ""));
+      for (const section of sections) setHidden(section, !isFollowed(model) || !conversations.includes(model.conversation ?? ""));
       for (const link of links) if (link.search !== location.search) link.search = location.search;
     },
     offer({ users, consoleUrl, tokenFile }) {

@@ -1,29 +1,28 @@
-// The section with a card for each run.
+// The section with the conversation's runs, or with the one run that the page's address names.
 
-import { isFollowed, type Model } from "../model.ts";
-import { find, setHidden, setText } from "./dom.ts";
-import { makeRunCard, type RunCard } from "./run.ts";
+import "@statuswire/client/element";
+import { addressOf, linkedRun, readWatched } from "../address.ts";
+import type { Model } from "../model.ts";
+import { find, setHidden } from "./dom.ts";
 
 export function makeRunsView(): (model: Model) => void {
   const section = find("runs", HTMLElement);
-  const list = find("run-cards", HTMLElement);
-  const foot = find("runs-foot", HTMLElement);
-  const cards = new Map<string, RunCard>();
-  return (model) => {
-    const shown = [...model.runs].flatMap(([id, view]) => (view?.run ? [{ key: `${model.conversation} ${id}`, view, run: view.run }] : []));
-    for (const [key, { element }] of cards) {
-      if (shown.some((one) => one.key === key)) continue;
-      setHidden(element, true); // moves the focus out
-      element.remove();
-      cards.delete(key);
-    }
-    for (const [i, { key }] of shown.entries()) {
-      const card = cards.get(key) ?? makeRunCard();
-      if (!cards.has(key)) list.insertBefore(card.element, list.children[i] ?? null);
-      cards.set(key, card);
-    }
-    setHidden(section, shown.length === 0); // before the cards are drawn, as they measure their text
-    for (const { key, view, run } of shown) cards.get(key)?.draw(run, view, isFollowed(model));
-    setText(foot, model.moreRuns === 0 ? "" : `${model.moreRuns} more ${model.moreRuns === 1 ? "run is" : "runs are"} open.`);
+  const all = find("all-runs", HTMLAnchorElement);
+  const element = document.createElement("statuswire-run");
+  element.setAttribute("limit", "2");
+  return ({ conversation, runs }) => {
+    const [watched, run] = [readWatched(location.href), linkedRun(location.href)];
+    const isShown = runs !== null && conversation === watched.conversation && (runs.hasRuns || run !== "");
+    setHidden(section, !isShown);
+    if (!isShown) return element.remove();
+    const list = addressOf(location.href, watched, "");
+    all.href = list;
+    all.hidden = run === "";
+    element.client = runs.client;
+    element.setAttribute("conversation", conversation);
+    element.setAttribute("run-url", `${list}&run={run}`);
+    if (run === "") element.removeAttribute("run");
+    else element.setAttribute("run", run);
+    if (!element.isConnected) section.append(element);
   };
 }

@@ -1,0 +1,12 @@
+// /statuswire.js: the element and the client in one module, for pages without a build.
+
+import { defaults } from "../../client/src/element/settings.ts";
+
+export * from "@statuswire/client";
+export * from "@statuswire/client/element";
+export * from "@statuswire/client/runs";
+
+/** The WebSocket of the server that served this script, for `createClient`'s option `servers`. */
+export const server = import.meta.url.replace(/[?#].*/, "").replace(/[^/]*$/, "ws");
+
+defaults.server = server;
