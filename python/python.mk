@@ -47,7 +47,7 @@ lint-python: python-tools ## run ruff on all Python, and mypy on the package and
 	$(PYTHON_TOOLS)/bin/mypy --strict --cache-dir .tools/mypy-cache --python-version 3.10 python/src examples/celery examples/assistant/python
 
 .PHONY: test-python-current
-test-python-current: build python-tools redis
+test-python-current: build python-tools redis $(STAMP)/test-page chromium
 	cd python && $(PYTHON_ENV) $(PYTHON_TOOLS)/bin/pytest -q tests/test_*.py tests/check_celery.py tests/check_gunicorn.py \
 		tests/check_frameworks.py
 

@@ -1,6 +1,7 @@
 """The importer's pages and its webhook."""
 
 import os
+from pathlib import Path
 
 import database
 from contacts import read_contacts
@@ -8,10 +9,12 @@ from flask import Flask, abort, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from tasks import CONVERSATION, USERS, enqueue, finish, sw
 
-from statuswire import StatuswireError, verify_webhook
+from statuswire import StatuswireError, sign_token, verify_webhook
 
 app = Flask(__name__)
 app.config["MAX_CONTENT_LENGTH"] = 1 << 20
+app.jinja_env.globals.update(server=os.environ["STATUSWIRE_URL"], conversation=CONVERSATION, users=USERS)
+TOKEN_SECRET = Path(os.environ["TOKEN_SECRET_FILE"]).read_bytes()
 sw.put_conversation(CONVERSATION, owner=USERS[0], members=USERS[1:])
 
 
@@ -30,8 +33,12 @@ def show_error(error: StatuswireError) -> ResponseReturnValue:
 @app.get("/", defaults={"user": USERS[0]})
 @app.get("/as/<user>")
 def home(user: str) -> str:
-    jobs = sw.list_runs(CONVERSATION, steps=False).runs
-    return render_template("home.html", user=user, users=USERS, jobs=jobs, contacts=database.count_contacts())
+    return render_template("home.html", user=user, contacts=database.count_contacts())
+
+
+@app.get("/as/<user>/token")
+def token(user: str) -> ResponseReturnValue:
+    return sign_token(secret=TOKEN_SECRET, user=user), {"Content-Type": "text/plain", "Cache-Control": "no-store"}
 
 
 @app.post("/as/<user>/jobs")
@@ -46,21 +53,7 @@ def upload(user: str) -> ResponseReturnValue:
 
 @app.get("/as/<user>/jobs/<job>")
 def show(user: str, job: str) -> str:
-    run = sw.get_run(CONVERSATION, job)
-    steps = [sw.get_run(CONVERSATION, step.id) for step in reversed(sw.list_runs(CONVERSATION, parent=job).runs)]
-    return render_template("job.html", user=user, users=USERS, run=run, steps=steps)
-
-
-@app.post("/as/<user>/jobs/<job>/cancel")
-def cancel(user: str, job: str) -> ResponseReturnValue:
-    sw.cancel_run(CONVERSATION, job, user=user)
-    return redirect(url_for("show", user=user, job=job), 303)
-
-
-@app.post("/as/<user>/jobs/<job>/answer")
-def answer(user: str, job: str) -> ResponseReturnValue:
-    sw.answer_run(CONVERSATION, job, question="approval", value=request.form["value"], user=user)
-    return redirect(url_for("show", user=user, job=job), 303)
+    return render_template("job.html", user=user, job=job)
 
 
 @app.post("/webhook")

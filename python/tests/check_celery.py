@@ -8,6 +8,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
+from subprocess import PIPE, Popen
 
 import httpx
 import pytest
@@ -28,7 +29,7 @@ class Importer:
             port = str(free.getsockname()[1])
         config = (EXAMPLE / "statuswire.conf").read_text().replace("5000", port)
         self.server = stack.enter_context(Server(directory, config.replace("$WEBHOOK_SECRET", f'"{SECRET}"')))
-        token = self.server.key("importer", "--conversation=imports", "--manage-conversations", "--act-for-users")
+        token = self.server.key("importer", "--conversation=imports", "--manage-conversations")
         self.sw = stack.enter_context(Client(self.server.url, token))
         redis = directory / "redis"
         stack.enter_context(running("redis-server", "--port", "0", "--unixsocket", redis, "--save", "", cwd=directory))
@@ -38,6 +39,7 @@ class Importer:
             CELERY_BROKER_URL=f"redis+socket://{redis}",
             CELERY_RESULT_BACKEND=f"redis+socket://{redis}",
             WEBHOOK_SECRET=SECRET,
+            TOKEN_SECRET_FILE=str(self.server.data / "keys" / "token.secret"),
             DATABASE=str(directory / "contacts.db"),
         )
         self.env["PYTHONPATH"] += os.pathsep + str(ROOT / "python" / "tests")
@@ -65,8 +67,15 @@ class Importer:
         assert reply.status_code == 303, reply.text
         return reply.headers["location"].rpartition("/")[2]
 
-    def act(self, user, job, action, **form):
-        return self.http.post(f"/as/{user}/jobs/{job}/{action}", data=form).status_code
+    def act(self, user, job, action, **body):
+        """Sends a user's request with the token of the user's page. Returns the status, or 503 without a reply."""
+        path = "cancel" if action == "cancel" else "questions/approval/answer"
+        headers = {"Authorization": "Bearer " + self.http.get(f"/as/{user}/token").text}
+        url = f"{self.server.url}/v1/conversations/{C}/runs/{job}/{path}"
+        try:
+            return self.http.post(url, json=body, headers=headers).status_code
+        except httpx.TransportError:
+            return 503
 
     def wait(self, job, condition):
         return until(lambda: condition(run := self.sw.get_run(C, job)) and run)
@@ -86,28 +95,39 @@ def test_jobs_are_queued_retried_approved_and_cancelled(importer):
     in_queue, in_approval, declined = (importer.upload("a.csv") for _ in range(3))
     saved = "\ufeffEmail; Name\r\n\r\na@example.org;<b>Zoë</b>\r\nb@example.com;Bo\r\n;\r\n"
     approved = importer.post("<i>.csv", saved.encode()).headers["location"].rpartition("/")[2]
-    assert "Import &lt;i&gt;.csv: queued" in importer.http.get(f"/as/alice/jobs/{approved}").text
+    assert (importer.sw.get_run(C, approved).title, importer.sw.get_run(C, approved).queued) == ("Import <i>.csv", True)
     assert "Line 2 has no email address" in importer.post("a.csv", "name,email\nBo\n").text
     assert importer.act("bob", in_queue, "cancel") == 404
-    assert importer.act("alice", in_queue, "cancel") == 303
+    assert importer.act("alice", in_queue, "cancel") == 200
     assert importer.wait(in_queue, lambda run: run.ended).children.cancelled == 3
 
     importer.start_worker()
     for job in (approved, in_approval, declined):
         importer.wait(job, lambda run: run.state == "waiting" and run.queued)
     assert [importer.sw.get_run(C, f"{approved}.{part}").attempt for part in range(3)] == [1, 2, 1]
-    assert "Waiting for bob" in importer.http.get(f"/as/alice/jobs/{approved}").text
     assert importer.act("alice", approved, "answer", value="yes") == 403
-    assert importer.act("alice", in_approval, "cancel") == 303
+    assert importer.act("alice", in_approval, "cancel") == 200
     assert importer.sw.get_run(C, in_approval).state == "cancelled"
     assert importer.act("bob", in_approval, "answer", value="yes") == 409
-    assert importer.act("bob", declined, "answer", value="no") == 303
-    assert importer.act("bob", approved, "answer", value="yes") == 303
+    assert importer.act("bob", declined, "answer", value="no") == 200
+    assert importer.act("bob", approved, "answer", value="yes") == 200
 
     assert importer.wait(approved, lambda run: run.ended).state == "completed"
     assert importer.contacts(approved) == [("<b>Zoë</b>", "a@example.org", "ORG"), ("Bo", "b@example.com", "COM")]
     assert importer.wait(declined, lambda run: run.ended).error == "The import was not approved."
     assert [importer.contacts(job) for job in (in_queue, in_approval, declined)] == [[], [], []]
+
+
+def test_chromium_follows_a_job_through_a_reload_and_a_server_restart(importer):
+    page = importer.http.get("/as/alice/jobs/any").text
+    assert sum("statuswire" in line.lower() for line in page.splitlines()) == 2
+    steps = {"start the worker": importer.start_worker, "kill": importer.server.kill, "start": importer.server.start}
+    command = ["node", "configured/importer.mjs", str(importer.http.base_url), EXAMPLE / "contacts.csv"]
+    with Popen(command, cwd=ROOT / "test" / "page", stdin=PIPE, stdout=PIPE, text=True) as browser:
+        for line in browser.stdout:
+            steps.pop(line.strip())()
+            print(file=browser.stdin, flush=True)
+    assert (browser.returncode, steps) == (0, {})
 
 
 def test_the_state_matches_the_database_after_cancels_and_crashes(importer):
@@ -128,14 +148,14 @@ def test_the_state_matches_the_database_after_cancels_and_crashes(importer):
 
         def cancel():
             time.sleep(delay)
-            return request("alice", "cancel") == 303
+            return request("alice", "cancel") == 200
 
         if moment == "upload":
             return cancel()
         importer.wait(job, lambda run: run.state == "waiting")
         if moment == "question":
             return cancel()
-        assert request("bob", "answer", value="yes") == 303
+        assert request("bob", "answer", value="yes") == 200
         return moment == "answer" and cancel()
 
     with ThreadPoolExecutor(len(plans)) as users:
