@@ -1,5 +1,6 @@
 // Times <statuswire-run> in Chromium, from the start of the navigation until the frame after the
-// content is in the page. Each load has an empty cache, and a new token and connection.
+// content is in the page. Each load has an empty cache, and a conversation and user of its own, because
+// the server slows down a user who reads more than 8 MiB in a row.
 import { launch, newContext } from "../test/page/chromium.mjs";
 import { startHost } from "../test/page/host.mjs";
 
@@ -20,10 +21,10 @@ function watch({ selector, count, end }) {
 }
 
 async function measure(name, fill, complete) {
-  const { tag, start } = await host.team();
-  await fill(await start("r"), start);
   const millis = [];
   for (let i = 0; i < loads; i++) {
+    const { tag, start } = await host.team();
+    await fill(await start("r"), start);
     const context = await newContext(browser);
     await context.addInitScript(watch, complete);
     const page = await context.newPage();

@@ -48,8 +48,8 @@ func TestDistTutorials(t *testing.T) {
 					return
 				case s.Directive == "run, sets variables":
 					variables = s.Text
-				case slices.Contains(s.Want, "http://localhost:5173/"):
-					reader.do(t, "open http://localhost:"+port+"/")
+				case len(s.Want) > 0 && strings.HasSuffix(s.Want[0], ":5173/"):
+					reader.do(t, "open "+strings.Replace(s.Want[0], "5173", port, 1))
 				}
 			}
 			if workers != wantWorkers {

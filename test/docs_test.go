@@ -21,6 +21,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // tutorialDir has the pages that start their own server and install packages. They run in
@@ -53,9 +54,16 @@ func TestQuickStartProducesDocumentedOutput(t *testing.T) {
 	run := newPageRunWithCLI(t, startStatuswire(t, "--demo"), os.DevNull)
 	for _, s := range snippets {
 		if !run.Execute(t, page, s) {
-			break // later snippets depend on it
+			return // later snippets depend on it
 		}
 	}
+	library, err := filepath.Abs("../python/src")
+	testkit.Must(t, err)
+	run.Env = append(run.Env, "PYTHONPATH="+library)
+	testkit.Must(t, run.Run(t, docstest.Snippet{
+		Text: `"${STATUSWIRE_PYTHON:-python3}" report.py && statuswire run list --conversation demo --state completed`,
+		Want: []string{"Report"},
+	}))
 }
 
 // runPages runs the snippets that choose returns for each page, and returns their number.

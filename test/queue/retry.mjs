@@ -104,9 +104,10 @@ test("a worker that is killed in mid-sentence is retried, and Chromium shows onl
     window.shown = new Set();
     // The element's shadow root does not exist yet, and an observer of the document does not see into it.
     const record = () => {
-      window.shown.add([...(document.querySelector("statuswire-run")?.shadowRoot.querySelectorAll(".text") ?? [])].map(({ textContent }) => textContent).join(""));
-      const root = document.querySelector("statuswire-run")?.shadowRoot;
-      if (root) observer.observe(root, changes);
+      const shadow = document.querySelector("statuswire-run")?.shadowRoot;
+      if (!shadow) return;
+      observer.observe(shadow, changes);
+      window.shown.add([...shadow.querySelectorAll(".text")].map(({ textContent }) => textContent).join(""));
     };
     const [observer, changes] = [new MutationObserver(record), { subtree: true, childList: true, characterData: true }];
     observer.observe(document.body, changes);

@@ -84,7 +84,7 @@ export class RunBody implements View {
     const known = this.#questions;
     const added: Question[] = [];
     this.#questions = new Map();
-    for (const question of Object.values(run.questions).sort((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
+    for (const question of Object.values(run.questions).toSorted((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
       // An id can be asked again, and what the user typed or focused belongs to the earlier question.
       const key = JSON.stringify([question.id, question.askedAt, question.text, question.options]);
       const view = known.get(key) ?? new QuestionView(question, this.#scene.labels, (value) => this.#answer(question, value));

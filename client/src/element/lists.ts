@@ -70,12 +70,12 @@ function makeSteps(scene: Scene, parent: string): View {
   const raised = new Set<string>();
   const stop = drawEach(runListOf(scene.site, scene.conversation, { parent, limit: maxListed }), ({ runs }) => {
     const isLong = runs.length > fewSteps;
-    for (const run of [...runs].reverse()) {
+    for (const run of runs.toReversed()) {
       if (!positions.has(run.id)) positions.set(run.id, positions.size);
       if (isLong && (isWaiting(run) || hasFailed(run))) raised.add(run.id);
     }
     const rankOf = ({ id }: RunSummary): number => (positions.get(id) ?? 0) - (raised.has(id) ? positions.size : 0);
-    const steps = [...runs].sort((a, b) => rankOf(a) - rankOf(b));
+    const steps = runs.toSorted((a, b) => rankOf(a) - rankOf(b));
     const followed = pick(steps, isWaiting, hasFailed, (step) => !isLong && shownStateOf(step) === "running");
     setNames(list.element, isLong ? "steps long" : "steps");
     list.draw(steps, (step) => (!followed.has(step) ? "heading" : isWaiting(step) ? "full" : "brief"));

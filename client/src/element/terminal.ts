@@ -100,15 +100,21 @@ export class Terminal {
 /** How far before the shown text a colour may have been set. */
 const lookBack = 16_000;
 
-/** Returns the output from the given offset, without reading all that comes before it. */
-export function spansOf(output: string, from = 0): Span[] {
+/** Reads the output from an offset, in the colour that was set shortly before. The cut splits no code or character. */
+export function terminalAt(output: string, from: number): Terminal {
+  const start = from > 0 && (output.codePointAt(from - 1) ?? 0) > 0xffff ? from - 1 : from;
   const terminal = new Terminal();
-  terminal.write(output.slice(Math.max(0, from - lookBack), from));
+  terminal.write(output.slice(Math.max(0, start - lookBack), start));
   terminal.rows.splice(0, Infinity, []);
   terminal.settled = 0;
-  terminal.write(output.slice(from));
+  terminal.write(output.slice(start));
+  return terminal;
+}
+
+/** Returns the output from an offset, without rows. */
+export function spansOf(output: string, from = 0): Span[] {
   const spans: Span[] = [];
-  for (const { text, style } of terminal.rows.flat()) {
+  for (const { text, style } of terminalAt(output, from).rows.flat()) {
     const last = spans.at(-1);
     if (last?.style === style) spans[spans.length - 1] = { text: last.text + text, style };
     else spans.push({ text, style });

@@ -3,11 +3,13 @@
 
 import { arrange, make, makeButton, setNames } from "./dom.ts";
 import { fill, type Labels } from "./labels.ts";
-import { type Span, Terminal } from "./terminal.ts";
+import { type Span, Terminal, terminalAt } from "./terminal.ts";
 
 /** How much is shown at first. A row counts as at least `shortRow` characters. */
 const firstCharacters = 80_000;
 const shortRow = 80;
+/** Codes and rewritten lines take no room, so it reads this many times more than it shows. */
+const readAhead = 3;
 const logNames = /^(output|logs?|stdout|stderr)$/;
 
 export class PartView {
@@ -19,6 +21,8 @@ export class PartView {
   readonly #box = make("div", "text", this.#content);
   #terminal = new Terminal();
   #text = "";
+  /** Where in the text the terminal begins. */
+  #offset = 0;
   #rows = new Map<number, RowView>();
   #first = 0;
   #characters = firstCharacters;
@@ -50,16 +54,24 @@ export class PartView {
     this.#label.hidden = !isNamed;
     this.element.hidden = text === "";
     if (text === this.#text) return;
-    if (!text.startsWith(this.#text)) [this.#terminal, this.#text, this.#first] = [new Terminal(), "", 0];
+    const before = this.#text;
     const { settled } = this.#terminal;
-    this.#terminal.write(text.slice(this.#text.length));
     this.#text = text;
+    if (text.startsWith(before) && text.length - before.length <= this.#characters * readAhead) this.#terminal.write(text.slice(before.length));
+    else this.#readEnd();
     const isLog = this.#terminal.hasCodes || logNames.test(this.#name);
     setNames(this.#box, isLog ? "text log" : "text");
     this.#box.dir = isLog ? "ltr" : "auto";
     // While the user reads earlier text, more of it is kept.
-    const first = this.#followsEnd ? this.#rowBefore(this.#characters) : Math.max(this.#first, this.#rowBefore(this.#characters * 4));
+    const first = this.#followsEnd ? this.#rowBefore(this.#characters) : Math.max(this.#first, this.#rowBefore(this.#characters * 3));
     this.#drawRows(Math.min(first, this.#terminal.rows.length - 1), settled);
+  }
+
+  #readEnd(): void {
+    this.#offset = Math.max(0, this.#text.length - this.#characters * readAhead);
+    this.#terminal = terminalAt(this.#text, this.#offset);
+    this.#rows.clear();
+    this.#first = 0;
   }
 
   /** The first of the last rows that have about so many characters. */
@@ -81,14 +93,16 @@ export class PartView {
     }
     arrange(this.#content, Array.from(this.#rows.values(), ({ element }) => element));
     this.#first = first;
-    this.#earlier.hidden = first === 0;
+    this.#earlier.hidden = first === 0 && this.#offset === 0;
   }
 
   #showEarlier(): void {
     const box = this.#box;
     const height = box.scrollHeight;
     this.#followsEnd = false;
-    this.#drawRows(Math.min(this.#first, this.#rowBefore((this.#characters *= 4))), Infinity);
+    this.#characters *= 4;
+    if (this.#offset > 0) this.#readEnd();
+    this.#drawRows(this.#rowBefore(this.#characters), Infinity);
     box.scrollTop = box.scrollHeight - height - box.clientHeight / 2;
     box.focus({ preventScroll: true });
   }

@@ -14,7 +14,7 @@ import (
 // webhook that asks the application to act on an answer.
 
 const (
-	// approvalLabel marks a run whose metadata names a turn. See docs/reference/chat-format.md.
+	// approvalLabel marks a run whose metadata names a turn. See docs/reference/chat-approvals.md.
 	approvalLabel = "chat-approval"
 	// maxWebhookGrace is how long a run outlasts its delivered webhooks, so that the job which they
 	// enqueue finds it. A shorter age limit shortens it.

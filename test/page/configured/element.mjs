@@ -143,7 +143,7 @@ describe("the element", { concurrency: 2 }, () => {
     await button(list, "Show more").click();
     await shows(list.locator(".title"), /^c\/#\?\nb\na\nold$/);
     assert.equal(await button(list, "Show more").count(), 0);
-    assert.deepEqual((await events()).filter((event) => event.startsWith("end")).sort(), ["end a completed", "end b failed", "end c/#? completed"]);
+    assert.deepEqual((await events()).filter((event) => event.startsWith("end")).toSorted(), ["end a completed", "end b failed", "end c/#? completed"]);
 
     await page.locator("#one").evaluate((element) => element.setAttribute("run", "b"));
     await shows(page.locator("#one article"), /^bFailed/);
@@ -194,6 +194,13 @@ describe("the element", { concurrency: 2 }, () => {
     await button(page, "Show earlier text").click();
     assert.equal(await log.textContent(), lines(0, 3_110));
     assert.equal(await button(page, "Show earlier text").count(), 0);
+
+    const wide = `${"😀".repeat(6_000)}.`;
+    for (let i = 0; i < 25; i++) await worker.append("log", wide);
+    await page.reload();
+    await shows(log, /^😀[😀.]*\.$/u);
+    while (await button(page, "Show earlier text").count()) await button(page, "Show earlier text").click();
+    assert.ok((await log.textContent()) === lines(0, 3_110) + wide.repeat(25));
   });
 
   test("labels, CSS variables, a cookie, and the script's own client", async (t) => {

@@ -13,14 +13,19 @@ const [page] = tabs;
 const click = (name) => page.getByRole("button", { name, exact: true }).click();
 const allShow = (selector, pattern) => Promise.all(tabs.map((tab) => shows(tab.locator(selector), pattern, 240_000)));
 
+/** One tutorial's page draws the run itself. The other has the element, whose first run is the newest. */
 async function decide(button, state, text) {
-  await allShow("#state", /^Deploy: waiting$/);
+  const newest = "article:first-child";
+  const [heading, output, actions] = (await page.locator("statuswire-run").count()) > 0
+    ? [`${newest} .head`, `${newest} .text`, `${newest} .button:visible`]
+    : ["#state", "#text", "#actions"];
+  await allShow(heading, /^Deploy(: w|W)aiting/);
   await page.reload();
-  await allShow("#text", /^Checks passed\.\n$/);
+  await allShow(output, /^Checks passed\.\n$/);
   await click(button);
-  await allShow("#state", state);
-  await allShow("#text", text);
-  await allShow("#actions", /^$/);
+  await allShow(heading, state);
+  await allShow(output, text);
+  await allShow(actions, /^$/);
 }
 
 const steps = {
@@ -29,8 +34,8 @@ const steps = {
     await allShow("#status", /./);
   },
   seeStatus: () => allShow("#status", /^It works$/),
-  approve: () => decide("yes", /^Deploy: completed$/, /^Checks passed\.\nDeployed\.\n$/),
-  cancel: () => decide("Cancel", /^Deploy: cancelled$/, /^Checks passed\.\n(?!.*Deployed)/s),
+  approve: () => decide("yes", /^Deploy(: c|C)ompleted/, /^Checks passed\.\nDeployed\.\n$/),
+  cancel: () => decide("Cancel", /^Deploy(: c|C)ancelled/, /^Checks passed\.\n(?!.*Deployed)/s),
   async useExample(url) {
     await page.goto(url);
     await click("Sign in as alice");

@@ -1,6 +1,6 @@
 // The section with the conversation's runs, or with the one run that the page's address names.
 
-import "@statuswire/client/element";
+import { RunElement } from "@statuswire/client/element";
 import { addressOf, linkedRun, readWatched } from "../address.ts";
 import type { Model } from "../model.ts";
 import { find, setHidden } from "./dom.ts";
@@ -8,7 +8,7 @@ import { find, setHidden } from "./dom.ts";
 export function makeRunsView(): (model: Model) => void {
   const section = find("runs", HTMLElement);
   const all = find("all-runs", HTMLAnchorElement);
-  const element = document.createElement("statuswire-run");
+  const element = new RunElement();
   element.setAttribute("limit", "2");
   return ({ conversation, runs }) => {
     const [watched, run] = [readWatched(location.href), linkedRun(location.href)];

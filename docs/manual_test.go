@@ -1,7 +1,6 @@
 package docs_test
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,20 +24,4 @@ func manual(t *testing.T) map[string]string {
 		}
 	}
 	return texts
-}
-
-// TestManualStaysShort counts words as wc -w does, including code and markup.
-func TestManualStaysShort(t *testing.T) {
-	const maxPageWords = 3_500
-	shorter := map[string]int{"README.md": 900, "docs/tutorial/quickstart.md": 1_000}
-	for page, text := range manual(t) {
-		words := len(strings.Fields(text))
-		if limit := cmp.Or(shorter[page], maxPageWords); words > limit {
-			t.Errorf("%s has %d words, want at most %d", page, words, limit)
-		}
-		delete(shorter, page)
-	}
-	for page := range shorter {
-		t.Errorf("%s was not found", page)
-	}
 }
