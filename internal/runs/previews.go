@@ -3,6 +3,7 @@ package runs
 import (
 	"errors"
 
+	"github.com/statuswire/statuswire/internal/platform/memory"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
@@ -38,7 +39,9 @@ func (l *previewLoader) request(entries []*catalog.Entry) {
 
 func (l *previewLoader) work() {
 	for e := l.next(); e != nil; e = l.next() {
-		preview, err := l.read(e)
+		var preview text.Preview
+		var err error
+		memory.Contain(func() { preview, err = l.read(e) })
 		l.mu.Lock()
 		switch delete(l.wanted, e); {
 		case errors.Is(err, status.ErrRunNotFound): // it has just expired

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/statuswire/statuswire/internal/platform/memory"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -13,7 +14,9 @@ func (r *Reader) LastOf(ctx context.Context, conversations []status.Conversation
 	for i, c := range conversations {
 		subjects[i] = status.ConversationSubjects(c)
 	}
-	s, err := r.newest(ctx, subjects, 0)
+	var s Snapshot
+	var err error
+	memory.Contain(func() { s, err = r.newest(ctx, subjects, 0) })
 	if !errors.Is(err, ErrTooManySubjects) || len(conversations) < 2 {
 		return s.Messages, err
 	}
