@@ -29,6 +29,10 @@ bench-tokens: build client/dist/mod.js $(TOOLS)/centrifugo $(BENCH_RELEASE) ## c
 bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover with many runs, and readers of a long run (about 6 minutes)
 	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
+.PHONY: bench-costs
+bench-costs: build $(TOOLS)/statuswire-59c6670 ## compare with release 0.4: recovery after many statuses, a large inbox, hung webhooks and huge batches; ROW=name selects one (at most 4 minutes)
+	go run ./bench/cmd costs -statuswire $(BIN) -before $(TOOLS)/statuswire-59c6670 $(if $(ROW),-row $(ROW))
+
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
 PRIVATE = $(COMPARE) -publishers 4 -servers jetstream,centrifugo,statuswire
 

@@ -19,6 +19,7 @@ var commands = []command{
 	{"capacity", "concurrent answers that one node and three nodes carry", runCapacity},
 	{"cluster", "latency and throughput of a cluster, against one node", runCluster},
 	{"console", "the admin API's lists and the console's views", runConsole},
+	{"costs", "restarts, inboxes, webhooks and batches beside much history or a bad neighbour", runCosts},
 	{"deliver", "CPU time per delivery, against write(2) and nats-server", runDeliver},
 	{"directory", "the PostgreSQL directory, against the built-in one", runDirectory},
 	{"feed", "memory per user of the latest feed", runFeed},
