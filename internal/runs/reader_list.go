@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/memory"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/status"
 )
@@ -28,7 +29,8 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 	rd.mu.Unlock()
 	reply := listing{[]status.Run{}, next}
 	for _, e := range found {
-		r, err := rd.load(ctx, e)
+		var r *run
+		memory.Contain(func() { r, err = rd.load(ctx, e) }) // the records may lie between long texts
 		if errors.Is(err, status.ErrRunNotFound) { // it has just expired
 			continue
 		}
