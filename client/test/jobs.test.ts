@@ -53,6 +53,20 @@ test("a follower and a list see a run enter and leave the queue", mayHang, async
   await until(() => idsOf(queue.current) === "");
 });
 
+test("a parent's end does not wait for the history of its steps, unless onStatus needs it", mayHang, async (t) => {
+  const { server, runs, requests } = begin(t);
+  const parent = server.startRun("c", "job");
+  const events: unknown[] = [];
+  const followers = [runs.follow("job"), runs.follow("job", { onStatus: ({ metadata }) => events.push(metadata.run_event) })];
+  await until(() => followers.every(({ current }) => current.state === "live"));
+  for (let i = 0; i < 100; i++) parent.step(`s${i}`).end("completed");
+  requests.length = 0;
+  parent.end("completed");
+  await Promise.all(followers.map(({ closed }) => closed));
+  assert.deepEqual(followers.map(({ current: { run } }) => [run?.state, run?.children?.completed]), [["completed", 100], ["completed", 100]]);
+  assert.deepEqual([events, requests.filter(({ parts }) => parts !== false).length], [["ended"], 1]);
+});
+
 test("1,000 steps keep their parent's counts current with few requests", mayHang, async (t) => {
   const { server, runs, requests } = begin(t);
   const parent = server.startRun("c", "job");

@@ -40,6 +40,10 @@ const textOf = (run: Run | undefined, part: string): string => (run && entryOf(r
 /** The fields of a delta that have a meaning only if a start of the run had them too. */
 type OptInField = "attempt" | "replace";
 
+/** Before an end, at most so many statuses of others are read, plus one for each `statusCharacters` of text that a get would download. */
+const otherStatuses = 50;
+const statusCharacters = 200;
+
 export class RunFollower extends Tracker {
   readonly #requests: RunRequests;
   readonly #id: string;
@@ -290,15 +294,18 @@ export class RunFollower extends Tracker {
 
   /**
    * A subscription notices a lost status only at the next one of its category, and after the
-   * end none comes. So the history between the last delta and the end is read first.
+   * end none comes. So the history between the last delta and the end is read first. If that is
+   * long, as for a parent of many steps, a get is faster, but would skip calls of `onStatus`.
    */
   async #finish(ended: Status): Promise<void> {
     const { signal } = this.#beginLoading();
     let isComplete = true;
     const after = { ...this.#place, after: this.#appended.size > 0 ? Math.min(...this.#appended.values()) : this.#place.after, seen: Object.fromEntries(this.#appended) };
+    let othersLeft = this.#callbacks.onStatus ? Infinity : Object.values((this.#run as Run).parts).reduce((sum, text) => sum + text.length / statusCharacters, otherStatuses);
     try {
       const tail = this.host.client.conversation(this.conversation).history({ after, signal, onTruncated: () => (isComplete = false) });
       for await (const status of tail) {
+        if (status.run !== this.#id && --othersLeft < 0) isComplete = false;
         if (!isComplete || status.sequence >= ended.sequence) break;
         if (signal.aborted) return;
         if (status.run !== this.#id || !this.#isNew(status)) continue;
