@@ -1,5 +1,6 @@
 // One run or step: a heading with its state and Cancel, and a body while the run is followed.
 
+import { LimitError } from "../errors.ts";
 import type { RunView } from "../runs/follower.ts";
 import { hasEnded, type RunSummary } from "../runs/run.ts";
 import { runOf } from "../stores/runs.ts";
@@ -95,11 +96,11 @@ export class RunCard implements View {
       if (!newest) return;
       const isEnabled = !this.#isSending && view?.state !== "offline" && view?.state !== "ended";
       this.#drawHead(newest, detail);
-      this.#cancel.hidden = !run || (this.#placement === "step" && detail !== "full") || hasEnded(newest.state) || !newest.canControl || !newest.cancelable || newest.cancelRequested;
+      this.#cancel.hidden = !run || (this.#placement === "step" && detail !== "full") || hasEnded(newest.state) || !run.canControl || !run.cancelable || newest.cancelRequested;
       this.#cancel.setAttribute("aria-disabled", `${!isEnabled}`);
       if (body && !run) body.element.hidden = true;
       if (view && run) body?.draw(run, view, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });
-      const failure = this.#placement !== "alone" && !run && view?.state === "ended" ? view.reason : undefined;
+      const failure = this.#placement !== "alone" && view && (view.state === "ended" ? !run : view.reason instanceof LimitError) ? view.reason : undefined;
       setText(this.#problem, failure ? sentence(failure.message) : this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "");
     });
   }

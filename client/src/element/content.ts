@@ -2,19 +2,20 @@
 
 import type { RunSummary } from "../runs/run.ts";
 import { type Connection, connectionOf } from "../stores/connection.ts";
-import type { Standing } from "../stores/following.ts";
+import { Following, type Standing } from "../stores/following.ts";
 import { runListOf, runOf } from "../stores/runs.ts";
 import type { Share } from "./connections.ts";
 import { keepingFocus, make, makeButton } from "./dom.ts";
 import { type Emit, makeReporter } from "./events.ts";
-import { CardList, drawRuns, makeCard, maxListed } from "./lists.ts";
+import { CardList, drawRuns, makeCard } from "./lists.ts";
 import { type Situation, noticeOf, NoticeView } from "./notice.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
-import type { Settings } from "./settings.ts";
+import { maxListed, type Settings } from "./settings.ts";
 
 /** A list reads at least one full page, to find open runs behind the newest ones. */
 const pageSize = 100;
 const moreRuns = 25;
+const ignore = (): void => {};
 
 export class Content implements View {
   readonly element: HTMLElement;
@@ -26,7 +27,7 @@ export class Content implements View {
   readonly #report: (runs: readonly RunSummary[]) => void;
   readonly #stops: (() => void)[] = [];
   #connection: Connection = { state: "connecting", reason: undefined };
-  #standing: Standing = { state: "offline", reason: undefined, retry: () => {} };
+  #standing: Standing = { state: "offline", reason: undefined, retry: ignore };
   #content: Situation["content"] = "loading";
   #wasConnected = false;
   #blocked: string | undefined;
@@ -80,7 +81,7 @@ export class Content implements View {
   #showList(): void {
     const { site, conversation, labels } = this.#scene;
     const list = new CardList(this.#scene, "listed", labels.runs);
-    let stopReading = (): void => {};
+    let stopReading = ignore;
     let limit = this.#settings.limit;
     const read = (): void => {
       const stopEarlier = stopReading;
@@ -102,7 +103,9 @@ export class Content implements View {
     more.hidden = true;
     this.element.append(list.element, more);
     read();
-    this.#stops.push(() => list.stop(), () => stopReading());
+    // The cards share this subscription. Otherwise each run would add and remove it, and the server limits such changes.
+    const shared = new Following(site, conversation, undefined, { onStatus: ignore, onTruncated: ignore, changed: ignore });
+    this.#stops.push(() => shared.stop(), () => list.stop(), () => stopReading());
   }
 
   #take(standing: Standing, runs: readonly RunSummary[], isLoading: boolean): void {

@@ -2,13 +2,12 @@
 // text, so only a few entries are followed until the user expands others.
 
 import { hasEnded, type RunSummary } from "../runs/run.ts";
-import { runListOf } from "../stores/runs.ts";
 import { type Detail, type Placement, RunCard } from "./card.ts";
 import { arrange, keepingFocus, make, setNames } from "./dom.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
+import { stepsOf } from "./step-list.ts";
 import { shownStateOf } from "./words.ts";
 
-export const maxListed = 1_000;
 const maxFollowed = 10;
 /** In a longer job, steps may start by the hundred, and the counts show its progress. */
 const fewSteps = 20;
@@ -64,18 +63,12 @@ export function drawRuns(list: CardList, all: readonly RunSummary[], limit: numb
 
 function makeSteps(scene: Scene, parent: string): View {
   const list = new CardList(scene, "step", scene.labels.steps);
-  /** A step keeps the position at which it was first seen, also when it is retried. */
-  const positions = new Map<string, number>();
   /** In a long list, a step moves to the top when it needs attention, and stays there. */
   const raised = new Set<string>();
-  const stop = drawEach(runListOf(scene.site, scene.conversation, { parent, limit: maxListed }), ({ runs }) => {
-    const isLong = runs.length > fewSteps;
-    for (const run of runs.toReversed()) {
-      if (!positions.has(run.id)) positions.set(run.id, positions.size);
-      if (isLong && (isWaiting(run) || hasFailed(run))) raised.add(run.id);
-    }
-    const rankOf = ({ id }: RunSummary): number => (positions.get(id) ?? 0) - (raised.has(id) ? positions.size : 0);
-    const steps = runs.toSorted((a, b) => rankOf(a) - rankOf(b));
+  const stop = drawEach(stepsOf(scene.site, scene.conversation, parent), ({ steps: all }) => {
+    const isLong = all.length > fewSteps;
+    for (const step of all) if (isLong && (isWaiting(step) || hasFailed(step))) raised.add(step.id);
+    const steps = [...all.filter(({ id }) => raised.has(id)), ...all.filter(({ id }) => !raised.has(id))];
     const followed = pick(steps, isWaiting, hasFailed, (step) => !isLong && shownStateOf(step) === "running");
     setNames(list.element, isLong ? "steps long" : "steps");
     list.draw(steps, (step) => (!followed.has(step) ? "heading" : isWaiting(step) ? "full" : "brief"));

@@ -6,7 +6,6 @@ import { checkId } from "../runs/ids.ts";
 import { isConversationId, isObject, parseJson } from "../status.ts";
 import type { Source } from "./connections.ts";
 import { defaultLabels, fill, type Labels } from "./labels.ts";
-import { maxListed } from "./lists.ts";
 
 export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels"];
 
@@ -29,6 +28,7 @@ export interface Settings {
 }
 
 const defaultLimit = 10;
+export const maxListed = 1_000;
 
 export function readSettings(element: Element, { client, labels }: Properties): Settings {
   // With `run-id` for `run`, it would otherwise show a list and no error.

@@ -28,7 +28,7 @@ export function runListOf(site: Site, conversation: string | undefined, { states
 }
 
 /** An invalid id or option becomes the `reason`, as in the other stores. */
-function track<View extends Standing>(empty: View, make: () => Tracker & { readonly view: View }, changed: () => void): Running<View> {
+export function track<View extends Standing>(empty: View, make: () => Tracker & { readonly view: View }, changed: () => void): Running<View> {
   changed();
   try {
     const tracker = make();

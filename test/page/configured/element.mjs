@@ -167,6 +167,39 @@ describe("the element", { concurrency: 2 }, () => {
     assert.equal(await page.locator(".step").count(), 120);
   });
 
+  test("the steps of a busy job are listed once, and stay true", async (t) => {
+    const { owner, c, tag, start } = await host.team();
+    await start("job");
+    for (let n = 0; n < 25; n++) await start(`s${n}`, { parent: "job", queued: true });
+    const { page, sockets } = await open(t, tag('run="job"'));
+    await stepOf(page, "s24").waitFor();
+    let lists = 0;
+    sockets[0].on("framesent", ({ payload }) => (lists += String(payload).includes('"op":"list"')));
+    const step = (n, options) => start(`s${n}`, { attempt: 1, ...options });
+    await (await step(0, { title: "Renamed" })).end("completed");
+    await (await step(1)).send({ op: "release", attempt: 1 });
+    await step(2);
+    await (await step(3)).end("failed");
+    await step(3, { attempt: 2 });
+    const asking = await step(4);
+    await asking.ask("q", "Sure?", [], { approvers: [] });
+    await asking.send({ op: "withdraw", question: "q" });
+    await step(5, { timeout: "100ms" });
+    await step(6);
+    await (await step(7)).end("completed");
+    await host.server.run("run", "delete", c, "s7");
+    const user = { method: "POST", headers: { Authorization: `Bearer ${await host.server.sign(owner, 600)}` } };
+    for (const id of ["s6", "s8"]) assert.equal((await fetch(`${host.server.http}/v1/conversations/${c}/runs/${id}/cancel`, user)).status, 200);
+    await step(25, { parent: "job" });
+    const want = ["RenamedCompleted", "s1Queued", "s2Running", "s3RunningAttempt 2", "s4Running", "s5Timed out", "s6Cancelling…", "s8Cancelled", ...Array.from({ length: 16 }, (_, i) => `s${9 + i}Queued`), "s25Running"];
+    let shown;
+    const isTrue = async () => (shown = (await page.locator(".step .head").allTextContents()).map((text) => text.replace(/Cancel$/, ""))).toSorted().join() === want.toSorted().join();
+    await until(isTrue, () => `all steps; it shows ${shown}`);
+    assert.equal(lists, 0);
+    await page.reload();
+    await until(isTrue, () => `the same after a reload; it shows ${shown}`);
+  });
+
   test("a long log shows its end, follows it until the user scrolls, and can be read whole", async (t) => {
     const { tag, start } = await host.team();
     const worker = await start("r");

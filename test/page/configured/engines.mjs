@@ -1,4 +1,4 @@
-// Firefox and WebKit: the example application, an explicit Stop, and going back to a page with a shared socket.
+// Firefox and WebKit: the example application, the run element, an explicit Stop, and going back to a page with a shared socket.
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,8 +8,9 @@ import { build, preview } from "../../../client/node_modules/vite/dist/node/inde
 import { newProject } from "../../node/client/peers.mjs";
 import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
-import { MAY_HANG } from "../../node/until.mjs";
+import { MAY_HANG, until } from "../../node/until.mjs";
 import { Application, buildPage, eventually } from "../assistant.mjs";
+import { startHost } from "../host.mjs";
 import { engines, openBrowser } from "../webdriver.mjs";
 
 const slow = { timeout: 3 * MAY_HANG.timeout };
@@ -146,5 +147,26 @@ for (const engine of engines) {
       await leaveAndReturn(first, [second]); // it has the connection
       if (engine === "WebKit") assert.equal(await first.text("p"), "1,2,3,4,5,6,7,8,");
     });
+  });
+}
+
+for (const engine of engines) {
+  test(`the run element shows a log and takes an answer in ${engine}`, slow, async (t) => {
+    const host = await startHost();
+    t.after(() => host.close());
+    const { tag, start } = await host.team();
+    const worker = await start("r");
+    await start("step", { parent: "r" });
+    await worker.append("log", "10%\r\u001b[32mdone");
+    await worker.ask("q", "Go?", ["Go"]);
+    const tab = await (await openBrowser(t, engine)).open(host.page(tag()));
+    const read = () => tab.evaluate(() => [".step .title", ".log span span", ".primary"].map((selector) => {
+      const found = document.querySelector("statuswire-run").shadowRoot?.querySelector(selector);
+      return found && `${found.textContent} ${getComputedStyle(found).color}`;
+    }));
+    await until(async () => (await read()).every(Boolean), "the run");
+    assert.deepEqual(await read(), ["step rgb(23, 32, 43)", "done rgb(128, 221, 128)", "Go rgb(255, 255, 255)"]);
+    await tab.evaluate(() => document.querySelector("statuswire-run").shadowRoot.querySelector(".primary").click());
+    await until(async () => (await worker.get()).questions.q.answer?.value === "Go", "the answer");
   });
 }
