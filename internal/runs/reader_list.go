@@ -31,7 +31,7 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 	for _, e := range found {
 		var r *run
 		memory.Contain(func() { r, err = rd.load(ctx, e) }) // the records may lie between long texts
-		if errors.Is(err, status.ErrRunNotFound) { // it has just expired
+		if errors.Is(err, status.ErrRunNotFound) {          // it has just expired
 			continue
 		}
 		if err != nil {

@@ -77,7 +77,7 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 	}
 	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.Value} {
 		var compact bytes.Buffer
-		if json.Compact(&compact, *raw) != nil || string(compact.Bytes()) == "null" {
+		if json.Compact(&compact, *raw) != nil || bytes.Equal(compact.Bytes(), []byte("null")) {
 			*raw = nil
 			continue
 		}
