@@ -105,6 +105,9 @@ func (t capacityTrial) saturated(cores int) string {
 
 // Print writes a Markdown table with the two trials of each search that lie closest to the limit.
 func (r CapacityReport) Print(w io.Writer) error {
+	if len(r.rows) == 0 {
+		return nil
+	}
 	o := r.opts
 	fmt.Fprintf(w, "answers of %d tokens/s with one viewer each, at a p99 of %v (trials of %v on %d cores); all text arrived once and in order\n\n", o.Rate, o.P99, o.Duration, runtime.NumCPU())
 	t := newTable(w, "nodes | worker | result | answers | p50 ms | p99 ms | tokens per message | server cores | generator cores | of which npm | others | saturated")

@@ -10,19 +10,26 @@ const { module, urls, token, conversations, rate } = JSON.parse((await lines.nex
 const { createPublisher } = await import(pathToFileURL(module).href);
 const publishers = urls.map((url) => createPublisher({ url, token }));
 const parts = [];
-for (const [i, conversation] of conversations.entries()) {
-  const run = await publishers[i % publishers.length].startRun(conversation, { id: "npm" });
-  parts.push(run.part("answer"));
+const startPart = async (conversation, i) => (await publishers[i % publishers.length].startRun(conversation, { id: "npm" })).part("answer");
+while (parts.length < conversations.length) {
+  const next = conversations.slice(parts.length, parts.length + 32);
+  parts.push(...(await Promise.all(next.map((conversation, i) => startPart(conversation, parts.length + i)))));
 }
 console.log("ready");
 
 for await (const line of lines) {
   const [first, count] = JSON.parse(line);
   const start = performance.now();
+  // Each turn of the event loop writes the tokens that were due when it began, so that a worker
+  // that is behind still sends.
+  let turnBegan = start;
   for (let i = 0; i < count * parts.length; i++) {
-    const early = start + (i * 1000) / (rate * parts.length) - performance.now();
-    if (early > 0) await sleep(early);
-    else if (i % 1000 === 0) await yieldToIO(); // a worker that is behind must still send
+    const due = start + (i * 1000) / (rate * parts.length);
+    while (due > turnBegan) {
+      const early = due - performance.now();
+      await (early > 0 ? sleep(early) : yieldToIO());
+      turnBegan = performance.now();
+    }
     const number = first + Math.floor(i / parts.length);
     parts[i % parts.length].write(` t${String(number % 10_000).padStart(4, "0")}`);
   }

@@ -113,7 +113,7 @@ func (e *env) startNPMWorker(ctx context.Context, nodes cluster, opts TokensOpti
 			return err
 		}
 		_, err := node.line()
-		return err
+		return cmp.Or(ctx.Err(), err)
 	}
 	ids := make([]string, opts.Runs)
 	for i := range ids {

@@ -3,6 +3,7 @@ package cli
 //lint:file-ignore SA1019 package bench is deprecated only for other modules
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 )
 
 func runCapacity(ctx context.Context, f *flags) error {
-	opts := bench.CapacityOptions{Nodes: []int{1, 3}, Rate: 50, P99: 250 * time.Millisecond, First: 2000, Max: 16_000, Duration: 4 * time.Second, Budget: 50 * time.Second}
+	opts := bench.CapacityOptions{Nodes: []int{1, 3}, Rate: 50, P99: 250 * time.Millisecond, First: 1000, Max: 16_000, Duration: 4 * time.Second, Budget: 50 * time.Second}
 	f.common(&opts.Statuswire, &opts.Log)
 	f.StringVar(&opts.NPM, "npm", "", "path of the npm client's built server.js, to measure its worker too")
 	nodes := f.Int("nodes", 0, "measure only this number of nodes")
@@ -26,5 +27,6 @@ func runCapacity(ctx context.Context, f *flags) error {
 	if *nodes != 0 {
 		opts.Nodes = []int{*nodes}
 	}
-	return runAndPrint(ctx, f, &opts, bench.RunCapacity, bench.CapacityReport.Print)
+	report, err := bench.RunCapacity(ctx, opts)
+	return cmp.Or(err, report.Print(f.stdout)) // the searches before a failure have taken minutes
 }
