@@ -96,7 +96,7 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 }
 
 func (s *server) connect(part natsconf.Component) *nats.Conn {
-	nc, err := s.engine.Connect(part)
+	nc, err := s.engine.Connect(part, nats.SyncQueueLen(128)) // as in package app
 	testkit.Must(s.t, err)
 	return nc
 }
