@@ -22,13 +22,15 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 	if opts.NPM != "" {
 		workers = append(workers, viaNPM)
 	}
+	first := map[string]int{} // by worker: more nodes on the same cores carry less, so their search begins lower
 	for _, nodes := range opts.Nodes {
 		for _, via := range workers {
-			row := capacityRow{nodes: nodes, via: via}
-			if err := row.search(opts, func(answers int) (capacityTrial, error) { return row.try(ctx, opts, answers) }); err != nil {
+			row, search := capacityRow{nodes: nodes, via: via}, opts
+			search.First = cmp.Or(first[via], opts.First)
+			if err := row.search(search, func(answers int) (capacityTrial, error) { return row.try(ctx, opts, answers) }); err != nil {
 				return report, fmt.Errorf("%d nodes, %s: %w", nodes, via, err)
 			}
-			report.rows = append(report.rows, row)
+			report.rows, first[via] = append(report.rows, row), row.carried.answers/2
 		}
 	}
 	return report, nil
