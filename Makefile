@@ -108,4 +108,4 @@ lint: lint-js lint-go lint-python lint-workflows lint-systems ## run all linters
 clean: ## remove build output and installed tools; keeps data/
 	rm -rf bin dist .tools client/dist
 
-include make/deps.mk make/lint.mk make/test.mk make/explore.mk make/bench.mk make/pgo.mk deploy/dist.mk python/python.mk
+include make/deps.mk make/lint.mk make/test.mk make/explore.mk make/bench.mk deploy/dist.mk python/python.mk

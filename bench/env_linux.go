@@ -21,7 +21,6 @@ import (
 type env struct {
 	dir      string
 	log      io.Writer // never nil
-	settings string    // added to the configuration of each server from startStatuswire
 	cleanups []func()
 }
 

@@ -51,7 +51,7 @@ func (e *env) newStatuswire(name, binary string, subjects int) *statuswireServer
 func (e *env) startStatuswire(ctx context.Context, name string, opts Options) (_ *statuswireServer, err error) {
 	row := opts.Row
 	s := e.newStatuswire(name, opts.binary(name), row.Subjects)
-	settings := e.settings + map[string]string{Compressed: "compression: true\n", Phoenix: "phoenix { enabled: true }\n"}[name]
+	settings := map[string]string{Compressed: "compression: true\n", Phoenix: "phoenix { enabled: true }\n"}[name]
 	var cert certificate
 	if opts.TLS {
 		if cert, err = newCertificate(s.dir); err != nil {

@@ -14,7 +14,7 @@ release:
 builds:
   - main: ./cmd/statuswire
     env: [CGO_ENABLED=0]
-    flags: [-trimpath, -pgo=deploy/cpu.pprof] # `make pgo` records it
+    flags: [-trimpath]
     ldflags:
       - -s -w
       - -X github.com/statuswire/statuswire/internal/platform/buildinfo.version={{ .Version }}
