@@ -2,7 +2,7 @@
 // and verify webhooks, with `fetch` and Web Crypto alone.
 
 export { AccessError, AuthenticationError, ConnectionError, RequestError, StatuswireError, UnavailableError } from "./errors.ts";
-export type { ChatChanges } from "./ai/changes.ts";
+export type { ChatChanges } from "./turns/changes.ts";
 export type { RunErrorCode } from "./runs/codes.ts";
 export type { ListOptions } from "./runs/requests.ts";
 export type { Question, RunState, StepCounts } from "./runs/run.ts";

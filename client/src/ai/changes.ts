@@ -2,17 +2,8 @@
 // branch switch: docs/reference/chat-format.md. A turn otherwise stores only the last message. Pure.
 
 import type { UIMessage } from "ai";
-import { fieldsOf } from "../status.ts";
+import { type ChatChanges, isChanges } from "../turns/changes.ts";
 import { newRunId } from "../turns/turn.ts";
-
-/** How a request's messages differ from the transcript. Each list has message ids. */
-export interface ChatChanges {
-  readonly removed: readonly string[];
-  /** The messages before the last one, from the first difference on. */
-  readonly order: readonly string[];
-  /** Those of `order` that are new or different. */
-  readonly changed: readonly string[];
-}
 
 const isSame = (a: UIMessage | undefined, b: UIMessage | undefined): boolean => a === b || (a?.id === b?.id && JSON.stringify(a) === JSON.stringify(b));
 
@@ -46,10 +37,6 @@ export function runIdFor(shown: readonly UIMessage[], changes: ChatChanges | und
   const mark = last >= 0 && last === shown.length - 1 && first !== undefined ? markOf(first.id) : "";
   return mark + id.slice(mark.length);
 }
-
-const isIds = (value: unknown): value is string[] => Array.isArray(value) && value.every((id) => typeof id === "string");
-
-export const isChanges = (value: unknown): value is ChatChanges => ["removed", "order", "changed"].every((name) => isIds(fieldsOf(value)[name]));
 
 /** The messages that a turn's own follows. `stored` are the earlier messages in its input. */
 export function withChanges(messages: readonly UIMessage[], runId: string, changes: unknown, stored: readonly UIMessage[]): UIMessage[] {

@@ -1,7 +1,7 @@
 // The back end of the AI SDK's chats: writes a message stream to a run, as the next turn.
 
 import { decisionsOf, OpenApprovals } from "../ai/approvals.ts";
-import { type ChatChanges, isChanges } from "../ai/changes.ts";
+import { type ChatChanges, isChanges } from "../turns/changes.ts";
 import { type Chunk, chatFormat } from "../ai/format.ts";
 import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";

@@ -332,18 +332,20 @@ describe("the package in an application", { concurrency: false }, () => {
       const source = (await readmeSnippet(join(client, ".."))).replace("ws://127.0.0.1:8080", server.ws);
       let asked = 0;
       const answerToken = async (response) => response.end(await server.sign(user, ++asked < 3 ? 4 : 600));
-      const tab = await openApp(t, source, { port: origin, "/api/statuswire-token": answerToken });
+      const tab = await openApp(t, source, { port: origin, "/statuswire-token": answerToken });
       const drawn = async (text) => until(async () => (await tab.value("document.body?.innerText"))?.includes(text), text);
       let publish = await server.publisher();
       await publish("demo", "engine", "first");
-      await drawn("engine: first");
+      await drawn("first");
       await until(() => asked >= 3, "the tokens to end");
       await server.kill();
       await sleep(3_000);
       await server.launch();
       publish = await server.publisher();
       await publish("demo", "engine", "second");
-      await drawn("engine: second");
+      await drawn("second");
+      for (const token of ["one", " sen", "tence"]) await publish("demo", "engine", token, { run: "r", append: "answer" });
+      await drawn("one sentence");
       assert.deepEqual(await tab.value("errors"), []);
     });
 
