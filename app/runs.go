@@ -23,6 +23,8 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		Directory: a.directory, Conversations: a.conversations, ExternalDirectory: a.externalDirectory, ExternalCallout: a.opts.ExternalCallout,
 		Keyring: a.keyring, KeyGuard: a.keyGuard, Revocations: a.revocations, Permits: a.publishPermissions(),
 	}
+	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
+	shortQueue := nats.SyncQueueLen(128)
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
@@ -31,13 +33,11 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		OnSequence:     a.engine.SawSequence,
 		HasOwner:       func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Exists:         a.directory.Exists,
-		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams) },
+		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams, shortQueue) },
 		OnRejected:     a.recordRejection,
 		Publishers:     a.keyGuard.Publishers,
 		Authorize:      a.runAccess.Authorize, Audit: a.audit.Record, Logger: a.log,
 	}
-	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
-	shortQueue := nats.SyncQueueLen(128)
 	if deps.Reads, err = a.connect(natsconf.ComponentBroadcaster, shortQueue); err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	var log logtest.Log
 	s.deps = runs.Deps{
 		Ingest: s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
-		ConnectManager: func() (*nats.Conn, error) { return s.engine.Connect(natsconf.ComponentStreams) },
+		ConnectManager: func() (*nats.Conn, error) { return s.engine.Connect(natsconf.ComponentStreams, nats.SyncQueueLen(128)) },
 		IsLeader:       func() bool { return true }, CheckWritable: func() error { return nil },
 		Disruption: func() (bool, time.Time) {
 			contact, _ := s.contact.Load().(time.Time)
