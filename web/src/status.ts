@@ -1,6 +1,9 @@
 // What the page reads out of a status, whoever has published it.
 
 import type { Status } from "@statuswire/client";
+import { plain, shorten } from "../../client/src/element/words.ts";
+
+export { shorten };
 
 /** One step of several, as `metadata.step` and `metadata.total_steps` tell. */
 export interface Progress {
@@ -28,15 +31,4 @@ export function detailsOf({ metadata, run }: Pick<Status, "metadata" | "run">, l
     .filter(([key]) => run === undefined || metadata["run_event"] === undefined || eventDetails.includes(key))
     .slice(0, limit)
     .map(([key, value]) => [shorten(key, 40), shorten(plain(value), 120)]);
-}
-
-/** Cuts a text to `limit` UTF-16 units, with an ellipsis, never inside a pair. */
-export function shorten(text: string, limit: number): string {
-  if (text.length <= limit) return text;
-  const cut = text.slice(0, limit - 1);
-  return cut.replace(/[\uD800-\uDBFF]$/, "") + "…";
-}
-
-export function plain(value: unknown): string {
-  return typeof value === "string" ? value : (JSON.stringify(value) ?? "");
 }

@@ -1,6 +1,9 @@
 // What is wrong, and what a person can do, in words. Pure.
 
+import { sentence } from "../../client/src/element/words.ts";
 import type { Link, Reason, Trouble } from "./model.ts";
+
+export { sentence };
 
 export interface Words {
   /** What is so. */
@@ -12,13 +15,6 @@ export interface Words {
 }
 
 export type Action = "connect" | "token" | "conversation" | "watch";
-
-/** Upper-case first letter and a full stop, the way a person writes. */
-export function sentence(text: string): string {
-  const trimmed = text.trim();
-  const ended = /[.!?…]$/.test(trimmed) ? trimmed : `${trimmed}.`;
-  return ended.charAt(0).toUpperCase() + ended.slice(1);
-}
 
 const goesOn = "Nothing is lost: this page will catch up automatically.";
 

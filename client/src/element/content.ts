@@ -1,5 +1,6 @@
 // All that an element shows for one set of settings: a notice, and the run or the list.
 
+import { maxPageSize } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
 import { type Connection, connectionOf } from "../stores/connection.ts";
 import { Following, type Standing } from "../stores/following.ts";
@@ -12,8 +13,6 @@ import { type Situation, noticeOf, NoticeView } from "./notice.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
 import { maxListed, type Settings } from "./settings.ts";
 
-/** A list reads at least one full page, to find open runs behind the newest ones. */
-const pageSize = 100;
 const moreRuns = 25;
 const ignore = (): void => {};
 
@@ -85,7 +84,8 @@ export class Content implements View {
     let limit = this.#settings.limit;
     const read = (): void => {
       const stopEarlier = stopReading;
-      const store = runListOf(site, conversation, { steps: false, limit: Math.min(maxListed, Math.ceil(limit / pageSize) * pageSize) });
+      // It reads whole pages, to find open runs behind the newest ones.
+      const store = runListOf(site, conversation, { steps: false, limit: Math.min(maxListed, Math.ceil(limit / maxPageSize) * maxPageSize) });
       stopReading = drawEach(store, (view) => {
         const isUnread = view.isLoading || (view.runs.length === 0 && view.reason !== undefined);
         if (isUnread) return this.#take(view, this.runs, true);
