@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
 import axe from "axe-core";
 import { until } from "../../node/until.mjs";
+import { startRun } from "../../node/worker.mjs";
 import { launch, newContext, openPage, shows, takeShot } from "../chromium.mjs";
 import { startHost } from "../host.mjs";
 
@@ -326,7 +327,7 @@ describe("the element", { concurrency: 2 }, () => {
   test("it says when the server is gone, sends nothing then, and catches up", async (t) => {
     const own = await startHost();
     t.after(() => own.close());
-    const { tag, start } = await own.team();
+    const { c, tag, start } = await own.team();
     const worker = await start("r");
     await worker.append("answer", "before");
     await worker.ask("q", "Go?", ["Go"]);
@@ -336,11 +337,14 @@ describe("the element", { concurrency: 2 }, () => {
     await shows(notice(page), /^Not connected. Trying again…/);
     await page.locator('[aria-disabled="true"]:focus').press("Enter");
     await own.server.launch();
-    await until(() => worker.get().catch(() => false), "the worker to reconnect");
-    await worker.append("answer", " and after");
+    // A request on the old connection could be lost while it reconnects.
+    const service = await own.server.service();
+    let rejoined;
+    await until(async () => (rejoined = await startRun(service, c, "r").catch(() => undefined)), "the runs to be available");
+    await rejoined.append("answer", " and after");
     await shows(card.locator(".text"), /^before and after$/);
     await notice(page).waitFor({ state: "hidden" });
-    assert.deepEqual([(await worker.get()).state, await events()], ["waiting", ["question r q"]]);
+    assert.deepEqual([(await rejoined.get()).state, await events()], ["waiting", ["question r q"]]);
     await page.keyboard.press("Enter");
     await shows(card, /answered: Go/);
   });
