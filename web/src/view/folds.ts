@@ -13,7 +13,8 @@ export function makeFoldsView(): (model: Model) => void {
     drawn = state;
     if (state === before) return;
     // Not after a reconnect: who has unfolded them meanwhile wants to see them.
-    if (state === "connected" && before === "connecting" && narrow.matches) cards.forEach(fold);
+    // A fast connection is never drawn as connecting.
+    if (state === "connected" && ["idle", "closed", "refused", "connecting"].includes(before) && narrow.matches) cards.forEach(fold);
     if (state === "closed" || state === "refused") for (const card of cards) card.open = true;
   };
 }
