@@ -25,6 +25,7 @@ const floodConversations = 40
 // flood publishes numbered statuses without waiting. Status n goes to conversation
 // n % floodConversations, which has one socket.
 type flood struct {
+	server     *statuswire // of the publishers
 	publishers []*nats.Conn
 	sent       int
 
@@ -36,7 +37,7 @@ type flood struct {
 
 func startFlood(t *testing.T, publishTo, subscribeOn *statuswire) *flood {
 	t.Helper()
-	f := &flood{}
+	f := &flood{server: publishTo}
 	operator := connectAs(t, subscribeOn, "operator")
 	token := subscribeOn.run(t, "token", "--user", "alice")
 	subscribeOn.run(t, "conversation", "create", "quiet", "--owner", "alice")
@@ -109,6 +110,10 @@ func (f *flood) publish(t *testing.T, count, bytes int, wantReplies bool) {
 	}
 }
 
+// maxOutsideBacklog limits the open statuses that the server may not have read yet. They fill less
+// than half of max_pending, at which NATS would discard them.
+const maxOutsideBacklog = 15_000
+
 // untilRejected keeps the backlog growing, on a machine of any speed, until its memory is used up.
 func (f *flood) untilRejected(t *testing.T) {
 	t.Helper()
@@ -117,7 +122,8 @@ func (f *flood) untilRejected(t *testing.T) {
 		if rejected > 0 {
 			return
 		}
-		f.publish(t, min(20*int(time.Since(start).Milliseconds()), 50_000)-open, 1800, true)
+		backlog := int(parseMetrics(t, metricsText(t, f.server))["statuswire_publishes_waiting"])
+		f.publish(t, min(20*int(time.Since(start).Milliseconds()), backlog+maxOutsideBacklog)-open, 1800, true)
 	}
 	t.Fatal("no status was rejected")
 }
