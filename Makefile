@@ -89,7 +89,7 @@ check: ## run what must also pass before a merge: linters, the race detector, cl
 test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(GATE) stages lint-systems test-python-versions test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
+	@$(GATE) stages lint-systems test-python-versions test-jobs-guide test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
 test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes

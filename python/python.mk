@@ -59,6 +59,10 @@ test-python-install: build wheel
 test-python-assistant: build python-tools node-deps chromium
 	cd test/page && $(PYTHON_ENV) BACKEND_PYTHON=$(PYTHON_TOOLS)/bin/python node --test --test-force-exit --test-reporter=spec configured/assistant.mjs
 
+.PHONY: test-jobs-guide
+test-jobs-guide: build python-tools redis $(STAMP)/test-page chromium ## follow the background jobs guide with Flask, Celery and Chromium
+	cd python && $(PYTHON_ENV) $(PYTHON_TOOLS)/bin/pytest -q tests/check_jobs_guide.py
+
 .PHONY: test-python-versions
 test-python-versions: build $(PYTHON_VERSIONS:%=$(PYTHON_TOOLS)-%/bin/pytest) ## repeat test-python with the oldest and the newest Python
 	cd python && for version in $(PYTHON_VERSIONS); do $(PYTHON_ENV) $(PYTHON_TOOLS)-$$version/bin/pytest -q || exit 1; done

@@ -1,0 +1,115 @@
+"""Follows docs/how-to/background-jobs.md with its own commands and code. Run by `make test-jobs-guide`."""
+
+import ast
+import os
+import re
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+from server import BINARY, MAY_HANG, ROOT, running, until
+
+PAGE = ROOT / "docs" / "how-to" / "background-jobs.md"
+
+
+def free_ports(count):
+    with ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+def listens(port):
+    with suppress(ConnectionRefusedError), socket.create_connection(("127.0.0.1", port)):
+        return True
+
+
+class Reader:
+    """Each step uses up the page's next code blocks, so that none is left out."""
+
+    def __init__(self, directory, stack):
+        self.directory, self.stack = directory, stack
+        self.ports = dict(zip(("8000", "8080", "6379"), free_ports(3), strict=True))
+        text = re.sub("|".join(self.ports), lambda port: str(self.ports[port[0]]), PAGE.read_text())
+        self.blocks = re.findall(r"^```\w*\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
+        self.terminals, self.commands = {}, {}
+        self.env = {name: value for name, value in os.environ.items() if not name.startswith("STATUSWIRE_")} | {
+            "PATH": os.pathsep.join([str(Path(BINARY).parent), str(Path(sys.executable).parent), os.environ["PATH"]]),
+            "PYTHONPATH": str(directory / "libraries" / "python" / "src"),
+            "STATUSWIRE_HTTP": f"127.0.0.1:{self.ports['8080']}",
+            "STATUSWIRE_NATS_LISTEN": "127.0.0.1:0",
+        }
+
+    def take(self):
+        return self.blocks.pop(0)
+
+    def run(self, script):
+        options = {"cwd": self.directory, "env": self.env, "text": True, "timeout": MAY_HANG}
+        return subprocess.check_output(["bash", "-ec", script], **options)
+
+    def start(self, name, command=None):
+        """Starts a command in its terminal, or restarts the one that runs there."""
+        terminal = self.terminals.setdefault(name, self.stack.enter_context(ExitStack()))
+        terminal.close()
+        command = self.commands.setdefault(name, command)
+        terminal.enter_context(running("bash", "-ec", command, cwd=self.directory, env=self.env))
+
+    def start_application(self, command=None):
+        if command is None:
+            self.terminals["application"].close()
+            until(lambda: not listens(self.ports["8000"]))
+        self.start("application", command)
+        until(lambda: listens(self.ports["8000"]))
+
+    def edit(self, name):
+        """Adds the next block's functions to a file, in place of those with the same names."""
+        file, added = self.directory / name, ast.parse(self.take()).body
+        replaced = {function.name for function in added}
+        kept = [node for node in ast.parse(file.read_text()).body if getattr(node, "name", "") not in replaced]
+        file.write_text(ast.unparse(ast.Module(kept + added, [])))
+
+    def set_up(self):
+        self.start("redis", f"redis-server --bind 127.0.0.1 --port {self.ports['6379']} --save ''")
+        self.run(self.take())
+        listeners = 'admin_http: "127.0.0.1:0"\nmetrics: "127.0.0.1:0"\n'
+        (self.directory / "statuswire.conf").write_text(self.take() + listeners)
+        self.start("server", self.take())
+        until(lambda: (self.directory / "data" / "endpoints.json").exists() and listens(self.ports["6379"]))
+        # This interpreter has the packages already, and PyPI may be out of reach.
+        self.run(re.sub(r"^.*\.venv.*\n", "", self.take(), flags=re.MULTILINE))
+        for name in ("tasks.py", "app.py"):
+            (self.directory / name).write_text(self.take())
+        self.start_application(self.take())
+
+    def start_worker(self):
+        printed, promised = self.run(self.take()), self.take()
+        row = re.escape(promised.splitlines()[1]).replace("8222…", r"\w+").replace("0s", r"\w+")
+        assert re.search(re.sub(r"(\\ )+", " +", row), printed), printed
+        self.start("worker", self.take())
+
+    def add_commit(self):
+        self.edit("tasks.py")
+        self.start("worker")
+
+    def add_steps(self):
+        self.add_commit()
+        self.start_application()
+
+    def add_approval(self):
+        self.edit("tasks.py")
+        self.edit("app.py")
+        self.start("worker")
+        self.start_application()
+
+
+def test_the_guide_leads_to_what_it_promises(tmp_path):
+    with ExitStack() as stack:
+        reader = Reader(tmp_path, stack)
+        reader.set_up()
+        command = ["node", "configured/jobs-guide.mjs", f"http://127.0.0.1:{reader.ports['8000']}"]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        with subprocess.Popen(command, cwd=ROOT / "test" / "page", **pipes) as browser:
+            for step in browser.stdout:
+                getattr(reader, step.strip())()
+                print(file=browser.stdin, flush=True)
+        assert (browser.returncode, reader.blocks) == (0, [])
