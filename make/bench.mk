@@ -14,7 +14,7 @@ bench-overload: build $(TOOLS)/centrifugo $(TOOLS)/statuswire-59c6670 ## measure
 	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
 
 .PHONY: bench-capacity
-bench-capacity: build client/dist/mod.js ## find how many answers of 50 tokens a second one node and three nodes carry (about 4 minutes)
+bench-capacity: build client/dist/mod.js ## find how many answers of 50 tokens a second one node and three nodes carry (about 5 minutes)
 	go run ./bench/cmd capacity -statuswire $(BIN) -npm client/dist/server.js
 
 .PHONY: bench-login

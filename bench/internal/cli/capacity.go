@@ -11,7 +11,7 @@ import (
 )
 
 func runCapacity(ctx context.Context, f *flags) error {
-	opts := bench.CapacityOptions{Nodes: []int{1, 3}, Rate: 50, P99: 250 * time.Millisecond, First: 1000, Max: 16_000, Duration: 4 * time.Second, Budget: 50 * time.Second}
+	opts := bench.CapacityOptions{Nodes: []int{1, 3}, Rate: 50, P99: 250 * time.Millisecond, First: 1000, Max: 16_000, Duration: 4 * time.Second, Budget: 130 * time.Second}
 	f.common(&opts.Statuswire, &opts.Log)
 	f.StringVar(&opts.NPM, "npm", "", "path of the npm client's built server.js, to measure its worker too")
 	nodes := f.Int("nodes", 0, "measure only this number of nodes")
