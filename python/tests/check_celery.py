@@ -2,17 +2,15 @@
 
 import os
 import random
-import socket
 import sqlite3
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
-from subprocess import PIPE, Popen
 
 import httpx
 import pytest
-from server import MAY_HANG, ROOT, Server, running, until
+from server import MAY_HANG, ROOT, Server, free_ports, run_browser, running, until
 
 from statuswire import Client
 
@@ -25,8 +23,7 @@ KILL_POINTS = [f"{when}-{call}" for when in ("before", "after") for call in ("sh
 class Importer:
     def __init__(self, directory, stack):
         self.directory, self.stack = directory, stack
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = str(free.getsockname()[1])
+        port = str(free_ports(1)[0])
         config = (EXAMPLE / "statuswire.conf").read_text().replace("5000", port)
         self.server = stack.enter_context(Server(directory, config.replace("$WEBHOOK_SECRET", f'"{SECRET}"')))
         token = self.server.key("importer", "--conversation=imports", "--manage-conversations")
@@ -122,12 +119,9 @@ def test_chromium_follows_a_job_through_a_reload_and_a_server_restart(importer):
     page = importer.http.get("/as/alice/jobs/any").text
     assert sum("statuswire" in line.lower() for line in page.splitlines()) == 2
     steps = {"start the worker": importer.start_worker, "kill": importer.server.kill, "start": importer.server.start}
-    command = ["node", "configured/importer.mjs", str(importer.http.base_url), EXAMPLE / "contacts.csv"]
-    with Popen(command, cwd=ROOT / "test" / "page", stdin=PIPE, stdout=PIPE, text=True) as browser:
-        for line in browser.stdout:
-            steps.pop(line.strip())()
-            print(file=browser.stdin, flush=True)
-    assert (browser.returncode, steps) == (0, {})
+    url = str(importer.http.base_url)
+    code = run_browser("importer.mjs", url, EXAMPLE / "contacts.csv", do=lambda step: steps.pop(step)())
+    assert (code, steps) == (0, {})
 
 
 def test_the_state_matches_the_database_after_cancels_and_crashes(importer):

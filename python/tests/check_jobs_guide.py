@@ -6,17 +6,13 @@ import re
 import socket
 import subprocess
 import sys
+from collections import defaultdict
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from server import BINARY, MAY_HANG, ROOT, running, until
+from server import BINARY, MAY_HANG, ROOT, free_ports, run_browser, running, until
 
 PAGE = ROOT / "docs" / "how-to" / "background-jobs.md"
-
-
-def free_ports(count):
-    with ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
 
 def listens(port):
@@ -28,11 +24,11 @@ class Reader:
     """Each step uses up the page's next code blocks, so that none is left out."""
 
     def __init__(self, directory, stack):
-        self.directory, self.stack = directory, stack
+        self.directory = directory
         self.ports = dict(zip(("8000", "8080", "6379"), free_ports(3), strict=True))
         text = re.sub("|".join(self.ports), lambda port: str(self.ports[port[0]]), PAGE.read_text())
         self.blocks = re.findall(r"^```\w*\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
-        self.terminals, self.commands = {}, {}
+        self.terminals, self.commands = defaultdict(lambda: stack.enter_context(ExitStack())), {}
         self.env = {name: value for name, value in os.environ.items() if not name.startswith("STATUSWIRE_")} | {
             "PATH": os.pathsep.join([str(Path(BINARY).parent), str(Path(sys.executable).parent), os.environ["PATH"]]),
             "PYTHONPATH": str(directory / "libraries" / "python" / "src"),
@@ -49,7 +45,7 @@ class Reader:
 
     def start(self, name, command=None):
         """Starts a command in its terminal, or restarts the one that runs there."""
-        terminal = self.terminals.setdefault(name, self.stack.enter_context(ExitStack()))
+        terminal = self.terminals[name]
         terminal.close()
         command = self.commands.setdefault(name, command)
         terminal.enter_context(running("bash", "-ec", command, cwd=self.directory, env=self.env))
@@ -106,10 +102,6 @@ def test_the_guide_leads_to_what_it_promises(tmp_path):
     with ExitStack() as stack:
         reader = Reader(tmp_path, stack)
         reader.set_up()
-        command = ["node", "configured/jobs-guide.mjs", f"http://127.0.0.1:{reader.ports['8000']}"]
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-        with subprocess.Popen(command, cwd=ROOT / "test" / "page", **pipes) as browser:
-            for step in browser.stdout:
-                getattr(reader, step.strip())()
-                print(file=browser.stdin, flush=True)
-        assert (browser.returncode, reader.blocks) == (0, [])
+        url = f"http://127.0.0.1:{reader.ports['8000']}"
+        code = run_browser("jobs-guide.mjs", url, do=lambda step: getattr(reader, step)())
+        assert (code, reader.blocks) == (0, [])

@@ -3,10 +3,11 @@
 import json
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import httpx
@@ -34,6 +35,21 @@ def running(*command, **options):
             yield
         finally:
             os.killpg(process.pid, signal.SIGKILL)
+
+
+def free_ports(count):
+    with ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+def run_browser(script, *args, do):
+    """Runs a script of test/page/configured, and calls `do` with each step that it requests. Returns its exit code."""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen(["node", f"configured/{script}", *args], cwd=ROOT / "test" / "page", **pipes) as browser:
+        for line in browser.stdout:
+            do(line.strip())
+            print(file=browser.stdin, flush=True)
+    return browser.returncode
 
 
 class Server:

@@ -1,13 +1,10 @@
 // Two users follow a job of examples/celery. python/tests/check_celery.py starts this with the
-// importer's address and a CSV file, does what each line of output asks, and replies with a line.
+// importer's address and a CSV file.
 import assert from "node:assert/strict";
-import { createInterface } from "node:readline";
 import { launch, newContext, shows, takeShot } from "../chromium.mjs";
+import { endRequests, request } from "../steps.mjs";
 
 const [url, file] = process.argv.slice(2);
-const input = createInterface(process.stdin);
-const replies = input[Symbol.asyncIterator]();
-const request = (step) => (console.log(step), replies.next());
 const browser = await launch();
 try {
   const context = await newContext(browser);
@@ -38,6 +35,6 @@ try {
   await shows(alice.locator("h1"), /^[1-9]\d* contacts$/);
   assert.deepEqual([errors, [...scripts]], [[], ["/statuswire.js"]]);
 } finally {
-  input.close();
+  endRequests();
   await browser.close();
 }

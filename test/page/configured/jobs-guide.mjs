@@ -1,13 +1,10 @@
 // The browser's part of docs/how-to/background-jobs.md. python/tests/check_jobs_guide.py starts this
-// with the application's address, does the step that each line of output names, and replies with a line.
+// with the application's address.
 import assert from "node:assert/strict";
-import { createInterface } from "node:readline";
 import { launch, newContext, shows, takeShot } from "../chromium.mjs";
+import { endRequests, request } from "../steps.mjs";
 
 const [url] = process.argv.slice(2);
-const input = createInterface(process.stdin);
-const replies = input[Symbol.asyncIterator]();
-const request = async (step) => (console.log(step), assert.ok(!(await replies.next()).done, `${step} failed`));
 const job = (page) => page.locator("article.run");
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const errors = [];
@@ -65,6 +62,6 @@ try {
   }
   assert.deepEqual(errors, []);
 } finally {
-  input.close();
+  endRequests();
   await browser.close();
 }
