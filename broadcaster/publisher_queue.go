@@ -11,7 +11,7 @@ import (
 
 // QueueRun creates a run that no worker holds yet, for a job that is being enqueued or for the
 // parent of steps. It needs no heartbeats, and a cancel ends it at once. StartRun takes it. If the
-// run exists, QueueRun returns it unchanged, except that it can restrict the controllers.
+// run exists, only opts.Controllers, opts.NotCancelable and opts.QueueTimeout can have an effect.
 // opts.Attempt and opts.Resume must be zero. Servers up to 0.4 reject it.
 func (p *Publisher) QueueRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (status.Run, error) {
 	if _, err := status.ParseConversationID(string(c)); err != nil {

@@ -196,6 +196,9 @@ func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
 		if reply, err = runop.JoinPages(reply, page); err == nil {
 			err = json.Unmarshal(reply, &state)
 		}
+		if state.CancelRequested { // the caller may stop for it before watch has heard of it
+			r.cancelRequested.Store(true)
+		}
 		if err == nil || retries == 0 || !retryable(err) {
 			return state, err
 		}

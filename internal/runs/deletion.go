@@ -78,5 +78,5 @@ func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationI
 			return false, err
 		}
 	}
-	return inJournal, s.delete(all, func() error { return s.store.PurgeConversation(s.ctx, c) })
+	return inJournal, s.delete(all, s.writer.remove, func() error { return s.store.PurgeConversation(s.ctx, c) })
 }

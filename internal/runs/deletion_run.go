@@ -37,7 +37,7 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 		return deletedRun{}, err
 	}
 	defer s.unfreeze(entries)
-	events, err := s.deletionEvents(ctx, entries)
+	records, err := s.deletionEvents(ctx, entries)
 	if err != nil {
 		return deletedRun{}, err
 	}
@@ -47,12 +47,50 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 	}
 	s.deleteMu.Lock()
 	defer s.deleteMu.Unlock()
-	reply, root := deletedRun{id, c, len(entries) - 1}, entries[len(entries)-1]
+	reply, root := deletedRun{ID: id, Conversation: c}, entries[len(entries)-1]
+	var events []*state.Record
+	for _, e := range entries {
+		if !e.Tombstone {
+			events = append(events, records[e])
+		}
+	}
+	reply.Steps = len(events) - 1
 	if root.Deleted { // it has expired meanwhile, or its conversation was deleted
 		return reply, nil
 	}
-	// Viewers get the run again after the event, so it must have left memory by then.
-	return reply, s.deleteWithSteps(root, func() error { return journal.InParallel(events, s.publishDeletion) })
+	replace := func(e *catalog.Entry) {
+		keepsParent := e == root && e.Parent() != nil
+		s.writer.remove(e)
+		records[e] = new(records[e].AsTombstone(keepsParent, s.catalog.StartTime(time.Now())))
+		s.catalog.Add(catalog.NewEntry(records[e], 0))
+	}
+	return reply, s.delete(entries, replace, func() error {
+		// Viewers get the run again after the event, so it must have left memory by then.
+		if err := journal.InParallel(events, s.publishDeletion); err != nil {
+			return err
+		}
+		return stepsFirst(entries, func(e *catalog.Entry) error {
+			err := s.purge(e)
+			if err == nil {
+				_, _, err = s.store.WriteRecord(s.ctx, records[e], 0, nil)
+			}
+			return err
+		})
+	})
+}
+
+// removeTombstone frees the id of a deleted run.
+func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
+	s.deleteMu.Lock()
+	defer s.deleteMu.Unlock()
+	s.mu.Lock()
+	e := s.catalog.Lookup(c, id)
+	removable := e != nil && e.Tombstone && !e.Deleting
+	s.mu.Unlock()
+	if !removable {
+		return nil
+	}
+	return s.deleteWithSteps(e)
 }
 
 // freeze returns the steps of an ended run, followed by the run, and keeps them from changing.
@@ -63,12 +101,14 @@ func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, 
 	defer s.mu.Unlock()
 	e := s.catalog.Lookup(c, id)
 	switch {
-	case e == nil:
+	case e == nil || e.Tombstone:
 		return nil, state.NotFoundError(id)
 	case !e.State.Ended():
 		return nil, status.ErrRunOpen.Withf("run %q is open: end it before you delete it", id)
 	case e.HasOpenSteps():
 		return nil, status.ErrRunOpen.Withf("run %q has open steps: end them before you delete it", id)
+	case s.awaitsSteps(e): // its last event is about to be published
+		return nil, errUnavailable
 	}
 	entries := append(slices.Clone(e.Steps()), e)
 	if slices.ContainsFunc(entries, func(e *catalog.Entry) bool { return e.Deleting }) {
@@ -88,14 +128,17 @@ func (s *sweeper) unfreeze(entries []*catalog.Entry) {
 	}
 }
 
+func deletedError(id string) *status.Error { return status.ErrRunEnded.Withf("run %q was deleted", id) }
+
 func deletingError(id string) *status.Error {
 	return status.ErrUnavailable.Withf("run %q is being deleted: retry", id)
 }
 
 // deletionEvents returns a record for each run, whose pending event reports the deletion. It waits
 // for the status that reports the run's end, which must be deleted too.
-func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) (records []*state.Record, err error) {
-	err = journal.InParallel(entries, func(e *catalog.Entry) error {
+func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) (map[*catalog.Entry]*state.Record, error) {
+	records := map[*catalog.Entry]*state.Record{}
+	err := journal.InParallel(entries, func(e *catalog.Entry) error {
 		r, err := s.load(ctx, e)
 		if err != nil {
 			return err
@@ -104,7 +147,7 @@ func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) 
 		defer r.writeMu.Unlock()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		records = append(records, new(r.rec.Removed(time.Now())))
+		records[e] = new(r.rec.Removed(time.Now()))
 		return nil
 	})
 	return records, err

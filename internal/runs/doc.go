@@ -12,7 +12,7 @@
 //
 // A retry can also replace an attempt that is still open. A cancel sets cancel_requested, and the
 // worker ends the run. If no worker holds it, because it is queued or between two attempts, the
-// server does. See ADR 0042.
+// server does, once no step is open. See ADR 0042.
 //
 // Package state has these rules, text the deltas and chunks, catalog the index, and journal the
 // streams. This package gives them a clock, locks and a leader, and orders the writes:

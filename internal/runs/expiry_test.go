@@ -60,3 +60,28 @@ func TestMaxAgeOutlastsStatuses(t *testing.T) {
 	})
 	s.get("0")
 }
+
+func TestCancelOutlastsMaxAgeWhileWorkerIsExpected(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for _, run := range []string{"by a user", "by the application", "between attempts", "stopped"} {
+		s.do("", nil, `{"op":"start","run":%q,"queued":true,"queue_timeout":"168h"}`, run)
+	}
+	s.do("", nil, `{"op":"start","run":"between attempts","attempt":1}`)
+	s.do("", nil, `{"op":"end","run":"between attempts","state":"failed"}`)
+	s.do("", nil, `{"op":"start","run":"stopped","attempt":1}`)
+	s.do("", nil, `{"op":"start","run":"parent"}`)
+	s.do("", nil, `{"op":"start","run":"step","parent":"parent","queued":true}`)
+	for _, run := range []string{"by a user", "between attempts", "step", "stopped"} {
+		s.do("alice", nil, `{"op":"cancel","run":%q}`, run)
+	}
+	s.do("", nil, `{"op":"end","run":"by the application","state":"cancelled"}`)
+	s.do("", nil, `{"op":"end","run":"parent","state":"completed"}`)
+	s.do("", nil, `{"op":"end","run":"stopped","state":"cancelled"}`)
+	s.restart()
+	s.awaitExpiry("stopped")
+	for _, run := range []string{"by a user", "by the application", "between attempts", "step"} {
+		if got := s.do("", nil, `{"op":"start","run":%q,"attempt":"next"}`, run); got.State != status.RunCancelled {
+			t.Errorf("the worker of %q is told to work: %+v", run, got)
+		}
+	}
+}

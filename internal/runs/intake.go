@@ -52,6 +52,8 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 		return in.relay.storeWithoutRun(s)
 	case e.State == "" || in.ctx.Err() != nil:
 		return false, errUnavailable
+	case e.Tombstone:
+		return false, deletedError(e.ID)
 	case r == nil:
 		return false, state.EndedError(e.ID)
 	}
@@ -106,6 +108,10 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 	}
 	in.reserve(r, &f.Delta)
 	in.pipeline.send(r, f, m)
+	if r.rec.Queued && r.rec.IsTakenByStatus(f.Part != "", r.Family()) {
+		r.written = true
+		in.writer.checkRun(e)
+	}
 	return true, nil
 }
 

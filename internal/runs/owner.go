@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/status"
 )
 
 // owner serves the runs for one term. Each of its parts uses only the ones above it.
@@ -74,18 +75,16 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	case c.Request.Op == runop.List:
 		return o.reader.list(ctx, c)
 	case c.Request.Op == runop.Start:
-		return o.writer.start(ctx, c)
+		return o.start(ctx, c)
 	case c.Request.Op == opDelete:
 		return o.sweeper.deleteRun(ctx, c.Conversation, c.Request.Run)
-	case c.Request.Op == runop.Cancel:
-		return o.writer.cancel(ctx, c)
 	}
 	r, err := o.find(ctx, c)
 	switch {
 	case err != nil:
 		return nil, err
 	case c.Request.Op == runop.Heartbeat:
-		return o.writer.heartbeat(r, c)
+		return o.writer.heartbeat(ctx, r, c)
 	case c.Request.Op == runop.Get:
 		v, err := o.reader.get(ctx, r, c)
 		if err == nil {
@@ -93,9 +92,19 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 		}
 		return v, err
 	}
-	r.writeMu.Lock()
-	defer r.writeMu.Unlock()
-	return o.writer.write(ctx, r, c)
+	return o.writer.change(ctx, r, c)
+}
+
+// start executes a start request, which may use the id of a deleted run again.
+func (o *owner) start(ctx context.Context, c call) (status.Run, error) {
+	reply, err := o.writer.start(ctx, c)
+	if err != errTombstone {
+		return reply, err
+	}
+	if err := o.sweeper.removeTombstone(c.Conversation, c.Request.Run); err != nil {
+		return reply, err
+	}
+	return o.writer.start(ctx, c)
 }
 
 // tick starts the work that is due. Its goroutines exit when the term ends, at the latest.

@@ -64,7 +64,7 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	err = rc.store.Records(rc.ctx, "*", func(stored journal.StoredRecord) {
 		rec := &stored.Record
 		e := catalog.NewEntry(rec, stored.Bytes)
-		if !rec.State.Ended() || rec.Pending != nil || time.Since(rec.EndedAt) < catalog.ArchiveAfter {
+		if !rec.State.Ended() || rec.Pending != nil || time.Since(rec.EndedAt) < catalog.ArchiveAfter || rec.AwaitsSteps(rc.stream.WritesLostAt) {
 			r := newRun(e, *rec)
 			r.stateSeq, r.recordBytes, recent[e] = stored.Seq, stored.Bytes, r
 		}

@@ -30,6 +30,7 @@ type run struct {
 	timer                 state.Timer
 	lastHeartbeat         time.Time     // zero if there was none in this term
 	changed               chan struct{} // closed by the next event
+	written               bool          // see state.Facts.Written
 	maintenanceQueued     bool          // scheduleMaintenance is waiting for writeMu
 	interruption          string        // if set, why it must end as failed
 	missing, savedMissing text.Missing  // the latter as in the stored record

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -27,9 +28,30 @@ func TestStepsHaveTheirOwnLimit(t *testing.T) {
 	if got := *s.get("job").Children; got != (status.StepCounts{Cancelled: state.MaxSteps}) {
 		t.Errorf("the steps are %+v", got)
 	}
-	_, refusal := s.DeleteRun(t.Context(), s.c, "job")
-	if s.check("delete", refusal, nil); s.countRunsMessages() != 0 {
-		t.Errorf("%d messages are left in RUNS", s.countRunsMessages())
+	s.delete("job", nil)
+	if n := s.count("run.c.>"); n != state.MaxSteps+1 {
+		t.Errorf("%d messages are left in RUNS, want one tombstone for each run", n)
+	}
+}
+
+func TestFailedParentWaitsForItsStepHoweverLong(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for name, between := range map[string]func(){"archived": func() { s.Elapse(3 * time.Minute) }, "restarted": s.restart} {
+		s.do("", nil, `{"op":"start","run":%q,"attempt":1}`, name)
+		s.do("", nil, `{"op":"start","run":"%s.step","parent":%[1]q,"timeout":"1h"}`, name)
+		s.do("", nil, `{"op":"end","run":%q,"state":"failed","error":"lost"}`, name)
+		between()
+		s.do("alice", nil, `{"op":"cancel","run":%q}`, name)
+		between()
+		if got := s.get(name); got.State != status.RunFailed || !got.CancelRequested {
+			t.Errorf("while its step works, the run is %+v", got)
+		}
+		s.do("", nil, `{"op":"end","run":"%s.step","state":"cancelled"}`, name)
+		s.awaitRun(name, status.RunCancelled, false)
+	}
+	s.Elapse(time.Hour)
+	if n := s.InMemory(); n != 0 {
+		t.Errorf("%d runs stay in memory", n)
 	}
 }
 

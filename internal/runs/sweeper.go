@@ -81,27 +81,29 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 	if evicting && keepsRecord {
 		return s.evictText(e)
 	}
-	return s.deleteWithSteps(e, func() error { return nil })
+	return s.deleteWithSteps(e)
 }
 
-// deleteWithSteps deletes the steps of a run first, so that a crash leaves none without its parent.
-// It calls report once they have left memory. The caller must hold deleteMu.
-func (s *sweeper) deleteWithSteps(e *catalog.Entry, report func() error) error {
-	purge := func(e *catalog.Entry) error {
-		return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID})
-	}
+// deleteWithSteps deletes a run and its steps without a trace. The caller must hold deleteMu.
+func (s *sweeper) deleteWithSteps(e *catalog.Entry) error {
 	s.mu.Lock()
-	steps := slices.Clone(e.Steps())
+	entries := append(slices.Clone(e.Steps()), e)
 	s.mu.Unlock()
-	return s.delete(append(steps, e), func() error {
-		if err := report(); err != nil {
-			return err
-		}
-		if err := journal.InParallel(steps, purge); err != nil {
-			return err
-		}
-		return purge(e)
-	})
+	return s.delete(entries, s.writer.remove, func() error { return stepsFirst(entries, s.purge) })
+}
+
+// stepsFirst calls f for a run's steps, and then for the run, which is the last entry. A crash
+// thus leaves no step without its parent.
+func stepsFirst(entries []*catalog.Entry, f func(*catalog.Entry) error) error {
+	last := len(entries) - 1
+	if err := journal.InParallel(entries[:last], f); err != nil {
+		return err
+	}
+	return f(entries[last])
+}
+
+func (s *sweeper) purge(e *catalog.Entry) error {
+	return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID})
 }
 
 // evictText deletes a run's text. It marks the record first, so that the run never looks
@@ -127,9 +129,9 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	return s.store.PurgeText(s.ctx, r.key(), r.generation)
 }
 
-// delete reports the ends of open runs, removes the runs from memory, and then calls purge. The
+// delete reports the ends of open runs, calls remove under mu for each run, and then calls purge. The
 // caller must hold deleteMu.
-func (s *sweeper) delete(entries []*catalog.Entry, purge func() error) error {
+func (s *sweeper) delete(entries []*catalog.Entry, remove func(*catalog.Entry), purge func() error) error {
 	var open []state.Record
 	for _, e := range entries {
 		s.mu.Lock()
@@ -155,7 +157,7 @@ func (s *sweeper) delete(entries []*catalog.Entry, purge func() error) error {
 	}
 	for _, e := range entries {
 		s.mu.Lock()
-		s.writer.remove(e)
+		remove(e)
 		s.noteChange(e.Conversation)
 		s.mu.Unlock()
 	}

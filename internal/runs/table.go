@@ -25,6 +25,7 @@ type table struct {
 	catalog         *catalog.Catalog
 	loaded          map[*catalog.Entry]*run // all but the archived runs
 	open            map[*run]struct{}
+	awaitingSteps   map[*run]struct{} // see state.Record.AwaitsSteps; they are not archived
 	busy            map[*run]struct{} // may have statuses in flight, or unsaved text
 	clock           state.Clock
 	checkingSilence bool
@@ -40,22 +41,46 @@ func newTable(t *term) *table {
 		term: t, warnFull: rate.Sometimes{Interval: logInterval},
 		catalog: catalog.New(catalog.Options{Open: t.opts.Open, StorageBytes: t.opts.StorageBytes, MaxAge: t.opts.MaxAge, Webhooks: t.deps.DeliveredUpTo != nil}),
 		clock:   state.Clock{NeedsConfirmation: t.deps.Nodes != nil},
-		loaded:  map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{},
+		loaded:  map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{}, awaitingSteps: map[*run]struct{}{},
 	}
 }
 
 // keep puts a run of the catalog into memory. The caller must hold mu.
 func (t *table) keep(r *run) {
-	if t.loaded[r.Entry] = r; r.State.Ended() {
+	t.loaded[r.Entry] = r
+	if r.State.Ended() {
 		t.catalog.Unarchive(r.Entry)
 	} else {
 		t.open[r] = struct{}{}
 	}
+	t.trackAwaitingSteps(r)
+}
+
+// trackAwaitingSteps updates awaitingSteps after a change of the run's record. The caller must hold mu.
+func (t *table) trackAwaitingSteps(r *run) {
+	_, awaited := t.awaitingSteps[r]
+	switch {
+	case r.rec.AwaitsSteps(t.stream.WritesLostAt):
+		t.awaitingSteps[r] = struct{}{}
+	case awaited:
+		delete(t.awaitingSteps, r)
+		t.catalog.Unarchive(r.Entry)
+	}
+}
+
+// awaitsSteps reports whether the entry's run is in awaitingSteps. The caller must hold mu.
+func (t *table) awaitsSteps(e *catalog.Entry) bool {
+	_, awaits := t.awaitingSteps[t.loaded[e]]
+	return awaits
 }
 
 // archive drops the runs from memory that ended a while ago. The caller must hold mu.
 func (t *table) archive(now time.Time) {
-	t.catalog.Archive(now, func(e *catalog.Entry) { delete(t.loaded, e) })
+	t.catalog.Archive(now, func(e *catalog.Entry) {
+		if !t.awaitsSteps(e) {
+			delete(t.loaded, e)
+		}
+	})
 }
 
 // find returns the run that a request names. A request of the current attempt's worker, other
@@ -63,7 +88,7 @@ func (t *table) archive(now time.Time) {
 func (t *table) find(ctx context.Context, c call) (*run, error) {
 	t.mu.Lock()
 	e := t.catalog.Lookup(c.Conversation, c.Request.Run)
-	if e == nil || e.State == "" {
+	if e == nil || e.State == "" || e.Tombstone {
 		t.mu.Unlock()
 		return nil, state.NotFoundError(c.Request.Run)
 	}

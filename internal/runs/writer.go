@@ -23,29 +23,37 @@ func (w *writer) facts(f state.Family, now time.Time) state.Facts {
 	return state.Facts{Now: now, MaxQuestions: w.opts.Questions, PowerCut: w.stream.WritesLostAt, Family: f}
 }
 
-// factsOf is facts for a run of the catalog, and a caller that does not hold mu.
+// factsAt is facts for a run of the catalog. The caller must hold mu.
+func (w *writer) factsAt(r *run, now time.Time) state.Facts {
+	facts := w.facts(r.Family(), now)
+	facts.Written = r.written
+	return facts
+}
+
+// factsOf is factsAt for a caller that does not hold mu.
 func (w *writer) factsOf(r *run) state.Facts {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.facts(r.Family(), time.Now())
+	return w.factsAt(r, time.Now())
 }
 
-// heartbeat replies without waiting for the run's writes. table.find has recorded it.
-func (w *writer) heartbeat(r *run, c call) (status.Run, error) {
+// heartbeat replies without waiting for the run's writes, unless it takes a released run. table.find
+// has recorded it.
+func (w *writer) heartbeat(ctx context.Context, r *run, c call) (status.Run, error) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	_, err := state.Decide(r.rec, c.request(), w.facts(r.Family(), time.Now()))
-	return r.viewFor(c), err
+	out, err := state.Decide(r.rec, c.request(), w.factsAt(r, time.Now()))
+	reply := r.viewFor(c)
+	w.mu.Unlock()
+	if out.Changed {
+		return w.change(ctx, r, c)
+	}
+	return reply, err
 }
 
-// cancel is the only request besides a start that can change an ended run.
-func (w *writer) cancel(ctx context.Context, c call) (status.Run, error) {
-	r, err := w.find(ctx, c)
-	if err != nil {
-		return status.Run{}, err
-	}
+// change executes a write other than a start. Only a cancel and a late end can change an ended run.
+func (w *writer) change(ctx context.Context, r *run, c call) (status.Run, error) {
 	r.writeMu.Lock()
-	if !r.rec.State.Ended() { // it must not wait for deletions
+	if op := c.Request.Op; !r.rec.State.Ended() || op != runop.Cancel && !(op == runop.End && r.rec.EndedWithoutWorker) { // it must not wait for deletions
 		defer r.writeMu.Unlock()
 		return w.write(ctx, r, c)
 	}
@@ -149,9 +157,10 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 // remove drops a run from memory. The caller must hold mu.
 func (w *writer) remove(e *catalog.Entry) {
 	if r := w.loaded[e]; r != nil {
-		w.pipeline.abandon(r, status.ErrRunEnded.Withf("run %q was deleted", e.ID))
+		w.pipeline.abandon(r, deletedError(e.ID))
 		close(r.changed)
 		delete(w.open, r)
+		delete(w.awaitingSteps, r)
 		delete(w.busy, r)
 		delete(w.loaded, e)
 	}

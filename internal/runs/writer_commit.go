@@ -88,8 +88,10 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})
+	r.written = r.written && rec.Queued
 	r.timer.SetTimeout(&r.rec)
 	w.catalog.Update(r.Entry, &r.rec)
+	w.trackAwaitingSteps(r)
 	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
 		w.clock.Restart(&r.timer, time.Now())
 	}

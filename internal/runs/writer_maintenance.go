@@ -13,14 +13,16 @@ import (
 // This file has the changes that no request asks for: timeouts, what follows from a change of a
 // parent or a step, and the failure of a run that lacks some of its text.
 
-// checkTimeouts checks all open runs, if a timeout may be due. The caller must hold mu.
+// checkTimeouts checks all runs that can change by themselves, if a timeout may be due. The caller must hold mu.
 func (w *writer) checkTimeouts() {
 	if !w.clock.BeginScan() {
 		return
 	}
-	for r := range w.open {
-		if w.due(r) != nil {
-			w.scheduleMaintenance(r)
+	for _, runs := range []map[*run]struct{}{w.open, w.awaitingSteps} {
+		for r := range runs {
+			if w.due(r) != nil {
+				w.scheduleMaintenance(r)
+			}
 		}
 	}
 }
@@ -35,7 +37,7 @@ func (w *writer) checkRun(e *catalog.Entry) {
 
 // due returns the event that the run needs without a request, or nil. The caller must hold mu.
 func (w *writer) due(r *run) *state.Event {
-	facts := w.facts(r.Family(), w.clock.TickedAt)
+	facts := w.factsAt(r, w.clock.TickedAt)
 	if e := r.rec.FollowUp(facts); e != nil {
 		return e
 	}

@@ -10,11 +10,14 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+// errTombstone is the error of a start that needs sweeper.removeTombstone first.
+var errTombstone = status.ErrUnavailable.Withf("a run with this id is being deleted: retry")
+
 func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 	w.deleteMu.RLock()
 	defer w.deleteMu.RUnlock()
 	w.mu.Lock()
-	if e := w.catalog.Lookup(c.Conversation, c.Request.Run); e != nil {
+	if e := w.catalog.Lookup(c.Conversation, c.Request.Run); e != nil && !e.Tombstone {
 		w.mu.Unlock()
 		return w.startAgain(ctx, e, c)
 	}
@@ -56,6 +59,9 @@ func (w *writer) add(c call) (*run, state.Outcome, error) {
 	}
 	if refusal != nil {
 		return nil, out, refusal
+	}
+	if w.catalog.Lookup(c.Conversation, c.Request.Run) != nil {
+		return nil, out, errTombstone
 	}
 	unstarted := out.Record
 	unstarted.State, unstarted.Rev, unstarted.Pending, unstarted.Seq = "", 0, nil, w.lastSeq

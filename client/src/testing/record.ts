@@ -69,11 +69,15 @@ export interface RunRecord {
   readonly resumed?: boolean | undefined;
   readonly parent?: string | undefined;
   readonly queued?: true | undefined;
-  /** Set while the run is queued, and after an end in the queue: whether a worker held this attempt before. */
+  /** Set from the time that the run is queued until a start takes it: whether a worker held this attempt before. */
   readonly vacancy?: "new" | "released" | undefined;
   readonly noReturnAttempt?: number;
+  /** Whether a start has set `cancelable` to true. */
+  readonly isExplicitlyCancelable?: boolean | undefined;
+  /** Whether the server ended the open run after a cancel. */
+  readonly endedWithoutWorker?: boolean;
   /** `user` is undefined if it comes from a parent that was ended as cancelled. `neededNoWorker`: it found the run waiting. */
-  readonly cancel?: { readonly user: string | undefined; readonly neededNoWorker: boolean };
+  readonly cancel?: { readonly user: string | undefined; readonly neededNoWorker: boolean; readonly cameAfterEnd: boolean };
   readonly outcome?: { readonly ended_at: Date; readonly error: unknown; readonly result: unknown } | undefined;
 }
 
@@ -85,6 +89,7 @@ export interface Facts {
   readonly parent: RunRecord | undefined;
   /** How many steps that parent has. */
   readonly siblings: number;
+  readonly hasSteps: boolean;
   readonly hasOpenSteps: boolean;
 }
 
@@ -130,15 +135,22 @@ export const isCancelled = ({ cancel, state }: RunRecord): boolean => cancel !==
 /** The setting stays for later attempts. */
 export const isCancelable = ({ settings, noReturnAttempt, attempt }: RunRecord): boolean => settings.cancelable === true && noReturnAttempt !== attempt;
 
+/** A step follows its parent, unless its own start says otherwise. */
+export const isCancelableIn = (record: RunRecord, parent: RunRecord | undefined): boolean =>
+  isCancelable(record) && (!parent || isCancelable(parent) || record.isExplicitlyCancelable === true);
+
+/** Whether a write, and not a start, has taken the released run. */
+export const isRejoined = ({ vacancy, queued, outcome }: RunRecord): boolean => vacancy === "released" && !queued && !outcome;
+
 /** Whether a higher attempt would restart the run. */
 export const isRestartable = (record: RunRecord): boolean => record.state !== "completed" && !isCancelled(record);
 
 export const isUntouched = ({ questions }: RunRecord, { hasOutput }: Facts): boolean => !hasOutput && questions.size === 0;
 
-export function announceSettings(kind: string, record: RunRecord, fields: object = {}): Change {
+export function announceSettings(kind: string, record: RunRecord, { parent }: Facts, fields: object = {}): Change {
   const { title, exclusive, replace } = record.settings;
   const text = kind === "started" && record.queued ? "Run queued" : `Run ${kind}`;
-  return { record, event: [kind, text, { title, cancelable: isCancelable(record), exclusive, replace, ...fields }], skipsRev: kind !== "started" };
+  return { record, event: [kind, text, { title, cancelable: isCancelableIn(record, parent), exclusive, replace, ...fields }], skipsRev: kind !== "started" };
 }
 
 export function ended(record: RunRecord, state: RunState, now: Date, error?: unknown, result?: unknown, fields: object = {}): Change {

@@ -2,10 +2,10 @@
 // They repeat internal/runs/state, and internal/testutil/runstest/transitions.json keeps the two equal.
 
 import { millisOf } from "../server/durations.ts";
-import { cancel, endWithoutWorker, inheritedCancel, isReachedBy, passNoReturn } from "./cancel.ts";
+import { cancel, endAfterSteps, endWithoutWorker, inheritedCancel, isReachedBy, passNoReturn } from "./cancel.ts";
 import { answer, ask, withdraw } from "./questions.ts";
-import { type Change, checkCurrent, checkOpen, type Decision, ended, type Facts, isControlledBy, isSame, laterAttemptOf, refuse, type RunRecord, type RunRequest } from "./record.ts";
-import { create, release, startAgain } from "./starts.ts";
+import { announceSettings, type Change, checkCurrent, checkOpen, type Decision, ended, type Facts, isControlledBy, isSame, laterAttemptOf, refuse, type RunRecord, type RunRequest } from "./record.ts";
+import { create, rejoin, release, startAgain } from "./starts.ts";
 
 /** Throws a RequestError for a refusal. The caller checks exclusive labels, and applies `followUp`. */
 export function decide(before: RunRecord | undefined, request: RunRequest, facts: Facts): Decision {
@@ -13,9 +13,12 @@ export function decide(before: RunRecord | undefined, request: RunRequest, facts
   return complete(before, before ? change(before, request, facts) : create(request, facts), facts);
 }
 
-/** What an open run needs without a request: the cancel of its parent, or its end after a cancel in the queue. */
+/** What a run needs without a request: the cancel of its parent, or its end after a cancel that found no worker. */
 export function followUp(record: RunRecord, facts: Facts): Decision | undefined {
-  if (record.outcome) return undefined;
+  if (record.outcome) {
+    const last = endAfterSteps(record, facts);
+    return last && complete(record, last, facts);
+  }
   if (isReachedBy(record, facts)) return complete(record, inheritedCancel(record, facts), facts);
   return record.cancel && record.queued && !facts.hasOpenSteps ? complete(record, endWithoutWorker(record, facts), facts) : undefined;
 }
@@ -63,9 +66,9 @@ function change(record: RunRecord, request: RunRequest, facts: Facts): Change {
   checkCurrent(record, request.attempt);
   switch (op) {
     case "release":
-      return release(record, request);
+      return release(record, request, facts);
     case "update":
-      return passNoReturn(record);
+      return passNoReturn(record, facts);
     case "end":
       return end(record, request, facts);
     case "ask":
@@ -73,13 +76,20 @@ function change(record: RunRecord, request: RunRequest, facts: Facts): Change {
     case "withdraw":
       return withdraw(record, request);
     default:
-      return { record };
+      return rejoin(record, facts);
   }
 }
 
 /** An end as `timed_out` stands for the passing of the timeout. */
 function end(record: RunRecord, { state = "completed", error, result }: RunRequest, facts: Facts): Change {
-  if (isSame([state, error, result], [record.state, record.outcome?.error, record.outcome?.result])) return { record };
+  const { outcome } = record;
+  const isSameState = state === record.state || (state === "failed" && record.state === "cancelled" && record.cancel?.cameAfterEnd);
+  if (isSameState && isSame([error, result], [outcome?.error, outcome?.result])) return { record };
+  const isJob = record.settings.queue_timeout !== undefined || record.parent !== undefined || record.noReturnAttempt !== undefined;
+  if (outcome && record.endedWithoutWorker && !(isJob && state === "completed")) {
+    const reported = { ...outcome, error: outcome.error ?? error, result: outcome.result ?? result };
+    return isSame(reported, outcome) ? { record } : announceSettings("updated", { ...record, outcome: reported }, facts);
+  }
   checkOpen(record);
   if (state === "timed_out" && record.cancel?.neededNoWorker && !facts.hasOpenSteps) return endWithoutWorker(record, facts);
   return ended(record, state, facts.now, error, result);

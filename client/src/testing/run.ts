@@ -1,9 +1,9 @@
 // One run in the server in memory: its record and text, and how a user sees them.
 
-import { hasEnded, runStates } from "../runs/run.ts";
+import { hasEnded, type RunState, runStates } from "../runs/run.ts";
 import { millisOf } from "../server/durations.ts";
 import type { PublishOptions } from "./options.ts";
-import { type Decision, isCancelable, isControlledBy, laterAttemptOf, type RunRecord } from "./record.ts";
+import { type Decision, isCancelableIn, isControlledBy, laterAttemptOf, type RunRecord } from "./record.ts";
 import type { Stream } from "./stream.ts";
 import { isReadable, type Outline } from "./summary.ts";
 
@@ -20,6 +20,8 @@ export class MemoryRun {
   readonly parent: MemoryRun | undefined;
   /** Oldest first. */
   readonly steps = new Set<MemoryRun>();
+  /** The states of the steps that were deleted, by id. They still count. */
+  readonly deletedSteps = new Map<string, RunState>();
   readonly #publisher: Publisher;
   readonly #parts = new Map<string, string>();
   #progress: unknown;
@@ -36,6 +38,10 @@ export class MemoryRun {
 
   get hasOutput(): boolean {
     return this.#parts.size > 0 || this.#progress !== undefined;
+  }
+
+  get hasSteps(): boolean {
+    return this.steps.size + this.deletedSteps.size > 0;
   }
 
   get openSteps(): MemoryRun[] {
@@ -74,14 +80,14 @@ export class MemoryRun {
   }
 
   #countSteps(): object {
-    const states = [...this.steps].map(({ record }) => (record.queued && record.state === "running" ? "queued" : record.state));
+    const states = [...[...this.steps].map(({ record }) => (record.queued && record.state === "running" ? "queued" : record.state)), ...this.deletedSteps.values()];
     return Object.fromEntries(["queued", ...runStates].map((state) => [state, states.filter((one) => one === state).length]));
   }
 
   summary(user: string): object {
     const { id, state, rev, attempt, resumed, startedAt, outcome, cancel, queued, parent, noReturnAttempt, settings: { controllers: _controllers, queue_timeout: queueTimeout, ...settings } } = this.record;
-    const control = { cancelable: isCancelable(this.record), cancel_requested: cancel !== undefined, cancelled_by: cancel?.user, can_control: this.#isControlledBy(user), no_return_attempt: noReturnAttempt };
-    const job = { queued, queue_timeout: queueTimeout && durationOf(queueTimeout), parent, children: this.steps.size > 0 ? this.#countSteps() : undefined };
+    const control = { cancelable: isCancelableIn(this.record, this.parent?.record), cancel_requested: cancel !== undefined, cancelled_by: cancel?.user, can_control: this.#isControlledBy(user), no_return_attempt: noReturnAttempt };
+    const job = { queued, queue_timeout: queueTimeout && durationOf(queueTimeout), parent, children: this.hasSteps ? this.#countSteps() : undefined };
     return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, ended_at: outcome?.ended_at, ...control, ...job };
   }
 

@@ -109,6 +109,7 @@ export class MemoryRuns {
     const root = this.#find(conversation, id) ?? refuseMissing(id);
     const events = new Map([root, ...root.steps].map((run) => [run, deletion(run.record, this.#factsOf(run))]));
     root.parent?.steps.delete(root);
+    root.parent?.deletedSteps.set(id, root.record.state);
     this.#runs = this.#runs.filter((run) => !events.has(run));
     this.#publisher.stream.remove(conversation, new Set([...events.keys()].map(({ record }) => record.id)));
     for (const [run, event] of events) run.commit(event);
@@ -125,6 +126,7 @@ export class MemoryRuns {
     run.commit(decision);
     if (!known) this.#runs.unshift(run);
     parent?.steps.add(run);
+    parent?.deletedSteps.delete(record.id);
     for (const affected of [...run.steps, run, ...(parent ? [parent] : [])]) this.#followUp(affected);
     this.#publisher.updateFeeds();
     return run;
@@ -135,7 +137,7 @@ export class MemoryRuns {
   }
 
   #factsOf(run: MemoryRun | undefined, parent = run?.parent): Facts {
-    return { now: new Date(), hasOutput: run?.hasOutput === true, parent: parent?.record, siblings: parent?.steps.size ?? 0, hasOpenSteps: Boolean(run?.openSteps.length) };
+    return { now: new Date(), hasOutput: run?.hasOutput === true, parent: parent?.record, siblings: parent?.steps.size ?? 0, hasSteps: run?.hasSteps === true, hasOpenSteps: Boolean(run?.openSteps.length) };
   }
 
   /** The jobs of a conversation for a user's latest feed, newest first. */
@@ -187,6 +189,7 @@ export class MemoryRuns {
       checkOpen(run.record);
       return run;
     };
+    const held = (): MemoryRun => (run.record.queued && run.openSteps.length === 0 ? this.execute(writable().conversation, { op: "heartbeat", run: id, attempt }) : writable());
     const send = (request: Omit<RunRequest, "run">): void => void this.execute(writable().conversation, { ...request, run: id, attempt });
     return {
       attempt,
@@ -194,9 +197,9 @@ export class MemoryRuns {
       get cancelRequested() {
         return run.record.cancel !== undefined;
       },
-      append: (part, text, category = "engine") => writable().write(part, text, category, false),
-      replace: (part, text, category = "engine") => writable().write(part, text, category, true),
-      publish: (category, text, options) => writable().publish(category, text, options),
+      append: (part, text, category = "engine") => held().write(part, text, category, false),
+      replace: (part, text, category = "engine") => held().write(part, text, category, true),
+      publish: (category, text, options) => (run.record.state === "waiting" ? writable() : held()).publish(category, text, options),
       ask(question, text, options, more) {
         const { rev } = run.record;
         send({ op: "ask", question, text, options, approvers: more?.approvers });

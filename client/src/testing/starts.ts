@@ -1,7 +1,7 @@
 // Who holds a run in the server in memory: starts, the queue and releases. They repeat start.go and queue.go in internal/runs/state. Pure.
 
 import { endWithoutWorker, inheritedCancel, isReachedBy } from "./cancel.ts";
-import { announceSettings, type Change, checkCurrent, type Facts, isControlledBy, isRestartable, isSame, isUntouched, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
+import { announceSettings, type Change, checkCurrent, type Facts, isControlledBy, isRejoined, isRestartable, isSame, isUntouched, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
 
 const maxSteps = 1_000;
 
@@ -11,7 +11,7 @@ export function create(request: RunRequest, facts: Facts): Change {
   if (parent !== undefined) checkNewStep(parent, facts);
   const empty: RunRecord = { id, state: "running", rev: 0, attempt: typeof attempt === "number" ? attempt : 1, settings: { title: "", cancelable: true }, startedAt: facts.now, questions: new Map(), dropped: [], parent };
   const record = withSettings(empty, request);
-  return announceSettings("started", request.queued ? inQueue(record) : held(record, facts));
+  return announceSettings("started", request.queued ? inQueue(record) : held(record, facts), facts);
 }
 
 function checkNewStep(id: string, { parent, siblings }: Facts): void {
@@ -24,7 +24,7 @@ function checkNewStep(id: string, { parent, siblings }: Facts): void {
 
 export function startAgain(record: RunRecord, request: RunRequest, facts: Facts): Change {
   if (request.parent !== undefined && request.parent !== record.parent) refuse(20317, `run ${JSON.stringify(record.id)} exists and is not a step of ${JSON.stringify(request.parent)}`);
-  if (request.queued) return record.outcome ? { record } : join(record, request, facts);
+  if (request.queued) return record.outcome && !isRestartable(record) && !facts.hasSteps ? { record } : join(record, request, facts);
   if (!isRestartable(record)) return skip(record, request, facts);
   if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
   const isRetry = request.worker !== undefined && request.worker === record.worker;
@@ -32,17 +32,21 @@ export function startAgain(record: RunRecord, request: RunRequest, facts: Facts)
   const attempt = request.attempt === "next" ? record.attempt + (isRetry || isFirstWorker ? 0 : 1) : (request.attempt ?? 1);
   if (attempt > record.attempt) return restart({ ...record, attempt }, request, request.resume === true, facts);
   checkCurrent(record, attempt);
-  if (record.queued) return announceSettings("updated", held(withSettings(record, request), facts));
+  if (record.queued || isRejoined(record)) return announceSettings("updated", held(withSettings(record, keepingMetadata(record, request)), facts), facts);
   if (record.outcome) return reopen(record, request, facts);
   return isRetry ? { record } : join(record, request, facts);
 }
 
-export function release(record: RunRecord, { worker, keep_timeout: keepsTimeout }: RunRequest): Change {
+export function release(record: RunRecord, { worker, keep_timeout: keepsTimeout }: RunRequest, facts: Facts): Change {
   if (record.outcome || record.queued) return { record };
   if (worker !== undefined && worker !== record.worker) refuseTaken(record);
   const queued = inQueue({ ...record, vacancy: "released" });
-  return announceSettings("updated", keepsTimeout ? { ...queued, settings: record.settings } : queued);
+  return announceSettings("updated", keepsTimeout ? { ...queued, settings: record.settings } : queued, facts);
 }
+
+/** A worker that writes holds the run. */
+export const rejoin = (record: RunRecord, facts: Facts): Change =>
+  record.queued && record.vacancy === "released" ? announceSettings("updated", { ...record, queued: undefined }, facts) : { record };
 
 const refuseTaken = ({ id, attempt }: RunRecord): never => refuse(20312, `another worker has started attempt ${attempt} of run ${JSON.stringify(id)}`);
 
@@ -58,7 +62,7 @@ const isVacant = ({ vacancy, queued, state }: RunRecord): boolean => vacancy !==
 /** If this is the first worker of a cancelled run that was started when its job was enqueued, nobody else will end the run. */
 function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts): Change {
   const claims = record.usesAttempts ? worker !== undefined && attempt === record.attempt : attempt !== undefined;
-  if (record.worker !== undefined || !claims || record.queued || facts.hasOpenSteps) return { record };
+  if (record.worker !== undefined || !claims || record.queued || isRejoined(record) || facts.hasOpenSteps) return { record };
   const timedOutUnclaimed = record.state === "timed_out" && !record.usesAttempts && record.noReturnAttempt === undefined;
   return !record.outcome || timedOutUnclaimed ? endWithoutWorker(record, facts) : { record };
 }
@@ -66,21 +70,34 @@ function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts):
 /** Only the first worker of a run that timed out in the queue may start an attempt that has ended. */
 function reopen(record: RunRecord, request: RunRequest, facts: Facts): Change {
   const isFirstWorker = isVacant(record) || (record.worker === undefined && request.attempt !== undefined && (isClaim(record, request) || isUntouched(record, facts)));
-  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker) return restart(record, request, true, facts);
+  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker) return restart(record, keepingMetadata(record, request), true, facts);
   if (request.attempt !== undefined) refuse(20302, `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: start a higher attempt`);
-  return { record };
+  return join(record, request, facts);
 }
 
 function restart(record: RunRecord, request: RunRequest, keeps: boolean, facts: Facts): Change {
   const kept = keeps ? record : { ...record, questions: new Map(), dropped: [...record.dropped, ...record.questions] };
-  return announceSettings("restarted", held({ ...withSettings(kept, request), outcome: undefined }, facts), keeps ? { resume: true } : {});
+  return announceSettings("restarted", held({ ...withSettings(kept, request), outcome: undefined }, facts), facts, keeps ? { resume: true } : {});
 }
 
-/** The start that claims the attempt applies its settings. Any other can only restrict the controllers. */
+/** The start that claims the attempt applies its settings. Any other only applies its guards. */
 function join(record: RunRecord, request: RunRequest, facts: Facts): Change {
   if (request.worker !== undefined && record.worker !== undefined) refuseTaken(record);
-  const next = isClaim(record, request) ? withSettings(record, request) : restricted(record, request, facts);
-  return isSame(next.settings, record.settings) ? { record: next } : announceSettings("updated", next);
+  const next = isClaim(record, request) ? withSettings(record, keepingMetadata(record, request)) : withQueueGuards(restricted(record, request, facts), request);
+  return isSame(next.settings, record.settings) ? { record: next } : announceSettings("updated", next, facts);
+}
+
+/** A start of the current attempt adds to the metadata, unless it is the first worker of a queued run. */
+function keepingMetadata(record: RunRecord, request: RunRequest): RunRequest {
+  const replaces = isVacant(record) && record.vacancy === "new";
+  return request.metadata && !replaces ? { ...request, metadata: { ...record.settings.metadata, ...request.metadata } } : request;
+}
+
+function withQueueGuards(record: RunRecord, { queued, cancelable, queue_timeout: queueTimeout }: RunRequest): RunRecord {
+  if (!queued) return record;
+  const { settings, isExplicitlyCancelable } = record;
+  const forbidsCancels = cancelable === false && !isExplicitlyCancelable;
+  return { ...record, settings: { ...settings, cancelable: settings.cancelable && !forbidsCancels, queue_timeout: settings.queue_timeout ?? queueTimeout } };
 }
 
 const isClaim = ({ usesAttempts }: RunRecord, { worker, attempt }: RunRequest): boolean => worker !== undefined || (attempt !== undefined && !usesAttempts);
@@ -103,5 +120,6 @@ function withSettings(record: RunRecord, request: RunRequest): RunRecord {
     replace: request.replace || before.replace,
     queue_timeout: request.queue_timeout ?? before.queue_timeout,
   };
-  return { ...record, settings, worker: request.worker, usesAttempts: record.usesAttempts || request.attempt !== undefined, resumed: request.resume ? record.rev > 0 : undefined };
+  const isExplicitlyCancelable = request.cancelable ?? record.isExplicitlyCancelable;
+  return { ...record, settings, isExplicitlyCancelable, worker: request.worker, usesAttempts: record.usesAttempts || request.attempt !== undefined, resumed: request.resume ? record.rev > 0 : undefined };
 }

@@ -79,6 +79,7 @@ func (x *Catalog) Add(e *Entry) {
 	x.trackFailure(e)
 	x.usage.add(e.usage(), 1)
 	in.add(e.usage(), 1)
+	x.passExpectationOn(e)
 	if e.State.Ended() {
 		x.noteEnd(in, e)
 	}
@@ -91,7 +92,7 @@ func (x *Catalog) noteEnd(in *conversation, e *Entry) {
 		e.parent.steps.lastEnd = max(e.parent.steps.lastEnd, e.ended)
 		return
 	}
-	if last := in.lastEnded; last == nil || last.Deleted || e.ended > last.ended {
+	if last := in.lastEnded; !e.Tombstone && (last == nil || last.Deleted || e.ended > last.ended) {
 		in.lastEnded = e
 	}
 	x.ended = append(x.ended, e)
@@ -122,6 +123,7 @@ func (x *Catalog) Update(e *Entry, rec *state.Record) {
 	in.count(e, 1)
 	in.trackApproval(e)
 	x.trackFailure(e)
+	x.passExpectationOn(e)
 	switch {
 	case wasEnded == e.State.Ended():
 	case wasEnded:

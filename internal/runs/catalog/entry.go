@@ -27,6 +27,7 @@ type Entry struct {
 	Started      int64           // Unix nanoseconds
 	Deleted      bool
 	Evicted      bool // see state.Record.Evicted
+	Tombstone    bool // see state.Record.Tombstone
 
 	// The caller sets these.
 	Preview       *text.Preview // used while its text is not in memory; nil if the record has none
@@ -35,6 +36,7 @@ type Entry struct {
 
 	holders               int           // see Hold
 	ended                 int64         // Unix nanoseconds
+	expected              int64         // Unix nanoseconds, or 0; the latest state.Record.WorkerExpectedUntil of it and its steps
 	size                  int64         // bytes in RUNS, plus RunOverhead
 	textSize              int64         // the part of size that is text, including what is not saved yet
 	pastRetryWindow       bool          // it ended more than retryWindow ago
@@ -56,7 +58,8 @@ type Entry struct {
 func NewEntry(rec *state.Record, recordBytes int) *Entry {
 	e := &Entry{
 		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(), parentID: rec.Parent, foldedID: foldCase(rec.ID),
-		size: int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
+		Tombstone: rec.Tombstone,
+		size:      int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
 	}
 	if e.Preview = rec.Preview; rec.ChunkBytes == 0 && rec.State.Ended() {
 		e.Preview = &text.Preview{Text: shorten.Beginning(rec.Title)}
@@ -70,11 +73,16 @@ func (e *Entry) describe(rec *state.Record) {
 	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
 	e.turn, e.hasDecision, e.queued, e.asParent = turnOf(rec), hasDecision(rec), rec.Queued, rec.AsParent()
 	e.foldedTitle = foldCase(rec.Title)
+	if until := rec.WorkerExpectedUntil(); !until.IsZero() {
+		e.expected = max(e.expected, until.UnixNano())
+	}
 }
 
 // age returns the time since the run ended.
 func (e *Entry) age(now time.Time) time.Duration { return now.Sub(time.Unix(0, e.ended)) }
 
 // KeepsRecord reports whether an eviction must leave the record of this ended run: a retry may
-// still come, or the record goes only with the rest of its job.
-func (e *Entry) KeepsRecord() bool { return !e.pastRetryWindow || e.parent != nil || e.HasOpenSteps() }
+// still come, a worker must find its cancel, or the record goes only with the rest of its job.
+func (e *Entry) KeepsRecord() bool {
+	return !e.pastRetryWindow || e.expected != 0 || e.parent != nil || e.HasOpenSteps()
+}

@@ -22,9 +22,9 @@ func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 }
 
 // StillDue returns false for a result of TakeDue that was deleted or restarted since. A run
-// that has got a new step since goes back on the list for expiry.
+// that has got a new step or a cancel since goes back on the list for expiry.
 func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
-	if !evicting && e.State.Ended() && x.isKeptBySteps(e, now) {
+	if !evicting && e.State.Ended() && x.isNeededByJob(e, now) {
 		if !slices.Contains(x.ended, e) {
 			x.ended = append(x.ended, e)
 		}
@@ -39,9 +39,21 @@ func (x *Catalog) keep(e *Entry) time.Duration {
 	return max(cmp.Or(e.keepFor, x.StatusMaxAge), cmp.Or(x.opts.MaxAge, x.StatusMaxAge))
 }
 
-// isKeptBySteps reports whether a step of the run is open, or has not been kept long enough.
-func (x *Catalog) isKeptBySteps(e *Entry, now time.Time) bool {
-	return e.steps != nil && (e.HasOpenSteps() || now.Sub(time.Unix(0, e.steps.lastEnd)) <= x.keep(e))
+// isNeededByJob reports whether a step of the run is open or has not been kept long enough, or a
+// worker may still come that a cancel must stop. That worker may be as late as without the cancel.
+func (x *Catalog) isNeededByJob(e *Entry, now time.Time) bool {
+	last := e.expected
+	if e.steps != nil {
+		last = max(last, e.steps.lastEnd)
+	}
+	return e.HasOpenSteps() || last != 0 && now.Sub(time.Unix(0, last)) <= x.keep(e)
+}
+
+// passExpectationOn keeps a parent for the worker of its step, because the two are deleted together.
+func (x *Catalog) passExpectationOn(step *Entry) {
+	if parent := step.parent; parent != nil && step.expected > parent.expected {
+		x.update(parent, func() { parent.expected = step.expected })
+	}
 }
 
 // takeExpired removes and returns the runs that have been kept long enough.
@@ -52,7 +64,7 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	var kept []*Entry
 	n := 0
 	for ; n < len(x.ended) && x.ended[n].age(now) > cmp.Or(x.opts.MaxAge, x.StatusMaxAge); n++ {
-		if e := x.ended[n]; e.age(now) > x.keep(e) && !x.isKeptBySteps(e, now) && !x.isReferenced(e, now) {
+		if e := x.ended[n]; e.age(now) > x.keep(e) && !x.isNeededByJob(e, now) && !x.isReferenced(e, now) {
 			due = append(due, e)
 		} else {
 			kept = append(kept, e)

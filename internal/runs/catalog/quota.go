@@ -40,7 +40,7 @@ func (u *usage) add(other usage, sign int64) {
 }
 
 func (e *Entry) usage() usage {
-	switch recent := !e.pastRetryWindow || e.keptForParent; {
+	switch recent := !e.pastRetryWindow || e.keptForParent || e.expected != 0; {
 	case e.Deleted:
 		return usage{}
 	case !e.State.Ended(), recent && e.textSize < RunOverhead:

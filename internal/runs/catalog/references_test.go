@@ -114,3 +114,13 @@ func TestEvictionTakesReferencedRunsLast(t *testing.T) {
 		t.Errorf("%d bytes are in use", c.Bytes())
 	}
 }
+
+func TestCancelIsKeptUntilItsWorkerCannotCome(t *testing.T) {
+	c := newCalendar(t, false)
+	job := c.start(status.Run{ID: "job", QueueTimeout: "168h"})
+	job.State, job.QueuedAt, job.EndedAt = status.RunCancelled, c.now, c.now
+	c.Update(c.Lookup("c", "job"), job)
+	c.ResizeRecord(c.Lookup("c", "job"), 1<<20) // the storage is full
+	c.after(8*day-time.Hour, "job")
+	c.after(2 * time.Hour)
+}

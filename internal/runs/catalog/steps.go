@@ -14,6 +14,7 @@ type steps struct {
 	order   []*Entry // by start time
 	counts  status.StepCounts
 	open    int // see state.Family.OpenSteps
+	deleted int // tombstones, which stay in counts
 	waiting map[*Entry]struct{}
 	lastEnd int64 // Unix nanoseconds
 }
@@ -45,6 +46,9 @@ func (in *conversation) count(e *Entry, n int) {
 		state.CountStep(&s.counts, e.State, e.queued, n)
 		if isOpen || e.holders > 0 {
 			s.open += n
+		}
+		if e.Tombstone {
+			s.deleted += n
 		}
 		setMember(s.waiting, e, n > 0 && e.State == status.RunWaiting)
 	} else if isOpen {
@@ -79,7 +83,9 @@ func (e *Entry) HasOpenSteps() bool { return e.steps != nil && e.steps.open > 0 
 func (e *Entry) AsParent() (p state.Parent) {
 	if e != nil && !e.Deleted {
 		p = e.asParent
-		p.Steps = len(e.Steps())
+		if s := e.steps; s != nil {
+			p.Steps = len(s.order) - s.deleted
+		}
 	}
 	return p
 }

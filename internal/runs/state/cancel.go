@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -17,6 +18,12 @@ func (r Record) isPastNoReturn() bool { return r.NoReturnAttempt == r.CurrentAtt
 // isCancelable applies the point of no return to Cancelable, which stays the setting for later attempts.
 func (r Record) isCancelable() bool { return r.Cancelable && !r.isPastNoReturn() }
 
+// isCancelableIn reports whether a user may cancel the run. A step follows its parent, unless its own
+// start says otherwise.
+func (r Record) isCancelableIn(f Family) bool {
+	return r.isCancelable() && (!f.Parent.NotCancelable || r.ExplicitlyCancelable)
+}
+
 // mayHaveCommitted reports whether an attempt has passed the point of no return, or may have in
 // writes that were lost.
 func (r Record) mayHaveCommitted(facts Facts) bool {
@@ -30,25 +37,45 @@ func (r Record) awaitsRetry() bool {
 	return r.Restartable() && (usesAttempts || r.State == status.RunTimedOut && r.isUntouched())
 }
 
+// WorkerExpectedUntil returns until when a worker may come that the cancel of this ended run must
+// stop. It is zero without a cancel, and if the worker has stopped for it.
+func (r Record) WorkerExpectedUntil() time.Time {
+	since, wait := r.EndedAt, durationOr(r.QueueTimeout, 0)
+	switch {
+	case !r.State.Ended(), r.State == status.RunCompleted, !r.isCancelled():
+		return time.Time{}
+	case !r.CancelledAt.IsZero():
+		since = r.CancelledAt
+	case !r.QueuedAt.IsZero():
+		wait = durationOr(r.QueueTimeout, durationOr(r.Timeout, defaultTimeout))
+	case r.State == status.RunCancelled && !r.EndedWithoutWorker, r.Attempt == 0 && r.QueueTimeout == "":
+		return time.Time{}
+	}
+	return since.Add(wait)
+}
+
 func decideCancel(rec Record, user status.UserID, facts Facts) (*Event, error) {
 	switch {
 	case rec.CancelRequested && rec.CancelledBy == user:
 		return nil, nil
-	case rec.State.Ended() && !rec.awaitsRetry():
+	case rec.State.Ended() && !rec.awaitsRetry() && !(rec.Restartable() && facts.OpenSteps > 0):
 		return nil, EndedError(rec.ID)
 	case rec.isPastNoReturn():
 		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled: it has passed its point of no return", rec.ID)
 	case !rec.Cancelable:
 		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled", rec.ID)
+	case !rec.isCancelableIn(facts.Family):
+		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled: it is a step of %q, which cannot be cancelled", rec.ID, rec.Parent)
 	case rec.CancelRequested:
 		return nil, nil
 	}
 	return new(rec.cancelEvent(user, facts)), nil
 }
 
-// cancelEvent returns the event of an accepted cancel.
+// cancelEvent returns the event of an accepted cancel. Between two attempts it is also the end, unless
+// the run has steps: one of them may be working, or may restart before the cancel is stored.
 func (r Record) cancelEvent(user status.UserID, facts Facts) Event {
-	if !r.State.Ended() || r.mayHaveCommitted(facts) {
+	if !r.State.Ended() || r.mayHaveCommitted(facts) || facts.hasSteps() {
 		return Event{Kind: EventCancel, User: user}
 	}
 	return Event{Kind: EventEnded, State: status.RunCancelled, User: user, Error: r.Error, Result: r.Result}
@@ -68,22 +95,32 @@ func (r Record) inheritedCancel(facts Facts) Event {
 // endWithoutWorker returns the end of an open, cancelled run that nobody works on.
 func (r Record) endWithoutWorker() Event {
 	if !r.mayHaveCommitted(Facts{}) { // a run that is still open has not been through a power cut
-		return Event{Kind: EventEnded, State: status.RunCancelled}
+		return Event{Kind: EventEnded, State: status.RunCancelled, withoutWorker: true}
 	}
 	reason := "the run was cancelled, but an attempt that the server has lost may have committed its work"
 	if r.NoReturnAttempt != 0 {
 		reason = fmt.Sprintf("the run was cancelled, but attempt %d had passed its point of no return and may have committed its work", r.NoReturnAttempt)
 	}
 	quoted, _ := strictjson.Encode(reason) // a string can always be encoded
-	return Event{Kind: EventEnded, State: status.RunFailed, Error: quoted}
+	return Event{Kind: EventEnded, State: status.RunFailed, Error: quoted, withoutWorker: true}
 }
 
-// FollowUp returns the event that an open run needs without a request, for Record.After, or nil: the
-// cancel of its parent, or its end after a cancel in the queue. Apply all of them before and after
-// each Decide, and after a change of the run's parent or steps.
+// AwaitsSteps reports whether the run was cancelled between two attempts, and becomes cancelled once
+// none of its steps is open. powerCut is as in Facts.
+func (r Record) AwaitsSteps(powerCut time.Time) bool {
+	return !r.CancelledAt.IsZero() && r.State != status.RunCancelled && !r.mayHaveCommitted(Facts{PowerCut: powerCut})
+}
+
+// FollowUp returns the event that a run needs without a request, for Record.After, or nil: the cancel
+// of its parent, its end after a cancel that found no worker, or the effect of Facts.Written. Apply
+// all of them before and after each Decide, and after a change of the run's parent or steps.
 func (r Record) FollowUp(facts Facts) *Event {
 	switch {
+	case facts.OpenSteps == 0 && r.AwaitsSteps(facts.PowerCut):
+		return &Event{Kind: EventEnded, State: status.RunCancelled, Error: r.Error, Result: r.Result}
 	case r.Rev == 0 || r.State.Ended():
+	case facts.Written && r.Queued:
+		return r.rejoinEvent(facts.Family)
 	case r.isReachedBy(facts.Parent):
 		return new(r.inheritedCancel(facts))
 	case r.CancelRequested && r.Queued && facts.OpenSteps == 0:
@@ -98,7 +135,7 @@ func (r Record) skipped(req status.RunRequest, facts Facts) Record {
 	claims := r.Attempt == 0 && req.Attempt != 0 || req.Worker != "" && req.Attempt == r.Attempt
 	open := !r.State.Ended()
 	switch {
-	case r.Worker != "" || !claims || r.Queued || facts.OpenSteps > 0:
+	case r.Worker != "" || !claims || r.Queued || r.isRejoined() || facts.OpenSteps > 0:
 	case open:
 		return r.After(r.endWithoutWorker(), facts.Now)
 	case r.State == status.RunTimedOut && r.Attempt == 0 && !r.mayHaveCommitted(facts):

@@ -137,6 +137,8 @@ func (c *Clock) Due(r *Record, t Timer, f Family) *Event {
 // event is nil if the run has none.
 func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *Event) {
 	switch {
+	case r.Released && r.returnsToQueue(f):
+		left, e = c.untilSilent(t), r.queueEvent(true, f)
 	case r.needsWorker() && r.CancelledWaiting && f.OpenSteps == 0: // its worker had left
 		left, e = c.untilSilent(t), new(r.endWithoutWorker())
 	case r.needsWorker():

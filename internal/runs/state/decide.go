@@ -35,6 +35,8 @@ type Facts struct {
 	MaxQuestions int
 	// PowerCut is when the server last found that unsynced writes were lost, or zero.
 	PowerCut time.Time
+	// Written means that a status was accepted for which Record.IsTakenByStatus was true.
+	Written bool
 	Family
 }
 
@@ -42,7 +44,7 @@ type Facts struct {
 type Outcome struct {
 	// Record is the run after the request. Its Pending is the event to publish, if there is one.
 	Record Record
-	// Changed is false for a heartbeat, and for a retry of a request that has taken effect.
+	// Changed is false for most heartbeats, and for a retry of a request that has taken effect.
 	Changed bool
 }
 
@@ -52,6 +54,9 @@ type Outcome struct {
 func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 	rec.Pending, rec.PendingKey = nil, ""
 	next, err := nextRecord(rec, req, facts)
+	if err == nil && len(next.Metadata) > maxMergedMetadataBytes {
+		err = status.ErrRunLimit.Withf("the metadata of run %q would exceed %d bytes: reuse its keys", rec.ID, maxMergedMetadataBytes)
+	}
 	if err == nil && next.Pending != nil {
 		next.PendingKey = req.Key
 		_, err = next.Pending.Status(next.ID) // an event that cannot be published must not be stored
@@ -80,6 +85,8 @@ func nextRecord(rec Record, req Request, facts Facts) (Record, error) {
 		return rec.release(req.RunRequest, facts)
 	case runop.Update:
 		return rec.passNoReturn(facts)
+	case runop.End:
+		return rec.end(req, facts)
 	}
 	e, err := eventFor(rec, req, facts)
 	if e == nil {
@@ -109,9 +116,7 @@ func (r Record) checkSender(req Request, facts Facts) *status.Error {
 func eventFor(rec Record, req Request, facts Facts) (*Event, error) {
 	switch req.Op {
 	case runop.Heartbeat:
-		return nil, nil
-	case runop.End:
-		return decideEnd(rec, req)
+		return rec.rejoinEvent(facts.Family), nil
 	case runop.Ask:
 		return decideAsk(rec, req.RunRequest, req.TextDigest, facts)
 	case runop.Withdraw:
@@ -123,18 +128,6 @@ func eventFor(rec Record, req Request, facts Facts) (*Event, error) {
 	}
 	// A node of a later version has forwarded it.
 	return nil, status.ErrUnavailable.Withf("the node that owns the runs does not support %s: retry after it is upgraded", status.Quote(req.Op))
-}
-
-func decideEnd(rec Record, req Request) (*Event, error) {
-	switch {
-	case req.State == rec.State && sameJSON(req.Error, rec.Error) && sameJSON(req.Result, rec.Result):
-		return nil, nil
-	case rec.State.Ended():
-		return nil, EndedError(rec.ID)
-	case req.State == status.RunCancelled && req.Role == RoleOperator && rec.NoReturnAttempt != 0: // only a worker knows
-		return nil, status.ErrRunNotCancelable.Withf("run %q has passed its point of no return, and its work may be committed: end it as failed", rec.ID)
-	}
-	return &Event{Kind: EventEnded, State: req.State, Error: req.Error, Result: req.Result}, nil
 }
 
 // sameJSON compares JSON values, ignoring field order and string escapes, which may differ in a

@@ -51,6 +51,10 @@ type Event struct {
 	Inherited   bool            `json:"inherited,omitempty"` // the cancel is that of the parent
 	Approvers   []status.UserID `json:"approvers,omitzero"`
 	NeedsWorker bool            `json:"needs_worker,omitempty"`
+
+	// These affect only the record, which is stored before the event is published.
+	setsQueued    bool // it moves the run into or out of the queue, as Queued says
+	withoutWorker bool // see Record.EndedWithoutWorker
 }
 
 // BeginsAttempt reports whether the event starts or restarts its run.
@@ -87,15 +91,21 @@ func (r Record) Apply(e Event) Record {
 		maps.Copy(digests, r.Digests)
 		r.Digests = digests
 	}
-	r.Interrupted = e.Kind == EventEnded && e.Rev >= r.Rev+interruptRevGap
+	if !r.State.Ended() || e.BeginsAttempt() { // a change between two attempts does not bring the writes back
+		r.Interrupted = e.Kind == EventEnded && e.Rev >= r.Rev+interruptRevGap
+	}
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
 	if e.IsCancel() {
 		r.CancelRequested, r.CancelledBy = true, e.User
 		r.CancelledWaiting = r.State == status.RunWaiting && !r.needsWorker()
+		if r.State.Ended() {
+			r.CancelledAt = e.At
+		}
 	}
 	before := r.State
-	if r.Rev, r.Questions = e.Rev, questions; !before.Ended() || e.BeginsAttempt() {
+	r.Rev, r.Questions = e.Rev, questions
+	if !before.Ended() || e.BeginsAttempt() {
 		r.State = status.RunRunning
 	}
 	q := questions[e.Question]
@@ -110,9 +120,13 @@ func (r Record) Apply(e Event) Record {
 	case EventWithdrawn:
 		q.State = status.QuestionClosed
 	case EventEnded:
-		if r.State, r.Error, r.Result, r.Queued = e.State, e.Error, e.Result, false; !before.Ended() {
-			r.EndedAt = e.At
+		r.State, r.Error, r.Result, r.Queued = e.State, e.Error, e.Result, false
+		if !before.Ended() {
+			r.EndedAt, r.EndedWithoutWorker = e.At, e.withoutWorker
 		}
+	}
+	if e.setsQueued {
+		r.Queued, r.QueuedAt = e.Queued, time.Time{}
 	}
 	if e.Question != "" {
 		questions[e.Question] = q
@@ -127,7 +141,7 @@ func (r Record) Apply(e Event) Record {
 			r.State = status.RunWaiting
 		}
 	}
-	if r.Queued && before == status.RunWaiting && r.State == status.RunRunning {
+	if r.Queued && (e.setsQueued || before == status.RunWaiting && r.State == status.RunRunning) {
 		r.QueuedAt = e.At
 	}
 	return r

@@ -43,6 +43,17 @@ func (r Record) Removed(now time.Time) Record {
 	return r.After(Event{Kind: EventDeleted, Rev: r.Rev + reloadRevGap}, now)
 }
 
+// AsTombstone returns the record that replaces an ended run which is deleted now. Without it, a late
+// status of the run would be stored as an ordinary one, and bring deleted text back. keepsParent lets
+// a step go on counting in its job. Earlier releases take the record for an evicted run.
+func (r Record) AsTombstone(keepsParent bool, now time.Time) Record {
+	run := status.Run{ID: r.ID, Conversation: r.Conversation, State: status.RunFailed, Rev: 1, StartedAt: now.UTC(), EndedAt: now.UTC()}
+	if keepsParent {
+		run.Parent, run.State, run.EndedAt = r.Parent, r.State, r.EndedAt
+	}
+	return Record{Run: run, Tombstone: true, Evicted: true, KeepFor: r.KeepFor}
+}
+
 // LostWrites returns the reason why the record may be older than what clients were told, or "".
 // powerCut is when the server last found that unsynced writes were lost.
 func (r Record) LostWrites(powerCut time.Time) string {

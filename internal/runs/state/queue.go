@@ -33,7 +33,7 @@ func (r Record) isVacant() bool {
 
 // take gives the current attempt of a queued run to a start.
 func (r Record) take(req status.RunRequest, facts Facts) Record {
-	r = r.withSettings(req).held(facts)
+	r = r.withSettings(r.keepingMetadata(req)).held(facts)
 	r.Attempt = max(r.Attempt, req.Attempt)
 	return r.updated(facts)
 }
@@ -50,4 +50,40 @@ func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 		next.QueueTimeout = r.QueueTimeout
 	}
 	return next.updated(facts), nil
+}
+
+// A worker that writes holds the run, so a process can continue a released attempt without a start.
+// The write may also be a late one, or the application's. The run therefore returns to the queue when
+// the writes stop.
+
+// isRejoined reports whether a write has taken the released run.
+func (r Record) isRejoined() bool { return r.Released && !r.Queued && !r.State.Ended() }
+
+// IsTakenByStatus reports whether a status shows that a worker continues the released run. Steps
+// report on their parent, and the application on a run that waits for an answer.
+func (r Record) IsTakenByStatus(isDelta bool, f Family) bool {
+	return r.Released && r.Queued && f.OpenSteps == 0 && (isDelta || r.State == status.RunRunning)
+}
+
+// rejoinEvent returns the event with which a write takes the run, or nil unless it is released.
+func (r Record) rejoinEvent(f Family) *Event {
+	if !r.Released || !r.Queued {
+		return nil
+	}
+	return r.queueEvent(false, f)
+}
+
+// returnsToQueue reports whether the silence of a worker that has rejoined queues the run again.
+// Otherwise the run would time out in the queue just the same, or its question needs the worker.
+func (r Record) returnsToQueue(f Family) bool {
+	if r.State == status.RunWaiting {
+		return r.isRejoined() && !r.needsWorker()
+	}
+	return r.isRejoined() && (r.QueueTimeout != "" || r.CancelRequested || f.OpenSteps > 0)
+}
+
+func (r Record) queueEvent(queued bool, f Family) *Event {
+	e := r.settingsEvent(EventUpdated, reloadRevGap, f)
+	e.Queued, e.setsQueued = queued, true
+	return &e
 }

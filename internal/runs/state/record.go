@@ -53,10 +53,20 @@ type Record struct {
 	// QueuedAt is when the queue timeout began. It is zero once a worker has taken the run, and stays
 	// set if the run ends in the queue.
 	QueuedAt time.Time `json:"queued_at,omitzero"`
-	// Released means that a worker held the current attempt before it was queued.
+	// Released means that a worker held the current attempt before it was queued. It stays set if a
+	// write, and not a start, has taken the run again.
 	Released bool `json:"released,omitempty"`
 	// CancelledWaiting means that the cancel found the run waiting, when it needed no worker.
 	CancelledWaiting bool `json:"cancelled_waiting,omitempty"`
+
+	// ExplicitlyCancelable means that a start has set cancelable to true.
+	ExplicitlyCancelable bool `json:"explicitly_cancelable,omitempty"`
+	// CancelledAt is the time of a cancel that came after the end of an attempt.
+	CancelledAt time.Time `json:"cancelled_at,omitzero"`
+	// EndedWithoutWorker means that the server ended the open run after a cancel.
+	EndedWithoutWorker bool `json:"ended_without_worker,omitempty"`
+	// Tombstone means that the record only stands for a deleted run. See Record.AsTombstone.
+	Tombstone bool `json:"tombstone,omitempty"`
 }
 
 // CurrentAttempt returns the current attempt. Run.Attempt is 0 if no start has given one.
@@ -77,10 +87,15 @@ func Decode(data []byte) (rec Record, ok bool) {
 	return rec, ok && err == nil
 }
 
+// MayChange reports whether a request or a timeout may still replace the record.
+func (r Record) MayChange() bool {
+	return r.State != status.RunCompleted && r.State != status.RunCancelled || r.EndedWithoutWorker || r.Pending != nil
+}
+
 // View returns the run as a caller may see it, without its text.
 func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	v := r.Run
-	v.Progress, v.Attempt, v.Cancelable, v.Controllers = nil, r.CurrentAttempt(), r.isCancelable(), r.ControllersIn(f)
+	v.Progress, v.Attempt, v.Cancelable, v.Controllers = nil, r.CurrentAttempt(), r.isCancelableIn(f), r.ControllersIn(f)
 	if f.Steps != (status.StepCounts{}) {
 		v.Children = new(f.Steps)
 	}

@@ -1,15 +1,21 @@
 package state
 
 import (
+	"cmp"
+	"encoding/json"
 	"reflect"
 	"slices"
 
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
 // reloadRevGap is added to the rev by a change that a viewer cannot apply from its event. Viewers of
 // every release reload a run whose rev jumps.
 const reloadRevGap = 2
+
+// maxMergedMetadataBytes bounds the metadata that several starts of one attempt have added up.
+const maxMergedMetadataBytes = 4 << 10
 
 // withSettings returns the record with the settings that a start request gives.
 func (r Record) withSettings(req status.RunRequest) Record {
@@ -23,7 +29,7 @@ func (r Record) withSettings(req status.RunRequest) Record {
 		r.QueueTimeout = durationOr(req.QueueTimeout, defaultQueueTimeout).String()
 	}
 	if req.Cancelable != nil {
-		r.Cancelable = *req.Cancelable
+		r.Cancelable, r.ExplicitlyCancelable = *req.Cancelable, *req.Cancelable
 	}
 	if req.Controllers != nil {
 		r.Controllers = req.Controllers
@@ -41,25 +47,56 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	return r
 }
 
+// keepingMetadata returns a start of the current attempt with the run's metadata added to its own.
+// Programs of release 0.4 rely on such a start leaving the application's keys in place. Those that
+// queue their runs rely on the first worker replacing them.
+func (r Record) keepingMetadata(req status.RunRequest) status.RunRequest {
+	if r.Metadata == nil || req.Metadata == nil || r.isVacant() && !r.Released {
+		return req
+	}
+	// Both are valid objects, so none of this fails.
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(r.Metadata, &fields)
+	_ = json.Unmarshal(req.Metadata, &fields)
+	req.Metadata, _ = strictjson.Encode(fields)
+	return req
+}
+
 // join returns the record after another start of its current attempt. Whoever enqueues a job may
 // start its run, before or after the worker does. The start that claims the attempt applies its
-// settings. Any other can only restrict the controllers, because ignoring them would let the wrong
-// user approve.
+// settings, and any other only its guards.
 func (r Record) join(req status.RunRequest, facts Facts) Record {
-	next, controllers := r, r.ControllersIn(facts.Family)
-	widens := slices.ContainsFunc(req.Controllers, func(u status.UserID) bool { return !Controls(controllers, u) })
-	switch {
-	case r.isClaim(req):
-		next = r.withSettings(req)
+	var next Record
+	if r.isClaim(req) {
+		next = r.withSettings(r.keepingMetadata(req))
 		next.Attempt = req.Attempt
-	case req.Controllers == nil, widens:
-	case r.Controllers == nil, r.Worker == "" && len(req.Controllers) < len(r.Controllers):
-		next.Controllers = req.Controllers
+	} else {
+		next = r.withGuards(req, facts.Family)
 	}
 	if next.hasSettingsOf(r) {
 		return next
 	}
 	return next.updated(facts)
+}
+
+// withGuards applies the settings of a late start that protect the work, also between two attempts.
+// Ignoring them would let the wrong user approve or cancel, or let a cancel expire too early.
+func (r Record) withGuards(req status.RunRequest, f Family) Record {
+	controllers := r.ControllersIn(f)
+	widens := slices.ContainsFunc(req.Controllers, func(u status.UserID) bool { return !Controls(controllers, u) })
+	if req.Controllers != nil && !widens && (r.Controllers == nil || r.Worker == "" && len(req.Controllers) < len(r.Controllers)) {
+		r.Controllers = req.Controllers
+	}
+	if !req.Queued {
+		return r
+	}
+	if req.Cancelable != nil && !*req.Cancelable && !r.ExplicitlyCancelable {
+		r.Cancelable = false
+	}
+	if req.QueueTimeout != "" {
+		r.QueueTimeout = cmp.Or(r.QueueTimeout, durationOr(req.QueueTimeout, defaultQueueTimeout).String())
+	}
+	return r
 }
 
 func (r Record) isClaim(req status.RunRequest) bool {
@@ -68,16 +105,16 @@ func (r Record) isClaim(req status.RunRequest) bool {
 
 func (r Record) hasSettingsOf(other Record) bool {
 	return r.Title == other.Title && r.Timeout == other.Timeout && r.QueueTimeout == other.QueueTimeout && r.Cancelable == other.Cancelable &&
-		r.Exclusive == other.Exclusive && r.Replace == other.Replace &&
+		r.Exclusive == other.Exclusive && r.Replace == other.Replace && (r.Parent == "" || r.ExplicitlyCancelable == other.ExplicitlyCancelable) &&
 		reflect.DeepEqual(r.Controllers, other.Controllers) && sameJSON(r.Metadata, other.Metadata)
 }
 
 // settingsEvent returns an event with the settings that subscribers are told.
-func (r Record) settingsEvent(kind string, revGap uint64) Event {
-	return Event{Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: new(r.isCancelable()), Exclusive: r.Exclusive, Replace: r.Replace}
+func (r Record) settingsEvent(kind string, revGap uint64, f Family) Event {
+	return Event{Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: new(r.isCancelableIn(f)), Exclusive: r.Exclusive, Replace: r.Replace}
 }
 
 // updated returns the record with the event that reports a change of its settings or its holder.
 func (r Record) updated(facts Facts) Record {
-	return r.After(r.settingsEvent(EventUpdated, reloadRevGap), facts.Now)
+	return r.After(r.settingsEvent(EventUpdated, reloadRevGap, facts.Family), facts.Now)
 }

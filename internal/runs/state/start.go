@@ -27,7 +27,7 @@ func start(req Request, facts Facts) (Record, error) {
 	if req.Queued {
 		r = r.inQueue(facts.Now)
 	}
-	return r.After(r.settingsEvent(EventStarted, 1), facts.Now), nil
+	return r.After(r.settingsEvent(EventStarted, 1, facts.Family), facts.Now), nil
 }
 
 // startAgain applies a start request to a run that exists.
@@ -35,7 +35,7 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 	switch err := r.checkSameParent(req); {
 	case err != nil:
 		return r, err
-	case req.Queued && r.State.Ended():
+	case req.Queued && r.State.Ended() && !r.Restartable() && !facts.hasSteps(): // nothing is left to decide
 		return r, nil
 	case req.Queued: // the worker can be faster than the request that enqueued it
 		return r.join(req, facts), nil
@@ -64,13 +64,13 @@ func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error)
 		return r.restart(req, req.Resume, facts)
 	case max(req.Attempt, 1) < current:
 		return r, CheckAttempt(r.Run, req.Attempt)
-	case r.Queued:
+	case r.Queued, r.isRejoined():
 		return r.take(req, facts), nil
 	case r.timedOutInQueue(req) && r.isResumable(facts):
-		return r.restart(req, true, facts) // as if the worker had joined in time
+		return r.restart(r.keepingMetadata(req), true, facts) // as if the worker had joined in time
 	case r.State.Ended() && req.Attempt != 0: // a worker would take the ended run as a reason to skip the job
 		return r, status.ErrRunEnded.Withf("attempt %d of run %q has ended as %s: start a higher attempt", current, r.ID, r.State)
-	case isRetry, r.State.Ended():
+	case isRetry:
 		return r, nil
 	case req.Worker != "" && r.Worker != "":
 		return r, attemptTakenError(r)
@@ -106,7 +106,7 @@ func (r Record) restart(req status.RunRequest, keep bool, facts Facts) (Record, 
 	r.Attempt, r.EndedAt, r.Error, r.Result = max(r.Attempt, req.Attempt), time.Time{}, nil, nil
 	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
 	r = r.held(facts)
-	e := r.settingsEvent(EventRestarted, revGap)
+	e := r.settingsEvent(EventRestarted, revGap, facts.Family)
 	e.Resume = keep
 	return r.After(e, facts.Now), nil
 }

@@ -19,19 +19,28 @@ type Family struct {
 	LastStepEnd time.Time
 }
 
+func (f Family) hasSteps() bool { return f.OpenSteps > 0 || f.Steps != status.StepCounts{} }
+
 // Parent describes the parent of a step.
 type Parent struct {
-	State       status.RunState
-	Controllers []status.UserID
-	Cancelled   bool // a cancel was requested, or it has ended as cancelled
-	CancelledBy status.UserID
-	IsStep      bool
-	Steps       int
+	State         status.RunState
+	Controllers   []status.UserID
+	NotCancelable bool // by its setting, or because it has passed its point of no return
+	Cancelled     bool // a cancel was requested, or it has ended as cancelled
+	CancelledBy   status.UserID
+	IsStep        bool
+	Steps         int
 }
 
 // AsParent describes the run to its steps. The caller counts them.
 func (r Record) AsParent() Parent {
-	return Parent{State: r.State, Controllers: r.Controllers, Cancelled: r.isCancelled(), CancelledBy: r.CancelledBy, IsStep: r.Parent != ""}
+	if r.State == "" || r.Tombstone {
+		return Parent{}
+	}
+	return Parent{
+		State: r.State, Controllers: r.Controllers, NotCancelable: !r.isCancelable(), Cancelled: r.isCancelled(), CancelledBy: r.CancelledBy,
+		IsStep: r.Parent != "",
+	}
 }
 
 // CountStep adds n steps in a state to the counts.

@@ -1,0 +1,79 @@
+package runs_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/status"
+)
+
+func (s *server) delete(run string, want *status.Error) string {
+	s.t.Helper()
+	reply, refusal := s.DeleteRun(s.t.Context(), s.c, run)
+	s.check("delete "+run, refusal, want)
+	return string(reply)
+}
+
+func TestLateStatusDoesNotBringDeletedTextBack(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"job","title":"secret"}`)
+	s.do("", nil, `{"op":"start","run":"step","parent":"job"}`)
+	for _, run := range []string{"step", "job"} {
+		s.append(nil, run, "log", "1", "secret")
+		s.do("", nil, `{"op":"end","run":%q,"state":"completed"}`, run)
+	}
+	s.delete("job", nil)
+	for _, between := range []func(){func() {}, s.restart, func() { s.Elapse(time.Hour) }} {
+		between()
+		for _, run := range []string{"job", "step"} {
+			s.do("", status.ErrRunNotFound, `{"op":"start","run":%q,"attempt":2,"if_exists":true}`, run)
+			s.append(status.ErrRunEnded, run, "log", "1", "secret")
+			s.check("a status", s.publish("tool", `{"run":"`+run+`","text":"secret"}`), status.ErrRunEnded)
+			s.do("", status.ErrRunNotFound, `{"op":"get","run":%q,"parts":false}`, run)
+			s.do("", status.ErrRunNotFound, `{"op":"end","run":%q,"state":"failed"}`, run)
+			s.do("alice", status.ErrRunNotFound, `{"op":"cancel","run":%q}`, run)
+			s.delete(run, status.ErrRunNotFound)
+		}
+		s.do("", status.ErrRunNotFound, `{"op":"start","run":"step","parent":"job"}`)
+		if list, _ := s.try("", `{"op":"list"}`); string(list) != `{"runs":[]}` {
+			t.Errorf("the list is %s", list)
+		}
+	}
+	if got := s.do("", nil, `{"op":"start","run":"job"}`); got.Rev != 1 || got.Title != "" || got.Children != nil {
+		t.Errorf("the new run is %+v", got)
+	}
+	s.append(nil, "job", "log", "1", "new")
+	s.append(status.ErrRunEnded, "step", "log", "2", "secret")
+	s.restart()
+	s.wantText("job", "log", "new")
+	s.awaitExpiry("step")
+}
+
+func TestDeletedStepStillCounts(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"job","queued":true}`)
+	wantSteps := func(want status.StepCounts) {
+		t.Helper()
+		if got := s.get("job").Children; got == nil || *got != want {
+			t.Fatalf("the steps are %+v, want %+v", got, want)
+		}
+	}
+	for _, step := range []string{"a", "b"} {
+		s.do("", nil, `{"op":"start","run":%q,"parent":"job"}`, step)
+		s.do("", nil, `{"op":"end","run":%q,"state":"failed"}`, step)
+		s.delete(step, nil)
+	}
+	wantSteps(status.StepCounts{Failed: 2})
+	s.restart()
+	wantSteps(status.StepCounts{Failed: 2})
+	s.do("", nil, `{"op":"start","run":"a","parent":"job"}`)
+	s.do("", nil, `{"op":"end","run":"a","state":"completed"}`)
+	wantSteps(status.StepCounts{Completed: 1, Failed: 1})
+	s.do("", nil, `{"op":"end","run":"job","state":"failed"}`)
+	if reply := s.delete("job", nil); reply != `{"id":"job","conversation":"c","deleted_steps":1}` {
+		t.Errorf("the reply is %s", reply)
+	}
+	s.append(status.ErrRunEnded, "b", "log", "1", "late")
+}

@@ -1,0 +1,49 @@
+package state
+
+import "github.com/statuswire/statuswire/status"
+
+// end applies an end request.
+func (r Record) end(req Request, facts Facts) (Record, error) {
+	switch {
+	case r.hasEndedWith(req.RunRequest):
+		return r, nil
+	case r.acceptsLateEnd(req.State):
+		return r.withLateReport(req.RunRequest, facts), nil
+	case r.State.Ended():
+		return r, EndedError(r.ID)
+	case req.State == status.RunCancelled && req.Role == RoleOperator && r.NoReturnAttempt != 0: // only a worker knows
+		return r, status.ErrRunNotCancelable.Withf("run %q has passed its point of no return, and its work may be committed: end it as failed", r.ID)
+	}
+	return r.After(Event{Kind: EventEnded, State: req.State, Error: req.Error, Result: req.Result}, facts.Now), nil
+}
+
+// hasEndedWith reports whether the request repeats the attempt's end. A cancel may have turned a
+// failure into cancelled since.
+func (r Record) hasEndedWith(req status.RunRequest) bool {
+	sameState := req.State == r.State || req.State == status.RunFailed && r.State == status.RunCancelled && !r.CancelledAt.IsZero()
+	return sameState && sameJSON(req.Error, r.Error) && sameJSON(req.Result, r.Result)
+}
+
+// acceptsLateEnd reports whether an end succeeds although the server has ended the run first.
+// Programs of release 0.4 end every cancelled run themselves. Those that use the queue, steps or the
+// point of no return rely on an error to learn that their job is not completed.
+func (r Record) acceptsLateEnd(requested status.RunState) bool {
+	isJob := r.QueueTimeout != "" || r.Parent != "" || r.NoReturnAttempt != 0
+	return r.EndedWithoutWorker && !(isJob && requested == status.RunCompleted)
+}
+
+// withLateReport adds the error and the result that the record lacks. The state stays, because
+// viewers and webhook receivers have acted on it.
+func (r Record) withLateReport(req status.RunRequest, facts Facts) Record {
+	addsError, addsResult := r.Error == nil && req.Error != nil, r.Result == nil && req.Result != nil
+	if addsError {
+		r.Error = req.Error
+	}
+	if addsResult {
+		r.Result = req.Result
+	}
+	if addsError || addsResult {
+		return r.updated(facts)
+	}
+	return r
+}
