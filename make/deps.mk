@@ -15,7 +15,7 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 # What the tests need; see test/prerequisites.sh. The race detector needs a C compiler.
 REQUIRE       := test/prerequisites.sh
 PYTHON_NEEDS  := python3 python3-httpx python3-jwt python3-pydantic python3-pytest openssl
-BROWSER_NEEDS := node chromium chromium-headless-shell
+BROWSER_NEEDS := node chromium
 E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests curl less strace
 TEST_NEEDS    := go postgresql pgbouncer $(BROWSER_NEEDS) $(PYTHON_NEEDS) curl
 CHANGED_NEEDS := $(sort $(TEST_NEEDS) $(E2E_NEEDS) gcc libc6-dev history)
@@ -73,11 +73,10 @@ $(STAMP)/example-%: examples/%/package-lock.json
 	@mkdir -p $(STAMP) && touch $@
 
 # Each of these targets installs the Debian package of its name, if it is missing.
-DEBIAN := caddy chromium chromium-headless-shell curl elixir fish gcc haproxy libc6-dev nginx pgbouncer postgresql prometheus python3 redis-server strace systemd uidmap zsh
+DEBIAN := caddy chromium curl elixir fish gcc haproxy libc6-dev nginx pgbouncer postgresql prometheus python3 redis-server strace systemd uidmap zsh
 .PHONY: $(DEBIAN) proxies python redis shells
 $(DEBIAN):
 	@$(REQUIRE) $@
-chromium: chromium-headless-shell
 postgresql: pgbouncer
 proxies: nginx caddy haproxy
 python: python3

@@ -77,7 +77,7 @@ test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each
 	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 15m -parallel $(E2E_PARALLEL)
 
 # test-e2e and check-e2e use Chromium's headless shell without animations, which takes less CPU time.
-test-browser test-frameworks: export CHROMIUM ?= /usr/bin/chromium
+test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)
 test-browser test-frameworks: export MOTION ?= no-preference
 
 .PHONY: test-browser

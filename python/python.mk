@@ -37,7 +37,7 @@ test-python: build ## test the Python package with the built binary
 
 .PHONY: check-python
 check-python: ## lint all Python, and test the wheel and the Celery and LangGraph examples; needs micromamba or conda
-	@$(REQUIRE) conda node chromium chromium-headless-shell openssl redis-server
+	@$(REQUIRE) conda node chromium openssl redis-server
 	@$(GATE) stages -jobs $(STAGE_JOBS) python-tools build node-deps then $(PYTHON_STAGES)
 
 .PHONY: lint-python

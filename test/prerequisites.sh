@@ -4,7 +4,8 @@
 #   test/prerequisites.sh NAME...
 #
 # A name is a Debian package, or one of go, node, history, namespaces and conda, which the
-# script cannot install. It reports every problem before it installs anything.
+# script cannot install. Any Chrome or Chromium counts as chromium. The script reports every
+# problem before it installs anything.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,6 +15,23 @@ problems=() packages=()
 has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }
 
 at_least() { [[ $(printf '%s\n' "$1" "$2" | sort -V | sed -n 1p) == "$2" ]]; }
+
+# Ubuntu has Chromium only as a snap.
+is_ubuntu() { [[ -f /etc/os-release && $(</etc/os-release) == *[Uu]buntu* ]]; }
+
+# Says how to get a Debian package on another system.
+equivalent_of() {
+	local python=${STATUSWIRE_PYTHON:-python3}
+	case $1 in
+	python3-jwt) echo "PyJWT: $python -m pip install pyjwt (STATUSWIRE_PYTHON selects the interpreter)" ;;
+	python3-*) echo "${1#python3-}: $python -m pip install ${1#python3-} (STATUSWIRE_PYTHON selects the interpreter)" ;;
+	postgresql) echo "the PostgreSQL server, with initdb on the PATH: brew install postgresql, or dnf install postgresql-server" ;;
+	pgbouncer) echo "PgBouncer: brew install pgbouncer, or dnf install pgbouncer" ;;
+	redis-server) echo "Redis, with redis-server on the PATH: brew install redis, or dnf install redis" ;;
+	gcc | libc6-dev) echo "a C compiler named gcc, with the headers of the C library" ;;
+	*) echo "the equivalent of the Debian package $1" ;;
+	esac
+}
 
 installed() {
 	case $1 in
@@ -54,6 +72,14 @@ for name; do
 		has micromamba || has mamba || has conda ||
 			problems+=("micromamba, mamba or conda is required, to install Python's tools, Helm and the packaging tools from conda-forge")
 		;;
+	chromium)
+		problem=$(test/find-chromium.sh 2>&1 >/dev/null) && continue
+		if [[ -z ${CHROMIUM:-} ]] && has apt-get && ! is_ubuntu; then
+			packages+=(chromium chromium-headless-shell)
+		else
+			problems+=("$problem")
+		fi
+		;;
 	*) installed "$name" || packages+=("$name") ;;
 	esac
 done
@@ -61,7 +87,11 @@ done
 as_root=(env)
 ((EUID == 0)) || as_root=(sudo env)
 if ((${#packages[@]})) && ! { has apt-get && has "${as_root[0]}"; }; then
-	problems+=("install the equivalent of these Debian packages (make needs apt-get, and root or sudo, to do it): ${packages[*]}")
+	if has apt-get; then
+		problems+=("make cannot install packages without root or sudo; run as root: apt-get install ${packages[*]}")
+	else
+		for name in "${packages[@]}"; do problems+=("$(equivalent_of "$name")"); done
+	fi
 fi
 if ((${#problems[@]})); then
 	printf 'missing prerequisite: %s\n' "${problems[@]}" >&2

@@ -1,15 +1,13 @@
-// Debian's Chromium with the page open in it.
+// Chromium with the page open in it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
+import { findChromium, findHeadlessChromium } from "../node/find-chromium.mjs";
 import { MAY_HANG, sleep, until } from "../node/until.mjs";
 
-const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
-// The same engine without the browser's user interface, which costs CPU time for every new context.
-const headlessShell = process.env.CHROMIUM ?? "/usr/bin/chromium-headless-shell";
 const quiet = [
   "--no-sandbox",
   "--disable-gpu",
@@ -26,12 +24,12 @@ export const http = process.env.STATUSWIRE_HTTP;
 /** Set by `make test-e2e` and `make check-e2e`, which leave the costliest checks to `make test-browser`. */
 export const isShort = Boolean(process.env.STATUSWIRE_SHORT);
 
-export const launch = () => chromium.launch({ executablePath: headlessShell, headless: true, args: quiet });
+export const launch = () => chromium.launch({ executablePath: findHeadlessChromium(), headless: true, args: quiet });
 
 /** A browser window whose tabs can be frozen, which Playwright's focus emulation prevents. It closes with the test. */
 export async function launchFreezable(t) {
   const profile = await mkdtemp(join(tmpdir(), "statuswire-chromium-"));
-  const child = spawn(executablePath, [...quiet, "--headless", "--remote-debugging-port=0", `--user-data-dir=${profile}`, "about:blank"], { stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn(findChromium(), [...quiet, "--headless", "--remote-debugging-port=0", `--user-data-dir=${profile}`, "about:blank"], { stdio: ["ignore", "ignore", "pipe"] });
   const exited = once(child, "exit");
   t.after(async () => {
     child.kill();

@@ -13,6 +13,12 @@ import (
 // require runs test/prerequisites.sh with a minimal PATH plus the given fake programs.
 func require(t *testing.T, programs files, names ...string) (string, error) {
 	t.Helper()
+	return requireWith(t, nil, programs, names...)
+}
+
+// requireWith is like require, with more environment variables.
+func requireWith(t *testing.T, env []string, programs files, names ...string) (string, error) {
+	t.Helper()
 	bin := t.TempDir()
 	for _, name := range []string{"bash", "dirname", "env", "sed", "sort"} {
 		path, err := exec.LookPath(name)
@@ -23,7 +29,7 @@ func require(t *testing.T, programs files, names ...string) (string, error) {
 		testkit.Must(t, os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script), 0o755))
 	}
 	cmd := exec.Command("../../../test/prerequisites.sh", names...)
-	cmd.Env = []string{"PATH=" + bin}
+	cmd.Env = append(env, "PATH="+bin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -55,4 +61,25 @@ func TestOnlyMissingPackagesAreInstalled(t *testing.T) {
 	if _, err := require(t, programs, "package-a"); err == nil {
 		t.Error("a failed installation passed")
 	}
+}
+
+func TestAnyChromeOrChromiumIsAccepted(t *testing.T) {
+	for browser, env := range map[string][]string{"chromium": nil, "google-chrome": nil, "chromium-browser": nil, "my chrome": {"CHROMIUM=my chrome"}} {
+		if out, err := requireWith(t, env, files{browser: "", "apt-get": fakeAptGet, "sudo": fakeSudo}, "chromium"); err != nil || out != "" {
+			t.Errorf("with %s: error %v, output %q", browser, err, out)
+		}
+	}
+	out, err := requireWith(t, []string{"CHROMIUM=/no/chrome"}, files{"chromium": "", "apt-get": fakeAptGet, "sudo": fakeSudo}, "chromium")
+	if err == nil || strings.Contains(out, "ran apt-get") {
+		t.Errorf("with a wrong CHROMIUM: error %v, output:\n%s", err, out)
+	}
+	expectLines(t, out, `CHROMIUM is "/no/chrome", which is not a program`)
+}
+
+func TestOtherSystemsAreToldWhatToInstall(t *testing.T) {
+	out, err := requireWith(t, []string{"STATUSWIRE_PYTHON=python3"}, nil, "chromium", "libc6-dev", "python3-jwt", "package-a")
+	if err == nil {
+		t.Error("missing prerequisites passed")
+	}
+	expectLines(t, out, "Chrome or Chromium is required: .* set CHROMIUM", "a C compiler", "python3 -m pip install pyjwt", "Debian package package-a$")
 }

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import WebSocket from "ws";
+import { findChromium } from "../find-chromium.mjs";
 
 export class Chromium {
   #process;
@@ -18,7 +19,7 @@ export class Chromium {
     const chromium = new Chromium();
     const flags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking"];
     const args = [...flags, "--remote-debugging-port=0", `--user-data-dir=${chromium.#folder}`, "about:blank"];
-    chromium.#process = spawn(process.env.CHROMIUM ?? "/usr/bin/chromium", args, { stdio: ["ignore", "ignore", "pipe"] });
+    chromium.#process = spawn(findChromium(), args, { stdio: ["ignore", "ignore", "pipe"] });
     const url = await new Promise((resolve, reject) => {
       let log = "";
       chromium.#process.stderr.on("data", (piece) => {
